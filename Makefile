@@ -1,7 +1,7 @@
 # The two main commands are `make demo` and `make test`.
 CARGO ?= cargo
 .DEFAULT_GOAL := help
-.PHONY: help demo demo-fault demo-heal test test-core test-release build bench bench-scale bench-peer fmt docs e2e maintenance campaign soak chaos managed fuzz screenshots release
+.PHONY: help demo demo-fault demo-heal test test-core test-release build deb bench bench-scale bench-peer fmt docs e2e maintenance campaign soak chaos managed fuzz screenshots release
 
 help: ## list the commands
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-12s %s\n", $$1, $$2 }' Makefile
@@ -26,6 +26,10 @@ test-release: ## run the short forms of campaigns, managed services, fuzzing, so
 
 build: ## build the release binary in target/release
 	$(CARGO) build --locked --release
+
+deb: $(if $(PROGRAM),,build) ## build a Debian package for this machine in dist/; PROGRAM=PATH packs one that is built already
+	@scripts/setup deb
+	@scripts/deb $(or $(PROGRAM),$(or $(CARGO_TARGET_DIR),target)/release/redis-cluster-exporter) dist
 
 release: ## build a release in dist/ for x86-64 and arm64: programs, Debian packages, images, Helm chart, checksums
 	@scripts/release

@@ -2,7 +2,7 @@
 # show an example. docs/configuration.md explains the file and lists the flags and environment variables.
 #
 # Durations: 500ms, 5s, 1m30s. Sizes: 1000, 10MB (powers of 1000), 512MiB (powers of 1024). Relative paths start at the
-# directory of this file. Unknown keys are errors: `redis-cluster-exporter config check` lists all of them.
+# directory of this file. Unknown keys are errors: `redis-cluster-exporter config check` lists them.
 
 poll:
   # Time between polls; at least 100ms.
@@ -97,7 +97,8 @@ defaults:
       #enabled: true
       # Priority of the check and its alert: P1, P2 or P3.
       #severity: P2
-  # Thresholds of the checks. Keys in _seconds take numbers and durations, keys in _bytes take numbers and sizes.
+  # Thresholds of the checks. Keys in _seconds take numbers and durations, keys in _bytes take numbers and sizes, keys in
+  # _ratio take 0.8 or 80%.
   limits:
     # memory_exhaustion: share of the usable memory above which the check fires.
     memory_used_ratio: 0.8
@@ -181,6 +182,10 @@ defaults:
     big_key_bytes: 10MB
     # failover_happened, ghost_nodes: how long a failover is reported, and how long a dead node is expected to return.
     failover_recent_seconds: 15m
+    # failover_traffic_missing: share of the usual commands at which traffic is back.
+    failover_traffic_ratio: 0.7
+    # failover_traffic_missing: time over which commands are counted.
+    failover_traffic_seconds: 30s
     # clock_skew: difference between the clocks of two nodes.
     clock_skew_seconds: 1s
     # cert_expiring: remaining validity of a certificate below which the check fires.

@@ -345,6 +345,20 @@ groups:
             unless on (redis_cluster) last_over_time(max by (redis_cluster) (rediscluster_alert{check="clients_rejected"})[10m:1m]) == 0) == 1
         labels: { check: clients_rejected }
         annotations: { summary: "Clients rejected: a node closes their connections or refuses their reads.", <<: *shared }
+      - alert: RedisClusterFailoverTrafficMissing
+        expr: |
+          max by (redis_cluster, redis_shard, redis_node, check, priority, severity) (last_over_time(rediscluster_alert{check="failover_traffic_missing"}[40s])
+            or last_over_time(rediscluster_alert{check="failover_traffic_missing"}[10m])
+            unless on (redis_cluster) last_over_time(max by (redis_cluster) (rediscluster_alert{check="failover_traffic_missing"})[10m:1m]) == 0) == 1
+        labels: { check: failover_traffic_missing }
+        annotations: { summary: "Traffic missing after a failover: clients do not use the new primary.", <<: *shared }
+      - alert: RedisClusterFullWithinHours
+        expr: |
+          max by (redis_cluster, redis_shard, redis_node, check, priority, severity) (last_over_time(rediscluster_alert{check="full_within_hours"}[40s])
+            or last_over_time(rediscluster_alert{check="full_within_hours"}[20m])
+            unless on (redis_cluster) last_over_time(max by (redis_cluster) (rediscluster_alert{check="full_within_hours"})[20m:1m]) == 0) == 1
+        labels: { check: full_within_hours }
+        annotations: { summary: "Limit reached within hours: a node will refuse writes or connections.", <<: *shared }
   - name: redis-cluster-p3
     rules:
       - alert: RedisClusterFragmentationElevated
@@ -459,3 +473,10 @@ groups:
             unless on (redis_cluster) last_over_time(max by (redis_cluster) (rediscluster_alert{check="nodes_misplaced"})[1h10m:1m]) == 0) == 1
         labels: { check: nodes_misplaced }
         annotations: { summary: "Misplaced nodes: they own no slots, or protect a shard that needs them less than another.", <<: *shared }
+      - alert: RedisClusterFullWithinDays
+        expr: |
+          max by (redis_cluster, redis_shard, redis_node, check, priority, severity) (last_over_time(rediscluster_alert{check="full_within_days"}[40s])
+            or last_over_time(rediscluster_alert{check="full_within_days"}[1h10m])
+            unless on (redis_cluster) last_over_time(max by (redis_cluster) (rediscluster_alert{check="full_within_days"})[1h10m:1m]) == 0) == 1
+        labels: { check: full_within_days }
+        annotations: { summary: "Limit reached within days: memory, connections or a replication buffer will not suffice.", <<: *shared }

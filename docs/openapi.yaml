@@ -143,7 +143,7 @@ components:
         subject: { $ref: "#/components/schemas/Subject" }
         summary: { type: string, description: One sentence with the values. }
         impact: { anyOf: [{ $ref: "#/components/schemas/Impact" }, { type: "null" }], description: Trouble that it causes for clients; only findings about slots have it. }
-        evidence: { type: object, description: Observed values by name; the runbook explains them. }
+        evidence: { type: object, description: Observed values by name. }
         situation: { type: [string, "null"], description: "The section of the runbook with the steps; null if the runbook has the same steps for all findings." }
         cause: { type: [string, "null"], description: "The check whose steps come first. This finding has none then." }
         steps: { type: array, items: { $ref: "#/components/schemas/Step" }, description: "What to do, in this order." }
@@ -173,7 +173,7 @@ components:
       properties:
         effect: { enum: [commands_fail, two_primaries, redirected] }
         slots_ratio: { type: number, description: "Affected share of the 16384 slots, 0 to 1." }
-        commands_ratio: { type: [number, "null"], description: "Their share of all commands before the fault, 0 to 1; null if that was not observed." }
+        commands_ratio: { type: [number, "null"], description: "Their share of all commands before the fault, 0 to 1; null if that was not observed. For a cluster, `commands_fail` includes refused writes here and in the rate." }
         commands_per_second: { type: [number, "null"], description: Commands per second on these slots before the fault. }
     Unknown:
       type: object
@@ -185,7 +185,7 @@ components:
       type: object
       required: [note, subject, summary, evidence, commands]
       properties:
-        note: { enum: [optional_rights_missing, seeds_failing, hostnames_unresolved, exporter_outside], description: Kind of note; later versions may have more. }
+        note: { enum: [optional_rights_missing, seeds_failing, hostnames_unresolved, exporter_outside, clients_redirected], description: Kind of note; later versions may have more. }
         subject: { $ref: "#/components/schemas/Subject" }
         summary: { type: string, description: One sentence with the values. }
         evidence: { type: object, description: "For missing permissions: effects (by refused command) and acl (the command that adds them). For failing seeds: advice (by seed)." }
@@ -354,6 +354,7 @@ components:
               - $ref: "#/components/schemas/AddressEvent"
               - $ref: "#/components/schemas/RoleEvent"
               - $ref: "#/components/schemas/SlotEvent"
+              - $ref: "#/components/schemas/TrafficEvent"
               - $ref: "#/components/schemas/OpenedEvent"
               - $ref: "#/components/schemas/ClosedEvent"
         dropped: { type: integer, description: Number of older events that were removed. }
@@ -373,7 +374,7 @@ components:
         kind: { enum: [address_changed, cluster_replaced, failover] }
         node: { $ref: "#/components/schemas/Label", description: "New address of the node; the new primary in a failover." }
         node_id: { $ref: "#/components/schemas/NodeId" }
-        before: { $ref: "#/components/schemas/Label", description: "Previous address; the old primary in a failover." }
+        before: { $ref: "#/components/schemas/Label", description: "Previous address; the old primary in a failover; a node of the previous cluster if the seeds lead to another." }
     RoleEvent:
       type: object
       required: [at, kind, node, node_id, role]
@@ -393,6 +394,15 @@ components:
         node_id: { $ref: "#/components/schemas/NodeId" }
         gained: { type: integer, description: Number of new slots. }
         lost: { type: integer, description: Number of lost slots. }
+    TrafficEvent:
+      type: object
+      required: [at, kind, node, node_id, seconds]
+      properties:
+        at: { type: number }
+        kind: { const: traffic_returned }
+        node: { type: string }
+        node_id: { type: string }
+        seconds: { type: number }
     OpenedEvent:
       type: object
       required: [at, kind, check, severity, subject, summary]

@@ -16,9 +16,10 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::commands::{CommandId, CommandReply, Frequency, QUERIED_SETTINGS, Replies, ReplyFormat};
+use crate::commands::{CommandId, CommandReply, Frequency, Need, QUERIED_SETTINGS, Replies, ReplyFormat};
 use crate::model::reply::Reply;
 use crate::model::slots::SLOT_COUNT;
+use crate::model::text_encoding::convert_to_utf8;
 use crate::model::time::MonotonicTime;
 pub use anonymise::Anonymiser;
 use meta::{ClientError, CommandTimes, Meta, time_from_millis};
@@ -27,7 +28,8 @@ use meta::{ClientError, CommandTimes, Meta, time_from_millis};
 const MAX_FILE_BYTES: u64 = 64 << 20;
 const SLOT_KEY_COUNT_STEM: &str = "CLUSTER_COUNTKEYSINSLOT_";
 
-const NO_RESP: &str = "not a complete reply in RESP2, the Redis protocol";
+const NO_RESP: &str = "not a complete reply in RESP2, the Redis protocol: it was cut off, or its line ends or encoding \
+    were converted. Copy captures as a tar or zip archive";
 
 /// Why a capture could not be read or written.
 #[derive(Debug, thiserror::Error)]
@@ -41,6 +43,24 @@ impl CaptureError {
     fn new(path: &Path, reason: impl ToString) -> Self {
         Self { path: path.to_owned(), reason: reason.to_string() }
     }
+
+    /// A file that was lost or changed on its way. Without it, the node would seem to be down.
+    fn incomplete(path: &Path, reason: &str) -> Self {
+        Self::new(path, format!("incomplete capture: {reason}"))
+    }
+
+    fn missing(dir: &Path, name: &str) -> Self {
+        let files = list_directory(dir).unwrap_or_default();
+        let reason =
+            match files.iter().map(|path| file_name(path)).find(|other| other.eq_ignore_ascii_case(name)) {
+                Some(other) if other == name => format!("{name} is empty"),
+                Some(other) => {
+                    format!("{name} is missing: restore the letter case of {other} and the other names")
+                }
+                None => format!("{name} is missing"),
+            };
+        Self::incomplete(dir, &reason)
+    }
 }
 
 /// Reads a capture. Returns the folder name and the replies of each node, in order of the names.
@@ -49,6 +69,8 @@ pub fn read(dir: &Path) -> Result<Vec<(String, Replies)>, CaptureError> {
     for path in list_directory(dir)? {
         if path.join("_meta.json").is_file() {
             nodes.push((file_name(&path), read_node(&path)?));
+        } else if list_directory(&path).unwrap_or_default().iter().any(|file| is_file_of_node(file)) {
+            return Err(CaptureError::missing(&path, "_meta.json"));
         }
     }
     if nodes.is_empty() {
@@ -60,16 +82,24 @@ pub fn read(dir: &Path) -> Result<Vec<(String, Replies)>, CaptureError> {
     Ok(nodes)
 }
 
+fn is_file_of_node(path: &Path) -> bool {
+    ["_meta.json", "cluster_nodes.resp", "cluster_nodes.txt"].contains(&&*file_name(path).to_lowercase())
+}
+
 fn read_node(dir: &Path) -> Result<Replies, CaptureError> {
     let path = dir.join("_meta.json");
-    let meta: Meta = serde_json::from_slice(&read_file(&path)?.unwrap_or_default())
-        .map_err(|error| CaptureError::new(&path, error))?;
+    let meta: Meta = serde_json::from_slice(&read_file(&path)?.unwrap_or_default()).map_err(|error| {
+        CaptureError::incomplete(&path, &format!("not the JSON that was recorded: {error}"))
+    })?;
     let target = meta::parse_target(meta.addr.as_ref().unwrap_or(&file_name(dir)));
     let mut replies = Replies::new(target, find_query_time(&meta));
     for command in CommandId::ALL {
         if command.definition().frequency != Frequency::OnDemand {
             replies.command_replies.extend(read_command(dir, command, &meta)?);
         }
+    }
+    if replies.command_replies.is_empty() && meta.client_error.is_none() {
+        return Err(CaptureError::missing(dir, "INFO.resp"));
     }
     let ping = replies.reply_to(CommandId::Ping).map(|reply| reply.duration);
     replies.response_time = meta.response_us.map(Duration::from_micros).or(ping);
@@ -113,6 +143,12 @@ fn read_command(dir: &Path, command: CommandId, meta: &Meta) -> Result<Option<Co
         let (sent_at, duration) = (time_from_millis(times.at_ms), Duration::from_micros(times.us));
         return Ok(Some(CommandReply { command, sent_at, duration, reply: Arc::new(reply) }));
     }
+    // Other recorders also list commands whose replies they do not keep.
+    let is_required = command.definition().need == Need::Required && meta.client_error.is_none();
+    let stem = command.definition().file_stem();
+    if meta.commands.contains_key(&stem) && (is_required || meta.asked_at_ms.is_some()) {
+        return Err(CaptureError::missing(dir, &format!("{stem}.resp")));
+    }
     Ok(None)
 }
 
@@ -144,7 +180,9 @@ fn read_reply(dir: &Path, stem: &str, shape: ReplyFormat) -> Result<Option<Reply
     match read_file(&path)? {
         // The recorder writes an empty file if the server closed the connection instead of replying.
         Some(bytes) if bytes.is_empty() => Ok(None),
-        Some(bytes) => Reply::from_resp(&bytes).map(Some).ok_or_else(|| CaptureError::new(&path, NO_RESP)),
+        Some(bytes) => {
+            Reply::from_resp(&bytes).map(Some).ok_or_else(|| CaptureError::incomplete(&path, NO_RESP))
+        }
         None => Ok(read_file(&path.with_extension("txt"))?.and_then(|bytes| parse_text_file(bytes, shape))),
     }
 }
@@ -159,9 +197,11 @@ fn parse_text_file(bytes: Vec<u8>, shape: ReplyFormat) -> Option<Reply> {
         ReplyFormat::Pong => Some(Reply::Status(text.trim_end().to_owned())),
         ReplyFormat::Integer => text.trim_end().strip_prefix("(integer) ")?.parse().ok().map(Reply::Int),
         ReplyFormat::Array | ReplyFormat::ArrayOrNil => None,
-        ReplyFormat::InfoSections | ReplyFormat::ClusterInfo | ReplyFormat::NodeRows | ReplyFormat::Id => {
-            Some(Reply::Bulk(bytes))
-        }
+        ReplyFormat::InfoSections
+        | ReplyFormat::ClusterInfo
+        | ReplyFormat::NodeRows
+        | ReplyFormat::ClientRows
+        | ReplyFormat::Id => Some(Reply::Bulk(bytes)),
     }
 }
 
@@ -222,7 +262,7 @@ fn read_file(path: &Path) -> Result<Option<Vec<u8>>, CaptureError> {
         }
         _ => {}
     }
-    fs::read(path).map(Some).map_err(io_error(path))
+    fs::read(path).map(convert_to_utf8).map(Some).map_err(io_error(path))
 }
 
 fn list_directory(dir: &Path) -> Result<Vec<PathBuf>, CaptureError> {

@@ -28,12 +28,16 @@ mod eviction_pressure;
 mod failover_happened;
 mod failover_not_ready;
 mod failover_stalled;
+mod failover_traffic_missing;
 mod failure_domain_risk;
 mod fragmentation_elevated;
 mod fragmentation_high;
+mod full_within_days;
+mod full_within_hours;
 mod ghost_nodes;
 mod gossip_rate_high;
 mod hostname_unresolved;
+mod internal_addresses;
 mod load_imbalanced;
 mod lua_memory_high;
 mod membership_disagrees;
@@ -71,6 +75,7 @@ mod slots_uncovered;
 mod source;
 mod split_brain;
 mod too_few_primaries;
+mod usage;
 mod versions_mixed;
 mod view_incomplete;
 
@@ -81,6 +86,7 @@ pub use context::{Context, Redundancy};
 pub(crate) use context::{DOMAINS, MigrationMemory, Promotion, link_down_reason};
 pub use notes::notes;
 pub use source::Source;
+pub(crate) use usage::measure_usage;
 
 use crate::model::finding::{CheckState, Severity};
 use crate::model::time::MonotonicTime;
@@ -143,7 +149,7 @@ impl Check {
 }
 
 /// All checks, by severity.
-pub static CHECKS: [&Check; 60] = [
+pub static CHECKS: [&Check; 63] = [
     &slots_uncovered::CHECK,
     &split_brain::CHECK,
     &quorum_lost::CHECK,
@@ -188,6 +194,8 @@ pub static CHECKS: [&Check; 60] = [
     &slots_interrupted::CHECK,
     &hostname_unresolved::CHECK,
     &clients_rejected::CHECK,
+    &failover_traffic_missing::CHECK,
+    &full_within_hours::CHECK,
     &fragmentation_elevated::CHECK,
     &gossip_rate_high::CHECK,
     &migration_slow::CHECK,
@@ -204,6 +212,7 @@ pub static CHECKS: [&Check; 60] = [
     &clock_skew::CHECK,
     &cert_expiring::CHECK,
     &nodes_misplaced::CHECK,
+    &full_within_days::CHECK,
 ];
 
 /// Changes to a check by the configuration. Entry of `checks:`.

@@ -1,5 +1,6 @@
 //! Defines the command line: commands, flags and their help texts.
 
+mod export;
 mod maintenance;
 mod mistaken_commands;
 mod usage_error;
@@ -7,9 +8,10 @@ mod usage_error;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use clap::{Args, Parser};
+use clap::{Arg, Args, Command, CommandFactory, Parser};
 
 use crate::config::Sources;
+pub use export::Export;
 pub use maintenance::{OkToStop, Plan, PlanDrain, PlanRebalance, PlanRestart};
 pub use mistaken_commands::explain_mistaken_command;
 use mistaken_commands::parse_seed;
@@ -22,6 +24,9 @@ Seeds are set as REDIS_CLUSTER_EXPORTER_CLUSTER__SEEDS, separated by commas.
 Flags override the environment, and the environment overrides the file.
 
 Exit codes: 0 success, 1 failed, 4 invalid flag, configuration or capture. `check` has 0 to 3 for its result.";
+
+const COMMAND_FOOTER: &str =
+    "General flags, such as --config.file and --cluster.password-file: redis-cluster-exporter --help";
 
 /// The parsed command line.
 #[derive(Parser)]
@@ -54,6 +59,8 @@ pub enum Subcommand {
     /// Plan maintenance: print the steps and their commands, and run nothing
     #[command(subcommand)]
     Plan(Plan),
+    /// Write alert rules, dashboards, the ACL line, and configurations for exporter, Prometheus and Alertmanager
+    Export(Export),
     /// Write the replies of all nodes to a directory, for a bug report or a test
     Capture(Capture),
     /// Check whether the exporter on this machine is healthy, for containers. Exit code: 0 healthy, 1 not
@@ -164,6 +171,21 @@ pub struct Flags {
     /// File with the password for this user; read again for every connection
     #[arg(long = "cluster.password-file", value_name = "PATH", global = true)]
     cluster_password_file: Option<String>,
+    /// Certificate authorities to trust for the cluster that SEED belongs to; turns on TLS
+    #[arg(long = "cluster.tls.ca-file", value_name = "PATH", global = true)]
+    cluster_tls_ca_file: Option<String>,
+    /// Client certificate, if the servers require one
+    #[arg(long = "cluster.tls.cert-file", value_name = "PATH", global = true)]
+    cluster_tls_cert_file: Option<String>,
+    /// Key of the client certificate
+    #[arg(long = "cluster.tls.key-file", value_name = "PATH", global = true)]
+    cluster_tls_key_file: Option<String>,
+    /// Name in the servers' certificates, if it is not that of their hosts
+    #[arg(long = "cluster.tls.server-name", value_name = "NAME", global = true)]
+    cluster_tls_server_name: Option<String>,
+    /// Use TLS and accept any certificate. Passwords are not safe then
+    #[arg(long = "cluster.tls.insecure-skip-verify", global = true)]
+    cluster_tls_insecure_skip_verify: bool,
     /// Index of this exporter if several share the clusters: a number from 0, or a pod name that ends in one
     #[arg(long = "shard.index", value_name = "NUMBER", global = true)]
     shard_index: Option<String>,
@@ -172,7 +194,27 @@ pub struct Flags {
     shard_count: Option<String>,
 }
 
+/// Leaves the general flags out of the help of a command and of those below it. They are still accepted there.
+fn hide_general_flags(command: Command, general: &[Arg]) -> Command {
+    let hidden = general.iter().map(|flag| flag.clone().hide(true));
+    command
+        .args(hidden)
+        .after_help(COMMAND_FOOTER)
+        .mut_subcommands(|below| hide_general_flags(below, general))
+}
+
 impl Cli {
+    /// The definition of the command line, in which the help of a command has its own flags. Those of `serve` are the general ones.
+    pub fn definition() -> Command {
+        let program = Self::command();
+        let general: Vec<Arg> =
+            program.get_arguments().filter(|flag| flag.is_global_set()).cloned().collect();
+        program.mut_subcommands(|command| match command.get_name() {
+            "serve" => command,
+            _ => hide_general_flags(command, &general),
+        })
+    }
+
     /// The sources of the configuration: this command line and the environment.
     pub fn sources(&self, environment: BTreeMap<String, String>) -> Sources {
         let mut seeds = self.seeds.seeds.clone();
@@ -180,6 +222,7 @@ impl Cli {
             Some(Subcommand::Serve(serve)) => seeds.extend_from_slice(&serve.seeds),
             Some(Subcommand::Check(check)) => seeds.extend_from_slice(&check.seeds.seeds),
             Some(Subcommand::Plan(plan)) => seeds.extend_from_slice(&plan.seeds().seeds),
+            Some(Subcommand::Export(export)) => seeds.extend_from_slice(&export.seeds.seeds),
             Some(Subcommand::Capture(capture)) => seeds.extend_from_slice(&capture.seeds.seeds),
             Some(Subcommand::OkToStop(command)) => seeds.extend_from_slice(&command.seeds),
             // Only the listen address is needed. But a configuration without seeds is invalid, and they may be given only on
@@ -191,6 +234,7 @@ impl Cli {
         let mut sources = Sources { file: self.flags.config_file.clone(), flags, seeds, environment };
         match &self.command {
             _ if sources.names_clusters() => {}
+            Some(Subcommand::Export(_)) => sources.seeds = vec!["127.0.0.1:6379".to_owned()],
             Some(Subcommand::OkToStop(command)) => sources.seeds = command.nodes_as_seeds(),
             Some(Subcommand::Plan(Plan::Drain(command))) => sources.seeds = vec![command.node.clone()],
             _ => {}
@@ -219,6 +263,14 @@ impl Flags {
             ("--cluster.name", self.cluster_name.clone()),
             ("--cluster.username", self.cluster_username.clone()),
             ("--cluster.password-file", self.cluster_password_file.clone()),
+            ("--cluster.tls.ca-file", self.cluster_tls_ca_file.clone()),
+            ("--cluster.tls.cert-file", self.cluster_tls_cert_file.clone()),
+            ("--cluster.tls.key-file", self.cluster_tls_key_file.clone()),
+            ("--cluster.tls.server-name", self.cluster_tls_server_name.clone()),
+            (
+                "--cluster.tls.insecure-skip-verify",
+                self.cluster_tls_insecure_skip_verify.then(|| "true".to_owned()),
+            ),
             ("--shard.index", self.shard_index.clone()),
             ("--shard.count", self.shard_count.clone()),
         ];
@@ -232,8 +284,7 @@ mod tests {
 
     #[test]
     fn command_line_definition_is_valid() {
-        use clap::CommandFactory;
-        Cli::command().debug_assert();
+        Cli::definition().debug_assert();
     }
 
     #[test]
@@ -251,7 +302,7 @@ mod tests {
         let refused = parse("x chek a:1").unwrap_err();
         assert!(refused.contains("did you mean the command `check`?"), "{refused}");
         assert!(parse("x acces").is_err());
-        for line in ["x chek:6379", "x redis", "x localhost", "x cache"] {
+        for line in ["x chek:6379", "x redis", "x localhost", "x cache", "x exports"] {
             assert_eq!(parse(line), Ok(()), "{line}");
         }
     }

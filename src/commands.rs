@@ -34,7 +34,7 @@ pub enum Frequency {
     RoundRobin,
     /// Every `poll.slow_interval`, if the configuration enables it.
     OptIn,
-    /// Only if a poll needs it, with a slot as argument, and for complete key counts.
+    /// Only if a poll needs it: to count keys, or to name clients.
     OnDemand,
 }
 
@@ -108,6 +108,8 @@ pub enum CommandId {
     CountKeysInSlot,
     /// Number of keys of the node.
     DbSize,
+    /// Connections of clients.
+    ClientList,
 }
 
 /// Unless its row differs, a command is optional, all servers have it, and its reply is an array.
@@ -123,7 +125,7 @@ const DEFAULTS: Command = Command {
 };
 
 /// All commands, in the order in which they are sent.
-pub static COMMANDS: [Command; 19] = [
+pub static COMMANDS: [Command; 20] = [
     Command {
         name: "ping",
         args: &["PING"],
@@ -301,6 +303,15 @@ pub static COMMANDS: [Command; 19] = [
         if_denied: "orphaned_keys is unknown",
         ..DEFAULTS
     },
+    Command {
+        name: "client_list",
+        args: &["CLIENT", "LIST", "TYPE", "normal"],
+        frequency: Frequency::OnDemand,
+        reply_format: ReplyFormat::ClientRows,
+        acl_rule: "+client|list",
+        if_denied: "failover_traffic_missing does not name the clients",
+        ..DEFAULTS
+    },
 ];
 
 impl CommandId {
@@ -325,6 +336,7 @@ impl CommandId {
         Self::HotKeys,
         Self::CountKeysInSlot,
         Self::DbSize,
+        Self::ClientList,
     ];
 
     /// Commands whose replies grow with the number of nodes. In a large cluster they are sent to a few nodes at a time, apart

@@ -4,21 +4,26 @@
 //! 2. `read`: serde turns the result into the types of `raw`, the configuration as it is written.
 //! 3. `validate` fills in defaults and compares the keys with each other.
 //!
-//! Each step adds its `errors` to a report. Only if there are any, `origins` finds the lines of the keys.
+//! Each step adds its `errors` and warnings to a report. Only if there are any, `origins` finds the lines of the keys.
 //! [`web_config`] reads the other file, `--web.config.file`, in the same way.
 
+mod annotated;
 mod credentials;
 mod defaults;
 mod errors;
 mod file;
+mod misplaced_keys;
 mod origins;
 mod paths;
+mod pem;
+mod ratios;
 mod raw;
 mod read;
 mod redis_exporter;
 mod seed;
 mod sharding;
 mod sources;
+mod stray_characters;
 pub mod tls_files;
 mod validate;
 pub mod web_config;
@@ -37,7 +42,8 @@ use crate::model::address::{Address, Target};
 use crate::model::check_limits::{Expect, Limits};
 use crate::model::service::ServiceSettings;
 use crate::model::units;
-pub use credentials::{Credentials, PasswordProgram, Secret, trim_secret};
+pub use annotated::{EXAMPLE, render_annotated};
+pub use credentials::{Credentials, PasswordProgram, Secret, decode_secret, find_secret_mistake};
 pub use errors::ConfigErrors;
 pub use paths::describe_path;
 pub use redis_exporter::convert_redis_exporter;
@@ -50,21 +56,31 @@ pub use sources::{PREFIX, Sources};
 /// The file cannot be read or parsed, or any number of values is wrong; or, if none is, the same of the web
 /// configuration.
 pub fn load(sources: &Sources) -> Result<Config, ConfigErrors> {
-    let file = sources.config_file().map(|path| file::ConfigFile::open(&path)).transpose()?;
     let mut report = errors::Report::default();
-    let mut values = sources.merge(file.as_ref(), &mut report)?;
-    let directories = read::Directories {
-        file: file.as_ref().map_or(Path::new(""), file::ConfigFile::directory),
-        credentials: sources.credentials_directory(),
-    };
-    directories.normalize("", "", &mut values, &mut report);
+    let (file, mut values) = read_values(sources, &mut report)?;
     let raw = read::read(&mut values, "", &mut report);
-    let config = validate::validate(raw, &mut report);
-    origins::locate_errors(report, file.as_ref(), sources.given_keys())?;
+    let mut config = validate::validate(raw, &mut report);
+    misplaced_keys::explain_misplaced_keys(&mut report);
+    config.warnings = origins::locate_errors(report, file.as_ref(), sources.given_keys())?;
     if let Some(file) = &config.web.config_file {
         web_config::read(file).outcome?;
     }
     Ok(config)
+}
+
+/// Reads the file and merges all sources.
+fn read_values(
+    sources: &Sources,
+    report: &mut errors::Report,
+) -> Result<(Option<file::ConfigFile>, config::Value), ConfigErrors> {
+    let file = sources.config_file().map(|path| file::ConfigFile::open(&path)).transpose()?;
+    let mut values = sources.merge(file.as_ref(), report)?;
+    let directories = read::Directories {
+        file: file.as_ref().map_or(Path::new(""), file::ConfigFile::directory),
+        credentials: sources.credentials_directory(),
+    };
+    directories.normalize("", "", &mut values, report);
+    Ok((file, values))
 }
 
 /// The whole configuration, validated.
@@ -81,6 +97,8 @@ pub struct Config {
     pub web: Web,
     /// Logging.
     pub log: Log,
+    /// Probable mistakes that do not keep the exporter from starting, in the form of [`ConfigErrors`].
+    pub warnings: Vec<String>,
 }
 
 /// When nodes are queried, and how long that may take. Key `poll:`.

@@ -23,6 +23,7 @@ use tokio::sync::Semaphore;
 
 use crate::model::address::Address;
 use crate::model::errors::QueryError;
+use crate::model::text_encoding::convert_to_utf8;
 
 /// Names that are looked up at the same time. Each needs two sockets.
 const MAX_LOOKUPS: usize = 512;
@@ -124,8 +125,11 @@ impl Resolver {
             return Ok(Arc::clone(known));
         }
         let mut hosts = Hosts::default();
-        hosts.read_hosts_conf(&*files[1])?;
-        let (servers, attempts) = self.build_resolvers(&files[0])?;
+        // A comment in a legacy code page must not make all names fail.
+        let [resolv_conf, hosts_file] =
+            files.clone().map(|bytes| String::from_utf8_lossy(&convert_to_utf8(bytes)).replace('\r', "\n"));
+        hosts.read_hosts_conf(hosts_file.as_bytes())?;
+        let (servers, attempts) = self.build_resolvers(resolv_conf.as_bytes())?;
         Ok(Arc::clone(configured.insert(Arc::new(DnsConfig { files, hosts, servers, attempts }))))
     }
 

@@ -6,7 +6,9 @@
 mod alerts;
 mod counter_rates;
 mod data_loss;
+mod failover_traffic;
 mod failovers_and_topology;
+mod forecasts;
 mod forgotten_nodes;
 mod full_syncs;
 mod healthy_rates;
@@ -21,17 +23,20 @@ mod silent_nodes;
 mod slot_conflicts;
 mod slot_owners;
 mod slot_transfers;
+mod sync_durations;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::checks::CheckResult;
+use crate::checks::{CheckResult, Context};
 use crate::model::address::Target;
 use crate::model::alert::Alert;
-use crate::model::check_limits::Limits;
+use crate::model::check_limits::{Expect, Limits};
+use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::event_log::{Event, EventLog, LoggedEvent};
+use crate::model::failover_traffic::ClientListResult;
 use crate::model::history_summary::HistorySummary;
 use crate::model::hot_slots::HotSlot;
 use crate::model::node_snapshot::{KeyCount, NodeSnapshot};
@@ -70,6 +75,8 @@ pub struct History {
     gaps: service_gaps::GapTracker,
     last_findings: silent_nodes::LastFindings,
     counter_rates: counter_rates::CounterRateTracker,
+    forecasts: forecasts::ForecastTracker,
+    traffic: failover_traffic::TrafficTracker,
     open_findings: open_findings::FindingTracker,
     alerts: alerts::AlertTracker,
     event_log: Arc<EventLog>,
@@ -113,21 +120,25 @@ impl History {
             self.gaps.update(&mut carried.service, view, last, interval, limits.node_response_seconds);
             forgotten_nodes::update(carried, view, last);
         }
-        let summary = HistorySummary {
+        let mut summary = HistorySummary {
             replication_lags: self.replication.update(view),
             clock_offsets: self.replication.clocks(view),
             write_rates: self.replication.write_rates(view),
             hot_slots: self.hot_slots.clone(),
             transfers: self.slot_transfers.update(view, last, &migrations),
+            reshards: Arc::clone(&self.slot_transfers.reshards),
             transfer_totals: self.slot_transfers.totals,
             full_syncs: self.full_syncs.update(view, last),
             data_losses: self.data_loss.update(view, &previous, &changes),
+            failover_traffic: self.traffic.update(view, &changes, limits),
             changes,
             counter_rates,
             migrations,
             ..carried.clone()
         };
-
+        let expect = Expect::default();
+        let context = Context::new(view, &previous, &summary, limits, &expect, interval, &[]);
+        summary.forecasts = self.forecasts.update(&context);
         (previous, summary)
     }
 
@@ -149,6 +160,11 @@ impl History {
         self.last_findings.complete(check_results, view);
     }
 
+    /// Stores the clients that a previous primary redirects, for the next polls.
+    pub fn add_redirected_clients(&mut self, old_primary: NodeId, clients: ClientListResult) {
+        self.traffic.add_clients(old_primary, clients);
+    }
+
     /// Decides which alerts are due.
     pub fn decide_alerts(&mut self, check_results: &[CheckResult], view: &ClusterView) -> Vec<Alert> {
         self.alerts.update(check_results, view)
@@ -163,6 +179,7 @@ impl History {
         now: MonotonicTime,
     ) -> Arc<EventLog> {
         let changes = summary.changes.iter().map(|event| Event::TopologyChanged(event.clone()));
+        let changes = changes.chain(self.traffic.events.drain(..));
         for event in changes.chain(self.open_findings.update(check_results, now)) {
             Arc::make_mut(&mut self.event_log).push(LoggedEvent { seen_at: now, event });
         }

@@ -5,7 +5,7 @@ use std::io::{self, Write};
 use std::process::ExitCode;
 use std::time::Duration;
 
-use clap::Parser;
+use clap::FromArgMatches;
 use redis_cluster_exporter::cli::{
     self, Capture, CheckArguments, Cli, ConfigCommand, OkToStop, Plan, ReportFormat, Subcommand,
 };
@@ -23,8 +23,20 @@ use redis_cluster_exporter::status::check_report;
 use redis_cluster_exporter::{log, poll, run};
 use tracing_subscriber::util::SubscriberInitExt;
 
+/// The files of the repository that `export` writes, by their names there.
+const EXPORTED: [(&str, &str); 8] = [
+    ("rules/health.rules.yml", include_str!("../alerts/health.rules.yml")),
+    ("rules/exporter.rules.yml", include_str!("../alerts/exporter.rules.yml")),
+    ("alertmanager.yml", include_str!("../alerts/alertmanager.example.yml")),
+    ("dashboards/fleet.json", include_str!("../dashboards/fleet.json")),
+    ("dashboards/cluster.json", include_str!("../dashboards/cluster.json")),
+    ("dashboards/node.json", include_str!("../dashboards/node.json")),
+    (run::export::PROMETHEUS, include_str!("../deploy/prometheus/one.yml")),
+    (run::export::MIGRATION, include_str!("../alerts/migration/redis-exporter.rules.yml")),
+];
+
 fn main() -> ExitCode {
-    let cli = match Cli::try_parse() {
+    let cli = match Cli::definition().try_get_matches().and_then(|matches| Cli::from_arg_matches(&matches)) {
         Ok(cli) => cli,
         // `--help` and `--version` are errors for clap too.
         Err(error) => return print_usage(error),
@@ -69,6 +81,12 @@ async fn run_command(cli: &Cli) -> ExitCode {
     {
         return fail(message, INVALID);
     }
+    // The running exporter logs them.
+    if !matches!(cli.command, None | Some(Subcommand::Serve(_) | Subcommand::Healthcheck)) {
+        for warning in config.iter().flat_map(|config| &config.warnings) {
+            print_error(&format!("warning: {warning}"));
+        }
+    }
     match (&cli.command, config) {
         (Some(Subcommand::Check(check)), config) if !check.from.is_empty() => {
             check_recorded(check, &sources, config)
@@ -96,8 +114,10 @@ async fn run_configured(command: Option<&Subcommand>, config: &Config, sources: 
             if sources.flags.contains_key("--log.level") {
                 subscriber.init();
             }
-            report(&run::check::check_live_nodes(config).await, check.format)
+            report(&run::check::check_live_nodes(config).await, check, &config.web)
         }
+        Some(Subcommand::Export(command)) => run::export::export(command, config, sources, &EXPORTED)
+            .map_or_else(|error| fail(format!("{error:#}"), FAILED), |text| print(&text)),
         Some(Subcommand::OkToStop(command)) => answer(maintenance::ok_to_stop(config, command).await),
         Some(Subcommand::Plan(Plan::Restart(plan))) => answer(maintenance::plan_restart(config, plan).await),
         Some(Subcommand::Plan(Plan::Rebalance(plan))) => answer(Ok(plan_rebalance(config, plan).await)),
@@ -173,6 +193,7 @@ fn check_recorded(
     sources: &Sources,
     config: Result<Config, ConfigErrors>,
 ) -> ExitCode {
+    let web = config.as_ref().map(|config| config.web.clone()).unwrap_or_default();
     let setup = match config {
         Ok(config) => {
             config.clusters.first().map(|cluster| poll::analysis_settings(cluster, config.poll.interval))
@@ -183,14 +204,16 @@ fn check_recorded(
     let setup = setup
         .unwrap_or_else(|| AnalysisSettings { cluster: "default".into(), ..AnalysisSettings::default() });
     match run::check::check_captures(&setup, &check.from) {
-        Ok(result) => report(&Vec::from_iter(result), check.format),
+        Ok(result) => report(&Vec::from_iter(result), check, &web),
         Err(error) => fail(error, INVALID),
     }
 }
 
-fn report(results: &[PollResult], format: ReportFormat) -> ExitCode {
-    let text = match format {
-        ReportFormat::Text => check_report::render_text(results.iter()),
+fn report(results: &[PollResult], check: &CheckArguments, web: &config::Web) -> ExitCode {
+    let text = match check.format {
+        ReportFormat::Text => {
+            run::check::choose_text_options(web, check.from.is_empty()).render(results.iter())
+        }
         ReportFormat::Json => format!("{:#}\n", check_report::render_json(results.iter())),
     };
     let verdict = check_report::worst_verdict(results.iter().map(check_report::compute_verdict));

@@ -3,6 +3,7 @@
 //! one returns a `Result`.
 
 mod cache;
+mod client_list;
 mod cluster_info;
 mod cluster_links;
 mod cluster_nodes;
@@ -11,10 +12,12 @@ mod hot_keys;
 mod info;
 mod latency_latest;
 mod scalars;
+mod server_kind;
 mod slot_migrations;
 mod slot_stats;
 
 pub use cache::ParseCache;
+pub use client_list::parse_redirected_clients;
 use slot_migrations::{REDIS, VALKEY, parse_log};
 pub use slot_stats::parse_slot_stats;
 
@@ -203,7 +206,7 @@ fn find_query_result(replies: &Replies, snapshot: &NodeSnapshot) -> Result<(), Q
     for (command, error) in required {
         match error {
             None => {}
-            Some(CommandError::Failed(error)) => return Err(error.clone()),
+            Some(CommandError::Failed(error)) => return Err(server_kind::explain_error(error, snapshot)),
             Some(error) => return Err(QueryError::Protocol(format!("{command}: {error}"))),
         }
     }

@@ -12,6 +12,7 @@ mod endpoint_names;
 mod key_counts;
 mod nodes;
 mod other_clusters;
+mod redirected_clients;
 mod seeds;
 mod slot_statistics;
 
@@ -37,6 +38,7 @@ use endpoint_names::EndpointNames;
 use key_counts::KeyCounter;
 use nodes::{Nodes, run_for_nodes};
 pub use other_clusters::OtherClusters;
+use redirected_clients::ClientListReader;
 use seeds::Seeds;
 use slot_statistics::{HotSlotReader, StatisticsByNode};
 
@@ -67,6 +69,7 @@ pub struct Poller {
     key_counter: KeyCounter,
     endpoint_names: EndpointNames,
     hot_slot_reader: HotSlotReader,
+    client_list_reader: ClientListReader,
 }
 
 impl Poller {
@@ -99,6 +102,7 @@ impl Poller {
                 Arc::clone(&connector),
                 partial_counts,
             ),
+            client_list_reader: ClientListReader::default(),
             hot_slot_reader: HotSlotReader::new(poll_settings.slow_interval, connector),
         }
     }
@@ -167,12 +171,13 @@ impl Poller {
         #[cfg(debug_assertions)]
         crate::fault_injection::panic_on_request(&self.settings.cluster, previous.is_some());
         self.hot_slot_reader.collect_results(&mut self.history.hot_slots);
-
+        self.client_list_reader.collect_results(&mut self.history);
         self.endpoint_names.collect_results(&mut self.history.resolved_names);
         let result = poll_result::analyze_snapshots(&self.settings, snapshots, &mut self.history);
 
         self.context.other_clusters.set_ids(&result.cluster, &result.view);
         self.hot_slot_reader.read_busy_nodes(&result, &mut self.schedule, &mut self.history.hot_slots);
+        self.client_list_reader.read_old_primaries(&result, &self.nodes.connector);
         self.endpoint_names.resolve(
             &result.view,
             &mut self.history.resolved_names,
@@ -263,6 +268,15 @@ impl Poller {
     /// The first node that did not reply, with the reason.
     pub async fn query_slot_statistics(&self, view: &ClusterView) -> Result<StatisticsByNode, String> {
         slot_statistics::read_primaries(view, &self.nodes.connector).await
+    }
+
+    /// Polls a last time, and adds notes that name the clients which replicas redirect. For callers that run too briefly to observe
+    /// a failover.
+    pub async fn poll_and_name_clients(&mut self) -> PollResult {
+        let mut result = self.poll().await;
+        let notes = redirected_clients::note_clients(&result, &self.nodes.connector).await;
+        result.notes.extend(notes);
+        result
     }
 
     /// Counts all keys of every primary that is due, for callers that poll only once more. The next poll reports which

@@ -17,6 +17,7 @@ mod key_count;
 mod last_replies;
 mod node_client;
 mod password_command;
+mod protocol_detection;
 mod refused_pings;
 mod reply_reader;
 mod request;

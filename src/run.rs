@@ -1,5 +1,5 @@
 //! Runs the exporter: starts the poll loops and the HTTP server, reloads the configuration, shuts down. The submodules
-//! `capture`, `check`, `healthcheck` and `maintenance` are commands.
+//! `capture`, `check`, `export`, `healthcheck` and `maintenance` are commands.
 
 #![allow(
     clippy::disallowed_methods,
@@ -9,6 +9,7 @@
 pub mod capture;
 pub mod check;
 pub mod exit_code;
+pub mod export;
 pub mod healthcheck;
 mod http_client;
 pub mod maintenance;
@@ -60,6 +61,7 @@ pub async fn run(config: &Config, sources: &Sources, log: LogControl) -> anyhow:
     let mut hangups = signal(SignalKind::hangup())?;
     let access = config.web.config_file.as_deref().map(AccessControl::open).transpose()?;
     let listeners = listen(config)?;
+    log_warnings(config);
 
     let names = config.clusters.iter().map(|cluster| Arc::clone(&cluster.name));
     let exporter_metrics = Arc::new(ExporterMetrics::new(names, now()));
@@ -80,7 +82,7 @@ pub async fn run(config: &Config, sources: &Sources, log: LogControl) -> anyhow:
                 _ = hangups.recv() => None,
             };
             systemd.notify_reloading();
-            let result = running.reload(config::load(sources)).await;
+            let result = running.reload(load_in_background(sources.clone()).await).await;
             systemd.notify_reloaded();
             // The sender of the request may no longer be waiting for the result.
             drop(reply.map(|reply| reply.send(result)));
@@ -99,6 +101,18 @@ pub async fn run(config: &Config, sources: &Sources, log: LogControl) -> anyhow:
     tokio::join!(running.poll_loops.stop(), running.web_server.stop());
     tracing::info!(event = log_message::STOPPED, "stopped");
     Ok(())
+}
+
+/// Reads the configuration on another thread, so that a large file or a slow disk delays neither polls nor scrapes.
+async fn load_in_background(sources: Sources) -> Result<Config, ConfigErrors> {
+    let loaded = tokio::task::spawn_blocking(move || config::load(&sources)).await;
+    loaded.unwrap_or_else(|_| Err(ConfigErrors(vec!["reading the configuration panicked".to_owned()])))
+}
+
+fn log_warnings(config: &Config) {
+    for warning in &config.warnings {
+        tracing::warn!(event = log_message::CONFIG_WARNING, "{warning}");
+    }
 }
 
 /// Listens on all configured addresses.
@@ -123,6 +137,7 @@ impl RunningExporter {
         })?;
         self.clusters.store(Arc::new(self.poll_loops.apply(&config).await));
         self.log.apply(&config.log);
+        log_warnings(&config);
         let unchanged = self.web_server.apply(&config.web);
         self.exporter_metrics.reload.record(true, now());
         self.exporter_metrics.restart_required.store(!unchanged.is_empty(), Relaxed);

@@ -9,6 +9,7 @@ mod node_tables;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::time::Duration;
 
 use crate::commands::{CommandId, Frequency, Need};
 use crate::config::{Cluster, Poll};
@@ -20,6 +21,9 @@ use crate::model::reply::Reply;
 use crate::model::time::MonotonicTime;
 use cluster_links::LastQuery;
 use node_tables::is_large_cluster;
+
+/// Time until an optional command is sent again that the ACL denies. It is long because the server logs every refusal.
+pub(crate) const RETRY_AFTER_REFUSAL: Duration = Duration::from_secs(3600);
 
 /// A setting can cut clients off, so one node is queried for its settings this much more often than all.
 const SAMPLES_PER_SLOW_POLL: u32 = 3;
@@ -43,23 +47,21 @@ impl QueryOptions<'_> {
     /// Whether a command is sent now. `last` is the node's last reply to it on this connection.
     pub fn is_due(&self, id: CommandId, last: Option<&Reply>, cluster: &Cluster) -> bool {
         let row = id.definition();
-        let (is_scheduled, retries_refusal) = match row.frequency {
+        let is_scheduled = match row.frequency {
             _ if !self.tables && CommandId::GROWING_REPLIES.contains(&id) => return false,
             _ if row.need == Need::Required => return true,
-            Frequency::EveryPoll => (true, self.slow),
-            Frequency::SlowInterval => {
-                (self.slow || (self.settings && id == CommandId::ConfigGet), self.slow)
-            }
-            Frequency::OptIn if is_enabled(id, cluster) => (self.slow, self.slow),
-            Frequency::RoundRobin if self.links => (true, true),
+            Frequency::EveryPoll => true,
+            Frequency::SlowInterval => self.slow || (self.settings && id == CommandId::ConfigGet),
+            Frequency::OptIn if is_enabled(id, cluster) => self.slow,
+            Frequency::RoundRobin if self.links => true,
             Frequency::OptIn | Frequency::RoundRobin | Frequency::OnDemand => return false,
         };
         match last {
             None => true,
             Some(Reply::Error { code, text }) if QueryError::is_unsupported_reply(code, text) => false,
             Some(Reply::Error { code, text }) => match QueryError::from_error_reply(code, text) {
-                // Every refusal is logged by the server.
-                QueryError::Denied(_) => retries_refusal,
+                // The connection forgets it after `RETRY_AFTER_REFUSAL`.
+                QueryError::Denied(_) => false,
                 QueryError::Loading(_) | QueryError::Busy(_) => true,
                 _ => is_scheduled,
             },

@@ -8,6 +8,7 @@ mod cluster_page;
 mod events;
 mod findings;
 mod grouping;
+mod headline;
 mod html;
 mod impact;
 pub mod move_plan;

@@ -19,6 +19,5 @@ mod chaos_faults;
 mod common;
 mod managed_services;
 mod paging_chain;
+mod results_page;
 mod soak_run;
-
-use campaign_scenes::{RESULTS_PAGE, version};

@@ -92,6 +92,10 @@ tests:
       - { series: 'rediscluster_alert_text{instance="rce:19121",redis_cluster="orders",check="hostname_unresolved",text="About hostname_unresolved."}', values: 1 stale }
       - { series: 'rediscluster_alert{instance="rce:19121",redis_cluster="orders",check="clients_rejected",priority="P2",severity="warning"}', values: 1 0 }
       - { series: 'rediscluster_alert_text{instance="rce:19121",redis_cluster="orders",check="clients_rejected",text="About clients_rejected."}', values: 1 stale }
+      - { series: 'rediscluster_alert{instance="rce:19121",redis_cluster="orders",check="failover_traffic_missing",priority="P2",severity="warning"}', values: 1 0 }
+      - { series: 'rediscluster_alert_text{instance="rce:19121",redis_cluster="orders",check="failover_traffic_missing",text="About failover_traffic_missing."}', values: 1 stale }
+      - { series: 'rediscluster_alert{instance="rce:19121",redis_cluster="orders",check="full_within_hours",priority="P2",severity="warning"}', values: 1 0 }
+      - { series: 'rediscluster_alert_text{instance="rce:19121",redis_cluster="orders",check="full_within_hours",text="About full_within_hours."}', values: 1 stale }
       - { series: 'rediscluster_alert{instance="rce:19121",redis_cluster="orders",check="fragmentation_elevated",priority="P3",severity="info"}', values: 1 0 }
       - { series: 'rediscluster_alert_text{instance="rce:19121",redis_cluster="orders",check="fragmentation_elevated",text="About fragmentation_elevated."}', values: 1 stale }
       - { series: 'rediscluster_alert{instance="rce:19121",redis_cluster="orders",check="gossip_rate_high",priority="P3",severity="info"}', values: 1 0 }
@@ -124,6 +128,8 @@ tests:
       - { series: 'rediscluster_alert_text{instance="rce:19121",redis_cluster="orders",check="cert_expiring",text="About cert_expiring."}', values: 1 stale }
       - { series: 'rediscluster_alert{instance="rce:19121",redis_cluster="orders",check="nodes_misplaced",priority="P3",severity="info"}', values: 1 0 }
       - { series: 'rediscluster_alert_text{instance="rce:19121",redis_cluster="orders",check="nodes_misplaced",text="About nodes_misplaced."}', values: 1 stale }
+      - { series: 'rediscluster_alert{instance="rce:19121",redis_cluster="orders",check="full_within_days",priority="P3",severity="info"}', values: 1 0 }
+      - { series: 'rediscluster_alert_text{instance="rce:19121",redis_cluster="orders",check="full_within_days",text="About full_within_days."}', values: 1 stale }
     alert_rule_test:
       - { eval_time: 1m, alertname: RedisClusterSlotsUncovered, exp_alerts: [] }
       - { eval_time: 0m, alertname: RedisClusterSlotsUncovered, exp_alerts: [{
@@ -345,6 +351,16 @@ tests:
           exp_labels: { redis_cluster: orders, check: clients_rejected, priority: P2, severity: warning },
           exp_annotations: { summary: "Clients rejected: a node closes their connections or refuses their reads.", description: "orders: About clients_rejected.",
             runbook_url: "http://rce:19121/runbooks/clients_rejected", status_url: "http://rce:19121/clusters/orders" } }] }
+      - { eval_time: 1m, alertname: RedisClusterFailoverTrafficMissing, exp_alerts: [] }
+      - { eval_time: 0m, alertname: RedisClusterFailoverTrafficMissing, exp_alerts: [{
+          exp_labels: { redis_cluster: orders, check: failover_traffic_missing, priority: P2, severity: warning },
+          exp_annotations: { summary: "Traffic missing after a failover: clients do not use the new primary.", description: "orders: About failover_traffic_missing.",
+            runbook_url: "http://rce:19121/runbooks/failover_traffic_missing", status_url: "http://rce:19121/clusters/orders" } }] }
+      - { eval_time: 1m, alertname: RedisClusterFullWithinHours, exp_alerts: [] }
+      - { eval_time: 0m, alertname: RedisClusterFullWithinHours, exp_alerts: [{
+          exp_labels: { redis_cluster: orders, check: full_within_hours, priority: P2, severity: warning },
+          exp_annotations: { summary: "Limit reached within hours: a node will refuse writes or connections.", description: "orders: About full_within_hours.",
+            runbook_url: "http://rce:19121/runbooks/full_within_hours", status_url: "http://rce:19121/clusters/orders" } }] }
       - { eval_time: 1m, alertname: RedisClusterFragmentationElevated, exp_alerts: [] }
       - { eval_time: 0m, alertname: RedisClusterFragmentationElevated, exp_alerts: [{
           exp_labels: { redis_cluster: orders, check: fragmentation_elevated, priority: P3, severity: info },
@@ -425,3 +441,8 @@ tests:
           exp_labels: { redis_cluster: orders, check: nodes_misplaced, priority: P3, severity: info },
           exp_annotations: { summary: "Misplaced nodes: they own no slots, or protect a shard that needs them less than another.", description: "orders: About nodes_misplaced.",
             runbook_url: "http://rce:19121/runbooks/nodes_misplaced", status_url: "http://rce:19121/clusters/orders" } }] }
+      - { eval_time: 1m, alertname: RedisClusterFullWithinDays, exp_alerts: [] }
+      - { eval_time: 0m, alertname: RedisClusterFullWithinDays, exp_alerts: [{
+          exp_labels: { redis_cluster: orders, check: full_within_days, priority: P3, severity: info },
+          exp_annotations: { summary: "Limit reached within days: memory, connections or a replication buffer will not suffice.", description: "orders: About full_within_days.",
+            runbook_url: "http://rce:19121/runbooks/full_within_days", status_url: "http://rce:19121/clusters/orders" } }] }

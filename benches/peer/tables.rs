@@ -31,16 +31,30 @@ pub(crate) fn print(size: &SizeResults) {
 
 /// Prints the comparison with the targets; with `UPDATE=1` also updates the documentation.
 pub(crate) fn report(sizes: &[SizeResults], hang: &HangResults) {
-    let mut text = String::new();
-    for size in sizes {
-        text += &format!("{} nodes:\n\n{}\n", size.nodes, results_table(size).markdown());
-    }
-    let bars = targets_table(sizes, hang);
-    bars.print();
+    targets_table(sizes, hang).print();
     if updates() {
-        publish("peer", text.trim_end());
-        publish("peer, targets", &bars.markdown());
+        publish("peer", &summary_table(sizes).markdown());
     }
+}
+
+fn summary_table(sizes: &[SizeResults]) -> Table {
+    let mut table =
+        Table::new(["nodes", "program", "CPU, ms", "peak RSS, MB", "CPU of a server, ms", "series"]);
+    for size in sizes {
+        for name in ["redis_exporter", "without latency histograms", MeasuredProgram::ThisExporter.name()] {
+            let Some(rounds) = rounds_of(size, |contender| contender.name() == name) else { continue };
+            let cell = |value: fn(&PassCost) -> f64| figure(median(Some(rounds), value));
+            table.row([
+                size.nodes.to_string(),
+                name.to_owned(),
+                cell(|pass| pass.cpu_ms),
+                cell(|pass| pass.peak_mb),
+                cell(|pass| pass.server_cpu_ms),
+                cell(|pass| pass.series),
+            ]);
+        }
+    }
+    table
 }
 
 fn results_table(size: &SizeResults) -> Table {

@@ -16,7 +16,6 @@ pub(crate) fn report(growing: &[SizeResults], many: &[SizeResults], pace: Pace) 
     if updates() {
         publish("scale, nodes", &nodes.markdown());
         publish("scale, clusters", &clusters.markdown());
-        publish("scale, targets", &bars.markdown());
         plots(growing, many, pace);
     }
 }

@@ -1,4 +1,5 @@
-//! Finds out which findings are consequences of others: by the same rule by which Alertmanager inhibits their alerts.
+//! Finds out which findings are consequences of others: by the same rule by which Alertmanager inhibits their alerts, and by
+//! the cause that a finding names itself.
 
 use std::collections::BTreeSet;
 
@@ -29,11 +30,13 @@ pub struct RootCause<'a> {
 }
 
 impl FiringCheck<'_> {
-    /// Whether it explains findings of `effect` in this shard, and is at least as severe.
-    fn explains(&self, effect: &CheckResult, effect_shard: &str) -> bool {
+    /// Whether it explains a finding of `effect` in this shard, and is at least as severe.
+    fn explains(&self, effect: &CheckResult, finding: &Finding, effect_shard: &str) -> bool {
         let check = self.check_result.check;
+        let is_named = finding.caused_by == Some(check.code) && self.shards.contains(effect_shard);
         self.check_result.severity <= effect.severity
-            && self.shards.iter().any(|shard| check.explains_finding(shard, effect.check, effect_shard))
+            && (is_named
+                || self.shards.iter().any(|shard| check.explains_finding(shard, effect.check, effect_shard)))
     }
 
     /// Whether a node of this shard may have the last copy of some keys.
@@ -68,7 +71,7 @@ impl<'a> Causes<'a> {
         let shard = shard_of(finding, self.view);
         for other in &self.firing {
             let guards = !shard.is_empty() && other.guarded_shards.contains(shard);
-            let explains = other.explains(check_result, shard);
+            let explains = other.explains(check_result, finding, shard);
             // The steps of a cause that does not guard the keys could delete them.
             let comes_first = if finding.guards_last_copy { guards && explains } else { guards || explains };
             if comes_first && other.check_result.check.code != check_result.check.code {
@@ -102,9 +105,9 @@ impl<'a> Causes<'a> {
     /// Returns the worst firing check that explains findings of `effect`; `None` if one of its findings has no cause.
     fn find_cause(&self, effect: &FiringCheck<'a>) -> Option<&FiringCheck<'a>> {
         let mut worst = self.firing.len();
-        for shard in &effect.shards {
-            worst =
-                worst.min(self.firing.iter().position(|cause| cause.explains(effect.check_result, shard))?);
+        for finding in effect.check_result.state.findings() {
+            let (shard, mut causes) = (shard_of(finding, self.view), self.firing.iter());
+            worst = worst.min(causes.position(|cause| cause.explains(effect.check_result, finding, shard))?);
         }
         self.firing.get(worst)
     }

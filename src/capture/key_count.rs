@@ -19,7 +19,7 @@ pub(super) fn read(dir: &Path) -> Result<CommandResult<KeyCount>, CaptureError> 
 }
 
 fn parse(text: &str) -> Option<KeyCount> {
-    let (heading, counts) = text.split_once('\n')?;
+    let (heading, counts) = text.split_once(['\r', '\n'])?;
     let keys = heading.strip_prefix("# DBSIZE ")?.split(';').next()?.trim().parse().ok()?;
     let pairs = counts.split_ascii_whitespace().filter_map(|pair| pair.split_once(':'));
     let counts = pairs.filter_map(|(slot, keys)| Some((slot.parse().ok()?, keys.parse().ok()?))).collect();

@@ -145,10 +145,14 @@ fn error_names_the_invalid_file() {
     fs::write(dir.path().join("m1/_meta.json"), "{}").unwrap();
     fs::write(dir.path().join("m1/INFO.resp"), "$9\r\nshort").unwrap();
     let error = read(dir.path()).unwrap_err().to_string();
-    assert!(error.ends_with("m1/INFO.resp: not a complete reply in RESP2, the Redis protocol"), "{error}");
+    assert!(error.ends_with(&format!("m1/INFO.resp: incomplete capture: {NO_RESP}")), "{error}");
     fs::write(dir.path().join("m1/_meta.json"), "{").unwrap();
     let error = read(dir.path()).unwrap_err().to_string();
-    assert!(error.contains("m1/_meta.json: EOF while parsing"), "{error}");
+    assert!(
+        error
+            .contains("m1/_meta.json: incomplete capture: not the JSON that was recorded: EOF while parsing"),
+        "{error}"
+    );
 }
 
 /// The anonymised replies of a node to these commands.

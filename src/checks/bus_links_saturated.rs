@@ -24,7 +24,9 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         snapshot.cluster_info.as_ref().ok()?.lines.unsigned("total_cluster_links_buffer_limit_exceeded")
     });
     // Without CONFIG GET and CLUSTER LINKS, the counter of closed links is all that shows the problem.
-    let is_counter_enough = closed.is_some() && context.lacks_command(node, CommandId::ConfigGet);
+    let is_counter_enough = closed.is_some()
+        && context.lacks_command(node, CommandId::ConfigGet)
+        && !context.has_disabled_config(node);
     let closed = closed.filter(|closed| *closed > 0.0);
     let threshold = limit.unwrap_or(0) as f64 * context.limits.bus_link_buffer_ratio;
     // Before the first reply to CLUSTER LINKS, the memory of all links together may show that no single one can be full.

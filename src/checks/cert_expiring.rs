@@ -13,22 +13,22 @@ pub(super) static CHECK: Check = check! {
     severity: Severity::P3,
     hold: hours(1),
     summary: "Certificate expiring: new TLS connections will fail.",
-    evaluate: evaluate,
+    evaluate: |context| evaluate_within(context, context.limits.certificate_remaining_seconds),
 };
 
 const SERVER: (&str, &str) = ("tls_server_cert_expires_in_seconds", "tls_server_cert_serial");
 const CLIENT: (&str, &str) = ("tls_client_cert_expires_in_seconds", "tls_client_cert_serial");
 
-fn evaluate(context: &Context<'_>) -> CheckState {
-    let nodes = context.replying_nodes().map(|node| evaluate_node(context, node));
-    CheckState::combine(nodes.chain(evaluate_exporter_certificate(context)))
+/// Finds the certificates that expire within `limit` seconds.
+pub(super) fn evaluate_within(context: &Context<'_>, limit: f64) -> CheckState {
+    let nodes = context.replying_nodes().map(|node| evaluate_node(context, node, limit));
+    CheckState::combine(nodes.chain(evaluate_exporter_certificate(context, limit)))
 }
 
 /// Evaluates the exporter's own certificate, as last presented to any node.
-fn evaluate_exporter_certificate(context: &Context<'_>) -> Option<CheckState> {
+fn evaluate_exporter_certificate(context: &Context<'_>, limit: f64) -> Option<CheckState> {
     let end = context.replying_nodes().filter_map(|node| node.snapshot.certificate_expiry.exporter).max()?;
-    let (remaining, limit) =
-        (end.seconds_since(context.view.wall_time()), context.limits.certificate_remaining_seconds);
+    let remaining = end.seconds_since(context.view.wall_time());
     if remaining >= limit {
         return Some(Clear);
     }
@@ -50,7 +50,7 @@ fn describe_expiry(remaining: f64, limit: f64) -> String {
     }
 }
 
-fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
+fn evaluate_node(context: &Context<'_>, node: Node<'_>, limit: f64) -> CheckState {
     let presented =
         node.snapshot.certificate_expiry.server.map(|end| end.seconds_since(context.view.wall_time()));
     let server = presented.or_else(|| reported_remaining_seconds(node, SERVER));
@@ -64,7 +64,6 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         }
         _ => return Clear,
     };
-    let limit = context.limits.certificate_remaining_seconds;
     if remaining >= limit {
         return Clear;
     }

@@ -12,6 +12,7 @@ pub(super) static CHECK: Check = check! {
     hold: minutes(5),
     summary: "Connection limit almost reached: a node will soon reject new clients.",
     evaluate: evaluate,
+    explains: &["full_within_hours", "full_within_days"],
     required_replies: RequiredReplies::Nothing,
     sources: &[Source::Info("connected_clients"), Source::Info("maxclients")],
 };
@@ -45,11 +46,22 @@ fn double_limit(node: &Member, limit: u64) -> SettingChange<'_> {
     SettingChange { node, setting: "maxclients", value: (limit * 2).to_string() }
 }
 
-fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
-    let clients = node.unsigned("connected_clients");
-    let (Some(clients), Some(maxclients)) = (clients, maxclients(node)) else {
-        return Unknown(format!("{node} does not report its connections"));
-    };
+/// The connections of a node.
+pub(super) struct Connections {
+    /// Those that count towards the limit.
+    pub(super) in_use: u64,
+    /// `maxclients` without the reserved ones.
+    pub(super) limit: u64,
+    maxclients: u64,
+    reserved: Option<u64>,
+    clients: u64,
+    replicas: u64,
+    bus: u64,
+}
+
+/// Counts the connections of a node; `None` if it does not report them.
+pub(super) fn count_connections(node: Node<'_>) -> Option<Connections> {
+    let (clients, maxclients) = (node.unsigned("connected_clients")?, maxclients(node)?);
     let reserved = node.snapshot.unsigned_setting("maxclients-reserved").filter(|reserved| *reserved > 0);
     let with_priority = reserved.and_then(|_| node.unsigned("connected_priority_clients"));
     let clients = clients.saturating_sub(with_priority.unwrap_or(0));
@@ -57,6 +69,15 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     let replicas = node.amount("connected_slaves");
     let bus = node.amount("cluster_connections");
     let in_use = clients.saturating_add(replicas).saturating_add(bus);
+    Some(Connections { in_use, limit, maxclients, reserved, clients, replicas, bus })
+}
+
+fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
+    let Some(Connections { in_use, limit, maxclients, reserved, clients, replicas, bus }) =
+        count_connections(node)
+    else {
+        return Unknown(format!("{node} does not report its connections"));
+    };
     let (share, allowed) = (in_use as f64 / limit as f64, context.limits.clients_ratio);
     let rejected = context.rate_since_last_poll(node, "rejected_connections");
     let is_near = share > allowed;

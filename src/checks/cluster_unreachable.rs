@@ -3,13 +3,10 @@
 //!
 //! Nodes that reply but form no cluster are reported by `cluster_not_formed`. A node that replies to some commands and
 //! refuses others (ACL, renamed command, no cluster mode) is reachable: `view_incomplete` reports it and does not page. So
-//! are nodes that reject the exporter's login, unless most nodes do not reply at all: then the cluster is down for its
-//! clients, too.
-
-use std::net::IpAddr;
+//! are nodes that reject the exporter's login or whose certificate it does not trust, and seeds where something else replies,
+//! unless most do not reply at all: then the cluster is down for its clients, too.
 
 use crate::checks::prelude::*;
-use crate::model::address::Target;
 use crate::model::errors::QueryError;
 
 pub(super) static CHECK: Check = check! {
@@ -30,6 +27,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     if context.view.snapshots().any(has_any_reply)
         || seeds.any(|seed| matches!(seed.error, QueryError::Denied(_) | QueryError::Unsupported(_)))
         || context.is_locked_out()
+        || context.has_wrong_seeds()
     {
         return Clear;
     }
@@ -53,20 +51,26 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     let errors = errors.iter().map(|(_, error)| *error);
     let by_situation = group_by(errors.clone(), |error| find_situation(error));
     let error = errors.max_by_key(|error| by_situation[find_situation(error)].len());
-    let situation = error.map_or("no_connection", find_situation);
+    let situation = match error.map_or("no_connection", find_situation) {
+        "no_connection" if context.view.members.is_empty() => "no_seed_replies",
+        situation => situation,
+    };
     let reason = error.filter(|_| situation != "no_connection").map(|error| {
         let text = error.to_string();
         format!(" ({})", text.trim_end_matches('.'))
     });
-    let summary =
-        format!("Cluster unreachable: none of {known} known nodes replies{}.", reason.unwrap_or_default());
+    let cause =
+        if situation == "no_seed_replies" { " Host or port is wrong, or the servers are down." } else { "" };
+    let summary = format!(
+        "Cluster unreachable: none of {known} known nodes replies{}.{cause}",
+        reason.unwrap_or_default()
+    );
     let members = context.view.members.iter().filter_map(|member| member.target.as_ref());
     let servers = members.chain(context.view.failed_seeds.iter().map(|seed| &seed.target));
     let finding = Finding { summary, ..finding }
         .in_situation(situation)
         .with_optional_evidence("advice", error.and_then(QueryError::advice))
-        .with_servers("SERVER", servers.clone().take(3).cloned().collect())
-        .with_word("ALTERNATIVE_NAMES", list_alternative_names(servers));
+        .with_servers("SERVER", servers.take(3).cloned().collect());
     finding.into()
 }
 
@@ -79,7 +83,6 @@ fn is_replaced_by_single_node(view: &ClusterView, member: &Member) -> bool {
 fn find_situation(error: &QueryError) -> &'static str {
     match error {
         QueryError::Loading(_) => "loading",
-        QueryError::Tls(text) if text.contains("CaUsedAsEndEntity") => "authority_as_certificate",
         QueryError::Tls(_) => "certificate_rejected",
         QueryError::Rejected(_) => "connections_rejected",
         QueryError::Resolve { .. }
@@ -99,15 +102,6 @@ fn add_former_slots(finding: Finding, members: &[&Member]) -> Finding {
         .with_words("LIST_SLOTS", slots.collect())
         .with_nodes("GUIDE", primaries.first().copied())
         .with_nodes("PRIMARY", primaries)
-}
-
-/// The addresses of these servers as subject alternative names of a certificate.
-fn list_alternative_names<'a>(servers: impl Iterator<Item = &'a Target>) -> String {
-    let names = servers.filter_map(Target::host).map(|host| {
-        let kind = if host.parse::<IpAddr>().is_ok() { "IP" } else { "DNS" };
-        format!("{kind}:{host}")
-    });
-    quote_for_shell(&names.sorted().dedup().join(",")).into_owned()
 }
 
 fn has_any_reply(snapshot: &NodeSnapshot) -> bool {

@@ -8,12 +8,10 @@
 //! OOM, MISCONF and NOREPLICAS refuse writes, which only primaries with slots accept. MISCONF also refuses PINGs, which are no
 //! commands of clients, whoever sends them: exporters, liveness probes and connection pools do. They are subtracted.
 
-mod refused_pings;
-
 mod cluster_state;
 
+use crate::checks::context::REFUSALS;
 use crate::checks::prelude::*;
-use refused_pings::subtract_pings;
 
 pub(super) static CHECK: Check = check! {
     code: "commands_refused",
@@ -23,14 +21,6 @@ pub(super) static CHECK: Check = check! {
     evaluate: evaluate,
     sources: &[Source::Info("total_error_replies")],
 };
-
-/// Error, INFO field with its count, the situation in the runbook, and whether only writes get the error.
-const ERRORS: [(&str, &str, &str, bool); 4] = [
-    ("CLUSTERDOWN", "errorstat_CLUSTERDOWN", "slots_have_no_live_owner", false),
-    ("OOM", "errorstat_OOM", "memory_is_full", true),
-    ("MISCONF", "errorstat_MISCONF", "saving_fails", true),
-    ("NOREPLICAS", "errorstat_NOREPLICAS", "replicas_are_missing", true),
-];
 
 fn evaluate(context: &Context<'_>) -> CheckState {
     let mut findings = cluster_state::find_refusing_primaries(context);
@@ -52,13 +42,12 @@ fn evaluate(context: &Context<'_>) -> CheckState {
 
 fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     let mut refused = Vec::new();
-    for (kind, field, situation, _) in ERRORS.into_iter().filter(|row| node.member.owns_slots() || !row.3) {
-        let Some((count, span)) = context.new_errors(node, field) else {
+    for (kind, field, situation, _) in REFUSALS.into_iter().filter(|row| node.member.owns_slots() || !row.3) {
+        let Some(rate) = context.rate_of_refusals(node, field) else {
             return Unknown(format!("error counts of {node} cannot be compared with an earlier poll"));
         };
-        let count = if kind == "MISCONF" { subtract_pings(context, node, count) } else { count };
-        if count > 0 {
-            refused.push((kind, count as f64 / span, situation));
+        if rate > 0.0 {
+            refused.push((kind, rate, situation));
         }
     }
     if refused.is_empty() {
@@ -74,7 +63,8 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     let situation = refused.first().map_or("", |(_, _, situation)| situation);
     // No setting lets it accept writes that its AOF does not take.
     let stops_writes = node.text("aof_last_write_status") != Some("err");
-    Finding::new(subject, summary)
+    let caused_by = matches!(refused[..], [("OOM", ..)]).then_some("memory_exhaustion");
+    Finding { caused_by, ..Finding::new(subject, summary) }
         .in_situation(situation)
         .with_nodes("NODE", [node.member])
         .with_nodes("STOPPING", stops_writes.then_some(node.member))

@@ -22,7 +22,7 @@ pub(super) static CHECK: Check = check! {
     severity: Severity::P2,
     hold: minutes(10),
     summary: "Configuration drift: nodes differ in a safety setting, so a failover may change behaviour.",
-    evaluate: evaluate,
+    evaluate: |context| evaluate(context).or_unknown(context.find_disabled_config()),
     sources: &[Source::Command(CommandId::ConfigGet)],
 };
 

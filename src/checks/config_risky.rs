@@ -33,7 +33,7 @@ pub(super) static CHECK: Check = check! {
     severity: Severity::P3,
     hold: minutes(10),
     summary: "Risky settings: a failure will cost more time or data than necessary.",
-    evaluate: evaluate,
+    evaluate: |context| evaluate(context).or_unknown(context.find_disabled_config()),
     sources: &[Source::Command(CommandId::ConfigGet)],
 };
 

@@ -14,6 +14,8 @@ mod outdated_addresses;
 mod promotion;
 mod redis_cli;
 mod redundancy;
+mod refused_commands;
+mod refused_pings;
 mod refusing_primaries;
 mod replication_buffers;
 pub(super) mod setting_change;
@@ -26,11 +28,12 @@ use std::time::Duration;
 use crate::checks::prelude::*;
 use crate::commands::CommandId;
 use crate::model::check_limits::{Expect, Limits};
-use crate::model::errors::QueryError;
+use crate::model::errors::{CommandError, QueryError};
 use crate::model::history_summary::{Counter, HistorySummary, ReplicationLag};
 use crate::model::info::Number;
 use crate::model::node_snapshot::ConnectedReplica;
 use crate::model::previous_poll::PreviousPoll;
+use crate::model::service::SELF_HOSTED;
 use crate::model::time::MonotonicTime;
 
 pub(super) use hosts::Host;
@@ -40,6 +43,7 @@ pub(in crate::checks) use promotion::{Candidates, describe_incompatible_versions
 pub(crate) use promotion::{Promotion, PromotionBlocker, link_down_reason};
 pub(crate) use redundancy::DOMAINS;
 pub use redundancy::Redundancy;
+pub(super) use refused_commands::REFUSALS;
 pub(super) use refusing_primaries::{REJOIN_SECONDS, allows_reads, join_refused_slots, reports_fail};
 pub(super) use wrong_address::WrongAddress;
 
@@ -211,6 +215,14 @@ impl<'a> Context<'a> {
             || self.view.failed_seeds.iter().any(|seed| seed.error.is_login_failure())
     }
 
+    /// Whether no node is known because something else replies at the seeds. If most of them do not reply at all, the cluster may
+    /// be down.
+    pub(super) fn has_wrong_seeds(&self) -> bool {
+        let seeds = &self.view.failed_seeds;
+        let wrong = seeds.iter().filter(|seed| seed.error.describe_wrong_server().is_some()).count();
+        wrong > 0 && wrong * 2 >= seeds.len()
+    }
+
     /// The result of a check whose findings need no majority: firing if there are any; clear only if a majority of the
     /// voting primaries replied, else unknown.
     pub(super) fn clear_only_with_majority(&self, findings: impl IntoIterator<Item = Finding>) -> CheckState {
@@ -236,6 +248,20 @@ impl<'a> Context<'a> {
         let is_denied = snapshot.denied_commands.iter().any(|denied| denied.command == name);
         snapshot.executed_commands.iter().any(|sent| sent.command == name && sent.succeeded.is_none())
             || (!self.view.facts.can_grant_rights && is_denied)
+    }
+
+    /// Whether CONFIG is disabled on a node whose operator could enable it.
+    pub(super) fn has_disabled_config(&self, node: Node<'_>) -> bool {
+        let facts = &self.view.facts;
+        matches!(node.snapshot.settings, Err(CommandError::Unsupported))
+            && facts.can_grant_rights
+            && facts.service.name == SELF_HOSTED.name
+    }
+
+    /// Why a check of all settings cannot be clear; `None` if no node has disabled CONFIG.
+    pub(super) fn find_disabled_config(&self) -> Option<String> {
+        let node = self.replying_nodes().find(|node| self.has_disabled_config(*node))?;
+        Some(format!("CONFIG is disabled or renamed on {node}, so only the few settings in INFO are known"))
     }
 
     /// The nodes that report their settings. Those that have no CONFIG GET report a few of them in INFO, and there are no more

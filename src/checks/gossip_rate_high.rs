@@ -4,7 +4,7 @@
 //! With N nodes and a node timeout of T seconds, a node sends at most 2·(1 + 2(N−1)/T) messages per second; a healthy
 //! cluster sends 0.4 to 0.8 of that. Messages that applications publish do not count. The evidence lists them separately,
 //! and also the types that show instability: fail, failover authorisations, updates. Rates cover the last minute, since an
-//! election or a MEET causes a short burst.
+//! election or a MEET causes a short burst. Nodes in a reshard are not evaluated: each moved slot is announced to all peers.
 
 use crate::checks::prelude::*;
 use crate::model::history_summary::Counter;
@@ -18,6 +18,18 @@ pub(super) static CHECK: Check = check! {
     sources: &[Source::Gossip],
 };
 
+/// Seconds that a rate covers at most, without the time between two polls.
+const RATE_SECONDS: f64 = 65.0;
+
+/// Whether a node gave or received slots in the time that its rate covers.
+fn has_moved_slots(context: &Context<'_>, node: Node<'_>) -> bool {
+    let window = RATE_SECONDS + context.interval.as_secs_f64();
+    context.history.reshards.iter().any(|reshard| {
+        context.view.polled_at.seconds_since(reshard.progressed_at) <= window
+            && reshard.involves(&node.member.label)
+    })
+}
+
 fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     let Some(rate) = context.rate_of_last_minute(node, Counter::GossipMessages) else {
         return Unknown(format!(
@@ -30,6 +42,9 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     let limit = (bound * limits.gossip_factor).min(limits.gossip_messages_per_second.max(bound));
     if rate <= limit {
         return Clear;
+    }
+    if has_moved_slots(context, node) {
+        return Unknown(format!("{node} takes part in a reshard, which may explain its bus messages"));
     }
     if context.view.known_node_timeout().is_none() && rate <= limits.gossip_messages_per_second {
         return Unknown(format!(

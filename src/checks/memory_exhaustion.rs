@@ -21,7 +21,7 @@ pub(super) static CHECK: Check = check! {
     hold: minutes(5),
     summary: "Memory almost full: a node will soon refuse writes or be killed.",
     evaluate: evaluate,
-    explains: &["eviction_pressure"],
+    explains: &["eviction_pressure", "full_within_hours", "full_within_days"],
     sources: &[Source::Info("used_memory"), Source::Info("total_system_memory")],
 };
 
@@ -64,9 +64,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         return Unknown(format!("{node} does not report its memory"));
     };
     let evictable = evictable_share(node, policy);
-    let buffers =
-        BUFFERS.iter().filter_map(|field| node.unsigned(field)).fold(0, u64::saturating_add).min(used);
-    let keys_to_keep = (used - buffers) as f64 * (1.0 - evictable);
+    let (buffers, keys_to_keep) = measure_kept_memory(node, used, evictable);
     let (share, allowed) = (used as f64 / limit as f64, context.limits.memory_used_ratio);
     if (buffers as f64 + keys_to_keep) / limit as f64 <= allowed {
         return Clear;
@@ -86,10 +84,12 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     };
     let client_buffers =
         node.unsigned(CLIENT_BUFFERS).filter(|size| *size as f64 > limit as f64 * LARGE_CLIENT_BUFFERS);
+    let state = match context.rate_of_refusals(node, "errorstat_OOM").filter(|rate| *rate > 0.0) {
+        Some(rate) => format!("{node} is out of memory and refuses {rate:.1} writes/s: it"),
+        None => format!("Memory {:.0} % full, more than {:.0} %: {node}", share * 100.0, allowed * 100.0),
+    };
     let summary = format!(
-        "Memory {:.0} % full, more than {:.0} %: {node} uses {} of its maxmemory of {}. {eviction}.",
-        share * 100.0,
-        allowed * 100.0,
+        "{state} uses {} of its maxmemory of {}. {eviction}.",
         format_bytes(used),
         format_bytes(limit)
     );
@@ -164,8 +164,19 @@ fn possible_growth(node: Node<'_>) -> Option<u64> {
     Some(node.maxmemory()?.saturating_sub(node.counted_memory()?))
 }
 
+/// Bytes of buffers and scripts.
+pub(super) fn sum_buffers(node: Node<'_>) -> u64 {
+    BUFFERS.iter().filter_map(|field| node.unsigned(field)).fold(0, u64::saturating_add)
+}
+
+/// The bytes of `used` that eviction cannot free: buffers, and keys.
+pub(super) fn measure_kept_memory(node: Node<'_>, used: u64, evictable: f64) -> (u64, f64) {
+    let buffers = sum_buffers(node).min(used);
+    (buffers, (used - buffers) as f64 * (1.0 - evictable))
+}
+
 /// Share of its keys that a node can evict. That is also about their share of the memory.
-fn evictable_share(node: Node<'_>, policy: &str) -> f64 {
+pub(super) fn evictable_share(node: Node<'_>, policy: &str) -> f64 {
     let (keys, with_ttl) = node.snapshot.count_keys().unwrap_or_default();
     match policy {
         "noeviction" => 0.0,

@@ -100,9 +100,13 @@ fn find_confirmed<T: Ord + Clone>(
 fn build_finding(context: &Context<'_>, ends: SourceAndTarget, stalled: &[StalledSlots]) -> Finding {
     let (source, target) = (context.end_label(ends.0), context.end_label(ends.1));
     let slots = SlotSet::union_of(stalled.iter().map(|part| &part.slots));
-    let words = stalled.iter().map(StalledSlots::describe).join("; ");
+    let words = match stalled {
+        [only] => only.description.clone(),
+        _ => stalled.iter().map(StalledSlots::describe).join("; "),
+    };
     let known_slots = slots.non_empty();
-    let moved = known_slots.as_ref().map_or_else(String::new, |slots| format!("slots {slots} "));
+    let noun = if known_slots.as_ref().is_some_and(|slots| slots.len() == 1) { "slot" } else { "slots" };
+    let moved = known_slots.as_ref().map_or_else(String::new, |slots| format!("{noun} {slots} "));
     let subject = Subject { slots: known_slots.clone(), ..Subject::nodes([&source, &target]) };
     let summary = format!("Slot migration stalled: {moved}from {source} to {target}: {words}.");
     let [at_source, at_target] = [ends.0, ends.1].map(|end| context.view.count_keys_at(end?, &slots));

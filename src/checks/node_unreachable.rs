@@ -6,6 +6,7 @@
 //! commands (`view_incomplete`). A node that is loading does reply. A node that died is flagged as PFAIL after its node
 //! timeout and as FAIL soon after, within the hold.
 
+use super::internal_addresses::{InternalAddresses, is_connect_failure};
 use crate::checks::prelude::*;
 use crate::model::errors::QueryError;
 
@@ -18,8 +19,26 @@ pub(super) static CHECK: Check = check! {
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {
-    let members = context.view.members.iter();
-    CheckState::from_findings(members.filter_map(|member| evaluate_member(context, member)))
+    let internal = InternalAddresses::find(context).filter(|internal| internal.concerns_all);
+    let (mut findings, mut hidden) = (Vec::new(), Vec::new());
+    for member in &context.view.members {
+        let Some(finding) = evaluate_member(context, member) else { continue };
+        let is_alive = member.flagged_by == 0 && finding.situation == "no_connection";
+        if internal.is_some() && is_alive && member.query_error().is_some_and(is_connect_failure) {
+            hidden.push(member);
+        } else {
+            findings.push(finding);
+        }
+    }
+    if let (Some(internal), Some(first)) = (internal, hidden.first()) {
+        let summary = format!(
+            "Internal addresses: {} nodes announce addresses such as {first} that the exporter cannot connect to, as in Docker \
+             or behind NAT. Their peers see them alive: the exporter needs an address_map.",
+            hidden.len()
+        );
+        findings.insert(0, internal.describe(Finding::new(Subject::nodes(&hidden), summary)));
+    }
+    CheckState::from_findings(findings)
 }
 
 fn evaluate_member(context: &Context<'_>, member: &Member) -> Option<Finding> {

@@ -1,10 +1,9 @@
 //! Notes on a poll: information for the reader that is no problem of the cluster.
 
+use super::internal_addresses::InternalAddresses;
 use super::missing_rights::MissingRights;
 use crate::checks::prelude::*;
 use crate::commands::Need;
-use crate::model::address::{Address, Target};
-use crate::model::errors::QueryError;
 use crate::model::note::Note;
 
 /// All notes on one poll.
@@ -32,45 +31,17 @@ fn note_failing_seeds(context: &Context<'_>) -> Option<Note> {
     (!advice.is_empty()).then_some(Note { code: "seeds_failing", content, shell_commands: Vec::new() })
 }
 
-/// A node replies at another address than it announces, and replication works: only the exporter is outside of the nodes'
-/// network, as with ports that Docker publishes.
+/// The exporter is outside of the nodes' network.
 fn note_outside(context: &Context<'_>) -> Option<Note> {
-    let members = &context.view.members;
-    let reached =
-        members.iter().find(|node| node.announced_address_error.is_some() && is_replicating(node))?;
-    let Target::Tcp(outside) = reached.replies_at()? else { return None };
-    let ports: BTreeSet<_> =
-        members.iter().filter_map(|node| Some(node.announced_address.as_ref()?.port)).collect();
-    let keeps_ports =
-        ports.len() == members.len() && outside.port == reached.announced_address.as_ref()?.port;
-    let mut entries = Vec::new();
-    for node in members {
-        let Some(inside) = &node.announced_address else { continue };
-        let target = match node.query_error() {
-            None if node.announced_address_error.is_some() => node.replies_at()?.to_string(),
-            Some(QueryError::Connect(_) | QueryError::Timeout { .. }) if keeps_ports => {
-                Address::new(&outside.host, inside.port).to_string()
-            }
-            Some(QueryError::Connect(_) | QueryError::Timeout { .. }) => {
-                format!("{}:PUBLISHED_PORT", outside.host)
-            }
-            _ => continue,
-        };
-        entries.push(format!("{:?}: {target:?}", inside.to_string()));
-    }
     let summary = format!(
-        "the nodes reach each other at addresses that the exporter does not reach; add to its cluster: address_map: {{{}}}",
-        entries.join(", ")
+        "the nodes reach each other at addresses that the exporter does not reach; add to its cluster: {}",
+        InternalAddresses::find(context)?.address_map
     );
     Some(Note {
         code: "exporter_outside",
         content: Finding::new(Subject::cluster(), summary),
         shell_commands: Vec::new(),
     })
-}
-
-fn is_replicating(node: &Member) -> bool {
-    node.is_link_up() || node.replication().is_some_and(|own| !own.replicas.is_empty())
 }
 
 /// Nodes refuse optional commands to the exporter.

@@ -50,25 +50,37 @@ fn evaluate_replica(context: &Context<'_>, replica: &Member, lag: Option<Replica
     }
 }
 
+/// A finding with the parts that both checks of the lag have in common. `ending` follows the first sentence of its summary.
+pub(super) fn start_finding(
+    context: &Context<'_>,
+    replica: &Member,
+    lag: ReplicationLag,
+    ending: &str,
+) -> Finding {
+    let (state, situation) = match lag.source {
+        LagSource::ReplicaOffset => ("lags", "slow_replica"),
+        LagSource::LastKnownOffset => ("does not reply and lags up to", "replica_does_not_reply"),
+    };
+    let primary = context.end_label(replica.primary);
+    let summary = format!("Replica {replica} {state} {lag} behind its primary {primary}. {ending}");
+    Finding::new(Subject::node(replica), summary)
+        .in_situation(situation)
+        .with_nodes("PRIMARY", context.view.primary_of(replica))
+        .with_evidence("lag", Bytes(lag.bytes))
+        .with_optional_evidence("behind_is_minimum", lag.is_older.then_some(true))
+}
+
 fn build_finding(context: &Context<'_>, replica: &Member, lag: ReplicationLag, limit: u64) -> Finding {
     let primary = context.view.primary_of(replica);
-    let (basis, at_most) = match lag.source {
-        LagSource::ReplicaOffset => ("its own offset", ""),
-        LagSource::LastKnownOffset => ("what it last acknowledged", "at most "),
+    let basis = match lag.source {
+        LagSource::ReplicaOffset => "its own offset",
+        LagSource::LastKnownOffset => "what it last acknowledged",
     };
-    // On the first poll it is not known when the primary was at the replica's offset.
-    let behind = (lag.seconds > 0.0).then_some(lag.seconds);
-    let age = behind.map(|behind| format!(" ({})", format_seconds(behind))).unwrap_or_default();
-    let summary = format!(
-        "Replication lag of {at_most}{}{age} on {replica}, more than {}.",
-        format_bytes(lag.bytes),
-        format_bytes(limit)
-    );
     // From Valkey 9.2 on, a primary can slow down writes while a replica is behind.
     let throttling = primary.and_then(|primary| primary.setting("repl-throttling-enabled"));
-    Finding::new(Subject::node(replica), summary)
-        .with_evidence("lag", Bytes(lag.bytes))
-        .with_optional_evidence("behind", behind.map(Seconds))
+    start_finding(context, replica, lag, &format!("The limit is {}.", format_bytes(limit)))
+        // On the first poll it is not known when the primary was at the replica's offset.
+        .with_optional_evidence("behind", (lag.seconds > 0.0).then_some(Seconds(lag.seconds)))
         .with_evidence("limit", Bytes(limit))
         .with_evidence("basis", basis)
         .with_optional_evidence("primary", primary.map(|primary| &primary.label))

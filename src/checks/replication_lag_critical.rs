@@ -11,7 +11,7 @@
 //! anything for some seconds while its primary still sends to it. It is compared with the limit in bytes only.
 
 use super::context::setting_change::with_changes;
-use super::replication_lag::evaluate_lags;
+use super::replication_lag::{evaluate_lags, start_finding};
 use super::source::REPLICATION_OFFSETS;
 use crate::checks::prelude::*;
 use crate::model::history_summary::{LagSource, ReplicationLag};
@@ -62,14 +62,9 @@ fn evaluate_replica(context: &Context<'_>, replica: &Member, lag: Option<Replica
     if exceeded.is_empty() {
         return Clear;
     }
-    let summary = format!(
-        "Replication lag of {} ({}) on {replica}, more than {}. If the link breaks, it needs a full sync.",
-        format_bytes(lag.bytes),
-        format_seconds(lag.seconds),
-        exceeded.join(", ")
-    );
-    let finding = Finding::new(Subject::node(replica), summary)
-        .with_evidence("lag", Bytes(lag.bytes))
+    let ending =
+        format!("That is more than {}: if the link breaks, it needs a full sync.", exceeded.join(", "));
+    let finding = start_finding(context, replica, lag, &ending)
         .with_evidence("behind", Seconds(lag.seconds))
         .with_evidence("limit", Bytes(absolute))
         .with_optional_evidence("backlog_size", backlog.map(|(size, _)| Bytes(size)))
@@ -82,7 +77,7 @@ fn evaluate_replica(context: &Context<'_>, replica: &Member, lag: Option<Replica
         None => Vec::new(),
     };
     if changes.is_empty() {
-        return finding.in_situation("slow_replica").into();
+        return finding.into();
     }
     with_changes(finding, &changes).in_situation("buffers_too_small").into()
 }

@@ -14,7 +14,7 @@ mod unassigned;
 
 use crate::checks::prelude::*;
 use crate::model::errors::QueryError;
-use crate::model::impact::Effect;
+use crate::model::impact::{Effect, format_percent};
 use crate::model::slots::SLOT_COUNT;
 
 pub(super) static CHECK: Check = check! {
@@ -35,6 +35,9 @@ pub(super) static CHECK: Check = check! {
     ],
     required_replies: RequiredReplies::Majority,
 };
+
+/// Why more commands fail than those on the uncovered slots.
+const ALL_REFUSED: &str = "100 % of commands fail because of cluster-require-full-coverage";
 
 fn evaluate(context: &Context<'_>) -> CheckState {
     if context.has_dissolved() {
@@ -92,7 +95,10 @@ fn start_finding(
     let refusing = context.view.members.iter().find(|member| {
         member.is_up() && !member.slots.is_disjoint(&failing) && member.slots.is_disjoint(slots)
     });
-    let summary = format!("{count} {noun} uncovered ({:.1} %), {slots}: {why}.", share * 100.0);
+    let mut summary = format!("{count} {noun} uncovered ({:.1} %), {slots}: {why}.", share * 100.0);
+    if is_all_refused(context, slots) {
+        summary += &format!(" {ALL_REFUSED}.");
+    }
     Finding::new(subject, summary)
         .with_impact(context.impact(Effect::CommandsFail, &failing))
         .with_nodes("REFUSING", refusing)
@@ -103,29 +109,53 @@ fn start_finding(
 }
 
 fn build_finding(context: &Context<'_>, reason: &'static str, slots: &SlotSet, owner: &Member) -> Finding {
-    let why = match reason {
-        "owner_failed" => "owned by a node that a majority flags as FAIL",
-        "owner_unresponsive" if is_busy(owner) => {
-            "owned by a node that runs a script and refuses all other commands (BUSY)"
-        }
-        "owner_unresponsive" => {
-            "owned by a node that accepts connections and does not reply, although no peer flags it"
-        }
-        "owner_unreachable" if !context.view.facts.has_gossip => {
-            "owned by a node that has not replied to two polls, and the nodes do not observe each other"
-        }
-        "owner_loading" => "owned by a node that is still loading its dataset",
-        _ => "owned by a node that does not reply and that peers flag as PFAIL or FAIL",
-    };
+    let why = describe_owner(context, reason, owner);
     let replicas = context.group_candidates(owner);
     let candidates = context.failover_candidates(owner).filter(|replica| !replica.is_failed);
     // The owner runs, but the other nodes cannot reach it.
     let replying = Some(&owner.label).filter(|_| owner.is_up() && reason != "owner_loading");
-    let finding = start_finding(context, reason, slots, Some(owner), why)
+    let mut finding = start_finding(context, reason, slots, Some(owner), &why)
         .with_list("replicas_that_could_take_over", candidates)
         .with_list("owners_that_reply", replying)
         .with_optional_evidence("owners_with_a_script", is_busy(owner).then_some(&owner.label));
+    let effect = match finding.impact.and_then(|impact| impact.commands) {
+        _ if is_all_refused(context, slots) => ALL_REFUSED.to_owned(),
+        Some(commands) => format!("{} of commands fail", format_percent(commands.ratio)),
+        None => "commands on their keys fail".to_owned(),
+    };
+    // The node comes first, since the steps are about it.
+    let share = format_percent(f64::from(slots.len()) / f64::from(SLOT_COUNT));
+    finding.summary = format!("{owner} {why}: {share} of the slots are uncovered, and {effect}.");
     remedy::add_remedy(context, reason, owner, &replicas, replicas.add_evidence(finding))
+}
+
+/// Whether the owners of all covered slots refuse commands because these slots are uncovered.
+fn is_all_refused(context: &Context<'_>, uncovered: &SlotSet) -> bool {
+    let covered = &context.view.coverage.covered;
+    !covered.is_empty() && covered.difference(&context.slots_failing_with(uncovered)).is_empty()
+}
+
+/// Why an owner does not serve its slots, as the words that follow its name.
+fn describe_owner(context: &Context<'_>, reason: &str, owner: &Member) -> String {
+    let state = match reason {
+        "owner_loading" => return "is still loading its dataset".to_owned(),
+        _ if is_busy(owner) => return "runs a script and refuses all other commands (BUSY)".to_owned(),
+        "owner_unresponsive" => {
+            return "accepts connections and does not reply, although no peer flags it".to_owned();
+        }
+        _ if owner.is_up() => "is cut off from its peers",
+        _ if !context.view.facts.has_gossip => "has not replied to two polls",
+        _ => "is down",
+    };
+    let replicas = context.view.followers(owner.id).collect_vec();
+    let is_shard_down =
+        !owner.is_up() && replicas.iter().all(|replica| !replica.is_up() && replica.flagged_by > 0);
+    match replicas[..] {
+        [] => format!("{state} and has no replica"),
+        [replica] if is_shard_down => format!("{state}, and its replica {replica} too"),
+        _ if is_shard_down => format!("{state}, and its {} replicas too", replicas.len()),
+        _ => format!("{state}, and no replica has taken over"),
+    }
 }
 
 /// Whether a node runs a script that blocks all other commands.

@@ -42,6 +42,7 @@ impl Source {
     fn is_missing(self, context: &Context<'_>, node: Node<'_>) -> bool {
         match self {
             Self::Gossip => !context.view.facts.has_gossip,
+            Self::Command(CommandId::ConfigGet) if context.has_disabled_config(node) => false,
             Self::Command(command) => context.lacks_command(node, command),
             Self::Info(name) | Self::ReplicaInfo(name) => node.text(name).is_none(),
             Self::Section(name) => node.snapshot.info.as_ref().is_ok_and(|info| !info.has_section(name)),

@@ -1,14 +1,19 @@
 //! The exporter sees too little of the cluster: fewer than a majority of the voting primaries replied to CLUSTER NODES, so
 //! results about the cluster are unknown; or nodes refuse a required command and count as not replying, because the
 //! exporter's user lacks a permission (ACL) or the command was renamed. If most nodes that are missing reject the exporter's
-//! password or certificate, the finding says so: then the cluster may be healthy.
+//! password or certificate, the finding says so: then the cluster may be healthy. So it does if the exporter does not trust
+//! their certificates, or if something else than a cluster node replies at the seeds.
 //!
 //! A refused optional command is no finding but a note (`checks/notes.rs`).
 
+use std::net::IpAddr;
+
+use super::internal_addresses::InternalAddresses;
 use super::missing_rights::MissingRights;
 use crate::checks::prelude::*;
 use crate::commands::Need;
-use crate::model::errors::QueryError;
+use crate::model::address::Target;
+use crate::model::errors::{QueryError, UNUSABLE_FILE};
 
 pub(super) static CHECK: Check = check! {
     code: "view_incomplete",
@@ -23,17 +28,25 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     if context.view.has_only_single_nodes() {
         return Clear;
     }
-    let mut findings = Vec::new();
+    let mut findings = Vec::from_iter(build_wrong_seeds_finding(context));
+    let lacks_command =
+        context.view.failed_seeds.iter().any(|seed| matches!(seed.error, QueryError::Unsupported(_)));
+    let is_explained = (lacks_command || !findings.is_empty()) && !context.is_locked_out();
     let no_majority = context.find_no_majority();
     if let Some(why) = &no_majority
+        && !is_explained
         && !may_reach_majority(context)
     {
         findings.push(build_lockout_finding(context).unwrap_or_else(|| build_minority_finding(context, why)));
     }
     let missing = MissingRights::find(context, Need::Required);
     findings.extend(missing.iter().map(build_missing_rights_finding));
-    let unsupported = context.query_errors().filter(|(_, error)| matches!(error, QueryError::Unsupported(_)));
-    findings.extend(unsupported.map(|(label, error)| build_missing_command_finding(label, error)));
+    for (label, error) in context.query_errors() {
+        let is_wrong_seed = context.view.members.is_empty() && error.describe_wrong_server().is_some();
+        if matches!(error, QueryError::Unsupported(_)) && !is_wrong_seed {
+            findings.push(build_missing_command_finding(label, error));
+        }
+    }
     let why_unknown = no_majority.map(|why| format!("{why}, and others have not been queried yet"));
     CheckState::from_findings(findings).or_unknown(why_unknown)
 }
@@ -54,9 +67,26 @@ fn build_minority_finding(context: &Context<'_>, why: &str) -> Finding {
         silent.push((voter, voter.query_error().map_or("not queried yet".to_owned(), ToString::to_string)));
     }
     let summary = format!("Incomplete view: {why}, so the state of the cluster is unknown.");
-    Finding::new(Subject::cluster(), summary)
-        .in_situation(if is_denied { "seeds_deny_commands" } else { "too_few_replies" })
-        .with_map("silent_voters", silent)
+    let finding = Finding::new(Subject::cluster(), summary).with_map("silent_voters", silent);
+    match InternalAddresses::find(context) {
+        Some(internal) if internal.concerns_all => internal.describe(finding),
+        _ => finding.in_situation(if is_denied { "seeds_deny_commands" } else { "too_few_replies" }),
+    }
+}
+
+/// The finding if something else than a cluster node replies at a seed, and no other seed has led to the cluster.
+fn build_wrong_seeds_finding(context: &Context<'_>) -> Option<Finding> {
+    let seeds = &context.view.failed_seeds;
+    let (seed, what) = seeds.iter().find_map(|seed| Some((seed, seed.error.describe_wrong_server()?)))?;
+    let finding = Finding::new(Subject::cluster(), format!("Wrong seed: {} is {what}.", seed.target))
+        .in_situation(if matches!(seed.error, QueryError::Tls(_)) {
+            "wrong_scheme"
+        } else {
+            "no_cluster_node"
+        })
+        .with_evidence("error", seed.error.to_string())
+        .with_optional_evidence("advice", seed.error.advice());
+    Some(finding)
 }
 
 /// The finding if the exporter is locked out, else `None`.
@@ -71,6 +101,9 @@ fn build_lockout_finding(context: &Context<'_>) -> Option<Finding> {
     let reason = error.to_string();
     let reason = reason.trim_end_matches('.');
     let (situation, action) = match context.view.count_reachable() {
+        _ if matches!(error, QueryError::Tls(_)) => {
+            ("login_rejected", "Give the exporter a client certificate that they accept")
+        }
         0 => (
             "login_rejected",
             "Correct the user and password of this cluster in the exporter's configuration",
@@ -85,12 +118,39 @@ fn build_lockout_finding(context: &Context<'_>) -> Option<Finding> {
          {action}.",
         rejecting.len(),
     );
+    let untrusted =
+        format!("Certificate not trusted: the exporter rejects that of {} of {nodes} nodes", rejecting.len());
+    let consequence = format!("({reason}), so the state of the cluster is unknown.");
+    let (situation, summary) = match error {
+        QueryError::Tls(text) if text.starts_with(UNUSABLE_FILE) => {
+            ("unusable_tls_file", format!("TLS file unusable: the exporter cannot connect {consequence}"))
+        }
+        _ if reason.contains("CaUsedAsEndEntity") => {
+            ("authority_as_certificate", format!("{untrusted} {consequence}"))
+        }
+        _ if error.is_tls_setup_failure() => {
+            ("certificate_not_trusted", format!("{untrusted} {consequence}"))
+        }
+        _ => (situation, summary),
+    };
+    let members = context.view.members.iter().filter_map(|member| member.target.as_ref());
+    let servers = members.chain(context.view.failed_seeds.iter().map(|seed| &seed.target));
     let errors = rejecting.iter().map(|(node, error)| (node, error.to_string()));
     let finding = Finding::new(Subject::cluster(), summary)
         .in_situation(situation)
+        .with_word("ALTERNATIVE_NAMES", list_alternative_names(servers))
         .with_map("errors", errors)
         .with_optional_evidence("advice", error.advice());
     Some(finding)
+}
+
+/// The addresses of these servers as subject alternative names of a certificate.
+fn list_alternative_names<'a>(servers: impl Iterator<Item = &'a Target>) -> String {
+    let names = servers.filter_map(Target::host).map(|host| {
+        let kind = if host.parse::<IpAddr>().is_ok() { "IP" } else { "DNS" };
+        format!("{kind}:{host}")
+    });
+    quote_for_shell(&names.sorted().dedup().join(",")).into_owned()
 }
 
 fn build_missing_rights_finding(missing: &MissingRights<'_>) -> Finding {
@@ -113,7 +173,9 @@ fn build_missing_rights_finding(missing: &MissingRights<'_>) -> Finding {
 
 fn build_missing_command_finding(label: String, error: &QueryError) -> Finding {
     let error = error.to_string();
-    let summary = format!("Required command missing on {label}: renamed, or not in cluster mode ({error}).");
+    let summary = format!(
+        "Required command missing on {label}: renamed, hidden by a proxy, or not in cluster mode ({error})."
+    );
     Finding::new(Subject::nodes([label]), summary)
         .in_situation("missing_command")
         .with_evidence("error", error)

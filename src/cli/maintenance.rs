@@ -5,6 +5,7 @@ use clap::Args;
 use super::{ReportFormat, SeedArguments};
 use crate::maintenance::node_selection::NodeNames;
 use crate::maintenance::slot_moves::Measure;
+use crate::model::address::Address;
 use crate::model::cluster_nodes::NodeId;
 use crate::model::server_version::ServerVersion;
 
@@ -43,6 +44,9 @@ impl OkToStop {
 
 /// Accepts the name of a node, but no URL with a password: reports repeat the name.
 fn parse_node(text: &str) -> Result<String, String> {
+    if let Some(address) = Address::from_node_table(text) {
+        return Ok(address.to_string());
+    }
     if text.contains('@') && !text.starts_with("unix://") {
         return Err("wanted host:port, host, node id or pod name, without user and password".to_owned());
     }

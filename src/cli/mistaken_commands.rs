@@ -13,7 +13,7 @@ fn find_command(is_near: impl Fn(&str) -> bool) -> Option<String> {
 
 /// Words that are commands elsewhere, by what to use here. Likely names of Redis hosts are not among them.
 const ELSEWHERE: [(&str, &str); 16] = [
-    ("did you mean the command `serve`?", "daemon export listen poll run scrape start watch"),
+    ("did you mean the command `serve`?", "daemon listen poll run scrape start watch"),
     ("did you mean the command `check`?", "diagnose doctor info report state stats status test"),
     (
         "did you mean the command `config check`?",
@@ -28,15 +28,16 @@ const ELSEWHERE: [(&str, &str); 16] = [
     ("did you mean the command `plan`?", "drain rebalance reshard restart"),
     ("did you mean the flag `--version`?", "version"),
     ("did you mean the flag `--help`?", "commands man usage"),
-    ("alert rules are the files alerts/*.rules.yml", "alert-rules rule rules"),
-    ("dashboards are the files dashboards/*.json", "dashboard dashboards grafana"),
+    ("alert rules are the files alerts/*.rules.yml, which `export DIR` writes", "alert-rules rule rules"),
+    ("dashboards are the files dashboards/*.json, which `export DIR` writes", "dashboard dashboards grafana"),
     ("SIGHUP reloads the configuration, SIGTERM stops the exporter", "reload stop"),
     ("--help lists all commands", "completion completions init install login setup uninstall update upgrade"),
 ];
 
 /// Accepts a seed, unless it is a command with one wrong letter.
 pub(super) fn parse_seed(text: &str) -> Result<String, String> {
-    match find_command(|command| strsim::levenshtein(text, command) <= 1) {
+    // Released versions accept hosts such as `exports`: those are explained only if they cannot be resolved.
+    match find_command(|command| command != "export" && strsim::levenshtein(text, command) <= 1) {
         Some(command) => Err(format!(
             "did you mean the command `{command}`? If it is a host name, add the port, as in HOST:6379"
         )),

@@ -13,6 +13,8 @@ pub enum ReplyFormat {
     ClusterInfo,
     /// Bulk text that begins with 40 hexadecimal digits; on replicas of Dragonfly with a space, see `parse/cluster_nodes.rs`.
     NodeRows,
+    /// Bulk text that begins with `id=`.
+    ClientRows,
     /// Bulk text of exactly 40 hexadecimal digits.
     Id,
     /// An integer.
@@ -34,6 +36,7 @@ impl ReplyFormat {
             (Self::NodeRows, Reply::Bulk(text)) => {
                 text.starts_with(b" ") || text.get(..40).is_some_and(is_hex)
             }
+            (Self::ClientRows, Reply::Bulk(text)) => text.starts_with(b"id="),
             (Self::Id, Reply::Bulk(text)) => text.len() == 40 && is_hex(text),
             (Self::Integer, Reply::Int(_))
             | (Self::Array | Self::ArrayOrNil, Reply::Array(_))

@@ -6,12 +6,14 @@ use std::path::PathBuf;
 
 use secrecy::{ExposeSecret, SecretString};
 
+use crate::model::text_encoding::{NO_UTF8, convert_to_utf8, is_invisible};
+
 /// Where a secret comes from.
 #[derive(Clone)]
 pub enum Secret {
     /// Given in the configuration, the environment or a seed; prints redacted.
     Value(SecretString),
-    /// The content of a file, without a byte order mark and one newline at its end.
+    /// The content of a file, without a byte order mark and line ends behind it.
     File(PathBuf),
 }
 
@@ -26,20 +28,60 @@ impl Secret {
     /// Reads the current secret.
     ///
     /// # Errors
-    /// The file cannot be read or is no UTF-8.
+    /// The file cannot be read or is in no Unicode encoding.
     pub fn read(&self) -> std::io::Result<SecretString> {
         match self {
             Self::Value(value) => Ok(value.clone()),
-            Self::File(path) => Ok(trim_secret(&SecretString::from(std::fs::read_to_string(path)?))),
+            Self::File(path) => {
+                decode_secret(std::fs::read(path)?).ok_or_else(|| std::io::Error::other(NO_UTF8))
+            }
         }
     }
 }
 
-/// Removes what editors and programs add to a secret: a byte order mark and one newline at the end.
-pub fn trim_secret(text: &SecretString) -> SecretString {
-    let plain = text.expose_secret().trim_start_matches('\u{feff}');
-    let plain = plain.strip_suffix('\n').unwrap_or(plain);
-    SecretString::from(plain.strip_suffix('\r').unwrap_or(plain))
+/// The secret in the content of a file or the output of a program; `None` if that is in no Unicode encoding.
+pub fn decode_secret(bytes: Vec<u8>) -> Option<SecretString> {
+    // The bytes are moved, not copied: the secret's type erases them.
+    let text = SecretString::from(String::from_utf8(convert_to_utf8(bytes)).ok()?);
+    Some(trim_line(text.expose_secret()).into())
+}
+
+/// Removes what editors and programs add to a line: a byte order mark, its end, and blank lines after it. Spaces in the line
+/// stay, because a password may end in one.
+pub(super) fn trim_line(text: &str) -> &str {
+    let text = text.trim_start_matches('\u{feff}');
+    let (visible, blank) = text.split_at(text.trim_end().len());
+    text.split_at(visible.len() + blank.find(['\r', '\n']).unwrap_or(blank.len())).0
+}
+
+/// What suggests that a user name or password is not the one that was meant, as the end of a sentence about it. It may be right
+/// all the same, so this is only shown after a server has refused it.
+pub fn find_secret_mistake(secret: &SecretString) -> Option<&'static str> {
+    const QUOTES: [char; 7] = ['"', '\'', '“', '”', '„', '‘', '’'];
+    let text = secret.expose_secret();
+    let name = text.split_once(['=', ':', ' ']).map(|(name, _)| name.to_lowercase()).unwrap_or_default();
+    Some(if text.is_empty() {
+        "is empty"
+    } else if text.trim_start().starts_with('{') && text.trim_end().ends_with('}') {
+        "is JSON, like the password file of redis_exporter: write only the password into the file, or convert the settings with \
+         `redis-cluster-exporter config from-redis-exporter`"
+    } else if text.contains(['\r', '\n']) {
+        "contains a line break: remove all other lines"
+    } else if text.contains(is_invisible) {
+        "contains a no-break space or an invisible character: type it again"
+    } else if text.ends_with(char::is_whitespace) {
+        "has spaces at the end: remove them"
+    } else if text.starts_with(char::is_whitespace) {
+        "has spaces at the beginning: remove them"
+    } else if text.starts_with(QUOTES) && text.ends_with(QUOTES) {
+        "is in quotes, which count as part of it: remove them"
+    } else if text.starts_with("${") {
+        "looks like the name of a variable, and those are not replaced"
+    } else if ["pass", "password", "auth", "export"].iter().any(|word| name.ends_with(word)) {
+        "begins with the name of a setting: leave only its value"
+    } else {
+        return None;
+    })
 }
 
 /// A program that prints a password, with its arguments, which can hold secrets.

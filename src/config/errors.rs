@@ -3,6 +3,7 @@
 //! Where a space, a colon or a quote is missing, any text can be a secret. So errors name known keys only, and repeat only
 //! values of keys that cannot hold a secret.
 
+use std::collections::BTreeSet;
 use std::fmt;
 use std::path::PathBuf;
 
@@ -10,7 +11,10 @@ use super::paths::describe_path;
 use crate::checks::CHECKS;
 use crate::model::control_characters::replace_control_characters;
 
-/// All errors in the order of the file, each on one line: where, which key, what was found and what was wanted. They
+/// Number of errors or warnings that are shown.
+pub(super) const MAX_SHOWN: usize = 50;
+
+/// The errors in the order of the file, each on one line: where, which key, what was found and what was wanted. They
 /// never hold a secret.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{}", .0.join("\n"))]
@@ -107,22 +111,37 @@ impl KeyError {
 #[derive(Default)]
 pub(super) struct Report {
     pub(super) errors: Vec<KeyError>,
+    /// What is probably a mistake, and does not keep the exporter from starting.
+    pub(super) warnings: Vec<KeyError>,
     /// Keys whose values could not be read: from there on they count as absent.
-    unreadable: Vec<String>,
+    unreadable: BTreeSet<String>,
+    /// The sections of these keys.
+    incomplete: BTreeSet<String>,
 }
 
 impl Report {
     /// Adds an error about a value that cannot be read at all.
     pub(super) fn unreadable(&mut self, path: String, message: impl Into<String>) {
         self.errors.push(KeyError::new(path.clone(), 0, message));
-        self.unreadable.push(path);
+        self.mark_unreadable(path);
     }
 
     /// Adds an error about a key that a section does not have.
     pub(super) fn unknown_key(&mut self, section: &str, key: &str, message: impl Into<String>) {
         let path = join(section, key);
         self.errors.push(KeyError::new(path.clone(), path.len() - section.len(), message));
-        self.unreadable.push(path);
+        self.mark_unreadable(path);
+    }
+
+    /// Records that a value was not read, so that nothing in it or next to it is reported as missing.
+    pub(super) fn mark_unreadable(&mut self, path: String) {
+        self.incomplete.extend(parent(&path).map(str::to_owned));
+        self.unreadable.insert(path);
+    }
+
+    /// Adds a warning about a value.
+    pub(super) fn warn(&mut self, path: String, message: impl Into<String>) {
+        self.warnings.push(KeyError::new(path, 0, message));
     }
 
     /// Collects errors about the keys of a section.
@@ -148,9 +167,9 @@ impl Section<'_> {
     pub(super) fn inconsistent(&mut self, key: &str, message: impl Into<String>) {
         let path = join(&self.path, key);
         let section = parent(&path).unwrap_or_default();
-        let may_be_caused = self.report.unreadable.iter().any(|other| {
-            other == section || parent(other).is_some_and(|around| around == section || around == path)
-        });
+        let Report { unreadable, incomplete, .. } = &self.report;
+        let may_be_caused =
+            unreadable.contains(section) || incomplete.contains(section) || incomplete.contains(&path);
         if !may_be_caused {
             self.report.errors.push(KeyError::new(path, 0, message));
         }
@@ -173,7 +192,12 @@ pub(super) fn parent(path: &str) -> Option<&str> {
 pub(super) fn suggest<'a>(found: &str, known: impl IntoIterator<Item = &'a str> + Clone) -> String {
     let end = found.find(|c: char| !c.is_alphanumeric() && !matches!(c, '_' | '-' | '.'));
     let (name, rest) = found.split_at(end.unwrap_or(found.len()));
-    let nearest = known.clone().into_iter().map(|known| (strsim::levenshtein(name, known), known)).min();
+    let name = name.to_lowercase();
+    let nearest = known
+        .clone()
+        .into_iter()
+        .map(|known| (strsim::levenshtein(&name, &known.to_lowercase()), known))
+        .min();
     match nearest {
         Some((0..=2, name)) if rest.starts_with(':') => format!("a space is missing after `{name}:`"),
         Some((0..=2, name)) if !rest.is_empty() => format!("wanted a colon and a space after `{name}`"),

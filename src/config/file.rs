@@ -6,20 +6,27 @@ use config::{Map, Value, ValueKind};
 use serde::Deserialize;
 
 use super::errors::{ConfigErrors, Origin, position};
+use super::stray_characters::find_stray_characters;
 use super::yaml::parse_yaml;
+use crate::model::text_encoding::{NO_UTF8, convert_to_utf8};
 
 /// A configuration file that has been read, but not parsed. It may hold passwords, and so has no `Debug`.
 pub(super) struct ConfigFile {
     pub(super) path: PathBuf,
     pub(super) text: String,
+    /// Bytes that are not UTF-8 were replaced in the text.
+    has_replacements: bool,
 }
 
 impl ConfigFile {
     /// Reads a file.
     pub(super) fn open(path: &Path) -> Result<Self, ConfigErrors> {
         let path = path.to_owned();
-        match std::fs::read_to_string(&path) {
-            Ok(text) => Ok(Self { path, text }),
+        match std::fs::read(&path).map(convert_to_utf8) {
+            Ok(bytes) => {
+                let text = String::from_utf8_lossy(&bytes).replace("\r\n", "\n").replace('\r', "\n");
+                Ok(Self { path, text, has_replacements: str::from_utf8(&bytes).is_err() })
+            }
             Err(error) => Err(ConfigErrors::new(&Origin::File(path), &format!("cannot be read: {error}"))),
         }
     }
@@ -32,6 +39,36 @@ impl ConfigFile {
     /// Parses the file into a map. Not with the readers of the `config` crate, which change values silently: of the password `!a b`
     /// in YAML, `b` is left.
     pub(super) fn parse(&self) -> Result<Value, ConfigErrors> {
+        let root = self.parse_map();
+        if let Some(offset) = self.find_legacy_character(root.as_ref().ok()) {
+            return Err(ConfigErrors::new(&self.line(offset), NO_UTF8));
+        }
+        root.map_err(|errors| match find_stray_characters(&self.text).first() {
+            Some((offset, message)) => {
+                ConfigErrors([ConfigErrors::new(&self.line(*offset), message).0, errors.0].concat())
+            }
+            None => errors,
+        })
+    }
+
+    /// Finds a character of a legacy code page, unless all are in comments, where they do no harm.
+    fn find_legacy_character(&self, root: Option<&Value>) -> Option<usize> {
+        const REPLACED: char = char::REPLACEMENT_CHARACTER;
+        if !self.has_replacements || root.is_some_and(|root| !root.to_string().contains(REPLACED)) {
+            return None;
+        }
+        let mut is_comment = false;
+        for (offset, c) in self.text.char_indices() {
+            is_comment = c == '#' || (is_comment && c != '\n');
+            if c == REPLACED && !is_comment {
+                return Some(offset);
+            }
+        }
+        // A # in a value begins no comment.
+        root.and(self.text.find(REPLACED))
+    }
+
+    fn parse_map(&self) -> Result<Value, ConfigErrors> {
         let root = if self.is_toml() { self.parse_toml()? } else { self.parse_yaml()? };
         let message = match root.kind {
             ValueKind::Table(_) => return Ok(root),
@@ -58,6 +95,12 @@ impl ConfigFile {
 
     fn parse_yaml(&self) -> Result<Value, ConfigErrors> {
         parse_yaml(&self.text).map_err(|error| {
+            if self.text.lines().any(|line| line.trim() == "[[clusters]]") {
+                return ConfigErrors::new(
+                    &self.line(0),
+                    "this looks like TOML: let the name of the file end in .toml",
+                );
+            }
             ConfigErrors::new(&Origin::Line(self.path.clone(), error.line, error.column), &error.message)
         })
     }

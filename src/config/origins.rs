@@ -5,30 +5,50 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_saphyr::granit_parser::{Event, Parser};
 use toml::de::{DeTable, DeValue};
 
-use super::errors::{ConfigErrors, KeyError, Origin, Report, format_error, join, parent};
+use super::errors::{ConfigErrors, KeyError, MAX_SHOWN, Origin, Report, format_error, join, parent};
 use super::file::ConfigFile;
 use super::sources::PREFIX;
+use super::stray_characters::find_stray_characters;
 
-/// Returns the errors of a report, if there are any, with the places of their keys in the `file` or `outside_file`.
+/// Returns the errors of a report, if there are any, else its warnings; with the places of their keys in the `file` or `outside_file`.
 pub(super) fn locate_errors(
     report: Report,
     file: Option<&ConfigFile>,
     outside_file: BTreeMap<String, Origin>,
-) -> Result<(), ConfigErrors> {
-    if report.errors.is_empty() {
-        return Ok(());
-    }
-    let mut offsets = file.map(find_key_offsets).unwrap_or_default();
+) -> Result<Vec<String>, ConfigErrors> {
+    let is_valid = report.errors.is_empty();
+    let entries = if is_valid { report.warnings } else { report.errors };
+    let mut offsets = file.filter(|_| !entries.is_empty()).map(find_key_offsets).unwrap_or_default();
     // A cluster that is given outside the file replaces those of the file.
     if outside_file.keys().any(|key| key.starts_with("clusters[")) {
         offsets.retain(|key, _| !key.starts_with("clusters"));
     }
     let origins = Origins { file, offsets, outside_file };
-    let sorted: BTreeSet<_> = report.errors.into_iter().map(|error| origins.locate(error)).collect();
-    Err(ConfigErrors(sorted.iter().map(|(origin, path, text)| format_error(origin, path, text)).collect()))
+    let mut sorted: BTreeSet<_> = entries.into_iter().map(|error| origins.locate(error)).collect();
+    if let Some(file) = file {
+        for (offset, message) in find_stray_characters(&file.text) {
+            sorted.insert((
+                (Origin::File(file.path.clone()), Some(offset)),
+                String::new(),
+                message.to_owned(),
+            ));
+        }
+    }
+    let (count, mut lines) = (sorted.len(), Vec::new());
+    for ((origin, offset), path, message) in sorted.into_iter().take(MAX_SHOWN) {
+        let origin = file.zip(offset).map_or(origin, |(file, offset)| file.line(offset));
+        lines.push(format_error(&origin, &path, &message));
+    }
+    if count > MAX_SHOWN {
+        lines.push(format!("and at least {} more", count - MAX_SHOWN));
+    }
+    if is_valid { Ok(lines) } else { Err(ConfigErrors(lines)) }
 }
 
-/// Where each key was given. Made only when there are errors, because it takes a second reading of the file.
+/// An origin, with the offset if it is the file. Lines are counted only for what is shown.
+type Place = (Origin, Option<usize>);
+
+/// Where each key was given.
 struct Origins<'a> {
     file: Option<&'a ConfigFile>,
     /// Offsets of the keys in the file.
@@ -40,7 +60,7 @@ struct Origins<'a> {
 impl Origins<'_> {
     /// Returns the origin of an error's key, or of the nearest one around it; the part of its path that is printed; and its
     /// message. A value that a cluster has from `defaults` is found there.
-    fn locate(&self, KeyError { path, hidden, message }: KeyError) -> (Origin, String, String) {
+    fn locate(&self, KeyError { path, hidden, message }: KeyError) -> (Place, String, String) {
         let in_cluster = path.strip_prefix("clusters[").and_then(|path| path.split_once("]."));
         let path = match in_cluster.map(|(_, key)| format!("defaults.{key}")) {
             Some(shared) if self.get(&path).is_none() && self.get(&shared).is_some() => shared,
@@ -50,15 +70,20 @@ impl Origins<'_> {
         let origin =
             std::iter::successors(Some(path.as_str()), |path| parent(path)).find_map(|path| self.get(path));
         let origin = match origin {
-            Some(Origin::Variable(name)) if hidden > 0 => Origin::Variable(hide_unknown_keys(&name, shown)),
+            Some((Origin::Variable(name), _)) if hidden > 0 => {
+                (Origin::Variable(hide_unknown_keys(&name, shown)), None)
+            }
             Some(origin) => origin,
-            None => self.file.map_or(Origin::Nowhere, |file| Origin::File(file.path.clone())),
+            None => (self.file.map_or(Origin::Nowhere, |file| Origin::File(file.path.clone())), None),
         };
         (origin, shown.to_owned(), message)
     }
 
-    fn get(&self, path: &str) -> Option<Origin> {
-        self.outside_file.get(path).cloned().or_else(|| Some(self.file?.line(*self.offsets.get(path)?)))
+    fn get(&self, path: &str) -> Option<Place> {
+        match self.outside_file.get(path) {
+            Some(origin) => Some((origin.clone(), None)),
+            None => Some((Origin::File(self.file?.path.clone()), Some(*self.offsets.get(path)?))),
+        }
     }
 }
 

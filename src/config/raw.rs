@@ -17,6 +17,7 @@ use super::{Log, LogFormat, Tls, Web};
 use crate::checks::CheckSettings;
 use crate::model::check_limits::{Expect, Limits};
 use crate::model::service::{FactSettings, SERVICES, Service};
+use crate::model::text_encoding::trim_pasted;
 use crate::model::units::{self, Text};
 
 #[derive(Default, serde::Deserialize)]
@@ -103,7 +104,10 @@ fn service<'de, D: Deserializer<'de>>(from: D) -> Result<Option<&'static Service
     let wanted = format!("no service: wanted auto, {}", names.join(", "));
     units::parsed(
         from,
-        |name| if name == "auto" { Some(None) } else { Service::find(name).map(Some) },
+        |name| match &*name.to_lowercase() {
+            "auto" => Some(None),
+            name => Service::find(name).map(Some),
+        },
         &wanted,
     )
 }
@@ -116,7 +120,11 @@ pub(super) fn log_level<'de, D: Deserializer<'de>>(from: D) -> Result<Level, D::
 
 pub(super) fn log_format<'de, D: Deserializer<'de>>(from: D) -> Result<LogFormat, D::Error> {
     let formats = BTreeMap::from([("logfmt", LogFormat::Logfmt), ("json", LogFormat::Json)]);
-    units::parsed(from, |text| formats.get(text).copied(), "no format: wanted logfmt or json")
+    units::parsed(
+        from,
+        |text| formats.get(&*text.to_lowercase()).copied(),
+        "no format: wanted logfmt or json",
+    )
 }
 
 pub(super) fn listen_addresses<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<SocketAddr>, D::Error> {
@@ -129,7 +137,7 @@ struct ListenAddress(Vec<SocketAddr>);
 
 impl<'de> Deserialize<'de> for ListenAddress {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        resolve(&Text::deserialize(from)?.0)
+        resolve(trim_pasted(&Text::deserialize(from)?.0))
             .map(Self)
             .map_err(|error| D::Error::custom(format!("{error}: wanted host:port, [v6]:port or :port")))
     }

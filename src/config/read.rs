@@ -8,8 +8,9 @@ use config::{ConfigError, Value, ValueKind};
 use serde::de::value::{self, MapAccessDeserializer, MapDeserializer};
 use serde::de::{Deserialize, DeserializeOwned, Deserializer, Error, MapAccess, Visitor};
 
-use super::errors::{Report, join, suggest};
+use super::errors::{MAX_SHOWN, Report, join, suggest};
 use super::paths::{NO_PATH, can_be_path};
+use super::ratios::normalize_ratio;
 
 /// Keys that take a list; or one text with commas, as environment variables and flags give it.
 const LISTS: [&str; 6] = [
@@ -30,10 +31,11 @@ pub(super) struct Directories<'a> {
 }
 
 impl Directories<'_> {
-    /// Makes relative paths complete and splits lists that are given as one text. Reports items of lists without value.
+    /// Makes relative paths complete, converts percentages and splits lists that are given as one text. Reports items of lists without value.
     pub(super) fn normalize(&self, path: &str, key: &str, value: &mut Value, report: &mut Report) {
         let is_from_file = value.origin().is_none();
         match &mut value.kind {
+            _ if key.ends_with("_ratio") => normalize_ratio(path, key, value, report),
             ValueKind::String(text) if LISTS.contains(&key) => {
                 value.kind = text.split(',').map(str::trim).collect::<Vec<_>>().into();
             }
@@ -93,44 +95,84 @@ impl<'de, T: Deserialize<'de>> Visitor<'de> for KeysVisitor<T> {
     }
     /// Text in place of a map is often a key without a space after its colon.
     fn visit_str<E: Error>(self, text: &str) -> Result<Keys<T>, E> {
-        let unknown = MapDeserializer::<_, value::Error>::new(std::iter::once(("", ())));
-        let message = T::deserialize(unknown).err().map_or(String::new(), |error| error.to_string());
-        let remedy = split_unknown_field(&message).map_or(String::new(), |(_, known)| suggest(text, known));
+        let remedy = suggest(text, list_keys::<T>().iter().map(String::as_str));
         Err(E::custom(format!("found text, wanted a map of keys: {remedy}")))
     }
 }
 
-/// Deserialises the values under `path`. One that does not fit is reported and removed, and the rest is read again.
+/// The keys of a section, from the error about an unknown one.
+pub(super) fn list_keys<'de, T: Deserialize<'de>>() -> Vec<String> {
+    let unknown = MapDeserializer::<_, value::Error>::new(std::iter::once(("", ())));
+    let message = T::deserialize(unknown).err().map_or(String::new(), |error| error.to_string());
+    find_known_keys(&message).into_iter().flatten().map(str::to_owned).collect()
+}
+
+/// Deserialises the values under `path`. One that does not fit is reported and removed, and the rest is read again,
+/// until there are more errors than are shown.
 pub(super) fn read<T: DeserializeOwned + Default>(values: &mut Value, path: &str, report: &mut Report) -> T {
+    let mut failures = 0;
     while values.kind != ValueKind::Nil {
+        if failures > MAX_SHOWN {
+            report.mark_unreadable(path.to_owned());
+            break;
+        }
         let (key, message) = match values.clone().try_deserialize() {
             Ok(Keys(read)) => return read,
             Err(ConfigError::At { error, key, .. }) => (key.unwrap_or_default(), error.to_string()),
             Err(other) => (String::new(), other.to_string()),
         };
-        let removed = if let Some((found, known)) = split_unknown_field(&message) {
-            let message = format!("unknown key, {}", suggest(found, known));
-            report.unknown_key(&join(path, &key), found, message);
-            remove(values, &join(&key, found))
+        let is_removed = if let Some(known) = find_known_keys(&message) {
+            failures += 1;
+            remove_unknown_keys(find(values, &key), &known, &join(path, &key), report)
         } else {
             let removed = remove(values, &key);
             // A known key without value counts as absent.
             if removed.as_ref().is_none_or(|value| value.kind != ValueKind::Nil) {
                 report.unreadable(join(path, &key), explain(message));
+                failures += 1;
             }
-            removed
+            removed.is_some()
         };
-        if removed.is_none() {
+        if !is_removed {
             break;
         }
     }
     T::default()
 }
 
-/// The unknown key in a message of serde, and the known ones. The unknown key can hold any text, quotes included.
-fn split_unknown_field(message: &str) -> Option<(&str, Vec<&str>)> {
-    let (found, known) = message.strip_prefix("unknown field `")?.rsplit_once("`, expected ")?;
-    Some((found, known.split('`').skip(1).step_by(2).collect()))
+/// Reports and removes all unknown keys of a section. Returns whether it could.
+fn remove_unknown_keys(section: Option<&mut Value>, known: &[&str], path: &str, report: &mut Report) -> bool {
+    let mut unknown = Vec::new();
+    if let Some(Value { kind: ValueKind::Table(table), .. }) = section {
+        unknown.extend(table.extract_if(|key, _| !known.contains(&key.as_str())));
+    }
+    for (key, _) in &unknown {
+        report.unknown_key(path, key, format!("unknown key, {}", suggest(key, known.iter().copied())));
+    }
+    if unknown.is_empty() {
+        report.unreadable(path.to_owned(), "has an unknown key");
+    }
+    !unknown.is_empty()
+}
+
+/// Finds the section with this path. Its keys can contain dots.
+fn find<'a>(values: &'a mut Value, path: &str) -> Option<&'a mut Value> {
+    if path.is_empty() {
+        return Some(values);
+    }
+    let ValueKind::Table(table) = &mut values.kind else { return None };
+    if table.contains_key(path) {
+        return table.get_mut(path);
+    }
+    table
+        .iter_mut()
+        .find_map(|(name, value)| find(value, path.strip_prefix(name.as_str())?.strip_prefix('.')?))
+}
+
+/// The known keys in a message of serde about an unknown one, which can hold any text, quotes included.
+fn find_known_keys(message: &str) -> Option<Vec<&str>> {
+    let (_, known) = message.strip_prefix("unknown field `")?.rsplit_once("`, expected ")?;
+    Some(known.split('`').skip(1).step_by(2).collect())
 }
 
 /// What was found and wanted, without the value that was found.

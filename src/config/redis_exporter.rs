@@ -1,15 +1,18 @@
 //! Converts the flags and environment variables of redis_exporter into a configuration of this exporter.
 
 mod flags;
+mod password_file;
 
 use std::collections::BTreeMap;
 
+use itertools::Itertools;
 use secrecy::{ExposeSecret, SecretString};
 
 use super::errors::suggest;
 use super::paths::{NO_PATH, can_be_path};
 use super::seed::Seed;
 use flags::{Counterpart, FLAGS, Flag};
+use password_file::PasswordFile;
 
 /// Where the converted configuration expects the password.
 const PASSWORD_FILE: &str = "/etc/redis-cluster-exporter/password";
@@ -17,10 +20,10 @@ const PASSWORD_FILE: &str = "/etc/redis-cluster-exporter/password";
 const HEADER: &str = "\
 # Made from the settings of redis_exporter. Port 19121 differs from its port, so that both can run at the same time.
 clusters:
-    # Value of the label redis_cluster: choose a name.
-  - name: default
-    # One node is enough: all others are found from it.
 ";
+
+const NO_ADDRESS: &str = "redis.addr is empty, so redis_exporter gets its targets from Prometheus: \
+    add one target of that scrape job, as in --redis.addr=redis://10.0.0.1:6379";
 
 const COMMAND_STATS: &str = "    \
     # Metrics of each command, which are most of the series of redis_exporter. Remove this line if no dashboard uses them.
@@ -41,30 +44,57 @@ struct GivenSettings(BTreeMap<&'static str, Given>);
 /// Passwords are never part of it: it names a file for them.
 ///
 /// # Errors
-/// An argument is no flag of redis_exporter, or the address is invalid.
+/// An argument is no flag of redis_exporter, the address is invalid or unknown, or the password file is damaged.
 pub fn convert_redis_exporter(
     arguments: &[String],
     environment: &BTreeMap<String, String>,
 ) -> Result<String, String> {
     let settings = GivenSettings::read(arguments, environment)?;
     settings.check_paths()?;
-    let address = settings.text("redis.addr").unwrap_or("redis://localhost:6379");
-    let seed: Seed = address.parse().map_err(|error| format!("redis.addr: {error}"))?;
-    let uses_tls = seed.tls == Some(true);
-    let scheme = if uses_tls { "rediss://" } else { "" };
-    let mut text = format!("{HEADER}    seeds: [{}]\n", quote(&format!("{scheme}{}", seed.target)));
-    text += &settings.credentials(&seed);
-    if uses_tls {
-        text += &settings.tls();
+    let file = settings.text("redis.password-file").map(PasswordFile::read).transpose();
+    let file = file.map_err(|error| format!("redis.password-file: {error}"))?;
+    let one_node;
+    let (clusters, remark) = match (settings.text("redis.addr"), &file) {
+        (None | Some(""), Some(PasswordFile::Nodes(groups))) if !groups.is_empty() => (
+            groups,
+            "Nodes of the password file with the same login. Each cluster among them needs an entry of its own.",
+        ),
+        (Some(""), _) => return Err(NO_ADDRESS.to_owned()),
+        (Some(address), _) => {
+            one_node = vec![vec![address.parse().map_err(|error| format!("redis.addr: {error}"))?]];
+            (&one_node, "One node is enough: all others are found from it.")
+        }
+        (None, _) => {
+            one_node = vec![vec!["localhost:6379".parse()?]];
+            (
+                &one_node,
+                "No address was given: this is the default of redis_exporter. Replace it by any node of the cluster.",
+            )
+        }
+    };
+    let mut text = HEADER.to_owned();
+    for (n, seeds) in clusters.iter().enumerate() {
+        let suffix = if n == 0 { String::new() } else { format!("-{}", n + 1) };
+        let addresses = seeds.iter().map(|seed| quote(&seed.without_login())).join(", ");
+        text +=
+            &format!("    # Value of the label redis_cluster: choose a name.\n  - name: default{suffix}\n");
+        text += &format!("    # {remark}\n    seeds: [{addresses}]\n");
+        text += &settings.credentials(&seeds[0], file.as_ref(), &suffix);
+        if seeds[0].tls == Some(true) {
+            text += &settings.tls();
+        }
+        if settings.is_on("cluster-discover-hostnames") {
+            text += "    prefer_hostnames: true\n";
+        }
+        text += COMMAND_STATS;
     }
-    if settings.is_on("cluster-discover-hostnames") {
-        text += "    prefer_hostnames: true\n";
-    }
-    Ok(text + COMMAND_STATS + &settings.log() + &settings.missing(uses_tls))
+    let uses_tls = clusters.iter().flatten().any(|seed| seed.tls == Some(true));
+    Ok(text + &settings.log() + &settings.missing(uses_tls))
 }
 
 impl GivenSettings {
-    /// Reads the environment and then the flags, which override it. An empty value is none.
+    /// Reads the environment and then the flags, which override it. An empty value is none, but an empty address turns
+    /// the default off.
     fn read(arguments: &[String], environment: &BTreeMap<String, String>) -> Result<Self, String> {
         let mut settings = BTreeMap::new();
         for flag in &FLAGS {
@@ -85,7 +115,7 @@ impl GivenSettings {
             };
             settings.insert(flag.name, Given { value: value.into(), origin: format!("--{}", flag.name) });
         }
-        settings.retain(|_, given| !given.value.expose_secret().is_empty());
+        settings.retain(|flag, given| *flag == "redis.addr" || !given.value.expose_secret().is_empty());
         Ok(Self(settings))
     }
 
@@ -108,24 +138,29 @@ impl GivenSettings {
     }
 
     /// User name and password file, with the reason why the password is not here.
-    fn credentials(&self, seed: &Seed) -> String {
-        let source = if let Some(given) = self.0.get("redis.password-file") {
-            format!(
-                "The file of {} has the passwords of many addresses, as JSON. Write the one of this cluster alone",
-                given.origin
-            )
-        } else if let Some(given) = self.0.get("redis.password") {
-            format!("Write the password that {} gives", given.origin)
-        } else if seed.password.is_some() {
-            "Write the password in the address of redis_exporter".to_owned()
-        } else {
-            return String::new();
-        };
+    fn credentials(&self, seed: &Seed, file: Option<&PasswordFile>, suffix: &str) -> String {
         let in_seed = seed.username.as_ref().map(ExposeSecret::expose_secret);
         let user = self.text("redis.user").or(in_seed);
         let user = user.map_or(String::new(), |user| format!("    username: {}\n", quote(user)));
+        let origin = self.0.get("redis.password-file").map_or("", |given| &given.origin);
+        let source = match (file, self.0.get("redis.password")) {
+            (Some(PasswordFile::Plain(path)), _) => {
+                return format!("{user}    password_file: {}\n", quote(&path.to_string_lossy()));
+            }
+            (Some(PasswordFile::Unreadable), _) => {
+                format!("The file of {origin} cannot be read here. Write the password of this cluster alone")
+            }
+            (Some(file), _) if !file.lists_without_password(seed) => {
+                format!(
+                    "The file of {origin} has the passwords of many addresses, as JSON. Write the one of this cluster alone"
+                )
+            }
+            (_, Some(given)) => format!("Write the password that {} gives", given.origin),
+            _ if seed.password.is_some() => "Write the password in the address of redis_exporter".to_owned(),
+            _ => return String::new(),
+        };
         format!(
-            "{user}    # {source} into this file; it is read for every connection.\n    password_file: {PASSWORD_FILE}\n"
+            "{user}    # {source} into this file; it is read for every connection.\n    password_file: {PASSWORD_FILE}{suffix}\n"
         )
     }
 

@@ -8,6 +8,7 @@ use secrecy::SecretString;
 
 use super::errors::suggest;
 use crate::model::address::{Address, AddressError, Target};
+use crate::model::text_encoding::trim_pasted;
 
 /// The port of a seed that names none.
 const DEFAULT_PORT: u16 = 6379;
@@ -27,6 +28,13 @@ pub(super) struct Seed {
     pub(super) password: Option<SecretString>,
 }
 
+impl Seed {
+    /// The seed as text, without user name and password.
+    pub(super) fn without_login(&self) -> String {
+        format!("{}{}", if self.tls == Some(true) { "rediss://" } else { "" }, self.target)
+    }
+}
+
 impl From<Target> for Seed {
     fn from(target: Target) -> Self {
         Self { target, tls: None, username: None, password: None }
@@ -39,7 +47,20 @@ impl FromStr for Seed {
     /// Parses `redis://[user[:password]@]host[:port]` (or `rediss`, `valkey`, `valkeys`), `host[:port]`, `[v6][:port]`
     /// or `unix:///path`. Errors do not repeat the text: without the `@`, a password is taken for the host or the port.
     fn from_str(text: &str) -> Result<Self, String> {
+        let text = trim_pasted(text);
+        if let Some(address) = Address::from_node_table(text) {
+            return Ok(Target::Tcp(address).into());
+        }
         let Some((scheme, rest)) = text.split_once("://") else {
+            if text.contains(|c: char| c.is_whitespace() || matches!(c, ',' | ';')) {
+                return Err(
+                    "found several words, wanted one address: a list is written [host:port, host:port]"
+                        .to_owned(),
+                );
+            }
+            if text.starts_with('/') {
+                return unix(text).map(Self::from);
+            }
             if text.contains('@') {
                 return Err(
                     "a user or password needs a scheme, as in redis://user:password@host:port, and a \
@@ -49,6 +70,7 @@ impl FromStr for Seed {
             }
             return tcp(text).map(Self::from);
         };
+        let scheme = &*scheme.to_lowercase();
         if scheme == "unix" {
             return unix(rest).map(Self::from);
         }
@@ -96,7 +118,13 @@ pub(super) fn target(text: &str) -> Result<Target, String> {
     if let Some(path) = text.strip_prefix("unix://") {
         return unix(path);
     }
-    text.parse::<Address>().map(Target::Tcp).map_err(|error| error.to_string())
+    address(text).map(Target::Tcp).map_err(|error| error.to_string())
+}
+
+/// Parses `host:port`, also as CLUSTER NODES writes it.
+pub(super) fn address(text: &str) -> Result<Address, AddressError> {
+    let text = trim_pasted(text);
+    Address::from_node_table(text).map_or_else(|| text.parse(), Ok)
 }
 
 fn decode(text: &str, what: &str) -> Result<Option<SecretString>, String> {

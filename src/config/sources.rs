@@ -6,6 +6,7 @@ use std::path::PathBuf;
 
 use config::{Environment, Map, Value, ValueKind};
 
+use super::credentials::trim_line;
 use super::defaults::{ROOT, merge_defaults};
 use super::errors::{ConfigErrors, Origin, Report, parent};
 use super::file::ConfigFile;
@@ -47,8 +48,11 @@ impl fmt::Debug for Sources {
 impl Sources {
     /// The configuration file, by flag or environment.
     pub fn config_file(&self) -> Option<PathBuf> {
-        let by_variable =
-            self.environment.get(&format!("{PREFIX}CONFIG__FILE")).filter(|path| !path.is_empty());
+        let by_variable = self
+            .environment
+            .get(&format!("{PREFIX}CONFIG__FILE"))
+            .map(|path| trim_line(path))
+            .filter(|path| !path.is_empty());
         self.file.clone().or_else(|| by_variable.map(PathBuf::from))
     }
 
@@ -65,11 +69,11 @@ impl Sources {
 
     /// The environment variables that set keys, with their values. An empty one sets nothing; only that of `tls` turns it on,
     /// as the key without value does.
-    fn variables(&self) -> impl Iterator<Item = (&String, &String)> {
-        self.environment.iter().filter(|(name, value)| {
+    fn variables(&self) -> impl Iterator<Item = (&String, &str)> {
+        self.environment.iter().map(|(name, value)| (name, trim_line(value))).filter(|(name, value)| {
             let Some(key) = name.strip_prefix(PREFIX) else { return false };
             let is_set = !value.is_empty() || matches!(key, "CLUSTER__TLS" | "DEFAULTS__TLS");
-            is_set && key != "CONFIG__FILE" && !is_service_link(key)
+            is_set && key != "CONFIG__FILE" && !is_service_link(key, value)
         })
     }
 
@@ -113,7 +117,8 @@ impl Sources {
             }
         }
         if !self.seeds.is_empty() {
-            layers = layers.set_override(format!("{ROOT}.{CLUSTER}seeds"), self.seeds.clone())?;
+            let seeds: Vec<&str> = self.seeds.iter().flat_map(|argument| split_seeds(argument)).collect();
+            layers = layers.set_override(format!("{ROOT}.{CLUSTER}seeds"), seeds)?;
         }
         let mut merged = layers.build()?.cache.into_table()?;
         let mut root = merged.remove(ROOT).unwrap_or_else(|| Map::<String, Value>::new().into());
@@ -140,15 +145,27 @@ impl Sources {
 
 /// Values of environment variables or flags as a source of the `config` crate. They stay text: a password 0123 must not
 /// become 123.
-fn as_environment<'a>(values: impl IntoIterator<Item = (&'a String, &'a String)>) -> Environment {
-    let by_path = values.into_iter().map(|(name, value)| (format!("{ROOT}.{}", key_of(name)), value.clone()));
+fn as_environment<'a>(values: impl IntoIterator<Item = (&'a String, impl Into<String>)>) -> Environment {
+    let by_path = values.into_iter().map(|(name, value)| (format!("{ROOT}.{}", key_of(name)), value.into()));
     Environment::default().source(Some(by_path.collect()))
 }
 
+/// The seeds in one argument: clients write them with commas. A comma in a URL may belong to its password.
+fn split_seeds(argument: &str) -> Vec<&str> {
+    let is_list = argument.contains(',') && !argument.contains(['@', '/']);
+    if is_list { argument.split_terminator(',').collect() } else { vec![argument] }
+}
+
 /// Kubernetes gives every container variables for every service of its namespace: one that is called
-/// `redis-cluster-exporter` makes `REDIS_CLUSTER_EXPORTER_PORT_19121_TCP_ADDR` and others.
-fn is_service_link(key: &str) -> bool {
-    key == "PORT" || key.starts_with("PORT_") || key == "SERVICE_HOST" || key.starts_with("SERVICE_PORT")
+/// `redis-cluster-exporter-metrics` makes `REDIS_CLUSTER_EXPORTER_METRICS_PORT_19121_TCP_ADDR` and others.
+fn is_service_link(key: &str, value: &str) -> bool {
+    let words: Vec<&str> = key.split('_').collect();
+    let has_link_words = words.windows(2).any(|pair| match pair {
+        ["SERVICE", "HOST" | "PORT"] => true,
+        ["PORT", number] => number.parse::<u16>().is_ok(),
+        _ => false,
+    });
+    has_link_words || words[0] == "PORT" || (key.ends_with("_PORT") && value.contains("://"))
 }
 
 /// The key that an environment variable or a flag sets.

@@ -7,10 +7,11 @@ use std::sync::{Arc, OnceLock};
 
 use rustls::RootCertStore;
 use rustls::crypto::{CryptoProvider, ring};
-use rustls::pki_types::pem::{Error, PemObject};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use rustls::sign::CertifiedKey;
 
 use super::paths::describe_path;
+pub(super) use super::pem::{parse_certificates, parse_key};
 
 /// Cipher suites and key exchanges of TLS connections, towards nodes and towards clients.
 #[allow(
@@ -68,33 +69,27 @@ pub(super) fn read_pem<T>(file: &Path, parse: impl Fn(&[u8]) -> Result<T, String
     text.and_then(|text| parse(&text)).map_err(|error| format!("{}: {error}", describe_path(file)))
 }
 
-/// Parses the certificates of a PEM text, at least one.
-pub(super) fn parse_certificates(text: &[u8]) -> Result<Vec<CertificateDer<'static>>, String> {
-    let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(text).collect();
-    let found = found.map_err(|error| describe(&error).to_owned())?;
-    if found.is_empty() { Err("holds no certificate".to_owned()) } else { Ok(found) }
+/// Reads the certificate authorities of a file.
+///
+/// # Errors
+/// The file cannot be read, or holds something else.
+pub fn read_authorities(file: &Path) -> Result<Arc<RootCertStore>, String> {
+    read_pem(file, |text| authorities(&parse_certificates(text)?))
 }
 
-/// Parses the private key of a PEM text.
-pub(super) fn parse_key(text: &[u8]) -> Result<PrivateKeyDer<'static>, String> {
-    let encrypted = b"ENCRYPTED";
-    PrivateKeyDer::from_pem_slice(text).map_err(|error| match error {
-        _ if text.windows(encrypted.len()).any(|part| part == encrypted) => {
-            "the private key is encrypted: wanted one without a passphrase".to_owned()
+/// Reads a certificate with its key.
+///
+/// # Errors
+/// A file cannot be used, or they do not belong together.
+pub fn read_identity(cert_file: &Path, key_file: &Path) -> Result<CertifiedKey, String> {
+    CertifiedKey::from_der(certificates(cert_file)?, key(key_file)?, &crypto_provider()).map_err(|error| {
+        let (cert_file, key_file) = (describe_path(cert_file), describe_path(key_file));
+        match error {
+            rustls::Error::InconsistentKeys(_) => format!("{key_file}: does not match the first certificate in {cert_file}"),
+            rustls::Error::InvalidCertificate(error) => format!("{cert_file}: the certificate is damaged, or not of X.509 version 3 ({error})"),
+            _ => format!("{key_file}: the key is damaged, or none of RSA with 2048 to 4096 bits, P-256, P-384 and Ed25519"),
         }
-        Error::NoItemsFound => "holds no private key".to_owned(),
-        other => describe(&other).to_owned(),
     })
-}
-
-/// Describes an error of a PEM text without its lines, which may belong to a key.
-fn describe(error: &Error) -> &'static str {
-    match error {
-        Error::MissingSectionEnd { .. } => "is incomplete: a line -----END is missing",
-        Error::IllegalSectionStart { .. } => "has a damaged line -----BEGIN",
-        Error::Base64Decode(_) => "is damaged: what follows a line -----BEGIN is not base64",
-        _ => "is no PEM file",
-    }
 }
 
 /// Makes a store of certificate authorities to trust.
@@ -103,8 +98,10 @@ fn describe(error: &Error) -> &'static str {
 /// A certificate cannot be one.
 pub fn authorities(certificates: &[CertificateDer<'static>]) -> Result<Arc<RootCertStore>, String> {
     let mut store = RootCertStore::empty();
-    for certificate in certificates {
-        store.add(certificate.clone()).map_err(|error| error.to_string())?;
+    for (certificate, number) in certificates.iter().zip(1..) {
+        store
+            .add(certificate.clone())
+            .map_err(|_| format!("certificate {number} is damaged: copy it again"))?;
     }
     Ok(Arc::new(store))
 }

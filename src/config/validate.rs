@@ -1,6 +1,7 @@
 //! Validation: fills in defaults and compares keys with each other.
 
 mod cluster;
+mod warnings;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -16,13 +17,16 @@ use super::{Cluster, Config, ExporterShard, Poll, Web};
 /// Shortest interval of the polls.
 const SHORTEST_INTERVAL: Duration = Duration::from_millis(100);
 
-/// Makes a configuration, which is only valid if the report is empty afterwards.
+/// Makes a configuration, which is only valid if the report has no errors afterwards.
 pub(super) fn validate(raw: RawConfig, report: &mut Report) -> Config {
     let poll = poll(&raw.poll.0, report);
     let mut clusters = clusters(raw.defaults, raw.clusters, report);
     let shard = shard(&raw.shard.0, report);
+    let watched =
+        clusters.iter().map(Arc::as_ref).enumerate().filter(|(_, cluster)| shard.watches(&cluster.name));
+    warnings::add_warnings(watched, report);
     clusters.retain(|cluster| shard.watches(&cluster.name));
-    Config { poll, clusters, shard, web: web(raw.web.0, report), log: raw.log.0 }
+    Config { poll, clusters, shard, web: web(raw.web.0, report), log: raw.log.0, warnings: Vec::new() }
 }
 
 fn poll(raw: &RawPoll, report: &mut Report) -> Poll {

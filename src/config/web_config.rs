@@ -34,7 +34,7 @@ pub struct WebConfig {
     pub headers: Vec<(HeaderName, HeaderValue)>,
     /// The rate limit of requests.
     pub rate: Option<Rate>,
-    /// Settings that have no effect here, for the log.
+    /// Settings that have no effect here, or not the intended one, for the log.
     pub notes: Vec<String>,
 }
 
@@ -90,7 +90,7 @@ fn validate(path: &Path, watched_files: &mut WatchedFiles) -> Result<WebConfig, 
     let users = Users::validate(raw.basic_auth_users, &mut report.section("basic_auth_users"));
     let headers =
         headers(raw.http_server_config.0.headers.0, &mut report.section("http_server_config.headers"));
-    locate_errors(report, Some(&file), BTreeMap::new())?;
+    notes.extend(locate_errors(report, Some(&file), BTreeMap::new())?);
     let limit = raw.rate_limit.0;
     let rate = (!limit.interval.is_zero()).then_some(Rate { interval: limit.interval, burst: limit.burst });
     Ok(WebConfig { tls, users, headers, rate, notes })

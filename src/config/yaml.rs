@@ -9,6 +9,25 @@ use serde_saphyr::{Error, MessageFormatter, UserMessageFormatter};
 
 use super::errors::position;
 
+/// Parts of the parser's messages, and what they mean for the author of the file.
+const PLAIN_MESSAGES: [(&[&str], &str); 5] = [
+    (&["tabs ", "tab cannot", "a tab"], "a tab, which YAML does not allow here: use spaces"),
+    (&["multiline quoted scalar"], "a quote in this line or one before it is not closed"),
+    (
+        &["while parsing a quoted scalar"],
+        "a backslash between double quotes begins an escape sequence: use single quotes",
+    ),
+    (
+        &["mapping values are not allowed", "simple key"],
+        "wrong indentation, or a colon is missing or too many, in this line or the one before it: use spaces to begin the keys \
+         of a section in the same column",
+    ),
+    (
+        &["while parsing a block", "invalid indentation", "block sequence entries"],
+        "wrong indentation: use spaces to begin the keys of a section, and the dashes of a list, in the same column",
+    ),
+];
+
 /// An error and its place, from line 1 and column 1.
 pub(super) struct YamlError {
     pub(super) line: usize,
@@ -50,6 +69,11 @@ fn describe(error: &Error) -> String {
         Error::SerdeInvalidType { .. } => "number is too large: quote it to have it as text",
         Error::ExternalMessage { .. } | Error::MultipleDocuments { .. } | Error::Eof { .. } => {
             let text = UserMessageFormatter.format_message(error);
+            if let Some((_, plain)) =
+                PLAIN_MESSAGES.iter().find(|(parts, _)| parts.iter().any(|part| text.contains(part)))
+            {
+                return (*plain).to_owned();
+            }
             let needs_quotes = text.starts_with("unexpected character") || text.contains("block scalar");
             return format!("{text}{}", if needs_quotes { ": quote it to have it as text" } else { "" });
         }

@@ -74,7 +74,7 @@ const EXPORTER_INHIBIT_RULES: &str = "\
   - source_matchers: [alertname=\"RedisClusterExportersDisagree\"]
     target_matchers: [alertname=\"RedisClusterViewIncomplete\", priority!=\"P1\"]
     equal: [redis_cluster]
-  - source_matchers: [alertname=\"RedisClusterMemoryExhaustion\", priority!=\"P3\"]
+  - source_matchers: [alertname=~\"RedisClusterMemoryExhaustion|RedisClusterFullWithinHours\", priority!=\"P3\"]
     target_matchers: [alertname=\"RedisClusterMemoryFullSoon\", priority!=\"P1\"]
     equal: [redis_cluster, redis_shard]
 ";

@@ -5,9 +5,7 @@ use std::sync::Arc;
 
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::history_summary::{Counter, CounterRates, OwnerRate};
-
-/// Commands per second that each replica sends to its primary (`REPLCONF ACK`), which counts them as processed.
-const COMMANDS_OF_REPLICA: f64 = 1.0;
+use crate::model::impact::COMMANDS_OF_REPLICA;
 
 /// Replaces the `healthy` rates by those of this view, if it is healthy.
 pub(super) fn update(healthy: &mut Arc<[OwnerRate]>, view: &ClusterView, rates: &[CounterRates]) {

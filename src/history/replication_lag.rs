@@ -76,6 +76,11 @@ impl OffsetSeries {
         Some(MonotonicTime(a.at.0 + (b.at.duration_since(a.at).as_micros() as f64 * fraction) as u64))
     }
 
+    /// Whether even the oldest sample is beyond this offset.
+    fn starts_after(&self, offset: u64) -> bool {
+        self.samples.front().is_some_and(|first| first.offset > offset)
+    }
+
     /// The two samples to interpolate between just before the sample with index `after`; the last two if there is none.
     fn segment(&self, after: usize) -> Option<(OffsetSample, OffsetSample)> {
         let end = after.min(self.samples.len().checked_sub(1)?);
@@ -148,7 +153,8 @@ impl ReplicationTracker {
         let primary_offset = primary_offsets.offset_at(sample.at)?;
         let bytes = (primary_offset - sample.offset as f64).max(0.0) as u64;
         let seconds = lag_seconds(primary_offsets, sample.offset, sample.at, bytes);
-        Some(ReplicationLag { bytes, seconds, source: LagSource::ReplicaOffset })
+        let is_older = primary_offsets.starts_after(sample.offset);
+        Some(ReplicationLag { bytes, seconds, is_older, source: LagSource::ReplicaOffset })
     }
 
     /// The lag of a replica that does not reply, from the highest offset that it is known to have reached.
@@ -167,7 +173,8 @@ impl ReplicationTracker {
         let now = primary_offsets.samples.back()?;
         let bytes = now.offset.saturating_sub(offset);
         let seconds = lag_seconds(primary_offsets, offset, now.at, bytes);
-        Some(ReplicationLag { bytes, seconds, source: LagSource::LastKnownOffset })
+        let is_older = primary_offsets.starts_after(offset);
+        Some(ReplicationLag { bytes, seconds, is_older, source: LagSource::LastKnownOffset })
     }
 }
 

@@ -6,17 +6,21 @@
 //! at the end.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::sync::Arc;
 
 use super::{MIN_RATE_WINDOW, RATE_WINDOW};
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::migration::{MigrationMechanism, OpenMigration};
-use crate::model::slot_transfer::{SlotTransfer, TransferTotals};
+use crate::model::slot_transfer::{Reshard, SlotTransfer, TransferTotals};
 use crate::model::slots::SlotSet;
 use crate::model::time::MonotonicTime;
 
 /// Largest share that is shown as done while slots are still open: the total is an estimate.
 const MAX_DONE_RATIO: f64 = 0.99;
+
+/// Number of reshards that are kept.
+const MAX_RESHARDS: usize = 128;
 
 /// Keys and bytes that have moved until some time.
 #[derive(Clone, Copy, Debug)]
@@ -47,6 +51,8 @@ pub(super) struct SlotTransferTracker {
     running: BTreeMap<(NodeId, NodeId), RunningTransfer>,
     /// Keys and bytes that have moved since the exporter started.
     pub(super) totals: TransferTotals,
+    /// The latest reshards, oldest first.
+    pub(super) reshards: Arc<Vec<Reshard>>,
 }
 
 impl SlotTransferTracker {
@@ -82,10 +88,38 @@ impl SlotTransferTracker {
             let (keys, bytes) = transfer.add(&step);
             self.totals.keys += keys;
             self.totals.bytes += bytes;
+            if keys > 0.0 || bytes > 0.0 || !step.moved.is_empty() {
+                self.add_to_reshard(&step);
+            }
             transfers.push(transfer.summarize(&step));
             self.running.insert(pair, transfer);
         }
         transfers
+    }
+
+    /// Adds a step in which something has moved to the last reshard, or begins a new one.
+    fn add_to_reshard(&mut self, step: &TransferStep<'_>) {
+        let (Some(previous), Some(source), Some(target)) =
+            (step.previous, step.source_before(), step.view.member(step.target))
+        else {
+            return;
+        };
+        // Such slots have a new owner, but no keys have moved.
+        if source.shard == target.shard || source.is_failed {
+            return;
+        }
+        let reshards = Arc::make_mut(&mut self.reshards);
+        let mut reshard = reshards
+            .pop_if(|last| last.continues_at(previous.polled_at))
+            .unwrap_or_else(|| Reshard { started_at: previous.polled_at, ..Reshard::default() });
+        reshard.sources.insert(source.label.clone());
+        reshard.targets.insert(target.label.clone());
+        reshard.moved_slots += u64::from(step.moved.len());
+        reshard.progressed_at = step.view.polled_at;
+        if reshards.len() == MAX_RESHARDS {
+            reshards.remove(0);
+        }
+        reshards.push(reshard);
     }
 }
 
@@ -99,7 +133,9 @@ fn find_moved_slots(previous: &ClusterView, view: &ClusterView) -> BTreeMap<(Nod
         };
         let gained = target.slots.difference(&before.slots);
         for source in previous.primaries() {
-            let slots = source.slots.intersection(&gained);
+            // A source that was queried later than the target had given away more slots by then.
+            let owned = before.row_of(source.id).map_or(&source.slots, |row| &row.slots);
+            let slots = owned.intersection(&gained);
             if !slots.is_empty() && source.id != target.id && before.primary != Some(source.id) {
                 moved.insert((source.id, target.id), slots);
             }

@@ -1,7 +1,9 @@
-//! Metrics of how well the slots were served, and of how many failures each shard survives.
+//! Metrics of how well the slots were served, of how many failures each shard survives, and of forecasts.
+
+use std::collections::BTreeMap;
 
 use super::Metric;
-use super::SampleSource::{Cluster, ClusterBy};
+use super::SampleSource::{Cluster, ClusterBy, KnownNodeBy};
 use crate::checks::DOMAINS;
 use crate::model::service_gaps::GapReason;
 
@@ -17,6 +19,27 @@ pub(super) static METRICS: &[Metric] = &[
         ClusterBy(&["reason"], |result, emit| {
             for (reason, seconds) in GapReason::ALL.iter().zip(result.history.service.unserved) {
                 emit(&[("reason", reason.as_str())], seconds.into());
+            }
+        }),
+    ),
+    Metric::gauge(
+        "failover_traffic_ratio",
+        "Commands of a shard as a share of those before its recent failover; absent if it had too few",
+        ClusterBy(&["redis_shard"], |result, emit| {
+            let shards = result.history.failover_traffic.iter().filter_map(|traffic| {
+                Some((&result.view.member(traffic.new_primary)?.shard, traffic.ratio()?))
+            });
+            for (shard, ratio) in BTreeMap::from_iter(shards) {
+                emit(&[("redis_shard", shard)], ratio.into());
+            }
+        }),
+    ),
+    Metric::gauge(
+        "node_full_in_seconds",
+        "Forecast time until a resource reaches its limit; absent without a forecast",
+        KnownNodeBy(&["resource"], |result, member, emit| {
+            for forecast in result.history.forecasts.iter().filter(|it| it.usage.node == member.id) {
+                emit(&[("resource", forecast.usage.resource.as_str())], forecast.seconds_left().into());
             }
         }),
     ),

@@ -78,7 +78,7 @@ pub(super) static METRICS: &[Metric] = &[
     Metric::gauge(
         "impact_commands_ratio",
         "Share of commands that clients have trouble with now, by effect, calculated from the rate of each node \
-         before the fault; absent if that was not observed",
+         before the fault; absent if that was not observed. commands_fail includes refused writes (OOM, MISCONF, NOREPLICAS)",
         ClusterBy(&["effect"], |result, emit| {
             for impact in result.impact.iter().flatten() {
                 if let Some(commands) = impact.commands {
@@ -182,6 +182,13 @@ pub(super) static METRICS: &[Metric] = &[
         "Bytes that migrations moved to another node since the exporter started: received by the target of atomic \
          migrations (INFO), else keys times their mean size at the source",
         Cluster(|result| Some(SampleValue::Uint(result.history.transfer_totals.bytes as u64))),
+    ),
+    Metric::gauge(
+        "migration_moved_slots",
+        "Slots that have moved from source to target so far; absent unless slots are open or moving between them",
+        ClusterBy(&["source", "target"], |result, emit| {
+            emit_transfers(result, |transfer| Some(transfer.moved_slots.into()), emit);
+        }),
     ),
     Metric::gauge(
         "migration_done_ratio",

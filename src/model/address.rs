@@ -22,6 +22,14 @@ impl Address {
     pub fn new(host: &str, port: u16) -> Self {
         Self { host: Arc::from(host), port }
     }
+
+    /// Parses an address that was copied from CLUSTER NODES: `host:port@bus-port`, perhaps with `,hostname` after it.
+    pub fn from_node_table(text: &str) -> Option<Self> {
+        let (address, rest) = text.split_once('@').filter(|(_, rest)| !rest.contains('@'))?;
+        rest.split(',').next()?.parse::<u16>().ok()?;
+        let (host, port) = address.rsplit_once(':')?;
+        address.parse().or_else(|_| format!("[{host}]:{port}").parse()).ok()
+    }
 }
 
 impl fmt::Display for Address {

@@ -146,6 +146,12 @@ pub struct Limits {
     /// return.
     #[serde(deserialize_with = "units::seconds")]
     pub failover_recent_seconds: f64,
+    /// `failover_traffic_missing`: share of its usual commands at which the traffic of a shard is back.
+    #[serde(deserialize_with = "units::number")]
+    pub failover_traffic_ratio: f64,
+    /// `failover_traffic_missing`: time over which commands are counted.
+    #[serde(deserialize_with = "units::seconds")]
+    pub failover_traffic_seconds: f64,
     /// `clock_skew`: difference between the clocks of two nodes.
     #[serde(deserialize_with = "units::seconds")]
     pub clock_skew_seconds: f64,
@@ -197,6 +203,8 @@ impl Default for Limits {
             lua_memory_bytes: 5_000_000,
             big_key_bytes: 10_000_000,
             failover_recent_seconds: 900.0,
+            failover_traffic_ratio: 0.7,
+            failover_traffic_seconds: 30.0,
             clock_skew_seconds: 1.0,
             certificate_remaining_seconds: 1_209_600.0,
         }

@@ -1,6 +1,15 @@
 //! Errors of queries and of single commands. Each kind of query error has a stable short name, which is a label value
 //! and a log field.
 
+// Parts of error texts by which checks recognise a cause. Captures keep only kind and text of an error.
+pub(crate) const SENTINEL: &str = "this is a Sentinel";
+pub(crate) const PROXY: &str = "this looks like a proxy";
+pub(crate) const NO_CLUSTER_MODE: &str = "cluster support disabled";
+pub(crate) const TLS_PORT: &str = "the server speaks TLS, and none is configured";
+pub(crate) const PLAIN_PORT: &str = "what answers does not speak TLS: is it the plain port?";
+pub(crate) const UNUSABLE_FILE: &str = "unusable file of the exporter";
+pub(crate) const OWN_SECRET: &str = "the exporter's";
+
 /// Why a query of one node failed. The text is for people, [`QueryError::kind`] for programs.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum QueryError {
@@ -90,14 +99,45 @@ impl QueryError {
         }
     }
 
-    /// Whether the login of the exporter failed: the server replied and rejected its password or its certificate, or the
-    /// password could not be read. Other clients are not affected.
+    /// Whether the login of the exporter failed: the server replied and rejected its password or its certificate, the
+    /// password could not be read, or its TLS settings do not fit. Other clients are not affected.
     pub fn is_login_failure(&self) -> bool {
         match self {
             Self::Auth(_) => true,
+            _ if self.is_tls_setup_failure() => true,
             Self::Tls(text) => text.contains("fatal alert") && text.to_lowercase().contains("certificate"),
             _ => false,
         }
+    }
+
+    /// Whether the exporter cannot use its TLS files, or does not trust the server's certificate. Not if that is out of date: then
+    /// no client accepts it.
+    pub fn is_tls_setup_failure(&self) -> bool {
+        let Self::Tls(text) = self else { return false };
+        let is_out_of_date =
+            ["expired", "Expired", "not valid yet", "NotValidYet"].iter().any(|word| text.contains(word));
+        text.starts_with(UNUSABLE_FILE) || (text.starts_with("invalid peer certificate") && !is_out_of_date)
+    }
+
+    /// What replies at an address, if that is not the right port of a cluster node.
+    pub fn describe_wrong_server(&self) -> Option<&'static str> {
+        Some(match self {
+            Self::Unsupported(text) if text.starts_with(SENTINEL) => "a Sentinel, not a node of a cluster",
+            Self::Unsupported(text) if text.starts_with(PROXY) => "a proxy, not a node of a cluster",
+            Self::Unsupported(text) if text.contains(NO_CLUSTER_MODE) => {
+                "a single server, not in cluster mode"
+            }
+            Self::Tls(text) if text == TLS_PORT => "a TLS port, and the exporter connects without TLS",
+            Self::Tls(text) if text == PLAIN_PORT => "a plain port, and the exporter connects with TLS",
+            Self::Protocol(text) if text.contains("HTTP server") => "an HTTP server, not Redis or Valkey",
+            Self::Protocol(text) if text.contains("not the Redis protocol") => {
+                "a server with another protocol than that of Redis"
+            }
+            Self::Protocol(_) => {
+                "a proxy or another program, which does not reply as a node of a cluster does"
+            }
+            _ => return None,
+        })
     }
 
     /// Whether the server rejected the connection because all of its connections are in use (`maxclients`).
@@ -121,9 +161,19 @@ impl QueryError {
                 "check host and port: nothing listens there, or not on this address"
             }
             Self::Connect(text) if closed.iter().any(|end| text.contains(end)) => {
-                "if this port speaks TLS, write rediss://host:port"
+                "check the port: it may be the cluster bus (client port + 10000), another program, or a load balancer without \
+                 servers; if it speaks TLS, write rediss://host:port"
             }
-            Self::Tls(text) if text.contains("none is configured") => "write rediss://host:port",
+            Self::Tls(text) if text == TLS_PORT => "write rediss://host:port",
+            Self::Tls(text) if text == PLAIN_PORT => {
+                "use the TLS port, or write redis://host:port without TLS settings"
+            }
+            Self::Tls(text) if text.starts_with(UNUSABLE_FILE) => {
+                "correct this file: it is read again when it changes"
+            }
+            Self::Tls(text) if text.contains("CertificateRequired") => {
+                "set a client certificate: --cluster.tls.cert-file and --cluster.tls.key-file, or tls of the cluster"
+            }
             Self::Tls(text) if text.contains("CaUsedAsEndEntity") => {
                 "give the servers a certificate of their own: theirs is that of a certificate authority (CA:TRUE), as \
                  `openssl req -x509` creates it"
@@ -132,14 +182,19 @@ impl QueryError {
                 "set tls.server_name of the cluster to a name in the server's certificate"
             }
             Self::Tls(text) if text.contains("certificate expired") => "renew the server's certificate",
-            Self::Tls(text) if text.contains("UnknownIssuer") => {
-                "let tls.ca_file of the cluster contain the certificate authority that signed the server's certificate"
+            Self::Tls(text) if text.contains("UnknownIssuer") || text.contains("BadSignature") => {
+                "let --cluster.tls.ca-file, or tls.ca_file of the cluster, contain the certificate authority that signed \
+                 the server's certificate"
             }
             Self::Timeout { during, .. } if during.contains("TLS") => {
                 "if this port does not speak TLS, write redis://host:port: it does not reply to a TLS handshake"
             }
             Self::Timeout { during: "connecting", .. } => {
                 "check host and port: a firewall may drop what is sent there"
+            }
+            Self::Auth(text) if text.contains(OWN_SECRET) => return None,
+            Self::Auth(text) if text.contains("without any password configured") => {
+                "leave out the password: this server has none"
             }
             Self::Auth(text) if text.starts_with("NOAUTH") => {
                 "set the password: --cluster.password-file FILE, or password_file of the cluster"
@@ -148,7 +203,13 @@ impl QueryError {
                 "check user and password on this node: each node has its own users"
             }
             Self::Denied(_) => "give the user the permissions that `redis-cluster-exporter access` prints",
-            Self::Unsupported(text) if text.contains("cluster support disabled") => {
+            Self::Unsupported(text) if text.starts_with(SENTINEL) => {
+                "use redis_exporter for Sentinel and its servers: only clusters are monitored here"
+            }
+            Self::Unsupported(text) if text.starts_with(PROXY) => {
+                "use the address of a node behind it: the exporter queries each node directly"
+            }
+            Self::Unsupported(text) if text.contains(NO_CLUSTER_MODE) => {
                 "use a node of a cluster: this server is not in cluster mode, and only clusters are monitored"
             }
             Self::Protocol(text)
@@ -175,7 +236,8 @@ impl QueryError {
         ];
         let lower_case = text.to_ascii_lowercase();
         let is_unknown = STARTS.iter().any(|start| lower_case.starts_with(start));
-        code == "ERR" && (is_unknown || text.contains("cluster support disabled"))
+        // Envoy sends no code.
+        code == "unsupported" || (code == "ERR" && (is_unknown || text.contains(NO_CLUSTER_MODE)))
     }
 
     /// Classifies the error reply of a server to a command.

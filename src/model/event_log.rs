@@ -22,6 +22,15 @@ pub struct LoggedEvent {
 pub enum Event {
     /// The topology changed.
     TopologyChanged(NodeChange),
+    /// The commands of a shard are back after its failover.
+    TrafficReturned {
+        /// Label of the new primary.
+        node: Arc<str>,
+        /// Its id.
+        id: NodeId,
+        /// Seconds from the poll that showed the failover to the one that showed the commands.
+        seconds: f64,
+    },
     /// A finding is new in this poll.
     FindingOpened {
         /// Code of the check.
@@ -49,10 +58,11 @@ pub enum Event {
 }
 
 impl Event {
-    /// Stable short name: one of [`TopologyChange::kind`], `finding_opened` or `finding_closed`.
+    /// Stable short name: one of [`TopologyChange::kind`], `traffic_returned`, `finding_opened` or `finding_closed`.
     pub fn kind(&self) -> &'static str {
         match self {
             Self::TopologyChanged(event) => event.change.kind(),
+            Self::TrafficReturned { .. } => "traffic_returned",
             Self::FindingOpened { .. } => "finding_opened",
             Self::FindingClosed { .. } => "finding_closed",
         }
@@ -125,7 +135,7 @@ fn ring_index(what: &Event) -> usize {
     match what {
         Event::FindingOpened { .. } | Event::FindingClosed { .. } => 0,
         Event::TopologyChanged(NodeChange { change: TopologyChange::SlotsMoved { .. }, .. }) => 1,
-        Event::TopologyChanged(_) => 2,
+        Event::TopologyChanged(_) | Event::TrafficReturned { .. } => 2,
     }
 }
 

@@ -51,7 +51,11 @@ impl Severity {
     /// Reads a severity in the configuration.
     pub(crate) fn deserialize<'de, D: serde::Deserializer<'de>>(from: D) -> Result<Option<Self>, D::Error> {
         let wanted = "no severity: wanted P1, P2 or P3";
-        super::units::parsed(from, |text| Self::ALL.into_iter().find(|known| known.as_str() == text), wanted)
+        super::units::parsed(
+            from,
+            |text| Self::ALL.into_iter().find(|known| known.as_str().eq_ignore_ascii_case(text)),
+            wanted,
+        )
     }
 }
 
@@ -135,6 +139,9 @@ pub struct Finding {
     /// Whether the keys of its shard may exist in one place only. Until that is resolved, nothing recommends to start, restart,
     /// reset or empty a node of the shard, except the steps of this finding.
     pub guards_last_copy: bool,
+    /// The check that explains this finding if it fires in the same shard, although it does not explain all findings of this
+    /// check. Its steps are shown; the alert is not inhibited.
+    pub caused_by: Option<&'static str>,
 }
 
 /// What a word in capitals in the steps of a runbook stands for.

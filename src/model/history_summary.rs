@@ -7,12 +7,15 @@ use super::address::Target;
 use super::clock_offset::ClockOffset;
 use super::cluster_nodes::NodeId;
 use super::event_log::{EventLog, NodeChange, TopologyChange};
+use super::failover_traffic::FailoverTraffic;
+use super::finding::{format_bytes, format_seconds};
+use super::forecast::Forecast;
 use super::hot_slots::HotSlot;
 use super::key_loss::{DataLoss, KeyHistory, MovedLoss};
 use super::migration::{MigrationStatus, OpenMigration};
 use super::persistence::Persistence;
 use super::service_gaps::ServiceRecord;
-use super::slot_transfer::{SlotTransfer, TransferTotals};
+use super::slot_transfer::{Reshard, SlotTransfer, TransferTotals};
 use super::slots::SlotSet;
 use super::time::MonotonicTime;
 
@@ -39,10 +42,16 @@ pub struct HistorySummary {
     pub had_slots: bool,
     /// Failovers of the last 24 hours, oldest first, at most [`HistorySummary::MAX_FAILOVERS`].
     pub failovers: Vec<Failover>,
+    /// The traffic of shards that have failed over lately, and had enough commands before to tell.
+    pub failover_traffic: Vec<FailoverTraffic>,
+    /// The limits that nodes will reach, the earliest first; up to a minute old.
+    pub forecasts: Arc<[Forecast]>,
     /// Open migrations, with the times when they were first seen and last made progress.
     pub migrations: Vec<OpenMigration>,
     /// Speed and progress of the slots that move now, by source and target.
     pub transfers: Vec<SlotTransfer>,
+    /// The latest reshards, oldest first.
+    pub reshards: Arc<Vec<Reshard>>,
     /// What has moved since the exporter started.
     pub transfer_totals: TransferTotals,
     /// Last known status of each atomic migration in the logs, by name, from the node that knows why it ended.
@@ -206,11 +215,31 @@ pub struct OwnerRate {
 pub struct ReplicationLag {
     /// Bytes of the replication stream.
     pub bytes: u64,
-    /// Age of the replica's data: how long ago the primary last had the replica's offset, to within one poll. It is a
-    /// minimum if the exporter has not been running for that long.
+    /// Age of the replica's data: how long ago the primary last had the replica's offset, to within one poll.
     pub seconds: f64,
+    /// Whether the data is older than `seconds`, because the polls that are kept do not reach back far enough.
+    pub is_older: bool,
     /// How it was calculated.
     pub source: LagSource,
+}
+
+impl ReplicationLag {
+    /// The age for people: `12 s`, `more than 10 min`; `None` if the polls show nothing about it yet.
+    fn format_age(&self) -> Option<String> {
+        match self.is_older {
+            true if self.seconds < 1.0 => None,
+            true => Some(format!("more than {}", format_seconds(self.seconds))),
+            false => Some(format_seconds(self.seconds)),
+        }
+    }
+}
+
+/// Writes bytes and age: `60.0 MB (12 s)`.
+impl std::fmt::Display for ReplicationLag {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(&format_bytes(self.bytes))?;
+        self.format_age().map_or(Ok(()), |age| write!(f, " ({age})"))
+    }
 }
 
 /// How a replication lag was calculated.

@@ -2,6 +2,9 @@
 
 use std::fmt;
 
+/// Commands per second that each replica sends to its primary (`REPLCONF ACK`), which counts them as processed.
+pub const COMMANDS_OF_REPLICA: f64 = 1.0;
+
 /// How clients notice a fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Effect {
@@ -43,7 +46,8 @@ pub struct Impact {
     pub effect: Effect,
     /// Affected share of the 16384 slots, 0 to 1.
     pub slots_ratio: f64,
-    /// The commands that these slots had before the fault; `None` if that was not observed.
+    /// The commands that these slots had before the fault; `None` if that was not observed. The failing commands of a whole
+    /// cluster include the writes that are refused on other slots.
     pub commands: Option<CommandShare>,
 }
 
@@ -60,7 +64,11 @@ impl fmt::Display for Impact {
             return write!(f, "Commands on {slots} of the slots {effect}");
         };
         let (share, rate) = (format_percent(commands.ratio), commands.per_second);
-        if self.effect == Effect::CommandsFail {
+        if self.effect == Effect::CommandsFail && self.slots_ratio <= 0.0 {
+            write!(f, "{share} of commands fail: {rate:.1} writes/s are refused")
+        } else if self.effect == Effect::CommandsFail && self.slots_ratio >= 1.0 {
+            write!(f, "{share} of commands fail ({rate:.0}/s before the fault)")
+        } else if self.effect == Effect::CommandsFail {
             write!(f, "{share} of commands fail, on {slots} of the slots ({rate:.0}/s before the fault)")
         } else {
             write!(f, "{share} of commands, on {slots} of the slots, {effect}")

@@ -32,6 +32,7 @@ log_messages! {
     CLUSTER_REPLACED = "cluster_replaced": "The seeds lead to another cluster than before",
     CONFIG_RELOADED = "config_reloaded": "A new configuration is in use",
     CONFIG_REJECTED = "config_rejected": "The new configuration is invalid, and the previous one stays in use",
+    CONFIG_WARNING = "config_warning": "The configuration is in use, and has a probable mistake",
     CONFIG_RESTART_REQUIRED = "config_restart_required": "The changed `settings` need a restart",
     WEB_CONFIG_RELOADED = "web_config_reloaded": "A new web configuration is in use",
     WEB_CONFIG_REJECTED = "web_config_rejected": "The new web configuration is invalid, and the previous one stays in use",

@@ -1,7 +1,11 @@
 //! Speed and progress of slots that move from one node to another, whatever the number of migrations: `redis-cli` moves
 //! slots one at a time, and each is open for milliseconds.
 
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
 use super::cluster_nodes::NodeId;
+use super::time::MonotonicTime;
 
 /// Slots that move from one node to another now.
 #[derive(Clone, Debug, PartialEq)]
@@ -31,4 +35,34 @@ pub struct TransferTotals {
     pub keys: f64,
     /// Bytes, as in [`SlotTransfer::bytes_per_second`].
     pub bytes: f64,
+}
+
+/// One operation that moves slots: all transfers that follow each other without a longer pause.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Reshard {
+    /// Labels of the nodes that gave slots away.
+    pub sources: BTreeSet<Arc<str>>,
+    /// Labels of the nodes that received them.
+    pub targets: BTreeSet<Arc<str>>,
+    /// Slots that have changed their owner.
+    pub moved_slots: u64,
+    /// The last poll before it.
+    pub started_at: MonotonicTime,
+    /// The last poll that showed that slots or keys had moved.
+    pub progressed_at: MonotonicTime,
+}
+
+impl Reshard {
+    /// Longest pause within one reshard, in seconds.
+    const MAX_PAUSE: f64 = 30.0;
+
+    /// Whether slots that move at this time are a part of it.
+    pub fn continues_at(&self, at: MonotonicTime) -> bool {
+        at.seconds_since(self.progressed_at) <= Self::MAX_PAUSE
+    }
+
+    /// Whether the node with this label gave or received slots.
+    pub fn involves(&self, label: &str) -> bool {
+        self.sources.contains(label) || self.targets.contains(label)
+    }
 }

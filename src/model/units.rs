@@ -7,6 +7,8 @@ use std::time::Duration;
 use config::{Value, ValueKind};
 use serde::de::{Deserialize, Deserializer, Error, Unexpected};
 
+use super::text_encoding::trim_pasted;
+
 /// Units of durations in milliseconds, the longest first.
 const DURATION_UNITS: [(&str, u64); 7] = [
     ("y", 365 * 86_400_000),
@@ -59,7 +61,8 @@ fn parse_bytes(text: &str) -> Option<u64> {
     (bytes < u64::MAX as f64).then_some(bytes as u64)
 }
 
-fn parse_number(text: &str) -> Option<f64> {
+/// Parses a finite number of at least zero.
+pub(crate) fn parse_number(text: &str) -> Option<f64> {
     text.parse().ok().filter(|number: &f64| number.is_finite() && *number >= 0.0)
 }
 
@@ -98,7 +101,7 @@ pub fn parsed<'de, D: Deserializer<'de>, P, T: TryFrom<P>>(
     wanted: &str,
 ) -> Result<T, D::Error> {
     let (text, _) = scalar(from)?;
-    let parsed = parse(&text).and_then(|value| T::try_from(value).ok());
+    let parsed = parse(trim_pasted(&text)).and_then(|value| T::try_from(value).ok());
     parsed.ok_or_else(|| D::Error::custom(format!("{} is {wanted}", quote_value(&text))))
 }
 
@@ -164,7 +167,7 @@ pub fn ordinal<'de, D: Deserializer<'de>, T: From<u32>>(from: D) -> Result<T, D:
 /// # Errors
 /// The value is neither.
 pub fn switch<'de, D: Deserializer<'de>, T: From<bool>>(from: D) -> Result<T, D::Error> {
-    parsed(from, |text| text.parse::<bool>().ok(), "neither true nor false")
+    parsed(from, |text| text.to_lowercase().parse::<bool>().ok(), "neither true nor false")
 }
 
 /// A text in a list or a map. A number is refused, because it may have lost digits already (`0123` arrives as 123), and

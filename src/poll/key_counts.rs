@@ -24,7 +24,7 @@ use crate::model::slots::SlotSet;
 use crate::model::time::MonotonicTime;
 use crate::poll_result::PollResult;
 use crate::query::{Connector, KeyCountError, NodeClient};
-use crate::schedule::Schedule;
+use crate::schedule::{RETRY_AFTER_REFUSAL, Schedule};
 use crate::system_clock::now;
 
 /// Slots that are counted in one pipeline: some 60 µs of server time.
@@ -41,9 +41,6 @@ pub(super) const MAX_TIME_PER_NODE: Duration = Duration::from_secs(10);
 
 /// Time until a node is tried again after an error.
 const RETRY_AFTER_ERROR: Duration = Duration::from_secs(60);
-
-/// Time until a node is tried again after it refused the command. It is long because the server logs every refusal.
-const RETRY_AFTER_REFUSAL: Duration = Duration::from_secs(3600);
 
 /// Counts that are not complete yet, by node address. `keys` is the smallest DBSIZE so far.
 type PartialKeyCounts = BTreeMap<Target, KeyCount>;

@@ -2,23 +2,34 @@
 
 use secrecy::{ExposeSecret, SecretString};
 
-use crate::config::{Credentials, Secret, describe_path};
-use crate::model::errors::QueryError;
+use crate::config::{Credentials, Secret, describe_path, find_secret_mistake};
+use crate::model::errors::{OWN_SECRET, QueryError};
 use crate::model::reply::Reply;
+
+/// The login of a new connection.
+pub(super) struct Login {
+    pub(super) command: redis::Cmd,
+    /// What is probably wrong with user name or password, if the server refuses them.
+    pub(super) mistake: Option<String>,
+}
 
 /// AUTH with user name and password as they are now; `None` without a password. `printed` is the output of the password command.
 pub(super) fn auth_command(
     credentials: &Credentials,
     printed: Option<SecretString>,
-) -> Result<Option<redis::Cmd>, QueryError> {
+) -> Result<Option<Login>, QueryError> {
     let configured = credentials.password.as_ref().map(|password| read(password, "password")).transpose()?;
     let Some(password) = configured.or(printed) else { return Ok(None) };
     let mut command = redis::cmd("AUTH");
-    if let Some(username) = &credentials.username {
-        command.arg(read(username, "user name")?.expose_secret());
+    let username = credentials.username.as_ref().map(|name| read(name, "user name")).transpose()?;
+    let mut mistake = None;
+    for (what, secret) in [("user name", username), ("password", Some(password))] {
+        let Some(secret) = secret else { continue };
+        command.arg(secret.expose_secret());
+        mistake =
+            find_secret_mistake(&secret).map(|found| format!("{OWN_SECRET} {what} {found}")).or(mistake);
     }
-    command.arg(password.expose_secret());
-    Ok(Some(command))
+    Ok(Some(Login { command, mistake }))
 }
 
 fn read(secret: &Secret, what: &str) -> Result<SecretString, QueryError> {

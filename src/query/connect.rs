@@ -4,16 +4,17 @@
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::time::Duration;
 
-use secrecy::SecretString;
 use socket2::{SockRef, TcpKeepalive};
 use tokio::net::{TcpStream, UnixStream};
 
-use super::auth::auth_command;
+use super::auth::Login;
 use super::connection::Connection;
 use super::deadline::Deadline;
 use super::password_command::PasswordCommand;
+use super::protocol_detection::{replies_to_ping, speaks_tls};
 use super::reply_reader::ByteStream;
 use super::request::Request;
 use super::tls::TlsClient;
@@ -21,7 +22,7 @@ use crate::config::Cluster;
 use crate::dns::Resolver;
 use crate::exporter_metrics::ClusterCounters;
 use crate::model::address::{Address, Target};
-use crate::model::errors::QueryError;
+use crate::model::errors::{PLAIN_PORT, PROXY, QueryError, TLS_PORT};
 use crate::model::node_snapshot::CertificateExpiry;
 
 /// An idle connection sends a keepalive probe after this long, so that a firewall neither forgets it nor leaves a dead one
@@ -40,6 +41,8 @@ pub struct Connector {
     resolver: Arc<Resolver>,
     tls: Option<TlsClient>,
     pub(super) password_command: Option<PasswordCommand>,
+    /// Whether any node has replied so far.
+    pub(super) has_reply: AtomicBool,
 }
 
 impl Connector {
@@ -48,7 +51,44 @@ impl Connector {
         let tls = cluster.tls.clone().map(|tls| TlsClient::new(tls, &cluster.seeds));
         let password_command = cluster.credentials.password_command.clone().map(PasswordCommand::new);
         let (max_backoff, counters) = (Duration::MAX, Arc::default());
-        Self { cluster, timeout, max_backoff, counters, resolver, tls, password_command }
+        Self {
+            cluster,
+            timeout,
+            max_backoff,
+            counters,
+            resolver,
+            tls,
+            password_command,
+            has_reply: AtomicBool::new(false),
+        }
+    }
+
+    /// Whether a target may be a seed with a wrong port or scheme: nothing has replied yet. A host name stands for addresses, so
+    /// only ports are compared.
+    pub(super) fn may_be_wrong_seed(&self, target: &Target) -> bool {
+        let mut seeds = self.cluster.seeds.iter();
+        !self.has_reply.load(Relaxed) && seeds.any(|seed| matches!((seed, target), (Target::Tcp(seed), Target::Tcp(own)) if seed.port == own.port))
+    }
+
+    /// Finds out what listens at a seed that closes connections without replying.
+    pub(super) async fn identify_seed(
+        &self,
+        target: &Target,
+        addresses: &[SocketAddr],
+        deadline: Deadline,
+    ) -> Option<QueryError> {
+        let stream = connect_any(addresses, deadline).await.ok()?;
+        let is_proxy = match &self.tls {
+            Some(tls) => replies_to_ping(tls.handshake(stream, target.host()?).await.ok()?.0).await,
+            None => replies_to_ping(stream).await,
+        };
+        if is_proxy {
+            return Some(QueryError::Unsupported(format!(
+                "{PROXY}: it replies to PING, and closes the connection at other commands"
+            )));
+        }
+        let is_tls = self.tls.is_none() && speaks_tls(connect_any(addresses, deadline).await.ok()?).await;
+        is_tls.then(|| QueryError::Tls(TLS_PORT.to_owned()))
     }
 
     /// Opens a connection. TLS is used for TCP targets if the cluster has it, never for unix sockets. `addresses` are those
@@ -58,11 +98,11 @@ impl Connector {
     pub(super) async fn connect(
         &self,
         target: &Target,
-        printed_password: Option<SecretString>,
+        login: Option<&Login>,
         addresses: &mut Vec<SocketAddr>,
         deadline: Deadline,
     ) -> Result<Connection, QueryError> {
-        let greeting = Request::greeting(auth_command(&self.cluster.credentials, printed_password)?);
+        let greeting = Request::greeting(login);
         let mut certificate_expiry = CertificateExpiry::default();
         let stream: Box<dyn ByteStream> = match (target, &self.tls) {
             // What a node announces to clients with TLS if it has no port for it, and to others likewise.
@@ -79,7 +119,14 @@ impl Connector {
             (Target::Tcp(address), None) => Box::new(self.connect_tcp(address, addresses, deadline).await?),
             (Target::Tcp(address), Some(tls)) => {
                 let stream = self.connect_tcp(address, addresses, deadline).await?;
-                let handshake = tls.handshake(stream, &address.host);
+                let handshake = async {
+                    tokio::select! {
+                        result = tls.handshake(stream, &address.host) => result,
+                        true = is_plain_port(addresses, deadline), if self.may_be_wrong_seed(target) => {
+                            Err(QueryError::Tls(PLAIN_PORT.to_owned()))
+                        }
+                    }
+                };
                 let (stream, ends) = deadline.run("performing the TLS handshake", handshake).await??;
                 certificate_expiry = ends;
                 Box::new(stream)
@@ -105,6 +152,14 @@ impl Connector {
         }
         connect_any(known, deadline).await
     }
+}
+
+/// Whether a server replies without TLS, if its handshake has not ended in half of the time. On a plain port it waits for the end
+/// of a line, and cannot be told from one that hangs.
+async fn is_plain_port(addresses: &[SocketAddr], deadline: Deadline) -> bool {
+    tokio::time::sleep(deadline.remaining() / 2).await;
+    let Ok(stream) = connect_any(addresses, deadline).await else { return false };
+    replies_to_ping(stream).await
 }
 
 /// Connects to the first address that accepts. Each has an equal part of the remaining time, so that one that drops packets

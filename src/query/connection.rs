@@ -116,7 +116,10 @@ impl Connection {
         let mut request = std::mem::take(&mut self.greeting);
         match commands {
             Commands::Due(options, cluster) => self.add_due(&mut request, options, cluster),
-            Commands::Only(commands) => commands.iter().for_each(|id| request.add(*id)),
+            Commands::Only(commands) => commands
+                .iter()
+                .filter(|id| !self.last_replies.is_denied(**id))
+                .for_each(|id| request.add(*id)),
             Commands::KeyCount(slots) => {
                 request.add(CommandId::DbSize);
                 request.add_slot_keys(slots);
@@ -125,14 +128,23 @@ impl Connection {
             Commands::SlotStatistics(first, last) => request.add_slot_statistics(first, last),
         }
         self.requests += 1;
-        request.add_marker(self.requests);
+        if !self.last_replies.is_denied(CommandId::Ping) {
+            request.add_marker(self.requests);
+        }
         request
     }
 
     fn add_due(&mut self, request: &mut Request, options: QueryOptions<'_>, cluster: &Cluster) {
+        if options.slow {
+            self.last_replies.expire_denials(system_clock::now());
+        }
         if !options.tables {
             // These come with requests of their own.
-            CommandId::GROWING_REPLIES.into_iter().for_each(|id| self.last_replies.remove(id));
+            for id in CommandId::GROWING_REPLIES {
+                if !self.last_replies.is_denied(id) {
+                    self.last_replies.remove(id);
+                }
+            }
         }
         if !self.has_single_settings
             && let Some(Reply::Error { code, text }) = self.last_replies.get(CommandId::ConfigGet)

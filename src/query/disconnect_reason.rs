@@ -3,8 +3,9 @@
 use std::io;
 
 use super::excerpt::excerpt;
+use super::protocol_detection::is_tls_record;
 use super::reply_reader::{MEMORY_LIMIT, ReplyReader};
-use crate::model::errors::QueryError;
+use crate::model::errors::{QueryError, TLS_PORT};
 use crate::model::reply::Reply;
 
 /// The reason. With `has_password` the request held a password, which must not get into a log by way of a server that
@@ -42,10 +43,7 @@ fn reason_by_first_bytes(bytes: &[u8], has_password: bool) -> Option<QueryError>
         [b'H', b'T', b'T', b'P', b'/', ..] => {
             QueryError::Protocol(format!("an HTTP server answered: {}", shown(line, has_password)))
         }
-        // The record types alert and handshake, then the major version.
-        [0x15 | 0x16, 0x03, ..] => {
-            QueryError::Tls("the server speaks TLS, and none is configured".to_owned())
-        }
+        _ if is_tls_record(bytes) => QueryError::Tls(TLS_PORT.to_owned()),
         [b'-', ..] => return refusal(line),
         [] | [b'+' | b':' | b'$' | b'*', ..] => return None,
         _ => QueryError::Protocol(format!("not the Redis protocol: {}", shown(bytes, has_password))),

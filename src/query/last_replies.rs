@@ -1,7 +1,9 @@
 //! The last reply to each command on one connection. It stands in for a new one until the command is sent again.
 
-use crate::commands::{COMMANDS, CommandId, CommandReply, Frequency};
+use crate::commands::{COMMANDS, CommandId, CommandReply, Frequency, Need};
 use crate::model::reply::Reply;
+use crate::model::time::MonotonicTime;
+use crate::schedule::RETRY_AFTER_REFUSAL;
 
 /// The last replies on one connection, by command.
 #[derive(Default)]
@@ -30,8 +32,35 @@ impl LastReplies {
         self.0[id as usize] = LastReply::NeverSent;
     }
 
+    /// Whether an optional command is left out because the user lacks the permission.
+    pub(super) fn is_denied(&self, id: CommandId) -> bool {
+        id.definition().need == Need::Optional && self.get(id).is_some_and(is_denial)
+    }
+
+    /// Makes the commands due again that were denied long enough ago.
+    pub(super) fn expire_denials(&mut self, now: MonotonicTime) {
+        self.remove_denials(|denial| denial.sent_at.plus(RETRY_AFTER_REFUSAL) <= now);
+    }
+
+    fn remove_denials(&mut self, is_meant: impl Fn(&CommandReply) -> bool) {
+        for last in &mut self.0 {
+            if matches!(last, LastReply::Kept(old) if is_denial(&old.reply) && is_meant(old)) {
+                *last = LastReply::NeverSent;
+            }
+        }
+    }
+
+    /// Records only those of the replies that report a missing permission.
+    pub(super) fn record_denials(&mut self, replies: &[CommandReply]) {
+        for denial in replies.iter().filter(|new| is_denial(&new.reply)) {
+            self.0[denial.command as usize] = LastReply::Kept(denial.clone());
+        }
+    }
+
     /// Records new replies, and returns them with the older ones that are still valid, in the order of the table.
     pub(super) fn record(&mut self, mut replies: Vec<CommandReply>) -> Vec<CommandReply> {
+        let has_new_permission =
+            replies.iter().any(|new| self.get(new.command).is_some_and(is_denial) && !is_denial(&new.reply));
         for (id, last) in CommandId::ALL.into_iter().zip(&mut self.0) {
             match (replies.iter().find(|reply| reply.command == id), &*last) {
                 (Some(new), _) if is_kept(new) => *last = LastReply::Kept(new.clone()),
@@ -40,9 +69,17 @@ impl LastReplies {
                 (None, _) => {}
             }
         }
+        // Others may have been granted together with it.
+        if has_new_permission {
+            self.remove_denials(|_| true);
+        }
         replies.sort_by_key(|reply| reply.command);
         replies
     }
+}
+
+fn is_denial(reply: &Reply) -> bool {
+    matches!(reply, Reply::Error { code, .. } if code == "NOPERM")
 }
 
 /// Whether a reply is needed after this poll: that to a slow command, unless its parsed form is kept, and any error. The
@@ -51,4 +88,27 @@ fn is_kept(reply: &CommandReply) -> bool {
     let is_slow = reply.command.definition().frequency != Frequency::EveryPoll
         && !CommandId::KEPT_PARSED.contains(&reply.command);
     is_slow || matches!(*reply.reply, Reply::Error { .. })
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+
+    #[test]
+    fn denied_command_is_due_again_after_an_hour() {
+        let (command, sent_at, mut last) =
+            (CommandId::Time, MonotonicTime::default(), LastReplies::default());
+        last.record(vec![CommandReply {
+            command,
+            sent_at,
+            duration: Duration::ZERO,
+            reply: Reply::error("NOPERM no").into(),
+        }]);
+        last.expire_denials(sent_at.plus(Duration::from_secs(3599)));
+        assert!(last.is_denied(command));
+        last.expire_denials(sent_at.plus(Duration::from_secs(3600)));
+        assert_eq!(last.get(command), None);
+    }
 }

@@ -2,8 +2,12 @@
 
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Instant;
 
+use secrecy::SecretString;
+
+use super::auth::auth_command;
 use super::backoff::Backoff;
 use super::connect::Connector;
 use super::connection::{Commands, Connection, QueryFailure};
@@ -115,7 +119,12 @@ impl NodeClient {
     /// Sends only these commands, and adds their replies to those of the same poll.
     pub async fn query_more(&mut self, commands: &[CommandId], mut replies: Replies) -> Replies {
         match self.send(Commands::Only(commands)).await {
-            Ok(responses) => replies.command_replies.extend(responses.command_replies),
+            Ok(responses) => {
+                if let Some(connection) = &mut self.connection {
+                    connection.last_replies.record_denials(&responses.command_replies);
+                }
+                replies.command_replies.extend(responses.command_replies);
+            }
             Err(failure) => replies.error = Some(failure.error),
         }
         replies
@@ -138,6 +147,12 @@ impl NodeClient {
             }
         }
         Ok(Some(statistics))
+    }
+
+    /// Sends CLIENT LIST; `None` if the query fails. The error is dropped, because it could quote names of clients.
+    pub async fn list_clients(&mut self) -> Option<Arc<Reply>> {
+        let mut responses = self.send(Commands::Only(&[CommandId::ClientList])).await.ok()?;
+        Some(responses.command_replies.pop()?.reply)
     }
 
     /// Sends a request over the open connection or a new one.
@@ -167,19 +182,45 @@ impl NodeClient {
     async fn connect_and_send(&mut self, commands: Commands<'_>, deadline: Deadline) -> QueryResult {
         let connector = Arc::clone(&self.connector);
         let Some(password_command) = &connector.password_command else {
-            let connection = connector.connect(&self.target, None, &mut self.addresses, deadline).await?;
-            return self.send_over(connection, commands, deadline).await;
+            return self.log_in_and_send(None, commands, deadline).await;
         };
         loop {
             let (password, printed_at) = password_command.password(deadline).await?;
-            let connection =
-                connector.connect(&self.target, Some(password), &mut self.addresses, deadline).await?;
-            let result = self.send_over(connection, commands, deadline).await;
+            let result = self.log_in_and_send(Some(password), commands, deadline).await;
             let is_refused = matches!(result, Err(QueryFailure { error: QueryError::Auth(_), .. }));
             if !is_refused || !password_command.refuse(printed_at) {
                 return result;
             }
         }
+    }
+
+    /// Sends a request over a new connection. If that fails, the error gets its probable cause.
+    async fn log_in_and_send(
+        &mut self,
+        printed_password: Option<SecretString>,
+        commands: Commands<'_>,
+        deadline: Deadline,
+    ) -> QueryResult {
+        let login = auth_command(&self.connector.cluster.credentials, printed_password)?;
+        let connection =
+            self.connector.connect(&self.target, login.as_ref(), &mut self.addresses, deadline).await?;
+        let mut result = self.send_over(connection, commands, deadline).await;
+        match result.as_mut().map_err(|failure| &mut failure.error) {
+            Ok(_) => self.connector.has_reply.store(true, Relaxed),
+            Err(QueryError::Auth(text)) => {
+                if let Some(mistake) = login.and_then(|login| login.mistake) {
+                    *text = format!("{}; {mistake}", text.trim_end_matches('.'));
+                }
+            }
+            Err(error @ QueryError::Connect(_)) if self.connector.may_be_wrong_seed(&self.target) => {
+                let test = self.connector.identify_seed(&self.target, &self.addresses, deadline);
+                if let Ok(Some(cause)) = deadline.run("connecting", test).await {
+                    *error = cause;
+                }
+            }
+            Err(_) => {}
+        }
+        result
     }
 
     /// Sends a request, and keeps the connection if all replies came. If this future is dropped, so is the connection, and no late

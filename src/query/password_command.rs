@@ -15,7 +15,7 @@ use tokio::process::Command;
 use tokio::time::timeout;
 
 use super::deadline::Deadline;
-use crate::config::{PasswordProgram, trim_secret};
+use crate::config::{PasswordProgram, decode_secret};
 use crate::model::control_characters::replace_control_characters;
 use crate::model::errors::QueryError;
 
@@ -106,10 +106,7 @@ async fn run(program: &PasswordProgram) -> Result<SecretString, String> {
     let (output, errors) = (process.stdout.take(), process.stderr.take());
     let (output, errors) = try_join(read_output(output), read_output(errors)).await?;
     let status = process.wait().await.map_err(|error| error.to_string())?;
-    // The bytes are moved, not copied: the secret's type erases them.
-    let output = String::from_utf8(output).map(SecretString::from);
-    let password =
-        output.map(|output| trim_secret(&output)).map_err(|_| "the output is not UTF-8".to_owned());
+    let password = decode_secret(output).ok_or_else(|| "the output is not UTF-8".to_owned());
     if !status.success() {
         return Err(format!("{status}{}", describe_errors(&errors, password.as_ref().ok())));
     }

@@ -3,10 +3,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::auth::check_auth;
+use super::auth::{Login, check_auth};
 use super::excerpt::describe;
 use crate::commands::{CommandId, CommandReply, QUERIED_SETTINGS};
-use crate::model::errors::QueryError;
+use crate::model::errors::{PROXY, QueryError};
 use crate::model::reply::Reply;
 use crate::model::time::MonotonicTime;
 
@@ -64,10 +64,10 @@ impl Timing {
 
 impl Request {
     /// The beginning of the first request on a connection, with AUTH if there is a password.
-    pub(super) fn greeting(auth: Option<redis::Cmd>) -> Self {
+    pub(super) fn greeting(login: Option<&Login>) -> Self {
         let mut request = Self::default();
-        if let Some(auth) = auth {
-            request.push(&auth, ExpectedReply::Auth);
+        if let Some(login) = login {
+            request.push(&login.command, ExpectedReply::Auth);
         }
         request.push(&command(&["CLIENT", "SETNAME", CLIENT_NAME]), ExpectedReply::ClientName);
         request
@@ -186,6 +186,9 @@ fn check_reply(id: CommandId, reply: &Reply) -> Result<(), QueryError> {
 fn check_marker(marker: &str, reply: &Reply) -> Result<(), QueryError> {
     if matches!(reply, Reply::Error { .. }) || reply.bytes() == Some(marker.as_bytes()) {
         return Ok(());
+    }
+    if matches!(reply, Reply::Status(text) if text == "PONG") {
+        return Err(QueryError::Unsupported(format!("{PROXY}: it ignores the argument of PING")));
     }
     let last = describe(reply);
     Err(QueryError::Protocol(format!("the replies are not one to one with the commands: last came {last}")))

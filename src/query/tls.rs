@@ -8,15 +8,16 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use rustls::client::WebPkiServerVerifier;
 use rustls::pki_types::{CertificateDer, ServerName};
+use rustls::sign::SingleCertAndKey;
 use rustls::{ClientConfig, RootCertStore};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
+use crate::config::Tls;
 use crate::config::tls_files::{self, WatchedFiles, certificates};
-use crate::config::{Tls, describe_path};
 use crate::model::address::Target;
-use crate::model::errors::QueryError;
+use crate::model::errors::{PLAIN_PORT, QueryError, UNUSABLE_FILE};
 use crate::model::node_snapshot::CertificateExpiry;
 use crate::model::time::WallTime;
 use verifier::NodeVerifier;
@@ -76,7 +77,8 @@ impl TlsClient {
         {
             return Ok(loaded.clone());
         }
-        let config = Arc::new(client_config(&self.settings, &self.seed_names).map_err(QueryError::Tls)?);
+        let config = client_config(&self.settings, &self.seed_names);
+        let config = Arc::new(config.map_err(|error| QueryError::Tls(format!("{UNUSABLE_FILE}: {error}")))?);
         // It was read a moment ago. If it is gone by now, only its expiry is unknown.
         let own = cert_file.as_deref().and_then(|file| certificates(file).ok());
         let exporter_end = own.and_then(|chain| not_after(chain.first()?));
@@ -118,15 +120,13 @@ fn client_config(settings: &Tls, seed_names: &[ServerName<'static>]) -> Result<C
     let (Some(cert_file), Some(key_file)) = (&settings.cert_file, &settings.key_file) else {
         return Ok(builder.with_no_client_auth());
     };
-    builder
-        .with_client_auth_cert(certificates(cert_file)?, tls_files::key(key_file)?)
-        .map_err(|error| format!("{} with {}: {error}", describe_path(cert_file), describe_path(key_file)))
+    let identity = SingleCertAndKey::from(tls_files::read_identity(cert_file, key_file)?);
+    Ok(builder.with_client_cert_resolver(Arc::new(identity)))
 }
 
 fn authorities(ca_file: Option<&PathBuf>) -> Result<Arc<RootCertStore>, String> {
     match ca_file {
-        Some(ca_file) => tls_files::authorities(&certificates(ca_file)?)
-            .map_err(|error| format!("{}: {error}", describe_path(ca_file))),
+        Some(ca_file) => tls_files::read_authorities(ca_file),
         None => tls_files::native_authorities().map_err(|error| format!("{error}; set tls.ca_file")),
     }
 }
@@ -134,9 +134,7 @@ fn authorities(ca_file: Option<&PathBuf>) -> Result<Arc<RootCertStore>, String> 
 fn handshake_error(error: &io::Error) -> String {
     let tls_error = error.get_ref().and_then(|inner| inner.downcast_ref::<rustls::Error>());
     match tls_error {
-        Some(rustls::Error::InvalidMessage(_)) => {
-            "what answers does not speak TLS: is it the plain port?".to_owned()
-        }
+        Some(rustls::Error::InvalidMessage(_)) => PLAIN_PORT.to_owned(),
         Some(error) => error.to_string(),
         None if error.kind() == io::ErrorKind::UnexpectedEof => {
             "closed by the server within the handshake".to_owned()

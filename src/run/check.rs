@@ -2,16 +2,18 @@
 
 #![allow(clippy::disallowed_methods, reason = "part of the shell: waits between two polls")]
 
+use std::io::IsTerminal;
 use std::path::PathBuf;
 use std::time::Duration;
 
 use futures_util::future::join_all;
 
 use crate::capture::{self, CaptureError};
-use crate::config::Config;
+use crate::config::{Config, Web, web_config};
 use crate::history::History;
 use crate::poll::{Poller, PollerContext};
 use crate::poll_result::{self, AnalysisSettings, PollResult};
+use crate::status::check_report::TextOptions;
 
 /// Time limit for counting all keys of a cluster. If it is exceeded, the result of `orphaned_keys` is unknown.
 const KEY_COUNT_TIMEOUT: Duration = Duration::from_secs(10);
@@ -27,7 +29,7 @@ pub async fn check_live_nodes(config: &Config) -> Vec<PollResult> {
     tokio::join!(key_counts, tokio::time::sleep(config.poll.interval));
     let mut results = Vec::with_capacity(pollers.len());
     for mut poller in pollers {
-        results.push(poller.poll().await);
+        results.push(poller.poll_and_name_clients().await);
     }
     results
 }
@@ -56,4 +58,20 @@ pub fn check_captures(
         last = Some(poll_result::analyze(settings, &replies, &mut history, at, Duration::ZERO));
     }
     Ok(last)
+}
+
+/// Chooses how the report is written: in colour on a terminal, unless `NO_COLOR` is set or `TERM` is `dumb`; with links to an
+/// exporter that runs with the same configuration.
+pub fn choose_text_options(web: &Web, is_live: bool) -> TextOptions {
+    let has_colours = std::io::stdout().is_terminal()
+        && std::env::var_os("NO_COLOR").is_none_or(|value| value.is_empty())
+        && std::env::var_os("TERM").is_none_or(|name| name != "dumb");
+    let access = web.config_file.as_deref().and_then(|file| web_config::read(file).outcome.ok());
+    let scheme = if access.is_some_and(|access| access.tls.is_some()) { "https" } else { "http" };
+    let exporter_url = match web.listen.first() {
+        Some(address) if address.ip().is_unspecified() => format!("{scheme}://localhost:{}", address.port()),
+        Some(address) => format!("{scheme}://{address}"),
+        None => String::new(),
+    };
+    TextOptions { has_colours, is_live, exporter_url }
 }

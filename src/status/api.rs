@@ -153,6 +153,9 @@ fn list_labels(view: &ClusterView, members: &[usize]) -> Json {
 fn event_to_json(record: &LoggedEvent, now: Now) -> Json {
     let mut json = match &record.event {
         Event::TopologyChanged(event) => topology_change_to_json(event),
+        Event::TrafficReturned { node, id, seconds } => {
+            json!({ "node": &**node, "node_id": id.to_string(), "seconds": seconds })
+        }
         Event::FindingOpened { check, severity, subject, summary } => {
             let mut json = finding_change_to_json(check, *severity, subject);
             json["summary"] = summary.as_str().into();

@@ -1,19 +1,20 @@
 //! The report of the command `check`, as text and as JSON: the verdict on each cluster, then the findings by severity with
 //! evidence, commands and first steps.
 
-use std::fmt::Write;
+mod terminal;
 
 use serde_json::{Map, Value as Json, json};
 
-use super::grouping::group_by_key;
-use super::text::{write_list, write_to_string};
 use super::{impact, open_migrations};
-use crate::advice::{self, Causes, ShellCommand, Step};
+use crate::advice::{self, Causes, Step};
 use crate::checks::{CheckResult, RequiredReplies};
-use crate::model::finding::{CheckState, EvidenceValue, Finding, Severity, Subject, format_seconds};
+use crate::model::finding::{CheckState, EvidenceValue, Finding, Severity, Subject};
 use crate::model::note::Note;
 use crate::model::time::{MonotonicTime, WallClock};
 use crate::poll_result::PollResult;
+
+pub(super) use terminal::write_evidence;
+pub use terminal::{TextOptions, render_text};
 
 /// The verdict on a whole cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -220,102 +221,4 @@ fn value_to_json(value: &EvidenceValue) -> Json {
         EvidenceValue::List(values) => values.iter().map(value_to_json).collect(),
         EvidenceValue::Map(values) => values.iter().map(|(name, it)| (name, value_to_json(it))).collect(),
     }
-}
-
-/// Returns the report as text.
-pub fn render_text<'a>(mut results: impl Iterator<Item = &'a PollResult>) -> String {
-    write_to_string(|out| results.try_for_each(|result| write_cluster(out, result)))
-}
-
-fn write_cluster(out: &mut String, result: &PollResult) -> std::fmt::Result {
-    let view = &result.view;
-    writeln!(
-        out,
-        "{}: {}   {}{} of {} nodes reachable, {} of 16384 slots covered",
-        result.cluster,
-        compute_verdict(result).as_str(),
-        impact::format_impact(result).map_or_else(String::new, |impact| impact + ".   "),
-        view.count_reachable(),
-        view.members.len().max(view.failed_seeds.len()),
-        view.coverage.covered.len()
-    )?;
-    findings_by_severity(result).iter().try_for_each(|it| write_finding(out, it, view.polled_at))?;
-    write_list(out, "open migrations", open_migrations::format_migrations(result))?;
-    write_list(out, "speed of migrations", open_migrations::format_transfers(result))?;
-    result.notes.iter().try_for_each(|note| write_note(out, note))?;
-    write_list(out, "checks with unknown result", list_by_reason(unknown_checks(result)))?;
-    write_list(
-        out,
-        "checks that do not apply to these servers",
-        list_by_reason(not_applicable_checks(result)),
-    )?;
-    writeln!(out)
-}
-
-/// One line for each reason why checks have no result, in the order of the checks.
-fn list_by_reason<'a>(checks: impl Iterator<Item = (&'static str, &'a str)>) -> impl Iterator<Item = String> {
-    let groups = group_by_key(checks.map(|(check, reason)| (reason, check)));
-    groups.into_iter().map(|(reason, checks)| format!("{}: {reason}", checks.join(", ")))
-}
-
-/// Maximum number of commands printed for a note: the report on a healthy cluster stays short.
-const MAX_NOTE_COMMANDS: usize = 1;
-
-fn write_note(out: &mut String, note: &Note) -> std::fmt::Result {
-    let Note { code, content, shell_commands } = note;
-    writeln!(out, "\nnote: {code}\n  {}", content.summary)?;
-    write_evidence(out, content)?;
-    shell_commands.iter().take(MAX_NOTE_COMMANDS).try_for_each(|command| writeln!(out, "  $ {command}"))?;
-    match shell_commands.len().saturating_sub(MAX_NOTE_COMMANDS) {
-        0 => Ok(()),
-        more => writeln!(out, "  and {more} more commands, one per node (--format json)"),
-    }
-}
-
-fn write_finding(out: &mut String, reported: &ReportedFinding<'_>, now: MonotonicTime) -> std::fmt::Result {
-    let ReportedFinding { check_result, finding, since, cause, steps } = reported;
-    let age = now.seconds_since(*since);
-    let duration = if age > 0.0 { format!(", for {}", format_seconds(age)) } else { String::new() };
-    writeln!(out, "\n{} {}{duration}", check_result.severity.as_str(), check_result.check.code)?;
-    if let Some(impact) = &finding.impact {
-        writeln!(out, "  {impact}.")?;
-    }
-    writeln!(out, "  {}", finding.summary)?;
-    write_evidence(out, finding)?;
-    match cause {
-        Some(cause) => writeln!(out, "  First follow the steps of {cause}.")?,
-        None => write_steps(out, steps)?,
-    }
-    writeln!(out, "  runbook: /runbooks/{}", check_result.check.code)
-}
-
-fn write_steps(out: &mut String, steps: &[Step]) -> std::fmt::Result {
-    for (step, number) in steps.iter().zip(1..) {
-        writeln!(out, "  {number}. {}", advice::to_plain_text(&step.text))?;
-        for ShellCommand { line, comment } in &step.commands {
-            let gap = if line.is_empty() || comment.is_empty() { "" } else { "  " };
-            let prompt = if line.is_empty() { "" } else { "$ " };
-            let mark = if comment.is_empty() { "" } else { "# " };
-            writeln!(out, "     {prompt}{line}{gap}{mark}{comment}")?;
-        }
-    }
-    Ok(())
-}
-
-/// Writes the evidence of a finding, one value per line.
-pub(super) fn write_evidence(out: &mut String, finding: &Finding) -> std::fmt::Result {
-    let width = finding.evidence.iter().map(|(name, _)| name.len()).max().unwrap_or(0);
-    for (name, value) in &finding.evidence {
-        match value {
-            EvidenceValue::Map(values) if values.len() > 1 => {
-                writeln!(out, "    {name}")?;
-                values.iter().try_for_each(|(name, value)| writeln!(out, "      {name}: {value}"))?;
-            }
-            value => {
-                let value = value.to_string();
-                writeln!(out, "    {name:width$}  {}", if value.is_empty() { "none" } else { &value })?;
-            }
-        }
-    }
-    Ok(())
 }

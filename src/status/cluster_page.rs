@@ -3,8 +3,10 @@
 use maud::{Markup, html};
 
 use super::findings;
+use super::headline::Headline;
 use super::html::{
-    Page, encode_path_segment, render_badge, render_name, render_time_ago, truncate, verdict_class,
+    Page, encode_path_segment, format_count, render_badge, render_name, render_time_ago, truncate,
+    verdict_class,
 };
 use super::shards::{self, group_by_shard};
 use super::{ClusterStatus, check_report, events, impact, open_migrations, reachability_matrix, slot_map};
@@ -42,9 +44,11 @@ fn render_content(status: &ClusterStatus<'_>, result: &PollResult) -> Markup {
     let api = format!("/api/v1/clusters/{}", encode_path_segment(status.name));
     let causes = Causes::new(&result.check_results, &result.view);
     let (roots, shards) = (causes.group(), group_by_shard(&result.view));
+    let headline = Headline::new(result, &roots);
     html! {
-        (render_verdict(status, result, &roots))
-        (findings::render_section(&causes, &roots, result, &api, status.now))
+        (render_verdict(status, result, &headline, &roots))
+        (findings::render_section(&causes, &roots, &headline, result, &api, status.now))
+        (render_overview(result, status))
         (render_notes(result))
         (render_checks_without_result("unknown", "Checks with unknown result", check_report::unknown_checks(result)))
         (open_migrations::render_section(result))
@@ -56,7 +60,14 @@ fn render_content(status: &ClusterStatus<'_>, result: &PollResult) -> Markup {
     }
 }
 
-fn render_verdict(status: &ClusterStatus<'_>, result: &PollResult, causes: &[RootCause<'_>]) -> Markup {
+fn render_verdict(
+    status: &ClusterStatus<'_>,
+    result: &PollResult,
+    headline: &Headline<'_>,
+    roots: &[RootCause<'_>],
+) -> Markup {
+    let findings: usize = roots.iter().map(|root| root.check_result.state.findings().len()).sum();
+    let others = findings - usize::from(matches!(headline, Headline::Finding(_)));
     let verdict = status.verdict();
     html! {
         section.verdict.(verdict_class(verdict)) #verdict {
@@ -64,20 +75,24 @@ fn render_verdict(status: &ClusterStatus<'_>, result: &PollResult, causes: &[Roo
             @if status.is_stale() {
                 p.bad { "Stale data: polling has stopped, the last poll was " (render_time_ago(result.view.polled_at, status.now)) ". See the log of the exporter." }
             }
+            p.headline { (headline.render()) }
             @if let Some(impact) = impact::format_impact(result).filter(|_| !status.is_stale()) {
-                p.headline.impact { (impact) "." }
+                p.bad { (impact) "." }
             }
-            p.headline {
-                @match causes.first() {
-                    Some(cause) => { (cause.check_result.check.summary) }
-                    None if verdict == check_report::Verdict::Ok => "No problems found.",
-                    None => "Unknown: too few nodes replied to judge the cluster.",
-                }
-                @if causes.len() > 1 { " " a href="#findings" { "And " (causes.len() - 1) " more." } }
+            @if let Headline::Reshard(_) = headline {
+                p { "It needs no action." }
+            } @else if let Some(reshard) = open_migrations::format_running_reshard(result) {
+                p { bdi { (truncate(&reshard)) } }
             }
-            @if let Some(finding) = causes.first().and_then(|cause| cause.check_result.state.findings().first()) {
-                p { bdi { (truncate(&finding.summary)) } }
-            }
+            @if others > 0 { p.quiet { a href="#findings" { (format_count(others, "other finding")) } } }
+        }
+    }
+}
+
+/// Key figures and the time of the poll. They follow the findings, so that the first command is on the first screen of a phone.
+fn render_overview(result: &PollResult, status: &ClusterStatus<'_>) -> Markup {
+    html! {
+        section #overview aria-label="Key figures" {
             (render_key_figures(result))
             p.quiet {
                 "Last poll: " (render_time_ago(result.view.polled_at, status.now)) ", took " (format_seconds(result.view.duration.as_secs_f64()))

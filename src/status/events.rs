@@ -1,45 +1,108 @@
-//! Section "Events" of a cluster's page: topology changes, and findings that began or ended.
+//! Section "Events" of a cluster's page: topology changes, and findings that began or ended. The events of one operation
+//! are one line; the JSON API has each of them.
+
+use std::cmp::Reverse;
 
 use maud::{Markup, html};
 
 use super::check_report::Verdict;
 use super::html::{render_badge, render_name, render_time_ago, truncate};
+use super::open_migrations::describe_reshard;
+use super::text::join_first;
 use crate::model::event_log::{CloseReason, Event, EventLog, LoggedEvent, NodeChange, TopologyChange};
-use crate::model::finding::{Severity, Subject, format_seconds};
-use crate::model::time::Now;
+use crate::model::finding::{Severity, format_seconds};
+use crate::model::slot_transfer::Reshard;
+use crate::model::time::{MonotonicTime, Now};
 use crate::poll_result::PollResult;
 
-/// Maximum number of events on the page.
+/// Maximum number of lines on the page.
 const MAX_EVENTS: usize = 40;
+
+/// Maximum number of subjects named in a line.
+const MAX_SUBJECTS: usize = 4;
+
+/// Seconds around a failover or a reshard in which its nodes report their parts of it.
+const REPORTING_SECONDS: f64 = 15.0;
 
 /// Renders the section. `api` is the path of the cluster in the JSON API, which returns all events.
 pub(super) fn render_section(result: &PollResult, api: &str, now: Now) -> Markup {
     let events = EventLog::newest_first(&result.history.event_log);
+    let lines = fold_events(&events, &result.history.reshards);
     html! {
         section #events aria-labelledby="events-title" {
             h2 #events-title { "Events" }
-            @if events.is_empty() {
+            @if lines.is_empty() {
                 p.quiet { "No events since the exporter started." }
             } @else {
-                ol.events { @for record in events.iter().take(MAX_EVENTS) { (render_event(record, now)) } }
+                ol.events { @for (at, line) in &lines { li { span.when { (render_time_ago(*at, now)) } (line) } } }
                 p.quiet { "Since the exporter started. " a href={ (api) "/events" } { "All " (events.len()) " events as JSON" } "." }
             }
         }
     }
 }
 
-fn render_event(record: &LoggedEvent, now: Now) -> Markup {
-    html! {
-        li {
-            span.when { (render_time_ago(record.seen_at, now)) }
-            @match &record.event {
-                Event::TopologyChanged(event) => (render_topology_change(event)),
-                Event::FindingOpened { check, severity, subject, .. } => (render_finding_change(*severity, check, "firing", subject)),
-                Event::FindingClosed { check, severity, subject, since, reason } => {
-                    @let duration = format_seconds(record.seen_at.seconds_since(*since).max(0.0));
-                    (render_finding_change(*severity, check, &format!("{} after {duration}", describe_ending(*reason)), subject))
-                }
-            }
+/// Returns the newest lines with their times.
+fn fold_events(events: &[&LoggedEvent], reshards: &[Reshard]) -> Vec<(MonotonicTime, Markup)> {
+    let groups = events.chunk_by(|one, other| is_same_change(one, other));
+    let shown = groups.filter(|group| {
+        !reshards.iter().any(|reshard| is_part_of_reshard(group[0], reshard))
+            && !events.iter().any(|other| is_part_of_failover(group[0], other))
+    });
+    let mut lines: Vec<_> =
+        shown.take(MAX_EVENTS).map(|group| (group[0].seen_at, render_events(group))).collect();
+    for reshard in reshards.iter().rev().take(MAX_EVENTS) {
+        let line = html! { span { b { "reshard" } " " bdi { (truncate(&describe_reshard(reshard))) } } };
+        lines.push((reshard.progressed_at, line));
+    }
+    lines.sort_by_key(|(at, _)| Reverse(*at));
+    lines.truncate(MAX_EVENTS);
+    lines
+}
+
+/// Whether two findings of one check began together, or also ended together.
+fn is_same_change(one: &LoggedEvent, other: &LoggedEvent) -> bool {
+    let [ours, theirs] = [one, other].map(|record| match &record.event {
+        Event::FindingOpened { check, .. } => Some((*check, None)),
+        Event::FindingClosed { check, since, .. } => Some((*check, Some(*since))),
+        Event::TopologyChanged(_) | Event::TrafficReturned { .. } => None,
+    });
+    one.seen_at == other.seen_at && ours.is_some() && ours == theirs
+}
+
+fn is_part_of_reshard(record: &LoggedEvent, reshard: &Reshard) -> bool {
+    let Event::TopologyChanged(event) = &record.event else { return false };
+    matches!(event.change, TopologyChange::SlotsMoved { .. })
+        && record.seen_at >= reshard.started_at
+        && record.seen_at.seconds_since(reshard.progressed_at) <= REPORTING_SECONDS
+        && reshard.involves(&event.node)
+}
+
+/// Whether `other` is a failover, and the event is the change of role or slots of one of its two nodes.
+fn is_part_of_failover(record: &LoggedEvent, other: &LoggedEvent) -> bool {
+    let (Event::TopologyChanged(event), Event::TopologyChanged(failover)) = (&record.event, &other.event)
+    else {
+        return false;
+    };
+    let TopologyChange::Failover { before_id, .. } = failover.change else { return false };
+    matches!(event.change, TopologyChange::SlotsMoved { .. } | TopologyChange::RoleChanged { .. })
+        && [failover.id, before_id].contains(&event.id)
+        && record.seen_at.seconds_since(other.seen_at).abs() <= REPORTING_SECONDS
+}
+
+/// Renders events that differ only in their subjects.
+fn render_events(records: &[&LoggedEvent]) -> Markup {
+    match &records[0].event {
+        Event::TopologyChanged(event) => render_topology_change(event),
+        Event::TrafficReturned { node, seconds, .. } => html! {
+            span { (render_name(node)) " had the traffic of its shard back within " (format_seconds(*seconds)) }
+        },
+        Event::FindingOpened { check, severity, .. } => {
+            render_finding_change(*severity, check, "firing", records)
+        }
+        Event::FindingClosed { check, severity, since, reason, .. } => {
+            let duration = format_seconds(records[0].seen_at.seconds_since(*since).max(0.0));
+            let change = format!("{} after {duration}", describe_ending(*reason));
+            render_finding_change(*severity, check, &change, records)
         }
     }
 }
@@ -53,11 +116,15 @@ fn describe_ending(ending: CloseReason) -> &'static str {
     }
 }
 
-fn render_finding_change(severity: Severity, check: &str, change: &str, subject: &Subject) -> Markup {
+fn render_finding_change(severity: Severity, check: &str, change: &str, records: &[&LoggedEvent]) -> Markup {
+    let subjects = records.iter().rev().filter_map(|record| match &record.event {
+        Event::FindingOpened { subject, .. } | Event::FindingClosed { subject, .. } => Some(subject),
+        Event::TopologyChanged(_) | Event::TrafficReturned { .. } => None,
+    });
     html! {
         span {
             (render_badge(Verdict::Firing(severity))) " " b { (check) } " " (change) ": "
-            bdi { (truncate(&subject.to_string())) }
+            bdi { (truncate(&join_first(subjects, MAX_SUBJECTS))) }
         }
     }
 }

@@ -3,10 +3,13 @@
 use maud::{Markup, html};
 
 use super::check_report::Verdict;
+use super::headline::Headline;
 use super::html::{render_badge, render_command, render_duration, truncate, verdict_class};
+use super::impact::{find_own_impact, format_impact};
 use super::runbook_pages;
 use crate::advice::{self, Causes, RootCause, ShellCommand};
 use crate::checks::CheckResult;
+use crate::model::failover_traffic::RedirectedClients;
 use crate::model::finding::{EvidenceValue, Finding};
 use crate::model::time::{Now, WallTime};
 use crate::poll_result::PollResult;
@@ -30,15 +33,16 @@ const MAX_COMMANDS: usize = 12;
 pub(super) fn render_section(
     causes: &Causes<'_>,
     roots: &[RootCause<'_>],
+    headline: &Headline<'_>,
     result: &PollResult,
     api: &str,
     now: Now,
 ) -> Markup {
-    let section = Section { causes, result, api, now };
+    let section = Section { causes, headline, result, api, now };
     html! {
         section #findings aria-labelledby="findings-title" {
-            h2 #findings-title { "Findings" }
-            @if roots.is_empty() { p.ok { "No problems found by the checks with a known result." } }
+            h2.hidden #findings-title { "Findings" }
+            @if roots.is_empty() { p.quiet { "No problems found by the checks with a known result." } }
             @for root in roots {
                 article.finding.(verdict_class(Verdict::Firing(root.check_result.severity))) #{ "check-" (root.check_result.check.code) } {
                     (section.render_check(root.check_result))
@@ -52,6 +56,7 @@ pub(super) fn render_section(
 /// What the parts of the section have in common.
 struct Section<'a> {
     causes: &'a Causes<'a>,
+    headline: &'a Headline<'a>,
     result: &'a PollResult,
     api: &'a str,
     now: Now,
@@ -80,6 +85,8 @@ impl Section<'_> {
         let findings = check_result.state.findings();
         let oldest = check_result.since.iter().min().copied().unwrap_or(self.now.monotonic);
         let hidden = findings.len().saturating_sub(MAX_FINDINGS);
+        let is_described_above = findings.first().is_some_and(|first| self.headline.is_about(first))
+            && format_impact(self.result).is_some();
         html! {
             div.title {
                 (render_badge(Verdict::Firing(check_result.severity)))
@@ -87,7 +94,7 @@ impl Section<'_> {
                 span.quiet { (render_duration(oldest, self.now)) @if findings.len() > 1 { ", " (findings.len()) " findings" } }
                 a.runbook href={ "/runbooks/" (check.code) } { "Runbook" span.hidden { " of " (check.code) } }
             }
-            p.summary { (check.summary) }
+            @if !is_described_above { p.summary { (check.summary) } }
             @for n in 0..findings.len().min(EXPANDED_FINDINGS) { (self.render_finding(check_result, n)) }
             @if findings.len() > EXPANDED_FINDINGS {
                 details #{ "more-" (check.code) } {
@@ -103,10 +110,16 @@ impl Section<'_> {
     fn render_finding(&self, check_result: &CheckResult, n: usize) -> Markup {
         let finding = &check_result.state.findings()[n];
         let since = check_result.since.get(n).copied().unwrap_or(self.now.monotonic);
+        let has_others = check_result.state.findings().len() > 1;
         html! {
             div.subject {
-                @if let Some(impact) = &finding.impact { p.impact { (impact) "." } }
-                p { bdi { (truncate(&finding.summary)) } " " span.quiet { (render_duration(since, self.now)) } }
+                @if has_others || !self.headline.is_about(finding) {
+                    p { b { bdi { (truncate(&finding.summary)) } } @if has_others { " " span.quiet { (render_duration(since, self.now)) } } }
+                }
+                @if let Some(impact) = find_own_impact(self.result, finding) { p { (impact) "." } }
+                @for (_, clients) in finding.evidence.iter().filter(|(name, _)| *name == RedirectedClients::EVIDENCE) {
+                    p { "Clients: " b { (render_value(clients)) } }
+                }
                 @if n < DETAILED_FINDINGS {
                     (self.render_steps(check_result, n))
                     @if !finding.evidence.is_empty() {

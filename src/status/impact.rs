@@ -1,19 +1,26 @@
-//! What faults cost clients: the first line of the page and of the report of `check`, and the key `impact` in JSON.
+//! What faults cost clients: at the top of the page and of the report of `check`, and the key `impact` in JSON.
 
 use serde_json::{Value as Json, json};
 
+use crate::model::finding::Finding;
 use crate::model::impact::Impact;
 use crate::poll_result::PollResult;
 
 /// The effects on clients that are present now; `None` if too few nodes replied to tell.
 fn current_impacts(result: &PollResult) -> Option<impl Iterator<Item = &Impact>> {
-    Some(result.impact.as_ref()?.iter().filter(|impact| impact.slots_ratio > 0.0))
+    let impacts = result.impact.as_ref()?.iter();
+    Some(impacts.filter(|it| it.slots_ratio > 0.0 || it.commands.is_some_and(|share| share.ratio > 0.0)))
 }
 
 /// Returns what clients notice now, in one line; `None` if nothing is known to affect them.
 pub(super) fn format_impact(result: &PollResult) -> Option<String> {
     let sentences: Vec<String> = current_impacts(result)?.map(Impact::to_string).collect();
     (!sentences.is_empty()).then(|| sentences.join("; "))
+}
+
+/// The impact of a finding, unless it is that on the whole cluster, which is shown above all findings.
+pub(super) fn find_own_impact(result: &PollResult, finding: &Finding) -> Option<Impact> {
+    finding.impact.filter(|own| !result.impact.iter().flatten().any(|impact| impact == own))
 }
 
 /// Returns what clients notice now: a list that is empty if nothing affects them, `null` if that is not known.

@@ -5,9 +5,10 @@ use maud::{Markup, html};
 use serde_json::{Value as Json, json};
 
 use super::node_facts::node_label;
+use super::text::join_first;
 use crate::model::finding::{format_bytes, format_seconds};
 use crate::model::impact::format_percent;
-use crate::model::slot_transfer::SlotTransfer;
+use crate::model::slot_transfer::{Reshard, SlotTransfer};
 use crate::poll_result::PollResult;
 
 /// Returns one line per open migration: slots, source, target, mechanism, age, keys left at the source.
@@ -33,17 +34,36 @@ pub(super) fn format_migrations(result: &PollResult) -> impl Iterator<Item = Str
 pub(super) fn format_transfers(result: &PollResult) -> impl Iterator<Item = String> {
     result.history.transfers.iter().map(|transfer| {
         let [source, target] = [transfer.source, transfer.target].map(|id| node_label(&result.view, id));
-        format!("from {source} to {target}: {}", describe_transfer(transfer).join(", "))
+        format!("from {source} to {target}: {} slots moved{}", transfer.moved_slots, describe_speed(transfer))
     })
 }
 
-fn describe_transfer(transfer: &SlotTransfer) -> Vec<String> {
-    let moved = Some(format!("{} slots moved", transfer.moved_slots));
+/// Returns one sentence about the reshard that is in progress, if there is one.
+pub(super) fn format_running_reshard(result: &PollResult) -> Option<String> {
+    let reshard = result.history.reshards.last().filter(|last| last.continues_at(result.view.polled_at))?;
+    let speed = match &result.history.transfers[..] {
+        [] => return None,
+        [only] => describe_speed(only),
+        _ => String::new(),
+    };
+    Some(format!("Reshard in progress {}{speed}.", describe_reshard(reshard)))
+}
+
+/// Returns `from a:1 to b:1: 477 slots moved in 9 s`.
+pub(super) fn describe_reshard(reshard: &Reshard) -> String {
+    let [sources, targets] = [&reshard.sources, &reshard.targets].map(|nodes| join_first(nodes, 3));
+    let duration = format_seconds(reshard.progressed_at.seconds_since(reshard.started_at));
+    let noun = if reshard.moved_slots == 1 { "slot" } else { "slots" };
+    format!("from {sources} to {targets}: {} {noun} moved in {duration}", reshard.moved_slots)
+}
+
+/// Returns what is known of speed and remaining time, each part after a comma.
+fn describe_speed(transfer: &SlotTransfer) -> String {
     let keys = transfer.keys_per_second.map(|rate| format!("{rate:.0} keys/s"));
     let bytes = transfer.bytes_per_second.map(|rate| format!("{}/s", format_bytes(rate as u64)));
     let done = transfer.done_ratio.map(|done| format!("{} of the open slots done", format_percent(done)));
     let left = transfer.seconds_left.map(|left| format!("{} left", format_seconds(left)));
-    [moved, keys, bytes, done, left].into_iter().flatten().collect()
+    [keys, bytes, done, left].into_iter().flatten().map(|part| format!(", {part}")).collect()
 }
 
 /// Returns the speed of migrations as JSON.
@@ -62,11 +82,11 @@ pub(super) fn transfers_to_json(result: &PollResult) -> Vec<Json> {
     transfers.collect()
 }
 
-/// Renders the section "Slot migrations", if slots move now.
+/// Renders the section "Slot migrations", if there is more to show than the line about a reshard.
 pub(super) fn render_section(result: &PollResult) -> Markup {
     let transfers: Vec<String> = format_transfers(result).collect();
     html! {
-        @if !transfers.is_empty() {
+        @if transfers.len() > usize::from(format_running_reshard(result).is_some()) {
             section #migrations aria-labelledby="migrations-title" {
                 h2 #migrations-title { "Slot migrations" }
                 ul { @for transfer in &transfers { li { bdi { (transfer) } } } }

@@ -5,48 +5,54 @@ document.documentElement.classList.add("js");
 const main = document.getElementById("main");
 const freshness = document.getElementById("freshness");
 const refreshSeconds = Number(main.dataset.refresh);
-const childrenOf = (element) => [...element.children];
 
-/** HTML of each section as received: the live one may differ, for example in what the user has unfolded. */
-let received = childrenOf(main).map((section) => section.outerHTML);
+/** Milliseconds after a press in which nothing on the page moves, so that the click ends on the element where it began. */
+const CLICK_MS = 600;
+let pressedAt = -CLICK_MS;
+document.addEventListener("pointerdown", () => (pressedAt = performance.now()));
+const sleep = (ms) => new Promise((done) => setTimeout(done, ms));
 
-/** Replaces a section and restores unfolded details, scroll positions and the focus. */
-function replaceSection(old, fresh) {
-  for (const opened of old.querySelectorAll("details[open][id]")) {
-    const details = fresh.querySelector("#" + CSS.escape(opened.id));
-    if (details) details.open = true;
+/** Whether one node is the newer state of the other. */
+const isSame = (old, fresh) => old.nodeName === fresh.nodeName && old.id === fresh.id;
+
+/** Whether an element shows something of the user: selected text that may be about to be copied, or the result of an action. */
+function isInUse(old, fresh) {
+  if (old.dataset.copy) return old.dataset.copy === fresh.dataset.copy;
+  const selection = document.getSelection();
+  return old.id === "slot-info" || (old.parentNode === main && !selection.isCollapsed && selection.containsNode(old, true));
+}
+
+/** Changes a node in place. Its elements stay, and with them clicks under way, the focus, unfolded details and scroll positions. */
+function updateNode(old, fresh) {
+  if (old.isEqualNode(fresh)) return;
+  if (old.nodeType === Node.TEXT_NODE) return void (old.data = fresh.data);
+  if (isInUse(old, fresh)) return;
+  for (const name of new Set([...old.getAttributeNames(), ...fresh.getAttributeNames()])) {
+    const value = fresh.getAttribute(name);
+    if (name === "open" || value === old.getAttribute(name)) continue;
+    if (value === null) old.removeAttribute(name);
+    else old.setAttribute(name, value);
   }
-  const focus = old.contains(document.activeElement) ? pathTo(old, document.activeElement) : null;
-  const scrolled = [...old.querySelectorAll(".scroll")].map((box) => box.scrollLeft);
-  old.replaceWith(fresh);
-  [...fresh.querySelectorAll(".scroll")].forEach((box, n) => (box.scrollLeft = scrolled[n] ?? 0));
-  if (focus) elementAt(fresh, focus)?.focus({ preventScroll: true });
+  updateChildren(old, fresh);
 }
 
-/** Returns the child indices that lead from an ancestor to an element. */
-function pathTo(ancestor, element) {
-  const path = [];
-  for (; element !== ancestor; element = element.parentElement) path.unshift(childrenOf(element.parentElement).indexOf(element));
-  return path;
+function updateChildren(old, fresh) {
+  const ids = new Set([...fresh.children].map((child) => child.id));
+  for (const child of [...old.children]) if (child.id && !ids.has(child.id)) child.remove();
+  const unused = [...old.childNodes];
+  for (const child of [...fresh.childNodes]) {
+    const index = unused.findIndex((node) => isSame(node, child));
+    const node = index < 0 ? child : unused.splice(index, 1)[0];
+    if (index !== 0) old.insertBefore(node, unused[0] ?? null);
+    if (index >= 0) updateNode(node, child);
+  }
+  for (const node of unused) node.remove();
 }
-const elementAt = (ancestor, path) => path.reduce((element, index) => element?.children[index], ancestor);
 
-/** Shows a newly received page: replaces only the sections that have changed. */
+/** Shows a newly received page. */
 function updatePage(text) {
   const page = new DOMParser().parseFromString(text, "text/html");
-  const fresh = childrenOf(page.getElementById("main"));
-  const html = fresh.map((section) => section.outerHTML);
-  const sameSections = fresh.length === main.children.length && fresh.every((section, n) => section.id === main.children[n].id);
-  const selection = document.getSelection();
-  const hasSelection = (section) => !selection.isCollapsed && selection.containsNode(section, true);
-  if (!sameSections) main.replaceChildren(...fresh);
-  childrenOf(main).forEach((old, n) => {
-    if (!sameSections || html[n] === received[n]) return;
-    // Keep a section with selected text, which the user may be about to copy; a later refresh replaces it.
-    if (hasSelection(old)) html[n] = received[n];
-    else replaceSection(old, fresh[n]);
-  });
-  received = html;
+  updateChildren(main, page.getElementById("main"));
   document.title = page.title;
   document.querySelector("link[rel=icon]").href = page.querySelector("link[rel=icon]").href;
 }
@@ -63,7 +69,9 @@ async function refresh() {
   try {
     const response = await fetch(location.pathname, { headers: { accept: "text/html" }, signal: AbortSignal.timeout(10000) });
     if (!response.ok) throw new Error("HTTP status " + response.status);
-    updatePage(await response.text());
+    const text = await response.text();
+    while (performance.now() - pressedAt < CLICK_MS) await sleep(CLICK_MS / 4);
+    updatePage(text);
     lastRefresh = new Date();
     showFreshness("");
   } catch (error) {
@@ -74,7 +82,7 @@ async function refresh() {
 if (refreshSeconds > 0) {
   (async () => {
     for (;;) {
-      await new Promise((done) => setTimeout(done, refreshSeconds * 1000));
+      await sleep(refreshSeconds * 1000);
       await refresh();
     }
   })();

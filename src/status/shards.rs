@@ -1,22 +1,30 @@
-//! Section "Shards and nodes" of a cluster's page: a table of all nodes, grouped by shard.
+//! Section "Shards and nodes" of a cluster's page: a table of all nodes, grouped by shard. Broken shards come first; in a large
+//! cluster the others are folded to one line each.
 
 use std::collections::BTreeMap;
 
 use maud::{Markup, html};
 
-use super::html::{format_count, render_name, render_table_head, truncate};
+use super::check_report::Verdict;
+use super::html::{format_count, render_badge, render_name, render_table_head, truncate};
 use super::node_facts::{NOT_QUERIED, NodeFacts};
 use super::stop_answer;
 use crate::maintenance::ok_to_stop::{StopAnswer, StopSimulation};
 use crate::model::cluster_nodes::Role;
 use crate::model::cluster_view::ClusterView;
-use crate::model::finding::{format_bytes, format_seconds};
+use crate::model::finding::{Severity, format_bytes, format_seconds};
 use crate::model::node_snapshot::PrimaryLink;
 use crate::model::slots::{SLOT_COUNT, SlotSet};
 use crate::poll_result::PollResult;
 
 /// Number of shard colours, used in rotation: CSS classes `s0`, `s1`, …
-pub(super) const SHARD_COLOURS: usize = 8;
+const SHARD_COLOURS: usize = 8;
+
+/// Up to this number of nodes no shard is folded.
+const MAX_UNFOLDED_NODES: usize = 9;
+
+/// Maximum number of broken shards that are not folded.
+const MAX_UNFOLDED_SHARDS: usize = 6;
 
 /// Maximum number of firing checks listed per node.
 const MAX_CHECKS: usize = 4;
@@ -29,6 +37,8 @@ const COLUMNS: [&str; 8] =
 pub(super) struct Shard {
     /// Shard id if the server reports one, else the id of the primary.
     pub(super) name: std::sync::Arc<str>,
+    /// Number of its colour. It follows the order of the names, which stays when slots move.
+    pub(super) colour: usize,
     /// Slots of its primaries.
     pub(super) slots: SlotSet,
     /// Indices of its nodes in the members of the view, primaries first.
@@ -41,6 +51,7 @@ pub(super) fn group_by_shard(view: &ClusterView) -> Vec<Shard> {
     for (index, member) in view.members.iter().enumerate() {
         let shard = by_name.entry(&member.shard).or_insert_with(|| Shard {
             name: member.shard.clone(),
+            colour: 0,
             slots: SlotSet::new(),
             members: Vec::new(),
         });
@@ -50,7 +61,8 @@ pub(super) fn group_by_shard(view: &ClusterView) -> Vec<Shard> {
         }
     }
     let mut shards: Vec<Shard> = by_name.into_values().collect();
-    for shard in &mut shards {
+    for (position, shard) in shards.iter_mut().enumerate() {
+        shard.colour = position % SHARD_COLOURS;
         shard.members.sort_by_key(|index| !view.members[*index].is_primary());
     }
     shards.sort_by_cached_key(|shard| (shard.slots.iter().next().unwrap_or(SLOT_COUNT), shard.name.clone()));
@@ -59,7 +71,14 @@ pub(super) fn group_by_shard(view: &ClusterView) -> Vec<Shard> {
 
 /// Renders the section.
 pub(super) fn render_section(result: &PollResult, shards: &[Shard]) -> Markup {
-    let (checks, simulation) = (checks_by_node(result), StopSimulation::new(result));
+    let table = NodeRows { result, checks: checks_by_node(result), simulation: StopSimulation::new(result) };
+    let severities = find_severities(result);
+    let mut shards: Vec<&Shard> = shards.iter().collect();
+    shards.sort_by_key(|shard| severities.get(&*shard.name).copied().unwrap_or(Severity::P3));
+    let broken = shards.iter().filter(|shard| severities.contains_key(&*shard.name)).count();
+    let is_small = result.view.members.len() <= MAX_UNFOLDED_NODES;
+    let (unfolded, folded) =
+        shards.split_at(if is_small { shards.len() } else { broken.min(MAX_UNFOLDED_SHARDS) });
     html! {
         section #shards aria-labelledby="shards-title" {
             h2 #shards-title { "Shards and nodes" }
@@ -68,18 +87,54 @@ pub(super) fn render_section(result: &PollResult, shards: &[Shard]) -> Markup {
                  at this cluster size and node timeout a healthy node sends at most "
                 (format_rate(result.view.max_bus_message_rate(result.view.node_timeout()))) "."
             }
+            @if !unfolded.is_empty() { (table.render(unfolded)) }
+            @for shard in folded {
+                details.folded #{ "shard-" (result.view.members[shard.members[0]].id) } {
+                    summary { (render_shard_line(result, shard, severities.get(&*shard.name).copied())) }
+                    (table.render(&[shard]))
+                }
+            }
+        }
+    }
+}
+
+/// Returns the worst severity of each broken shard: one with a P1 or P2 finding, or with a node that does not reply.
+fn find_severities(result: &PollResult) -> BTreeMap<&str, Severity> {
+    let silent = result.view.members.iter().filter(|member| !member.is_up());
+    let mut severities: BTreeMap<&str, Severity> =
+        silent.map(|member| (&*member.shard, Severity::P2)).collect();
+    for check_result in result.check_results.iter().filter(|it| it.severity != Severity::P3) {
+        for finding in check_result.state.findings() {
+            let members = finding.subject.nodes.iter().filter_map(|label| result.view.member_by_label(label));
+            for shard in members.map(|member| &*member.shard).chain(finding.subject.shard.as_deref()) {
+                let worst = severities.entry(shard).or_insert(check_result.severity);
+                *worst = check_result.severity.min(*worst);
+            }
+        }
+    }
+    severities
+}
+
+/// What the rows of all nodes need.
+struct NodeRows<'a> {
+    result: &'a PollResult,
+    checks: BTreeMap<&'a str, Vec<&'static str>>,
+    simulation: StopSimulation<'a>,
+}
+
+impl NodeRows<'_> {
+    /// Renders the nodes of these shards as one table.
+    fn render(&self, shards: &[&Shard]) -> Markup {
+        html! {
             div.scroll tabindex="0" role="group" aria-labelledby="shards-title" {
                 table.nodes {
                     (render_table_head(&COLUMNS))
-                    @for (n, shard) in shards.iter().enumerate() {
+                    @for shard in shards {
                         tbody {
-                            tr.shard { th scope="rowgroup" colspan=(COLUMNS.len()) { (render_shard_heading(n, shard)) } }
+                            tr.shard { th scope="rowgroup" colspan=(COLUMNS.len()) { (render_shard_heading(shard)) } }
                             @for index in &shard.members {
-                                (render_node(
-                                    &NodeFacts::new(result, *index),
-                                    checks.get(&*result.view.members[*index].label),
-                                    &simulation.stop(&[*index]),
-                                ))
+                                @let facts = NodeFacts::new(self.result, *index);
+                                (render_node(&facts, self.checks.get(&*facts.member.label), &self.simulation.stop(&[*index])))
                             }
                         }
                     }
@@ -89,13 +144,26 @@ pub(super) fn render_section(result: &PollResult, shards: &[Shard]) -> Markup {
     }
 }
 
-fn render_shard_heading(n: usize, shard: &Shard) -> Markup {
+/// Renders the line that stands for a folded shard.
+fn render_shard_line(result: &PollResult, shard: &Shard, severity: Option<Severity>) -> Markup {
+    let primary = NodeFacts::new(result, shard.members[0]);
+    html! {
+        span.swatch.{ "s" (shard.colour) } {} " " (render_name(&primary.member.label)) " "
+        @if let Some(severity) = severity { (render_badge(Verdict::Firing(severity))) " " }
+        span.quiet {
+            (format_count(shard.slots.len() as usize, "slot")) ", " (format_count(shard.members.len(), "node"))
+            @if let Some(used) = primary.memory_used { span.wide { ", " (format_bytes(used)) " of memory" } }
+        }
+    }
+}
+
+fn render_shard_heading(shard: &Shard) -> Markup {
     let short: String = shard.name.chars().take(8).collect();
     html! {
         @if shard.slots.is_empty() {
             "No slots"
         } @else {
-            span.swatch.{ "s" (n % SHARD_COLOURS) } {} " " (format_count(shard.slots.len() as usize, "slot")) " " (render_name(&shard.slots.to_string()))
+            span.swatch.{ "s" (shard.colour) } {} " " (format_count(shard.slots.len() as usize, "slot")) " " (render_name(&shard.slots.to_string()))
         }
         " " span.quiet title=(truncate(&shard.name)) { "shard " (render_name(&short)) }
     }
@@ -193,7 +261,7 @@ fn render_replication(facts: &NodeFacts<'_>) -> Markup {
             None => (format_count(replication.replicas.len(), "replica")),
             Some(link) => {
                 (render_link_state(link))
-                @if let Some(lag) = facts.lag { div { (format_bytes(lag.bytes)) " behind, " (format_seconds(lag.seconds)) } }
+                @if let Some(lag) = facts.lag { div { (lag) " behind" } }
                 @if let Some(primary) = facts.primary { div.quiet { "primary " (render_name(&primary.label)) } }
             }
         }

@@ -7,7 +7,7 @@ use maud::{Markup, html};
 
 use super::html::{format_count, truncate};
 use super::node_facts::node_label;
-use super::shards::{SHARD_COLOURS, Shard};
+use super::shards::Shard;
 use crate::model::cluster_view::ClusterView;
 use crate::model::migration::OpenMigration;
 use crate::model::slots::{SLOT_COUNT, SlotSet};
@@ -76,9 +76,9 @@ pub(super) fn render_section(result: &PollResult, shards: &[Shard]) -> Markup {
 fn render_shards(view: &ClusterView, shards: &[Shard]) -> Markup {
     let areas: usize = shards.iter().map(|shard| shard.slots.ranges().len()).sum();
     html! {
-        @for (n, shard) in shards.iter().enumerate().filter(|(_, shard)| !shard.slots.is_empty()) {
+        @for shard in shards.iter().filter(|shard| !shard.slots.is_empty()) {
             @let owner = list_owners(view, shard);
-            g.{ "s" (n % SHARD_COLOURS) } { (render_ranges(&shard.slots, &owner, areas <= MAX_AREAS)) }
+            g.{ "s" (shard.colour) } { (render_ranges(&shard.slots, &owner, areas <= MAX_AREAS)) }
         }
     }
 }

@@ -6,9 +6,11 @@ use maud::{Markup, html};
 
 use super::ClusterStatus;
 use super::check_report::{self, Verdict};
+use super::headline::Headline;
 use super::html::{
     Page, encode_path_segment, render_badge, render_name, render_table_head, render_time_ago, verdict_class,
 };
+use super::impact::format_impact;
 use crate::advice::Causes;
 use crate::model::finding::Severity;
 use crate::model::slots::SLOT_COUNT;
@@ -81,14 +83,14 @@ fn render_state(result: &PollResult, status: &ClusterStatus<'_>) -> Markup {
     let (reachable, known) = (view.count_reachable(), view.members.len().max(view.failed_seeds.len()));
     let covered = view.coverage.covered.len();
     html! {
-        td { (render_headline(result)) }
+        td { @if status.is_stale() { b { "Stale data, as of the last poll: " } } (render_headline(result)) }
         td.bad[reachable < known || known == 0] { (reachable) " of " (known) }
         td.bad[covered < u32::from(SLOT_COUNT)] { (covered) " of " (SLOT_COUNT) }
         td.bad[status.is_stale()] { (render_time_ago(view.polled_at, status.now)) @if status.is_stale() { ", stale" } }
     }
 }
 
-/// The worst finding, and the number of findings by severity without those that are consequences of others.
+/// The headline, and the number of findings by severity without those that are consequences of others.
 fn render_headline(result: &PollResult) -> Markup {
     let causes = Causes::new(&result.check_results, &result.view).group();
     let counts = Severity::ALL.into_iter().filter_map(|severity| {
@@ -97,11 +99,12 @@ fn render_headline(result: &PollResult) -> Markup {
     });
     let counts: Vec<String> = counts.collect();
     html! {
+        (Headline::new(result, &causes).render())
         @if let Some(cause) = causes.first() {
-            b { (cause.check_result.check.code) } " " (cause.check_result.check.summary)
-            div.quiet { (counts.join(", ")) }
-        } @else {
-            "none"
+            div.quiet {
+                (cause.check_result.check.code) " · " (counts.join(", "))
+                @if let Some(impact) = format_impact(result) { " · " (impact) }
+            }
         }
     }
 }

@@ -1,6 +1,8 @@
 //! What the reports in plain text have in common.
 
-use std::fmt::{Result, Write};
+use std::fmt::{Display, Result, Write};
+
+use itertools::Itertools;
 
 /// Returns what `write` writes.
 pub(super) fn write_to_string(write: impl FnOnce(&mut String) -> Result) -> String {
@@ -14,4 +16,14 @@ pub(super) fn write_to_string(write: impl FnOnce(&mut String) -> Result) -> Stri
 pub(super) fn write_list(out: &mut String, heading: &str, lines: impl Iterator<Item = String>) -> Result {
     let lines: Vec<_> = lines.collect();
     if lines.is_empty() { Ok(()) } else { writeln!(out, "\n{heading}:\n  {}", lines.join("\n  ")) }
+}
+
+/// Lists at most `limit` items, and counts the others: `a, b and 3 more`.
+pub(super) fn join_first(items: impl IntoIterator<Item: Display>, limit: usize) -> String {
+    let mut items = items.into_iter();
+    let first = items.by_ref().take(limit).join(", ");
+    match items.count() {
+        0 => first,
+        more => format!("{first} and {more} more"),
+    }
 }

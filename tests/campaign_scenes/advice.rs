@@ -21,9 +21,9 @@ use std::sync::Mutex;
 use redis_cluster_exporter::checks::CHECKS;
 
 use super::planned_operations::is_full_run;
-use super::results::with_section;
 use crate::common::real_servers::{available, server};
 use crate::common::recommended_commands::CHANGING;
+use crate::results_page::Table;
 
 /// Number of scenes that are played at the same time. They mostly wait.
 const MAX_SCENES: usize = 8;
@@ -94,9 +94,8 @@ fn steps_of_findings_make_the_cluster_well_again() {
     let table = format!("{HEAD}{}", rows.concat());
     println!("{table}");
     assert!(failed.is_empty(), "failed: {failed:#?}");
-    if std::env::var("UPDATE").is_ok() && only.is_empty() {
-        let document = std::fs::read_to_string(crate::RESULTS_PAGE).expect("the document");
-        let heading = format!("{}: recommended commands", crate::version());
-        std::fs::write(crate::RESULTS_PAGE, with_section(&document, &heading, &table)).expect("the document");
+    if only.is_empty() {
+        let played = rows.iter().filter(|row| !row.contains("| needs ")).count();
+        Table::Repairs.update(&format!("| {} | {played} of {} |", super::version(), rows.len()));
     }
 }

@@ -135,7 +135,8 @@ pub(crate) fn scene(table: &Results) {
     let (code, text) = check_output(&[first]);
     assert_eq!(code, Some(2), "{text}");
     assert!(
-        text.contains("P1 slots_uncovered") && text.contains("runbook: /runbooks/slots_uncovered"),
+        text.contains("P1 slots_uncovered")
+            && text.contains("runbook: http://localhost:19121/runbooks/slots_uncovered"),
         "{text}"
     );
     cluster.start(third);

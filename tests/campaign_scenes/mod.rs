@@ -8,7 +8,7 @@
 //!
 //! `RCE_SERVER` and `RCE_CLI` choose another server than the installed one, `CAMPAIGN=full` watches a healthy cluster
 //! for ten minutes, `CAMPAIGN_ONLY=WORD` plays only the scenarios whose name contains the word, and `UPDATE=1` writes the
-//! results to `docs/development/fault-campaign.md`.
+//! results to `docs/development/results.md`.
 //!
 //! | fault or operation | scenario |
 //! |---|---|
@@ -24,6 +24,8 @@
 //! | memory above 80 % with noeviction and with allkeys-lru; fragmentation on an empty node | `resources` |
 //! | bgsave failing; maxclients reached; a setting that differs on one node; an ACL that hides CONFIG | `resources` |
 //! | everything that `redis-cli --cluster check` reports, and what only our `check` reports | `command` |
+//! | clients that stay at the old primary, with and without the right to list them | `stuck clients` |
+//! | memory and connections that grow, until writes are refused | `forecasts` |
 //! | the least rights, on a real server | `access` |
 //! | the commands of findings, run as printed; a primary that lost its volume, and ways to recover | `advice` |
 //! | healthy for ten minutes, planned failover, rolling restart, reshard of 1000 slots with keys, rebalance, node added and removed | `quiet` |
@@ -34,6 +36,7 @@ pub(crate) mod advice;
 pub(crate) mod atomic_migrations;
 pub(crate) mod bus;
 pub(crate) mod check_command;
+pub(crate) mod forecasts;
 pub(crate) mod load;
 pub(crate) mod measurement;
 pub(crate) mod merged_clusters;
@@ -45,6 +48,7 @@ pub(crate) mod resources;
 pub(crate) mod results;
 pub(crate) mod server_state;
 pub(crate) mod slots;
+pub(crate) mod stuck_clients;
 pub(crate) mod watched_clusters;
 
 use std::io::Write;
@@ -55,20 +59,17 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Instant;
 
 use self::planned_operations::is_full_run;
-use self::results::{COMPARED_HEAD, HEAD, Results, with_section};
+use self::results::{COMPARED_HEAD, HEAD, Results, summary_cells};
 use crate::common::real_servers::{available, server};
+use crate::results_page::Table;
 
 /// Number of clusters that run at the same time.
 const MAX_CLUSTERS: usize = 4;
 
-/// The page that shows the results.
-pub(crate) const RESULTS_PAGE: &str =
-    concat!(env!("CARGO_MANIFEST_DIR"), "/docs/development/fault-campaign.md");
-
 type Scenario = fn(&Results);
 
 /// All scenarios, longest first.
-const SCENARIOS: [(&str, Scenario); 13] = [
+const SCENARIOS: [(&str, Scenario); 15] = [
     ("quiet", planned_operations::under_load),
     ("never written", planned_operations::never_written),
     ("deaths", node_failures::with_replicas),
@@ -80,8 +81,10 @@ const SCENARIOS: [(&str, Scenario); 13] = [
     ("migrations", atomic_migrations::scene),
     ("migrations with few rights", atomic_migrations::with_recommended_rights),
     ("resources", resources::scene),
+    ("stuck clients", stuck_clients::scene),
     ("merged", merged_clusters::scene),
     ("command", check_command::scene),
+    ("forecasts", forecasts::scene),
 ];
 
 #[test]
@@ -123,9 +126,8 @@ fn every_fault_is_reported_and_no_planned_operation_pages() {
     let failures: Vec<_> = tables.iter().flat_map(Results::failures).collect();
     let all = failures.join("\n");
     assert!(failures.is_empty() && ended.is_empty(), "{all}\nscenarios that panicked: {ended:?}");
-    if std::env::var("UPDATE").is_ok() && only.is_empty() {
-        let document = std::fs::read_to_string(RESULTS_PAGE).expect("the document");
-        std::fs::write(RESULTS_PAGE, with_section(&document, &version, &section)).expect("the document");
+    if is_full_run() && only.is_empty() {
+        Table::Detection.update(&format!("| {version} | {} |", summary_cells(&tables)));
     }
 }
 

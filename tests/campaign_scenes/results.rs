@@ -1,4 +1,4 @@
-//! Collects the results of a campaign as tables for `docs/development/fault-campaign.md`.
+//! Collects the results of a campaign as tables.
 
 use std::fmt::Write;
 use std::sync::Mutex;
@@ -27,6 +27,8 @@ pub(crate) struct Results {
     rows: Mutex<String>,
     failures: Mutex<Vec<String>>,
     compared: Mutex<String>,
+    /// For each fault or operation, the polls until each finding that the test waited for.
+    seen_polls: Mutex<Vec<Vec<usize>>>,
 }
 
 /// Head of the tables of findings.
@@ -70,6 +72,7 @@ impl Results {
     pub(super) fn add(&self, what: &str, rows: Vec<Row>) {
         // A second panic while the first one unwinds would abort the test program.
         let Ok(mut text) = self.rows.lock() else { return };
+        self.seen_polls.lock().unwrap().push(rows.iter().filter_map(|row| row.seen_polls).collect());
         let mut what = what;
         if rows.is_empty() {
             writeln!(text, "| {what} | nothing | | | | |").expect("a string");
@@ -91,13 +94,11 @@ impl Results {
     }
 }
 
-/// Returns `document` with `section` below this heading, replaced or added. Sections are sorted by heading.
-pub(crate) fn with_section(document: &str, heading: &str, section: &str) -> String {
-    let mut parts = document.split("\n## ");
-    let preface = parts.next().unwrap_or_default().trim_end().to_owned();
-    let others = parts.map(|part| part.trim_end().to_owned());
-    let mut sections: Vec<_> = others.filter(|part| part.lines().next() != Some(heading)).collect();
-    sections.push(format!("{heading}\n\n{}", section.trim_end()));
-    sections.sort();
-    sections.into_iter().fold(preface, |text, section| format!("{text}\n\n## {section}")) + "\n"
+/// Sums up all scenarios: faults and operations, findings within two polls, and the most polls that one took.
+pub(crate) fn summary_cells(scenarios: &[Results]) -> String {
+    let faults: Vec<_> =
+        scenarios.iter().flat_map(|results| results.seen_polls.lock().unwrap().clone()).collect();
+    let polls = faults.concat();
+    let in_time = polls.iter().filter(|polls| **polls <= 2).count();
+    format!("{} | {in_time} of {} | {}", faults.len(), polls.len(), polls.iter().max().unwrap_or(&0))
 }

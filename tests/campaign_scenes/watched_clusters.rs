@@ -62,6 +62,15 @@ pub(crate) fn exporter_config(clusters: &[(&str, &str)], limits: &str) -> String
     text
 }
 
+/// Reads a configuration.
+pub(crate) fn load_config(yaml: &str) -> Config {
+    let dir = tempfile::TempDir::with_prefix("rce-stage-").expect("temporary directory");
+    let path = dir.path().join("config.yaml");
+    std::fs::write(&path, yaml).expect("configuration");
+    let sources = Sources { file: Some(path), ..Sources::default() };
+    load(&sources).unwrap_or_else(|errors| panic!("{errors}"))
+}
+
 /// Identity of a finding: code, and the labels `redis_cluster`, `redis_shard` and `redis_node`.
 pub(crate) type FindingKey = (&'static str, [String; 3]);
 
@@ -120,11 +129,7 @@ impl<'t> WatchedClusters<'t> {
 
     /// Watches the clusters of a configuration.
     pub(crate) fn watch(yaml: &str, table: &'t Results) -> Self {
-        let dir = tempfile::TempDir::with_prefix("rce-stage-").expect("temporary directory");
-        let path = dir.path().join("config.yaml");
-        std::fs::write(&path, yaml).expect("configuration");
-        let sources = Sources { file: Some(path), ..Sources::default() };
-        let config = load(&sources).unwrap_or_else(|errors| panic!("{errors}"));
+        let config = load_config(yaml);
         let names = config.clusters.iter().map(|cluster| cluster.name.to_string()).collect();
         let notes = Arc::<Mutex<Vec<PollFindings>>>::default();
         let (end, ended) = watch::channel(false);

@@ -2,7 +2,7 @@
 //! slow, the wall clock jumps, the configuration is reloaded, a poll loop panics and HTTP clients hang. The healthy
 //! cluster must still get its results, `/metrics` must respond, and systemd's watchdog must receive its messages.
 //!
-//! `make chaos` runs for `CHAOS_MINUTES`; with `UPDATE=1` it writes the last section of docs/development/soak.md. Without
+//! `make chaos` runs for `CHAOS_MINUTES`; with `UPDATE=1` it writes its table in docs/development/results.md. Without
 //! `CHAOS_MINUTES` the test takes half a minute. It needs a debug build: a release build has no fault injection.
 
 mod faults;
@@ -18,7 +18,7 @@ use self::notify_socket::NotifySocket;
 use self::report::{Measurements, Scrapes};
 use crate::common::dns_server::DnsServer;
 use crate::common::exporter::Exporter;
-use crate::common::soak_page::write_last_section;
+use crate::results_page::Table;
 use crate::soak_run::load::{SCRAPES, ask};
 use crate::soak_run::{Over, Raise, slow_clients};
 
@@ -82,9 +82,6 @@ fn healthy_cluster_is_polled_and_served_while_everything_else_fails() {
 
     let measured = measure(&form, &exporter, has_clock, &clusters, &dns, &notify_socket);
     std::io::stderr().write_all(format!("\n{}\n", measured.tables()).as_bytes()).expect("stderr");
-    if form.is_long && std::env::var("UPDATE").is_ok_and(|update| update == "1") {
-        write_last_section(&measured.section());
-    }
     assert!(measured.panics >= 2.0, "{} panics", measured.panics);
     assert_eq!(measured.unresolved, UNRESOLVED * SEEDS, "queried host names");
     assert!(measured.slow.opened >= slow_clients::HELD, "{} slow clients", measured.slow.opened);
@@ -93,6 +90,9 @@ fn healthy_cluster_is_polled_and_served_while_everything_else_fails() {
     let broken: Vec<_> = broken.iter().map(|one| format!("{}: {}", one.what, one.found)).collect();
     assert!(broken.is_empty(), "{broken:#?}\n{}", exporter.log());
     assert!(exporter.terminate().success());
+    if form.is_long {
+        Table::Chaos.update(&measured.summary_rows());
+    }
 }
 
 /// Measures a phase without faults, then one with all faults.

@@ -1,10 +1,10 @@
-//! Checks the results of a run against its requirements, and writes the last section of docs/development/soak.md.
+//! Checks the results of a run against its requirements.
 
 use std::time::Duration;
 
-use super::faults::{FaultCounts, LATENCY, RELOADED_EVERY, SEEDS, UNRESOLVED};
+use super::faults::FaultCounts;
 use crate::soak_run::load::Tallies;
-use crate::soak_run::slow_clients::{HELD, Slow};
+use crate::soak_run::slow_clients::Slow;
 
 /// Allowed factor between the median response times of both phases: far more than the load of the machine explains, far less
 /// than a scrape that waits for DNS or for a node.
@@ -128,40 +128,11 @@ impl Measurements {
         text + &self.calm.row("without faults") + &self.disturbed.row("with all faults")
     }
 
-    /// The text of the section.
-    pub(crate) fn section(&self) -> String {
-        let build = if cfg!(debug_assertions) { "debug" } else { "release" };
-        let cores = std::thread::available_parallelism().map_or(0, usize::from);
+    /// The rows for the page of results.
+    pub(crate) fn summary_rows(&self) -> String {
         let minutes = self.lasted.as_secs_f64() / 60.0;
-        let FaultCounts { reloads, clock_steps, .. } = self.faults;
-        format!(
-            "\
-One exporter watches a healthy cluster of {nodes} simulated nodes, polled every {interval} s. For {minutes:.0} minutes all
-of the following happens at the same time:
-
-- {UNRESOLVED} more clusters have {SEEDS} seeds each, whose host names no DNS server answers for ({unresolved} names were
-  queried);
-- a node of another cluster replies {latency} s late;
-- the wall clock is changed {clock_steps} times: a minute ahead, an hour behind, a day ahead, and back;
-- the configuration is reloaded every {every} s ({reloads} times), each time with one cluster more or less;
-- the poll loop of one cluster panics repeatedly ({panics} times);
-- {HELD} HTTP clients open connections and send no complete request ({opened} connections).
-
-{tables}
-The phase without faults has the same configuration, but the DNS server replies at once that the names do not exist. The
-program is a `{build}` build, because release builds have no fault injection. It is many times slower than a release
-build: compare the two phases with each other, not with the tables above. {cores} cores, shared by the exporter, the
-simulated nodes, the clients and all other programs. `UPDATE=1 make chaos` repeats the test for `CHAOS_MINUTES` and
-updates this section. `make test-release` runs half a minute of it.
-",
-            nodes = self.nodes,
-            interval = self.interval.as_secs(),
-            unresolved = self.unresolved,
-            latency = LATENCY.as_secs(),
-            every = RELOADED_EVERY.as_secs(),
-            panics = self.panics,
-            opened = self.slow.opened,
-            tables = self.tables(),
-        )
+        let mut rows = format!("| run | {minutes:.0} minutes, {} simulated nodes |\n", self.nodes);
+        rows.extend(self.requirements().iter().map(|row| format!("| {} | {} |\n", row.what, row.found)));
+        rows
     }
 }

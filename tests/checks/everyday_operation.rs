@@ -317,7 +317,7 @@ fn servers_that_reply_without_cluster_commands_do_not_page() {
     let checked =
         analyzer.poll(&on_all(healthy(), |cluster, name| cluster.silent(name, unsupported.clone())));
     assert_eq!(checked.firing(), ["view_incomplete"]);
-    let finding = &checked.findings("view_incomplete")[1];
+    let finding = checked.finding("view_incomplete");
     assert!(finding.summary.contains("not in cluster mode"), "{}", finding.summary);
 }
 

@@ -15,7 +15,7 @@ use redis_cluster_exporter::status::check_report;
 const RATES: [u64; 3] = [100, 200, 700];
 
 /// A healthy cluster after so many seconds of load.
-fn under_load(seconds: u64) -> Cluster {
+pub(super) fn under_load(seconds: u64) -> Cluster {
     let cluster = Cluster::healthy(3, 1).later(Duration::from_secs(seconds));
     ["m1", "m2", "m3"].iter().zip(RATES).fold(cluster, |cluster, (name, rate)| {
         cluster.info(name, "total_commands_processed", &((rate + 1) * seconds).to_string())
@@ -23,7 +23,7 @@ fn under_load(seconds: u64) -> Cluster {
 }
 
 /// An analyzer that has seen the load for a while.
-fn judge_of_busy_cluster() -> Analyzer {
+pub(super) fn judge_of_busy_cluster() -> Analyzer {
     let mut analyzer = Analyzer::new();
     for seconds in [0, 5, 10] {
         analyzer.poll(&under_load(seconds));
@@ -31,12 +31,12 @@ fn judge_of_busy_cluster() -> Analyzer {
     analyzer
 }
 
-fn lose_first_shard(cluster: Cluster) -> Cluster {
+pub(super) fn lose_first_shard(cluster: Cluster) -> Cluster {
     cluster.kill("m1").kill("r1").seen_by_all("m1", FailureFlag::Fail).seen_by_all("r1", FailureFlag::Fail)
 }
 
 /// The nodes go on serving their own slots.
-fn without_full_coverage(cluster: Cluster) -> Cluster {
+pub(super) fn without_full_coverage(cluster: Cluster) -> Cluster {
     ["m2", "m3", "r2", "r3"].iter().fold(cluster, |cluster, name| {
         cluster.setting(name, "cluster-require-full-coverage", "no").cluster_info(name, "cluster_state", "ok")
     })

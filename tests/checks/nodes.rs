@@ -214,8 +214,8 @@ fn replica_beyond_the_backlog_is_reported() {
     assert_eq!(
         finding.summary,
         format!(
-            "Replication lag of 600.0 kB (0 ms) on {}, more than 524.3 kB (of 1.0 MB backlog). If the link breaks, \
-             it needs a full sync.",
+            "Replica {} lags 600.0 kB behind its primary 10.0.0.1:6379. That is more than 524.3 kB (of 1.0 MB backlog): \
+             if the link breaks, it needs a full sync.",
             label(&healthy(), "r1")
         )
     );

@@ -119,7 +119,10 @@ fn settings_are_read_from_info_where_config_get_does_not_exist() {
     let unknown = "ERR unknown command 'CONFIG', with args beginning with: 'GET'";
     let same = refuse_everywhere(Cluster::healthy(3, 1), CommandId::ConfigGet, unknown);
     let checked = Analyzer::new().poll(&same);
-    assert!(checked.is_clear("config_drift") && checked.is_clear("config_risky"));
+    for code in ["config_drift", "config_risky"] {
+        assert!(checked.unknown(code).starts_with("CONFIG is disabled"), "{code}");
+        assert!(judge_service("elasticache").poll(&same).is_clear(code), "{code}");
+    }
     assert!(checked.0.view.facts.refuses("CONFIG SET maxmemory 1gb"));
     let different = same.info("m1", "maxmemory_policy", "allkeys-lru");
     let summary = &Analyzer::new().poll(&different).finding("config_drift").summary.clone();

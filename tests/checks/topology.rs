@@ -117,7 +117,11 @@ fn slots_uncovered() {
     let finding = checked.finding("slots_uncovered");
     assert_eq!(evidence(finding, "slots"), "100-199");
     assert_eq!(evidence(finding, "reason"), "unassigned");
-    assert_eq!(finding.summary, "100 slots uncovered (0.6 %), 100-199: assigned to no node.");
+    assert_eq!(
+        finding.summary,
+        "100 slots uncovered (0.6 %), 100-199: assigned to no node. 100 % of commands fail because of \
+         cluster-require-full-coverage."
+    );
     // A slot that moves while the nodes are queried may be claimed by no node for one poll.
     let moving = |slot: u16| healthy().unassign(slot..=slot);
     assert!(analyze_second(&moving(100), &moving(101)).is_clear("slots_uncovered"));

@@ -1,5 +1,5 @@
 // Checks the open page and returns a list of problems: landmarks, headings, names of controls, tables, contrast
-// (WCAG 2.2, 1.4.3), content wider than the window.
+// (WCAG 2.2, 1.4.3), content wider than the window or its box, words that break in the middle.
 (() => {
   const faults = [];
   const all = (selector, top = document) => [...top.querySelectorAll(selector)];
@@ -26,6 +26,21 @@
   if (document.documentElement.scrollWidth > innerWidth) {
     const wide = all("body *").filter((element) => !element.closest(".scroll") && element.getBoundingClientRect().right > innerWidth + 1);
     fault("wider than the window", wide.pop());
+  }
+  // The window of a phone grows with its content.
+  if (innerWidth > screen.width && screen.width < 600) fault("wider than the screen");
+  for (const box of all("body, body *:not(svg, svg *, .hidden, .hidden *, .skip)").filter(shown))
+    if (box.clientWidth > 0 && box.scrollWidth > box.clientWidth + 1) fault("content wider than its box", box);
+  const words = document.createTreeWalker(document.body, NodeFilter.SHOW_TEXT);
+  const range = document.createRange();
+  while (words.nextNode()) {
+    const text = words.currentNode;
+    if (!shown(text.parentElement)) continue;
+    for (const word of text.data.matchAll(/(?<!\S)[\w.:]{2,21}(?!\S)/g)) {
+      range.setStart(text, word.index);
+      range.setEnd(text, word.index + word[0].length);
+      if (range.getClientRects().length > 1) fault("the word " + word[0] + " is broken", text.parentElement);
+    }
   }
 
   const numbers = (colour) => colour.match(/[\d.]+/g).map(Number);

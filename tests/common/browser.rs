@@ -183,11 +183,20 @@ impl Browser {
 
     /// Clicks in the middle of an element.
     pub fn click(&self, selector: &str) {
+        self.click_slowly(selector, || ());
+    }
+
+    /// Clicks in the middle of an element, and does something while the button is down.
+    pub fn click_slowly(&self, selector: &str, meanwhile: impl FnOnce()) {
+        self.send_button("mousePressed", selector);
+        meanwhile();
+        self.send_button("mouseReleased", selector);
+    }
+
+    fn send_button(&self, kind: &str, selector: &str) {
         let [x, y] = self.point(selector);
-        for kind in ["mousePressed", "mouseReleased"] {
-            let event = json!({ "type": kind, "x": x, "y": y, "button": "left", "clickCount": 1 });
-            self.call("Input.dispatchMouseEvent", &event);
-        }
+        let event = json!({ "type": kind, "x": x, "y": y, "button": "left", "clickCount": 1 });
+        self.call("Input.dispatchMouseEvent", &event);
     }
 
     /// Presses a key: `Tab`, `Enter`.

@@ -26,7 +26,6 @@ pub(crate) mod samples;
 pub(crate) mod scenario;
 pub(crate) mod simulated_cluster;
 pub(crate) mod simulated_servers;
-pub(crate) mod soak_page;
 pub(crate) mod tcp_relay;
 pub(crate) mod tools;
 pub(crate) mod web;

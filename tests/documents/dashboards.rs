@@ -6,6 +6,7 @@
 
 mod data;
 pub(crate) mod file;
+mod first_screen;
 pub(crate) mod lint;
 pub(crate) mod meaning;
 mod promql;

@@ -8,6 +8,7 @@ mod chart_values;
 mod compose;
 mod kubernetes;
 mod operator;
+mod package;
 mod rendered;
 mod systemd;
 

@@ -13,7 +13,6 @@ use std::fs;
 use std::path::Path;
 
 use crate::common::golden::golden;
-use clap::CommandFactory;
 use redis_cluster_exporter::cli::Cli;
 use redis_cluster_exporter::generated;
 
@@ -34,7 +33,7 @@ fn generated_tables_are_up_to_date() {
 #[test]
 fn manual_pages_match_the_command_line() {
     let made = tempfile::tempdir().unwrap();
-    clap_mangen::generate_to(Cli::command().disable_help_subcommand(true), made.path()).unwrap();
+    clap_mangen::generate_to(Cli::definition().disable_help_subcommand(true), made.path()).unwrap();
     for name in file_names(made.path()) {
         golden(&format!("{MANUAL_DIR}/{name}"), &fs::read_to_string(made.path().join(&name)).unwrap());
     }

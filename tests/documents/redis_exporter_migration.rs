@@ -10,11 +10,14 @@ use crate::common::exporter::Exporter;
 use crate::common::golden::golden;
 use crate::common::prometheus::{Prometheus, get};
 use crate::common::real_servers::{Cluster, available, await_that, end, free_port};
-use counterparts::{ALERTS, Label, METRICS, Metric, OTHER_METRICS};
+use crate::common::tools::run;
+use counterparts::{ALERTS, METRICS, Metric, OTHER_METRICS};
+use itertools::Itertools;
 use redis_cluster_exporter::checks::CHECKS;
+use redis_cluster_exporter::config::Poll;
 use redis_cluster_exporter::generated::alert_name;
 use redis_cluster_exporter::metrics;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 const RULES: &str = "alerts/migration/redis-exporter.rules.yml";
 const GUIDE: &str = "docs/migrating-from-redis-exporter.md";
@@ -25,6 +28,7 @@ const RULES_HEAD: &str = "\
 # otherwise sums would count each node twice.
 #
 # The label `instance` is the address of the node. Values of the whole cluster have none.
+# `redis-cluster-exporter export DIR --job NAME` writes this file with the labels that your queries select by.
 groups:
   - name: redis-exporter-names
     interval: 15s
@@ -33,40 +37,42 @@ groups:
 
 impl Metric {
     fn is_of_nodes(&self) -> bool {
-        self.query.contains("rediscluster_node_")
+        self.query.contains("rediscluster_node_") && !self.query.contains("without (redis_node)")
     }
 
     /// One series per node or cluster, also if several exporters monitor it.
     fn expression(&self) -> String {
-        let (mut labels, mut query) = ("redis_cluster".to_owned(), self.query.to_owned());
-        let node = Label { name: "instance", here: "redis_node", value: "$1", difference: "" };
-        for label in self.is_of_nodes().then_some(&node).into_iter().chain(self.label) {
-            let Label { name, here, value, .. } = label;
-            labels += &format!(", {name}");
-            query = format!("label_replace({query}, \"{name}\", \"{value}\", \"{here}\", \"(.+)\")");
+        let node = self.is_of_nodes().then_some(&["instance", "$1", "redis_node", "(.+)"]);
+        let (mut names, mut query) = (vec!["redis_cluster"], self.query.to_owned());
+        for label in node.into_iter().chain(self.labels) {
+            names.push(label[0]);
+            query = format!("label_replace({query}, \"{}\")", label.join("\", \""));
         }
-        format!("max by ({labels}) ({query})")
+        format!("max by ({}) ({query})", names.iter().dedup().join(", "))
     }
 }
 
 fn rules() -> String {
-    let rule =
-        |metric: &Metric| format!("      - record: {}\n        expr: {}\n", metric.name, metric.expression());
-    RULES_HEAD.to_owned() + &METRICS.iter().map(rule).collect::<String>()
+    let mut text = RULES_HEAD.to_owned();
+    let mut commands = format!(
+        "  # As often as the exporter reads them (poll.slow_interval): irate() of a value that is recorded twice is 0.\n  \
+         - name: redis-exporter-names-of-commands\n    interval: {}s\n    rules:\n",
+        Poll::default().slow_interval.as_secs()
+    );
+    for metric in &METRICS {
+        let group = if metric.query.contains("_node_command_") { &mut commands } else { &mut text };
+        *group += &format!("      - record: {}\n        expr: {}\n", metric.name, metric.expression());
+    }
+    text + &commands
 }
 
 /// The tables at the end of the guide.
 fn tables() -> String {
-    let mut text = "## Metrics\n\n\
-        The rules in [alerts/migration](../alerts/migration/redis-exporter.rules.yml) record these under their old names:\n\n\
-        | redis_exporter | here |\n|---|---|\n"
-        .to_owned();
-    for metric in &METRICS {
-        let label = metric.label.map_or(String::new(), |label| format!("; {}", label.difference));
-        text += &format!("| `{}` | `{}`{label} |\n", metric.name, metric.query);
-    }
-    text += "\nThese have no rule, because their labels or their meaning differ:\n\n\
-             | redis_exporter | here | difference |\n|---|---|---|\n";
+    let mut text = format!(
+        "## Metrics\n\n[The rules](../{RULES}) list {} old names, each with the new one. These have no rule:\n\n\
+         | redis_exporter | here | difference |\n|---|---|---|\n",
+        METRICS.len()
+    );
     for (name, query, difference) in OTHER_METRICS {
         text += &format!("| `{name}` | `{query}` | {difference} |\n");
     }
@@ -103,9 +109,10 @@ fn guide_has_the_tables_of_metrics_and_alerts() {
 fn queries_use_exported_metrics() {
     let queries = METRICS.iter().map(|metric| metric.query).chain(OTHER_METRICS.map(|(_, query, _)| query));
     for query in queries {
-        let mut names = query.split(|c: char| !c.is_ascii_alphanumeric() && c != '_');
-        let name = names.find(|name| name.starts_with("rediscluster_")).unwrap();
-        assert!(metrics::all_metrics().any(|metric| metric.full_name() == name), "no metric {name}");
+        let names = query.split(|c: char| !c.is_ascii_alphanumeric() && c != '_');
+        for name in names.filter(|name| name.starts_with("rediscluster_")) {
+            assert!(metrics::all_metrics().any(|metric| metric.full_name() == name), "no metric {name}");
+        }
     }
 }
 
@@ -120,6 +127,30 @@ fn promtool_accepts_the_recording_rules() {
         let output = output.unwrap();
         assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     }
+}
+
+#[test]
+fn slots_are_pfail_from_the_first_flag_until_their_owner_has_failed() {
+    if !available("promtool") {
+        return;
+    }
+    // Minute by minute, node a is healthy, silent, PFAIL, FAIL, and replaced by b.
+    let series = [
+        ("node_slots_owned{redis_node='a'}", "384 stale"),
+        ("node_slots_owned{redis_node='b'}", "16000 16000 16000 16000 16384"),
+        ("node_suspected_by{redis_node='a'}", "0 0 1 1 1"),
+        ("node_suspected_by{redis_node='b'}", "0 0 0 0 0"),
+        ("slots_uncovered{reason='owner_failed'}", "0 0 0 384 0"),
+    ];
+    let series =
+        series.map(|(name, values)| json!({"series": format!("rediscluster_{name}"), "values": values}));
+    let query = METRICS.iter().find(|metric| metric.name.ends_with("_pfail")).unwrap().expression();
+    let wanted = [("0m", 0), ("1m", 0), ("2m", 384), ("3m", 0), ("4m", 0)]
+        .map(|(time, slots)| json!({"expr": query, "eval_time": time, "exp_samples": [{"labels": "{}", "value": slots}]}));
+    let test = json!({"tests": [{"interval": "1m", "input_series": series, "promql_expr_test": wanted}]});
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, test.to_string()).unwrap();
+    run("promtool", &["test", "rules", file.path().to_str().unwrap()]);
 }
 
 /// A running redis_exporter for one node.
@@ -187,13 +218,16 @@ fn recorded_values_are_those_of_redis_exporter() {
     let exporter = Exporter::with_file_and(&yaml, &["--poll.interval", "1s", "--poll.timeout", "900ms"]);
     let prometheus = Prometheus::with_rules(
         &[("ours", &exporter.address)],
-        &rules().replace("interval: 15s", "interval: 1s"),
+        &rules().replace("interval: 15s", "interval: 1s").replace("interval: 30s", "interval: 1s"),
     );
-    for node in [primary, replica] {
+    for (node, role) in [(primary, "role=\"master\""), (replica, "role=\"slave\"")] {
         let theirs = RedisExporter::start(node);
         for metric in &METRICS {
-            let label =
-                metric.label.map(|label| if label.name == "cmd" { "cmd=\"get\"" } else { "db=\"db0\"" });
+            let label = metric.labels.first().map(|label| match label[0] {
+                "cmd" => "cmd=\"get\"",
+                "db" => "db=\"db0\"",
+                _ => role,
+            });
             let mut matchers =
                 if metric.is_of_nodes() { format!("instance=\"{node}\"") } else { String::new() };
             if let Some(label) = label {

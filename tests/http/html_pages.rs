@@ -140,7 +140,7 @@ fn split_brain_is_shown_first_with_its_consequences() {
     let result = analyzer.poll(&split.later(Duration::from_secs(5))).0;
     let page = page(&result);
     assert!(
-        section(&page, "verdict").contains("two primaries claim the same slots"),
+        section(&page, "verdict").contains("5461 slots have two primaries, 10.0.0.1:6379"),
         "{}",
         section(&page, "verdict")
     );

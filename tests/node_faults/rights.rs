@@ -50,7 +50,7 @@ fn without_the_right_for_config_a_node_is_up() {
         assert_eq!(missing(&whole, &test.names_of(&samples, "m1")), BY_CONFIG);
     }
     test.report("without_config", &["up"], &healthy, &during);
-    test.clear_fault(&["m1"], FaultBegins::OnOpenConnection);
+    test.clear_fault(&["m1"], FaultBegins::OnNextConnection);
     test.assert_recovered(&mut Timing::default());
 }
 

@@ -3,7 +3,7 @@
 //! operations must not page.
 //!
 //! The short form plays one fault on each of four clusters, and waits for the end of one alert only.
-//! `CAMPAIGN=full` plays everything, and with `UPDATE=1` writes docs/development/paging.md. `RCE_SERVER`, `RCE_CLI`,
+//! `CAMPAIGN=full` plays everything, and with `UPDATE=1` writes docs/development/results.md. `RCE_SERVER`, `RCE_CLI`,
 //! `RCE_PROMETHEUS` and `RCE_ALERTMANAGER` choose other programs than the installed ones; `CAMPAIGN_ONLY=WORD` selects the
 //! clusters whose name contains the word.
 
@@ -17,8 +17,8 @@ use std::thread::scope;
 
 use self::chain::{AlertingChain, alertmanager_program, prometheus_program};
 use self::incident::WatchedCluster;
-use crate::common::golden::golden;
 use crate::common::real_servers::{Cluster, available, server};
+use crate::results_page::Table;
 
 /// Name, number of primaries, and replicas of each. Those after the first [`SHORT`] need `CAMPAIGN=full`.
 const CLUSTERS: [(&str, usize, usize); 7] = [
@@ -79,31 +79,18 @@ fn expected_alerts_arrive_once_and_are_resolved() {
     });
     let rows: String =
         parts.into_iter().flat_map(|rows| rows.into_inner().expect("no thread panicked")).collect();
-    eprintln!("{rows}");
-    if full && only.is_empty() && std::env::var("UPDATE").is_ok_and(|update| update == "1") {
-        golden("docs/development/paging.md", &results_page(&rows));
+    eprintln!(
+        "{}\n| fault | page | hold | paged | resolved | inhibited |\n{rows}",
+        AlertingChain::versions()
+    );
+    if full && only.is_empty() {
+        Table::Notifications.update(&rows.lines().filter_map(summary_row).collect::<String>());
     }
 }
 
-fn results_page(rows: &str) -> String {
-    let output = std::process::Command::new(server()).arg("--version").output().expect("a version");
-    let text = String::from_utf8_lossy(&output.stdout).into_owned();
-    let server = text.split(" sha=").next().unwrap_or_default();
-    format!(
-        "# Notification times\n\n\
-         How long it takes from a fault of a real cluster to the notification, and from the repair to the resolved notice.\n\n\
-         - *To page* starts when the nodes of the cluster themselves show the fault, and includes the hold of the check.\n\
-         - *To resolved* starts with the repair, and includes the recovery of the cluster and the time for which\n  \
-           the alert stays due after its problem.\n\
-         - *Inhibited* alerts fired, too, but were not sent, because the alert for their cause was.\n\n\
-         Two exporters poll every 5 s; Prometheus scrapes every 5 s with `deploy/prometheus/pair.yml` and the alert rules\n\
-         of this repository; Alertmanager routes with `alerts/alertmanager.example.yml`, except that tickets wait 30 s\n\
-         and not five minutes. The node timeout is 2 s. The test fails if a page is missing, arrives twice, has\n\
-         the wrong priority, an incomplete text or a broken runbook link, if any other alert pages, or if a page is not\n\
-         resolved after the repair.\n\n\
-         `UPDATE=1 make campaign` updates this page. {server}; {}.\n\n\
-         | fault or operation | page | hold, s | to page, s | to resolved, s | inhibited |\n|---|---|---|---|---|---|\n\
-         {rows}",
-        AlertingChain::versions()
-    )
+/// Shortens the row of a fault's first page to its times; `None` for other rows.
+fn summary_row(row: &str) -> Option<String> {
+    let cells: Vec<&str> = row.split('|').map(str::trim).collect();
+    let [_, fault, page, _hold, paged, resolved, ..] = cells[..] else { return None };
+    (!fault.is_empty() && !paged.is_empty()).then(|| format!("| {fault} | {page} | {paged} | {resolved} |\n"))
 }

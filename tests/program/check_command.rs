@@ -215,11 +215,11 @@ fn readme_shows_the_output_of_check() {
         // The README uses other addresses than the recorded nodes.
         words(&text.replace("10.99.0.11:22400", "10.0.0.1:6379").replace("10.99.0.14:22400", "10.0.0.4:6379"))
     };
-    let shown = shown_below("target/release/redis-cluster-exporter check 10.0.0.1:6379");
+    let shown = shown_below("redis-cluster-exporter check 10.0.0.1:6379");
     let [healthy, split] = &shown[..] else { panic!("{shown:#?}") };
     assert!(!healthy.is_empty() && printed("healthy").starts_with(healthy), "{healthy}");
     // A single recorded poll has no duration.
-    let split = split.replace(", for 5 s", "");
+    let split = split.replace(", seen since this command started", "");
     assert!(split.len() > 200 && printed("split_brain_active").starts_with(&split), "{split}");
 }
 
@@ -249,7 +249,7 @@ fn invalid_capture_is_an_error() {
         ("absent", "absent: No such file or directory"),
         ("file", "file: Not a directory"),
         ("empty", "empty: no nodes found: expected one folder per node, each with _meta.json"),
-        ("broken", "m1/INFO.resp: not a complete reply in RESP2"),
+        ("broken", "m1/INFO.resp: incomplete capture: not a complete reply in RESP2"),
     ];
     for (name, text) in errors {
         let run = check_from(&[&path(name)], &["--format", "json"]);

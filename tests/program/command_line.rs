@@ -78,6 +78,22 @@ fn run(arguments: &[&str]) -> (i32, String, String) {
 }
 
 #[test]
+fn help_of_a_command_has_its_own_flags_and_names_the_general_help() {
+    for command in [&["check", "--help"][..], &["plan", "restart", "-h"], &["help", "ok-to-stop"]] {
+        let (_, help, _) = run(command);
+        assert!(help.contains("--format") && help.contains("redis-cluster-exporter --help"), "{help}");
+        assert!(!help.contains("--shard.count"), "{help}");
+    }
+    assert!(run(&["--help"]).1.contains("--shard.count"));
+    for line in
+        ["--poll.interval=1 config check", "config --poll.interval=1 check", "config check --poll.interval=1"]
+    {
+        let (_, _, error) = run(&Vec::from_iter(line.split(' ')));
+        assert!(error.contains("such as 500ms"), "{line}: {error}");
+    }
+}
+
+#[test]
 fn wrong_arguments_are_reported_with_a_suggestion() {
     for (arguments, message) in [
         (&["check"][..], "name a node of a cluster on the command line"),

@@ -66,6 +66,9 @@ fn accepts_good_files() {
 fn reads_toml_like_yaml() {
     let yaml = good(&from_file(case("everything.good.yaml")));
     let toml = good(&from_file(case("everything.good.toml")));
+    // Warnings name file and line.
+    assert_eq!(yaml.warnings.len(), toml.warnings.len());
+    let [yaml, toml] = [yaml, toml].map(|config| Config { warnings: Vec::new(), ..config });
     assert_eq!(format!("{yaml:#?}"), format!("{toml:#?}"));
 }
 
@@ -489,9 +492,11 @@ fn documented_examples_for_managed_services_are_valid_and_recognised() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("config.yaml");
         std::fs::write(&path, block.split("```").next().unwrap()).unwrap();
-        let service = &good(&from_file(path)).clusters[0].service;
-        let recognised = service.seed_hosts.iter().find_map(|host| Service::find_by_host(host));
-        shown.extend(service.service.or(recognised).map(|service| service.name));
+        for cluster in &good(&from_file(path)).clusters {
+            let service = &cluster.service;
+            let recognised = service.seed_hosts.iter().find_map(|host| Service::find_by_host(host));
+            shown.extend(service.service.or(recognised).map(|service| service.name));
+        }
     }
     for service in SERVICES {
         let (name, row) = (service.name, format!("| `{}` |", service.name));

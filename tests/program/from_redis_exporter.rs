@@ -17,6 +17,12 @@ fn convert(arguments: &[&str], environment: &[(&str, &str)]) -> (i32, String, St
 
 /// The converted configuration, and the one cluster in it after loading.
 fn converted(arguments: &[&str], environment: &[(&str, &str)]) -> (String, Cluster) {
+    let (text, mut clusters) = converted_clusters(arguments, environment);
+    assert_eq!(clusters.len(), 1);
+    (text, clusters.remove(0))
+}
+
+fn converted_clusters(arguments: &[&str], environment: &[(&str, &str)]) -> (String, Vec<Cluster>) {
     let (code, text, error) = convert(arguments, environment);
     assert_eq!((code, error.as_str()), (0, ""), "{arguments:?}");
     assert!(!text.contains("hunter2"), "a password in the output:\n{text}");
@@ -25,8 +31,7 @@ fn converted(arguments: &[&str], environment: &[(&str, &str)]) -> (String, Clust
     fs::write(&file, &text).unwrap();
     let config = load(&Sources { file: Some(file), ..Sources::default() });
     let config = config.unwrap_or_else(|errors| panic!("{errors}\n{text}"));
-    assert_eq!(config.clusters.len(), 1);
-    (text, Cluster::clone(&config.clusters[0]))
+    (text, config.clusters.iter().map(|cluster| Cluster::clone(cluster)).collect())
 }
 
 #[test]
@@ -85,7 +90,7 @@ fn names_every_setting_without_a_counterpart() {
     let comments = text.split_once("# Not converted:\n").unwrap().1;
     let names: Vec<_> = comments.lines().map(|line| line.split(' ').nth(1).unwrap()).collect();
     assert_eq!(names, ["REDIS_EXPORTER_INCL_MODULES_METRICS:", "--basic-auth-password:", "--check-keys:"]);
-    assert!(text.contains("REDIS_PASSWORD_FILE has the passwords of many addresses, as JSON."), "{text}");
+    assert!(text.contains("REDIS_PASSWORD_FILE cannot be read here."), "{text}");
 }
 
 #[test]
@@ -93,6 +98,7 @@ fn rejects_unknown_flags_and_invalid_addresses() {
     for (arguments, message) in [
         (&["--redis.adr=h"][..], "argument 1: redis_exporter has no such flag: did you mean `redis.addr`?"),
         (&["redis://h:1"], "wanted flags of redis_exporter"),
+        (&["--redis.addr="], "gets its targets from Prometheus"),
         (&["--redis.addr"], "--redis.addr needs a value"),
         (&["--redis.addr=http://u:hunter2@h"], "unknown scheme"),
     ] {
@@ -100,4 +106,33 @@ fn rejects_unknown_flags_and_invalid_addresses() {
         assert_eq!((code, text.as_str()), (4, ""), "{arguments:?}: {error}");
         assert!(error.contains(message) && !error.contains("hunter2"), "{error}");
     }
+}
+
+#[test]
+fn password_file_is_converted_by_its_content() {
+    let dir = tempdir().unwrap();
+    let file = dir.path().join("redis-password");
+    let variables = [("REDIS_PASSWORD_FILE", file.to_str().unwrap())];
+    fs::write(&file, "{hunter2\n").unwrap();
+    let (text, cluster) = converted(&[], &variables);
+    assert_eq!(cluster.credentials.password, Some(Secret::File(file.clone())));
+    assert!(!text.contains("JSON") && text.contains("No address was given"), "{text}");
+
+    let nodes = r#"{"redis://a:1": "hunter2", "redis://b:1": "hunter2", "redis://c:1": "", "rediss://u@d:1": "hunter2"}"#;
+    fs::write(&file, format!("\u{feff}{nodes}\r\n")).unwrap();
+    for arguments in [&[][..], &["--redis.addr="]] {
+        let (text, clusters) = converted_clusters(arguments, &variables);
+        let [pair, open, tls] = &clusters[..] else { panic!("{text}") };
+        assert!(text.contains(r#"seeds: ["a:1", "b:1"]"#) && text.contains("as JSON"), "{text}");
+        assert!(
+            open.credentials.password.is_none() && tls.tls.is_some() && tls.credentials.username.is_some(),
+            "{text}"
+        );
+        assert_ne!(pair.credentials.password, tls.credentials.password);
+    }
+    assert_eq!(converted(&["--redis.addr=b:1"], &variables).1.seeds.len(), 1);
+
+    fs::write(&file, nodes.trim_end_matches('}')).unwrap();
+    let (code, _, error) = convert(&[], &variables);
+    assert!(code == 4 && error.contains("line 1: wanted JSON") && !error.contains("hunter2"), "{error}");
 }

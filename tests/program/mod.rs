@@ -3,8 +3,11 @@
 mod check_command;
 mod command_line;
 mod config;
+mod export;
 mod from_redis_exporter;
 mod log_output;
+mod saved_files;
 mod secrets;
 #[cfg(unix)]
 mod systemd_service;
+mod wrong_seeds;

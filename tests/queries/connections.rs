@@ -120,7 +120,7 @@ async fn sends_unsupported_command_once_per_connection() {
 }
 
 #[tokio::test]
-async fn sends_denied_command_again_with_slow_commands() {
+async fn does_not_repeat_denied_commands_on_the_same_connection() {
     let node = FakeNode::healthy().fault(Fault::NoPerm(&["CONFIG", "CLUSTER GETSLOT"])).spawn().await;
     let mut client = TestClient::new(node.target());
     let replies = client.query().await;
@@ -129,9 +129,10 @@ async fn sends_denied_command_again_with_slow_commands() {
     assert!(matches!(denied, Reply::Error { code, .. } if code == "NOPERM"));
 
     node.clear_fault();
-    client.query().await;
-    assert!(matches!(reply(&client.query().await, CommandId::ConfigGet), Reply::Error { .. }));
-    assert!(matches!(reply(&client.query_slow().await, CommandId::ConfigGet), Reply::Array(_)));
+    node.new_commands();
+    assert!(matches!(reply(&client.query_slow().await, CommandId::ConfigGet), Reply::Error { .. }));
+    let sent = node.new_commands().join("\n");
+    assert!(sent.contains("LASTSAVE") && !sent.contains("CONFIG") && !sent.contains("GETSLOT"), "{sent}");
 }
 
 #[tokio::test]

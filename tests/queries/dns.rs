@@ -131,7 +131,7 @@ async fn hosts_file_precedes_dns_and_changes_apply_immediately() {
     assert_eq!(resolve(&resolver, "redis").await, addresses(&["127.0.0.9", "::9"]));
     assert_eq!(resolve(&resolver, "redis.PROD.").await, addresses(&["127.0.0.9"]));
     assert_eq!(server.questions(), [""; 0]);
-    server.write_hosts("127.0.0.8 redis\n");
+    std::fs::write(server.path("hosts"), b"# K\xf6ln\r\n127.0.0.8 redis\r\n").unwrap();
     assert_eq!(resolve(&resolver, "redis").await, addresses(&["127.0.0.8"]));
     std::fs::remove_file(server.path("hosts")).unwrap();
     assert_eq!(resolve(&resolver, "redis").await, addresses(&["10.0.0.1"]));

@@ -175,7 +175,7 @@ async fn names_unreadable_files() {
     let authority = Authority::new();
     let node = FakeNode::healthy().tls(authority.server("127.0.0.1", false)).spawn().await;
     let missing = Tls { ca_file: Some("missing.pem".into()), ..Tls::default() };
-    assert!(tls_failure(missing, &node).await.starts_with("missing.pem: "));
+    assert!(tls_failure(missing, &node).await.starts_with("unusable file of the exporter: missing.pem: "));
 
     let empty = authority.path("empty.pem");
     std::fs::write(&empty, "no certificate").unwrap();

@@ -10,6 +10,11 @@ use crate::common::browser::Browser;
 use crate::common::exporter::Exporter;
 use crate::common::real_servers::{Cluster, available, await_that, free_port, server};
 use crate::common::real_servers::{id, set};
+use crate::common::scenario::analyze;
+use crate::common::simulated_cluster;
+use redis_cluster_exporter::model::address::Address;
+use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
+use redis_cluster_exporter::status::{ClusterStatus, render_cluster_page, render_start_page};
 
 /// Width and height of the window.
 const DESKTOP: (u32, u32) = (1200, 900);
@@ -32,6 +37,13 @@ impl BrowserTest {
     /// Waits until the page shows a finding of this check.
     fn wait_for_finding(&self, check: &str) {
         self.browser.until(check, &format!("document.querySelector('#check-{check}')"));
+    }
+
+    /// Waits until a refresh has changed the findings: their ages grow.
+    fn wait_for_refresh(&self) {
+        let text = "document.querySelector('#findings').textContent";
+        self.browser.eval(&format!("window.old = {text}"));
+        self.browser.until("a refresh", &format!("{text} !== window.old"));
     }
 
     /// Checks the open page in both colour schemes and in both sizes, and saves the wanted screenshots.
@@ -94,6 +106,7 @@ fn findings_are_visible_and_their_commands_can_be_copied() {
     split_brain(&stage, &cluster, &bus);
     keyboard(&stage);
     without_scripts(&stage);
+    large_pages(&stage);
     stopped_exporter(stage);
 }
 
@@ -179,18 +192,17 @@ fn split_brain(stage: &BrowserTest, cluster: &Cluster, bus: &BusRelays) {
     assert!(browser.text("#verdict").starts_with("P1 orders\n"), "{}", browser.text("#verdict"));
     assert!(browser.text("#slots").contains("claimed by"));
 
-    // Details that the user has opened stay open when the page refreshes.
+    // A refresh neither swallows a click nor closes what the user has opened.
     let summary = "#evidence-split_brain-0 > summary";
-    browser.click(summary);
-    browser.eval("window.old = document.querySelector('#findings')");
-    browser.until("a refresh", "document.querySelector('#findings') !== window.old");
+    browser.click_slowly(summary, || stage.wait_for_refresh());
+    stage.wait_for_refresh();
     assert_eq!(browser.eval("document.querySelector('#evidence-split_brain-0').open"), true);
     assert!(browser.text("#evidence-split_brain-0").contains(candidate));
     browser.click(summary);
 
     let button = "#check-split_brain button.copy";
     let command = browser.eval(&format!("document.querySelector({button:?}).dataset.copy"));
-    browser.click(button);
+    browser.click_slowly(button, || stage.wait_for_refresh());
     browser.until(
         "the button confirms the copy",
         &format!("document.querySelector({button:?}).innerText.startsWith('Copied')"),
@@ -199,7 +211,16 @@ fn split_brain(stage: &BrowserTest, cluster: &Cluster, bus: &BusRelays) {
     assert_eq!(command, format!("redis-cli -h 127.0.0.1 -p {port} CLIENT PAUSE 300000 WRITE"));
     assert_eq!(browser.clipboard(), command);
 
+    browser.until(
+        "the button is as before",
+        &format!("!document.querySelector({button:?}).innerText.startsWith('Copied')"),
+    );
     stage.check_and_save("page-split-brain", &[]);
+    browser.look(PHONE.0, PHONE.1, false);
+    let bottom = format!("document.querySelector({button:?}).getBoundingClientRect().bottom + scrollY");
+    assert!(browser.eval(&bottom).as_f64().unwrap() < PHONE.1.into(), "the first command needs scrolling");
+    stage.save_screenshot("page-split-brain-phone", "body", "#check-split_brain li + li");
+    browser.look(DESKTOP.0, DESKTOP.1, false);
     stage.save_screenshot("page-split-brain", "body", "#check-split_brain + *");
     stage.save_screenshot("page-split-brain-views", "#slots", "#shards");
     stage.open("/");
@@ -209,6 +230,34 @@ fn split_brain(stage: &BrowserTest, cluster: &Cluster, bus: &BusRelays) {
     browser.until("the runbook", "location.pathname === '/runbooks/split_brain'");
     browser.until("its text", "document.body?.innerText.includes('before the network heals') === true");
     stage.check_and_save("page-runbook", &[]);
+}
+
+/// Simulated clusters of 12 and 100 nodes whose last shard has failed, and as many clusters on the start page.
+fn large_pages(stage: &BrowserTest) {
+    // This page has the stylesheet, and does not refresh.
+    stage.open("/runbooks");
+    let long_name = Address::new("orders-leader-5.orders-leader-headless.production.svc.cluster.local", 6379);
+    for size in [12, 100] {
+        let (primary, replica) = (format!("m{}", size / 2), format!("r{}", size / 2));
+        let healthy = simulated_cluster::Cluster::healthy(size / 2, 1).at(&primary, &long_name);
+        let mut broken = healthy.clone();
+        for node in [&primary, &replica] {
+            broken = broken.kill(node).seen_by_all(node, FailureFlag::Fail);
+        }
+        let results = [analyze(&broken).0, analyze(&healthy).0];
+        let now = results[0].view.polled_at.into();
+        let mut fleet = vec![ClusterStatus { name: "sessions", result: Some(&results[1]), now }; size.into()];
+        fleet[0] = ClusterStatus { name: "orders", result: Some(&results[0]), now };
+        for (name, html) in
+            [("nodes", render_cluster_page(&fleet[0])), ("clusters", render_start_page(&fleet, false))]
+        {
+            let page = format!("new DOMParser().parseFromString({}, 'text/html')", serde_json::json!(html));
+            stage.browser.eval(&format!("document.body.replaceWith({page}.body)"));
+            stage.check_and_save(&format!("page-{size}-{name}"), &[]);
+            let height = stage.browser.eval("document.body.scrollHeight").as_u64().unwrap();
+            assert!(height < 5000, "{size} {name}: {height} px");
+        }
+    }
 }
 
 fn keyboard(stage: &BrowserTest) {

@@ -7,6 +7,8 @@ use redis_cluster_exporter::commands::{CommandId, CommandReply, Replies};
 use redis_cluster_exporter::metrics::{SampleSource, all_metrics};
 use redis_cluster_exporter::model::address::Address;
 use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
+use redis_cluster_exporter::model::failover_traffic::FailoverTraffic;
+use redis_cluster_exporter::model::forecast::{Forecast, Resource, Usage, UsageDetail};
 use redis_cluster_exporter::model::reply::Reply;
 use redis_cluster_exporter::model::service::Service;
 use redis_cluster_exporter::poll_result::PollResult;
@@ -58,7 +60,29 @@ pub(super) fn broken_cluster() -> Arc<PollResult> {
     }
     // Slot maps that differ and keys at risk hide these for now.
     let PollResult { redundancy, alerts, .. } = results[3].clone();
-    Arc::new(PollResult { redundancy, alerts, ..results.pop().unwrap() })
+    let mut result = PollResult { redundancy, alerts, ..results.pop().unwrap() };
+    add_long_history(&mut result);
+    Arc::new(result)
+}
+
+/// Adds what takes many more polls.
+fn add_long_history(result: &mut PollResult) {
+    let [new, old] = [0, 1].map(|index| &result.view.members[index]);
+    result.history.failover_traffic.push(FailoverTraffic {
+        promoted_at: START,
+        new_primary: new.id,
+        old_primary: old.id,
+        old_label: old.label.clone(),
+        before: 100.0,
+        now: Some(90.0),
+        redirects: None,
+        is_missing: false,
+        clients: None,
+    });
+    let (resource, detail) = (Resource::SyncBuffer, UsageDetail::Seconds(1.0));
+    let usage = Usage { node: new.id, resource, used: 2.0, limit: 1.0, detail };
+    result.history.forecasts =
+        [Forecast { usage, trend: None, cause: "writes", is_only_shard: false }].into();
 }
 
 /// Adds what only some servers report, and what is queried only on request.

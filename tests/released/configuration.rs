@@ -45,7 +45,7 @@ fn meanings(version: &Path) -> Json {
 }
 
 fn describe(config: &Config) -> Json {
-    let Config { poll, clusters, shard, web, log } = config;
+    let Config { poll, clusters, shard, web, log, warnings: _ } = config;
     json!({
         "poll": {
             "interval": poll.interval.as_secs_f64(),

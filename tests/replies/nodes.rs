@@ -44,7 +44,11 @@ fn has_command(server: &str, command: CommandId) -> bool {
         CommandId::SlotMigrations => server == "valkey-9.1.2",
         CommandId::MigrationStatus => server == "redis-8.6.3",
         // Not recorded: polls do not send them regularly.
-        CommandId::SlotStats | CommandId::HotKeys | CommandId::CountKeysInSlot | CommandId::DbSize => false,
+        CommandId::SlotStats
+        | CommandId::HotKeys
+        | CommandId::CountKeysInSlot
+        | CommandId::DbSize
+        | CommandId::ClientList => false,
         _ => true,
     }
 }

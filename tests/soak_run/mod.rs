@@ -3,14 +3,12 @@
 //! may fail, and no poll may miss a node without a fault as the reason.
 //!
 //! `make soak` runs for an hour, or for `SOAK_MINUTES`, with a cluster of thirty nodes; `UPDATE=1` then writes
-//! docs/development/soak.md. Without `SOAK_MINUTES` the test takes half a minute with ten nodes. `RCE_SERVER` and `RCE_CLI`
+//! docs/development/results.md. Without `SOAK_MINUTES` the test takes half a minute with ten nodes. `RCE_SERVER` and `RCE_CLI`
 //! choose another server than the installed one.
 
 mod end_flag;
 mod faults;
 pub(crate) mod load;
-mod page;
-mod plot;
 mod report;
 mod requirements;
 pub(crate) mod slow_clients;
@@ -27,14 +25,12 @@ use self::load::{PAGES, PER_SCRAPER, SCRAPERS, SCRAPES, Tallies, VISITS};
 use self::requirements::Seen;
 use self::watch::Sample;
 use crate::campaign_scenes::server_state::ServerState;
+use crate::campaign_scenes::version;
 use crate::common::client::Client;
 use crate::common::exporter::Exporter;
 use crate::common::real_servers::{Cluster, available, await_that, server};
 use crate::common::samples::Samples;
-use crate::common::soak_page::write_before_last_section;
-
-/// Path of the plot, relative to the crate.
-const PLOT: &str = "docs/images/soak.svg";
+use crate::results_page::Table;
 
 /// From this number of minutes on, half of the run is longer than the allocator needs to settle.
 const LONG_RUN_MINUTES: f64 = 25.0;
@@ -120,14 +116,13 @@ fn resource_usage_is_constant_and_only_faults_cause_missed_nodes() {
 
     let text = report::text(&seen);
     std::io::stderr().write_all(format!("\n{text}\n").as_bytes()).expect("stderr");
-    if let Some(minutes) = form.minutes.filter(|_| std::env::var("UPDATE").is_ok_and(|update| update == "1"))
-    {
-        let root = std::path::Path::new(env!("CARGO_MANIFEST_DIR"));
-        write_before_last_section(&page::text(&seen, minutes, &text));
-        std::fs::write(root.join(PLOT), plot::svg(&seen)).expect("the picture");
-    }
     let broken: Vec<_> = seen.bars().into_iter().filter(|bar| !bar.holds).map(|bar| bar.what).collect();
     assert!(broken.is_empty(), "{broken:#?}\n{}", exporter.log());
+    if let Some(minutes) = form.minutes {
+        let mut rows = format!("| run | {minutes} minutes, {} nodes, {} |\n", seen.nodes, version());
+        rows.extend(seen.bars().iter().map(|bar| format!("| {} | {} |\n", bar.what, bar.found)));
+        Table::Soak.update(&rows);
+    }
 }
 
 /// Runs everything at the same time, until the time is over and the last fault has ended.

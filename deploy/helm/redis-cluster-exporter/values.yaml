@@ -88,11 +88,14 @@ dashboards:
 networkPolicy:
   # Create a NetworkPolicy: Prometheus may connect to the exporter, and the exporter to DNS and Redis.
   enabled: false
-  # Who may connect to the exporter.
+  # Who may connect to the exporter: Prometheus, and namespaces of Redis pods with a preStop hook.
   from:
     - namespaceSelector:
         matchLabels:
           kubernetes.io/metadata.name: monitoring
+    - namespaceSelector:
+        matchLabels:
+          redis-cluster-exporter/access: "true"
   # Ports of the Redis nodes. Empty: the ports of the seeds and of `address_map`. Set it if other nodes have other ports.
   redisPorts: []
   # Further egress rules.

@@ -13,6 +13,10 @@ spec:
         - namespaceSelector:
             matchLabels:
               kubernetes.io/metadata.name: monitoring
+        # Namespaces of Redis pods whose preStop hook asks the exporter: see docs/maintenance.md.
+        - namespaceSelector:
+            matchLabels:
+              redis-cluster-exporter/access: "true"
       ports:
         - { protocol: TCP, port: http }
   egress:

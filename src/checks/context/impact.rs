@@ -66,7 +66,19 @@ impl Context<'_> {
         }
         Some(Effect::EXPORTED.map(|effect| match effect {
             Effect::TwoPrimaries => self.impact(effect, &conflicting),
-            _ => self.impact(effect, &failing),
+            _ => self.impact_with_refused_writes(&failing),
         }))
+    }
+
+    /// All commands on the `failing` slots fail, and of the other commands the writes that are refused.
+    fn impact_with_refused_writes(&self, failing: &SlotSet) -> Impact {
+        let mut impact = self.impact(Effect::CommandsFail, failing);
+        if let Some(commands) = &mut impact.commands
+            && let Some(refused) = self.share_of_refused_writes(failing)
+        {
+            commands.ratio += (1.0 - commands.ratio) * refused.ratio;
+            commands.per_second += refused.per_second;
+        }
+        impact
     }
 }

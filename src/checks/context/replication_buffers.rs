@@ -15,6 +15,8 @@ pub(in crate::checks) struct ReplicaBufferLimits {
     pub(in crate::checks) hard: Option<u64>,
     /// It closes the connection if the buffer stays above this for some time.
     pub(in crate::checks) soft: Option<u64>,
+    /// That time, in seconds.
+    pub(in crate::checks) soft_seconds: f64,
 }
 
 impl Node<'_> {
@@ -29,6 +31,7 @@ impl Node<'_> {
         Some(ReplicaBufferLimits {
             hard: self.effective_limit(class.get(1), "mem_total_replication_buffers"),
             soft: self.effective_limit(class.get(2), "mem_replicas_repl_buffer"),
+            soft_seconds: class.get(3).and_then(|seconds| seconds.parse::<u32>().ok()).map_or(0.0, f64::from),
         })
     }
 

@@ -17,8 +17,8 @@ pub(super) fn find_inconsistent_slots(context: &Context<'_>) -> Vec<StalledSlots
     let mut stalled = Vec::new();
     for ((ends, reason), slots) in by_reason {
         let description = match reason {
-            "only_source_open" => format!("only {} has them open", context.end_label(ends.0)),
-            "only_target_open" => format!("only {} has them open", context.end_label(ends.1)),
+            "only_source_open" => format!("left open on {} only", context.end_label(ends.0)),
+            "only_target_open" => format!("left open on {} only", context.end_label(ends.1)),
             _ => "one of the two failed, and the other still waits for it".to_owned(),
         };
         stalled.push(StalledSlots::new(ends, reason, slots, description));

@@ -155,7 +155,7 @@ fn tls(section: &mut Section<'_>, tls: Option<Tls>, seeds: &[Seed]) -> Option<Tl
 fn address_map(section: &mut Section<'_>, raw: BTreeMap<String, Text>) -> BTreeMap<Address, Target> {
     let mut map = BTreeMap::new();
     for (from, Text(to)) in raw {
-        match (from.parse::<Address>(), seed::target(&to)) {
+        match (seed::address(&from), seed::target(&to)) {
             (Ok(from), Ok(to)) => {
                 map.insert(from, to);
             }

@@ -1,7 +1,7 @@
 //! Scenes in which slots have no live owner.
 
 use super::Scene;
-use super::client_view::KEYS_OF_OTHER_SHARDS;
+use super::client_view::{KEYS_OF_OTHER_SHARDS, write_keys};
 use super::faults::{in_memory, primaries, without_failover};
 use super::stage::Stage;
 use crate::campaign_scenes::bus::BusRelays;
@@ -68,6 +68,23 @@ pub(super) static SCENES: &[Scene] = &[
         stage.cluster.start(&stage.primary);
         stage.await_reply(&stage.node(1), "CLUSTER INFO", "cluster_slots_ok:16384");
         stage.follow_all();
+        assert_eq!(stage.setting(&stage.node(1), "cluster-require-full-coverage"), "yes");
+        stage.finish()
+    }),
+    Scene("slots_uncovered only_a_backup_has_the_keys", |name| {
+        let mut stage = Stage::new(name, primaries().conf("appendonly no"));
+        stage.cluster.kill(&stage.primary);
+        stage.await_reply(&stage.node(1), "CLUSTER INFO", "cluster_state:fail");
+        stage.expected_errors = &["Connection refused"];
+        stage.follow_until("Start");
+        stage.await_reply(&stage.node(1), "CLUSTER INFO", "cluster_state:ok");
+        stage.cluster.start(&stage.primary);
+        for node in stage.cluster.nodes() {
+            stage.await_reply(node, "CLUSTER INFO", "cluster_slots_ok:16384");
+        }
+        stage.follow_until("Copy");
+        stage.await_reply(&stage.primary, "CLUSTER INFO", "cluster_state:ok");
+        write_keys(&stage.cluster);
         assert_eq!(stage.setting(&stage.node(1), "cluster-require-full-coverage"), "yes");
         stage.finish()
     }),

@@ -85,9 +85,9 @@ impl Cluster {
         if let Process::Silent(why) = &node.process {
             return Replies::from_error(target, asked_at, TOOK, why.clone());
         }
-        let asked = CommandId::ALL
-            .into_iter()
-            .filter(|command_id| command_id.definition().frequency != Frequency::OptIn);
+        let asked = CommandId::ALL.into_iter().filter(|command_id| {
+            command_id.definition().frequency != Frequency::OptIn && *command_id != CommandId::ClientList
+        });
         let answer = |command_id| CommandReply {
             command: command_id,
             sent_at: asked_at,
@@ -134,6 +134,7 @@ impl Cluster {
             CommandId::LatencyLatest => shared.empty.clone(),
             CommandId::SlotStats | CommandId::HotKeys => shared.empty.clone(),
             CommandId::CountKeysInSlot | CommandId::DbSize => Arc::new(Reply::Int(0)),
+            CommandId::ClientList => unreachable!("it is part of no poll"),
             CommandId::CommandStats => text("# Commandstats\r\n".to_owned()),
             CommandId::LatencyStats => text("# Latencystats\r\n".to_owned()),
         }

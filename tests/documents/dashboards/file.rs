@@ -1,6 +1,7 @@
 //! Reads a dashboard file and writes it in normalised form.
 
 use std::fs;
+use std::iter::once;
 use std::path::Path;
 use std::sync::LazyLock;
 
@@ -39,9 +40,11 @@ impl Dashboard {
         Self { name, json }
     }
 
-    /// All panels, rows included, in the order of the file.
+    /// All panels, with rows and the content of closed rows, in the order of the file.
     pub(crate) fn all_panels(&self) -> Vec<Panel<'_>> {
-        list(&self.json["panels"]).iter().map(|json| Panel { dashboard: self.name, json }).collect()
+        let panels =
+            list(&self.json["panels"]).iter().flat_map(|panel| once(panel).chain(list(&panel["panels"])));
+        panels.map(|json| Panel { dashboard: self.name, json }).collect()
     }
 
     /// Panels that show data.

@@ -142,12 +142,19 @@ fn check_panel(panel: Panel<'_>, problems: &mut Problems) {
     }
 }
 
-/// Checks that ids are unique, and that panels neither overlap nor exceed the width.
+/// Checks that ids are unique, and that panels neither overlap nor exceed the width. The panels of a closed row have
+/// the positions that they take when only this row is opened.
 fn check_positions(dashboard: &Dashboard, problems: &mut Problems) {
     let (mut ids, mut taken) = (BTreeSet::new(), BTreeSet::new());
+    let mut without_content = None;
     for panel in dashboard.all_panels() {
         let at = &panel.location();
         problems.require(ids.insert(panel.json["id"].as_u64()), at, "id twice");
+        if panel.panel_type() == "row"
+            && let Some(closed) = without_content.take()
+        {
+            taken = closed;
+        }
         let [x, y, w, h] =
             ["x", "y", "w", "h"].map(|key| panel.json["gridPos"][key].as_u64().unwrap_or(u64::MAX / 2));
         problems.require(w > 0 && h > 0 && x.saturating_add(w) <= 24, at, "wrong position");
@@ -155,5 +162,8 @@ fn check_positions(dashboard: &Dashboard, problems: &mut Problems) {
             (x..x.saturating_add(w).min(24)).flat_map(|x| (y..(y + h).min(y + 99)).map(move |y| (x, y)));
         let overlaps = cells.filter(|cell| !taken.insert(*cell)).count() > 0;
         problems.require(!overlaps, at, "overlaps another panel");
+        if panel.json["collapsed"] == true {
+            without_content = Some(taken.clone());
+        }
     }
 }

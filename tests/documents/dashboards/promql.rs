@@ -144,7 +144,7 @@ impl<'a> Parser<'a> {
 
 /// The aggregation of this name, if there is one.
 fn aggregation(word: &str) -> Option<&'static str> {
-    ["max", "min", "sum", "avg", "count", "topk"].into_iter().find(|known| *known == word)
+    ["max", "min", "sum", "avg", "count", "count_values", "topk"].into_iter().find(|known| *known == word)
 }
 
 fn seconds(range: &str) -> Option<f64> {

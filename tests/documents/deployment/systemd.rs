@@ -26,8 +26,7 @@ fn unit_starts_the_program_with_valid_arguments() {
                 .unwrap_or_else(|error| panic!("{line}: {error}"));
             let file = cli.sources(BTreeMap::new()).config_file().expect("a configuration file");
             // The Debian package installs this file.
-            let shipped = format!("\"{}\"", file.to_string_lossy());
-            assert!(text("Cargo.toml").contains(&format!("conf-files = [{shipped}]")), "{shipped}");
+            assert_eq!(text("deploy/debian/conffiles").trim(), file.to_string_lossy());
         }
     }
     // Must match src/systemd.rs, which sends readiness and watchdog messages.
@@ -58,4 +57,22 @@ fn unit_is_sandboxed() {
     }
     // Exposure level 1.5: `security` expects it in tenths.
     run("systemd-analyze", &["security", "--offline=true", "--no-pager", "--threshold=15", UNIT]);
+}
+
+#[test]
+fn generator_names_each_credential_for_old_versions_only() {
+    let folder = tempfile::tempdir().unwrap();
+    let root = folder.path().to_str().unwrap();
+    let credentials = unit_values("LoadCredential").remove(0);
+    let (prefix, directory) = credentials.split_once(':').unwrap();
+    let generator = text("deploy/systemd/redis-cluster-exporter-credentials").replace(directory, root);
+    let generate = |version: u32| {
+        let script = format!("systemctl() {{ echo 'systemd {version} ({version}.1)'; }}\n{generator}");
+        run("sh", &["-c", &script, "generator", root]);
+        fs::read_to_string(format!("{root}/redis-cluster-exporter.service.d/00-credentials.conf")).ok()
+    };
+    assert_eq!(generate(251), None);
+    assert_eq!(generate(249).unwrap(), "[Service]\nLoadCredential=\n");
+    fs::write(format!("{root}/orders"), "").unwrap();
+    assert!(generate(249).unwrap().ends_with(&format!("=\nLoadCredential={prefix}_orders:{root}/orders\n")));
 }

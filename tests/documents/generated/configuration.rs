@@ -1,6 +1,6 @@
 //! Tables of `docs/configuration.md`: all keys with their flags and environment variables, and all commands.
 
-use clap::{Arg, Command, CommandFactory};
+use clap::{Arg, ArgAction, Command, CommandFactory};
 use redis_cluster_exporter::cli::Cli;
 use redis_cluster_exporter::config::{self, PREFIX, Sources};
 use redis_cluster_exporter::model::log_message::LOG_MESSAGES;
@@ -56,8 +56,8 @@ fn row(key: &ConfigKey, prefix: &str, flags: &[String]) -> [String; 3] {
     }
     let checks: Vec<&str> = key.checks.clone();
     let mut meaning = if checks.is_empty() { String::new() } else { format!("`{}`: ", checks.join("`, `")) };
-    meaning += &key.meaning;
-    if let Some(variable) = key.variable() {
+    meaning += first_sentence(&key.meaning);
+    if let Some(variable) = key.variable().filter(|_| prefix != LIMITS) {
         meaning += &format!("<br>`{variable}`");
     }
     [first, default, meaning]
@@ -77,12 +77,17 @@ fn key_of_flag(flag: &str) -> String {
     }
 }
 
-/// A flag with its value, and its meaning.
-fn flag_row(flag: &Arg) -> [String; 2] {
-    let value = flag.get_value_names().filter(|_| flag.get_action().takes_values());
-    let value = value.map_or_else(String::new, |names| format!(" {}", names.join(" ")));
-    let help = flag.get_help().map(ToString::to_string).unwrap_or_default();
-    [format!("`--{}{value}`", flag.get_long().unwrap_or_default()), help]
+fn first_sentence(text: &str) -> &str {
+    text.split_inclusive(". ").next().unwrap_or_default().trim_end()
+}
+
+/// A positional argument, as `--help` writes it.
+fn format_argument(argument: &Arg) -> String {
+    let name = argument
+        .get_value_names()
+        .map_or_else(|| argument.get_id().as_str().to_uppercase(), |names| names.join(" "));
+    let more = if matches!(argument.get_action(), ArgAction::Append) { "..." } else { "" };
+    if argument.is_required_set() { format!(" {name}{more}") } else { format!(" [{name}]{more}") }
 }
 
 /// A command with its own flags, and the commands below it.
@@ -93,11 +98,10 @@ fn command_rows(parent: &str, command: &Command) -> Vec<[String; 2]> {
         return below.into_iter().flat_map(|command| command_rows(&format!("{name} "), command)).collect();
     }
     let own = command.get_arguments().filter(|flag| flag.get_long().is_some() && !flag.is_global_set());
-    let flags = own.map(flag_row).map(|[flag, help]| format!("<br>{flag} {help}")).collect::<String>();
-    let has_seeds = command.get_arguments().any(|argument| argument.get_id() == "seeds");
-    let seeds = if has_seeds { " [SEED]..." } else { "" };
+    let flags: String = own.filter_map(Arg::get_long).map(|flag| format!("<br>`--{flag}`")).collect();
+    let arguments: String = command.get_positionals().map(format_argument).collect();
     let about = command.get_about().map(ToString::to_string).unwrap_or_default();
-    vec![[format!("`{name}{seeds}`"), about + &flags]]
+    vec![[format!("`{name}{arguments}`{flags}"), about]]
 }
 
 /// Loads a configuration for each variable of the tables. Some settings need others next to them; only the name counts here.

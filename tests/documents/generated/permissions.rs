@@ -40,6 +40,9 @@ fn row(command: &Command) -> [String; 7] {
         Frequency::SlowInterval => "each `poll.slow_interval`",
         Frequency::RoundRobin => "each `poll.slow_interval`; with more than 8 nodes, some nodes in each poll",
         Frequency::OptIn => "each `poll.slow_interval`, if turned on",
+        Frequency::OnDemand if command.name == "client_list" => {
+            "once per failover that clients do not follow, and by `check` to replicas that redirect"
+        }
         Frequency::OnDemand => "for open slots, and to count all keys of a primary",
     };
     let words = match command.args {

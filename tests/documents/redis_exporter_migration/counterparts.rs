@@ -8,36 +8,33 @@ pub(crate) struct Metric {
     /// The same value from the metrics of this exporter: PromQL with the labels `redis_cluster` and, for values of nodes,
     /// `redis_node`.
     pub(crate) query: &'static str,
-    /// A label by which the metric is divided.
-    pub(crate) label: Option<&'static Label>,
+    /// The labels by which the metric is divided.
+    pub(crate) labels: &'static [Label],
 }
 
-/// A label of redis_exporter that differs here.
-pub(crate) struct Label {
-    pub(crate) name: &'static str,
-    /// Its name here.
-    pub(crate) here: &'static str,
-    /// Its value, made from the one here: `$1`.
-    pub(crate) value: &'static str,
-    /// The difference, for the table.
-    pub(crate) difference: &'static str,
-}
+/// How a label of redis_exporter is made, as `label_replace` takes it: name, value, label here, pattern for its value.
+pub(crate) type Label = [&'static str; 4];
 
-const COMMAND: Label =
-    Label { name: "cmd", here: "command", value: "$1", difference: "label `command` instead of `cmd`" };
-const DATABASE: Label =
-    Label { name: "db", here: "db", value: "db$1", difference: "`db=\"0\"` instead of `db=\"db0\"`" };
+const COMMAND: &[Label] = &[["cmd", "$1", "command", "(.+)"]];
+const DATABASE: &[Label] = &[["db", "db$1", "db", "(.+)"]];
+const INSTANCE: &[Label] = &[
+    ["role", "master", "role", "primary"],
+    ["role", "slave", "role", "replica"],
+    ["redis_version", "$1", "version", "(.+)"],
+    ["redis_mode", "cluster", "redis_node", ".+"],
+    ["tcp_port", "$1", "redis_node", ".+:([0-9]+)"],
+];
 
 const fn metric(name: &'static str, query: &'static str) -> Metric {
-    Metric { name, query, label: None }
+    divided(name, query, &[])
 }
 
-const fn divided(name: &'static str, query: &'static str, label: &'static Label) -> Metric {
-    Metric { name, query, label: Some(label) }
+const fn divided(name: &'static str, query: &'static str, labels: &'static [Label]) -> Metric {
+    Metric { name, query, labels }
 }
 
 /// The metrics of its dashboards and alerts, and of Redis Cluster.
-pub(crate) const METRICS: [Metric; 38] = [
+pub(crate) const METRICS: [Metric; 67] = [
     metric("redis_up", "rediscluster_node_up"),
     metric("redis_uptime_in_seconds", "rediscluster_node_uptime_seconds"),
     metric("redis_cluster_state", "rediscluster_node_cluster_state_ok"),
@@ -69,16 +66,16 @@ pub(crate) const METRICS: [Metric; 38] = [
     metric("redis_memory_fragmentation_ratio", "rediscluster_node_memory_fragmentation_ratio"),
     metric("redis_total_system_memory_bytes", "rediscluster_node_memory_system_bytes"),
     metric("redis_commands_processed_total", "rediscluster_node_commands_processed_total"),
-    divided("redis_commands_total", "rediscluster_node_command_calls_total", &COMMAND),
+    divided("redis_commands_total", "rediscluster_node_command_calls_total", COMMAND),
     divided(
         "redis_commands_duration_seconds_total",
         "rediscluster_node_command_duration_seconds_total",
-        &COMMAND,
+        COMMAND,
     ),
     metric("redis_keyspace_hits_total", "rediscluster_node_keyspace_hits_total"),
     metric("redis_keyspace_misses_total", "rediscluster_node_keyspace_misses_total"),
-    divided("redis_db_keys", "rediscluster_node_keys", &DATABASE),
-    divided("redis_db_keys_expiring", "rediscluster_node_keys_expiring", &DATABASE),
+    divided("redis_db_keys", "rediscluster_node_keys", DATABASE),
+    divided("redis_db_keys_expiring", "rediscluster_node_keys_expiring", DATABASE),
     metric("redis_expired_keys_total", "rediscluster_node_keys_expired_total"),
     metric("redis_evicted_keys_total", "rediscluster_node_keys_evicted_total"),
     metric("redis_net_input_bytes_total", "rediscluster_node_net_received_bytes_total"),
@@ -86,20 +83,54 @@ pub(crate) const METRICS: [Metric; 38] = [
     metric("redis_rdb_changes_since_last_save", "rediscluster_node_rdb_changes_since_last_save"),
     metric("redis_rdb_last_save_timestamp_seconds", "rediscluster_node_last_save_timestamp_seconds"),
     metric("redis_rdb_last_bgsave_status", "rediscluster_node_rdb_last_save_ok"),
+    metric("redis_config_maxclients", "rediscluster_node_clients_max"),
+    metric("redis_config_maxmemory", "rediscluster_node_memory_max_bytes"),
+    metric("redis_cpu_sys_seconds_total", "rediscluster_node_cpu_system_seconds_total"),
+    metric("redis_cpu_user_seconds_total", "rediscluster_node_cpu_user_seconds_total"),
+    metric(
+        "redis_cpu_sys_main_thread_seconds_total",
+        "rediscluster_node_cpu_system_main_thread_seconds_total",
+    ),
+    metric(
+        "redis_cpu_user_main_thread_seconds_total",
+        "rediscluster_node_cpu_user_main_thread_seconds_total",
+    ),
+    metric("redis_mem_fragmentation_ratio", "rediscluster_node_memory_fragmentation_ratio"),
+    metric("redis_mem_fragmentation_bytes", "rediscluster_node_memory_fragmentation_bytes"),
+    metric("redis_memory_used_lua_bytes", "rediscluster_node_memory_lua_bytes"),
+    metric("redis_memory_used_peak_bytes", "rediscluster_node_memory_peak_bytes"),
+    metric("redis_master_repl_offset", "rediscluster_node_replication_offset_bytes"),
+    metric("redis_replica_resyncs_full", "rediscluster_node_resyncs_full_total"),
+    metric("redis_replication_backlog_bytes", "rediscluster_node_replication_backlog_bytes"),
+    metric("redis_cluster_connections", "rediscluster_node_cluster_connections"),
+    metric("redis_loading_dump_file", "rediscluster_node_loading"),
+    metric("redis_rdb_bgsave_in_progress", "rediscluster_node_rdb_save_in_progress"),
+    metric("redis_aof_enabled", "rediscluster_node_aof_enabled"),
+    metric("redis_aof_rewrite_in_progress", "rediscluster_node_aof_rewrite_in_progress"),
+    metric("redis_aof_last_bgrewrite_status", "rediscluster_node_aof_last_rewrite_ok"),
+    metric("redis_aof_last_write_status", "rediscluster_node_aof_last_write_ok"),
+    metric("redis_latest_fork_seconds", "rediscluster_node_last_fork_seconds"),
+    metric("redis_pubsub_channels", "rediscluster_node_pubsub_channels"),
+    metric("redis_slowlog_length", "rediscluster_node_slowlog_length"),
+    metric("redis_connections_received_total", "rediscluster_node_connections_received_total"),
+    metric(
+        "redis_slave_repl_offset",
+        "rediscluster_node_replication_offset_bytes and rediscluster_node_replication_link_up",
+    ),
+    divided("redis_commands_failed_calls_total", "rediscluster_node_command_failed_total", COMMAND),
+    divided("redis_commands_rejected_calls_total", "rediscluster_node_command_rejected_total", COMMAND),
+    divided("redis_instance_info", "rediscluster_node_info", INSTANCE),
+    // A node that hangs does not report its slots, so they are what remains after those of all other nodes.
+    metric(
+        "redis_cluster_slots_pfail",
+        "clamp_min(16384 - sum without (reason) (rediscluster_slots_uncovered{reason=~\"unassigned|owner_failed\"}) \
+         - sum without (redis_node) (last_over_time(rediscluster_node_slots_owned[1h]) * (rediscluster_node_suspected_by == bool 0)), 0) \
+         * (max without (redis_node) (rediscluster_node_suspected_by) > bool 0)",
+    ),
 ];
 
 /// Metrics without a recording rule, because their labels or meaning differ: name, PromQL here, difference.
-pub(crate) const OTHER_METRICS: [(&str, &str, &str); 4] = [
-    (
-        "redis_instance_info",
-        "rediscluster_node_info",
-        "The label `role` is `primary` or `replica`, as the node and its peers report it.",
-    ),
-    (
-        "redis_cluster_slots_pfail",
-        "rediscluster_node_suspected_by > 0",
-        "Names the node, and counts the peers that do not reach it.",
-    ),
+pub(crate) const OTHER_METRICS: [(&str, &str, &str); 2] = [
     (
         "redis_connected_slave_offset_bytes",
         "rediscluster_node_replication_lag_bytes",

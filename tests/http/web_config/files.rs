@@ -138,7 +138,7 @@ fn agrees_with_the_test_cases_of_the_toolkit() {
             "web_config_noAuth.bad.yml",
             tls("client_ca_file: /dev/null"),
             plain(
-                "web.yml:1:66: tls_server_config.client_ca_file: /dev/null: holds no certificate\n\
+                "web.yml:1:66: tls_server_config.client_ca_file: /dev/null: is empty, and so holds no certificate\n\
                 web.yml:1:66: tls_server_config.client_ca_file: no client is asked for a certificate: it takes a client_auth_type such as RequireAndVerifyClientCert",
             ),
         ),

@@ -1,0 +1,67 @@
+//! A resource of a node reaches its limit within a week, or the writes during a full sync exceed the output buffer already. The
+//! method is that of `model/usage_series.rs`. Without enough history or certainty the check is clear.
+
+use crate::checks::prelude::*;
+use crate::model::forecast::{Forecast, Resource, Usage, UsageDetail};
+use crate::model::usage_series::Trend;
+
+pub(super) static CHECK: Check = check! {
+    code: "full_within_days",
+    severity: Severity::P3,
+    hold: hours(1),
+    summary: "Limit reached within days: memory, connections or a replication buffer will not suffice.",
+    evaluate: |context| {
+        CheckState::from_findings(context.history.forecasts.iter().filter_map(|it| build_finding(context, it)))
+    },
+};
+
+/// The finding for a forecast, of this check and of `full_within_hours`.
+pub(super) fn build_finding(context: &Context<'_>, forecast: &Forecast) -> Option<Finding> {
+    let (usage, member) = (&forecast.usage, context.view.member(forecast.usage.node)?);
+    let (what, limit, situation) = match usage.resource {
+        Resource::Memory => ("Memory of", "maxmemory", "memory_grows"),
+        Resource::HostMemory => ("Memory of the host of", "the host's memory", "memory_grows"),
+        Resource::Connections => ("Connections of", "maxclients", "connections_grow"),
+        Resource::Backlog => ("Backlog of", "repl-backlog-size", "writes_grow"),
+        Resource::SyncBuffer => ("Buffer for full syncs of", "client-output-buffer-limit", "writes_grow"),
+    };
+    let (used, size) = (to_amount(usage, usage.used), to_amount(usage, usage.limit));
+    let left = format_seconds(forecast.seconds_left());
+    let mut summary = match usage.detail {
+        UsageDetail::Seconds(seconds) => {
+            let (time, rate) = (format_seconds(seconds), format_bytes((usage.used / seconds) as u64));
+            match forecast.trend {
+                Some(_) => format!(
+                    "{what} {member} too small in about {left}: {time} of writes take {used} of {size} ({limit})."
+                ),
+                None => format!(
+                    "The next full sync of {member} will fail: it takes {time} at {rate}/s of writes, and the buffer holds {size}."
+                ),
+            }
+        }
+        _ => format!("{what} {member} full in about {left}: {used} of {size} ({limit})."),
+    };
+    summary.extend(forecast.trend.map(|trend| describe_growth(forecast, &trend)));
+    let finding = Finding::new(Subject::node(member), summary)
+        .with_evidence("resource", usage.resource.as_str())
+        .with_evidence("used", used)
+        .with_evidence("limit", size)
+        .with_evidence("remaining", Seconds(forecast.seconds_left()))
+        .with_optional_evidence("observed", forecast.trend.map(|trend| Seconds(trend.observed_seconds())))
+        .with_word("SETTING", limit)
+        .in_situation(situation);
+    Some(finding)
+}
+
+fn describe_growth(forecast: &Forecast, trend: &Trend) -> String {
+    let (seconds, unit) =
+        if trend.observed_seconds() > 86_400.0 { (86_400.0, "a day") } else { (3600.0, "an hour") };
+    let growth = to_amount(&forecast.usage, trend.per_second * seconds);
+    let place = if forecast.is_only_shard { ", in this shard only" } else { "" };
+    format!(" Growth: {growth} {unit}, from {}{place}.", forecast.cause)
+}
+
+fn to_amount(usage: &Usage, value: f64) -> EvidenceValue {
+    let value = value.round() as u64;
+    if usage.resource == Resource::Connections { Count(value) } else { Bytes(value) }
+}

@@ -1,0 +1,74 @@
+//! The exporter is outside of the nodes' network, as with ports that Docker publishes: a node replies at another address than it
+//! announces, and nothing shows that the announced one is wrong for its peers.
+
+use std::net::IpAddr;
+
+use crate::checks::prelude::*;
+use crate::model::address::{Address, Target};
+use crate::model::errors::QueryError;
+
+/// Announced addresses that the exporter does not reach.
+pub(super) struct InternalAddresses {
+    /// The line of the configuration that maps them.
+    pub(super) address_map: String,
+    /// Whether no node replies at the address that it announces.
+    pub(super) concerns_all: bool,
+}
+
+impl InternalAddresses {
+    /// `None` unless the exporter is outside.
+    pub(super) fn find(context: &Context<'_>) -> Option<Self> {
+        let members = &context.view.members;
+        let mut elsewhere = members.iter().filter(|node| node.announced_address_error.is_some());
+        let reached =
+            elsewhere.find(|node| is_replicating(node) || context.find_wrong_address(node).is_none())?;
+        let Target::Tcp(outside) = reached.replies_at()? else { return None };
+        let mut nodes =
+            members.iter().filter_map(|node| Some((node.announced_address.as_ref()?, node))).collect_vec();
+        nodes.sort_by_cached_key(|(inside, _)| (inside.host.parse::<IpAddr>().ok(), *inside));
+        // No reply has the published ports. Most often they are the nodes' own with one offset, or else consecutive.
+        let mut numbers = nodes.iter().map(|(inside, _)| usize::from(inside.port)).collect_vec();
+        if numbers.iter().sorted().dedup().count() < nodes.len() {
+            numbers = (0..nodes.len()).collect();
+        }
+        let own_number = numbers[nodes.iter().position(|(_, node)| node.id == reached.id)?];
+        let (mut entries, mut comment) = (Vec::new(), "");
+        for ((inside, node), number) in nodes.into_iter().zip(numbers) {
+            let target = if node.query_error().is_some_and(is_connect_failure) {
+                comment = "  # ports that are no seeds are guessed: compare with `docker ps`";
+                let port = (usize::from(outside.port) + number)
+                    .checked_sub(own_number)
+                    .and_then(|port| port.try_into().ok());
+                Address::new(&outside.host, port.unwrap_or(inside.port)).to_string()
+            } else if node.announced_address_error.is_some() {
+                node.replies_at()?.to_string()
+            } else {
+                continue;
+            };
+            entries.push(format!("{:?}: {target:?}", inside.to_string()));
+        }
+        Some(Self {
+            address_map: format!("address_map: {{{}}}{comment}", entries.join(", ")),
+            concerns_all: members.iter().all(|node| !node.is_up() || node.announced_address_error.is_some()),
+        })
+    }
+
+    /// Adds the situation, and the line to paste.
+    pub(super) fn describe(&self, finding: Finding) -> Finding {
+        finding.in_situation("internal_addresses").with_evidence("configuration", self.address_map.clone())
+    }
+}
+
+/// Whether no connection was made.
+pub(super) fn is_connect_failure(error: &QueryError) -> bool {
+    matches!(
+        error,
+        QueryError::Connect(_)
+            | QueryError::Resolve { .. }
+            | QueryError::Timeout { during: "connecting", .. }
+    )
+}
+
+fn is_replicating(node: &Member) -> bool {
+    node.is_link_up() || node.replication().is_some_and(|own| !own.replicas.is_empty())
+}

@@ -1,0 +1,84 @@
+//! Measures everything that has a limit, for the forecasts. Usage counts as in the checks that report the limit itself.
+
+use super::{clients_near_limit, memory_exhaustion};
+use crate::checks::prelude::*;
+use crate::model::forecast::{Resource, Usage, UsageDetail};
+
+/// The usage of all nodes that reply. `sync_seconds` returns how long a full sync of a node takes, if that is known.
+pub(crate) fn measure_usage(
+    context: &Context<'_>,
+    sync_seconds: impl Fn(&Member) -> Option<f64>,
+) -> Vec<Usage> {
+    let mut all = Vec::new();
+    for node in context.replying_nodes().filter(|node| !node.member.is_loading()) {
+        all.extend(measure_memory(node).or_else(|| measure_host_memory(context, node)));
+        all.extend(measure_connections(node));
+        let is_replicated = !node.member.is_primary() || node.amount("connected_slaves") > 0;
+        if is_replicated && let Some(Some(rate)) = context.history.write_rates.get(node.index) {
+            all.extend(measure_backlog(node, *rate, context.limits.backlog_write_seconds));
+            all.extend(
+                sync_seconds(node.member).and_then(|seconds| measure_sync_buffer(node, *rate, seconds)),
+            );
+        }
+    }
+    all
+}
+
+fn new_usage(node: Node<'_>, resource: Resource, used: f64, limit: u64, detail: UsageDetail) -> Usage {
+    Usage { node: node.member.id, resource, used, limit: limit as f64, detail }
+}
+
+fn measure_memory(node: Node<'_>) -> Option<Usage> {
+    let limit = node.maxmemory()?;
+    let evictable = memory_exhaustion::evictable_share(node, node.text("maxmemory_policy")?);
+    let (buffers, data) = memory_exhaustion::measure_kept_memory(node, node.counted_memory()?, evictable);
+    let keys = node.member.keys()? as f64 * (1.0 - evictable);
+    let detail = UsageDetail::Memory { buffers: buffers as f64, keys };
+    Some(new_usage(node, Resource::Memory, buffers as f64 + data, limit, detail))
+}
+
+/// The first node without `maxmemory` stands for its machine.
+fn measure_host_memory(context: &Context<'_>, node: Node<'_>) -> Option<Usage> {
+    let host = context.host(node.member)?;
+    let nodes = if host.is_machine { &host.nodes[..] } else { std::slice::from_ref(&node) };
+    nodes.iter().find(|node| node.maxmemory().is_none()).filter(|first| first.index == node.index)?;
+    let (used, limit) = context.host_memory(node.member)?;
+    let detail = UsageDetail::Memory {
+        buffers: nodes.iter().map(|node| memory_exhaustion::sum_buffers(*node) as f64).sum(),
+        keys: nodes.iter().map(|node| node.member.keys().unwrap_or(0) as f64).sum(),
+    };
+    Some(new_usage(node, Resource::HostMemory, used as f64, limit, detail))
+}
+
+fn measure_connections(node: Node<'_>) -> Option<Usage> {
+    let connections = clients_near_limit::count_connections(node)?;
+    Some(new_usage(
+        node,
+        Resource::Connections,
+        connections.in_use as f64,
+        connections.limit,
+        UsageDetail::None,
+    ))
+}
+
+fn measure_backlog(node: Node<'_>, rate: f64, seconds: f64) -> Option<Usage> {
+    // A full sync sends no more than the data.
+    let limit = node.unsigned("repl_backlog_size").filter(|size| Some(*size) < node.counted_memory())?;
+    Some(new_usage(node, Resource::Backlog, rate * seconds, limit, UsageDetail::Seconds(seconds)))
+}
+
+fn measure_sync_buffer(node: Node<'_>, rate: f64, seconds: f64) -> Option<Usage> {
+    let limits = node.replica_buffer_limits()?;
+    let soft = limits.soft.filter(|_| seconds > limits.soft_seconds);
+    // What is written in the whole sync at the rate that stays above the soft limit for just too long.
+    let soft = soft.map(|soft| (soft as f64 * seconds / (seconds - limits.soft_seconds)) as u64);
+    let mut limit = limits.hard.into_iter().chain(soft).min()?;
+    // Replicas of Redis 8 and Valkey 8 may take the writes over a second connection, and keep as much as the hard limit.
+    if ["mem_replica_full_sync_buffer", "replicas_waiting_psync"]
+        .iter()
+        .any(|field| node.text(field).is_some())
+    {
+        limit = limit.saturating_add(limits.hard?);
+    }
+    Some(new_usage(node, Resource::SyncBuffer, rate * seconds, limit, UsageDetail::Seconds(seconds)))
+}

@@ -1,0 +1,54 @@
+//! Arguments of the command `export`.
+
+use std::path::PathBuf;
+
+use clap::Args;
+
+use super::SeedArguments;
+
+/// Arguments of the command `export`.
+#[derive(Args, Clone)]
+pub struct Export {
+    /// Directory to write to; no file in it is overwritten
+    #[arg(value_name = "DIR", value_parser = parse_directory)]
+    pub directory: PathBuf,
+    /// Seeds of the cluster for the configuration. Without seeds, it has the configured clusters.
+    #[command(flatten)]
+    pub seeds: SeedArguments,
+    /// Scrape job of redis_exporter: the label `job` of the metrics that are recorded under its names
+    #[arg(long, value_name = "NAME")]
+    pub job: Option<String>,
+    /// Another label of these metrics, such as namespace=shop; can be repeated
+    #[arg(long, value_name = "NAME=VALUE", value_parser = parse_label)]
+    pub label: Vec<(String, String)>,
+    /// A label of these metrics that has the address of the node, such as pod; can be repeated
+    #[arg(long, value_name = "NAME", value_parser = parse_label_name)]
+    pub node_label: Vec<String>,
+}
+
+/// Labels that tell recorded series apart. With one value for all, Prometheus would drop the result of the rule.
+const RECORDED_LABELS: [&str; 5] = ["redis_cluster", "instance", "cmd", "db", "role"];
+
+fn parse_directory(text: &str) -> Result<PathBuf, &'static str> {
+    let has_port = text.rsplit_once(':').is_some_and(|(_, port)| port.parse::<u16>().is_ok());
+    if text.is_empty() || text.contains("://") || has_port && !text.contains('/') {
+        return Err("wanted a directory before the seeds, as in: export monitoring 10.0.0.1:6379");
+    }
+    Ok(text.into())
+}
+
+fn parse_label(text: &str) -> Result<(String, String), &'static str> {
+    let (name, value) = text.split_once('=').ok_or("wanted NAME=VALUE, such as namespace=shop")?;
+    Ok((parse_label_name(name)?, value.to_owned()))
+}
+
+fn parse_label_name(name: &str) -> Result<String, &'static str> {
+    let is_word = name.chars().all(|c| c == '_' || c.is_ascii_alphanumeric());
+    if !is_word || !name.starts_with(|c: char| c.is_ascii_alphabetic()) {
+        return Err("wanted the name of a label: a letter, then letters, digits and _");
+    }
+    if RECORDED_LABELS.contains(&name) {
+        return Err("the rules set this label themselves");
+    }
+    Ok(name.to_owned())
+}

@@ -1,0 +1,110 @@
+//! Writes what file, environment and flags set as one configuration file, with the comments of the example and without
+//! passwords.
+
+use itertools::Itertools;
+use secrecy::ExposeSecret;
+use serde_json::{Map, Value};
+
+use super::errors::{ConfigErrors, Report};
+use super::seed::Seed;
+use super::sources::Sources;
+
+/// The configuration file that explains every key.
+pub const EXAMPLE: &str = include_str!("../../config.example.yaml");
+
+type Keys = Map<String, Value>;
+
+/// Renders valid settings as YAML that means the same in any directory. Also returns what the user has to add.
+///
+/// # Errors
+/// The configuration file cannot be read or parsed.
+pub fn render_annotated(sources: &Sources) -> Result<(String, Vec<String>), ConfigErrors> {
+    let (_, values) = super::read_values(sources, &mut Report::default())?;
+    let mut sections: Keys = values.try_deserialize()?;
+    // Each cluster has them by now.
+    sections.remove("defaults");
+    let mut text =
+        "# Configuration of redis-cluster-exporter. config.example.yaml has all keys with their defaults.\n"
+            .to_owned();
+    let mut tasks = Vec::new();
+    for (name, section) in &mut sections {
+        text += &format!("\n{name}:\n");
+        for cluster in section.as_array_mut().into_iter().flatten().filter_map(Value::as_object_mut) {
+            make_portable(cluster);
+            tasks.extend(remove_password(cluster));
+            text += &render_keys(cluster, "  - ");
+        }
+        if let Some(keys) = section.as_object_mut() {
+            make_portable(keys);
+            text += &render_keys(keys, "  ");
+        }
+    }
+    Ok((text, tasks))
+}
+
+/// Makes paths absolute, and removes keys without a value, which only took back a default.
+fn make_portable(keys: &mut Keys) {
+    keys.retain(|_, value| !value.is_null());
+    for (key, value) in keys {
+        if let Some(below) = value.as_object_mut() {
+            make_portable(below);
+        } else if key.ends_with("_file")
+            && let Some(Ok(path)) = value.as_str().map(std::path::absolute)
+        {
+            *value = path.display().to_string().into();
+        }
+    }
+}
+
+/// Removes from a cluster what can hold a password, and returns how to give it again.
+fn remove_password(cluster: &mut Keys) -> Option<String> {
+    let mut has_password = cluster.remove("password").is_some();
+    let mut username = None;
+    for text in cluster.get_mut("seeds").and_then(Value::as_array_mut).into_iter().flatten() {
+        let Some(Ok(seed)) = text.as_str().map(str::parse::<Seed>) else { continue };
+        *text = seed.without_login().into();
+        has_password |= seed.password.is_some();
+        username = seed.username.or(username);
+    }
+    if let Some(username) = username {
+        cluster.insert("username".to_owned(), username.expose_secret().into());
+    }
+    let name = cluster.get("name").map(Value::to_string).unwrap_or_default();
+    if has_password {
+        let file = format!("{}.password", name.trim_matches('"'));
+        cluster.insert("password_file".to_owned(), file.as_str().into());
+        return Some(format!("write the password of {name} into {file}, next to config.yaml"));
+    }
+    let command = cluster.get_mut("password_command")?.as_array_mut().filter(|words| words.len() > 1)?;
+    command.truncate(1);
+    Some(format!("add the arguments of password_command of {name} in config.yaml"))
+}
+
+/// Renders keys with their comments. Values are JSON, which YAML reads.
+fn render_keys(keys: &Keys, before_first: &str) -> String {
+    let indent = " ".repeat(before_first.len());
+    let sorted = keys.iter().sorted_by_key(|(key, _)| (*key != "name", *key != "seeds"));
+    let mut text = String::new();
+    for (n, (key, value)) in sorted.enumerate() {
+        for line in find_comment(key) {
+            text += &format!("{indent}{line}\n");
+        }
+        text += &format!("{}{key}: {value}\n", if n == 0 { before_first } else { &indent });
+    }
+    text
+}
+
+/// The lines of the comment above a key in the example.
+fn find_comment(key: &str) -> Vec<&'static str> {
+    let mut comment = Vec::new();
+    for line in EXAMPLE.lines().map(str::trim_start) {
+        if line.starts_with("# ") {
+            comment.push(line);
+        } else if line.trim_start_matches(['#', '-', ' ']).split(':').next() == Some(key) {
+            break;
+        } else {
+            comment.clear();
+        }
+    }
+    comment
+}

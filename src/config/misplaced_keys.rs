@@ -1,0 +1,34 @@
+//! Explains unknown keys that another section has: most often their indentation is wrong.
+
+use super::errors::Report;
+use super::raw::{RawCluster, RawConfig, RawPoll, RawShard};
+use super::read::list_keys;
+use super::{Log, Tls, Web};
+use crate::checks::CheckSettings;
+use crate::model::check_limits::{Expect, Limits};
+use crate::model::service::FactSettings;
+
+/// Names the right section in the errors about such keys.
+pub(super) fn explain_misplaced_keys(report: &mut Report) {
+    let sections = [
+        ("at the top level", list_keys::<RawConfig>()),
+        ("to an entry of `clusters`", list_keys::<RawCluster>()),
+        ("below `poll`", list_keys::<RawPoll>()),
+        ("below `tls`", list_keys::<Tls>()),
+        ("below `expect`", list_keys::<Expect>()),
+        ("below `limits`", list_keys::<Limits>()),
+        ("below `service_facts`", list_keys::<FactSettings>()),
+        ("below the name of a check", list_keys::<CheckSettings>()),
+        ("below `shard`", list_keys::<RawShard>()),
+        ("below `web`", list_keys::<Web>()),
+        ("below `log`", list_keys::<Log>()),
+    ];
+    for error in report.errors.iter_mut().filter(|error| error.message.starts_with("unknown key, known are"))
+    {
+        let key = error.path.split_at(error.path.len() - error.hidden).1.trim_start_matches('.');
+        if let Some((place, _)) = sections.iter().find(|(_, keys)| keys.iter().any(|known| known == key)) {
+            error.message =
+                format!("unknown key here, `{key}` belongs {place}: check its place and indentation");
+        }
+    }
+}

@@ -1,0 +1,45 @@
+//! Keys in `_ratio`: people write `0.8`, `80%` or `80`.
+
+use config::{Value, ValueKind};
+
+use super::errors::Report;
+use crate::model::text_encoding::trim_pasted;
+use crate::model::units::parse_number;
+
+/// Ratios that are no share of a whole: 2 and more can be meant as written.
+const FACTORS: [&str; 5] = [
+    "fragmentation_ratio",
+    "fragmentation_elevated_ratio",
+    "swapping_ratio",
+    "slots_imbalance_ratio",
+    "load_imbalance_ratio",
+];
+
+/// From this value on, such a ratio is probably a percentage.
+const UNLIKELY_FACTOR: f64 = 10.0;
+
+/// Converts a percentage to a ratio. A threshold of 2 to 100 times the whole would never be reached, so it is one, too.
+pub(super) fn normalize_ratio(path: &str, key: &str, value: &mut Value, report: &mut Report) {
+    let text = value.to_string();
+    let text = trim_pasted(&text);
+    let digits = text.strip_suffix('%').unwrap_or(text).trim_end();
+    let Some(number) = parse_number(digits) else {
+        if parse_number(&digits.replace(',', ".")).is_some() {
+            report.unreadable(path.to_owned(), "found a decimal comma, wanted a point, as in 0.8");
+            value.kind = ValueKind::Nil;
+        }
+        return;
+    };
+    let is_share = path.contains(".limits.") && !FACTORS.contains(&key);
+    if text.ends_with('%') {
+        value.kind = ValueKind::Float(number / 100.0);
+    } else if is_share && (2.0..=100.0).contains(&number) {
+        value.kind = ValueKind::Float(number / 100.0);
+        report.warn(path.to_owned(), format!("{number} is read as {number} percent: write {number}%"));
+    } else if number >= UNLIKELY_FACTOR {
+        report.warn(
+            path.to_owned(),
+            format!("{number} is read as a factor of {number}: for percent write {number}%"),
+        );
+    }
+}

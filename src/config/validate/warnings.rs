@@ -1,0 +1,82 @@
+//! Warnings about what will keep the exporter from reaching a cluster. They are no errors: a file may appear later, and the other
+//! clusters are monitored meanwhile.
+
+use std::collections::BTreeMap;
+use std::net::IpAddr;
+use std::path::Path;
+
+use crate::config::errors::Report;
+use crate::config::{Cluster, Secret, Tls, describe_path, tls_files};
+use crate::model::address::Target;
+
+const NO_HOST: &str =
+    "the host is no IPv4 address and no valid host name: an address has four numbers from 0 to 255";
+
+/// Adds the warnings about clusters, each of which comes with its index in the configuration.
+pub(super) fn add_warnings<'a>(clusters: impl Iterator<Item = (usize, &'a Cluster)>, report: &mut Report) {
+    // Hundreds of clusters may share their files.
+    let mut by_files = BTreeMap::new();
+    for (n, cluster) in clusters {
+        let mut warnings = find_mistyped_hosts(cluster);
+        let credentials = &cluster.credentials;
+        for (key, secret) in
+            [("username_file", &credentials.username), ("password_file", &credentials.password)]
+        {
+            if let Some(secret @ Secret::File(path)) = secret
+                && !is_stream(path)
+                && let Err(error) = secret.read()
+            {
+                warnings.push((key.to_owned(), format!("{}: {error}", describe_path(path))));
+            }
+        }
+        if let Some(tls) = &cluster.tls {
+            let files = [&tls.ca_file, &tls.cert_file, &tls.key_file];
+            if !files.into_iter().flatten().any(|path| is_stream(path)) {
+                warnings.extend_from_slice(by_files.entry(files).or_insert_with(|| check_tls_files(tls)));
+            }
+        }
+        for (key, message) in warnings {
+            report.warn(format!("clusters[{n}].{key}"), message);
+        }
+    }
+}
+
+/// Whether it is a pipe or a device, whose content would be gone after a test.
+fn is_stream(path: &Path) -> bool {
+    path.metadata().is_ok_and(|file| !file.is_file() && !file.is_dir())
+}
+
+fn find_mistyped_hosts(cluster: &Cluster) -> Vec<(String, String)> {
+    let mut keys = Vec::new();
+    for (n, seed) in cluster.seeds.iter().enumerate() {
+        keys.extend(seed.host().is_some_and(is_mistyped).then(|| format!("seeds[{n}]")));
+    }
+    for (from, to) in &cluster.address_map {
+        if is_mistyped(&from.host) || matches!(to, Target::Tcp(to) if is_mistyped(&to.host)) {
+            keys.push(format!("address_map.{from}"));
+        }
+    }
+    keys.into_iter().map(|key| (key, NO_HOST.to_owned())).collect()
+}
+
+/// The last part of a host name is no number, and none is empty.
+fn is_mistyped(host: &str) -> bool {
+    let last = host.trim_end_matches('.').rsplit('.').next().unwrap_or_default();
+    host.parse::<IpAddr>().is_err()
+        && (last.chars().all(char::is_numeric) || host.contains("..") || host.starts_with('.'))
+}
+
+/// The keys whose files cannot be used, with the reasons.
+fn check_tls_files(tls: &Tls) -> Vec<(String, String)> {
+    let mut errors =
+        vec![("ca_file", tls.ca_file.as_deref().and_then(|file| tls_files::read_authorities(file).err()))];
+    if let (Some(cert_file), Some(key_file)) = (&tls.cert_file, &tls.key_file) {
+        match tls_files::certificates(cert_file) {
+            Ok(_) => errors.push(("key_file", tls_files::read_identity(cert_file, key_file).err())),
+            Err(error) => {
+                errors.extend([("cert_file", Some(error)), ("key_file", tls_files::key(key_file).err())])
+            }
+        }
+    }
+    errors.into_iter().filter_map(|(key, error)| Some((format!("tls.{key}"), error?))).collect()
+}

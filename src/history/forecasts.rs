@@ -1,0 +1,150 @@
+//! Samples the usage of all resources once a minute, and forecasts which of them reach their limits. Reported by
+//! `full_within_hours` and `full_within_days`.
+//!
+//! Replicas are sampled like primaries, so that a failover loses no history.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use super::sync_durations::SyncDurations;
+use crate::checks::{Context, measure_usage};
+use crate::model::cluster_nodes::NodeId;
+use crate::model::cluster_view::{ClusterView, Member};
+use crate::model::forecast::{Forecast, Resource, Usage, UsageDetail};
+use crate::model::time::MonotonicTime;
+use crate::model::usage_series::{SAMPLE_SECONDS, Trend, UsageSeries};
+
+/// Samples that may be missed at once, a day of them. After a longer pause the history begins again.
+const MAX_MISSED: u64 = 1440;
+
+/// Share of a shard's growth that no other reaches if it grows alone.
+const SLOW_GROWTH: f64 = 0.25;
+
+/// The history of one resource of one node.
+#[derive(Clone, Debug, Default)]
+struct ResourceHistory {
+    used: UsageSeries,
+    /// Buffers and keys, for memory.
+    contents: Option<Box<[UsageSeries; 2]>>,
+    /// Slots of the shard at the last sample.
+    slots: Option<u32>,
+    /// The usage for the next sample.
+    measured: Option<Usage>,
+}
+
+/// The history of all resources of a cluster.
+#[derive(Clone, Debug, Default)]
+pub(super) struct ForecastTracker {
+    started_at: Option<MonotonicTime>,
+    samples: u64,
+    syncs: SyncDurations,
+    resources: BTreeMap<(NodeId, Resource), Box<ResourceHistory>>,
+    forecasts: Arc<[Forecast]>,
+}
+
+impl ForecastTracker {
+    /// Adds a poll, and returns the forecasts of the last sample, the earliest first.
+    pub(super) fn update(&mut self, context: &Context<'_>) -> Arc<[Forecast]> {
+        let view = context.view;
+        self.syncs.update(view);
+        let passed = view.polled_at.seconds_since(*self.started_at.get_or_insert(view.polled_at));
+        // Rounded, because polls start a little early or late.
+        let due = (passed / SAMPLE_SECONDS).round() as u64 + 1;
+        if due > self.samples {
+            let missed = due - std::mem::replace(&mut self.samples, due) - 1;
+            self.resources.retain(|(id, _), _| missed <= MAX_MISSED && view.member(*id).is_some());
+            for history in self.resources.values_mut() {
+                (0..missed).for_each(|_| history.skip_sample());
+            }
+            self.measure(context);
+            self.forecasts = self.forecast(view).into();
+        }
+        Arc::clone(&self.forecasts)
+    }
+
+    fn measure(&mut self, context: &Context<'_>) {
+        for usage in measure_usage(context, |member| self.syncs.estimate(member)) {
+            let Some(member) = context.view.member(usage.node) else { continue };
+            let slots = context.view.primary_of(member).unwrap_or(member).slots.len();
+            let history = self.resources.entry((usage.node, usage.resource)).or_default();
+            // What comes with new slots ends with the resharding.
+            let gains_slots = history.slots.replace(slots).is_some_and(|before| before < slots);
+            history.measured = (!gains_slots).then_some(usage);
+        }
+    }
+
+    fn forecast(&mut self, view: &ClusterView) -> Vec<Forecast> {
+        let mut forecasts =
+            Vec::from_iter(self.resources.values_mut().filter_map(|history| history.forecast()));
+        forecasts.retain_mut(|forecast| {
+            let resource = forecast.usage.resource;
+            let concerns_replicas = matches!(resource, Resource::HostMemory | Resource::Connections);
+            let member = view.member(forecast.usage.node);
+            let Some(member) = member.filter(|member| concerns_replicas || member.is_primary()) else {
+                return false;
+            };
+            forecast.is_only_shard =
+                forecast.trend.is_some_and(|trend| self.grows_alone(view, member, resource, &trend));
+            true
+        });
+        forecasts.sort_by(|one, other| one.seconds_left().total_cmp(&other.seconds_left()));
+        forecasts
+    }
+
+    fn grows_alone(&self, view: &ClusterView, member: &Member, resource: Resource, trend: &Trend) -> bool {
+        let growth = |other: &Member| self.resources.get(&(other.id, resource))?.used.growth_during(trend);
+        let mut others = view.owners().filter(|other| other.id != member.id).map(growth).peekable();
+        member.is_primary()
+            && others.peek().is_some()
+            && others.all(|growth| growth.is_some_and(|growth| growth < trend.per_second * SLOW_GROWTH))
+    }
+}
+
+impl ResourceHistory {
+    fn skip_sample(&mut self) {
+        self.used.add(None);
+        self.contents.iter_mut().flat_map(|both| both.iter_mut()).for_each(|series| series.add(None));
+    }
+
+    /// Adds what was measured as a sample, and forecasts from there.
+    fn forecast(&mut self) -> Option<Forecast> {
+        let Some(usage) = self.measured.take() else {
+            self.skip_sample();
+            return None;
+        };
+        self.used.add(Some(usage.used));
+        if let UsageDetail::Memory { buffers, keys } = usage.detail {
+            let contents = self.contents.get_or_insert_default();
+            contents[0].add(Some(buffers));
+            contents[1].add(Some(keys));
+        }
+        let trend = self.used.forecast(usage.limit);
+        if usage.resource == Resource::SyncBuffer && self.used.stays_above(usage.limit) {
+            let usage = Usage { used: self.used.recent_median(), ..usage };
+            return Some(Forecast { usage, trend: None, cause: "writes", is_only_shard: false });
+        }
+        // Other checks report a limit that is reached.
+        let trend = trend.filter(|_| usage.used < usage.limit)?;
+        Some(Forecast {
+            usage,
+            trend: Some(trend),
+            cause: self.find_cause(&usage, &trend),
+            is_only_shard: false,
+        })
+    }
+
+    /// What explains at least half of the growth.
+    fn find_cause(&self, usage: &Usage, trend: &Trend) -> &'static str {
+        let growth = |part: usize| self.contents.as_ref()?[part].growth_during(trend);
+        let half = trend.per_second / 2.0;
+        match usage.detail {
+            UsageDetail::None => "more clients",
+            UsageDetail::Seconds(_) if usage.resource == Resource::Backlog => "more writes",
+            UsageDetail::Seconds(_) => "more writes or data",
+            UsageDetail::Memory { .. } if growth(0) > Some(half) => "buffers or scripts",
+            UsageDetail::Memory { keys, .. } if growth(1) > Some(half * keys / usage.used) => "more keys",
+            UsageDetail::Memory { .. } if usage.resource == Resource::Memory => "larger values",
+            UsageDetail::Memory { .. } => "larger values or fragmentation",
+        }
+    }
+}

@@ -1,0 +1,69 @@
+//! Estimates how long the next full sync of a node takes, from the last one that was observed, or else from its last RDB save.
+//! Both are lower bounds.
+
+use std::collections::BTreeMap;
+
+use crate::model::cluster_nodes::NodeId;
+use crate::model::cluster_view::{ClusterView, Member};
+use crate::model::time::MonotonicTime;
+
+/// Largest factor by which a duration grows with the data: that of a nearly empty node is mostly overhead.
+const MAX_GROWTH: f64 = 4.0;
+
+/// A full sync in progress.
+#[derive(Clone, Copy, Debug)]
+struct RunningSync {
+    /// The primary, and its `sync_full`: another attempt has another number.
+    attempt: (NodeId, u64),
+    since: MonotonicTime,
+    seconds: f64,
+}
+
+/// The full syncs of a cluster.
+#[derive(Clone, Debug, Default)]
+pub(super) struct SyncDurations {
+    /// By replica.
+    running: BTreeMap<NodeId, RunningSync>,
+    /// Seconds and `used_memory` of the last one that succeeded, for both of its nodes.
+    finished: BTreeMap<NodeId, (f64, u64)>,
+}
+
+impl SyncDurations {
+    /// Adds the view of a poll.
+    pub(super) fn update(&mut self, view: &ClusterView) {
+        self.running.retain(|id, _| view.member(*id).is_some());
+        for replica in &view.members {
+            self.update_replica(view, replica);
+        }
+    }
+
+    fn update_replica(&mut self, view: &ClusterView, replica: &Member) -> Option<()> {
+        let link = replica.link()?;
+        let known = self.running.remove(&replica.id);
+        if link.sync_in_progress {
+            let primary = view.primary_of(replica)?;
+            let attempt = (primary.id, primary.info()?.unsigned("sync_full")?);
+            let since =
+                known.filter(|sync| sync.attempt == attempt).map_or(view.polled_at, |sync| sync.since);
+            let seconds = view.polled_at.seconds_since(since);
+            self.running.insert(replica.id, RunningSync { attempt, since, seconds });
+        } else if link.up {
+            let (sync, size) = (known?, replica.info()?.unsigned("used_memory")?);
+            self.finished.retain(|id, _| view.member(*id).is_some());
+            self.finished.extend([replica.id, sync.attempt.0].map(|id| (id, (sync.seconds, size))));
+        }
+        Some(())
+    }
+
+    /// Seconds of the next full sync; `None` if nothing shows that it takes any.
+    pub(super) fn estimate(&self, member: &Member) -> Option<f64> {
+        let info = member.info()?;
+        let seconds = match self.finished.get(&member.id).filter(|(seconds, _)| *seconds > 0.0) {
+            Some((seconds, size)) => {
+                seconds * (info.unsigned("used_memory")? as f64 / *size as f64).min(MAX_GROWTH)
+            }
+            None => info.unsigned("rdb_last_bgsave_time_sec")? as f64,
+        };
+        (seconds > 0.0).then_some(seconds)
+    }
+}

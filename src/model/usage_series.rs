@@ -1,0 +1,252 @@
+//! The usage of one resource over the last ten days, and when it reaches a limit.
+//!
+//! There is one method, at three scales: each recent sample is compared with the one a fixed time before it. Growth counts if nine
+//! of ten comparisons show at least half of their median, it does not slow down, and usage is above its usual peak. A step shows
+//! in too few comparisons, the same hour of two days cancels a daily wave, and a sawtooth stays below its peaks.
+
+use std::collections::VecDeque;
+
+/// Seconds between two samples.
+pub const SAMPLE_SECONDS: f64 = 60.0;
+
+/// Seconds up to which a forecast is urgent.
+pub const WITHIN_HOURS: f64 = 6.0 * 3600.0;
+
+/// Share of the comparisons that must show growth, for a forecast to begin and to go on.
+const CERTAINTY: f32 = 0.9;
+const CERTAINTY_TO_GO_ON: f32 = 0.6;
+
+/// Speed in the last third of the comparisons, as a share of that before, below which growth slows down.
+const MIN_SPEED: f32 = 0.9;
+
+/// How much further than its horizon a forecast that has begun may reach.
+const HORIZON_TO_GO_ON: f64 = 1.5;
+
+/// A resolution at which usage is kept and compared.
+struct Scale {
+    /// Minutes whose peak is one sample.
+    minutes: usize,
+    /// Number of samples that are kept.
+    kept: usize,
+    /// Distance of the samples that are compared.
+    lag: usize,
+    /// Number of comparisons.
+    comparisons: usize,
+    /// Hours of history that it needs. Until then, its growth may be that of every morning.
+    min_hours: usize,
+    /// Share of the limit below which it makes no forecast. Fast growth is often an import that ends.
+    min_share: f32,
+    /// Seconds that it looks ahead.
+    horizon: f64,
+}
+
+const SCALES: [Scale; 3] = [
+    Scale { minutes: 1, kept: 30, lag: 10, comparisons: 20, min_hours: 0, min_share: 0.7, horizon: 3600.0 },
+    Scale {
+        minutes: 10,
+        kept: 18,
+        lag: 6,
+        comparisons: 12,
+        min_hours: 48,
+        min_share: 0.7,
+        horizon: 4.0 * 3600.0,
+    },
+    Scale {
+        minutes: 60,
+        kept: 240,
+        lag: 24,
+        comparisons: 48,
+        min_hours: 48,
+        min_share: 0.5,
+        horizon: 7.0 * 86_400.0,
+    },
+];
+
+/// Indices in [`SCALES`].
+const MINUTES: usize = 0;
+const HOURS: usize = 2;
+
+/// Growth that reaches a limit.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct Trend {
+    /// Seconds until it does.
+    pub seconds_left: f64,
+    /// Growth per second.
+    pub per_second: f64,
+    /// Whether the limit is certain enough to be reached within hours.
+    pub is_urgent: bool,
+    scale: usize,
+}
+
+impl Trend {
+    /// Seconds for which the growth was observed.
+    pub fn observed_seconds(&self) -> f64 {
+        let scale = &SCALES[self.scale];
+        scale.to_seconds(scale.lag + scale.comparisons)
+    }
+}
+
+impl Scale {
+    fn to_seconds(&self, samples: usize) -> f64 {
+        (samples * self.minutes) as f64 * SAMPLE_SECONDS
+    }
+}
+
+/// The samples of one scale.
+#[derive(Clone, Debug, Default)]
+struct Samples {
+    /// Oldest first; NaN where nothing was measured.
+    peaks: VecDeque<f32>,
+    /// The peak since the last of them.
+    pending: Option<f32>,
+    /// Whether there is a peak that no forecast has seen.
+    has_new_peak: bool,
+    /// The growth per lag, while there is a forecast.
+    growth: Option<f32>,
+}
+
+/// The usage of one resource.
+#[derive(Clone, Debug, Default)]
+pub struct UsageSeries {
+    minutes: usize,
+    scales: [Samples; SCALES.len()],
+}
+
+impl UsageSeries {
+    /// Adds the usage of the next minute; `None` if it was not measured.
+    pub fn add(&mut self, used: Option<f64>) {
+        self.minutes += 1;
+        let used = used.map_or(f32::NAN, |used| used as f32);
+        for (samples, scale) in self.scales.iter_mut().zip(&SCALES) {
+            let peak = samples.pending.take().map_or(used, |peak| peak.max(used));
+            if !self.minutes.is_multiple_of(scale.minutes) {
+                samples.pending = Some(peak);
+                continue;
+            }
+            if samples.peaks.len() == scale.kept {
+                samples.peaks.pop_front();
+            }
+            samples.peaks.push_back(peak);
+            samples.has_new_peak = true;
+        }
+    }
+
+    /// The growth that reaches `limit` first, if any is certain enough. Call it after each sample.
+    pub fn forecast(&mut self, limit: f64) -> Option<Trend> {
+        let trends = (0..SCALES.len()).filter_map(|index| self.forecast_at_scale(index, limit as f32));
+        trends.min_by(|one, other| {
+            other.is_urgent.cmp(&one.is_urgent).then(one.seconds_left.total_cmp(&other.seconds_left))
+        })
+    }
+
+    /// Growth per second during the trend of another series, however uncertain.
+    pub fn growth_during(&self, trend: &Trend) -> Option<f64> {
+        let scale = &SCALES[trend.scale];
+        Some(f64::from(median(&self.compare(trend.scale)?)) / scale.to_seconds(scale.lag))
+    }
+
+    /// Whether usage was nearly always above `limit` in the last half hour.
+    pub fn stays_above(&self, limit: f64) -> bool {
+        let above = self.scales[MINUTES].peaks.iter().filter(|used| f64::from(**used) > limit).count();
+        above as f32 / SCALES[MINUTES].kept as f32 >= CERTAINTY
+    }
+
+    /// The median usage of the last half hour; 0 if none was measured.
+    pub fn recent_median(&self) -> f64 {
+        let measured =
+            Vec::from_iter(self.scales[MINUTES].peaks.iter().copied().filter(|used| used.is_finite()));
+        if measured.is_empty() { 0.0 } else { median(&measured).into() }
+    }
+
+    fn forecast_at_scale(&mut self, index: usize, limit: f32) -> Option<Trend> {
+        let (scale, known) = (&SCALES[index], self.scales[index].growth.take());
+        let has_new_peak = std::mem::take(&mut self.scales[index].has_new_peak);
+        let growth = if has_new_peak { self.fit(index, limit, known.is_some()) } else { known }?;
+        let seconds_left = self.project(index, growth, limit);
+        if seconds_left > scale.horizon * if known.is_some() { HORIZON_TO_GO_ON } else { 1.0 } {
+            return None;
+        }
+        self.scales[index].growth = Some(growth);
+        // Days differ too much to tell the hour, unless growth is even, and the least that was seen is enough.
+        let is_urgent = seconds_left <= WITHIN_HOURS
+            && (index != HOURS
+                || self.least_daily_growth().is_some_and(|least| {
+                    least >= growth / 2.0 && self.project(index, least, limit) <= WITHIN_HOURS
+                }));
+        Some(Trend {
+            seconds_left,
+            per_second: f64::from(growth) / scale.to_seconds(scale.lag),
+            is_urgent,
+            scale: index,
+        })
+    }
+
+    /// The least growth from one day to the next; `None` unless every hour has grown.
+    fn least_daily_growth(&self) -> Option<f32> {
+        self.compare(HOURS)?.into_iter().reduce(f32::min).filter(|least| *least > 0.0)
+    }
+
+    /// Seconds until the limit, if the samples of the last lag repeat, each time higher by `growth`.
+    fn project(&self, index: usize, growth: f32, limit: f32) -> f64 {
+        let (scale, mut seconds) = (&SCALES[index], f64::INFINITY);
+        for (age, peak) in self.scales[index].peaks.iter().rev().take(scale.lag).enumerate() {
+            if peak.is_finite() {
+                let lags = f64::from((limit - peak) / growth).ceil().max(1.0);
+                seconds = seconds.min(lags * scale.to_seconds(scale.lag) - scale.to_seconds(age));
+            }
+        }
+        seconds - (self.minutes % scale.minutes) as f64 * SAMPLE_SECONDS
+    }
+
+    /// The growth per lag, if it is certain enough. A forecast that `goes_on` needs less, so that it does not come and go.
+    fn fit(&self, index: usize, limit: f32, goes_on: bool) -> Option<f32> {
+        let scale = &SCALES[index];
+        let peak = self.scales[index].peaks.iter().rev().take(scale.lag).copied().fold(0.0, f32::max);
+        if peak < limit * scale.min_share || self.scales[HOURS].peaks.len() < scale.min_hours {
+            return None;
+        }
+        let differences = self.compare(index)?;
+        let (growth, count) = (median(&differences), differences.len());
+        let agreeing = differences.iter().filter(|difference| **difference >= growth / 2.0).count();
+        let needed = if goes_on { CERTAINTY_TO_GO_ON } else { CERTAINTY };
+        if growth <= 0.0 || (agreeing as f32 / count as f32) < needed {
+            return None;
+        }
+        if goes_on {
+            // Some hours of a day may be quiet; at finer scales, a pause is the end of an import.
+            let least = if index == HOURS { 0.0 } else { growth / 2.0 };
+            return (median(&differences[count - 3..]) > least).then_some(growth);
+        }
+        let (early, late) = (median(&differences[..count / 3]), median(&differences[count - count / 3..]));
+        // Where every day is higher than the one before, a new peak is no news at a finer scale.
+        let expected = self.least_daily_growth().filter(|_| index != HOURS).unwrap_or(0.0);
+        (late >= early.max(growth) * MIN_SPEED && peak - growth > self.usual_peak(scale) + expected)
+            .then_some(growth)
+    }
+
+    /// By how much each recent sample exceeds the one a lag before, oldest first; `None` if too many are missing.
+    fn compare(&self, index: usize) -> Option<Vec<f32>> {
+        let (scale, peaks) = (&SCALES[index], &self.scales[index].peaks);
+        let first = peaks.len().checked_sub(scale.lag + scale.comparisons)?;
+        let pairs = peaks.range(first + scale.lag..).zip(peaks.range(first..));
+        let mut differences = Vec::from_iter(pairs.map(|(later, earlier)| later - earlier));
+        differences.retain(|difference| difference.is_finite());
+        (differences.len() * 4 >= scale.comparisons * 3).then_some(differences)
+    }
+
+    /// The highest usage before the compared samples. The highest of several days does not count unless it is the last: one
+    /// incident must not hide the next for a week.
+    fn usual_peak(&self, scale: &Scale) -> f32 {
+        let compared_hours = ((scale.lag + scale.comparisons) * scale.minutes).div_ceil(60);
+        let earlier = Vec::from_iter(self.scales[HOURS].peaks.iter().rev().skip(compared_hours).copied());
+        let mut days = Vec::from_iter(earlier.chunks(24).map(|day| day.iter().copied().fold(0.0, f32::max)));
+        let last_day = days.first().copied().unwrap_or(0.0);
+        days.sort_by(|one, other| other.total_cmp(one));
+        days.get(usize::from(days.len() > 3)).map_or(0.0, |day| day.max(last_day))
+    }
+}
+
+/// The median of at least one value.
+fn median(values: &[f32]) -> f32 {
+    *values.to_vec().select_nth_unstable_by(values.len() / 2, f32::total_cmp).1
+}

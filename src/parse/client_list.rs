@@ -1,0 +1,57 @@
+//! Parses CLIENT LIST of a replica. Only `name`, `lib-name`, `addr`, `idle`, `cmd` and `flags` are read.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use crate::model::control_characters::replace_control_characters;
+use crate::model::failover_traffic::RedirectedClients;
+
+/// Seconds within which a client must have sent a command. Healthy clients keep idle connections to all nodes.
+const MAX_IDLE: u64 = 10;
+
+/// Number of names that are kept.
+const MAX_NAMES: usize = 8;
+
+/// Characters that are kept of a name.
+const LONGEST_NAME: usize = 48;
+
+/// Flags of connections that belong on a replica: READONLY, its primary, replicas, MONITOR, subscribers.
+const EXPECTED_FLAGS: [char; 5] = ['r', 'M', 'S', 'O', 'P'];
+
+/// Commands without keys, which libraries and monitors send to all nodes. `NULL`: none was sent yet.
+const NEVER_REDIRECTED: &str = "NULL acl auth client cluster command config dbsize echo function hello info keys \
+    lastsave latency memory ping publish pubsub readwrite role scan script select slowlog time";
+
+/// Counts the connections that a replica redirects, by name.
+pub fn parse_redirected_clients(reply: &[u8]) -> RedirectedClients {
+    let mut by_name = BTreeMap::<String, usize>::new();
+    for name in String::from_utf8_lossy(reply).lines().filter_map(name_redirected_client) {
+        *by_name.entry(name).or_default() += 1;
+    }
+    let count = by_name.values().sum();
+    let mut names = Vec::from_iter(by_name);
+    names.sort_by_key(|(_, count)| Reverse(*count));
+    RedirectedClients { count, names: names.iter().take(MAX_NAMES).cloned().collect() }
+}
+
+/// The name of a client, else its library and host; `None` if it is not redirected.
+fn name_redirected_client(line: &str) -> Option<String> {
+    let field = |key: &str| line.split(' ').find_map(|pair| pair.strip_prefix(key));
+    let command = field("cmd=")?.split('|').next()?;
+    if field("idle=")?.parse::<u64>().ok()? > MAX_IDLE
+        || field("flags=")?.contains(EXPECTED_FLAGS)
+        || NEVER_REDIRECTED.split(' ').any(|known| known == command)
+    {
+        return None;
+    }
+    let host = shorten(field("addr=")?.rsplit_once(':')?.0);
+    Some(match ["name=", "lib-name="].map(|key| field(key).unwrap_or_default()) {
+        ["", ""] => host,
+        ["", library] => format!("{} at {host}", shorten(library)),
+        [name, _] => shorten(name),
+    })
+}
+
+fn shorten(text: &str) -> String {
+    replace_control_characters(text).chars().take(LONGEST_NAME).collect()
+}

@@ -1,0 +1,94 @@
+//! Reads CLIENT LIST of nodes that redirect clients. The reply has a connection of its own and is in no snapshot: so names of
+//! clients reach neither captures nor logs, and a missing permission has no other effect.
+
+use std::sync::Arc;
+
+use tokio::task::JoinSet;
+
+use crate::history::History;
+use crate::model::cluster_nodes::NodeId;
+use crate::model::cluster_view::Member;
+use crate::model::failover_traffic::{ClientListResult, MIN_REDIRECTS, RedirectedClients};
+use crate::model::finding::{Finding, Subject};
+use crate::model::history_summary::Counter;
+use crate::model::note::Note;
+use crate::model::reply::Reply;
+use crate::parse::parse_redirected_clients;
+use crate::poll_result::PollResult;
+use crate::query::{Connector, NodeClient};
+
+/// Connections above which a node is not queried: the command blocks it for longer with each of them.
+const MAX_CLIENTS: u64 = 10_000;
+
+/// Number of replicas whose clients `check` lists.
+const MAX_NOTES: usize = 3;
+
+/// The check that shows the clients.
+const CHECK: &str = "failover_traffic_missing";
+
+/// Queries previous primaries between the polls, once per failover.
+#[derive(Default)]
+pub(super) struct ClientListReader {
+    tasks: JoinSet<(NodeId, ClientListResult)>,
+}
+
+impl ClientListReader {
+    /// Adds what was read since the last call.
+    pub(super) fn collect_results(&mut self, history: &mut History) {
+        while let Some(Ok((old_primary, clients))) = self.tasks.try_join_next() {
+            history.add_redirected_clients(old_primary, clients);
+        }
+    }
+
+    /// Starts to query the previous primaries that still get the commands of their shard.
+    pub(super) fn read_old_primaries(&mut self, result: &PollResult, connector: &Arc<Connector>) {
+        if !self.tasks.is_empty() || !result.check_results.iter().any(|result| result.check.code == CHECK) {
+            return;
+        }
+        for traffic in &result.history.failover_traffic {
+            let is_due = traffic.is_missing && traffic.is_redirected() && traffic.clients.is_none();
+            if is_due && let Some(old) = result.view.member(traffic.old_primary) {
+                let (old, connector) = (old.clone(), Arc::clone(connector));
+                self.tasks.spawn(async move { (old.id, read_clients(&old, connector).await) });
+            }
+        }
+    }
+}
+
+/// Names the clients of the replicas that redirect most.
+pub(super) async fn note_clients(result: &PollResult, connector: &Arc<Connector>) -> Vec<Note> {
+    let mut replicas = Vec::new();
+    for (member, rates) in result.view.members.iter().zip(&result.history.counter_rates) {
+        let redirects = rates.get(Counter::MovedReplies).unwrap_or(0.0);
+        if !member.is_primary() && redirects >= MIN_REDIRECTS {
+            replicas.push((member, redirects));
+        }
+    }
+    replicas.sort_by(|one, other| other.1.total_cmp(&one.1));
+    let mut notes = Vec::new();
+    for (member, redirects) in replicas.into_iter().take(MAX_NOTES) {
+        let clients = read_clients(member, Arc::clone(connector)).await;
+        let Some(clients) = clients.ok().filter(|clients| clients.count > 0) else { continue };
+        let summary = format!(
+            "replica {member} redirects {redirects:.0} commands/s. Restart these clients if it was their primary"
+        );
+        let content = Finding::new(Subject::node(member), summary)
+            .with_evidence(RedirectedClients::EVIDENCE, clients.to_string());
+        notes.push(Note { code: "clients_redirected", content, shell_commands: Vec::new() });
+    }
+    notes
+}
+
+async fn read_clients(member: &Member, connector: Arc<Connector>) -> ClientListResult {
+    const FAILED: &str = "CLIENT LIST failed";
+    let connected = member.info().and_then(|info| info.unsigned("connected_clients"));
+    if connected.is_none_or(|connected| connected > MAX_CLIENTS) {
+        return Err("CLIENT LIST could block the server for too long");
+    }
+    let mut client = NodeClient::new(member.replies_at().ok_or(FAILED)?.clone(), connector);
+    match client.list_clients().await.as_deref() {
+        Some(Reply::Bulk(text)) => Ok(parse_redirected_clients(text)),
+        Some(Reply::Error { code, .. }) if code == "NOPERM" => Err("the exporter's user lacks +client|list"),
+        _ => Err(FAILED),
+    }
+}

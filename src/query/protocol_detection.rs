@@ -1,0 +1,47 @@
+//! Tests which protocol a seed speaks, if a query got no reply from it. No test sends credentials.
+
+use std::sync::Arc;
+
+use rustls::pki_types::ServerName;
+use rustls::{ClientConfig, ClientConnection, RootCertStore};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+
+use super::reply_reader::ByteStream;
+use crate::config::tls_files::crypto_provider;
+
+/// Whether a PING alone gets its reply, or a request for the password.
+pub(super) async fn replies_to_ping(stream: impl ByteStream) -> bool {
+    matches!(exchange(stream, b"*1\r\n$4\r\nPING\r\n").await.as_ref(), Some(b"+PONG" | b"-NOAU"))
+}
+
+/// Whether the beginning of a TLS handshake gets a reply.
+pub(super) async fn speaks_tls(stream: impl ByteStream) -> bool {
+    let Some(hello) = build_client_hello() else { return false };
+    exchange(stream, &hello).await.is_some_and(|start| is_tls_record(&start))
+}
+
+/// Whether bytes begin with the record type alert or handshake, and the major version of TLS.
+pub(super) fn is_tls_record(bytes: &[u8]) -> bool {
+    matches!(bytes, [0x15 | 0x16, 0x03, ..])
+}
+
+fn build_client_hello() -> Option<Vec<u8>> {
+    let builder = ClientConfig::builder_with_provider(crypto_provider().into())
+        .with_safe_default_protocol_versions()
+        .ok()?;
+    let config = builder.with_root_certificates(RootCertStore::empty()).with_no_client_auth();
+    // For an address no name is sent.
+    let name = ServerName::try_from("0.0.0.0").ok()?;
+    let mut hello = Vec::new();
+    ClientConnection::new(Arc::new(config), name).ok()?.write_tls(&mut hello).ok()?;
+    Some(hello)
+}
+
+/// Sends a request, and returns the first bytes of the reply.
+async fn exchange(mut stream: impl ByteStream, request: &[u8]) -> Option<[u8; 5]> {
+    stream.write_all(request).await.ok()?;
+    stream.flush().await.ok()?;
+    let mut start = [0; 5];
+    stream.read_exact(&mut start).await.ok()?;
+    Some(start)
+}

@@ -1,0 +1,207 @@
+//! The report of `check` as text: causes before their consequences, and of each what is wrong, the steps, then the evidence.
+
+use std::fmt::Write;
+
+use super::{
+    ReportedFinding, Verdict, compute_verdict, findings_by_severity, not_applicable_checks, unknown_checks,
+};
+use crate::advice::{self, ShellCommand, Step};
+use crate::model::cluster_view::ClusterView;
+use crate::model::control_characters::replace_control_characters;
+use crate::model::finding::{EvidenceValue, Finding, Severity, format_seconds};
+use crate::model::note::Note;
+use crate::poll_result::PollResult;
+use crate::status::grouping::group_by_key;
+use crate::status::text::{join_first, write_list, write_to_string};
+use crate::status::{impact, open_migrations};
+
+/// Parameters of the ANSI sequences for summaries and for commands.
+const BOLD: &str = "1";
+const CYAN: &str = "36";
+
+/// Maximum number of further nodes that are named for a finding.
+const MAX_NODES: usize = 12;
+
+/// What the text depends on besides the results.
+#[derive(Clone, Debug, Default)]
+pub struct TextOptions {
+    /// Whether to use ANSI colours.
+    pub has_colours: bool,
+    /// Whether the command has made the polls itself, so that it cannot know for how long a problem has lasted.
+    pub is_live: bool,
+    /// Scheme, host and port of the exporter that serves the runbooks.
+    pub exporter_url: String,
+}
+
+impl TextOptions {
+    /// Returns the report as text.
+    pub fn render<'a>(&self, mut results: impl Iterator<Item = &'a PollResult>) -> String {
+        write_to_string(|out| results.try_for_each(|result| write_cluster(out, result, self)))
+    }
+
+    fn paint(&self, style: &str, text: &str) -> String {
+        let text = replace_control_characters(text);
+        if self.has_colours { format!("\x1b[{style}m{text}\x1b[0m") } else { text.into_owned() }
+    }
+}
+
+fn style_of(verdict: Verdict) -> &'static str {
+    match verdict {
+        Verdict::Firing(Severity::P1) => "1;31",
+        Verdict::Firing(Severity::P2) => "1;33",
+        Verdict::Firing(Severity::P3) => "33",
+        Verdict::Ok => "1;32",
+        Verdict::Unknown => "1;35",
+    }
+}
+
+/// Returns the report as plain text, with the paths of runbooks.
+pub fn render_text<'a>(results: impl Iterator<Item = &'a PollResult>) -> String {
+    TextOptions::default().render(results)
+}
+
+fn write_cluster(out: &mut String, result: &PollResult, options: &TextOptions) -> std::fmt::Result {
+    let (view, verdict) = (&result.view, compute_verdict(result));
+    writeln!(
+        out,
+        "{}: {}   {}{} of {} nodes reachable, {} of 16384 slots covered",
+        result.cluster,
+        options.paint(style_of(verdict), verdict.as_str()),
+        impact::format_impact(result).map_or_else(String::new, |impact| impact + ".   "),
+        view.count_reachable(),
+        view.members.len().max(view.failed_seeds.len()),
+        view.coverage.covered.len()
+    )?;
+    if let Some(reshard) = open_migrations::format_running_reshard(result) {
+        writeln!(out, "\n{}", options.paint(BOLD, &reshard))?;
+    }
+    group_findings(result).iter().try_for_each(|group| write_findings(out, group, result, options))?;
+    write_list(out, "open migrations", open_migrations::format_migrations(result))?;
+    write_list(out, "speed of migrations", open_migrations::format_transfers(result))?;
+    result.notes.iter().try_for_each(|note| write_note(out, note))?;
+    write_list(out, "checks with unknown result", list_by_reason(unknown_checks(result)))?;
+    write_list(
+        out,
+        "checks that do not apply to these servers",
+        list_by_reason(not_applicable_checks(result)),
+    )?;
+    writeln!(out)
+}
+
+/// One line for each reason why checks have no result, in the order of the checks.
+fn list_by_reason<'a>(checks: impl Iterator<Item = (&'static str, &'a str)>) -> impl Iterator<Item = String> {
+    let groups = group_by_key(checks.map(|(check, reason)| (reason, check)));
+    groups.into_iter().map(|(reason, checks)| format!("{}: {reason}", checks.join(", ")))
+}
+
+/// Maximum number of commands printed for a note: the report on a healthy cluster stays short.
+const MAX_NOTE_COMMANDS: usize = 1;
+
+fn write_note(out: &mut String, note: &Note) -> std::fmt::Result {
+    let Note { code, content, shell_commands } = note;
+    writeln!(out, "\nnote: {code}\n  {}", content.summary)?;
+    write_evidence(out, content)?;
+    shell_commands.iter().take(MAX_NOTE_COMMANDS).try_for_each(|command| writeln!(out, "  $ {command}"))?;
+    match shell_commands.len().saturating_sub(MAX_NOTE_COMMANDS) {
+        0 => Ok(()),
+        more => writeln!(out, "  and {more} more commands, one per node (--format json)"),
+    }
+}
+
+/// Groups the findings that differ only in their node and in numbers. A P1 with steps of its own stays alone.
+fn group_findings(result: &PollResult) -> Vec<Vec<ReportedFinding<'_>>> {
+    let mut findings = findings_by_severity(result);
+    findings.sort_by_key(|reported| (reported.check_result.severity, reported.cause.is_some()));
+    let keyed = findings.into_iter().enumerate().map(|(index, reported)| {
+        let ReportedFinding { check_result, finding, cause, .. } = reported;
+        let (mut words, node) = split_off_node(finding, &result.view);
+        words.retain(|c| !c.is_ascii_digit());
+        let is_urgent =
+            cause.is_none() && (check_result.severity == Severity::P1 || finding.guards_last_copy);
+        let alone = (is_urgent || node.is_empty()).then_some(index);
+        ((check_result.check.code, finding.situation, cause, words, alone), reported)
+    });
+    group_by_key(keyed).into_iter().map(|(_, group)| group).collect()
+}
+
+/// Returns a summary without the first node that it names, and the label of that node; empty if there is none.
+fn split_off_node<'a>(finding: &'a Finding, view: &ClusterView) -> (String, &'a str) {
+    let mut words = finding.summary.split(' ').map(|word| word.trim_end_matches([':', ',', ';', '.']));
+    let node = words.find(|word| view.member_by_label(word).is_some()).unwrap_or_default();
+    (finding.summary.replace(node, ""), node)
+}
+
+/// Writes a group of findings, with steps and evidence of the first.
+fn write_findings(
+    out: &mut String,
+    group: &[ReportedFinding<'_>],
+    result: &PollResult,
+    options: &TextOptions,
+) -> std::fmt::Result {
+    let ReportedFinding { check_result, finding, since, cause, steps } = &group[0];
+    let (severity, code) = (check_result.severity, check_result.check.code);
+    let duration = match result.view.polled_at.seconds_since(*since) {
+        age if age <= 0.0 => String::new(),
+        _ if options.is_live => ", seen since this command started".to_owned(),
+        age => format!(", seen for {}", format_seconds(age)),
+    };
+    let title = options.paint(style_of(Verdict::Firing(severity)), &format!("{} {code}", severity.as_str()));
+    writeln!(out, "\n{title}{duration}")?;
+    let summaries = group.iter().map(|reported| {
+        let (words, node) = split_off_node(reported.finding, &result.view);
+        (words, (&reported.finding.summary, node))
+    });
+    for (_, equal) in group_by_key(summaries) {
+        writeln!(out, "  {}", options.paint(BOLD, equal[0].0))?;
+        if equal.len() > 1 {
+            let nodes = join_first(equal[1..].iter().map(|(_, node)| node), MAX_NODES);
+            writeln!(out, "  The same for {}.", options.paint(BOLD, &nodes))?;
+        }
+    }
+    if let Some(impact) = impact::find_own_impact(result, finding) {
+        writeln!(out, "  {impact}.")?;
+    }
+    match cause {
+        Some(cause) => writeln!(out, "  First follow the steps of {cause}.")?,
+        None => write_steps(out, steps, options)?,
+    }
+    if group.iter().any(|other| other.steps != *steps) {
+        writeln!(out, "  These steps are for the first node; --format json has those for each.")?;
+    }
+    if !finding.evidence.is_empty() {
+        writeln!(out, "  evidence{}:", if group.len() > 1 { " of the first node" } else { "" })?;
+        write_evidence(out, finding)?;
+    }
+    writeln!(out, "  runbook: {}/runbooks/{code}", options.exporter_url)
+}
+
+fn write_steps(out: &mut String, steps: &[Step], options: &TextOptions) -> std::fmt::Result {
+    for (step, number) in steps.iter().zip(1..) {
+        writeln!(out, "  {number}. {}", advice::to_plain_text(&step.text))?;
+        for ShellCommand { line, comment } in &step.commands {
+            let gap = if line.is_empty() || comment.is_empty() { "" } else { "  " };
+            let prompt = if line.is_empty() { "" } else { "$ " };
+            let mark = if comment.is_empty() { "" } else { "# " };
+            let line = options.paint(CYAN, line);
+            writeln!(out, "     {prompt}{line}{gap}{mark}{comment}")?;
+        }
+    }
+    Ok(())
+}
+
+/// Writes the evidence of a finding, one value per line, without the empty ones.
+pub(in crate::status) fn write_evidence(out: &mut String, finding: &Finding) -> std::fmt::Result {
+    let evidence: Vec<_> =
+        finding.evidence.iter().filter(|(_, value)| !value.to_string().is_empty()).collect();
+    let width = evidence.iter().map(|(name, _)| name.len()).max().unwrap_or(0);
+    for (name, value) in evidence {
+        match value {
+            EvidenceValue::Map(values) if values.len() > 1 => {
+                writeln!(out, "    {name}")?;
+                values.iter().try_for_each(|(name, value)| writeln!(out, "      {name}: {value}"))?;
+            }
+            value => writeln!(out, "    {name:width$}  {value}")?,
+        }
+    }
+    Ok(())
+}

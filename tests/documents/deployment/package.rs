@@ -1,0 +1,44 @@
+//! The Debian package, and what `cargo install` finds in the repository.
+
+use std::path::Path;
+
+use pulldown_cmark::{Event, Parser, Tag};
+
+use super::{absolute, files, is_runnable, run, text};
+use crate::common::real_servers::skip;
+
+#[test]
+fn package_declares_its_libraries_and_has_no_dead_link() {
+    if !is_runnable("dpkg-shlibdeps", &["--version"]) {
+        skip("dpkg-dev is not installed: no package is built");
+        return;
+    }
+    let folder = tempfile::tempdir().unwrap();
+    let root = folder.path().to_str().unwrap();
+    // Any program that is linked dynamically will do, and a small one is packed faster.
+    run("bash", &["scripts/deb", "/bin/true", root]);
+    let package = files(root).remove(0);
+    assert!(package.contains(concat!("exporter_", env!("CARGO_PKG_VERSION"), "-1_")), "{package}");
+    assert!(run("dpkg-deb", &["--field", &package, "Depends"]).starts_with("libc6 (>= "));
+    run("dpkg-deb", &["--extract", &package, root]);
+    let mut links = 0;
+    for document in files(root).iter().filter(|path| path.ends_with(".md")) {
+        for event in Parser::new(&text(document)) {
+            let Event::Start(Tag::Link { dest_url, .. } | Tag::Image { dest_url, .. }) = event else {
+                continue;
+            };
+            let target = Path::new(document).with_file_name(dest_url.split('#').next().unwrap());
+            assert!(dest_url.contains(':') || target.exists(), "{document}: dead link {dest_url}");
+            links += 1;
+        }
+    }
+    assert!(links > 200, "{links} links");
+}
+
+/// `cargo install --git` fails if two packages of a repository have programs.
+#[test]
+fn fuzz_package_has_no_programs() {
+    let manifest: toml::Table = toml::from_str(&text("fuzz/Cargo.toml")).unwrap();
+    assert!(!manifest.contains_key("bin"), "fuzz targets must be examples");
+    assert!(!absolute("fuzz/src/main.rs").exists() && !absolute("fuzz/src/bin").exists());
+}

@@ -1,0 +1,110 @@
+//! `export`: the files are complete, their programs accept them, and they contain no password.
+
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+use redis_cluster_exporter::config::{Config, Secret, Sources, load};
+use serde_json::{Value, json};
+use tempfile::tempdir;
+
+use crate::common::real_servers::available;
+use crate::common::tools::{files, run};
+
+/// Runs the command in a directory; returns its exit code and all output.
+fn export(directory: &Path, arguments: &str) -> (i32, String) {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_redis-cluster-exporter"));
+    command.env_clear().current_dir(directory).arg("export").args(arguments.split(' '));
+    let output = command.output().unwrap();
+    (output.status.code().unwrap(), String::from_utf8([output.stdout, output.stderr].concat()).unwrap())
+}
+
+fn load_file(file: &Path) -> Config {
+    let sources = Sources { file: Some(file.to_owned()), ..Sources::default() };
+    load(&sources).unwrap_or_else(|errors| panic!("{errors}"))
+}
+
+#[test]
+fn writes_all_rules_and_dashboards_with_the_given_labels() {
+    let dir = tempdir().unwrap();
+    let flags = ". --job 1 --label service=a\"b --node-label pod --web.listen-address :7";
+    assert_eq!(export(dir.path(), flags).0, 0);
+    let read = |name: &str| fs::read_to_string(dir.path().join(name)).expect(name);
+    for (source, ending) in [("alerts", ".rules.yml"), ("dashboards", ".json")] {
+        for file in files(source).iter().filter(|file| file.ends_with(ending)) {
+            read(&file.replace("alerts/migration", "migration").replace("alerts/", "rules/"));
+        }
+    }
+    assert!(read("prometheus.yml").contains("[\"localhost:7\"]"));
+    assert!(read("acl.txt").contains("\nACL SETUSER monitor "));
+    assert!(read("config.yaml").contains("    # Name of the cluster"));
+    let migration = "migration/redis-exporter.rules.yml";
+    let rules: Value = serde_saphyr::from_str(&read(migration)).unwrap();
+    for rule in
+        rules["groups"].as_array().unwrap().iter().flat_map(|group| group["rules"].as_array().unwrap())
+    {
+        assert_eq!(rule["labels"], json!({"job": "1", "service": "a\"b"}));
+        assert!(rule["expr"].as_str().unwrap().contains("\"pod\""), "{rule}");
+    }
+    if available("promtool") {
+        let check = |kind, name| run("promtool", &["check", kind, dir.path().join(name).to_str().unwrap()]);
+        assert!(check("config", "prometheus.yml").contains("health.rules.yml"));
+        check("rules", migration);
+    }
+}
+
+#[test]
+fn configuration_means_the_same_in_another_directory() {
+    let dir = tempdir().unwrap();
+    let file = dir.path().join("own.yaml");
+    let own = "poll: {slow_interval: 20s}\nlog:\n\
+        defaults: {tls: {ca_file: ca.pem}, password_file: secret, limits: {memory_used_ratio: 0.7}}\n\
+        clusters:\n- {name: a, seeds: ['rediss://[::1]'], address_map: {'10.0.0.1:1': '127.0.0.1:1'}}\n\
+        - {name: b, seeds: '127.0.0.1:2, 127.0.0.1:3', tls: null, checks: {big_keys: {enabled: false}}}\n";
+    fs::write(&file, own).unwrap();
+    let (code, output) = export(dir.path(), "out --config.file own.yaml");
+    assert_eq!(code, 0, "{output}");
+    let (own, exported) = (load_file(&file), load_file(&dir.path().join("out/config.yaml")));
+    assert_eq!((own.clusters, own.poll), (exported.clusters, exported.poll));
+    let rules = fs::read_to_string(dir.path().join("out/migration/redis-exporter.rules.yml")).unwrap();
+    assert!(rules.contains("interval: 20s\n"));
+}
+
+#[test]
+fn passwords_are_left_out_and_asked_for() {
+    let dir = tempdir().unwrap();
+    let own = "defaults: {password: hunter2}\nclusters:\n- {name: a, seeds: ['rediss://u:hunter2@127.0.0.1:1']}\n\
+        - {name: b, seeds: ['127.0.0.1:2']}\n- {name: c, seeds: ['127.0.0.1:3'], password_command: [echo, hunter2]}\n";
+    fs::write(dir.path().join("own.yaml"), own).unwrap();
+    let (_, output) = export(dir.path(), ". --config.file own.yaml");
+    assert_eq!(output.matches("To do: ").count(), 3, "{output}");
+    let file = dir.path().join("config.yaml");
+    assert!(!(fs::read_to_string(&file).unwrap() + &output).contains("hunter2"));
+    let cluster = &load_file(&file).clusters[0];
+    assert_eq!(cluster.credentials.username, Some(Secret::Value("u".into())));
+    assert_eq!(cluster.credentials.password, Some(Secret::File(dir.path().join("a.password"))));
+    assert!(cluster.tls.is_some());
+}
+
+#[test]
+fn writes_nothing_if_a_file_differs_or_an_argument_is_wrong() {
+    let dir = tempdir().unwrap();
+    fs::write(dir.path().join("alertmanager.yml"), "mine").unwrap();
+    for (arguments, wanted, message) in [
+        (".", 1, "other versions of alertmanager.yml"),
+        ("alertmanager.yml", 1, "is a file, wanted a directory"),
+        ("127.0.0.1:1", 4, "wanted a directory before the seeds"),
+        ("redis://:hunter2@localhost", 4, "wanted a directory before the seeds"),
+        ("out --label a", 4, "wanted NAME=VALUE"),
+        ("out --label instance=a", 4, "set this label themselves"),
+        ("out --node-label a.b", 4, "wanted the name of a label"),
+    ] {
+        let (code, output) = export(dir.path(), arguments);
+        assert!(
+            code == wanted && output.contains(message) && !output.contains("hunter2"),
+            "{code}: {output}"
+        );
+    }
+    assert_eq!(fs::read_dir(dir.path()).unwrap().count(), 1);
+    assert_eq!([export(dir.path(), "out").0, export(dir.path(), "out").0], [0, 0]);
+}
