@@ -43,7 +43,7 @@ use crate::model::check_limits::{Expect, Limits};
 use crate::model::service::ServiceSettings;
 use crate::model::units;
 pub use annotated::{EXAMPLE, render_annotated};
-pub use credentials::{Credentials, PasswordProgram, Secret, decode_secret, find_secret_mistake};
+pub use credentials::{Credentials, PasswordProgram, Secret, decode_secret, find_secret_mistake, trim_line};
 pub use errors::ConfigErrors;
 pub use paths::describe_path;
 pub use redis_exporter::convert_redis_exporter;

@@ -13,7 +13,7 @@ use crate::model::text_encoding::{NO_UTF8, convert_to_utf8, is_invisible};
 pub enum Secret {
     /// Given in the configuration, the environment or a seed; prints redacted.
     Value(SecretString),
-    /// The content of a file, without a byte order mark and line ends behind it.
+    /// The content of a file, without a byte order mark and one line end behind it.
     File(PathBuf),
 }
 
@@ -43,12 +43,14 @@ impl Secret {
 pub fn decode_secret(bytes: Vec<u8>) -> Option<SecretString> {
     // The bytes are moved, not copied: the secret's type erases them.
     let text = SecretString::from(String::from_utf8(convert_to_utf8(bytes)).ok()?);
-    Some(trim_line(text.expose_secret()).into())
+    let line = text.expose_secret();
+    let line = line.strip_suffix('\n').unwrap_or(line);
+    Some(line.strip_suffix('\r').unwrap_or(line).into())
 }
 
 /// Removes what editors and programs add to a line: a byte order mark, its end, and blank lines after it. Spaces in the line
 /// stay, because a password may end in one.
-pub(super) fn trim_line(text: &str) -> &str {
+pub fn trim_line(text: &str) -> &str {
     let text = text.trim_start_matches('\u{feff}');
     let (visible, blank) = text.split_at(text.trim_end().len());
     text.split_at(visible.len() + blank.find(['\r', '\n']).unwrap_or(blank.len())).0

@@ -70,7 +70,12 @@ impl Sources {
     /// The environment variables that set keys, with their values. An empty one sets nothing; only that of `tls` turns it on,
     /// as the key without value does.
     fn variables(&self) -> impl Iterator<Item = (&String, &str)> {
-        self.environment.iter().map(|(name, value)| (name, trim_line(value))).filter(|(name, value)| {
+        // A line end can be part of a password: the login tries it with and without.
+        let trimmed = self
+            .environment
+            .iter()
+            .map(|(name, value)| (name, if name.ends_with("__PASSWORD") { value } else { trim_line(value) }));
+        trimmed.filter(|(name, value)| {
             let Some(key) = name.strip_prefix(PREFIX) else { return false };
             let is_set = !value.is_empty() || matches!(key, "CLUSTER__TLS" | "DEFAULTS__TLS");
             is_set && key != "CONFIG__FILE" && !is_service_link(key, value)

@@ -1,8 +1,9 @@
 //! Authentication: the AUTH command, and the errors that servers reply to it.
 
+use itertools::Itertools;
 use secrecy::{ExposeSecret, SecretString};
 
-use crate::config::{Credentials, Secret, describe_path, find_secret_mistake};
+use crate::config::{Credentials, Secret, describe_path, find_secret_mistake, trim_line};
 use crate::model::errors::{OWN_SECRET, QueryError};
 use crate::model::reply::Reply;
 
@@ -13,23 +14,32 @@ pub(super) struct Login {
     pub(super) mistake: Option<String>,
 }
 
-/// AUTH with user name and password as they are now; `None` without a password. `printed` is the output of the password command.
-pub(super) fn auth_command(
+impl Login {
+    fn new(username: Option<&SecretString>, password: &SecretString) -> Self {
+        let (mut command, mut mistake) = (redis::cmd("AUTH"), None);
+        for (what, secret) in [("user name", username), ("password", Some(password))] {
+            let Some(secret) = secret else { continue };
+            command.arg(secret.expose_secret());
+            mistake =
+                find_secret_mistake(secret).map(|found| format!("{OWN_SECRET} {what} {found}")).or(mistake);
+        }
+        Self { command, mistake }
+    }
+}
+
+/// The logins to try, with user name and password as they are now: none without a password, and two if it has line ends behind it.
+/// Those are usually an accident, but a server that reads the same Kubernetes Secret has them too. `printed` is the output of the
+/// password command.
+pub(super) fn list_logins(
     credentials: &Credentials,
     printed: Option<SecretString>,
-) -> Result<Option<Login>, QueryError> {
+) -> Result<Vec<Login>, QueryError> {
     let configured = credentials.password.as_ref().map(|password| read(password, "password")).transpose()?;
-    let Some(password) = configured.or(printed) else { return Ok(None) };
-    let mut command = redis::cmd("AUTH");
+    let Some(password) = configured.or(printed) else { return Ok(Vec::new()) };
     let username = credentials.username.as_ref().map(|name| read(name, "user name")).transpose()?;
-    let mut mistake = None;
-    for (what, secret) in [("user name", username), ("password", Some(password))] {
-        let Some(secret) = secret else { continue };
-        command.arg(secret.expose_secret());
-        mistake =
-            find_secret_mistake(&secret).map(|found| format!("{OWN_SECRET} {what} {found}")).or(mistake);
-    }
-    Ok(Some(Login { command, mistake }))
+    let username = username.map(|name| trim_line(name.expose_secret()).into());
+    let passwords = [trim_line(password.expose_secret()), password.expose_secret()];
+    Ok(passwords.into_iter().dedup().map(|text| Login::new(username.as_ref(), &text.into())).collect())
 }
 
 fn read(secret: &Secret, what: &str) -> Result<SecretString, QueryError> {

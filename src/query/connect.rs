@@ -43,6 +43,8 @@ pub struct Connector {
     pub(super) password_command: Option<PasswordCommand>,
     /// Whether any node has replied so far.
     pub(super) has_reply: AtomicBool,
+    /// Whether the servers take the line ends behind the password as a part of it.
+    pub(super) keeps_line_ends: AtomicBool,
 }
 
 impl Connector {
@@ -60,6 +62,7 @@ impl Connector {
             tls,
             password_command,
             has_reply: AtomicBool::new(false),
+            keeps_line_ends: AtomicBool::new(false),
         }
     }
 

@@ -7,7 +7,7 @@ use std::time::Instant;
 
 use secrecy::SecretString;
 
-use super::auth::auth_command;
+use super::auth::{Login, list_logins};
 use super::backoff::Backoff;
 use super::connect::Connector;
 use super::connection::{Commands, Connection, QueryFailure};
@@ -182,33 +182,53 @@ impl NodeClient {
     async fn connect_and_send(&mut self, commands: Commands<'_>, deadline: Deadline) -> QueryResult {
         let connector = Arc::clone(&self.connector);
         let Some(password_command) = &connector.password_command else {
-            return self.log_in_and_send(None, commands, deadline).await;
+            return self.try_logins(None, commands, deadline).await;
         };
         loop {
             let (password, printed_at) = password_command.password(deadline).await?;
-            let result = self.log_in_and_send(Some(password), commands, deadline).await;
-            let is_refused = matches!(result, Err(QueryFailure { error: QueryError::Auth(_), .. }));
-            if !is_refused || !password_command.refuse(printed_at) {
+            let result = self.try_logins(Some(password), commands, deadline).await;
+            if !is_login_refused(&result) || !password_command.refuse(printed_at) {
                 return result;
             }
         }
     }
 
-    /// Sends a request over a new connection. If that fails, the error gets its probable cause.
-    async fn log_in_and_send(
+    /// Sends a request over a new connection, with the form of the password that was accepted last, else with the other.
+    async fn try_logins(
         &mut self,
         printed_password: Option<SecretString>,
         commands: Commands<'_>,
         deadline: Deadline,
     ) -> QueryResult {
-        let login = auth_command(&self.connector.cluster.credentials, printed_password)?;
-        let connection =
-            self.connector.connect(&self.target, login.as_ref(), &mut self.addresses, deadline).await?;
+        let mut logins = list_logins(&self.connector.cluster.credentials, printed_password)?;
+        let keeps_line_ends = self.connector.keeps_line_ends.load(Relaxed);
+        if keeps_line_ends {
+            logins.reverse();
+        }
+        let first = self.log_in_and_send(logins.first(), commands, deadline).await;
+        if logins.len() < 2 || !is_login_refused(&first) {
+            return first;
+        }
+        let second = self.log_in_and_send(logins.last(), commands, deadline).await;
+        if second.is_ok() {
+            self.connector.keeps_line_ends.store(!keeps_line_ends, Relaxed);
+        }
+        if is_login_refused(&second) { first } else { second }
+    }
+
+    /// Sends a request over a new connection. If that fails, the error gets its probable cause.
+    async fn log_in_and_send(
+        &mut self,
+        login: Option<&Login>,
+        commands: Commands<'_>,
+        deadline: Deadline,
+    ) -> QueryResult {
+        let connection = self.connector.connect(&self.target, login, &mut self.addresses, deadline).await?;
         let mut result = self.send_over(connection, commands, deadline).await;
         match result.as_mut().map_err(|failure| &mut failure.error) {
             Ok(_) => self.connector.has_reply.store(true, Relaxed),
             Err(QueryError::Auth(text)) => {
-                if let Some(mistake) = login.and_then(|login| login.mistake) {
+                if let Some(mistake) = login.and_then(|login| login.mistake.as_ref()) {
                     *text = format!("{}; {mistake}", text.trim_end_matches('.'));
                 }
             }
@@ -238,4 +258,8 @@ impl NodeClient {
         self.connection = responses.is_ok().then_some(connection);
         responses.map_err(|error| QueryFailure { error, response_time: timing.response_time })
     }
+}
+
+fn is_login_refused(result: &QueryResult) -> bool {
+    matches!(result, Err(QueryFailure { error: QueryError::Auth(_), .. }))
 }

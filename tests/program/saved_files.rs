@@ -140,15 +140,19 @@ fn only_the_first_of_many_errors_are_shown() {
 }
 
 #[test]
-fn password_loses_line_ends_and_keeps_spaces() {
+fn password_loses_its_line_end_and_keeps_spaces() {
     let directory = tempdir().unwrap();
     let file = directory.path().join("password");
-    for bytes in encode("pä ss \n\n  \n") {
+    for bytes in encode("pä ss \n") {
         fs::write(&file, bytes).unwrap();
         assert_eq!(Secret::File(file.clone()).read().unwrap().expose_secret(), "pä ss ");
     }
-    let config = load_variable("CLUSTER__PASSWORD", "\u{feff}pass\r\n\n").unwrap();
-    assert_eq!(config.clusters[0].credentials.password, Some(Secret::Value("pass".into())));
+    let config = load_variable("CLUSTER__PASSWORD", "pass\n").unwrap();
+    assert_eq!(
+        config.clusters[0].credentials.password,
+        Some(Secret::Value("pass\n".into())),
+        "the login decides"
+    );
 }
 
 #[test]

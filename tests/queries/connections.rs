@@ -249,6 +249,31 @@ async fn connects_over_ipv6_and_unix_sockets() {
 }
 
 #[tokio::test]
+async fn logs_in_whether_line_ends_belong_to_the_password_or_not() {
+    let dir = tempfile::tempdir().unwrap();
+    let file = dir.path().join("password");
+    std::fs::write(&file, "\u{feff}pass\n\n").unwrap();
+    let node = FakeNode::healthy().password("pass").spawn().await;
+    let mut client = TestClient::with_cluster(with_password_file(file), node.target());
+    for (password, attempts, error) in [
+        ("pass", 1, "none"),
+        ("pass\n", 2, "none"),
+        ("pass\n", 1, "none"),
+        ("pass", 2, "none"),
+        ("other", 2, "auth"),
+    ] {
+        node.set_password(password);
+        node.close_connections();
+        assert_eq!(kind(&client.query().await), error, "{password:?}");
+        assert_eq!(
+            node.new_commands().iter().filter(|line| line.starts_with("AUTH")).count(),
+            attempts,
+            "{password:?}"
+        );
+    }
+}
+
+#[tokio::test]
 async fn reads_password_file_for_every_connection() {
     let dir = tempfile::tempdir().unwrap();
     let file = dir.path().join("password");

@@ -74,7 +74,7 @@ fn check_tls_files(tls: &Tls) -> Vec<(String, String)> {
         match tls_files::certificates(cert_file) {
             Ok(_) => errors.push(("key_file", tls_files::read_identity(cert_file, key_file).err())),
             Err(error) => {
-                errors.extend([("cert_file", Some(error)), ("key_file", tls_files::key(key_file).err())])
+                errors.extend([("cert_file", Some(error)), ("key_file", tls_files::key(key_file).err())]);
             }
         }
     }
