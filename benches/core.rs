@@ -155,13 +155,40 @@ fn assembled(bencher: Bencher<'_, '_>, nodes: u16) {
     });
 }
 
-/// A whole poll from replies to result, without any changes since the last one.
+/// A whole poll from replies to result, in which only the time has changed. Twelve of them include all that is done once a minute.
 #[divan::bench(args = NODES, max_time = 10)]
 fn analyzed(bencher: Bencher<'_, '_>, nodes: u16) {
-    let (setup, replies) = (setup(), replies(nodes));
-    let mut history = History::default();
-    analyze(&setup, &replies, &mut history, START, POLL_DURATION);
-    bencher.bench_local(|| analyze(&setup, &replies, &mut history, START, POLL_DURATION));
+    let (setup, mut history) = (setup(), History::default());
+    let mut polls = replies_every(setup.interval, nodes);
+    analyze(&setup, &polls.next().unwrap(), &mut history, START, POLL_DURATION);
+    bencher
+        .with_inputs(|| polls.next().unwrap())
+        .bench_local_refs(|replies| measured_poll(&setup, replies, &mut history));
+}
+
+/// Eleven days of 100 nodes, which fill the history of the forecasts. `max alloc` is their peak of memory.
+#[divan::bench(sample_count = 1, sample_size = 1)]
+fn eleven_days() {
+    let (setup, mut history) =
+        (AnalysisSettings { interval: Duration::from_secs(3600), ..setup() }, History::default());
+    for replies in replies_every(setup.interval, 100).take(11 * 24) {
+        measured_poll(&setup, &replies, &mut history);
+    }
+}
+
+/// The replies of one poll after the other, from nodes that have every limit which is forecast.
+fn replies_every(interval: Duration, nodes: u16) -> impl Iterator<Item = Vec<Replies>> {
+    let mut cluster = Cluster::healthy(nodes / 2, 1);
+    for name in cluster.names() {
+        cluster = cluster.info(&name, "rdb_last_bgsave_time_sec", "5");
+    }
+    (0..).map(move |poll| cluster.clone().later(interval * poll).replies())
+}
+
+/// Not inlined, so that callgrind can count its instructions.
+#[inline(never)]
+fn measured_poll(setup: &AnalysisSettings, replies: &[Replies], history: &mut History) -> PollResult {
+    analyze(setup, replies, history, replies[0].queried_at, POLL_DURATION)
 }
 
 /// All checks of an unchanged cluster.
@@ -186,7 +213,7 @@ fn check(bencher: Bencher<'_, '_>, view: &Arc<ClusterView>) {
     });
 }
 
-/// CannedReplies before maintenance.
+/// Questions before maintenance.
 mod maintenance {
     use super::*;
 
