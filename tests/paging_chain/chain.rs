@@ -134,6 +134,7 @@ impl AlertingChain {
         let clusters = Mutex::new(clusters);
         let this = Self { receiver, exporters, clusters, prometheus, alertmanager, children, _dir: dir };
         await_that("Alertmanager is ready", || get(&this.alertmanager, "/-/ready").is_some());
+        await_that("Prometheus is ready", || get(&this.prometheus, "/-/ready").is_some());
         await_that("Prometheus has scraped both exporters", || {
             let found = this.json(&this.prometheus, "/api/v1/query?query=count(up==1)");
             found["data"]["result"][0]["value"][1] == "2"

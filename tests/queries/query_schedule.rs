@@ -340,3 +340,23 @@ fn links_with_changed_memory_are_queried_in_the_next_poll() {
         assert!(!watched.poll_links()[0].contains(&"m7".to_owned()));
     }
 }
+
+#[test]
+fn clients_are_not_listed_above_ten_thousand_connections() {
+    let mut watched = PolledCluster::new(3);
+    watched.poll();
+    watched.cluster.change(|mut cluster| {
+        for (name, clients) in [("r1", "10000"), ("r2", "10001")] {
+            cluster = cluster.info(name, "connected_clients", clients).info(
+                name,
+                "errorstat_MOVED",
+                "count=1000000",
+            );
+        }
+        cluster
+    });
+    // The shortest time that a rate covers.
+    std::thread::sleep(Duration::from_secs(3));
+    watched.runtime.block_on(watched.poll_loop.poll_and_name_clients());
+    assert_eq!(watched.take_queried("CLIENT LIST TYPE normal"), ["r1"]);
+}
