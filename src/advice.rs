@@ -18,6 +18,13 @@ use crate::model::service::ServiceFacts;
 
 pub use causes::{Causes, RootCause};
 
+/// The checks whose steps are written for slots with two primaries.
+const CONFLICT_CHECKS: [&str; 2] = ["split_brain", "clusters_merged"];
+
+/// Precedes a step of any other check that would end a split brain, in whichever shard.
+const SAVE_LOSER_FIRST: &str = "Follow [split_brain](split_brain.md) before the next step: when the nodes reach each other \
+    again, the losing primary deletes its writes.";
+
 /// One step, which can be followed without the others in view.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Step {
@@ -40,6 +47,8 @@ pub struct ShellCommand {
 pub fn find_steps(check_result: &CheckResult, finding: &Finding, view: &ClusterView) -> Vec<Step> {
     let templates = runbook_section::find_steps(check_result.check.runbook, finding.situation);
     let mut steps: Vec<Step> = Vec::with_capacity(templates.len());
+    let mut needs_warning =
+        !view.coverage.conflicting.is_empty() && !CONFLICT_CHECKS.contains(&check_result.check.code);
     for template in templates {
         if placeholders::lacks_a_node(template.text, finding) {
             continue;
@@ -65,6 +74,9 @@ pub fn find_steps(check_result: &CheckResult, finding: &Finding, view: &ClusterV
             }
         }
         if !is_refused {
+            if template.reconnects_nodes() && std::mem::take(&mut needs_warning) {
+                steps.push(Step { text: SAVE_LOSER_FIRST.to_owned(), commands: Vec::new() });
+            }
             steps.push(Step { text: placeholders::fill_in_text(template.text, finding, view), commands });
         }
     }

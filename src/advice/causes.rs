@@ -58,7 +58,7 @@ impl<'a> Causes<'a> {
             firing.push(FiringCheck {
                 check_result,
                 shards: findings.iter().map(|finding| shard_of(finding, view)).collect(),
-                guarded_shards: guarded.map(|finding| shard_of(finding, view)).collect(),
+                guarded_shards: guarded.flat_map(|finding| list_shards(finding, view)).collect(),
             });
         }
         firing.sort_by_key(|check| check.check_result.severity);
@@ -124,4 +124,10 @@ impl<'a> Causes<'a> {
 
 fn shard_of<'a>(finding: &'a Finding, view: &'a ClusterView) -> &'a str {
     finding.subject.shard_in(view).unwrap_or_default()
+}
+
+/// The shard of a finding and those of its nodes. Without shard ids, each side of a split brain counts as a shard.
+fn list_shards<'a>(finding: &'a Finding, view: &'a ClusterView) -> impl Iterator<Item = &'a str> {
+    let nodes = finding.subject.nodes.iter().filter_map(|label| view.member_by_label(label));
+    nodes.map(|node| &*node.shard).chain([shard_of(finding, view)])
 }

@@ -63,6 +63,7 @@ fn format_as_code(word: &str, finding: &Finding, view: &ClusterView) -> Option<S
     let mut values = find_values(word, finding, view);
     values.extend(find_servers(word, finding).iter().map(Target::to_string));
     values.extend(find_nodes(word, finding, view).iter().map(|member| member.label.to_string()));
+    values.dedup();
     for value in &mut values {
         *value = format!("`{}`", replace_control_characters(value).replace('`', "'"));
     }

@@ -15,6 +15,15 @@ pub(super) struct StepTemplate<'a> {
     pub(super) commands: Vec<&'a str>,
 }
 
+impl StepTemplate<'_> {
+    /// Whether it restores links of the cluster bus: by a command, or with `firewall` as the place where it is done.
+    pub(super) fn reconnects_nodes(&self) -> bool {
+        let mut commands = self.commands.iter();
+        self.host.is_some_and(|host| host.contains(": firewall"))
+            || commands.any(|line| line.contains("CLUSTER MEET") || line.contains("SET cluster-announce-"))
+    }
+}
+
 /// Returns the steps for a situation; those of the whole section *Fix* if the name is empty.
 pub(super) fn find_steps<'a>(runbook: &'a str, situation: &str) -> Vec<StepTemplate<'a>> {
     let mut steps: Vec<StepTemplate<'a>> = Vec::new();

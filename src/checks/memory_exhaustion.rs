@@ -70,7 +70,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         return Clear;
     }
     let eviction = if evictable <= 0.0 {
-        format!("It evicts nothing ({policy}) and refuses writes at 100 %")
+        format!("It evicts nothing ({policy}) and refuses writes when full")
     } else if buffers as f64 > keys_to_keep {
         format!(
             "{} are buffers: it evicts keys to make room, and refuses writes when none is left",
@@ -79,7 +79,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     } else {
         let share = evictable * 100.0;
         format!(
-            "It can evict only the {share:.2} % of its keys that have a TTL ({policy}) and refuses writes at 100 %"
+            "It can evict only the {share:.2} % of its keys that have a TTL ({policy}) and refuses writes when full"
         )
     };
     let client_buffers =

@@ -19,10 +19,13 @@ pub(super) static CHECK: Check = check! {
 fn evaluate(context: &Context<'_>) -> CheckState {
     let lost_links = context.find_lost_bus_links();
     let findings = context.view.members.iter().filter(|member| member.is_up()).filter_map(|member| {
-        let without_link = lost_links.get(&member.id).map_or(&[][..], Vec::as_slice);
+        // A peer that is cut off has no link to anybody, which is a finding about that peer.
+        let peers = lost_links.get(&member.id).into_iter().flatten().copied();
+        let without_link = peers.filter(|peer| !peer.is_failed).collect_vec();
         let is_cut_off = context.view.is_flagged(member) || !without_link.is_empty();
         let listens_on = context.find_unannounced_bus_port(member, is_cut_off);
-        (is_cut_off || listens_on.is_some()).then(|| build_finding(context, member, without_link, listens_on))
+        (is_cut_off || listens_on.is_some())
+            .then(|| build_finding(context, member, &without_link, listens_on))
     });
     context.clear_only_with_majority(findings)
 }

@@ -4,7 +4,7 @@ use maud::{Markup, html};
 
 use super::check_report::Verdict;
 use super::headline::Headline;
-use super::html::{render_badge, render_command, render_duration, truncate, verdict_class};
+use super::html::{render_badge, render_command, render_comment, render_duration, truncate, verdict_class};
 use super::impact::{find_own_impact, format_impact};
 use super::runbook_pages;
 use crate::advice::{self, Causes, RootCause, ShellCommand};
@@ -163,7 +163,7 @@ impl Section<'_> {
 fn render_shell_command(command: &ShellCommand) -> Markup {
     html! {
         @if !command.line.is_empty() { (render_command(&command.line)) }
-        @if !command.comment.is_empty() { p.caution.quiet { (truncate(&command.comment)) } }
+        (render_comment(&truncate(&command.comment)))
     }
 }
 

@@ -179,3 +179,10 @@ pub(super) fn truncate(text: &str) -> Cow<'_, str> {
 pub(super) fn format_count(n: usize, singular: &str) -> String {
     if n == 1 { format!("1 {singular}") } else { format!("{n} {singular}s") }
 }
+
+/// Renders the comment of a command, if it has one. A caution stands out.
+pub(super) fn render_comment(comment: &str) -> Markup {
+    html! {
+        @if !comment.is_empty() { p.caution.(if comment.starts_with("Caution:") { "bad" } else { "quiet" }) { (comment) } }
+    }
+}

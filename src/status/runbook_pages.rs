@@ -5,7 +5,7 @@ use maud::{Markup, PreEscaped, html};
 use pulldown_cmark::{CodeBlockKind, CowStr, Event, Options, Parser, Tag, TagEnd};
 
 use super::check_report::Verdict;
-use super::html::{Page, render_badge, render_command};
+use super::html::{Page, render_badge, render_command, render_comment};
 use crate::checks::{CHECKS, Check};
 
 /// Renders the page of a check's runbook.
@@ -85,7 +85,7 @@ fn render_console_block(block: &str) -> Markup {
             @match line.strip_prefix("$ ").map(|line| line.split_once(COMMENT_MARK).unwrap_or((line, ""))) {
                 Some((command, comment)) => {
                     (render_command(command))
-                    @if !comment.is_empty() { p.caution.quiet { (comment) } }
+                    (render_comment(comment))
                 }
                 None => pre { (line) },
             }

@@ -3,7 +3,7 @@
 use crate::common::captures;
 use crate::common::scenario::{self, Analyzer, CheckedPoll, analyze, analyze_second};
 use crate::common::simulated_cluster::{Cluster, Link, Server};
-use redis_cluster_exporter::advice::Causes;
+use redis_cluster_exporter::advice::{Causes, find_steps};
 use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
 
 fn healthy() -> Cluster {
@@ -118,6 +118,31 @@ fn nothing_recommends_to_start_a_node_that_may_have_the_last_copy() {
     let failed = checked.0.check_results.iter().find(|result| result.check.code == "node_failed").unwrap();
     let cause = causes.find(failed, checked.finding("node_failed")).unwrap();
     assert_eq!(cause.check.code, "data_lost");
+}
+
+#[test]
+fn no_finding_heals_a_split_brain_before_its_losing_side_is_saved() {
+    let partitioned = Cluster::healthy(5, 1).split(&["m1", "m2", "r2"]);
+    let split = partitioned.clone().claims("r1", 0..=3276);
+    for (cluster, is_warned) in [(partitioned, false), (split, true)] {
+        let checked = analyze(&cluster);
+        let result =
+            checked.0.check_results.iter().find(|result| result.check.code == "slots_uncovered").unwrap();
+        let finding = result.state.findings().iter().find(|it| it.situation == "owner_is_cut_off").unwrap();
+        let steps = find_steps(result, finding, &checked.0.view);
+        assert_eq!(steps[0].text.starts_with("Follow [split_brain]"), is_warned, "{steps:#?}");
+        assert!(steps[usize::from(is_warned)].text.starts_with("Open the cluster bus port"), "{steps:#?}");
+    }
+}
+
+#[test]
+fn lost_links_of_a_failed_node_are_no_findings_about_its_peers() {
+    let mut cluster = healthy().seen_by_all("m1", FailureFlag::Fail);
+    for peer in ["m2", "m3", "r1", "r2", "r3"] {
+        cluster = cluster.told("m1", peer, |row| row.link_up = false);
+    }
+    let checked = analyze_second(&cluster, &cluster);
+    assert_eq!(*checked.finding("node_suspected").subject.nodes[0], cluster.address("m1").to_string());
 }
 
 #[test]

@@ -144,7 +144,7 @@ fn memory_near_maxmemory_is_reported() {
     assert_eq!(
         finding.summary,
         "Memory 90 % full, more than 80 %: 10.0.0.2:6379 uses 900.0 MB of its maxmemory of 1.0 GB. It evicts nothing \
-         (noeviction) and refuses writes at 100 %."
+         (noeviction) and refuses writes when full."
     );
     assert_eq!(
         *evidence(finding, "used"),

@@ -14,6 +14,7 @@ use crate::common::golden::golden;
 use crate::common::real_servers::{Cluster, available, cli_program, server};
 use crate::common::recommended_commands::CHANGING;
 use redis_cluster_exporter::checks::{CHECKS, Check};
+use redis_cluster_exporter::model::finding::Severity;
 
 /// Commands that can interrupt clients, delete data or merge clusters. Each has a comment that says so.
 const DANGEROUS: [&str; 16] = [
@@ -114,6 +115,28 @@ fn dangerous_commands_have_a_caution_and_none_shows_a_password() {
         let is_dangerous = DANGEROUS.iter().any(|words| command.contains(words));
         assert!(!is_dangerous || command.contains("  # Caution: "), "{command}");
         assert!(!command.contains(" -a ") && !command.contains(" --pass "), "{command}");
+    }
+}
+
+/// Situations that are repaired in a configuration file, whose place only the reader knows.
+const IN_CONFIGURATION: [&str; 6] = [
+    "certificate_not_trusted",
+    "internal_addresses",
+    "missing_command",
+    "no_cluster_node",
+    "unusable_tls_file",
+    "wrong_scheme",
+];
+
+#[test]
+fn every_urgent_situation_has_a_command_or_leads_to_another_finding() {
+    for check in CHECKS.iter().filter(|check| check.severity != Severity::P3) {
+        let fix = check.runbook.split("\n## ").find_map(|section| section.strip_prefix("Fix")).unwrap();
+        for steps in fix.split("\n### ").filter(|part| part.contains("\n1. ")) {
+            let is_exempt =
+                IN_CONFIGURATION.contains(&steps.lines().next().unwrap()) || steps.contains(". Follow ");
+            assert!(is_exempt || steps.contains("\n   $ "), "{} {steps}", check.code);
+        }
     }
 }
 
