@@ -133,7 +133,7 @@ impl Section<'_> {
         }
     }
 
-    /// Renders the steps for a finding. They are folded if the finding before it is in the same situation.
+    /// Renders the steps for a finding. They are folded if a finding before it shows those of the same situation.
     fn render_steps(&self, check_result: &CheckResult, n: usize) -> Markup {
         let findings = check_result.state.findings();
         let finding = &findings[n];
@@ -149,7 +149,9 @@ impl Section<'_> {
                 }
             }
         };
-        let is_repeated = findings[..n].iter().any(|before| before.situation == finding.situation);
+        let mut with_steps =
+            findings[..n].iter().filter(|before| self.causes.find(check_result, before).is_none());
+        let is_repeated = with_steps.any(|before| before.situation == finding.situation);
         html! {
             @if is_repeated {
                 details.steps #{ "steps-" (check_result.check.code) "-" (n) } { summary { "Steps" } (list) }
