@@ -75,7 +75,6 @@ mod slots_uncovered;
 mod source;
 mod split_brain;
 mod too_few_primaries;
-mod usage;
 mod versions_mixed;
 mod view_incomplete;
 
@@ -86,7 +85,6 @@ pub use context::{Context, Redundancy};
 pub(crate) use context::{DOMAINS, MigrationMemory, Promotion, link_down_reason};
 pub use notes::notes;
 pub use source::Source;
-pub(crate) use usage::measure_usage;
 
 use crate::model::finding::{CheckState, Severity};
 use crate::model::time::MonotonicTime;

@@ -9,10 +9,12 @@
 //! | [`model`] | shared types |
 //! | [`commands`] | the commands sent to each node |
 //! | [`parse`] | parses the replies of a node into a snapshot |
+//! | `trackers` | what a single poll cannot show: topology changes, lost keys, replication lag, rates |
 //! | [`checks`] | finds problems |
-//! | [`history`] | keeps what checks need from earlier polls: topology changes, replication lag, rates |
-//! | [`poll_result`] | builds the result of a poll from all replies |
 //! | [`advice`] | what to do about a finding |
+//! | `alerts` | since when findings are open, which alerts are due, and their texts |
+//! | [`history`] | owns trackers and alerts from poll to poll |
+//! | [`poll_result`] | builds the result of a poll from all replies |
 //! | [`maintenance`] | which nodes may be stopped, in which order to restart them, which slots to move |
 //! | [`metrics`], [`status`] | output: metrics; status pages and JSON |
 //! | [`generated`] | generates alerts and reference documents |
@@ -25,6 +27,7 @@
 //! | [`mod@run`], [`cli`] | starts everything; command line |
 
 pub mod advice;
+mod alerts;
 pub mod capture;
 pub mod checks;
 pub mod cli;
@@ -50,3 +53,4 @@ pub mod schedule;
 pub mod status;
 pub mod system_clock;
 pub mod systemd;
+mod trackers;

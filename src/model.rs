@@ -16,6 +16,7 @@ pub mod finding;
 pub mod forecast;
 pub mod grouping;
 pub mod history_summary;
+pub(crate) mod hosts;
 pub mod hot_slots;
 pub mod impact;
 pub mod info;
@@ -26,7 +27,10 @@ pub mod node_snapshot;
 pub mod note;
 pub mod persistence;
 pub mod previous_poll;
+#[doc(hidden)]
+pub mod remembered;
 pub mod reply;
+pub(crate) mod replying_node;
 pub mod server_version;
 pub mod service;
 pub mod service_gaps;

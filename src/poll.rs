@@ -17,6 +17,7 @@ mod seeds;
 mod slot_statistics;
 
 use std::collections::BTreeSet;
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -139,10 +140,12 @@ impl Poller {
         let mut shutdown = std::pin::pin!(shutdown);
         loop {
             let started = Instant::now();
-            tokio::select! {
+            let snapshots = tokio::select! {
                 () = &mut shutdown => break,
-                result = self.poll_within_limit() => publish(result),
-            }
+                snapshots = self.query_within_limit() => snapshots,
+            };
+            // Never interrupted: the history is on another thread meanwhile.
+            publish(self.analyze(snapshots).await);
             self.context.counters.polls.inc();
             if started.elapsed() > interval {
                 self.context.counters.overruns.inc();
@@ -157,23 +160,28 @@ impl Poller {
         }
     }
 
-    async fn poll_within_limit(&mut self) -> PollResult {
+    async fn query_within_limit(&mut self) -> Snapshots {
         match self.context.first_poll_limit.take() {
-            Some(limit) => limit.run(Box::pin(self.poll())).await,
-            None => self.poll().await,
+            Some(limit) => limit.run(Box::pin(self.query_cluster())).await.1,
+            None => self.query_cluster().await.1,
         }
     }
 
     /// Polls once: queries the nodes, runs the checks and logs what has changed.
     pub async fn poll(&mut self) -> PollResult {
         let (_, snapshots) = self.query_cluster().await;
+        self.analyze(snapshots).await
+    }
+
+    /// Turns the snapshots into the result of the poll, and prepares the next poll.
+    async fn analyze(&mut self, snapshots: Snapshots) -> PollResult {
         let previous = self.history.last_view.clone();
         #[cfg(debug_assertions)]
         crate::fault_injection::panic_on_request(&self.settings.cluster, previous.is_some());
         self.hot_slot_reader.collect_results(&mut self.history.hot_slots);
         self.client_list_reader.collect_results(&mut self.history);
         self.endpoint_names.collect_results(&mut self.history.resolved_names);
-        let result = poll_result::analyze_snapshots(&self.settings, snapshots, &mut self.history);
+        let result = self.run_checks(snapshots).await;
 
         self.context.other_clusters.set_ids(&result.cluster, &result.view);
         self.hot_slot_reader.read_busy_nodes(&result, &mut self.schedule, &mut self.history.hot_slots);
@@ -188,6 +196,19 @@ impl Poller {
         result.view.query_errors.iter().for_each(|error| self.context.counters.count_error(error));
         change_log::log_changes(previous.as_deref(), &result);
         result
+    }
+
+    /// Updates the history, runs the checks and decides the alerts; in a large cluster on another thread. The history comes
+    /// back after a panic, too.
+    async fn run_checks(&mut self, snapshots: Snapshots) -> PollResult {
+        let (settings, mut history) = (Arc::clone(&self.settings), std::mem::take(&mut self.history));
+        let analysis = run_for_nodes(snapshots.nodes.len(), move || {
+            let analyze = || poll_result::analyze_snapshots(&settings, snapshots, &mut history);
+            (catch_unwind(AssertUnwindSafe(analyze)), history)
+        });
+        let (result, history) = analysis.await;
+        self.history = history;
+        result.unwrap_or_else(|panic| resume_unwind(panic))
     }
 
     /// Queries all nodes of the cluster. The returned replies are without those of single commands unless [`Self::with_replies`]

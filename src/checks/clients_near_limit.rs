@@ -5,6 +5,7 @@
 
 use super::context::setting_change::{SettingChange, with_changes};
 use crate::checks::prelude::*;
+use crate::model::replying_node::Connections;
 
 pub(super) static CHECK: Check = check! {
     code: "clients_near_limit",
@@ -32,49 +33,18 @@ fn build_rejection_finding(context: &Context<'_>, member: &Member) -> Option<Fin
     let summary =
         format!("All connections of {member} are in use: it rejects new clients, and this exporter.");
     let finding = Finding::new(Subject::node(member), summary).with_evidence("error", error.to_string());
-    let limit = context.replying_nodes().filter_map(maxclients).max().unwrap_or(DEFAULT_MAXCLIENTS);
+    let limit =
+        context.replying_nodes().filter_map(|node| node.maxclients()).max().unwrap_or(DEFAULT_MAXCLIENTS);
     Some(with_changes(finding, &[double_limit(member, limit)]).in_situation("full"))
-}
-
-/// The `maxclients` of a node.
-fn maxclients(node: Node<'_>) -> Option<u64> {
-    let limit = node.unsigned("maxclients").or_else(|| node.snapshot.unsigned_setting("maxclients"));
-    limit.filter(|limit| *limit > 0)
 }
 
 fn double_limit(node: &Member, limit: u64) -> SettingChange<'_> {
     SettingChange { node, setting: "maxclients", value: (limit * 2).to_string() }
 }
 
-/// The connections of a node.
-pub(super) struct Connections {
-    /// Those that count towards the limit.
-    pub(super) in_use: u64,
-    /// `maxclients` without the reserved ones.
-    pub(super) limit: u64,
-    maxclients: u64,
-    reserved: Option<u64>,
-    clients: u64,
-    replicas: u64,
-    bus: u64,
-}
-
-/// Counts the connections of a node; `None` if it does not report them.
-pub(super) fn count_connections(node: Node<'_>) -> Option<Connections> {
-    let (clients, maxclients) = (node.unsigned("connected_clients")?, maxclients(node)?);
-    let reserved = node.snapshot.unsigned_setting("maxclients-reserved").filter(|reserved| *reserved > 0);
-    let with_priority = reserved.and_then(|_| node.unsigned("connected_priority_clients"));
-    let clients = clients.saturating_sub(with_priority.unwrap_or(0));
-    let limit = maxclients.saturating_sub(reserved.unwrap_or(0)).max(1);
-    let replicas = node.amount("connected_slaves");
-    let bus = node.amount("cluster_connections");
-    let in_use = clients.saturating_add(replicas).saturating_add(bus);
-    Some(Connections { in_use, limit, maxclients, reserved, clients, replicas, bus })
-}
-
 fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     let Some(Connections { in_use, limit, maxclients, reserved, clients, replicas, bus }) =
-        count_connections(node)
+        node.count_connections()
     else {
         return Unknown(format!("{node} does not report its connections"));
     };

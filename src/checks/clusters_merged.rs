@@ -45,7 +45,7 @@ fn compare_clusters(context: &Context<'_>, cluster: &Arc<str>, there: &BTreeSet<
         .with_list("in_both", shared)
         .with_list("only_here", only_here)
         .with_list("only_there", only_there);
-    let Some(before) = context.history.separate_clusters.get(cluster) else {
+    let Seen { value: before, .. } = context.separate_cluster(cluster) else {
         return Some(finding.in_situation("same_nodes_since_the_start"));
     };
     let foreign: BTreeSet<NodeId> = context.view.ids().filter(|id| before.contains(id)).collect();

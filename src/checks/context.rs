@@ -5,7 +5,6 @@ mod failover_progress;
 mod flagged_by;
 mod former_owner;
 mod full_memory;
-mod hosts;
 mod impact;
 mod last_reply;
 mod long_migrations;
@@ -17,6 +16,7 @@ mod redundancy;
 mod refused_commands;
 mod refused_pings;
 mod refusing_primaries;
+mod remembered;
 mod replication_buffers;
 pub(super) mod setting_change;
 mod wrong_address;
@@ -30,13 +30,12 @@ use crate::commands::CommandId;
 use crate::model::check_limits::{Expect, Limits};
 use crate::model::errors::{CommandError, QueryError};
 use crate::model::history_summary::{Counter, HistorySummary, ReplicationLag};
-use crate::model::info::Number;
+use crate::model::hosts::Hosts;
 use crate::model::node_snapshot::ConnectedReplica;
 use crate::model::previous_poll::PreviousPoll;
 use crate::model::service::SELF_HOSTED;
 use crate::model::time::MonotonicTime;
 
-pub(super) use hosts::Host;
 pub(super) use long_migrations::LongMigrations;
 pub(crate) use migration_memory::MigrationMemory;
 pub(in crate::checks) use promotion::{Candidates, describe_incompatible_versions};
@@ -68,58 +67,7 @@ pub struct Context<'a> {
     /// `cluster-node-timeout`, in seconds.
     node_timeout: f64,
     /// The replying nodes by host; computed on first use.
-    hosts: OnceCell<Vec<Host<'a>>>,
-}
-
-/// A node that replied, with its snapshot.
-#[derive(Clone, Copy)]
-pub(crate) struct Node<'a> {
-    /// Index in the members of the view.
-    pub index: usize,
-    /// Its entry in the view.
-    pub member: &'a Member,
-    /// Its replies, parsed.
-    pub snapshot: &'a NodeSnapshot,
-}
-
-impl Node<'_> {
-    /// A field of INFO as an unsigned number.
-    pub(super) fn unsigned(&self, field: &str) -> Option<u64> {
-        self.snapshot.unsigned(field)
-    }
-
-    /// A field of INFO that counts as 0 on servers that do not have it.
-    pub(super) fn amount(&self, field: &str) -> u64 {
-        self.unsigned(field).unwrap_or_default()
-    }
-
-    /// A field of INFO as a number.
-    pub(super) fn number(&self, field: &str) -> Option<f64> {
-        self.snapshot.info.as_ref().ok()?.number(field).map(Number::as_f64)
-    }
-
-    /// A field of INFO as text.
-    pub(super) fn text(&self, field: &str) -> Option<&str> {
-        self.snapshot.text(field)
-    }
-
-    /// Name and version of the server: `valkey 9.1.2`.
-    pub(super) fn version(&self) -> Option<String> {
-        let valkey = self.text("valkey_version").map(|version| format!("valkey {version}"));
-        valkey.or_else(|| Some(format!("redis {}", self.text("redis_version")?)))
-    }
-
-    /// A setting.
-    pub(super) fn setting(&self, name: &str) -> Option<&str> {
-        self.snapshot.setting(name)
-    }
-}
-
-/// Writes its label.
-impl std::fmt::Display for Node<'_> {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        self.member.fmt(f)
-    }
+    hosts: OnceCell<Hosts<'a>>,
 }
 
 /// Counts the voting primaries with a node table in this poll, and all. If no primary owns slots, all primaries count as
@@ -230,11 +178,13 @@ impl<'a> Context<'a> {
     }
 
     /// The nodes that replied to INFO.
-    pub(super) fn replying_nodes(&self) -> impl Iterator<Item = Node<'a>> {
-        let members = self.view.members.iter().enumerate();
-        members.filter_map(|(index, member)| {
-            Some(Node { index, member, snapshot: member.snapshot_with_info()? })
-        })
+    pub(super) fn replying_nodes(&self) -> impl Iterator<Item = Node<'a>> + use<'a> {
+        self.view.replying_nodes()
+    }
+
+    /// The replying nodes by the address that they announce.
+    pub(super) fn hosts(&self) -> &Hosts<'a> {
+        self.hosts.get_or_init(|| Hosts::new(self.view, self.limits))
     }
 
     /// The primaries that replied to INFO.
@@ -345,7 +295,7 @@ impl<'a> Context<'a> {
         let members = &self.view.members;
         !members.is_empty()
             && self.view.coverage.unassigned == SlotSet::all()
-            && !self.history.had_slots
+            && self.last_owners() == NeverSeen
             && members.iter().all(|member| member.keys() == Some(0))
     }
 
@@ -353,8 +303,7 @@ impl<'a> Context<'a> {
     pub(super) fn is_being_created(&self) -> bool {
         const CREATION_SECONDS: f64 = 30.0;
         let view = self.view;
-        let is_new =
-            self.history.unformed_at.is_some_and(|at| view.polled_at.seconds_since(at) < CREATION_SECONDS);
+        let is_new = matches!(self.last_unformed(), Seen { age, .. } if age < CREATION_SECONDS);
         let mut rows = view.node_tables.iter().flat_map(|reported| &reported.table.rows);
         !view.coverage.unassigned.is_empty()
             && view.members.iter().all(|member| member.keys() == Some(0))
@@ -363,6 +312,6 @@ impl<'a> Context<'a> {
 
     /// Whether the cluster has dissolved: its nodes reply, but none knows another or owns slots any more.
     pub(super) fn has_dissolved(&self) -> bool {
-        self.view.has_only_single_nodes() && self.history.had_slots
+        self.view.has_only_single_nodes() && self.last_owners() != NeverSeen
     }
 }

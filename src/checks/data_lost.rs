@@ -4,7 +4,7 @@
 //! Or slots went to other shards without their keys: by a script, `--cluster fix`, or a merge with another cluster. The old
 //! owner deletes the keys as soon as it learns that.
 //!
-//! It is reported until half of the keys are back, for a day at most. The condition is in the module `history::data_loss`: a
+//! It is reported until half of the keys are back, for a day at most. The condition is in the module `trackers::data_loss`: a
 //! client that deletes keys, slots that moved with their keys and a cache that refills are no loss.
 
 use super::context::link_down_reason;
@@ -147,7 +147,7 @@ fn describe_copies(copies: &[&Member]) -> EvidenceValue {
 /// Replicas that have copied the loss, with the keys that they had.
 fn describe_emptied(context: &Context<'_>, owner: &Member, lost: &DataLoss) -> EvidenceValue {
     EvidenceValue::map(context.view.followers(owner.id).filter_map(|replica| {
-        let loss = context.history.key_histories.get(&replica.id)?.loss?;
+        let Seen { value: loss, .. } = context.last_key_loss(replica.id) else { return None };
         (Some(loss.seen_at) > lost.held_until).then(|| (replica, loss.describe(context.view.polled_at)))
     }))
 }

@@ -13,12 +13,12 @@ pub(super) static CHECK: Check = check! {
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {
-    let (past, now) = (context.history, context.view.polled_at);
+    let (failovers, now) = (&context.history.failovers, context.view.polled_at);
     if context.is_first_poll() {
         return Unknown("the first poll shows no change".to_owned());
     }
     let window = context.limits.failover_recent_seconds;
-    let recent = past.failovers.iter().filter(|failover| now.seconds_since(failover.seen_at) <= window);
+    let recent = failovers.iter().filter(|failover| now.seconds_since(failover.seen_at) <= window);
     let by_shard = group_by(recent, |failover| &failover.shard);
     CheckState::from_findings(by_shard.values().filter_map(|all| build_finding(context, all)))
 }

@@ -76,7 +76,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
 }
 
 fn is_machine(context: &Context<'_>, members: &[&Member]) -> bool {
-    members.iter().find_map(|member| context.host(member)).is_some_and(|host| host.is_machine)
+    members.iter().find_map(|member| context.hosts().host(member)).is_some_and(|host| host.is_machine)
 }
 
 /// Whether a node owns slots and has live replicas, and all of them are among these members.

@@ -23,12 +23,12 @@ pub(super) fn note_unresolved(context: &Context<'_>) -> Option<Note> {
 }
 
 fn find_unresolved(context: &Context<'_>, has_worked: bool) -> Option<Finding> {
-    let history = context.history;
-    history.resolved_names.values().find(|resolves| !**resolves)?;
+    let resolved_names = &context.history.resolved_names;
+    resolved_names.values().find(|resolves| !**resolves)?;
     let mut endpoints = context.view.named_endpoints();
     endpoints.retain(|(owner, name)| {
-        history.resolved_names.get(*name) == Some(&false)
-            && history.followed_directions.contains(&owner.id) == has_worked
+        resolved_names.get(*name) == Some(&false)
+            && matches!(context.followed_directions(owner.id), Seen { .. }) == has_worked
     });
     let (_, name) = endpoints.first()?;
     let slots = SlotSet::union_of(endpoints.iter().map(|(owner, _)| &owner.slots));

@@ -12,8 +12,9 @@
 //! In a container INFO reports the memory of the machine, so `host_memory_bytes` must be set to the limit of the pod;
 //! `config_risky` reports nodes whose limit is not known.
 
-use super::context::Host;
 use crate::checks::prelude::*;
+use crate::model::hosts::Host;
+use crate::model::replying_node::CLIENT_BUFFERS;
 
 pub(super) static CHECK: Check = check! {
     code: "memory_exhaustion",
@@ -31,16 +32,12 @@ const MAX_BOUNDED_SHARE: f64 = 0.95;
 
 /// Memory that changed while a child process saves: both need a copy of it.
 const COPIED_BY_CHILD: &str = "current_cow_size";
-const CLIENT_BUFFERS: &str = "mem_clients_normal";
-/// Memory that counts towards `maxmemory` and that eviction cannot free.
-const BUFFERS: [&str; 4] =
-    [CLIENT_BUFFERS, "mem_replication_backlog", "mem_cluster_links", "used_memory_scripts"];
 /// Share of `maxmemory` above which the buffers of clients are a cause of full memory.
 const LARGE_CLIENT_BUFFERS: f64 = 0.2;
 
 fn evaluate(context: &Context<'_>) -> CheckState {
     let primaries = context.replying_nodes().filter(has_limit).map(|node| evaluate_node(context, node));
-    let hosts = context.hosts().iter().flat_map(|host| {
+    let hosts = context.hosts().all.iter().flat_map(|host| {
         // Nodes with a limit are evaluated by it: enough memory of the machine does not make them clear.
         let have_limits = host.nodes.iter().all(has_limit);
         let results = evaluate_host(context, host).into_iter();
@@ -63,8 +60,8 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     else {
         return Unknown(format!("{node} does not report its memory"));
     };
-    let evictable = evictable_share(node, policy);
-    let (buffers, keys_to_keep) = measure_kept_memory(node, used, evictable);
+    let evictable = node.evictable_share(policy);
+    let (buffers, keys_to_keep) = node.measure_kept_memory(used, evictable);
     let (share, allowed) = (used as f64 / limit as f64, context.limits.memory_used_ratio);
     if (buffers as f64 + keys_to_keep) / limit as f64 <= allowed {
         return Clear;
@@ -126,7 +123,7 @@ fn evaluate_machine(context: &Context<'_>, host: &Host<'_>, nodes: &[Node<'_>]) 
     let resident = nodes.iter().filter_map(|node| Some((*node, node.unsigned("used_memory_rss")?)));
     let used =
         resident.map(|(node, rss)| (node, rss.saturating_add(node.amount(COPIED_BY_CHILD)))).collect_vec();
-    let Some(memory) = context.memory_size(nodes).filter(|_| !used.is_empty()) else {
+    let Some(memory) = context.hosts().memory_size(nodes).filter(|_| !used.is_empty()) else {
         return Unknown(format!("the memory size of {} is not known", host.name));
     };
     let rss = used.iter().map(|(_, rss)| *rss).fold(0, u64::saturating_add);
@@ -162,25 +159,4 @@ fn evaluate_machine(context: &Context<'_>, host: &Host<'_>, nodes: &[Node<'_>]) 
 /// Bytes that a node can still use before its `maxmemory` stops it; `None` if it has no limit.
 fn possible_growth(node: Node<'_>) -> Option<u64> {
     Some(node.maxmemory()?.saturating_sub(node.counted_memory()?))
-}
-
-/// Bytes of buffers and scripts.
-pub(super) fn sum_buffers(node: Node<'_>) -> u64 {
-    BUFFERS.iter().filter_map(|field| node.unsigned(field)).fold(0, u64::saturating_add)
-}
-
-/// The bytes of `used` that eviction cannot free: buffers, and keys.
-pub(super) fn measure_kept_memory(node: Node<'_>, used: u64, evictable: f64) -> (u64, f64) {
-    let buffers = sum_buffers(node).min(used);
-    (buffers, (used - buffers) as f64 * (1.0 - evictable))
-}
-
-/// Share of its keys that a node can evict. That is also about their share of the memory.
-pub(super) fn evictable_share(node: Node<'_>, policy: &str) -> f64 {
-    let (keys, with_ttl) = node.snapshot.count_keys().unwrap_or_default();
-    match policy {
-        "noeviction" => 0.0,
-        volatile if volatile.starts_with("volatile-") => with_ttl as f64 / keys.max(1) as f64,
-        _ => 1.0,
-    }
 }

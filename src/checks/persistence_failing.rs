@@ -32,8 +32,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         return Unknown(format!("{node} does not report the status of its last save"));
     }
     let aof = node.text("aof_enabled") == Some("1");
-    let failed_at = context.history.failed_saves.get(&node.member.id).and_then(Option::as_ref);
-    let is_recent = failed_at.is_some_and(|at| context.view.polled_at.seconds_since(*at) < MANUAL_SAVE_AGE);
+    let is_recent = matches!(context.failed_save(node.member.id), Seen { age, .. } if age < MANUAL_SAVE_AGE);
     let saves_rdb = node.setting("save") != Some("") || is_recent;
     let relevant = STATUS.iter().filter(|(_, _, of_aof)| if *of_aof { aof } else { saves_rdb });
     let failed = relevant.filter(|(_, field, _)| node.text(field).is_some_and(|status| status == "err"));

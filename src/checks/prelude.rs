@@ -5,7 +5,6 @@ use std::time::Duration;
 
 pub(super) use itertools::Itertools;
 
-pub(super) use super::context::Node;
 pub(super) use super::{Check, Context, RequiredReplies, Source, check};
 pub(super) use crate::model::cluster_nodes::{FailureFlag, NodeId, NodeRow, Role};
 pub(super) use crate::model::cluster_view::{ClusterView, Member};
@@ -14,6 +13,8 @@ pub(super) use crate::model::finding::EvidenceValue::{self, Bytes, Count, PerSec
 pub(super) use crate::model::finding::{Finding, Severity, Subject, format_bytes, format_seconds};
 pub(super) use crate::model::grouping::group_by;
 pub(super) use crate::model::node_snapshot::NodeSnapshot;
+pub(super) use crate::model::remembered::Remembered::{self, NeverSeen, Seen};
+pub(super) use crate::model::replying_node::Node;
 pub(super) use crate::model::shell_quote::quote_for_shell;
 pub(super) use crate::model::slots::SlotSet;
 

@@ -82,7 +82,8 @@ fn build_finding(context: &Context<'_>, reachable: &[NodeId], voters: usize, quo
     // One that saved nothing comes back empty, and its replicas copy that: a replica with the keys has to take over.
     let (mut to_start, mut to_promote) = (Vec::new(), Vec::new());
     for primary in down {
-        let saves_nothing = context.history.persistence.get(&primary.id) == Some(&Persistence::Nothing);
+        let saves_nothing =
+            matches!(context.last_persistence(primary.id), Seen { value: Persistence::Nothing, .. });
         let replicas = context.failover_candidates(primary).filter(|replica| replica.keys() > Some(0));
         match replicas.max_by_key(|replica| replica.keys()).filter(|_| saves_nothing) {
             Some(replica) => to_promote.push(replica),

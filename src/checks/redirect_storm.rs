@@ -24,8 +24,10 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     let slots_are_open = !context.history.migrations.is_empty();
     let redirects = if slots_are_open { moved } else { moved + ask };
     let limit = context.limits.redirects_per_second;
-    let unchanged =
-        context.history.topology_changed_at.map(|changed| context.view.polled_at.seconds_since(changed));
+    let unchanged = match context.last_topology_change() {
+        Seen { age, .. } => Some(age),
+        NeverSeen => None,
+    };
     let has_just_changed = unchanged.is_some_and(|unchanged| unchanged < CHECK.hold.as_secs_f64());
     if redirects <= limit || has_just_changed {
         return Clear;

@@ -1,4 +1,4 @@
-//! The same slots have been without service three times in ten minutes: see `history::service_gaps`. Only gaps count that
+//! The same slots have been without service three times in ten minutes: see `trackers::service_gaps`. Only gaps count that
 //! were too short for `slots_uncovered` to page.
 
 use std::time::Duration;

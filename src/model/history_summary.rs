@@ -14,6 +14,7 @@ use super::hot_slots::HotSlot;
 use super::key_loss::{DataLoss, KeyHistory, MovedLoss};
 use super::migration::{MigrationStatus, OpenMigration};
 use super::persistence::Persistence;
+use super::remembered::FactTimes;
 use super::service_gaps::ServiceRecord;
 use super::slot_transfer::{Reshard, SlotTransfer, TransferTotals};
 use super::slots::SlotSet;
@@ -99,6 +100,8 @@ pub struct HistorySummary {
     pub hot_slots: BTreeMap<Target, Vec<HotSlot>>,
     /// Commands per second of each owner of slots when the cluster was last healthy; empty if that was not observed.
     pub healthy_rates: Arc<[OwnerRate]>,
+    #[doc(hidden)]
+    pub times: FactTimes,
 }
 
 impl HistorySummary {

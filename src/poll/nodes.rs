@@ -24,7 +24,7 @@ use crate::schedule::Schedule;
 /// Nodes that are queried for large replies at the same time, and replies that are parsed together.
 const LARGE_REPLIES_AT_ONCE: usize = 8;
 
-/// The replies of more nodes than this are parsed and joined on another thread; up to here that takes a millisecond or two.
+/// The replies of more nodes than this are parsed, joined and checked on another thread; up to here that takes a millisecond or two.
 const MAX_NODES_INLINE: usize = 50;
 
 /// The replies of some nodes and the snapshots parsed from them, in the same order.

@@ -5,12 +5,14 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 /// Layers of modules. A module may use only those of the lines above its own.
-const LAYERS: [&[&str]; 18] = [
+const LAYERS: [&[&str]; 20] = [
     &["model"],
     &["commands"],
     &["parse"],
+    &["trackers"],
     &["checks"],
     &["advice"],
+    &["alerts"],
     &["history"],
     &["poll_result"],
     &["maintenance"],
@@ -30,7 +32,7 @@ const LAYERS: [&[&str]; 18] = [
 const LAST_LAYER: usize = LAYERS.len() - 1;
 
 /// Index of the last layer without I/O.
-const LAST_PURE_LAYER: usize = 9;
+const LAST_PURE_LAYER: usize = 11;
 
 /// Names that pure modules must not use. Types that only hold a value, such as `Duration` and `IpAddr`, are allowed.
 const IMPURE: [&str; 14] = [
@@ -245,4 +247,44 @@ fn circle_through_three_files_is_found() {
     let files = files.map(|(path, source)| (PathBuf::from(path), source.to_owned()));
     assert_eq!(circular_imports("model", &files).len(), 3);
     assert_eq!(circular_imports("model", &files[..2]), BTreeSet::new());
+}
+
+/// Fields of the history that checks may read directly.
+const DIRECT_FIELDS: [&str; 21] = [
+    // Measured up to the current poll.
+    "clock_offsets",
+    "counter_rates",
+    "forecasts",
+    "hot_slots",
+    "migration_statuses",
+    "replication_lags",
+    "resolved_names",
+    "slot_conflicts",
+    "write_rates",
+    // Events and states that contain their times.
+    "data_losses",
+    "failover_traffic",
+    "failovers",
+    "full_syncs",
+    "migrations",
+    "moved_losses",
+    "orphaned_keys",
+    "reshards",
+    "returned_at",
+    "service",
+    "state_failures",
+    // Without it, a failed node is reported.
+    "removed",
+];
+
+#[test]
+fn checks_read_remembered_facts_only_with_their_age_or_as_never_seen() {
+    let mut read = BTreeSet::new();
+    for path in sources(Path::new("src")) {
+        if module_of(&path) == "checks" && !path.ends_with("context/remembered.rs") {
+            let code: String = statements(&fs::read_to_string(&path).unwrap()).into_iter().map(|(_, line)| line).collect();
+            read.extend(code.split(".history").skip(1).map(|rest| first_name(&rest[1..])));
+        }
+    }
+    assert_eq!(read, DIRECT_FIELDS.map(str::to_owned).into());
 }

@@ -75,8 +75,8 @@ const SAFE_NODE_TIMEOUTS: std::ops::RangeInclusive<u64> = 2_000..=60_000;
 
 fn find_maxmemory_risk<'a>(context: &Context<'a>, node: Node<'a>) -> Option<Risk<'a>> {
     let has_limit = node.snapshot.unsigned_setting("maxmemory")? > 0;
-    let (used, total) = context.host_memory(node.member)?;
-    let allowed = context.maxmemory_on_host(node.member);
+    let (used, total) = context.hosts().host_memory(node.member)?;
+    let allowed = context.hosts().maxmemory_on_host(node.member);
     if has_limit && allowed.is_none_or(|allowed| allowed <= total) {
         return None;
     }

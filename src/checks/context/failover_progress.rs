@@ -10,11 +10,12 @@ impl Context<'_> {
 
     /// Seconds since a primary failed: the longest time that the exporter or a peer has observed.
     pub(in crate::checks) fn seconds_since_failure(&self, primary: &Member) -> Option<f64> {
-        let since = self.history.failed_since.get(&primary.id);
-        let observed = since.map(|since| self.view.polled_at.seconds_since(*since));
         let since_pong =
             self.seconds_since_last_pong(primary.id, |row| row.failure_flag == FailureFlag::Fail);
-        observed.into_iter().chain(since_pong).reduce(f64::max)
+        match self.first_failure(primary.id) {
+            Seen { age, .. } => Some(since_pong.map_or(age, |since| since.max(age))),
+            NeverSeen => since_pong,
+        }
     }
 
     /// Whether a failover may be under way: the owner of uncovered slots failed less than the timeout ago.

@@ -12,34 +12,13 @@ const MAX_BACKLOG_SHARE: f64 = 0.05;
 /// `repl-backlog-size` of servers that do not set it, in bytes; from Valkey 8 on it is more.
 const DEFAULT_BACKLOG: u64 = 1 << 20;
 
-impl Node<'_> {
-    /// The `maxmemory` of the node, in bytes; `None` if it has no limit.
-    pub(in crate::checks) fn maxmemory(&self) -> Option<u64> {
-        self.unsigned("maxmemory").filter(|limit| *limit > 0)
-    }
-
-    /// The memory that the server compares with `maxmemory`, in bytes.
-    pub(in crate::checks) fn counted_memory(&self) -> Option<u64> {
-        let not_counted = self.amount("mem_not_counted_for_evict");
-        Some(self.unsigned("used_memory")?.saturating_sub(not_counted))
-    }
-
-    /// Memory of the engines that run scripts, in bytes: all of it, and the part that `used_memory` does not contain. That part
-    /// is outside of what the server allocated itself. It is everything on Valkey and before Redis 7.4, else nothing.
-    pub(in crate::checks) fn script_engine_memory(&self) -> (u64, u64) {
-        let engines = self.unsigned("used_memory_vm_total").unwrap_or_else(|| self.amount("used_memory_lua"));
-        let unknown = self.amount("allocator_allocated").saturating_sub(self.amount("used_memory"));
-        let outside = unknown.saturating_add(self.amount("rss_overhead_bytes"));
-        (engines, engines.min(outside))
-    }
-}
-
 impl<'a> Context<'a> {
     /// Bytes by which a node may grow until the memory of its host is as full as allowed, if the other nodes there grow by as
     /// much. `None` if that memory is not known.
     pub(in crate::checks) fn free_memory(&self, member: &Member) -> Option<u64> {
-        let (used, size) = self.host_memory(member)?;
-        let nodes = self.host(member).filter(|host| host.is_machine).map_or(1, |host| host.nodes.len());
+        let (used, size) = self.hosts().host_memory(member)?;
+        let nodes =
+            self.hosts().host(member).filter(|host| host.is_machine).map_or(1, |host| host.nodes.len());
         let allowed = (size as f64 * self.limits.memory_used_ratio) as u64;
         Some(allowed.saturating_sub(used) / nodes.max(1) as u64)
     }

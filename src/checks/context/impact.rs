@@ -8,6 +8,9 @@ use crate::model::slots::SLOT_COUNT;
 /// of them.
 const MIN_COMMANDS_PER_SECOND: f64 = 10.0;
 
+/// Seconds after which the commands before a fault no longer show what clients want.
+const MAX_RATE_AGE: f64 = 86_400.0;
+
 impl Context<'_> {
     /// The impact of a fault that affects these slots. The share of commands is known if they are all slots of the nodes that
     /// owned them before the fault: how many of a node's commands concern a part of its slots was not measured.
@@ -20,7 +23,10 @@ impl Context<'_> {
         if slots.is_empty() {
             return Some(CommandShare { ratio: 0.0, per_second: 0.0 });
         }
-        let rates = &self.history.healthy_rates;
+        let rates = match self.healthy_rates() {
+            Seen { value, age } if age < MAX_RATE_AGE => value,
+            Seen { .. } | NeverSeen => return None,
+        };
         let all: f64 = rates.iter().map(|owner| owner.commands_per_second).sum();
         let affected = rates.iter().filter(|owner| !owner.slots.is_disjoint(slots));
         let is_measured = affected.clone().all(|owner| owner.slots.difference(slots).is_empty());

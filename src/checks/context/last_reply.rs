@@ -5,6 +5,9 @@ use crate::checks::prelude::*;
 /// Time that a server takes from its start until it has read `nodes.conf`, at most: it counts its uptime in whole seconds.
 const START_SECONDS: f64 = 2.0;
 
+/// Time for which a node may have run unobserved before its failure, in seconds, for its last reply to count.
+const MAX_UNSEEN_SECONDS: f64 = 60.0;
+
 impl Context<'_> {
     /// Whether a node was removed from the cluster, and only a minority still lists it: CLUSTER FORGET did not reach all
     /// nodes. It does not reply, owns no slots, and everybody who lists it flags it. It never becomes FAIL, because that
@@ -39,10 +42,19 @@ impl Context<'_> {
         ages.reduce(f64::min)
     }
 
+    /// Whether a fact of this age about a node that is down shows how the node was when it failed. It does not if the node ran
+    /// on for long afterwards, or may have, because the exporter was away.
+    pub(in crate::checks) fn was_seen_until_failure(&self, member: &Member, age: f64) -> bool {
+        let silent = self.seconds_since_last_pong(member.id, |_| true).unwrap_or(self.observed_seconds());
+        age - silent <= MAX_UNSEEN_SECONDS + 2.0 * self.interval.as_secs_f64()
+    }
+
     /// Seconds since a node that does not reply now last replied to this exporter or to a peer; `None` if neither is known.
     pub(in crate::checks) fn seconds_since_last_reply(&self, id: NodeId) -> Option<f64> {
-        let last_keys = self.history.key_histories.get(&id);
-        let to_exporter = last_keys.map(|keys| self.view.polled_at.seconds_since(keys.replied_at));
-        to_exporter.into_iter().chain(self.seconds_since_last_pong(id, |_| true)).reduce(f64::min)
+        let to_peers = self.seconds_since_last_pong(id, |_| true);
+        match self.last_keys(id) {
+            Seen { age, .. } => Some(to_peers.map_or(age, |since| since.min(age))),
+            NeverSeen => to_peers,
+        }
     }
 }

@@ -87,7 +87,7 @@ impl<'a> Context<'a> {
         if domain == "zone" {
             return member.availability_zone();
         }
-        let host = self.host(member).filter(|host| host.is_machine || host.nodes.len() == 1)?;
+        let host = self.hosts().host(member).filter(|host| host.is_machine || host.nodes.len() == 1)?;
         self.view.facts.addresses_are_hosts.then_some(host.name)
     }
 }

@@ -9,45 +9,6 @@ const OUTPUT_BUFFER: &str = "client-output-buffer-limit";
 /// Sizes that the exporter recommends are multiples of this.
 const MIB: u64 = 1 << 20;
 
-/// Limits of the output buffer of a replica, in bytes; `None` without a limit.
-pub(in crate::checks) struct ReplicaBufferLimits {
-    /// The primary closes the connection at once.
-    pub(in crate::checks) hard: Option<u64>,
-    /// It closes the connection if the buffer stays above this for some time.
-    pub(in crate::checks) soft: Option<u64>,
-    /// That time, in seconds.
-    pub(in crate::checks) soft_seconds: f64,
-}
-
-impl Node<'_> {
-    /// The limits of `client-output-buffer-limit` for replicas, as the server applies them. `None` if they are not known.
-    ///
-    /// Redis 6.2 closes the connection at a limit below the size of the backlog. Since 7.0 replicas share the memory of the
-    /// backlog, and its size counts instead of a smaller hard limit; since Valkey 9.1 also instead of a smaller soft limit.
-    pub(in crate::checks) fn replica_buffer_limits(&self) -> Option<ReplicaBufferLimits> {
-        let fields: Vec<&str> = self.setting(OUTPUT_BUFFER)?.split_whitespace().collect();
-        let class = fields.chunks(4).find(|class| matches!(class.first(), Some(&"slave" | &"replica")))?;
-        // INFO fields that came with these versions.
-        Some(ReplicaBufferLimits {
-            hard: self.effective_limit(class.get(1), "mem_total_replication_buffers"),
-            soft: self.effective_limit(class.get(2), "mem_replicas_repl_buffer"),
-            soft_seconds: class.get(3).and_then(|seconds| seconds.parse::<u32>().ok()).map_or(0.0, f64::from),
-        })
-    }
-
-    /// A configured limit, raised to the size of the backlog on servers that have this field of INFO.
-    fn effective_limit(&self, configured: Option<&&str>, field: &str) -> Option<u64> {
-        let limit = configured?.parse::<u64>().ok().filter(|limit| *limit > 0)?;
-        Some(self.unsigned(field).map_or(limit, |_| limit.max(self.amount("repl_backlog_size"))))
-    }
-
-    /// Bytes that a replica may be behind until the primary closes its connection: the smaller of both limits.
-    pub(in crate::checks) fn replica_buffer_limit(&self) -> Option<u64> {
-        let limits = self.replica_buffer_limits()?;
-        limits.hard.into_iter().chain(limits.soft).min()
-    }
-}
-
 impl<'a> Context<'a> {
     /// Bytes written to the shard of a primary within `backlog_write_seconds`; `None` for replicas.
     pub(in crate::checks) fn bytes_written(&self, node: Node<'_>) -> Option<u64> {

@@ -50,7 +50,10 @@ pub(super) fn build_finding(context: &Context<'_>, owner: &Member, slots: &SlotS
         .collect();
     let best = replicas.iter().filter(|replica| replica.has_the_keys()).max_by_key(|replica| replica.keys);
     let copied: Vec<&Replica<'_>> = replicas.iter().filter(|replica| replica.has_copied_keys()).collect();
-    let held = context.history.key_histories.get(&owner.id).map(|history| history.keys);
+    let held = match context.last_keys(owner.id) {
+        Seen { value, age } if value > 0 || context.was_seen_until_failure(owner, age) => Some(value),
+        Seen { .. } | NeverSeen => None,
+    };
     let advice = match (best.or(copied.first().copied()), &replicas[..]) {
         (Some(copy), _) if copy.link_up => format!(
             "replica {} has {} keys, copied from the node at the old address. If these are the keys of the primary, it has \
@@ -106,10 +109,11 @@ pub(super) fn build_finding(context: &Context<'_>, owner: &Member, slots: &SlotS
 }
 
 fn read_replica<'a>(context: &Context<'_>, owner: &Member, member: &'a Member) -> Option<Replica<'a>> {
-    let histories = &context.history.key_histories;
-    let owner_replied_at = histories.get(&owner.id).map(|history| history.replied_at);
-    let loss = histories.get(&member.id).and_then(|history| history.loss);
-    let loss = loss.filter(|loss| Some(loss.seen_at) > owner_replied_at);
+    let loss = match (context.last_key_loss(member.id), context.last_keys(owner.id)) {
+        (Seen { age: since_loss, .. }, Seen { age: since_reply, .. }) if since_loss >= since_reply => None,
+        (Seen { value, .. }, _) => Some(value),
+        (NeverSeen, _) => None,
+    };
     Some(Replica { member, keys: member.keys()?, link_up: member.is_link_up(), loss })
 }
 

@@ -31,7 +31,10 @@ pub(super) fn add_remedy(
     if reason == "owner_unresponsive" {
         return finding.in_situation("owner_does_not_reply");
     }
-    let persistence = context.history.persistence.get(&owner.id);
+    let persistence = match context.last_persistence(owner.id) {
+        Seen { value, .. } => Some(value),
+        NeverSeen => None,
+    };
     if !replicas.with_keys.is_empty() {
         return finding.in_situation("replica_has_the_keys");
     }

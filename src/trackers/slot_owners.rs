@@ -56,9 +56,9 @@ pub(super) struct SlotOwnerTracker {
 }
 
 impl SlotOwnerTracker {
-    /// Whether any slot has had an owner.
-    pub(super) fn has_owners(&self) -> bool {
-        !self.owners.is_empty()
+    /// The last poll in which an owner served clients or got its slots; `None` if no slot has had an owner.
+    pub(super) fn last_served_at(&self) -> Option<MonotonicTime> {
+        self.owners.values().map(|owner| owner.served_at).max()
     }
 
     /// Adds a view and returns the slots that have changed their owner. Slots that nobody owns keep their last owner.

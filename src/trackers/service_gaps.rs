@@ -19,9 +19,11 @@ const MAX_INTERVALS: u32 = 3;
 /// Number of gaps that are kept.
 const MAX_GAPS: usize = 500;
 
-/// The gaps that have not ended.
+/// The time with and without service.
 #[derive(Clone, Debug, Default)]
 pub(super) struct GapTracker {
+    pub(super) record: ServiceRecord,
+    /// The gaps that have not ended.
     open: Vec<Gap>,
 }
 
@@ -29,7 +31,6 @@ impl GapTracker {
     /// Adds the time from the `last` poll to this one. A PING may take `max_response` seconds.
     pub(super) fn update(
         &mut self,
-        record: &mut ServiceRecord,
         view: &ClusterView,
         last: &ClusterView,
         interval: Duration,
@@ -55,9 +56,14 @@ impl GapTracker {
                 None => {}
             }
         }
-        record.observed += f64::from(SLOT_COUNT) * elapsed.as_secs_f64();
-        if record.gaps.first().is_some_and(|gap| view.polled_at.duration_since(gap.began_at) > MAX_GAP_AGE) {
-            Arc::make_mut(&mut record.gaps).remove(0);
+        self.record.observed += f64::from(SLOT_COUNT) * elapsed.as_secs_f64();
+        if self
+            .record
+            .gaps
+            .first()
+            .is_some_and(|gap| view.polled_at.duration_since(gap.began_at) > MAX_GAP_AGE)
+        {
+            Arc::make_mut(&mut self.record.gaps).remove(0);
         }
         if failing.len() == 1 && unassigned.is_empty() && self.open.is_empty() {
             return;
@@ -65,12 +71,12 @@ impl GapTracker {
         unknown.extend(failing.iter().filter_map(|(owner, ..)| owner.map(|owner| owner.id)));
         let serving = view.owners().filter(|owner| !unknown.contains(&owner.id));
         let served = SlotSet::union_of(serving.map(|owner| &owner.slots)).difference(&unassigned);
-        self.close_gaps(record, &served);
+        self.close_gaps(&served);
         let mut counted = served;
         for (owner, reason, slots) in failing {
             let slots = slots.difference(&counted);
             counted = counted.union(&slots);
-            record.unserved[reason as usize] += f64::from(slots.len()) * elapsed.as_secs_f64();
+            self.record.unserved[reason as usize] += f64::from(slots.len()) * elapsed.as_secs_f64();
             let slots = self.open.iter().fold(slots, |new, gap| new.difference(&gap.slots));
             let is_consequence = reason == GapReason::ClusterDown && owner.is_some_and(lacks_slots_of_others);
             if !slots.is_empty() && !is_consequence {
@@ -80,10 +86,10 @@ impl GapTracker {
         }
     }
 
-    fn close_gaps(&mut self, record: &mut ServiceRecord, served: &SlotSet) {
+    fn close_gaps(&mut self, served: &SlotSet) {
         for gap in &mut self.open {
             let Some(slots) = gap.slots.intersection(served).non_empty() else { continue };
-            let gaps = Arc::make_mut(&mut record.gaps);
+            let gaps = Arc::make_mut(&mut self.record.gaps);
             gaps.push(Gap { slots, ..gap.clone() });
             gaps.drain(..gaps.len().saturating_sub(MAX_GAPS));
             gap.slots = gap.slots.difference(served);

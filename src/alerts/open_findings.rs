@@ -17,13 +17,13 @@ struct OpenFinding {
 
 /// The findings of the last poll, by check and subject.
 #[derive(Clone, Debug, Default)]
-pub(super) struct FindingTracker {
+pub(crate) struct FindingTracker {
     open: BTreeMap<(&'static str, String), OpenFinding>,
 }
 
 impl FindingTracker {
     /// Sets since when each finding has been open. Returns an event for each finding that opened or closed.
-    pub(super) fn update(&mut self, check_results: &mut [CheckResult], now: MonotonicTime) -> Vec<Event> {
+    pub(crate) fn update(&mut self, check_results: &mut [CheckResult], now: MonotonicTime) -> Vec<Event> {
         let mut events = Vec::new();
         let mut previous = std::mem::take(&mut self.open);
         for result in &mut *check_results {

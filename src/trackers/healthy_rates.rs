@@ -6,13 +6,25 @@ use std::sync::Arc;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::history_summary::{Counter, CounterRates, OwnerRate};
 use crate::model::impact::COMMANDS_OF_REPLICA;
+use crate::model::time::MonotonicTime;
 
-/// Replaces the `healthy` rates by those of this view, if it is healthy.
-pub(super) fn update(healthy: &mut Arc<[OwnerRate]>, view: &ClusterView, rates: &[CounterRates]) {
-    let is_healthy = view.coverage.count_uncovered() == 0 && view.coverage.conflicting.is_empty();
-    let owners = view.members.iter().zip(rates).filter(|(member, _)| member.owns_slots());
-    if is_healthy && let Some(new) = owners.map(|(member, rates)| measure_owner(member, rates)).collect() {
-        *healthy = new;
+/// The rates of the last healthy poll.
+#[derive(Clone, Debug, Default)]
+pub(super) struct HealthyRates {
+    pub(super) owners: Arc<[OwnerRate]>,
+    pub(super) seen_at: Option<MonotonicTime>,
+}
+
+impl HealthyRates {
+    /// Replaces the rates by those of this view, if it is healthy.
+    pub(super) fn update(&mut self, view: &ClusterView, rates: &[CounterRates]) {
+        let is_healthy = view.coverage.count_uncovered() == 0 && view.coverage.conflicting.is_empty();
+        let owners = view.members.iter().zip(rates).filter(|(member, _)| member.owns_slots());
+        if is_healthy
+            && let Some(owners) = owners.map(|(member, rates)| measure_owner(member, rates)).collect()
+        {
+            *self = Self { owners, seen_at: Some(view.polled_at) };
+        }
     }
 }
 

@@ -4,19 +4,31 @@
 //! each, and INFO shows no difference. It is certain for loopback addresses, and for an address that a node found on a network
 //! interface of its own machine, which it announces if `cluster-announce-ip` is not set.
 
-use crate::checks::prelude::*;
-use crate::model::address::is_loopback;
-use crate::model::service::ServiceFacts;
+use super::address::is_loopback;
+use super::check_limits::Limits;
+use super::cluster_view::{ClusterView, Member};
+use super::grouping::group_by;
+use super::replying_node::Node;
+use super::service::ServiceFacts;
+
+/// The replying nodes by the address that they announce.
+pub(crate) struct Hosts<'a> {
+    facts: &'a ServiceFacts,
+    /// The configured `host_memory_bytes`.
+    configured_memory: Option<u64>,
+    /// Ascending by name.
+    pub(crate) all: Vec<Host<'a>>,
+}
 
 /// The replying nodes that announce one address.
-pub(in crate::checks) struct Host<'a> {
+pub(crate) struct Host<'a> {
     /// The address; `localhost` for all loopback addresses. The label of the node if it announces none.
-    pub(in crate::checks) name: &'a str,
+    pub(crate) name: &'a str,
     /// The nodes.
-    pub(in crate::checks) nodes: Vec<Node<'a>>,
+    pub(crate) nodes: Vec<Node<'a>>,
     /// Whether all nodes with this address certainly run on the same machine.
-    pub(in crate::checks) is_machine: bool,
-    /// See [`Context::host_memory`]; only if all nodes run on the same machine.
+    pub(crate) is_machine: bool,
+    /// See [`Hosts::host_memory`]; only if all nodes run on the same machine.
     memory: Option<(u64, u64)>,
 }
 
@@ -35,46 +47,40 @@ fn host_name<'a>(facts: &ServiceFacts, member: &'a Member) -> &'a str {
     }
 }
 
-impl<'a> Context<'a> {
-    /// The replying nodes by the address that they announce, ascending by name.
-    pub(in crate::checks) fn hosts(&self) -> &[Host<'a>] {
-        self.hosts.get_or_init(|| {
-            let mut hosts = Vec::new();
-            for (name, nodes) in
-                group_by(self.replying_nodes(), |node| host_name(&self.view.facts, node.member))
-            {
-                let is_machine = is_loopback(name)
-                    || nodes.iter().any(|node| node.setting("cluster-announce-ip") == Some(""));
-                let memory = is_machine.then(|| self.memory_of_machine(&nodes)).flatten();
-                hosts.push(Host { name, nodes, is_machine, memory });
-            }
-            hosts
-        })
+impl<'a> Hosts<'a> {
+    pub(crate) fn new(view: &'a ClusterView, limits: &Limits) -> Self {
+        let mut hosts =
+            Self { facts: &view.facts, configured_memory: limits.host_memory_bytes, all: Vec::new() };
+        for (name, nodes) in group_by(view.replying_nodes(), |node| host_name(&view.facts, node.member)) {
+            let is_machine =
+                is_loopback(name) || nodes.iter().any(|node| node.setting("cluster-announce-ip") == Some(""));
+            let memory = is_machine.then(|| hosts.memory_of_machine(&nodes)).flatten();
+            hosts.all.push(Host { name, nodes, is_machine, memory });
+        }
+        hosts
     }
 
     /// The host of a member; `None` if no node replies there.
-    pub(in crate::checks) fn host(&self, member: &Member) -> Option<&Host<'a>> {
-        let name = host_name(&self.view.facts, member);
-        let hosts = self.hosts();
-        hosts.get(hosts.binary_search_by_key(&name, |host| host.name).ok()?)
+    pub(crate) fn host(&self, member: &Member) -> Option<&Host<'a>> {
+        let name = host_name(self.facts, member);
+        self.all.get(self.all.binary_search_by_key(&name, |host| host.name).ok()?)
     }
 
     /// The memory that nodes on one machine can use together, in bytes: the configured `host_memory_bytes`, else the memory
     /// of the machine, else what follows from their `maxmemory` on a managed service. In a container, servers report the
     /// memory of the machine, too.
-    pub(in crate::checks) fn memory_size(&self, nodes: &[Node<'_>]) -> Option<u64> {
-        let known =
-            self.limits.host_memory_bytes.or_else(|| fold_field(nodes, "total_system_memory", u64::max));
+    pub(crate) fn memory_size(&self, nodes: &[Node<'_>]) -> Option<u64> {
+        let known = self.configured_memory.or_else(|| fold_field(nodes, "total_system_memory", u64::max));
         if known > Some(0) {
             return known;
         }
         let maxmemory = fold_field(nodes, "maxmemory", u64::saturating_add)?;
-        Some((maxmemory as f64 / self.view.facts.maxmemory_ratio?) as u64).filter(|memory| *memory > 0)
+        Some((maxmemory as f64 / self.facts.maxmemory_ratio?) as u64).filter(|memory| *memory > 0)
     }
 
     /// Resident memory on the machine of a member, and the memory that may be used there, both in bytes. Only its own memory
     /// counts unless the other nodes of its host certainly share the machine.
-    pub(in crate::checks) fn host_memory(&self, member: &Member) -> Option<(u64, u64)> {
+    pub(crate) fn host_memory(&self, member: &Member) -> Option<(u64, u64)> {
         let host = self.host(member)?;
         if host.is_machine {
             return host.memory;
@@ -83,8 +89,8 @@ impl<'a> Context<'a> {
         self.memory_of_machine(std::slice::from_ref(own))
     }
 
-    /// The sum of `maxmemory` on the machine of a member, as in [`Context::host_memory`]; `None` if a node there has no limit.
-    pub(in crate::checks) fn maxmemory_on_host(&self, member: &Member) -> Option<u64> {
+    /// The sum of `maxmemory` on the machine of a member, as in [`Hosts::host_memory`]; `None` if a node there has no limit.
+    pub(crate) fn maxmemory_on_host(&self, member: &Member) -> Option<u64> {
         let host = self.host(member)?;
         let mut nodes = host.nodes.iter().filter(|node| host.is_machine || node.member.id == member.id);
         nodes.try_fold(0u64, |sum, node| Some(sum.saturating_add(node.maxmemory()?)))

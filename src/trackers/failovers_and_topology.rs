@@ -53,7 +53,8 @@ impl TopologyTracker {
     pub(super) fn fill_summary(&self, summary: &mut HistorySummary) {
         summary.change_totals = self.totals;
         summary.topology_changed_at = self.changed_at;
-        summary.had_slots = self.slot_owners.has_owners();
+        summary.times.slots_served = self.slot_owners.last_served_at();
+        summary.had_slots = summary.times.slots_served.is_some();
         summary.failovers.clone_from(&self.failovers);
         summary.failed_since.clone_from(&self.failed_since);
         summary.removed.clone_from(&self.removed);

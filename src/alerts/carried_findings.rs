@@ -8,11 +8,11 @@ use crate::model::finding::{CheckState, Finding};
 
 /// The findings about single nodes, from the last poll in which these replied.
 #[derive(Clone, Debug, Default)]
-pub(super) struct LastFindings(Vec<(&'static str, NodeId, Finding)>);
+pub(crate) struct CarriedFindings(Vec<(&'static str, NodeId, Finding)>);
 
-impl LastFindings {
+impl CarriedFindings {
     /// Adds the last findings about silent nodes to the results, and stores those about the others.
-    pub(super) fn complete(&mut self, results: &mut [CheckResult], view: &ClusterView) {
+    pub(crate) fn complete(&mut self, results: &mut [CheckResult], view: &ClusterView) {
         self.0.retain(|(_, id, _)| {
             view.member(*id)
                 .is_some_and(|node| node.query_error().is_some() && node.info().is_none() && !node.is_failed)

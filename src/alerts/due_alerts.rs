@@ -7,21 +7,18 @@
 //! An unknown result neither starts nor ends an alert. After its problem an alert stays due for a minute; for longer if the values
 //! of the check fluctuate around their limit, or if it explains others: no symptom notifies alone after its cause has ended.
 
-mod lasting;
-mod text;
-
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::lasting::ProblemTimes;
+use super::text::{AlertText, Description};
 use crate::advice::Causes;
 use crate::checks::{CHECKS, Check, CheckResult};
 use crate::model::alert::{Alert, AlertPlace};
 use crate::model::cluster_view::ClusterView;
 use crate::model::finding::{CheckState, Finding, Severity};
 use crate::model::time::MonotonicTime;
-use lasting::ProblemTimes;
-use text::{AlertText, Description};
 
 /// Checks whose values fluctuate around their limit, or that cannot evaluate a node while it saves its dataset, with the time for
 /// which they must be clear.

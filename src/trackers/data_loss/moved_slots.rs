@@ -9,7 +9,7 @@ use std::sync::Arc;
 use super::{KeyCounts, MAX_LOSS_AGE, count_keys};
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::event_log::{NodeChange, TopologyChange};
+use crate::model::event_log::TopologyChange;
 use crate::model::history_summary::HistorySummary;
 use crate::model::key_loss::{MIN_LOST_KEYS, MovedLoss, is_loss, is_most_lost};
 use crate::model::node_snapshot::NodeSnapshot;
@@ -56,7 +56,7 @@ struct Move {
 
 /// The keys of all slots, and the moves that are not judged or not restored yet.
 #[derive(Clone, Debug, Default)]
-pub(in crate::history) struct MoveTracker {
+pub(in crate::trackers) struct MoveTracker {
     /// Keys by slot, as last counted; empty until a count finds some.
     counts: Vec<u32>,
     /// The keys of each node when it was last counted.
@@ -69,13 +69,8 @@ pub(in crate::history) struct MoveTracker {
 
 impl MoveTracker {
     /// Adds a view. Sets the losses in `summary`, and the nodes whose keys are to be counted now.
-    pub(in crate::history) fn update(
-        &mut self,
-        view: &ClusterView,
-        changes: &[NodeChange],
-        summary: &mut HistorySummary,
-    ) {
-        for event in changes {
+    pub(in crate::trackers) fn update(&mut self, view: &ClusterView, summary: &mut HistorySummary) {
+        for event in &summary.changes {
             if let TopologyChange::Failover { before_id, .. } = &event.change
                 && let Some(holder) = self.holders.remove(before_id)
             {
@@ -83,7 +78,6 @@ impl MoveTracker {
             }
         }
         self.detect_moves(view);
-        summary.nodes_to_count.clear();
         for owner in view.owners() {
             self.update_holder(view, owner, &mut summary.nodes_to_count);
         }

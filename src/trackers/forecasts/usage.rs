@@ -1,23 +1,28 @@
 //! Measures everything that has a limit, for the forecasts. Usage counts as in the checks that report the limit itself.
 
-use super::{clients_near_limit, memory_exhaustion};
-use crate::checks::prelude::*;
+use super::sync_durations::SyncDurations;
+use crate::model::check_limits::Limits;
+use crate::model::cluster_view::ClusterView;
 use crate::model::forecast::{Resource, Usage, UsageDetail};
+use crate::model::hosts::Hosts;
+use crate::model::replying_node::Node;
 
-/// The usage of all nodes that reply. `sync_seconds` returns how long a full sync of a node takes, if that is known.
-pub(crate) fn measure_usage(
-    context: &Context<'_>,
-    sync_seconds: impl Fn(&Member) -> Option<f64>,
+/// The usage of all nodes that reply. `write_rates` are by index of the member.
+pub(super) fn measure_usage(
+    view: &ClusterView,
+    limits: &Limits,
+    write_rates: &[Option<f64>],
+    syncs: &SyncDurations,
 ) -> Vec<Usage> {
-    let mut all = Vec::new();
-    for node in context.replying_nodes().filter(|node| !node.member.is_loading()) {
-        all.extend(measure_memory(node).or_else(|| measure_host_memory(context, node)));
+    let (hosts, mut all) = (Hosts::new(view, limits), Vec::new());
+    for node in view.replying_nodes().filter(|node| !node.member.is_loading()) {
+        all.extend(measure_memory(node).or_else(|| measure_host_memory(&hosts, node)));
         all.extend(measure_connections(node));
         let is_replicated = !node.member.is_primary() || node.amount("connected_slaves") > 0;
-        if is_replicated && let Some(Some(rate)) = context.history.write_rates.get(node.index) {
-            all.extend(measure_backlog(node, *rate, context.limits.backlog_write_seconds));
+        if is_replicated && let Some(Some(rate)) = write_rates.get(node.index) {
+            all.extend(measure_backlog(node, *rate, limits.backlog_write_seconds));
             all.extend(
-                sync_seconds(node.member).and_then(|seconds| measure_sync_buffer(node, *rate, seconds)),
+                syncs.estimate(node.member).and_then(|seconds| measure_sync_buffer(node, *rate, seconds)),
             );
         }
     }
@@ -30,28 +35,28 @@ fn new_usage(node: Node<'_>, resource: Resource, used: f64, limit: u64, detail: 
 
 fn measure_memory(node: Node<'_>) -> Option<Usage> {
     let limit = node.maxmemory()?;
-    let evictable = memory_exhaustion::evictable_share(node, node.text("maxmemory_policy")?);
-    let (buffers, data) = memory_exhaustion::measure_kept_memory(node, node.counted_memory()?, evictable);
+    let evictable = node.evictable_share(node.text("maxmemory_policy")?);
+    let (buffers, data) = node.measure_kept_memory(node.counted_memory()?, evictable);
     let keys = node.member.keys()? as f64 * (1.0 - evictable);
     let detail = UsageDetail::Memory { buffers: buffers as f64, keys };
     Some(new_usage(node, Resource::Memory, buffers as f64 + data, limit, detail))
 }
 
 /// The first node without `maxmemory` stands for its machine.
-fn measure_host_memory(context: &Context<'_>, node: Node<'_>) -> Option<Usage> {
-    let host = context.host(node.member)?;
+fn measure_host_memory(hosts: &Hosts<'_>, node: Node<'_>) -> Option<Usage> {
+    let host = hosts.host(node.member)?;
     let nodes = if host.is_machine { &host.nodes[..] } else { std::slice::from_ref(&node) };
     nodes.iter().find(|node| node.maxmemory().is_none()).filter(|first| first.index == node.index)?;
-    let (used, limit) = context.host_memory(node.member)?;
+    let (used, limit) = hosts.host_memory(node.member)?;
     let detail = UsageDetail::Memory {
-        buffers: nodes.iter().map(|node| memory_exhaustion::sum_buffers(*node) as f64).sum(),
+        buffers: nodes.iter().map(|node| node.sum_buffers() as f64).sum(),
         keys: nodes.iter().map(|node| node.member.keys().unwrap_or(0) as f64).sum(),
     };
     Some(new_usage(node, Resource::HostMemory, used as f64, limit, detail))
 }
 
 fn measure_connections(node: Node<'_>) -> Option<Usage> {
-    let connections = clients_near_limit::count_connections(node)?;
+    let connections = node.count_connections()?;
     Some(new_usage(
         node,
         Resource::Connections,

@@ -3,16 +3,19 @@
 //!
 //! Replicas are sampled like primaries, so that a failover loses no history.
 
+mod sync_durations;
+mod usage;
+
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::sync_durations::SyncDurations;
-use crate::checks::{Context, measure_usage};
+use crate::model::check_limits::Limits;
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::forecast::{Forecast, Resource, Usage, UsageDetail};
 use crate::model::time::MonotonicTime;
 use crate::model::usage_series::{SAMPLE_SECONDS, Trend, UsageSeries};
+use sync_durations::SyncDurations;
 
 /// Samples that may be missed at once, a day of them. After a longer pause the history begins again.
 const MAX_MISSED: u64 = 1440;
@@ -44,8 +47,12 @@ pub(super) struct ForecastTracker {
 
 impl ForecastTracker {
     /// Adds a poll, and returns the forecasts of the last sample, the earliest first.
-    pub(super) fn update(&mut self, context: &Context<'_>) -> Arc<[Forecast]> {
-        let view = context.view;
+    pub(super) fn update(
+        &mut self,
+        view: &ClusterView,
+        limits: &Limits,
+        write_rates: &[Option<f64>],
+    ) -> Arc<[Forecast]> {
         self.syncs.update(view);
         let passed = view.polled_at.seconds_since(*self.started_at.get_or_insert(view.polled_at));
         // Rounded, because polls start a little early or late.
@@ -56,16 +63,16 @@ impl ForecastTracker {
             for history in self.resources.values_mut() {
                 (0..missed).for_each(|_| history.skip_sample());
             }
-            self.measure(context);
+            self.add_usage(view, usage::measure_usage(view, limits, write_rates, &self.syncs));
             self.forecasts = self.forecast(view).into();
         }
         Arc::clone(&self.forecasts)
     }
 
-    fn measure(&mut self, context: &Context<'_>) {
-        for usage in measure_usage(context, |member| self.syncs.estimate(member)) {
-            let Some(member) = context.view.member(usage.node) else { continue };
-            let slots = context.view.primary_of(member).unwrap_or(member).slots.len();
+    fn add_usage(&mut self, view: &ClusterView, all: Vec<Usage>) {
+        for usage in all {
+            let Some(member) = view.member(usage.node) else { continue };
+            let slots = view.primary_of(member).unwrap_or(member).slots.len();
             let history = self.resources.entry((usage.node, usage.resource)).or_default();
             // What comes with new slots ends with the resharding.
             let gains_slots = history.slots.replace(slots).is_some_and(|before| before < slots);

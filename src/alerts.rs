@@ -1,0 +1,32 @@
+//! Follows the results of the checks over time: which findings are open, which are carried for nodes that do not reply, which
+//! alerts are due, and what their notifications say. No check reads any of it.
+
+mod carried_findings;
+mod due_alerts;
+mod lasting;
+mod open_findings;
+mod text;
+
+use crate::checks::CheckResult;
+use crate::model::alert::Alert;
+use crate::model::cluster_view::ClusterView;
+
+/// The findings and alerts of one cluster.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Alerts {
+    pub(crate) carried: carried_findings::CarriedFindings,
+    pub(crate) open: open_findings::FindingTracker,
+    due: due_alerts::AlertTracker,
+}
+
+impl Alerts {
+    /// Adds the results of a poll. Returns the alerts about which there is a decision, the most urgent first.
+    pub(crate) fn decide(&mut self, results: &[CheckResult], view: &ClusterView) -> Vec<Alert> {
+        self.due.update(results, view)
+    }
+
+    /// Forgets the alerts of the previous cluster. Its open findings stay, so that the next poll reports their end.
+    pub(crate) fn forget_cluster(&mut self) {
+        *self = Self { open: std::mem::take(&mut self.open), ..Self::default() };
+    }
+}

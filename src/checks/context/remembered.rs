@@ -1,0 +1,87 @@
+//! The questions that checks ask about earlier polls. Each answer is [`Remembered`]: it has an age, or was never seen.
+
+use crate::checks::prelude::*;
+use crate::model::history_summary::OwnerRate;
+use crate::model::key_loss::KeyLoss;
+use crate::model::persistence::Persistence;
+use crate::model::time::MonotonicTime;
+
+impl<'a> Context<'a> {
+    fn remember<T>(&self, seen: Option<(T, MonotonicTime)>) -> Remembered<T> {
+        Remembered::new(seen, self.view.polled_at)
+    }
+
+    /// Seconds since a node first replied to this process.
+    pub(in crate::checks) fn observed_seconds(&self) -> f64 {
+        self.history.times.observed_since.map_or(0.0, |since| self.view.polled_at.seconds_since(since))
+    }
+
+    /// Whether something that was first seen at this time may have begun long before: no earlier poll lacked it.
+    pub(in crate::checks) fn may_be_older(&self, first_seen: MonotonicTime) -> bool {
+        self.history.times.observed_since.is_none_or(|since| first_seen <= since)
+    }
+
+    /// The number of keys of a node at its last reply.
+    pub(in crate::checks) fn last_keys(&self, id: NodeId) -> Remembered<u64> {
+        self.remember(self.history.key_histories.get(&id).map(|history| (history.keys, history.replied_at)))
+    }
+
+    /// The last time that a node lost most of its keys, unless they are back.
+    pub(in crate::checks) fn last_key_loss(&self, id: NodeId) -> Remembered<KeyLoss> {
+        let loss = self.history.key_histories.get(&id).and_then(|history| history.loss);
+        self.remember(loss.map(|loss| (loss, loss.seen_at)))
+    }
+
+    /// What a node saved to disk when it last reported that.
+    pub(in crate::checks) fn last_persistence(&self, id: NodeId) -> Remembered<Persistence> {
+        let seen_at = self.history.times.persistence.get(&id).copied();
+        self.remember(self.history.persistence.get(&id).copied().zip(seen_at))
+    }
+
+    /// The value that a setting had before its last change; the age is that of the change.
+    pub(in crate::checks) fn setting_before_change(&self, id: NodeId, name: &str) -> Remembered<&'a str> {
+        let change = self.history.times.changed_settings.get(&(id, name.to_owned()));
+        self.remember(change.map(|change| (&*change.before, change.seen_at)))
+    }
+
+    /// The moment at which an RDB save of a node failed after a successful one.
+    pub(in crate::checks) fn failed_save(&self, id: NodeId) -> Remembered<()> {
+        self.remember(self.history.failed_saves.get(&id).copied().flatten().map(|at| ((), at)))
+    }
+
+    /// The first poll in which a majority flagged a node as FAIL.
+    pub(in crate::checks) fn first_failure(&self, id: NodeId) -> Remembered<()> {
+        self.remember(self.history.failed_since.get(&id).map(|at| ((), *at)))
+    }
+
+    /// The last change of the topology.
+    pub(in crate::checks) fn last_topology_change(&self) -> Remembered<()> {
+        self.remember(self.history.topology_changed_at.map(|at| ((), at)))
+    }
+
+    /// The last poll in which a node served slots.
+    pub(in crate::checks) fn last_owners(&self) -> Remembered<()> {
+        self.remember(self.history.times.slots_served.map(|at| ((), at)))
+    }
+
+    /// The last poll in which the nodes replied and had never owned slots.
+    pub(in crate::checks) fn last_unformed(&self) -> Remembered<()> {
+        self.remember(self.history.unformed_at.map(|at| ((), at)))
+    }
+
+    /// The first poll in which clients were directed to a node by an IP address, or by a name that resolved.
+    pub(in crate::checks) fn followed_directions(&self, id: NodeId) -> Remembered<()> {
+        self.remember(self.history.times.followed_directions.get(&id).map(|at| ((), *at)))
+    }
+
+    /// The nodes of another configured cluster when it last shared none with this one.
+    pub(in crate::checks) fn separate_cluster(&self, name: &str) -> Remembered<&'a BTreeSet<NodeId>> {
+        let ids = self.history.separate_clusters.get(name).map(|ids| &**ids);
+        self.remember(ids.zip(self.history.times.separate_clusters.get(name).copied()))
+    }
+
+    /// The commands per second of each owner when the cluster was last healthy.
+    pub(in crate::checks) fn healthy_rates(&self) -> Remembered<&'a [OwnerRate]> {
+        self.remember(self.history.times.healthy_rates.map(|at| (&*self.history.healthy_rates, at)))
+    }
+}

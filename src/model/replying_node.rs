@@ -1,0 +1,73 @@
+//! [`Node`]: a member that replied to INFO, and how much of its memory and connections it uses.
+
+mod connections;
+mod memory;
+mod replica_buffers;
+
+use super::cluster_view::{ClusterView, Member};
+use super::info::Number;
+use super::node_snapshot::NodeSnapshot;
+
+pub(crate) use connections::Connections;
+pub(crate) use memory::CLIENT_BUFFERS;
+
+/// A node that replied, with its snapshot.
+#[derive(Clone, Copy)]
+pub(crate) struct Node<'a> {
+    /// Index in the members of the view.
+    pub index: usize,
+    /// Its entry in the view.
+    pub member: &'a Member,
+    /// Its replies, parsed.
+    pub snapshot: &'a NodeSnapshot,
+}
+
+impl Node<'_> {
+    /// A field of INFO as an unsigned number.
+    pub(crate) fn unsigned(&self, field: &str) -> Option<u64> {
+        self.snapshot.unsigned(field)
+    }
+
+    /// A field of INFO that counts as 0 on servers that do not have it.
+    pub(crate) fn amount(&self, field: &str) -> u64 {
+        self.unsigned(field).unwrap_or_default()
+    }
+
+    /// A field of INFO as a number.
+    pub(crate) fn number(&self, field: &str) -> Option<f64> {
+        self.snapshot.info.as_ref().ok()?.number(field).map(Number::as_f64)
+    }
+
+    /// A field of INFO as text.
+    pub(crate) fn text(&self, field: &str) -> Option<&str> {
+        self.snapshot.text(field)
+    }
+
+    /// Name and version of the server: `valkey 9.1.2`.
+    pub(crate) fn version(&self) -> Option<String> {
+        let valkey = self.text("valkey_version").map(|version| format!("valkey {version}"));
+        valkey.or_else(|| Some(format!("redis {}", self.text("redis_version")?)))
+    }
+
+    /// A setting.
+    pub(crate) fn setting(&self, name: &str) -> Option<&str> {
+        self.snapshot.setting(name)
+    }
+}
+
+/// Writes its label.
+impl std::fmt::Display for Node<'_> {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        self.member.fmt(f)
+    }
+}
+
+impl ClusterView {
+    /// The nodes that replied to INFO.
+    pub(crate) fn replying_nodes(&self) -> impl Iterator<Item = Node<'_>> {
+        let members = self.members.iter().enumerate();
+        members.filter_map(|(index, member)| {
+            Some(Node { index, member, snapshot: member.snapshot_with_info()? })
+        })
+    }
+}

@@ -1,0 +1,37 @@
+//! The connections of a node, and their limit.
+
+use super::Node;
+
+/// The connections of a node.
+pub(crate) struct Connections {
+    /// Those that count towards the limit.
+    pub(crate) in_use: u64,
+    /// `maxclients` without the reserved ones.
+    pub(crate) limit: u64,
+    pub(crate) maxclients: u64,
+    pub(crate) reserved: Option<u64>,
+    pub(crate) clients: u64,
+    pub(crate) replicas: u64,
+    pub(crate) bus: u64,
+}
+
+impl Node<'_> {
+    /// The `maxclients` of the node.
+    pub(crate) fn maxclients(&self) -> Option<u64> {
+        let limit = self.unsigned("maxclients").or_else(|| self.snapshot.unsigned_setting("maxclients"));
+        limit.filter(|limit| *limit > 0)
+    }
+
+    /// Counts the connections of the node; `None` if it does not report them.
+    pub(crate) fn count_connections(&self) -> Option<Connections> {
+        let (clients, maxclients) = (self.unsigned("connected_clients")?, self.maxclients()?);
+        let reserved = self.snapshot.unsigned_setting("maxclients-reserved").filter(|reserved| *reserved > 0);
+        let with_priority = reserved.and_then(|_| self.unsigned("connected_priority_clients"));
+        let clients = clients.saturating_sub(with_priority.unwrap_or(0));
+        let limit = maxclients.saturating_sub(reserved.unwrap_or(0)).max(1);
+        let replicas = self.amount("connected_slaves");
+        let bus = self.amount("cluster_connections");
+        let in_use = clients.saturating_add(replicas).saturating_add(bus);
+        Some(Connections { in_use, limit, maxclients, reserved, clients, replicas, bus })
+    }
+}

@@ -1,0 +1,170 @@
+//! Compares each poll of a cluster with the earlier ones, for everything that a single poll cannot show: failovers, full
+//! syncs, lost keys, rates. The submodules name the checks that report what they detect. Trackers read only views: what
+//! checks find and which alerts are due has no effect on them.
+
+mod counter_rates;
+mod data_loss;
+mod failover_traffic;
+mod failovers_and_topology;
+mod forecasts;
+mod forgotten_nodes;
+mod full_syncs;
+mod healthy_rates;
+mod migration_progress;
+mod node_states;
+mod orphaned_keys;
+mod other_clusters;
+mod previous_poll;
+mod replication_lag;
+mod service_gaps;
+mod slot_conflicts;
+mod slot_owners;
+mod slot_transfers;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::model::check_limits::Limits;
+use crate::model::cluster_nodes::NodeId;
+use crate::model::cluster_view::ClusterView;
+use crate::model::event_log::Event;
+use crate::model::failover_traffic::ClientListResult;
+use crate::model::history_summary::{HistorySummary, OrphanedKeys, SlotConflicts};
+use crate::model::key_loss::KeyHistory;
+use crate::model::migration::MigrationStatus;
+use crate::model::previous_poll::PreviousPoll;
+use crate::model::time::MonotonicTime;
+
+pub(crate) use other_clusters::IdsByCluster;
+pub(crate) use previous_poll::find_previous_poll;
+
+/// Length of the window for rates, in seconds. It is fixed because a limit per second must not depend on the poll interval.
+const RATE_WINDOW: f64 = 60.0;
+
+/// Shortest time, in seconds, over which a rate is computed.
+const MIN_RATE_WINDOW: f64 = 3.0;
+
+/// Everything that is tracked over time in one cluster.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Trackers {
+    topology: failovers_and_topology::TopologyTracker,
+    node_states: node_states::NodeStateTracker,
+    key_histories: BTreeMap<NodeId, KeyHistory>,
+    orphaned_keys: BTreeMap<NodeId, OrphanedKeys>,
+    data_loss: data_loss::DataLossTracker,
+    moves: data_loss::MoveTracker,
+    migration_progress: migration_progress::MigrationTracker,
+    migration_statuses: BTreeMap<String, MigrationStatus>,
+    full_syncs: full_syncs::FullSyncTracker,
+    gaps: service_gaps::GapTracker,
+    healthy_rates: healthy_rates::HealthyRates,
+    forgotten_nodes: forgotten_nodes::ForgottenNodes,
+    forecasts: forecasts::ForecastTracker,
+    traffic: failover_traffic::TrafficTracker,
+    pub(crate) separate_clusters: other_clusters::SeparateClusters,
+    observed_since: Option<MonotonicTime>,
+    unformed_at: Option<MonotonicTime>,
+    slot_conflicts: SlotConflicts,
+    counter_rates: counter_rates::CounterRateTracker,
+    replication: replication_lag::ReplicationTracker,
+    slot_transfers: slot_transfers::SlotTransferTracker,
+}
+
+impl Trackers {
+    /// Adds the view of a new poll, and returns what the checks need to know of all earlier ones.
+    pub(crate) fn update(
+        &mut self,
+        view: &ClusterView,
+        previous: &PreviousPoll,
+        resolved_names: &BTreeMap<Arc<str>, bool>,
+        interval: Duration,
+        limits: &Limits,
+    ) -> HistorySummary {
+        if view.is_other_cluster {
+            // The topology is kept for one more comparison, which reports that the cluster was replaced.
+            *self = Self { topology: std::mem::take(&mut self.topology), ..Self::default() };
+        }
+        let mut summary =
+            HistorySummary { resolved_names: resolved_names.clone(), ..HistorySummary::default() };
+        self.track_nodes(view, previous.view.as_deref(), &mut summary);
+        self.track_keys(view, previous, &mut summary);
+        self.track_service(view, previous, interval, limits, &mut summary);
+        summary.forecasts = self.forecasts.update(view, limits, &summary.write_rates);
+        summary.separate_clusters = Arc::clone(&self.separate_clusters.ids);
+        summary.times.separate_clusters = Arc::clone(&self.separate_clusters.seen_at);
+        summary
+    }
+
+    /// Tracks the topology, the states of the nodes, replication and migrations.
+    fn track_nodes(&mut self, view: &ClusterView, last: Option<&ClusterView>, summary: &mut HistorySummary) {
+        self.observed_since = self.observed_since.or(view.has_reply().then_some(view.polled_at));
+        summary.times.observed_since = self.observed_since;
+        summary.changes = self.topology.update(view);
+        self.topology.fill_summary(summary);
+        if !summary.had_slots {
+            self.unformed_at = view.has_reply().then_some(view.polled_at);
+        } else if let Some(last) = last {
+            self.forgotten_nodes.update(view, last);
+        }
+        summary.unformed_at = self.unformed_at;
+        summary.forgotten_at.clone_from(&self.forgotten_nodes.forgotten_at);
+        summary.returned_at.clone_from(&self.forgotten_nodes.returned_at);
+        self.node_states.update(view, last.is_none(), &summary.resolved_names);
+        self.node_states.fill_summary(summary);
+        slot_conflicts::update(&mut self.slot_conflicts, view);
+        summary.slot_conflicts = self.slot_conflicts.clone();
+
+        summary.replication_lags = self.replication.update(view);
+        summary.clock_offsets = self.replication.clocks(view);
+        summary.write_rates = self.replication.write_rates(view);
+        summary.full_syncs = self.full_syncs.update(view, last);
+
+        summary.migrations = self.migration_progress.update(view);
+        migration_progress::update_statuses(&mut self.migration_statuses, view);
+        summary.migration_statuses.clone_from(&self.migration_statuses);
+        summary.transfers = self.slot_transfers.update(view, last, &summary.migrations);
+        summary.reshards = Arc::clone(&self.slot_transfers.reshards);
+        summary.transfer_totals = self.slot_transfers.totals;
+    }
+
+    /// Tracks where the keys are. It reads the topology changes in `summary`.
+    fn track_keys(&mut self, view: &ClusterView, previous: &PreviousPoll, summary: &mut HistorySummary) {
+        data_loss::update_key_histories(&mut self.key_histories, view);
+        summary.key_histories.clone_from(&self.key_histories);
+        orphaned_keys::update(&mut self.orphaned_keys, view);
+        summary.orphaned_keys.clone_from(&self.orphaned_keys);
+        self.moves.update(view, summary);
+        summary.data_losses = self.data_loss.update(view, previous, &summary.changes);
+    }
+
+    /// Tracks the commands of clients, and the times in which slots were not served.
+    fn track_service(
+        &mut self,
+        view: &ClusterView,
+        previous: &PreviousPoll,
+        interval: Duration,
+        limits: &Limits,
+        summary: &mut HistorySummary,
+    ) {
+        summary.counter_rates = self.counter_rates.update(view);
+        self.healthy_rates.update(view, &summary.counter_rates);
+        summary.healthy_rates = Arc::clone(&self.healthy_rates.owners);
+        summary.times.healthy_rates = self.healthy_rates.seen_at;
+        if let Some(last) = previous.view.as_deref().filter(|_| summary.had_slots) {
+            self.gaps.update(view, last, interval, limits.node_response_seconds);
+        }
+        summary.service = self.gaps.record.clone();
+        summary.failover_traffic = self.traffic.update(view, &summary.changes, limits);
+    }
+
+    /// Stores the clients that a previous primary redirects, for the next polls.
+    pub(crate) fn add_redirected_clients(&mut self, old_primary: NodeId, clients: ClientListResult) {
+        self.traffic.add_clients(old_primary, clients);
+    }
+
+    /// Takes the events that are no changes of the topology.
+    pub(crate) fn take_events(&mut self) -> Vec<Event> {
+        std::mem::take(&mut self.traffic.events)
+    }
+}

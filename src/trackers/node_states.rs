@@ -1,0 +1,163 @@
+//! Keeps the last reported states of each node, and when they were seen. A node that does not reply keeps its states.
+//!
+//! - `cluster_state:fail`, which nodes report for some seconds after each start. Reported by `commands_refused`.
+//! - A failed RDB save, whose time servers do not report. Reported by `persistence_failing`.
+//! - What a node saves to disk: starting a failed primary that saved nothing deletes the keys of its replicas.
+//! - The settings that steps change for a while: a later step sets them back.
+//! - Whether the directions to a node could be followed. Reported by `hostname_unresolved`.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use crate::model::cluster_nodes::NodeId;
+use crate::model::cluster_view::ClusterView;
+use crate::model::history_summary::{HistorySummary, StateFailure};
+use crate::model::node_snapshot::NodeSnapshot;
+use crate::model::persistence::Persistence;
+use crate::model::remembered::ChangedSetting;
+use crate::model::slots::SLOT_COUNT;
+use crate::model::time::MonotonicTime;
+
+/// The settings whose last change is kept.
+const TEMPORARY_SETTINGS: [&str; 2] = ["cluster-require-full-coverage", "save"];
+
+/// The states of all nodes.
+#[derive(Clone, Debug, Default)]
+pub(super) struct NodeStateTracker {
+    nodes: BTreeMap<NodeId, NodeState>,
+}
+
+#[derive(Clone, Debug, Default)]
+struct NodeState {
+    state_failure: Option<StateFailure>,
+    last_save: LastSave,
+    /// With the last poll that showed it.
+    persistence: Option<(Persistence, MonotonicTime)>,
+    settings: BTreeMap<String, Setting>,
+    directions_followed_at: Option<MonotonicTime>,
+}
+
+/// How the last RDB save ended.
+#[derive(Clone, Copy, Debug, Default)]
+enum LastSave {
+    /// No poll has shown a success, so the time of a failure is not known.
+    #[default]
+    NeverSucceeded,
+    Succeeded,
+    FailedAt(MonotonicTime),
+}
+
+#[derive(Clone, Debug)]
+struct Setting {
+    value: String,
+    change: Option<ChangedSetting>,
+}
+
+impl NodeStateTracker {
+    /// Adds what the nodes of a view report, and forgets nodes that left.
+    pub(super) fn update(
+        &mut self,
+        view: &ClusterView,
+        is_first_poll: bool,
+        resolved_names: &BTreeMap<Arc<str>, bool>,
+    ) {
+        self.nodes.retain(|id, _| view.member(*id).is_some());
+        for member in &view.members {
+            let node = self.nodes.entry(member.id).or_default();
+            if let Some(snapshot) = &member.snapshot {
+                node.update_state_failure(snapshot, view.polled_at, is_first_poll);
+                node.update_persistence(snapshot, view.polled_at);
+                node.update_settings(snapshot, view.polled_at);
+            }
+        }
+        self.update_directions(view, resolved_names);
+    }
+
+    /// Adds the nodes to which clients are directed by an IP address, or by a name that resolves.
+    fn update_directions(&mut self, view: &ClusterView, resolved_names: &BTreeMap<Arc<str>, bool>) {
+        if self.nodes.values().all(|node| node.directions_followed_at.is_some()) {
+            return;
+        }
+        let mut named = view.named_endpoints();
+        let all_named = named.len();
+        named.retain(|(_, name)| resolved_names.get(*name) == Some(&true));
+        let mut followed = Vec::from_iter(named.iter().map(|(owner, _)| owner.id));
+        if named.len() == all_named && view.snapshots().any(|node| node.settings.is_ok()) {
+            followed = view.ids().collect();
+        }
+        for id in followed {
+            self.nodes.entry(id).or_default().directions_followed_at.get_or_insert(view.polled_at);
+        }
+    }
+
+    /// Copies the states into `summary`.
+    pub(super) fn fill_summary(&self, summary: &mut HistorySummary) {
+        for (id, node) in &self.nodes {
+            summary.state_failures.extend(node.state_failure.map(|failure| (*id, failure)));
+            match node.last_save {
+                LastSave::NeverSucceeded => {}
+                LastSave::Succeeded => _ = summary.failed_saves.insert(*id, None),
+                LastSave::FailedAt(at) => _ = summary.failed_saves.insert(*id, Some(at)),
+            }
+            if let Some((persistence, at)) = node.persistence {
+                summary.persistence.insert(*id, persistence);
+                summary.times.persistence.insert(*id, at);
+            }
+            if let Some(at) = node.directions_followed_at {
+                summary.followed_directions.insert(*id);
+                summary.times.followed_directions.insert(*id, at);
+            }
+            for (name, setting) in &node.settings {
+                let change = setting.change.clone().map(|change| ((*id, name.clone()), change));
+                summary.times.changed_settings.extend(change);
+            }
+        }
+    }
+}
+
+impl NodeState {
+    fn update_state_failure(&mut self, snapshot: &NodeSnapshot, now: MonotonicTime, is_first_poll: bool) {
+        let Ok(info) = &snapshot.cluster_info else { return };
+        if info.state_ok {
+            self.state_failure = None;
+            return;
+        }
+        let new = StateFailure { since: now, may_be_older: is_first_poll, cause_seen_at: None };
+        let failure = self.state_failure.get_or_insert(new);
+        if info.sum_lines(&["cluster_slots_ok"]) < SLOT_COUNT.into() {
+            failure.cause_seen_at = Some(now);
+        }
+    }
+
+    fn update_persistence(&mut self, snapshot: &NodeSnapshot, now: MonotonicTime) {
+        match (snapshot.text("rdb_last_bgsave_status"), self.last_save) {
+            (Some("ok"), _) => self.last_save = LastSave::Succeeded,
+            (Some("err"), LastSave::Succeeded) => self.last_save = LastSave::FailedAt(now),
+            _ => {}
+        }
+        match Persistence::from_snapshot(snapshot) {
+            Some(reported) => self.persistence = Some((reported, now)),
+            // It has switched its AOF off, and does not report its save points.
+            None if snapshot.info.is_ok() => self.persistence = None,
+            None => {}
+        }
+    }
+
+    fn update_settings(&mut self, snapshot: &NodeSnapshot, now: MonotonicTime) {
+        for name in TEMPORARY_SETTINGS {
+            let Some(value) = snapshot.setting(name) else { continue };
+            match self.settings.get_mut(name) {
+                Some(known) if known.value == value => {}
+                Some(known) => {
+                    let before = std::mem::replace(&mut known.value, value.to_owned());
+                    known.change = Some(ChangedSetting { before, seen_at: now });
+                }
+                None => {
+                    _ = self
+                        .settings
+                        .insert(name.to_owned(), Setting { value: value.to_owned(), change: None })
+                }
+            }
+        }
+    }
+}
