@@ -7,13 +7,18 @@ mod lasting;
 mod open_findings;
 mod text;
 
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
 use crate::checks::CheckResult;
 use crate::model::alert::Alert;
 use crate::model::cluster_view::ClusterView;
 
 /// The findings and alerts of one cluster.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Alerts {
+    #[serde(skip)]
     pub(crate) carried: carried_findings::CarriedFindings,
     pub(crate) open: open_findings::FindingTracker,
     due: due_alerts::AlertTracker,
@@ -21,8 +26,19 @@ pub(crate) struct Alerts {
 
 impl Alerts {
     /// Adds the results of a poll. Returns the alerts about which there is a decision, the most urgent first.
-    pub(crate) fn decide(&mut self, results: &[CheckResult], view: &ClusterView) -> Vec<Alert> {
-        self.due.update(results, view)
+    pub(crate) fn decide(
+        &mut self,
+        results: &[CheckResult],
+        view: &ClusterView,
+        interval: Duration,
+    ) -> Vec<Alert> {
+        self.due.update(results, &self.carried, view, interval)
+    }
+
+    /// Prepares what was stored for the first poll after an absence of the exporter.
+    pub(crate) fn resume(&mut self, absence: Duration) {
+        self.open.resume();
+        self.due.resume(absence);
     }
 
     /// Forgets the alerts of the previous cluster. Its open findings stay, so that the next poll reports their end.

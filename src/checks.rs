@@ -213,6 +213,11 @@ pub static CHECKS: [&Check; 63] = [
     &full_within_days::CHECK,
 ];
 
+/// The check with this code.
+pub(crate) fn find_check(code: &str) -> Option<&'static Check> {
+    CHECKS.into_iter().find(|check| check.code == code)
+}
+
 /// Changes to a check by the configuration. Entry of `checks:`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Deserialize)]
 #[serde(deny_unknown_fields, default)]

@@ -1,5 +1,9 @@
 //! What the exporter remembers of one cluster from poll to poll. [`History`] owns the trackers, which checks read, and the alerts,
-//! which read the checks.
+//! which read the checks. It survives a reload of the configuration, and as a state file a restart of the exporter.
+
+mod restore;
+mod state_file;
+mod stored_events;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -22,6 +26,9 @@ use crate::model::time::MonotonicTime;
 use crate::parse::ParseCache;
 use crate::trackers::{IdsByCluster, Trackers, find_previous_poll};
 
+#[doc(hidden)]
+pub use state_file::{SavedState, StateError};
+
 /// What the exporter remembers of one cluster from poll to poll.
 #[derive(Clone, Debug, Default)]
 pub struct History {
@@ -38,6 +45,10 @@ pub struct History {
     trackers: Trackers,
     alerts: Alerts,
     event_log: Arc<EventLog>,
+    /// Time between polls.
+    interval: Duration,
+    /// What is left to do with a state file.
+    restore: restore::Progress,
 }
 
 impl History {
@@ -49,10 +60,14 @@ impl History {
         limits: &Limits,
     ) -> (PreviousPoll, HistorySummary) {
         self.parse_cache.remove_unused();
+        self.interval = interval;
+        let last = self.last_poll().cloned().filter(|_| !view.is_other_cluster);
+        self.continue_restore(view);
         if view.is_other_cluster {
             self.forget_cluster();
         }
-        let previous = find_previous_poll(view, self.last_view.replace(Arc::clone(view)));
+        self.last_view = Some(Arc::clone(view));
+        let previous = find_previous_poll(view, last);
         let mut summary = self.trackers.update(view, &previous, &self.resolved_names, interval, limits);
         summary.hot_slots.clone_from(&self.hot_slots);
         (previous, summary)
@@ -60,7 +75,6 @@ impl History {
 
     /// Forgets what was read of the previous cluster, and its alerts. The events stay.
     fn forget_cluster(&mut self) {
-        self.last_view = None;
         self.partial_key_counts.clear();
         self.hot_slots.clear();
         self.resolved_names.clear();
@@ -90,7 +104,7 @@ impl History {
 
     /// Decides which alerts are due.
     pub fn decide_alerts(&mut self, check_results: &[CheckResult], view: &ClusterView) -> Vec<Alert> {
-        self.alerts.decide(check_results, view)
+        self.alerts.decide(check_results, view, self.interval)
     }
 
     /// Sets since when each finding has been open. Adds the topology changes in `summary`, and the findings that opened or

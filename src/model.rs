@@ -37,6 +37,7 @@ pub mod service_gaps;
 pub mod shell_quote;
 pub mod slot_transfer;
 pub mod slots;
+pub(crate) mod stored;
 pub mod text_encoding;
 pub mod time;
 pub mod units;

@@ -167,7 +167,8 @@ impl Poller {
         }
     }
 
-    /// Polls once: queries the nodes, runs the checks and logs what has changed.
+    /// Polls once: queries the nodes, runs the checks and logs what has changed. If the future is dropped while the checks of a
+    /// large cluster run, the next poll begins without history.
     pub async fn poll(&mut self) -> PollResult {
         let (_, snapshots) = self.query_cluster().await;
         self.analyze(snapshots).await
@@ -175,7 +176,7 @@ impl Poller {
 
     /// Turns the snapshots into the result of the poll, and prepares the next poll.
     async fn analyze(&mut self, snapshots: Snapshots) -> PollResult {
-        let previous = self.history.last_view.clone();
+        let previous = self.history.last_poll().cloned();
         #[cfg(debug_assertions)]
         crate::fault_injection::panic_on_request(&self.settings.cluster, previous.is_some());
         self.hot_slot_reader.collect_results(&mut self.history.hot_slots);
@@ -220,8 +221,9 @@ impl Poller {
             self.tried_addresses.clear();
         }
         self.key_counter.collect_results(&mut self.schedule);
+        let last_poll = self.history.last_poll().map(Arc::as_ref);
+        let (mut known, unresolved) = self.seeds.refresh(slow, last_poll, self.poll_settings.timeout).await;
         let last = self.history.last_view.as_deref();
-        let (mut known, unresolved) = self.seeds.refresh(slow, last, self.poll_settings.timeout).await;
         known.extend(last.into_iter().flat_map(known_addresses).cloned());
         self.nodes.retain(&known);
         self.schedule.retain(&known);

@@ -25,6 +25,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use serde::{Deserialize, Serialize};
+
 use crate::model::check_limits::Limits;
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::ClusterView;
@@ -45,8 +47,16 @@ const RATE_WINDOW: f64 = 60.0;
 /// Shortest time, in seconds, over which a rate is computed.
 const MIN_RATE_WINDOW: f64 = 3.0;
 
-/// Everything that is tracked over time in one cluster.
-#[derive(Clone, Debug, Default)]
+/// Longest absence of the exporter after which migrations, gaps and traffic count as going on.
+pub(crate) const SHORT_ABSENCE: Duration = Duration::from_secs(600);
+
+/// Longest absence of the exporter after which the keys of a new process are compared with the stored ones. After a longer one,
+/// clients may have deleted them.
+const MAX_COMPARED_ABSENCE: Duration = Duration::from_secs(6 * 3600);
+
+/// Everything that is tracked over time in one cluster. The fields that serde does not skip are the format of state files.
+/// Totals are not stored: Prometheus expects a counter to begin at 0.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Trackers {
     topology: failovers_and_topology::TopologyTracker,
     node_states: node_states::NodeStateTracker,
@@ -63,11 +73,17 @@ pub(crate) struct Trackers {
     forecasts: forecasts::ForecastTracker,
     traffic: failover_traffic::TrafficTracker,
     pub(crate) separate_clusters: other_clusters::SeparateClusters,
+    #[serde(skip)]
     observed_since: Option<MonotonicTime>,
+    #[serde(skip)]
     unformed_at: Option<MonotonicTime>,
+    #[serde(skip)]
     slot_conflicts: SlotConflicts,
+    #[serde(skip)]
     counter_rates: counter_rates::CounterRateTracker,
+    #[serde(skip)]
     replication: replication_lag::ReplicationTracker,
+    #[serde(skip)]
     slot_transfers: slot_transfers::SlotTransferTracker,
 }
 
@@ -156,6 +172,22 @@ impl Trackers {
         }
         summary.service = self.gaps.record.clone();
         summary.failover_traffic = self.traffic.update(view, &summary.changes, limits);
+    }
+
+    /// Prepares stored trackers for the first poll after an absence of the exporter: forgets what is too old to judge by.
+    pub(crate) fn resume(&mut self, absence: Duration) {
+        if absence > SHORT_ABSENCE {
+            self.topology.is_outdated = true;
+            self.orphaned_keys.clear();
+            self.migration_progress = migration_progress::MigrationTracker::default();
+            self.traffic = failover_traffic::TrafficTracker::default();
+            self.gaps.forget_open_gaps();
+        }
+        if absence > MAX_COMPARED_ABSENCE {
+            self.key_histories.clear();
+            self.data_loss.forget_keys();
+            self.moves.forget_keys();
+        }
     }
 
     /// Stores the clients that a previous primary redirects, for the next polls.

@@ -7,18 +7,23 @@
 //! An unknown result neither starts nor ends an alert. After its problem an alert stays due for a minute; for longer if the values
 //! of the check fluctuate around their limit, or if it explains others: no symptom notifies alone after its cause has ended.
 
-use std::collections::BTreeMap;
+use std::borrow::Cow;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use serde::{Deserialize, Serialize};
+
+use super::carried_findings::CarriedFindings;
 use super::lasting::ProblemTimes;
 use super::text::{AlertText, Description};
 use crate::advice::Causes;
-use crate::checks::{CHECKS, Check, CheckResult};
+use crate::checks::{CHECKS, Check, CheckResult, find_check};
 use crate::model::alert::{Alert, AlertPlace};
 use crate::model::cluster_view::ClusterView;
 use crate::model::finding::{CheckState, Finding, Severity};
 use crate::model::time::MonotonicTime;
+use crate::trackers::SHORT_ABSENCE;
 
 /// Checks whose values fluctuate around their limit, or that cannot evaluate a node while it saves its dataset, with the time for
 /// which they must be clear.
@@ -52,44 +57,66 @@ const MAX_PLACES: usize = 200;
 /// Maximum number of alerts of a cluster that have a text.
 const MAX_TEXTS: usize = 100;
 
-/// The finding that speaks for each place.
-type FindingsByPlace<'a> = BTreeMap<AlertPlace, &'a Finding>;
+/// The findings of one check in one poll.
+#[derive(Default)]
+struct Places<'a> {
+    /// The finding that speaks for each place.
+    findings: BTreeMap<AlertPlace, &'a Finding>,
+    /// The places whose problem this poll shows. The findings of the others are carried.
+    observed: BTreeSet<AlertPlace>,
+}
 
 /// Follows the problems of one cluster.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct AlertTracker {
-    checks: BTreeMap<&'static str, CheckAlerts>,
+    /// By code of the check.
+    checks: BTreeMap<Cow<'static, str>, CheckAlerts>,
 }
 
 /// The problems and alerts of one check.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 struct CheckAlerts {
     /// Whether the result of the previous poll was unknown.
+    #[serde(skip)]
     was_unknown: bool,
     /// When there was a problem in any place.
     anywhere: ProblemTimes,
+    #[serde(with = "crate::model::stored::pairs")]
     problems: BTreeMap<AlertPlace, ProblemTimes>,
     /// The alerts that are due. With another severity it is another series, so the old one must be reported as ended.
+    #[serde(with = "crate::model::stored::pairs")]
     due: BTreeMap<(Severity, AlertPlace), DueAlert>,
     /// The alerts that have ended lately, and when.
+    #[serde(skip)]
     ended: BTreeMap<(Severity, AlertPlace), MonotonicTime>,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 struct DueAlert {
     /// The last poll that showed the problem.
     last_seen: MonotonicTime,
+    #[serde(skip)]
     text: Option<AlertText>,
+    /// Whether this process has seen the problem. Until then nothing is reported of a stored alert, and the rules keep it as
+    /// it was.
+    #[serde(skip)]
+    is_confirmed: bool,
 }
 
 impl AlertTracker {
     /// Adds the results of a poll. Returns the alerts about which there is a decision, the most urgent first.
-    pub(super) fn update(&mut self, results: &[CheckResult], view: &ClusterView) -> Vec<Alert> {
-        let now = view.polled_at;
+    pub(super) fn update(
+        &mut self,
+        results: &[CheckResult],
+        carried: &CarriedFindings,
+        view: &ClusterView,
+        interval: Duration,
+    ) -> Vec<Alert> {
+        let (now, step) = (view.polled_at, interval + interval / 2 + view.duration);
         let causes = Causes::new(results, view);
         let mut alerts = Vec::new();
         for check in CHECKS {
-            let tracked = self.checks.entry(check.code).or_default();
+            let tracked = self.checks.entry(check.code.into()).or_default();
             let result = results.iter().find(|result| result.check.code == check.code);
             let was_unknown = std::mem::take(&mut tracked.was_unknown);
             match result.map(|result| (result, &result.state)) {
@@ -102,14 +129,14 @@ impl AlertTracker {
                 // A check that confirms its problem by a second poll is clear in the first one.
                 Some((_, CheckState::Clear)) if was_unknown && !tracked.due.is_empty() => continue,
                 None | Some((_, CheckState::NotApplicable(_))) => {
-                    tracked.count_problems(check, &BTreeMap::new(), now);
+                    tracked.count_problems(check, &Places::default(), now, step);
                     tracked.end_alerts(now, |_, _| true);
                 }
                 Some((result, _)) => {
-                    let findings = group_by_place(result, view);
-                    tracked.count_problems(check, &findings, now);
-                    tracked.decide(result, &findings, now);
-                    tracked.write_texts(result, &findings, &causes, view);
+                    let places = group_by_place(result, carried, view);
+                    tracked.count_problems(check, &places, now, step);
+                    tracked.decide(result, &places, &alerts, now);
+                    tracked.write_texts(result, &places, &causes, view);
                 }
             }
             tracked.report(check.code, result, &mut alerts);
@@ -120,35 +147,61 @@ impl AlertTracker {
         }
         alerts
     }
+
+    /// Prepares stored alerts for the first poll after an absence of the exporter. That time counts towards no hold, and ends
+    /// no alert. After a long absence, a problem has to last for its whole hold again.
+    pub(super) fn resume(&mut self, absence: Duration) {
+        self.checks
+            .retain(|code, _| find_check(code).is_some_and(|check| absence <= check.hold.max(SHORT_ABSENCE)));
+        for tracked in self.checks.values_mut() {
+            tracked.anywhere.skip(absence);
+            tracked.problems.values_mut().for_each(|times| times.skip(absence));
+            tracked.due.values_mut().for_each(|due| due.last_seen = due.last_seen.plus(absence));
+        }
+    }
 }
 
 impl CheckAlerts {
-    fn count_problems(&mut self, check: &Check, findings: &FindingsByPlace<'_>, now: MonotonicTime) {
-        self.anywhere.add_poll(check, !findings.is_empty(), now);
-        for place in findings.keys() {
+    fn count_problems(&mut self, check: &Check, places: &Places<'_>, now: MonotonicTime, step: Duration) {
+        let Places { findings, observed } = places;
+        match observed.is_empty() && !findings.is_empty() {
+            true => self.anywhere.add_unknown(now),
+            false => self.anywhere.add_poll(check, !observed.is_empty(), now, step),
+        }
+        for place in observed {
             self.problems.entry(place.clone()).or_default();
         }
         self.problems.retain(|place, times| {
-            times.add_poll(check, findings.contains_key(place), now);
+            match findings.contains_key(place) && !observed.contains(place) {
+                true => times.add_unknown(now),
+                false => times.add_poll(check, observed.contains(place), now, step),
+            }
             times.last_seen().is_some()
         });
     }
 
-    /// Starts, continues and ends alerts. One that is due needs no second hold when its problem returns.
-    fn decide(&mut self, result: &CheckResult, findings: &FindingsByPlace<'_>, now: MonotonicTime) {
+    /// Starts, continues and ends alerts. One that is due needs no second hold when its problem returns. `others` are the
+    /// alerts of the more urgent checks.
+    fn decide(&mut self, result: &CheckResult, places: &Places<'_>, others: &[Alert], now: MonotonicTime) {
         let (check, is_any_due) = (result.check, !self.due.is_empty());
         for (place, times) in &self.problems {
-            let Some(last_seen) = times.last_seen() else { continue };
+            let (Some(last_seen), finding) = (times.last_seen(), places.findings.get(place)) else {
+                continue;
+            };
             let has_lasted = match check.severity {
+                _ if places.observed.is_empty() => false,
                 // While a cluster recovers, its problem can move for a moment. That must not page again.
                 Severity::P1 if is_any_due && times.are_brief(check) => false,
                 Severity::P1 => self.anywhere.have_lasted(check) && now.duration_since(last_seen) <= RECENT,
+                _ if finding.is_some_and(|finding| is_cause_due(finding, place, others)) => false,
                 Severity::P2 | Severity::P3 => times.have_lasted(check),
             };
             let key = (result.severity, place.clone());
-            if has_lasted || (findings.contains_key(place) && self.due.contains_key(&key)) {
+            if has_lasted || (finding.is_some() && self.due.contains_key(&key)) {
                 self.ended.remove(&key);
-                self.due.entry(key).or_insert(DueAlert { last_seen, text: None }).last_seen = last_seen;
+                let due =
+                    self.due.entry(key).or_insert(DueAlert { last_seen, text: None, is_confirmed: true });
+                (due.last_seen, due.is_confirmed) = (finding.map_or(last_seen, |_| now), true);
             }
         }
         self.end_alerts(now, |severity, unseen| {
@@ -171,13 +224,13 @@ impl CheckAlerts {
     fn write_texts(
         &mut self,
         result: &CheckResult,
-        findings: &FindingsByPlace<'_>,
+        places: &Places<'_>,
         causes: &Causes<'_>,
         view: &ClusterView,
     ) {
         for ((_, place), due) in &mut self.due {
             let description =
-                findings.get(place).map(|finding| Description::new(result, finding, causes, view));
+                places.findings.get(place).map(|finding| Description::new(result, finding, causes, view));
             match (&mut due.text, description) {
                 (Some(text), Some(description)) => text.renew(&description),
                 (Some(text), None) => text.drop_steps(due.last_seen, view.polled_at),
@@ -194,7 +247,7 @@ impl CheckAlerts {
             is_due: false,
             text: None,
         };
-        for (key, due) in &self.due {
+        for (key, due) in self.due.iter().filter(|(_, due)| due.is_confirmed) {
             alerts.push(Alert {
                 is_due: true,
                 text: due.text.as_ref().and_then(AlertText::current),
@@ -205,15 +258,16 @@ impl CheckAlerts {
         // While a problem has not lasted for long enough, nothing is decided.
         let Some(clear) = result.filter(|result| result.state == CheckState::Clear) else { return };
         let cluster = (clear.severity, AlertPlace::default());
-        if !self.due.contains_key(&cluster) && !self.ended.contains_key(&cluster) {
+        let is_decided = self.due.values().all(|due| due.is_confirmed);
+        if is_decided && !self.due.contains_key(&cluster) && !self.ended.contains_key(&cluster) {
             alerts.push(not_due(&cluster));
         }
     }
 }
 
 /// Returns the first finding of each place, or the one that guards the last copy of some keys.
-fn group_by_place<'a>(result: &'a CheckResult, view: &ClusterView) -> FindingsByPlace<'a> {
-    let mut by_place = BTreeMap::new();
+fn group_by_place<'a>(result: &'a CheckResult, carried: &CarriedFindings, view: &ClusterView) -> Places<'a> {
+    let mut places = Places::default();
     for finding in result.state.findings() {
         let subject = &finding.subject;
         let node = match &subject.nodes[..] {
@@ -221,19 +275,25 @@ fn group_by_place<'a>(result: &'a CheckResult, view: &ClusterView) -> FindingsBy
             _ => Arc::default(),
         };
         let place = AlertPlace { shard: Arc::from(subject.shard_in(view).unwrap_or_default()), node };
-        let first = by_place.entry(place).or_insert(finding);
+        if !carried.contains(result.check.code, finding) {
+            places.observed.insert(place.clone());
+        }
+        let first = places.findings.entry(place).or_insert(finding);
         if finding.guards_last_copy && !first.guards_last_copy {
             *first = finding;
         }
-        if by_place.len() == MAX_PLACES {
+        if places.findings.len() == MAX_PLACES {
             break;
         }
     }
-    by_place
+    places
 }
 
-fn find_check(code: &str) -> Option<&'static Check> {
-    CHECKS.into_iter().find(|check| check.code == code)
+/// Whether the check that a finding names as its cause has an alert in the same shard. Alertmanager cannot inhibit by a cause
+/// that only some findings of a check have.
+fn is_cause_due(finding: &Finding, place: &AlertPlace, alerts: &[Alert]) -> bool {
+    let mut of_cause = alerts.iter().filter(|alert| alert.is_due && Some(alert.check) == finding.caused_by);
+    of_cause.any(|alert| alert.place.shard == place.shard)
 }
 
 /// How long an alert stays due after its problem.

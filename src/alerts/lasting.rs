@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use serde::{Deserialize, Serialize};
+
 use crate::checks::Check;
 use crate::model::finding::Severity;
 use crate::model::time::MonotonicTime;
@@ -19,7 +21,7 @@ const SHORT_INTERRUPTION: Duration = Duration::from_secs(60);
 const SHORT_HOLD: Duration = Duration::from_secs(300);
 
 /// How long results may be unknown before a problem counts as interrupted.
-const MAX_GAP: Duration = Duration::from_secs(180);
+pub(super) const MAX_GAP: Duration = Duration::from_secs(180);
 
 /// How much of a hold may be missing. Polls start a little late, so the one that ends a hold would miss it every other time.
 const POLL_JITTER: Duration = Duration::from_millis(500);
@@ -28,7 +30,7 @@ const POLL_JITTER: Duration = Duration::from_millis(500);
 const MOMENT: Duration = Duration::from_secs(10);
 
 /// When a problem was there.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct ProblemTimes {
     /// From the first poll that showed it to the last, oldest first.
     spans: Vec<(MonotonicTime, MonotonicTime)>,
@@ -37,15 +39,26 @@ pub(super) struct ProblemTimes {
 }
 
 impl ProblemTimes {
-    /// Adds a poll with a known result, and forgets what is too old to count.
-    pub(super) fn add_poll(&mut self, check: &Check, is_there: bool, now: MonotonicTime) {
+    /// Adds a poll with a known result, and forgets what is too old to count. `step` is the usual time from one poll to the
+    /// next. A longer time between two polls that show the problem counts for half of the hold at most.
+    pub(super) fn add_poll(&mut self, check: &Check, is_there: bool, now: MonotonicTime, step: Duration) {
         match self.spans.last_mut() {
             _ if !is_there => {}
-            Some((_, end)) if self.is_there => *end = now,
+            Some((start, end)) if self.is_there => {
+                let unobserved = now.duration_since(*end).saturating_sub(step.max(check.hold / 2));
+                (*start, *end) = (start.plus(unobserved), now);
+            }
             _ => self.spans.push((now, now)),
         }
         self.is_there = is_there;
         self.spans.retain(|(_, end)| now.duration_since(*end) <= window_of(check));
+    }
+
+    /// Leaves out the time for which the exporter did not run.
+    pub(super) fn skip(&mut self, absence: Duration) {
+        for (start, end) in &mut self.spans {
+            (*start, *end) = (start.plus(absence), end.plus(absence));
+        }
     }
 
     /// Adds a poll with an unknown result.

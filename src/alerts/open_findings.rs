@@ -1,14 +1,20 @@
 //! Detects findings that opened or closed since the previous poll, and keeps since when each has been open.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-use crate::checks::CheckResult;
+use serde::{Deserialize, Serialize};
+
+use crate::checks::{CheckResult, find_check};
 use crate::model::event_log::{CloseReason, Event};
 use crate::model::finding::{CheckState, Severity, Subject};
 use crate::model::time::MonotonicTime;
 
+/// Polls that checks need after a start until they find all that they found before.
+const POLLS_TO_CONFIRM: u32 = 3;
+
 /// A finding as it was when it was first seen.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 struct OpenFinding {
     since: MonotonicTime,
     severity: Severity,
@@ -16,9 +22,13 @@ struct OpenFinding {
 }
 
 /// The findings of the last poll, by check and subject.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct FindingTracker {
-    open: BTreeMap<(&'static str, String), OpenFinding>,
+    #[serde(with = "crate::model::stored::pairs")]
+    open: BTreeMap<(Cow<'static, str>, String), OpenFinding>,
+    /// Polls for which a stored finding stays open without being seen.
+    #[serde(skip)]
+    polls_to_confirm: u32,
 }
 
 impl FindingTracker {
@@ -29,7 +39,7 @@ impl FindingTracker {
         for result in &mut *check_results {
             let (check, severity) = (result.check.code, result.severity);
             for finding in result.state.findings() {
-                let key = (check, finding.subject.key());
+                let key = (check.into(), finding.subject.key());
                 self.open.extend(previous.remove_entry(&key));
                 let held = self.open.entry(key).or_insert_with(|| {
                     let (subject, summary) = (finding.subject.clone(), finding.summary.clone());
@@ -39,12 +49,22 @@ impl FindingTracker {
                 result.since.push(held.since);
             }
         }
-        for ((check, _), closed) in previous {
+        if self.polls_to_confirm > 0 {
+            self.polls_to_confirm -= 1;
+            self.open.append(&mut previous);
+        }
+        for ((code, _), closed) in previous {
+            let Some(check) = find_check(&code).map(|check| check.code) else { continue };
             let OpenFinding { since, severity, subject } = closed;
             let ending = close_reason(check_results, check);
             events.push(Event::FindingClosed { check, severity, subject, since, reason: ending });
         }
         events
+    }
+
+    /// Prepares stored findings for the first polls of a new process.
+    pub(super) fn resume(&mut self) {
+        self.polls_to_confirm = POLLS_TO_CONFIRM;
     }
 }
 

@@ -7,9 +7,11 @@ use std::path::PathBuf;
 use std::str::FromStr;
 use std::sync::Arc;
 
+use serde::{Deserialize, Serialize};
+
 /// Host (name, IPv4 or IPv6 address) and client port of a node.
 /// Source: second column of `CLUSTER NODES`, a configured seed, or a key of `address_map`.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Address {
     /// Host name or IP address; IPv6 addresses without brackets.
     pub host: Arc<str>,
@@ -84,7 +86,8 @@ pub fn is_loopback(host: &str) -> bool {
 }
 
 /// Where the exporter connects to reach one server.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
 pub enum Target {
     /// A TCP address, with or without TLS as configured for the cluster.
     Tcp(Address),

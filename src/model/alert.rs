@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use serde::{Deserialize, Serialize};
+
 use super::finding::Severity;
 
 /// The state of one alert. There is none while the problem has not lasted for long enough, and while the result is unknown.
@@ -20,7 +22,7 @@ pub struct Alert {
 }
 
 /// Where the problem of an alert is. Parts that are not a single one are empty.
-#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct AlertPlace {
     /// The shard.
     pub shard: Arc<str>,

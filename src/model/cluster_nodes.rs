@@ -3,6 +3,8 @@
 use std::fmt;
 use std::sync::Arc;
 
+use serde::{Deserialize, Serialize};
+
 use super::address::Address;
 use super::slots::SlotSet;
 use super::time::{MonotonicTime, WallTime};
@@ -50,7 +52,8 @@ impl fmt::Debug for NodeId {
 }
 
 /// Role of a node in its shard: flags `master` and `slave` of `CLUSTER NODES`, `role` of INFO.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
 pub enum Role {
     /// Serves slots, or can be given some.
     Primary,

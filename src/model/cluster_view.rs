@@ -28,6 +28,7 @@ use super::time::{MonotonicTime, WallClock, WallTime};
 pub use build::build_view;
 pub use endpoints::{DeadEnd, ENDPOINT_TYPE};
 pub use member::Member;
+pub(crate) use membership::is_same_cluster;
 pub use membership::{ClusterSeeds, NonMember, SeedAddress};
 pub use slot_coverage::Coverage;
 

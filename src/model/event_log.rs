@@ -3,6 +3,8 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
+use serde::{Deserialize, Serialize};
+
 use super::cluster_nodes::{NodeId, Role};
 use super::cluster_view::Member;
 use super::finding::{Severity, Subject};
@@ -70,7 +72,8 @@ impl Event {
 }
 
 /// Why a finding was closed.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
 pub enum CloseReason {
     /// The check ran and no longer finds it.
     Clear,
@@ -140,7 +143,8 @@ fn ring_index(what: &Event) -> usize {
 }
 
 /// A change of the topology: the kinds of `rediscluster_topology_changes_total`, and failovers.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
 pub enum TopologyChange {
     /// The node is new in the node tables.
     Joined,
@@ -197,7 +201,7 @@ impl TopologyChange {
 }
 
 /// A topology change of one node.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct NodeChange {
     /// Label of the node.
     pub node: Arc<str>,

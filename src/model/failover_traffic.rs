@@ -3,6 +3,8 @@
 use std::fmt;
 use std::sync::Arc;
 
+use serde::{Deserialize, Serialize};
+
 use super::cluster_nodes::NodeId;
 use super::time::MonotonicTime;
 
@@ -10,7 +12,7 @@ use super::time::MonotonicTime;
 pub const MIN_REDIRECTS: f64 = 1.0;
 
 /// The traffic of a shard after its last failover. All rates are per second.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct FailoverTraffic {
     /// Time of the first poll that showed the new primary.
     pub promoted_at: MonotonicTime,
@@ -29,6 +31,7 @@ pub struct FailoverTraffic {
     /// Whether too much is still missing, and less load on the whole cluster does not explain it.
     pub is_missing: bool,
     /// The clients that the previous primary redirects; `None` until they were queried.
+    #[serde(skip)]
     pub clients: Option<ClientListResult>,
 }
 

@@ -6,6 +6,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use itertools::Itertools;
+use serde::{Deserialize, Serialize};
 
 use super::address::Target;
 use super::cluster_nodes::NodeId;
@@ -16,7 +17,7 @@ use super::slots::SlotSet;
 pub use evidence::{EvidenceValue, format_bytes, format_seconds};
 
 /// How urgent a finding is. There is no default: each check sets its severity.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Severity {
     /// Immediately: it pages the person on call.
     P1,
@@ -246,7 +247,7 @@ impl Finding {
 }
 
 /// What a finding is about. Only the parts that apply are set; without any it is the whole cluster.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Subject {
     /// Shard.
     pub shard: Option<Arc<str>>,

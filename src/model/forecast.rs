@@ -1,10 +1,13 @@
 //! What has a limit on a node, and when it is reached.
 
+use serde::{Deserialize, Serialize};
+
 use super::cluster_nodes::NodeId;
 use super::usage_series::Trend;
 
 /// Something that has a limit.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
 pub enum Resource {
     /// Memory that eviction cannot free, against `maxmemory`.
     Memory,

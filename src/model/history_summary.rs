@@ -3,6 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use serde::{Deserialize, Serialize};
+
 use super::address::Target;
 use super::clock_offset::ClockOffset;
 use super::cluster_nodes::NodeId;
@@ -205,7 +207,7 @@ impl CounterRates {
 }
 
 /// Commands per second of an owner of slots.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct OwnerRate {
     /// The slots that it owned.
     pub slots: SlotSet,
@@ -265,7 +267,7 @@ pub struct ChangeTotals {
 }
 
 /// A failover that the exporter has seen.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Failover {
     /// Time of the first poll that showed the new primary.
     pub seen_at: MonotonicTime,
@@ -281,7 +283,7 @@ pub struct Failover {
 }
 
 /// Full syncs of a primary between two polls, and output buffers that exceeded their limit.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct FullSyncs {
     /// Time of the poll that showed them.
     pub seen_at: MonotonicTime,
@@ -301,7 +303,7 @@ pub struct FullSyncs {
 }
 
 /// Orphaned keys: keys in slots that their node neither owns nor imports.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OrphanedKeys {
     /// `DBSIZE` minus the keys in owned and importing slots: the minimum of the last consecutive key counts that found
     /// any; 0 if the last count found none.

@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use serde::{Deserialize, Serialize};
+
 use super::cluster_nodes::NodeId;
 use super::finding::format_seconds;
 use super::slots::SlotSet;
@@ -22,7 +24,7 @@ pub fn is_loss(keys_before: u64, keys_now: u64) -> bool {
 }
 
 /// Number of keys of a node over several polls (INFO keyspace).
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KeyHistory {
     /// Keys at the last reply.
     pub keys: u64,
@@ -34,7 +36,7 @@ pub struct KeyHistory {
 
 /// A node lost more than half of its keys between two polls. Its dataset was replaced or emptied, or slots were moved
 /// away at once: only the slot owners show which.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KeyLoss {
     /// Number of keys before.
     pub keys_before: u64,
@@ -50,7 +52,7 @@ impl KeyLoss {
 }
 
 /// The process that owns some slots has changed, and most keys are gone.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DataLoss {
     /// Number of keys before, without those that the server may evict or that would have expired.
     pub keys_before: u64,
@@ -63,7 +65,8 @@ pub struct DataLoss {
 }
 
 /// How a primary lost its keys.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
 pub enum LossCause {
     /// It was restarted.
     Restart,
@@ -72,7 +75,7 @@ pub enum LossCause {
 }
 
 /// Slots have gone to other shards, and most of their keys have not.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MovedLoss {
     /// The slots.
     pub slots: SlotSet,

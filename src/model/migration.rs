@@ -1,6 +1,8 @@
 //! Slot migrations. Servers have three mechanisms and report each in another place: `CLUSTER SETSLOT` on the `myself`
 //! line of `CLUSTER NODES`; Valkey 9 in `CLUSTER GETSLOTMIGRATIONS`; Redis 8.4 in `CLUSTER MIGRATION STATUS`.
 
+use serde::{Deserialize, Serialize};
+
 use super::cluster_nodes::NodeId;
 use super::slots::SlotSet;
 use super::time::{MonotonicTime, WallTime};
@@ -25,7 +27,8 @@ impl MigrationSide {
 }
 
 /// Status of an atomic migration. Unknown states count as running.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
 pub enum MigrationStatus {
     /// Not finished yet.
     Running,
@@ -94,7 +97,8 @@ impl MigrationLogEntry {
 }
 
 /// How slots are migrated.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
 pub enum MigrationMechanism {
     /// `CLUSTER SETSLOT … MIGRATING|IMPORTING`: slot by slot and key by key.
     SetSlot,

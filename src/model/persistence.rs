@@ -1,9 +1,12 @@
 //! What a server has on disk when it ends.
 
+use serde::{Deserialize, Serialize};
+
 use super::node_snapshot::NodeSnapshot;
 
 /// What a server saves to disk without being asked. A primary that saves nothing starts empty, and its replicas copy that.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
 pub enum Persistence {
     /// `appendonly yes`: all writes but those of the last second.
     EveryWrite,

@@ -4,6 +4,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use serde::{Deserialize, Serialize};
+
 use super::cluster_nodes::NodeId;
 use super::time::MonotonicTime;
 
@@ -28,7 +30,7 @@ impl<T> Remembered<T> {
 }
 
 /// A setting that a node has changed while the exporter watched it.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct ChangedSetting {
     /// The value before the change.
     pub(crate) before: String,

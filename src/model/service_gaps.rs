@@ -3,6 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use serde::{Deserialize, Serialize};
+
 use super::slots::SlotSet;
 use super::time::MonotonicTime;
 
@@ -10,7 +12,8 @@ use super::time::MonotonicTime;
 pub const MAX_GAP_AGE: Duration = Duration::from_secs(3600);
 
 /// Why slots are not served.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
 pub enum GapReason {
     /// They have no owner that runs and has loaded its data.
     NoOwner,
@@ -38,7 +41,7 @@ impl GapReason {
 }
 
 /// A time in which some slots were not served.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Gap {
     /// The slots.
     pub slots: SlotSet,
@@ -53,11 +56,13 @@ pub struct Gap {
 }
 
 /// How well the slots have been served.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct ServiceRecord {
     /// Slots times seconds that were observed since the exporter started.
+    #[serde(skip)]
     pub observed: f64,
     /// Those without service, in the order of [`GapReason::ALL`].
+    #[serde(skip)]
     pub unserved: [f64; GapReason::ALL.len()],
     /// The gaps of the last hour that have ended, oldest first.
     pub gaps: Arc<Vec<Gap>>,

@@ -6,6 +6,8 @@
 
 use std::collections::VecDeque;
 
+use serde::{Deserialize, Serialize};
+
 /// Seconds between two samples.
 pub const SAMPLE_SECONDS: f64 = 60.0;
 
@@ -93,9 +95,10 @@ impl Scale {
 }
 
 /// The samples of one scale.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 struct Samples {
     /// Oldest first; NaN where nothing was measured.
+    #[serde(with = "crate::model::stored::samples")]
     peaks: VecDeque<f32>,
     /// The peak since the last of them.
     pending: Option<f32>,
@@ -106,7 +109,7 @@ struct Samples {
 }
 
 /// The usage of one resource.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct UsageSeries {
     minutes: usize,
     scales: [Samples; SCALES.len()],

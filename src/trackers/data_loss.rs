@@ -11,6 +11,8 @@ mod moved_slots;
 
 use std::collections::BTreeMap;
 
+use serde::{Deserialize, Serialize};
+
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::event_log::{NodeChange, TopologyChange};
@@ -33,7 +35,7 @@ const MIN_TIME_TO_LIVE: f64 = 600.0;
 const LOADED_KEYS: &str = "rdb_last_load_keys_loaded";
 
 /// Keys that the server may not evict.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 struct KeyCounts {
     /// The server may evict any key.
     is_cache: bool,
@@ -68,7 +70,7 @@ impl KeyCounts {
 }
 
 /// An owner of slots, and the keys in them at its last reply.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 struct SlotOwner {
     holder: Holder,
     slots: SlotSet,
@@ -78,7 +80,8 @@ struct SlotOwner {
 }
 
 /// What held the keys.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
 enum Holder {
     /// This process of the owner.
     Process(Process),
@@ -86,7 +89,7 @@ enum Holder {
     PreviousPrimary(NodeId),
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 struct Process {
     run_id: Option<String>,
     uptime: u64,
@@ -106,7 +109,7 @@ impl Process {
 }
 
 /// The owners of slots, with the losses that are not restored yet.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct DataLossTracker {
     owners: BTreeMap<NodeId, SlotOwner>,
 }
@@ -142,6 +145,11 @@ impl DataLossTracker {
             }
         }
         losses
+    }
+
+    /// Forgets how many keys the owners had. Their losses stay.
+    pub(super) fn forget_keys(&mut self) {
+        self.owners.retain(|_, owner| owner.loss.is_some());
     }
 
     /// `before` is the previous snapshot of the same process.

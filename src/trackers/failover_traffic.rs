@@ -5,6 +5,8 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
+use serde::{Deserialize, Serialize};
+
 use crate::model::check_limits::Limits;
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
@@ -41,7 +43,7 @@ struct Reading {
 }
 
 /// What a node did per second, between two readings.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
 struct Rates {
     commands: f64,
     lookups: f64,
@@ -82,8 +84,9 @@ impl Reading {
 }
 
 /// The traffic of a node, window by window.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 struct NodeTraffic {
+    #[serde(skip)]
     reading: Option<Reading>,
     latest: Rates,
     /// Commands per second of its shard while it is the primary, oldest first. A failover passes them on.
@@ -105,7 +108,7 @@ fn lower_median(mut values: Vec<f64>) -> Option<f64> {
 }
 
 /// A failover whose traffic is measured.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 struct WatchedFailover {
     traffic: FailoverTraffic,
     /// The first poll since which there have been enough commands.
@@ -117,17 +120,19 @@ struct WatchedFailover {
     /// Commands per second of the other shards before.
     other_commands: f64,
     /// The readings of the last window, of each node of the shard.
+    #[serde(skip)]
     readings: BTreeMap<NodeId, VecDeque<Reading>>,
 }
 
 /// The traffic of all nodes, and the recent failovers.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct TrafficTracker {
     sampled_at: Option<MonotonicTime>,
     nodes: BTreeMap<NodeId, NodeTraffic>,
     /// By new primary.
     failovers: BTreeMap<NodeId, WatchedFailover>,
     /// Events that are not in the log yet.
+    #[serde(skip)]
     pub(super) events: Vec<Event>,
 }
 

@@ -4,6 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use serde::{Deserialize, Serialize};
+
 use super::slot_owners::{SlotOwnerTracker, Takeover};
 use crate::model::address::Address;
 use crate::model::cluster_nodes::{NodeId, Role};
@@ -14,7 +16,7 @@ use crate::model::slots::SlotSet;
 use crate::model::time::MonotonicTime;
 
 /// Last known state of a node.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 struct LastKnownNode {
     label: Arc<str>,
     shard: Arc<str>,
@@ -30,16 +32,21 @@ struct LastKnownNode {
 }
 
 /// Last known topology, and the changes that were seen since the exporter started.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct TopologyTracker {
     known: BTreeMap<NodeId, LastKnownNode>,
+    #[serde(skip)]
     totals: ChangeTotals,
     changed_at: Option<MonotonicTime>,
     failovers: Vec<Failover>,
+    #[serde(skip)]
     failed_since: BTreeMap<NodeId, MonotonicTime>,
     /// Failed nodes that were taken out of the cluster.
     removed: BTreeSet<NodeId>,
     slot_owners: SlotOwnerTracker,
+    /// Whether the known topology is so old that a failover since then need not be recent.
+    #[serde(skip)]
+    pub(super) is_outdated: bool,
 }
 
 /// How long a failover is kept, in seconds.
@@ -71,7 +78,11 @@ impl TopologyTracker {
         for member in &view.members {
             self.detect_changes(member, |change| events.push(NodeChange::new(member, change)));
         }
+        let known_failovers = self.failovers.len();
         events.extend(self.detect_failovers(view));
+        if std::mem::take(&mut self.is_outdated) {
+            self.failovers.truncate(known_failovers);
+        }
         for (id, known) in self.known.iter().filter(|(id, _)| view.member(**id).is_none()) {
             events.push(NodeChange { node: known.label.clone(), id: *id, change: TopologyChange::Left });
         }

@@ -9,6 +9,8 @@ mod usage;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use serde::{Deserialize, Serialize};
+
 use crate::model::check_limits::Limits;
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
@@ -24,7 +26,7 @@ const MAX_MISSED: u64 = 1440;
 const SLOW_GROWTH: f64 = 0.25;
 
 /// The history of one resource of one node.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 struct ResourceHistory {
     used: UsageSeries,
     /// Buffers and keys, for memory.
@@ -32,17 +34,23 @@ struct ResourceHistory {
     /// Slots of the shard at the last sample.
     slots: Option<u32>,
     /// The usage for the next sample.
+    #[serde(skip)]
     measured: Option<Usage>,
 }
 
 /// The history of all resources of a cluster.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct ForecastTracker {
     started_at: Option<MonotonicTime>,
     samples: u64,
     syncs: SyncDurations,
+    #[serde(with = "crate::model::stored::pairs")]
     resources: BTreeMap<(NodeId, Resource), Box<ResourceHistory>>,
+    #[serde(skip)]
     forecasts: Arc<[Forecast]>,
+    /// The first poll of this process.
+    #[serde(skip)]
+    first_poll_at: Option<MonotonicTime>,
 }
 
 impl ForecastTracker {
@@ -57,19 +65,27 @@ impl ForecastTracker {
         let passed = view.polled_at.seconds_since(*self.started_at.get_or_insert(view.polled_at));
         // Rounded, because polls start a little early or late.
         let due = (passed / SAMPLE_SECONDS).round() as u64 + 1;
-        if due > self.samples {
+        let is_sample = due > self.samples;
+        if is_sample {
             let missed = due - std::mem::replace(&mut self.samples, due) - 1;
             self.resources.retain(|(id, _), _| missed <= MAX_MISSED && view.member(*id).is_some());
             for history in self.resources.values_mut() {
                 (0..missed).for_each(|_| history.skip_sample());
             }
-            self.add_usage(view, usage::measure_usage(view, limits, write_rates, &self.syncs));
+        }
+        // Stored samples give a forecast as soon as the usage is known again. Rates take some polls.
+        let running = view.polled_at.seconds_since(*self.first_poll_at.get_or_insert(view.polled_at));
+        if is_sample || (running < SAMPLE_SECONDS && self.samples > 2) {
+            self.set_usage(view, usage::measure_usage(view, limits, write_rates, &self.syncs));
+            if is_sample {
+                self.resources.values_mut().for_each(|history| history.add_sample());
+            }
             self.forecasts = self.forecast(view).into();
         }
         Arc::clone(&self.forecasts)
     }
 
-    fn add_usage(&mut self, view: &ClusterView, all: Vec<Usage>) {
+    fn set_usage(&mut self, view: &ClusterView, all: Vec<Usage>) {
         for usage in all {
             let Some(member) = view.member(usage.node) else { continue };
             let slots = view.primary_of(member).unwrap_or(member).slots.len();
@@ -113,18 +129,20 @@ impl ResourceHistory {
         self.contents.iter_mut().flat_map(|both| both.iter_mut()).for_each(|series| series.add(None));
     }
 
-    /// Adds what was measured as a sample, and forecasts from there.
-    fn forecast(&mut self) -> Option<Forecast> {
-        let Some(usage) = self.measured.take() else {
-            self.skip_sample();
-            return None;
-        };
+    /// Adds what was measured as a sample.
+    fn add_sample(&mut self) {
+        let Some(usage) = self.measured else { return self.skip_sample() };
         self.used.add(Some(usage.used));
         if let UsageDetail::Memory { buffers, keys } = usage.detail {
             let contents = self.contents.get_or_insert_default();
             contents[0].add(Some(buffers));
             contents[1].add(Some(keys));
         }
+    }
+
+    /// Forecasts from what was measured.
+    fn forecast(&mut self) -> Option<Forecast> {
+        let usage = self.measured.take()?;
         let trend = self.used.forecast(usage.limit);
         if usage.resource == Resource::SyncBuffer && self.used.stays_above(usage.limit) {
             let usage = Usage { used: self.used.recent_median(), ..usage };

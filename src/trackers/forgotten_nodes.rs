@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use serde::{Deserialize, Serialize};
+
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::ClusterView;
 use crate::model::time::MonotonicTime;
@@ -17,7 +19,7 @@ const MAX_ABSENCE: f64 = 600.0;
 const MAX_AGE: f64 = 7200.0;
 
 /// The nodes that have left the reference table lately.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct ForgottenNodes {
     pub(super) forgotten_at: BTreeMap<NodeId, MonotonicTime>,
     pub(super) returned_at: BTreeMap<NodeId, MonotonicTime>,

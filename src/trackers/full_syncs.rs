@@ -3,6 +3,8 @@
 
 use std::collections::BTreeMap;
 
+use serde::{Deserialize, Serialize};
+
 use crate::model::cluster_nodes::{NodeId, Role};
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::history_summary::FullSyncs;
@@ -12,14 +14,14 @@ use crate::model::time::MonotonicTime;
 const MAX_SYNC_AGE: f64 = 3600.0;
 
 /// Full syncs of the last hour, and the state of each replica.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct FullSyncTracker {
     full_syncs: Vec<FullSyncs>,
     replicas: BTreeMap<NodeId, ReplicaState>,
 }
 
 /// Whether a replica can still explain a full sync.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 struct ReplicaState {
     run_id: String,
     primary: Option<NodeId>,

@@ -3,13 +3,15 @@
 
 use std::sync::Arc;
 
+use serde::{Deserialize, Serialize};
+
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::history_summary::{Counter, CounterRates, OwnerRate};
 use crate::model::impact::COMMANDS_OF_REPLICA;
 use crate::model::time::MonotonicTime;
 
 /// The rates of the last healthy poll.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct HealthyRates {
     pub(super) owners: Arc<[OwnerRate]>,
     pub(super) seen_at: Option<MonotonicTime>,

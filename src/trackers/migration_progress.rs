@@ -3,6 +3,8 @@
 
 use std::collections::BTreeMap;
 
+use serde::{Deserialize, Serialize};
+
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::ClusterView;
 use crate::model::migration::{MigrationMechanism, MigrationStatus, OpenMigration};
@@ -16,7 +18,7 @@ type MigrationKey = (MigrationMechanism, Option<u16>, Option<NodeId>);
 /// of the exporter, others may have been written in the place of those that moved.
 const MAX_PAUSE: f64 = 300.0;
 
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 struct MigrationProgress {
     last_seen: MonotonicTime,
     first_seen: MonotonicTime,
@@ -26,8 +28,9 @@ struct MigrationProgress {
 }
 
 /// The migrations that were open in the last poll.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct MigrationTracker {
+    #[serde(with = "crate::model::stored::pairs")]
     open: BTreeMap<MigrationKey, MigrationProgress>,
 }
 

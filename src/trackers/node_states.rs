@@ -9,6 +9,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use serde::{Deserialize, Serialize};
+
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::ClusterView;
 use crate::model::history_summary::{HistorySummary, StateFailure};
@@ -22,13 +24,14 @@ use crate::model::time::MonotonicTime;
 const TEMPORARY_SETTINGS: [&str; 2] = ["cluster-require-full-coverage", "save"];
 
 /// The states of all nodes.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct NodeStateTracker {
     nodes: BTreeMap<NodeId, NodeState>,
 }
 
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 struct NodeState {
+    #[serde(skip)]
     state_failure: Option<StateFailure>,
     last_save: LastSave,
     /// With the last poll that showed it.
@@ -38,7 +41,8 @@ struct NodeState {
 }
 
 /// How the last RDB save ended.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
 enum LastSave {
     /// No poll has shown a success, so the time of a failure is not known.
     #[default]
@@ -47,7 +51,7 @@ enum LastSave {
     FailedAt(MonotonicTime),
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 struct Setting {
     value: String,
     change: Option<ChangedSetting>,

@@ -3,31 +3,54 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use serde::{Deserialize, Serialize};
+
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::ClusterView;
 use crate::model::time::MonotonicTime;
+
+/// Time after which a cluster that only the state file names counts as no longer configured.
+const MAX_AWAITED_SECONDS: f64 = 86_400.0;
 
 /// Node ids of other clusters, by cluster.
 pub(crate) type IdsByCluster = BTreeMap<Arc<str>, Arc<BTreeSet<NodeId>>>;
 
 /// The other clusters as they were when they last shared no node with this one.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct SeparateClusters {
+    /// Not stored: the file of each cluster would list the nodes of all others.
+    #[serde(skip)]
     pub(crate) ids: Arc<IdsByCluster>,
+    /// The nodes of this cluster when it last shared none with any other. After a restart they show which nodes are foreign.
+    own_ids: BTreeSet<NodeId>,
     pub(crate) seen_at: Arc<BTreeMap<Arc<str>, MonotonicTime>>,
 }
 
 impl SeparateClusters {
     /// Stores the nodes of each other cluster that shares none with this one.
     pub(crate) fn update(&mut self, view: &ClusterView, others: &[(Arc<str>, Arc<BTreeSet<NodeId>>)]) {
-        for (name, ids) in others {
-            if ids.is_empty() || view.members.is_empty() || view.ids().any(|id| ids.contains(&id)) {
+        let mut known =
+            others.iter().filter(|(_, ids)| !ids.is_empty() && !view.members.is_empty()).peekable();
+        let mut are_all_separate = known.peek().is_some();
+        for (name, ids) in known {
+            if view.ids().all(|id| !ids.contains(&id)) {
+                Arc::make_mut(&mut self.seen_at).insert(Arc::clone(name), view.polled_at);
+                if self.ids.get(name) != Some(ids) {
+                    Arc::make_mut(&mut self.ids).insert(Arc::clone(name), Arc::clone(ids));
+                }
                 continue;
             }
-            Arc::make_mut(&mut self.seen_at).insert(Arc::clone(name), view.polled_at);
-            if self.ids.get(name) != Some(ids) {
-                Arc::make_mut(&mut self.ids).insert(Arc::clone(name), Arc::clone(ids));
+            are_all_separate = false;
+            if self.seen_at.contains_key(name) && !self.ids.contains_key(name) {
+                Arc::make_mut(&mut self.ids).insert(Arc::clone(name), Arc::new(&**ids - &self.own_ids));
             }
+        }
+        // After a restart, the first polls may come before those of the cluster that this one has merged with.
+        let are_all_known = self.seen_at.iter().all(|(name, at)| {
+            self.ids.contains_key(name) || view.polled_at.seconds_since(*at) > MAX_AWAITED_SECONDS
+        });
+        if are_all_separate && are_all_known && !self.own_ids.iter().copied().eq(view.ids()) {
+            self.own_ids = view.ids().collect();
         }
     }
 }

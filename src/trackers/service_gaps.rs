@@ -8,6 +8,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use serde::{Deserialize, Serialize};
+
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::errors::QueryError;
 use crate::model::service_gaps::{Gap, GapReason, MAX_GAP_AGE, ServiceRecord};
@@ -20,7 +22,7 @@ const MAX_INTERVALS: u32 = 3;
 const MAX_GAPS: usize = 500;
 
 /// The time with and without service.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct GapTracker {
     pub(super) record: ServiceRecord,
     /// The gaps that have not ended.
@@ -84,6 +86,11 @@ impl GapTracker {
                 self.open.push(Gap { slots, owner, reason, began_at: view.polled_at, seconds: 0.0 });
             }
         }
+    }
+
+    /// Forgets the gaps whose end was not observed.
+    pub(super) fn forget_open_gaps(&mut self) {
+        self.open.clear();
     }
 
     fn close_gaps(&mut self, served: &SlotSet) {

@@ -5,6 +5,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use serde::{Deserialize, Serialize};
+
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::slots::SlotSet;
@@ -19,7 +21,7 @@ const MAX_UNFLAGGED_SILENCE: f64 = 1.5;
 const MAX_UNOBSERVED_GAP: f64 = 60.0;
 
 /// An owner of slots.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 struct Owner {
     label: Arc<str>,
     shard: Arc<str>,
@@ -50,7 +52,7 @@ pub(super) struct Takeover {
 }
 
 /// The last known owners of all slots.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct SlotOwnerTracker {
     owners: BTreeMap<NodeId, Owner>,
 }

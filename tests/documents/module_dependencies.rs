@@ -282,7 +282,8 @@ fn checks_read_remembered_facts_only_with_their_age_or_as_never_seen() {
     let mut read = BTreeSet::new();
     for path in sources(Path::new("src")) {
         if module_of(&path) == "checks" && !path.ends_with("context/remembered.rs") {
-            let code: String = statements(&fs::read_to_string(&path).unwrap()).into_iter().map(|(_, line)| line).collect();
+            let code: String =
+                statements(&fs::read_to_string(&path).unwrap()).into_iter().map(|(_, line)| line).collect();
             read.extend(code.split(".history").skip(1).map(|rest| first_name(&rest[1..])));
         }
     }

@@ -56,9 +56,7 @@ pub fn build_view(
         view.members.iter_mut().for_each(|member| member.duplicate = duplicates.get(&member.id).cloned());
     }
     find_replacements(&mut view.members, &all_snapshots);
-    view.by_id = (0..view.members.len()).sorted_by_key(|index| view.members[*index].id).collect();
-    view.by_primary = view.members.iter().positions(|member| member.primary.is_some()).collect();
-    view.by_primary.sort_by_key(|index| view.members[*index].primary);
+    view.index_members();
     for replies in &ranked {
         let reported_by =
             replies.iter().filter_map(|(_, reply)| view.index_of(reply.myself)).sorted().collect();
@@ -77,6 +75,21 @@ pub fn build_view(
         view.failed_seeds = snapshots.iter().filter_map(|snapshot| to_failed_seed(snapshot)).collect();
     }
     view
+}
+
+impl ClusterView {
+    /// A view that only lists members, as a state file does. The next poll begins at their addresses.
+    pub(crate) fn from_members(members: Vec<Member>, polled_at: MonotonicTime) -> Self {
+        let mut view = Self { members, ..Self::empty(polled_at) };
+        view.index_members();
+        view
+    }
+
+    fn index_members(&mut self) {
+        self.by_id = (0..self.members.len()).sorted_by_key(|index| self.members[*index].id).collect();
+        self.by_primary = self.members.iter().positions(|member| member.primary.is_some()).collect();
+        self.by_primary.sort_by_key(|index| self.members[*index].primary);
+    }
 }
 
 fn highest_epoch(snapshots: &[Arc<NodeSnapshot>]) -> Option<u64> {

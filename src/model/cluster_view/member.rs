@@ -3,6 +3,8 @@
 use std::fmt;
 use std::sync::Arc;
 
+use serde::{Deserialize, Serialize};
+
 use crate::model::address::{Address, Target};
 use crate::model::cluster_nodes::{ClusterNodes, NodeId, NodeRow, Role};
 use crate::model::errors::QueryError;
@@ -11,7 +13,7 @@ use crate::model::node_snapshot::{ClusterInfo, NodeSnapshot, PrimaryLink, Replic
 use crate::model::slots::SlotSet;
 
 /// A node of the cluster.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Member {
     /// Its id.
     pub id: NodeId,
@@ -27,12 +29,16 @@ pub struct Member {
     pub announced_address: Option<Address>,
     /// Its replies in this poll, or the error of the query. `None` if it was not queried: it has no address, or has
     /// only just appeared in a node table.
+    #[serde(skip)]
     pub snapshot: Option<Arc<NodeSnapshot>>,
     /// Why the exporter cannot connect to its announced address, although it replies at another one.
+    #[serde(skip)]
     pub announced_address_error: Option<QueryError>,
     /// The replies of another server with the same id, which runs with a copy of this node's `nodes.conf`.
+    #[serde(skip)]
     pub duplicate: Option<Arc<NodeSnapshot>>,
     /// Id of another node that replied at this member's address.
+    #[serde(skip)]
     pub replaced_by: Option<NodeId>,
     /// Role, as reported by the node itself, else by the reference table. So are `primary`, `config_epoch` and `slots`.
     pub role: Option<Role>,
@@ -45,6 +51,7 @@ pub struct Member {
     /// Shard id if the server has one, else the smallest node id of the shard.
     pub shard: Arc<str>,
     /// Number of peers that flag it PFAIL or FAIL.
+    #[serde(skip)]
     pub flagged_by: u32,
     /// Whether a majority of the other voting primaries that reply flag it FAIL.
     pub is_failed: bool,

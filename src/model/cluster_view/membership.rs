@@ -254,7 +254,7 @@ fn ids_in_table(table: &NodeTable) -> impl Iterator<Item = NodeId> + Clone {
 
 /// Whether two ascending lists of ids share more than half of the shorter one. So a cluster that grows, shrinks or
 /// merges stays the same one, and a node that moved to another cluster does not make the two the same.
-fn is_same_cluster(
+pub(crate) fn is_same_cluster(
     one: impl Iterator<Item = NodeId> + Clone,
     other: impl Iterator<Item = NodeId> + Clone,
 ) -> bool {

@@ -6,6 +6,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use serde::{Deserialize, Serialize};
+
 use super::{KeyCounts, MAX_LOSS_AGE, count_keys};
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
@@ -29,7 +31,7 @@ const MAX_COMPARED_TIME: f64 = 900.0;
 type KeysByNode = BTreeMap<NodeId, u64>;
 
 /// An owner when it last had all of its slots.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 struct Holder {
     label: Arc<str>,
     shard: Arc<str>,
@@ -42,7 +44,7 @@ struct Holder {
 }
 
 /// Slots that have left one owner.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 struct Move {
     /// What is lost if no key has arrived.
     loss: MovedLoss,
@@ -55,7 +57,7 @@ struct Move {
 }
 
 /// The keys of all slots, and the moves that are not judged or not restored yet.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(in crate::trackers) struct MoveTracker {
     /// Keys by slot, as last counted; empty until a count finds some.
     counts: Vec<u32>,
@@ -99,6 +101,11 @@ impl MoveTracker {
         }
         self.losses.retain(|(loss, totals)| is_open(loss, totals, view));
         summary.moved_losses = self.losses.iter().map(|(loss, _)| loss.clone()).collect();
+    }
+
+    /// Forgets how many keys the slots had. The losses stay.
+    pub(in crate::trackers) fn forget_keys(&mut self) {
+        *self = Self { losses: std::mem::take(&mut self.losses), ..Self::default() };
     }
 
     fn sum_counts(&self, slots: &SlotSet) -> u64 {

@@ -3,6 +3,8 @@
 
 use std::collections::BTreeMap;
 
+use serde::{Deserialize, Serialize};
+
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::time::MonotonicTime;
@@ -20,9 +22,10 @@ struct RunningSync {
 }
 
 /// The full syncs of a cluster.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct SyncDurations {
     /// By replica.
+    #[serde(skip)]
     running: BTreeMap<NodeId, RunningSync>,
     /// Seconds and `used_memory` of the last one that succeeded, for both of its nodes.
     finished: BTreeMap<NodeId, (f64, u64)>,

@@ -1,0 +1,110 @@
+//! Turns a history into a [`SavedState`], and continues with one.
+//!
+//! A state belongs to the cluster with its node ids, whatever that is called. It is used when nodes with most of these ids reply,
+//! and dropped when others do. After a short absence with the same seeds it is used at once, because the nodes may all be down,
+//! or may have lost their ids.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use itertools::Itertools;
+
+use super::History;
+use super::state_file::SavedState;
+use super::stored_events::StoredEvents;
+use crate::model::address::Target;
+use crate::model::cluster_nodes::NodeId;
+use crate::model::cluster_view::{ClusterView, is_same_cluster};
+use crate::model::time::MonotonicTime;
+use crate::trackers::SHORT_ABSENCE;
+
+/// Age above which only the events of a state are used.
+const MAX_AGE: Duration = Duration::from_secs(86_400);
+
+/// What is left to do with a state.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Progress {
+    /// Whether the last view only lists the members of the state.
+    is_view_stored: bool,
+    /// The node ids of the state, ascending, until the nodes that reply show whether it is theirs.
+    unconfirmed_ids: Option<Vec<NodeId>>,
+    /// The state, if it is not used before that.
+    waiting: Option<Box<SavedState>>,
+}
+
+impl History {
+    /// The state after the last poll. `None` if a file must not be replaced by it: nothing is known yet, or the state of the
+    /// file still waits for the nodes to reply.
+    #[doc(hidden)]
+    pub fn to_state(&self, seeds: &[Target]) -> Option<SavedState> {
+        let view = self.last_poll().filter(|_| self.restore.waiting.is_none())?;
+        Some(SavedState {
+            polled_at: view.polled_at,
+            wall_clock_ahead: view.wall_clock.micros_ahead(),
+            seeds: seeds.to_vec(),
+            members: view.members.clone(),
+            trackers: self.trackers.clone(),
+            alerts: self.alerts.clone(),
+            events: StoredEvents::from_log(&self.event_log),
+        })
+    }
+
+    /// A history that continues with a state. `seeds` are those that are configured now.
+    #[doc(hidden)]
+    pub fn from_state(mut state: SavedState, seeds: &[Target], now: MonotonicTime) -> Self {
+        let mut history = Self::default();
+        // After the wall clock was set back, the age of the state is not known.
+        if state.polled_at > now {
+            return history;
+        }
+        let absence = now.duration_since(state.polled_at);
+        let members = std::mem::take(&mut state.members);
+        history.restore.unconfirmed_ids = Some(members.iter().map(|member| member.id).sorted().collect());
+        // Otherwise the old addresses may lead to a cluster that is no longer meant.
+        let has_same_seeds = seeds.iter().any(|seed| state.seeds.contains(seed));
+        if has_same_seeds && absence <= MAX_AGE {
+            history.last_view = Some(Arc::new(ClusterView::from_members(members, state.polled_at)));
+            history.restore.is_view_stored = true;
+        }
+        if has_same_seeds && absence <= SHORT_ABSENCE {
+            history.resume(state, absence);
+        } else {
+            history.restore.waiting = Some(Box::new(state));
+        }
+        history
+    }
+
+    /// The view of the last poll of this process.
+    pub(crate) fn last_poll(&self) -> Option<&Arc<ClusterView>> {
+        self.last_view.as_ref().filter(|_| !self.restore.is_view_stored)
+    }
+
+    /// Uses or drops the state when the first view shows which nodes the cluster has.
+    pub(super) fn continue_restore(&mut self, view: &ClusterView) {
+        self.restore.is_view_stored = false;
+        let Some(ids) = self.restore.unconfirmed_ids.take_if(|_| !view.node_tables.is_empty()) else {
+            return;
+        };
+        let is_same = !view.is_other_cluster && is_same_cluster(ids.iter().copied(), view.ids());
+        match self.restore.waiting.take() {
+            Some(state) if is_same => {
+                let absence = view.polled_at.duration_since(state.polled_at);
+                self.resume(*state, absence);
+            }
+            // A state without ids was saved while no node was known, and says nothing about another cluster.
+            None if !is_same && !ids.is_empty() => {
+                (self.trackers, self.alerts, self.event_log) = Default::default();
+            }
+            _ => {}
+        }
+    }
+
+    fn resume(&mut self, state: SavedState, absence: Duration) {
+        self.event_log = Arc::new(state.events.into_log(&self.event_log));
+        if absence <= MAX_AGE {
+            (self.trackers, self.alerts) = (state.trackers, state.alerts);
+            self.trackers.resume(absence);
+            self.alerts.resume(absence);
+        }
+    }
+}

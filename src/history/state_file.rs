@@ -1,0 +1,107 @@
+//! The content of a state file: one JSON object with the version of the format, a checksum, and the state.
+//!
+//! Version 1 is frozen in `tests/released`. A field may be added with `#[serde(default)]`. Any other change needs a new version,
+//! and a migration in [`SavedState::from_bytes`].
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value as Json;
+use serde_json::value::RawValue;
+
+use super::stored_events::StoredEvents;
+use crate::alerts::Alerts;
+use crate::model::address::Target;
+use crate::model::cluster_view::Member;
+use crate::model::stored::shift_times;
+use crate::model::time::{MonotonicTime, WallClock};
+use crate::trackers::Trackers;
+
+/// The version of the format that this program writes.
+const VERSION: u64 = 1;
+
+/// What a later process needs of the history of one cluster. It contains no secrets, and no names of keys or clients.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct SavedState {
+    /// Time of the last poll.
+    pub(super) polled_at: MonotonicTime,
+    /// Microseconds by which the wall clock was ahead of the times in this state.
+    pub(super) wall_clock_ahead: i64,
+    /// The configured seeds.
+    pub(super) seeds: Vec<Target>,
+    /// The members in the last poll, without their replies.
+    pub(super) members: Vec<Member>,
+    pub(super) trackers: Trackers,
+    pub(super) alerts: Alerts,
+    pub(super) events: StoredEvents,
+}
+
+/// Why a state file cannot be used.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum StateError {
+    /// It is cut off, was changed, or is no state file.
+    #[error("it is damaged: {0}")]
+    Damaged(String),
+    /// A later version of the program has written it.
+    #[error("it has version {0} of the format, and this program reads up to version {VERSION}")]
+    Newer(u64),
+}
+
+/// Its text is left out: it may quote a file that is no state file.
+impl From<serde_json::Error> for StateError {
+    fn from(error: serde_json::Error) -> Self {
+        Self::Damaged(format!("unexpected content in line {}, column {}", error.line(), error.column()))
+    }
+}
+
+#[derive(Deserialize)]
+struct Head {
+    version: u64,
+}
+
+#[derive(Serialize, Deserialize)]
+struct File<'a> {
+    version: u64,
+    /// Of the text of `state`. One wrong digit could be a data loss.
+    crc32: u32,
+    #[serde(borrow)]
+    state: &'a RawValue,
+}
+
+impl SavedState {
+    /// Writes the content of the file.
+    ///
+    /// # Errors
+    /// None that is known: all maps have texts as keys.
+    pub fn to_bytes(&self) -> serde_json::Result<Vec<u8>> {
+        let state = serde_json::value::to_raw_value(self)?;
+        serde_json::to_vec(&File { version: VERSION, crc32: checksum(&state), state: &state })
+    }
+
+    /// Reads the content of a file, and converts its times to the monotonic clock of this process.
+    ///
+    /// # Errors
+    /// The file is damaged, or has a newer format.
+    pub fn from_bytes(bytes: &[u8], wall_clock: WallClock) -> Result<Self, StateError> {
+        let Head { version } = serde_json::from_slice(bytes)?;
+        if version > VERSION {
+            return Err(StateError::Newer(version));
+        }
+        let file: File<'_> = serde_json::from_slice(bytes)?;
+        if file.crc32 != checksum(file.state) {
+            return Err(StateError::Damaged("its checksum does not match".to_owned()));
+        }
+        let state: Self = serde_json::from_str(file.state.get())?;
+        let shift = state.wall_clock_ahead.saturating_sub(wall_clock.micros_ahead());
+        if shift == 0 {
+            return Ok(state);
+        }
+        let mut json: Json = serde_json::from_str(file.state.get())?;
+        shift_times(&mut json, shift);
+        Ok(Self { wall_clock_ahead: wall_clock.micros_ahead(), ..serde_json::from_value(json)? })
+    }
+}
+
+fn checksum(state: &RawValue) -> u32 {
+    let mut crc = flate2::Crc::new();
+    crc.update(state.get().as_bytes());
+    crc.sum()
+}
