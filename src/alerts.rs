@@ -15,6 +15,8 @@ use crate::checks::CheckResult;
 use crate::model::alert::Alert;
 use crate::model::cluster_view::ClusterView;
 
+pub(crate) use text::MORE_STEPS;
+
 /// The findings and alerts of one cluster.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Alerts {

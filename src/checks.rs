@@ -129,7 +129,15 @@ pub struct Check {
 const CLUSTER_WIDE_CAUSES: [&str; 4] =
     ["cluster_unreachable", "quorum_lost", "clusters_merged", "partitioned"];
 
+/// How much of a hold may be missing. Polls start a little late, so the one that ends a hold would miss it every other time.
+pub(crate) const POLL_JITTER: Duration = Duration::from_millis(500);
+
 impl Check {
+    /// Whether a problem that polls have shown for this time has lasted for the hold.
+    pub(crate) fn has_held(&self, time: Duration) -> bool {
+        time + POLL_JITTER >= self.hold
+    }
+
     /// Whether this check explains findings of `effect` in every shard. All other causes explain only findings in their own
     /// shard, and those that concern no single shard.
     pub fn explains_in_every_shard(&self, effect: &Self) -> bool {
@@ -278,6 +286,9 @@ fn evaluate_check(check: &Check, context: &Context<'_>) -> CheckState {
         CheckState::Unknown(_) => {
             source::find_missing_source(check, context).map_or(state, CheckState::NotApplicable)
         }
+        CheckState::Firing(findings) => CheckState::Firing(
+            findings.into_iter().map(|finding| context.with_unsaved_nodes(finding)).collect(),
+        ),
         _ => state,
     }
 }

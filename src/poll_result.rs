@@ -153,7 +153,8 @@ pub fn analyze_snapshots(
     let view = Arc::new(view);
     let (previous, mut summary) = history.add_view(&view, *interval, limits);
     summary.separate_clusters = history.add_other_clusters(&view, other_clusters);
-    let context = Context::new(&view, &previous, &summary, limits, expect, *interval, other_clusters);
+    let context = Context::new(&view, &previous, &summary, limits, expect, *interval, other_clusters)
+        .with_overrides(overrides);
     let mut check_results = checks::evaluate_all(&context, overrides);
     history.add_last_findings(&mut check_results, &view);
     let redundancy = context.count_survived_failures();

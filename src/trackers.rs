@@ -168,7 +168,7 @@ impl Trackers {
         summary.healthy_rates = Arc::clone(&self.healthy_rates.owners);
         summary.times.healthy_rates = self.healthy_rates.seen_at;
         if let Some(last) = previous.view.as_deref().filter(|_| summary.had_slots) {
-            self.gaps.update(view, last, interval, limits.node_response_seconds);
+            self.gaps.update(view, last, &summary.clock_offsets, interval, limits.node_response_seconds);
         }
         summary.service = self.gaps.record.clone();
         summary.failover_traffic = self.traffic.update(view, &summary.changes, limits);

@@ -1,11 +1,14 @@
 //! Finds out which findings are consequences of others: by the same rule by which Alertmanager inhibits their alerts, and by
-//! the cause that a finding names itself.
+//! the cause that a finding names itself. Withholds the steps that can delete a copy which another finding guards.
 
 use std::collections::BTreeSet;
 
+use super::step::Step;
+use super::steps::{MarkedStep, find_marked_steps};
 use crate::checks::CheckResult;
+use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::ClusterView;
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, WITHOUT_COPY};
 
 /// The firing checks of a poll, worst first.
 pub struct Causes<'a> {
@@ -19,6 +22,8 @@ struct FiringCheck<'a> {
     shards: BTreeSet<&'a str>,
     /// The shards whose last copy of the keys it guards; an empty name stands for all of them.
     guarded_shards: BTreeSet<&'a str>,
+    /// The nodes of these shards that may have that copy.
+    guarded_nodes: BTreeSet<NodeId>,
 }
 
 /// A firing check that is not a consequence of another, with its consequences.
@@ -58,7 +63,8 @@ impl<'a> Causes<'a> {
             firing.push(FiringCheck {
                 check_result,
                 shards: findings.iter().map(|finding| shard_of(finding, view)).collect(),
-                guarded_shards: guarded.flat_map(|finding| list_shards(finding, view)).collect(),
+                guarded_shards: guarded.clone().flat_map(|finding| list_shards(finding, view)).collect(),
+                guarded_nodes: guarded.flat_map(|finding| list_guarded_nodes(finding, view)).collect(),
             });
         }
         firing.sort_by_key(|check| check.check_result.severity);
@@ -66,19 +72,80 @@ impl<'a> Causes<'a> {
     }
 
     /// Returns the check whose steps come first, if those of a finding must not be followed: the one that explains it, or that
-    /// guards the last copy of the keys of its shard.
+    /// guards a copy of the keys which one of its steps can delete.
     pub fn find(&self, check_result: &CheckResult, finding: &Finding) -> Option<&'a CheckResult> {
+        self.find_explanation(check_result, finding).or_else(|| self.find_withholding(check_result, finding))
+    }
+
+    /// Returns the check whose steps are shown in place of those of a finding: the one that explains it, or for which all of its
+    /// steps are withheld.
+    #[doc(hidden)]
+    pub fn find_replacement(&self, check_result: &CheckResult, finding: &Finding) -> Option<&'a CheckResult> {
+        self.find_explanation(check_result, finding).or_else(|| {
+            let guard = self.find_withholding(check_result, finding)?;
+            let steps = find_marked_steps(check_result, finding, self.view);
+            steps.iter().all(|step| self.find_guard_of(step, check_result).is_some()).then_some(guard)
+        })
+    }
+
+    /// Returns the check for which steps of a finding are withheld, if there is one.
+    pub(crate) fn find_withholding(
+        &self,
+        check_result: &CheckResult,
+        finding: &Finding,
+    ) -> Option<&'a CheckResult> {
+        if finding.guards_last_copy || self.firing.iter().all(|check| check.guarded_nodes.is_empty()) {
+            return None;
+        }
+        let steps = find_marked_steps(check_result, finding, self.view);
+        steps.iter().find_map(|step| self.find_guard_of(step, check_result))
+    }
+
+    /// Returns the steps for a finding. A warning stands in place of those that can delete a copy which another check guards.
+    #[doc(hidden)]
+    pub fn find_safe_steps(&self, check_result: &CheckResult, finding: &Finding) -> Vec<MarkedStep> {
+        let mut steps = find_marked_steps(check_result, finding, self.view);
+        if finding.guards_last_copy {
+            return steps;
+        }
+        for marked in &mut steps {
+            let Some(guard) = self.find_guard_of(marked, check_result) else { continue };
+            let code = guard.check.code;
+            let text = format!(
+                "Follow [{code}]({code}.md) first. A step is left out here, because it can delete the last copy of some keys. \
+                 The runbook has that step."
+            );
+            *marked = MarkedStep { step: Step { text, commands: Vec::new() }, endangered: Vec::new() };
+        }
+        steps.dedup_by(|one, other| one.step == other.step);
+        steps
+    }
+
+    /// Returns the steps that are shown for a finding which no other one replaces.
+    pub(crate) fn find_shown_steps(&self, check_result: &CheckResult, finding: &Finding) -> Vec<Step> {
+        self.find_safe_steps(check_result, finding).into_iter().map(|marked| marked.step).collect()
+    }
+
+    fn find_explanation(&self, check_result: &CheckResult, finding: &Finding) -> Option<&'a CheckResult> {
         let shard = shard_of(finding, self.view);
-        for other in &self.firing {
-            let guards = !shard.is_empty() && other.guarded_shards.contains(shard);
-            let explains = other.explains(check_result, finding, shard);
+        for other in
+            self.firing.iter().filter(|other| other.check_result.check.code != check_result.check.code)
+        {
             // The steps of a cause that does not guard the keys could delete them.
-            let comes_first = if finding.guards_last_copy { guards && explains } else { guards || explains };
-            if comes_first && other.check_result.check.code != check_result.check.code {
+            let is_safe =
+                !finding.guards_last_copy || (!shard.is_empty() && other.guarded_shards.contains(shard));
+            if is_safe && other.explains(check_result, finding, shard) {
                 return Some(other.check_result);
             }
         }
         None
+    }
+
+    /// Returns another check than that of a step which guards a copy that the step can delete.
+    fn find_guard_of(&self, step: &MarkedStep, own: &CheckResult) -> Option<&'a CheckResult> {
+        let mut others = self.firing.iter().filter(|other| other.check_result.check.code != own.check.code);
+        let guard = others.find(|other| step.endangered.iter().any(|id| other.guarded_nodes.contains(id)))?;
+        Some(guard.check_result)
     }
 
     /// Returns the check that reports that a node of this shard may have the last copy of some keys.
@@ -130,4 +197,11 @@ fn shard_of<'a>(finding: &'a Finding, view: &'a ClusterView) -> &'a str {
 fn list_shards<'a>(finding: &'a Finding, view: &'a ClusterView) -> impl Iterator<Item = &'a str> {
     let nodes = finding.subject.nodes.iter().filter_map(|label| view.member_by_label(label));
     nodes.map(|node| &*node.shard).chain([shard_of(finding, view)])
+}
+
+/// The nodes that may have the copy which a finding guards.
+fn list_guarded_nodes(finding: &Finding, view: &ClusterView) -> Vec<NodeId> {
+    let shards = Vec::from_iter(list_shards(finding, view));
+    let of_shards = view.members.iter().filter(|node| shards.contains(&&*node.shard)).map(|node| node.id);
+    of_shards.filter(|id| !finding.nodes_with_role(WITHOUT_COPY).contains(id)).collect()
 }

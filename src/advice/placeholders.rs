@@ -8,10 +8,12 @@
 //!
 //! A command is repeated if a placeholder in it stands for several values, and left out if no node has the role. A step is left
 //! out if its text names such a role, or none of its commands remains.
+//!
+//! Each value is one quoted word of the shell. So in a command no placeholder may stand between quotes, except for an id.
 
 use std::net::IpAddr;
 
-use super::ShellCommand;
+use super::step::ShellCommand;
 use crate::model::address::Target;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::control_characters::replace_control_characters;
@@ -163,7 +165,7 @@ fn find_servers<'a>(role: &str, finding: &'a Finding) -> &'a [Target] {
 }
 
 /// The nodes that have a role in a finding.
-fn find_nodes<'a>(role: &str, finding: &Finding, view: &'a ClusterView) -> Vec<&'a Member> {
+pub(super) fn find_nodes<'a>(role: &str, finding: &Finding, view: &'a ClusterView) -> Vec<&'a Member> {
     match finding.placeholders.iter().find(|(name, _)| *name == role) {
         Some((_, Placeholder::Nodes(ids))) => ids.iter().filter_map(|id| view.member(*id)).collect(),
         Some(_) => Vec::new(),
@@ -208,6 +210,6 @@ fn to_ip_address(host: &str) -> String {
     let word = quote_for_shell(host);
     match host.parse::<IpAddr>() {
         Ok(_) => word.into_owned(),
-        Err(_) => format!("$(getent ahosts {word} | awk '{{print $1; exit}}')"),
+        Err(_) => format!("\"$(getent ahosts {word} | awk '{{print $1; exit}}')\""),
     }
 }

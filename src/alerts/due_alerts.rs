@@ -143,7 +143,7 @@ impl AlertTracker {
         }
         alerts.sort_by_key(|alert| alert.severity);
         for alert in alerts.iter_mut().filter(|alert| alert.text.is_some()).skip(MAX_TEXTS) {
-            alert.text = None;
+            (alert.text, alert.more_steps) = (None, Arc::default());
         }
         alerts
     }
@@ -246,11 +246,13 @@ impl CheckAlerts {
             place: place.clone(),
             is_due: false,
             text: None,
+            more_steps: Arc::default(),
         };
         for (key, due) in self.due.iter().filter(|(_, due)| due.is_confirmed) {
             alerts.push(Alert {
                 is_due: true,
                 text: due.text.as_ref().and_then(AlertText::current),
+                more_steps: due.text.as_ref().map(AlertText::more_steps).unwrap_or_default(),
                 ..not_due(key)
             });
         }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::checks::Check;
+use crate::checks::{Check, POLL_JITTER};
 use crate::model::finding::Severity;
 use crate::model::time::MonotonicTime;
 
@@ -22,9 +22,6 @@ const SHORT_HOLD: Duration = Duration::from_secs(300);
 
 /// How long results may be unknown before a problem counts as interrupted.
 pub(super) const MAX_GAP: Duration = Duration::from_secs(180);
-
-/// How much of a hold may be missing. Polls start a little late, so the one that ends a hold would miss it every other time.
-const POLL_JITTER: Duration = Duration::from_millis(500);
 
 /// Longer than nodes need to recover once a problem is repaired.
 const MOMENT: Duration = Duration::from_secs(10);
@@ -87,7 +84,7 @@ impl ProblemTimes {
             total += end.duration_since(*start).saturating_sub(outside);
         }
         let needed = if check.severity == Severity::P1 { PAGE_TOTAL.max(check.hold) } else { check.hold };
-        now.duration_since(*since) + POLL_JITTER >= check.hold || total >= needed
+        check.has_held(now.duration_since(*since)) || total >= needed
     }
 }
 

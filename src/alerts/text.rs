@@ -17,14 +17,15 @@ const MIN_TIME: Duration = Duration::from_secs(60);
 /// Time after which other quantities are worth a new text. For a P1 they always are.
 const MAX_AGE: Duration = Duration::from_secs(3600);
 
-/// Maximum length in bytes. Mimir rejects label values of more than 2048.
-const MAX_LENGTH: usize = 2000;
-
+/// Maximum length of each of its two labels, in bytes. A longer label than the limit of a Prometheus server fails the whole scrape,
+/// and the limit of Azure's is 1023.
+const MAX_LENGTH: usize = 1000;
 /// Maximum length of the part before the steps.
 const MAX_SUMMARY_LENGTH: usize = 700;
-
-/// Ends a text that has no room for all steps.
-const MORE_STEPS: &str = " The status page has the remaining steps.";
+/// Length to which that part is cut if the first step fits only then.
+const MIN_SUMMARY_LENGTH: usize = 300;
+/// Ends a label that has no room for all steps.
+pub(crate) const MORE_STEPS: &str = " The status page has the remaining steps.";
 
 /// Replaces the steps once the problem has not been seen for half of [`MIN_TIME`].
 const NOT_SEEN: &str = " The latest polls no longer show this problem.";
@@ -33,6 +34,7 @@ const NOT_SEEN: &str = " The latest polls no longer show this problem.";
 pub(super) struct Description<'a> {
     problem: (&'a CheckResult, &'a Finding),
     cause: (&'a CheckResult, &'a Finding),
+    causes: &'a Causes<'a>,
     view: &'a ClusterView,
 }
 
@@ -40,24 +42,26 @@ impl<'a> Description<'a> {
     pub(super) fn new(
         result: &'a CheckResult,
         finding: &'a Finding,
-        causes: &Causes<'a>,
+        causes: &'a Causes<'a>,
         view: &'a ClusterView,
     ) -> Self {
         let mut cause = (result, finding);
         // The chain ends: no check explains itself through others, and only a guard comes before a guard.
-        while let Some(next) = causes.find(cause.0, cause.1) {
+        while let Some(next) = causes.find_replacement(cause.0, cause.1) {
             let shard = cause.1.subject.shard_in(view);
             let rank = |other: &&Finding| (other.subject.shard_in(view) != shard, !other.guards_last_copy);
             let Some(closest) = next.state.findings().iter().min_by_key(rank) else { break };
             cause = (next, closest);
         }
-        Self { problem: (result, finding), cause, view }
+        Self { problem: (result, finding), cause, causes, view }
     }
 
-    /// Check and situation of the steps, if they guard the last copy of some keys.
+    /// The check that guards the last copy of some keys, if the steps are its own or lack some for it; and their situation.
     fn find_guard(&self) -> Option<(&'static str, &'static str)> {
         let (result, finding) = self.cause;
-        finding.guards_last_copy.then_some((result.check.code, finding.situation))
+        let guard =
+            if finding.guards_last_copy { result } else { self.causes.find_withholding(result, finding)? };
+        Some((guard.check.code, finding.situation))
     }
 
     fn write(&self) -> Parts {
@@ -66,31 +70,33 @@ impl<'a> Description<'a> {
         if result.check.code != self.problem.0.check.code {
             summary += &format!(" The steps are those of {}: {}", result.check.code, finding.summary);
         }
-        Parts::new(&summary, &advice::find_steps(result, finding, self.view))
+        Parts::new(&summary, &self.causes.find_shown_steps(result, finding))
     }
 }
 
-/// The two parts of a text, which fit into [`MAX_LENGTH`] together.
+/// The parts of a text. Summary and first steps are one label, and the further steps another.
 #[derive(Clone, Debug)]
 struct Parts {
     summary: String,
     steps: String,
+    more_steps: Arc<str>,
 }
 
 impl Parts {
     /// Keeps as many whole steps as fit: half a command, or half of the commands of a step, can do harm.
     fn new(summary: &str, steps: &[Step]) -> Self {
-        let summary = shorten(&replace_control_characters(summary));
-        let mut text = String::new();
-        for (index, step) in steps.iter().enumerate() {
-            let step = format_step(index + 1, step);
-            if summary.len() + text.len() + step.len() + MORE_STEPS.len() > MAX_LENGTH {
-                text += MORE_STEPS;
-                break;
-            }
-            text += &step;
+        let steps = Vec::from_iter(steps.iter().zip(1..).map(|(step, number)| format_step(number, step)));
+        let room =
+            MAX_LENGTH.saturating_sub(steps.first().map_or(0, |first| measure(first)) + MORE_STEPS.len());
+        let limit = if room < MIN_SUMMARY_LENGTH { MAX_SUMMARY_LENGTH } else { room.min(MAX_SUMMARY_LENGTH) };
+        let summary = shorten(&replace_control_characters(summary), limit);
+        let (first_steps, count) = take_steps(&steps, MAX_LENGTH - measure(&summary));
+        let (more_steps, more_count) = take_steps(&steps[count..], MAX_LENGTH);
+        Self {
+            summary,
+            steps: first_steps,
+            more_steps: if more_count == 0 { "" } else { &more_steps }.into(),
         }
-        Self { summary, steps: text }
     }
 
     /// Whether they differ in nothing but quantities in the summary. Addresses and ids are no quantities.
@@ -100,7 +106,7 @@ impl Parts {
             !word.replacen('.', "", 1).bytes().all(|c| c.is_ascii_digit())
         };
         let [ours, theirs] = [self, other].map(|parts| parts.summary.split(' ').filter(is_no_quantity));
-        self.steps == other.steps && ours.eq(theirs)
+        self.steps == other.steps && self.more_steps == other.more_steps && ours.eq(theirs)
     }
 
     fn join(&self) -> Arc<str> {
@@ -113,6 +119,8 @@ impl Parts {
 pub(super) struct AlertText {
     current: Option<Arc<str>>,
     parts: Parts,
+    /// Whether the text has the steps of its parts: they are dropped when the problem is over.
+    has_steps: bool,
     guard: Option<(&'static str, &'static str)>,
     /// When the parts were written.
     written_at: MonotonicTime,
@@ -126,6 +134,7 @@ impl AlertText {
         Self {
             current: Some(parts.join()),
             parts,
+            has_steps: true,
             guard: description.find_guard(),
             written_at: now,
             renewed_at: now,
@@ -134,6 +143,15 @@ impl AlertText {
 
     pub(super) fn current(&self) -> Option<Arc<str>> {
         self.current.clone()
+    }
+
+    /// The steps that follow those of [`Self::current`].
+    pub(super) fn more_steps(&self) -> Arc<str> {
+        if self.has_steps && self.current.is_some() {
+            Arc::clone(&self.parts.more_steps)
+        } else {
+            Arc::default()
+        }
     }
 
     /// Writes the text again if it is old enough. Until then there is none if its steps might delete the last copy of some keys.
@@ -155,13 +173,12 @@ impl AlertText {
 
     /// Removes the steps from the text of an alert that outlasts its problem: nobody should follow them any more.
     pub(super) fn drop_steps(&mut self, last_seen: MonotonicTime, now: MonotonicTime) {
-        let is_done = self.current.as_ref().is_some_and(|text| text.ends_with(NOT_SEEN));
-        if !is_done
+        if self.has_steps
             && now.duration_since(self.renewed_at) >= MIN_TIME
             && now.duration_since(last_seen) >= MIN_TIME / 2
         {
             self.current = Some(format!("{}{NOT_SEEN}", self.parts.summary).into());
-            self.renewed_at = now;
+            (self.has_steps, self.renewed_at) = (false, now);
         }
     }
 }
@@ -180,16 +197,39 @@ fn format_step(number: usize, step: &Step) -> String {
     replace_control_characters(&text).into_owned()
 }
 
-/// Cuts a summary after a word, so that no address turns into another one.
-fn shorten(summary: &str) -> String {
+/// Joins the first steps that fit into so many bytes. Also returns their number.
+fn take_steps(steps: &[String], room: usize) -> (String, usize) {
     let mut text = String::new();
+    for (count, step) in steps.iter().enumerate() {
+        let end = if count + 1 == steps.len() { 0 } else { MORE_STEPS.len() };
+        if measure(&text) + measure(step) + end > room {
+            return (text + MORE_STEPS, count);
+        }
+        text += step;
+    }
+    (text, steps.len())
+}
+
+/// The length of a text as a label value, where a backslash precedes quotes and backslashes.
+fn measure(text: &str) -> usize {
+    text.len() + text.matches(['"', '\\']).count()
+}
+
+/// Cuts a summary to so many bytes; after a word, so that no address turns into another one.
+fn shorten(summary: &str, limit: usize) -> String {
+    const CUT: &str = "…";
+    if measure(summary) <= limit {
+        return summary.to_owned();
+    }
+    let (mut text, mut length) = (String::new(), CUT.len());
     for word in summary.split_inclusive(' ') {
-        if text.len() + word.len() > MAX_SUMMARY_LENGTH {
-            return text + "…";
+        length += measure(word);
+        if length > limit {
+            break;
         }
         text += word;
     }
-    text
+    text + CUT
 }
 
 #[cfg(test)]
@@ -220,11 +260,22 @@ mod tests {
     #[test]
     fn steps_are_whole_or_left_out_with_all_that_follow() {
         for length in 1..MAX_LENGTH {
-            let long = "ä".repeat(length);
-            let text = Parts::new(&"nöde:1 ".repeat(200), &[step("one"), step(&long), step("three")]).join();
-            assert!(text.len() <= MAX_LENGTH && text.contains("nöde:1 … First: Run: `one`"), "{text}");
+            let long = "ä\"".repeat(length / 2) + &"x".repeat(length % 2);
+            let parts = Parts::new(&"nöde:1 ".repeat(200), &[step("one"), step(&long), step("three")]);
+            let (first, text) = (parts.join(), format!("{}{}", parts.join(), parts.more_steps));
+            assert!(measure(&first) <= MAX_LENGTH && measure(&parts.more_steps) <= MAX_LENGTH, "{text}");
+            assert!(first.contains("nöde:1 … First: Run: `one`"), "{text}");
             assert_eq!(text.contains("Step"), text.contains(&format!(" Step 2: Run: `{long}`")), "{text}");
-            assert!(text.ends_with("`three`") || text.ends_with(MORE_STEPS), "{text}");
+            for label in [&*first, &text] {
+                assert!(label.ends_with("`three`") || label.ends_with(MORE_STEPS), "{text}");
+            }
         }
+    }
+
+    #[test]
+    fn summary_makes_room_for_the_first_step() {
+        let long = "x".repeat(600);
+        let text = Parts::new(&"node:1 ".repeat(200), &[step(&long), step("two")]).join();
+        assert!(text.len() <= MAX_LENGTH && text.starts_with("node:1 ") && text.contains(&long), "{text}");
     }
 }

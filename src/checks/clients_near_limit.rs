@@ -13,7 +13,6 @@ pub(super) static CHECK: Check = check! {
     hold: minutes(5),
     summary: "Connection limit almost reached: a node will soon reject new clients.",
     evaluate: evaluate,
-    explains: &["full_within_hours", "full_within_days"],
     required_replies: RequiredReplies::Nothing,
     sources: &[Source::Info("connected_clients"), Source::Info("maxclients")],
 };

@@ -6,10 +6,12 @@ mod flagged_by;
 mod former_owner;
 mod full_memory;
 mod impact;
+mod last_copies;
 mod last_reply;
 mod long_migrations;
 mod migration_memory;
 mod outdated_addresses;
+mod outdated_epoch;
 mod promotion;
 mod redis_cli;
 mod redundancy;
@@ -25,6 +27,7 @@ use std::cell::OnceCell;
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
+use crate::checks::CheckSettings;
 use crate::checks::prelude::*;
 use crate::commands::CommandId;
 use crate::model::check_limits::{Expect, Limits};
@@ -62,6 +65,8 @@ pub struct Context<'a> {
     pub interval: Duration,
     /// The other configured clusters: name and node ids.
     pub other_clusters: &'a [(Arc<str>, Arc<BTreeSet<NodeId>>)],
+    /// Whether `slots_uncovered` is enabled, and a P1.
+    pub(super) pages_for_uncovered_slots: bool,
     /// Number of voting primaries with a node table in this poll, and of all. Most checks need it.
     voter_counts: (usize, usize),
     /// `cluster-node-timeout`, in seconds.
@@ -101,10 +106,18 @@ impl<'a> Context<'a> {
             expect,
             interval,
             other_clusters,
+            pages_for_uncovered_slots: true,
             voter_counts: count_voters(view),
             node_timeout: view.node_timeout(),
             hosts: OnceCell::new(),
         }
+    }
+
+    /// Adds how the checks are configured.
+    pub(crate) fn with_overrides(self, overrides: &BTreeMap<String, CheckSettings>) -> Self {
+        let configured = overrides.get("slots_uncovered").copied().unwrap_or_default();
+        let is_urgent = configured.severity.is_none_or(|severity| severity == Severity::P1);
+        Self { pages_for_uncovered_slots: is_urgent && configured.enabled != Some(false), ..self }
     }
 
     /// Creates the context of questions that depend neither on the previous poll nor on the configuration.

@@ -9,6 +9,7 @@
 
 use super::context::link_down_reason;
 use crate::checks::prelude::*;
+use crate::model::finding::WITHOUT_COPY;
 use crate::model::key_loss::{DataLoss, LossCause, MovedLoss, is_most_lost};
 
 pub(super) static CHECK: Check = check! {
@@ -19,9 +20,6 @@ pub(super) static CHECK: Check = check! {
     evaluate: evaluate,
     required_replies: RequiredReplies::Nothing,
 };
-
-/// The default of `save`, for nodes that save nothing now.
-const DEFAULT_SAVE: &str = "3600 1 300 100 60 10000";
 
 fn evaluate(context: &Context<'_>) -> CheckState {
     let losses = context.history.data_losses.iter();
@@ -67,13 +65,39 @@ fn build_finding(context: &Context<'_>, owner: &Member, loss: &DataLoss) -> Find
         .with_evidence("seen_at", context.time(loss.seen_at))
         .with_evidence("may_have_them", describe_copies(&copies))
         .with_evidence("emptied", describe_emptied(context, owner, loss));
-    let save = owner.setting("save").filter(|save| !save.is_empty()).unwrap_or(DEFAULT_SAVE);
+    let save_points = find_save_points(context, owner, loss);
+    let saves = save_points != Some("");
+    let emptied = context.view.followers(owner.id).filter(|replica| has_copied_loss(context, replica, loss));
     finding
         .in_situation(situation)
         .guarding_last_copy()
         .with_nodes("REPLICA", copies.iter().copied().find(|member| member.keys().is_some()))
         .with_nodes("SILENT", copies.iter().copied().filter(|member| member.keys().is_none()))
-        .with_word("SAVE_POINTS", quote_for_shell(save))
+        .with_nodes(WITHOUT_COPY, emptied)
+        .with_nodes("SAVING", saves.then_some(owner))
+        .with_word("SAVE_POINTS", save_points.map_or("VALUE".into(), quote_for_shell))
+}
+
+/// The value of `save` on the owner before a step switched it off; `None` if the owner does not report it.
+fn find_save_points<'a, 'b: 'a>(
+    context: &Context<'b>,
+    owner: &'a Member,
+    loss: &DataLoss,
+) -> Option<&'a str> {
+    let since_loss = context.view.polled_at.seconds_since(loss.seen_at);
+    match (owner.setting("save"), context.setting_before_change(owner.id, "save")) {
+        (Some(""), Seen { value, age }) if age < since_loss => Some(value),
+        (now, _) => now,
+    }
+}
+
+/// Whether a replica was seen to replace its keys by those that were left after the loss. Its files are replaced then, too.
+fn has_copied_loss(context: &Context<'_>, replica: &Member, loss: &DataLoss) -> bool {
+    let since_keys = context.view.polled_at.seconds_since(loss.held_until.unwrap_or(loss.seen_at));
+    match (context.last_key_loss(replica.id), context.last_keys(replica.id)) {
+        (Seen { age, .. }, Seen { value, .. }) => age <= since_keys && is_most_lost(loss.keys_before, value),
+        (NeverSeen, _) | (_, NeverSeen) => false,
+    }
 }
 
 /// The finding for slots that went to other shards without their keys.
@@ -86,8 +110,12 @@ fn build_move_finding(context: &Context<'_>, loss: &MovedLoss) -> Finding {
         }
         let is_orphaned = context.history.orphaned_keys.get(&member.id).is_some_and(|found| found.keys > 0);
         // While its link is down, a replica has not copied anything else.
-        match member.keys().is_none_or(|keys| keys > 0 && (is_orphaned || link_down_reason(member).is_some()))
-        {
+        let may_have_them = match (member.keys(), context.last_key_loss(member.id)) {
+            (Some(keys), _) => keys > 0 && (is_orphaned || link_down_reason(member).is_some()),
+            (None, Seen { value, .. }) => value.seen_at <= loss.held_until,
+            (None, NeverSeen) => true,
+        };
+        match may_have_them {
             true => copies.push(member),
             false => emptied.push(member),
         }
@@ -122,13 +150,16 @@ fn build_move_finding(context: &Context<'_>, loss: &MovedLoss) -> Finding {
 }
 
 /// The other nodes of the shard that may still have the keys, the most keys first. One that does not reply may have them in
-/// its memory or its files.
+/// its memory or its files, unless it was seen to copy the loss.
 fn find_copies<'a>(context: &Context<'a>, owner: &Member, loss: &DataLoss) -> Vec<&'a Member> {
     let mut copies = Vec::new();
     for member in context.view.members.iter().filter(|member| member.id != owner.id) {
         let is_replica = member.shard == owner.shard || member.primary == Some(owner.id);
         let was_owner = loss.cause == LossCause::Failover(member.id);
-        let may_have_them = member.keys().is_none_or(|keys| is_most_lost(keys, owner.keys().unwrap_or(0)));
+        let may_have_them = match member.keys() {
+            Some(keys) => is_most_lost(keys, owner.keys().unwrap_or(0)),
+            None => !has_copied_loss(context, member, loss),
+        };
         if may_have_them && (was_owner || (is_replica && member.announced_address.is_some())) {
             copies.push(member);
         }

@@ -10,10 +10,18 @@ pub(super) static CHECK: Check = check! {
     severity: Severity::P3,
     hold: hours(1),
     summary: "Limit reached within days: memory, connections or a replication buffer will not suffice.",
-    evaluate: |context| {
-        CheckState::from_findings(context.history.forecasts.iter().filter_map(|it| build_finding(context, it)))
-    },
+    evaluate: evaluate,
 };
+
+fn evaluate(context: &Context<'_>) -> CheckState {
+    let mut findings = Vec::new();
+    for forecast in context.history.forecasts.iter() {
+        let Some(finding) = build_finding(context, forecast) else { continue };
+        let caused_by = if forecast.is_urgent() { Some("full_within_hours") } else { finding.caused_by };
+        findings.push(Finding { caused_by, ..finding });
+    }
+    CheckState::from_findings(findings)
+}
 
 /// The finding for a forecast, of this check and of `full_within_hours`.
 pub(super) fn build_finding(context: &Context<'_>, forecast: &Forecast) -> Option<Finding> {
@@ -42,7 +50,13 @@ pub(super) fn build_finding(context: &Context<'_>, forecast: &Forecast) -> Optio
         _ => format!("{what} {member} full in about {left}: {used} of {size} ({limit})."),
     };
     summary.extend(forecast.trend.map(|trend| describe_growth(forecast, &trend)));
-    let finding = Finding::new(Subject::node(member), summary)
+    // Only the check of the same resource explains a forecast.
+    let caused_by = match usage.resource {
+        Resource::Memory | Resource::HostMemory => Some("memory_exhaustion"),
+        Resource::Connections => Some("clients_near_limit"),
+        Resource::Backlog | Resource::SyncBuffer => None,
+    };
+    let finding = Finding { caused_by, ..Finding::new(Subject::node(member), summary) }
         .with_evidence("resource", usage.resource.as_str())
         .with_evidence("used", used)
         .with_evidence("limit", size)

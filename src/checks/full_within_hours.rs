@@ -11,7 +11,6 @@ pub(super) static CHECK: Check = check! {
     hold: minutes(10),
     summary: "Limit reached within hours: a node will refuse writes or connections.",
     evaluate: evaluate,
-    explains: &["full_within_days"],
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {

@@ -22,7 +22,7 @@ pub(super) static CHECK: Check = check! {
     hold: minutes(5),
     summary: "Memory almost full: a node will soon refuse writes or be killed.",
     evaluate: evaluate,
-    explains: &["eviction_pressure", "full_within_hours", "full_within_days"],
+    explains: &["eviction_pressure"],
     sources: &[Source::Info("used_memory"), Source::Info("total_system_memory")],
 };
 

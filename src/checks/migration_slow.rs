@@ -6,7 +6,6 @@
 
 use super::context::LongMigrations;
 use crate::checks::prelude::*;
-use crate::model::migration::MigrationMechanism;
 
 pub(super) static CHECK: Check = check! {
     code: "migration_slow",
@@ -19,13 +18,15 @@ pub(super) static CHECK: Check = check! {
 fn evaluate(context: &Context<'_>) -> CheckState {
     let slow = context.find_long_migrations(context.limits.migration_slow_seconds, false);
     let open = &context.history.migrations;
-    let has_setslot = open.iter().any(|open| open.mechanism == MigrationMechanism::SetSlot);
+    let limit = context.limits.migration_slow_seconds;
+    let may_be_slow =
+        open.iter().any(|open| context.is_age_unknown(open) && context.measure_migration(open).0 <= limit);
     if !slow.is_empty() {
         CheckState::from_findings(slow.into_iter().map(|slow| build_finding(context, slow)))
     } else if open.iter().any(|open| open.slots.is_empty()) {
         Unknown("an atomic migration is running, and the exporter may not read its log".to_owned())
-    } else if has_setslot && context.is_first_poll() {
-        Unknown("how long slots have been open is not known on the first poll".to_owned())
+    } else if may_be_slow {
+        Unknown("slots were open in the first poll, and it is not known for how long".to_owned())
     } else {
         Clear
     }

@@ -13,7 +13,7 @@ pub(super) static CHECK: Check = check! {
     severity: Severity::P2,
     hold: minutes(5),
     summary: "Persistence failing: a node cannot save its data and would lose it in a restart.",
-    evaluate: |context| context.evaluate_nodes(evaluate_node),
+    evaluate: |context| context.evaluate_nodes(evaluate_node).or_unknown(find_save_of_unknown_age(context)),
     sources: &[Source::Info("rdb_last_bgsave_status")],
 };
 
@@ -26,6 +26,15 @@ const STATUS: [(&str, &str, bool); 3] = [
 
 /// How long a failed save is reported if the node has no save points, in seconds.
 const MANUAL_SAVE_AGE: f64 = 86_400.0;
+
+/// Why it is unknown whether a save that somebody started has failed lately: it had failed before the first poll.
+fn find_save_of_unknown_age(context: &Context<'_>) -> Option<String> {
+    let mut failed =
+        context.replying_nodes().filter(|node| node.text("rdb_last_bgsave_status") == Some("err"));
+    let node = failed.find(|node| context.failed_save(node.member.id) == NeverSeen)?;
+    (context.observed_seconds() < MANUAL_SAVE_AGE)
+        .then(|| format!("the last RDB save of {node} has failed, and the exporter has not seen when"))
+}
 
 fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     if STATUS.iter().all(|(_, field, _)| node.text(field).is_none()) {

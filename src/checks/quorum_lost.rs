@@ -7,6 +7,7 @@
 //! the voters only have an old address of each other: `address_lost` reports that, with the way back.
 
 use crate::checks::prelude::*;
+use crate::model::finding::UNSAVED;
 use crate::model::persistence::Persistence;
 
 pub(super) static CHECK: Check = check! {
@@ -79,17 +80,6 @@ fn build_finding(context: &Context<'_>, reachable: &[NodeId], voters: usize, quo
     );
     // They run, but the others cannot reach them.
     let (cut_off, down): (Vec<&Member>, Vec<&Member>) = missing.iter().partition(|member| member.is_up());
-    // One that saved nothing comes back empty, and its replicas copy that: a replica with the keys has to take over.
-    let (mut to_start, mut to_promote) = (Vec::new(), Vec::new());
-    for primary in down {
-        let saves_nothing =
-            matches!(context.last_persistence(primary.id), Seen { value: Persistence::Nothing, .. });
-        let replicas = context.failover_candidates(primary).filter(|replica| replica.keys() > Some(0));
-        match replicas.max_by_key(|replica| replica.keys()).filter(|_| saves_nothing) {
-            Some(replica) => to_promote.push(replica),
-            None => to_start.push(primary),
-        }
-    }
     let (mut wrong, mut ports) = (Vec::new(), Vec::new());
     for member in &context.view.members {
         if let Some(port) = context.find_unannounced_bus_port(member, true) {
@@ -97,16 +87,48 @@ fn build_finding(context: &Context<'_>, reachable: &[NodeId], voters: usize, quo
             ports.push(port.to_string());
         }
     }
-    Finding::new(Subject::cluster(), summary)
+    let finding = Finding::new(Subject::cluster(), summary)
         .with_evidence("voters", Count(voters as u64))
         .with_evidence("quorum", Count(quorum as u64))
         .with_list("present", present)
         .with_map("missing", missing.iter().map(|voter| (voter, describe_state(voter))))
         .with_list("missing_that_reply", &cut_off)
         .with_nodes("CUTOFF", cut_off)
+        .with_nodes("WRONG", wrong)
+        .with_words("LISTENING_PORT", ports);
+    add_recovery(context, finding, &down)
+}
+
+/// Adds how the primaries that are `down` come back. Only one that is known to write an AOF has all of its keys on disk. Any other
+/// may come back empty or with old keys, and its replicas would copy that: so a replica with keys takes over first.
+fn add_recovery(context: &Context<'_>, finding: Finding, down: &[&Member]) -> Finding {
+    let (mut to_start, mut to_promote, mut silent, mut unsaved) =
+        (Vec::new(), Vec::new(), Vec::new(), Vec::new());
+    for primary in down.iter().copied() {
+        let persistence = context.persistence_at_failure(primary);
+        if persistence == Some(Persistence::EveryWrite) {
+            to_start.push(primary);
+            continue;
+        }
+        let replicas = context.group_candidates(primary);
+        let cut_off = replicas.without_votes.iter().filter(|replica| replica.keys() > Some(0));
+        let Some(replica) = replicas.with_keys.iter().chain(cut_off).chain(&replicas.with_old_keys).next()
+        else {
+            to_start.push(primary);
+            silent.extend(context.find_silent_copies(primary));
+            unsaved.extend(&replicas.indirect);
+            continue;
+        };
+        to_promote.push(*replica);
+        // Its files may be newer than the keys of the replica.
+        if replicas.with_keys.is_empty() && persistence != Some(Persistence::Nothing) {
+            unsaved.push(primary);
+        }
+    }
+    finding
         .with_nodes("MISSING", to_start)
         .with_nodes("REPLACED", to_promote.iter().filter_map(|replica| context.view.primary_of(replica)))
         .with_nodes("REPLICA", to_promote)
-        .with_nodes("WRONG", wrong)
-        .with_words("LISTENING_PORT", ports)
+        .with_nodes(UNSAVED, unsaved)
+        .with_nodes("SILENT", silent)
 }

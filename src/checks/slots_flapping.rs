@@ -1,5 +1,6 @@
-//! The same slots have been without service three times in ten minutes: see `trackers::service_gaps`. Only gaps count that
-//! were too short for `slots_uncovered` to page.
+//! The same slots have been without service three times in ten minutes: see `trackers::service_gaps`. Only gaps count for
+//! which `slots_uncovered` did not page. A late reply counts only if the server or its peers show that it was blocked: the delay
+//! may have been on the exporter's own path.
 
 use std::time::Duration;
 
@@ -11,16 +12,20 @@ pub(super) static CHECK: Check = check! {
     severity: Severity::P1,
     hold: seconds(0),
     summary: "Flapping slots: commands on the same slots fail again and again, each time for seconds.",
-    evaluate: |context| find_repeated_gaps(context, 3, minutes(10)),
+    evaluate: |context| find_repeated_gaps(context, 3, minutes(10), |gap| gap.is_confirmed),
     explains: &["slots_interrupted"],
 };
 
-/// One finding for each shard with slots that had `limit` gaps within the window.
-pub(super) fn find_repeated_gaps(context: &Context<'_>, limit: usize, window: Duration) -> CheckState {
-    let paging = super::slots_uncovered::CHECK.hold + 2 * context.interval;
+/// One finding for each shard with slots that had `limit` gaps within the window, of those that `counts`.
+pub(super) fn find_repeated_gaps(
+    context: &Context<'_>,
+    limit: usize,
+    window: Duration,
+    counts: fn(&Gap) -> bool,
+) -> CheckState {
     let mut gaps = context.history.service.gaps.iter().collect_vec();
     gaps.retain(|gap| context.view.polled_at.duration_since(gap.began_at) <= window);
-    gaps.retain(|gap| gap.reason != GapReason::NoOwner || gap.seconds < paging.as_secs_f64());
+    gaps.retain(|gap| counts(gap) && !has_paged(context, gap));
     if gaps.len() < limit {
         return Clear.or_unknown(context.is_first_poll().then_some("the first poll shows no change"));
     }
@@ -38,6 +43,11 @@ pub(super) fn find_repeated_gaps(context: &Context<'_>, limit: usize, window: Du
     )
 }
 
+/// Whether the slots of a gap were uncovered for the hold of that check. A dead owner counts as covered until its peers flag it.
+fn has_paged(context: &Context<'_>, gap: &Gap) -> bool {
+    context.pages_for_uncovered_slots && super::slots_uncovered::CHECK.has_held(gap.uncovered)
+}
+
 fn build_finding(
     context: &Context<'_>,
     owner: &Member,
@@ -49,6 +59,7 @@ fn build_finding(
     let (first, last) = (gaps.first()?, gaps.last()?);
     let (situation, cause) = match last.reason {
         GapReason::NoOwner => ("owner_ends", "was down"),
+        GapReason::SlowOwner if !last.is_confirmed => ("owner_is_blocked", "replied late to the exporter"),
         GapReason::SlowOwner => ("owner_is_blocked", "was blocked"),
         GapReason::ClusterDown => ("owner_is_cut_off", "reported cluster_state:fail"),
         GapReason::WritesPaused => ("writes_are_paused", "had paused writes"),

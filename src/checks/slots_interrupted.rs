@@ -1,4 +1,5 @@
-//! The same slots have been without service five times in an hour: as `slots_flapping`, but more rarely.
+//! The same slots have been without service five times in an hour: as `slots_flapping`, but more rarely. Late
+//! replies count without evidence from the server, too, unless its clock shows that it ran the commands at once.
 
 use super::slots_flapping::find_repeated_gaps;
 use crate::checks::prelude::*;
@@ -9,5 +10,5 @@ pub(super) static CHECK: Check = check! {
     severity: Severity::P2,
     hold: seconds(0),
     summary: "Interrupted slots: commands on the same slots have failed for some seconds, five times in an hour.",
-    evaluate: |context| find_repeated_gaps(context, 5, MAX_GAP_AGE),
+    evaluate: |context| find_repeated_gaps(context, 5, MAX_GAP_AGE, |_| true),
 };

@@ -7,6 +7,7 @@
 //! An owner that is gone does not come back without help, and Redis promotes no replica for it: see the module `owner_gone`.
 
 mod cluster_dissolved;
+mod left_behind;
 mod owner_forgotten;
 mod owner_gone;
 mod remedy;
@@ -147,7 +148,17 @@ fn describe_owner(context: &Context<'_>, reason: &str, owner: &Member) -> String
         _ if !context.view.facts.has_gossip => "has not replied to two polls",
         _ => "is down",
     };
+    if let Some(heir) = left_behind::find_heir(context, owner) {
+        let which = if heir.is_certain { "its former replica" } else { "probably its former replica" };
+        return format!("{state}, and {}, {which}, has taken over only its other slots", heir.member);
+    }
     let replicas = context.view.followers(owner.id).collect_vec();
+    let outdated = replicas.iter().map(|replica| context.describe_outdated_epoch(replica)).collect_vec();
+    if let (Some(replica), Some(Some(why))) = (replicas.first(), outdated.first())
+        && outdated.iter().all(Option::is_some)
+    {
+        return format!("{state}, and its replica {replica} is not elected ({why})");
+    }
     let is_shard_down =
         !owner.is_up() && replicas.iter().all(|replica| !replica.is_up() && replica.flagged_by > 0);
     match replicas[..] {

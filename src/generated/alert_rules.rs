@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use super::format_duration;
+use crate::alerts::MORE_STEPS;
 use crate::checks::{CHECKS, Check};
 use crate::model::finding::Severity;
 
@@ -32,7 +33,8 @@ const SHARED_ANNOTATIONS: &str = r#"
             description: >-
               {{ $labels.redis_cluster }}
               {{- with query (printf `rediscluster_alert_text{redis_cluster=%q,check=%q,redis_shard=%q,redis_node=%q}`
-              $labels.redis_cluster $labels.check (or $labels.redis_shard ``) (or $labels.redis_node ``)) }}: {{ first . | label `text` }}
+              $labels.redis_cluster $labels.check (or $labels.redis_shard ``) (or $labels.redis_node ``)) }}:
+              {{ print (first . | label `text`) (first . | label `more_steps`) | reReplaceAll `MORE_STEPS ` ` ` }}
               {{- else }}{{ with $labels.redis_shard }}, shard {{ . }}{{ end }}{{ with $labels.redis_node }}, node {{ . }}{{ end }}.
               First: open the status page of the exporter, which has the steps for this case.{{ end }}
             runbook_url: >-
@@ -67,7 +69,8 @@ const LONGEST_BRIDGED_HOLD: Duration = Duration::from_secs(3600);
 /// The alert rules of all checks: `alerts/health.rules.yml`.
 pub fn health_rules() -> String {
     let mut text = FILE_HEADER.to_owned();
-    let mut shared = Some(SHARED_ANNOTATIONS.replace("EXPORTER", EXPORTER_URL));
+    let mut shared =
+        Some(SHARED_ANNOTATIONS.replace("EXPORTER", EXPORTER_URL).replace("MORE_STEPS", MORE_STEPS));
     for severity in Severity::ALL {
         let checks: Vec<&Check> = CHECKS.into_iter().filter(|check| check.severity == severity).collect();
         for (index, group) in checks.chunks(MAX_RULES_PER_GROUP).enumerate() {

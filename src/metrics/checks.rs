@@ -69,9 +69,9 @@ pub(super) static METRICS: &[Metric] = &[
     ),
     Metric::gauge(
         "alert_text",
-        "1 for each of the 100 most urgent alerts that are due; the label text says what is wrong and what to do, in at most \
-         2000 bytes. It changes at most once a minute",
-        ClusterBy(&["check", "redis_shard", "redis_node", "text"], |result, emit| {
+        "1 for each of the 100 most urgent alerts that are due; the label text says what is wrong and what to do, and more_steps \
+         has further steps. Each has at most 1000 bytes, and changes at most once a minute",
+        ClusterBy(&["check", "redis_shard", "redis_node", "text", "more_steps"], |result, emit| {
             for alert in &result.alerts {
                 if let Some(text) = &alert.text {
                     let labels = [
@@ -79,6 +79,7 @@ pub(super) static METRICS: &[Metric] = &[
                         ("redis_shard", &*alert.place.shard),
                         ("redis_node", &*alert.place.node),
                         ("text", text),
+                        ("more_steps", &*alert.more_steps),
                     ];
                     emit(&labels, SampleValue::Uint(1));
                 }

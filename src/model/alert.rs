@@ -19,6 +19,9 @@ pub struct Alert {
     pub is_due: bool,
     /// What is wrong and what to do. Only an alert that is due can have it.
     pub text: Option<Arc<str>>,
+    /// The steps for which `text` has no room.
+    #[doc(hidden)]
+    pub more_steps: Arc<str>,
 }
 
 /// Where the problem of an alert is. Parts that are not a single one are empty.

@@ -137,13 +137,20 @@ pub struct Finding {
     pub situation: &'static str,
     /// What the steps of the runbook name: nodes by role, and values.
     pub placeholders: Vec<(&'static str, Placeholder)>,
-    /// Whether the keys of its shard may exist in one place only. Until that is resolved, nothing recommends to start, restart,
-    /// reset or empty a node of the shard, except the steps of this finding.
+    /// Whether the keys of its shard may exist in one place only. Until that is resolved, other findings lack the
+    /// steps that can delete that copy.
     pub guards_last_copy: bool,
     /// The check that explains this finding if it fires in the same shard, although it does not explain all findings of this
-    /// check. Its steps are shown; the alert is not inhibited.
+    /// check. Its steps are shown. Alertmanager does not inhibit the alert, but a P2 or P3 does not begin while the
+    /// alert of the cause is due.
     pub caused_by: Option<&'static str>,
 }
+
+/// The role of nodes that may have keys which no other node has. A step that saves them precedes one that can delete them.
+pub(crate) const UNSAVED: &str = "UNSAVED";
+
+/// The role of the nodes of a guarded shard that are known not to have its last copy.
+pub(crate) const WITHOUT_COPY: &str = "WITHOUT_COPY";
 
 /// What a word in capitals in the steps of a runbook stands for.
 #[derive(Clone, Debug, PartialEq)]
@@ -236,6 +243,14 @@ impl Finding {
     pub fn with_words(mut self, name: &'static str, words: Vec<String>) -> Self {
         self.placeholders.push((name, Placeholder::Words(words)));
         self
+    }
+
+    /// The nodes that have a role.
+    pub(crate) fn nodes_with_role(&self, role: &str) -> &[NodeId] {
+        match self.placeholders.iter().find(|(name, _)| *name == role) {
+            Some((_, Placeholder::Nodes(ids))) => ids,
+            _ => &[],
+        }
     }
 
     /// States that the keys of its shard may exist in one place only.

@@ -53,6 +53,12 @@ pub struct Gap {
     pub began_at: MonotonicTime,
     /// Time until the first poll in which they were served again, without pauses of the exporter.
     pub seconds: f64,
+    /// The longest time for which polls in a row showed the slots as uncovered.
+    #[doc(hidden)]
+    pub uncovered: Duration,
+    /// Whether more than a late reply to the exporter shows it.
+    #[doc(hidden)]
+    pub is_confirmed: bool,
 }
 
 /// How well the slots have been served.

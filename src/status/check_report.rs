@@ -90,10 +90,10 @@ fn findings_by_severity(result: &PollResult) -> Vec<ReportedFinding<'_>> {
     for check_result in &result.check_results {
         for (index, finding) in check_result.state.findings().iter().enumerate() {
             let since = check_result.since.get(index).copied().unwrap_or(result.view.polled_at);
-            let cause = causes.find(check_result, finding).map(|cause| cause.check.code);
+            let cause = causes.find_replacement(check_result, finding).map(|cause| cause.check.code);
             let steps = match cause {
                 Some(_) => Vec::new(),
-                None => advice::find_steps(check_result, finding, &result.view),
+                None => causes.find_shown_steps(check_result, finding),
             };
             findings.push(ReportedFinding { check_result, finding, since, cause, steps });
         }

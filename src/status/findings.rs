@@ -7,7 +7,7 @@ use super::headline::Headline;
 use super::html::{render_badge, render_command, render_comment, render_duration, truncate, verdict_class};
 use super::impact::{find_own_impact, format_impact};
 use super::runbook_pages;
-use crate::advice::{self, Causes, RootCause, ShellCommand};
+use crate::advice::{Causes, RootCause, ShellCommand};
 use crate::checks::CheckResult;
 use crate::model::failover_traffic::RedirectedClients;
 use crate::model::finding::{EvidenceValue, Finding};
@@ -137,11 +137,11 @@ impl Section<'_> {
     fn render_steps(&self, check_result: &CheckResult, n: usize) -> Markup {
         let findings = check_result.state.findings();
         let finding = &findings[n];
-        if let Some(cause) = self.causes.find(check_result, finding) {
+        if let Some(cause) = self.causes.find_replacement(check_result, finding) {
             let code = cause.check.code;
             return html! { p.quiet { "First follow the steps of " a href={ "#check-" (code) } { (code) } "." } };
         }
-        let steps = advice::find_steps(check_result, finding, &self.result.view);
+        let steps = self.causes.find_shown_steps(check_result, finding);
         let list = html! {
             ol {
                 @for step in &steps {
@@ -149,8 +149,9 @@ impl Section<'_> {
                 }
             }
         };
-        let mut with_steps =
-            findings[..n].iter().filter(|before| self.causes.find(check_result, before).is_none());
+        let mut with_steps = findings[..n]
+            .iter()
+            .filter(|before| self.causes.find_replacement(check_result, before).is_none());
         let is_repeated = with_steps.any(|before| before.situation == finding.situation);
         html! {
             @if is_repeated {

@@ -8,6 +8,7 @@
 //! may evict do not count, because a cache refills.
 
 mod moved_slots;
+mod restored_slots;
 
 use std::collections::BTreeMap;
 
@@ -33,6 +34,9 @@ const MIN_TIME_TO_LIVE: f64 = 600.0;
 
 /// Keys that a server got when it last loaded a data set, at its start or in a full sync; Redis 7.0 and later.
 const LOADED_KEYS: &str = "rdb_last_load_keys_loaded";
+
+/// Keys that had expired when it did so.
+const EXPIRED_AT_LOAD: &str = "rdb_last_load_keys_expired";
 
 /// Keys that the server may not evict.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -77,6 +81,10 @@ struct SlotOwner {
     keys: KeyCounts,
     replied_at: MonotonicTime,
     loss: Option<DataLoss>,
+    /// All of its keys.
+    total: u64,
+    /// The keys that it has got with other slots since the loss, less those that it has given away. They restore nothing.
+    moved_in: i64,
 }
 
 /// What held the keys.
@@ -180,17 +188,62 @@ impl DataLossTracker {
         let held = total.max(snapshot.unsigned(LOADED_KEYS).unwrap_or(0));
         let before = before.filter(|before| before.unsigned(LOADED_KEYS) == snapshot.unsigned(LOADED_KEYS));
         let as_replica = before.and_then(NodeSnapshot::count_keys).map_or(0, |(keys, _)| keys);
-        let possible_loss = possible_loss.filter(|loss| is_loss(loss.keys_before, held.max(as_replica)));
-        let mut losses = last.and_then(|last| last.loss).into_iter().chain(possible_loss);
-        let loss = losses.find(|loss| is_most_lost(loss.keys_before, held) && !keys.is_cache);
-        let holder = Holder::Process(process);
-        let slots = member.slots.clone();
-        let owner = SlotOwner { holder, slots, keys, replied_at: view.polled_at, loss };
+        let new_loss = possible_loss.filter(|loss| {
+            let expired = count_expired(snapshot, loss.cause, last.as_ref(), total);
+            is_loss(loss.keys_before, held.max(as_replica).saturating_add(expired))
+        });
+        let moved_in = last.as_ref().map_or(0, |last| last.count_moved_in(member, total));
+        let open_loss = last.and_then(|last| last.loss);
+        let open_loss = open_loss.filter(|loss| {
+            is_most_lost(loss.keys_before, held.saturating_add_signed(moved_in.saturating_neg()))
+        });
+        let owner = SlotOwner {
+            holder: Holder::Process(process),
+            slots: member.slots.clone(),
+            replied_at: view.polled_at,
+            moved_in: if open_loss.is_some() { moved_in } else { 0 },
+            loss: open_loss.or(new_loss).filter(|_| !keys.is_cache),
+            keys,
+            total,
+        };
         self.owners.insert(member.id, owner);
     }
 }
 
+/// The keys of a restarted server that have expired: before it loaded an RDB file, or since it loaded an AOF. The average time to
+/// live does not show them if short and long lives are mixed.
+fn count_expired(snapshot: &NodeSnapshot, cause: LossCause, last: Option<&SlotOwner>, total: u64) -> u64 {
+    if cause != LossCause::Restart {
+        return 0;
+    }
+    let at_load = match (snapshot.unsigned(EXPIRED_AT_LOAD), last) {
+        (Some(expired), _) => expired,
+        // Redis 6.2 does not count them. If it has loaded any keys, all with a time to live may have expired.
+        (None, Some(last)) if total > 0 => {
+            last.keys.with_ttl.iter().map(|(keys, _)| *keys).fold(0, u64::saturating_add)
+        }
+        (None, _) => 0,
+    };
+    at_load.saturating_add(snapshot.unsigned("expired_keys").unwrap_or(0))
+}
+
+/// Whether slots move to or from a node that had these slots in the last poll. Its number of keys then changes with them.
+fn is_resharded(member: &Member, slots_before: &SlotSet) -> bool {
+    member.slots != *slots_before || member.cluster_nodes().is_some_and(|reply| !reply.open_slots.is_empty())
+}
+
+/// By how much a number of keys has changed.
+fn subtract(now: u64, before: u64) -> i64 {
+    now.wrapping_sub(before).cast_signed()
+}
+
 impl SlotOwner {
+    /// The keys that have come with slots since the loss, if the owner has `total` keys now.
+    fn count_moved_in(&self, member: &Member, total: u64) -> i64 {
+        let moved = if is_resharded(member, &self.slots) { subtract(total, self.total) } else { 0 };
+        self.moved_in.saturating_add(moved)
+    }
+
     /// What is lost if the process that owns the slots now has no keys. `None` if it is the same as before.
     fn possible_loss(&self, view: &ClusterView, member: &Member, process: &Process) -> Option<DataLoss> {
         let cause = match &self.holder {

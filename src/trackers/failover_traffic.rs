@@ -38,6 +38,8 @@ struct Reading {
     /// Keys that were read. On a replica, only these show what clients do.
     lookups: u64,
     redirects: Option<u64>,
+    /// PUBLISH commands, which any node runs.
+    published: u64,
     /// Number of slots that it serves.
     slots: u32,
 }
@@ -48,6 +50,7 @@ struct Rates {
     commands: f64,
     lookups: f64,
     redirects: Option<f64>,
+    published: f64,
 }
 
 impl Reading {
@@ -55,14 +58,17 @@ impl Reading {
         let snapshot = member.snapshot_with_info()?;
         let [hits, misses] =
             ["keyspace_hits", "keyspace_misses"].map(|key| snapshot.unsigned(key).unwrap_or(0));
+        let cluster_info = member.cluster_info()?;
+        let peers = cluster_info.known_nodes.saturating_sub(1).max(1);
         Some(Self {
+            published: cluster_info.sum_lines(&["cluster_stats_messages_publish_sent"]) / peers,
             at: snapshot.queried_at,
             commands: snapshot.unsigned("total_commands_processed")?,
             exporter_commands: snapshot.exporter_commands,
             replicas: member.replication()?.replicas.len(),
             lookups: hits.saturating_add(misses),
             redirects: snapshot.count_error_replies("errorstat_MOVED"),
-            slots: if member.cluster_info()?.state_ok { member.slots.len() } else { 0 },
+            slots: if cluster_info.state_ok { member.slots.len() } else { 0 },
         })
     }
 
@@ -78,6 +84,7 @@ impl Reading {
         Some(Rates {
             commands: (rate(self.commands, earlier.commands)? - exporter - replicas).max(0.0),
             lookups: rate(self.lookups, earlier.lookups)?,
+            published: rate(self.published, earlier.published).unwrap_or(0.0),
             redirects: self.redirects.zip(earlier.redirects).and_then(|(now, before)| rate(now, before)),
         })
     }
@@ -246,7 +253,7 @@ fn nodes_of_shard<'a>(
 impl WatchedFailover {
     /// Adds the readings of a poll, and computes the rates of the last `window` seconds.
     fn measure(&mut self, view: &ClusterView, window: f64) {
-        let (mut commands, mut replica_lookups) = (None, 0.0);
+        let (mut commands, mut replica_lookups, mut old) = (None, 0.0, Rates::default());
         let mut earlier = std::mem::take(&mut self.readings);
         self.traffic.redirects = None;
         for member in nodes_of_shard(view, &self.traffic) {
@@ -262,7 +269,7 @@ impl WatchedFailover {
             }
             let Some(rates) = now.rates_since(&readings[0]) else { continue };
             if member.id == self.traffic.old_primary {
-                self.traffic.redirects = rates.redirects;
+                (self.traffic.redirects, old) = (rates.redirects, rates);
             }
             if !member.is_primary() {
                 replica_lookups += rates.lookups;
@@ -273,9 +280,12 @@ impl WatchedFailover {
         if self.traffic.is_redirected() {
             commands = commands.zip(self.median_commands()).map(|(mean, median)| f64::min(mean, median));
         }
-        // Clients with READONLY may go on reading from the previous primary.
-        self.traffic.now =
-            commands.map(|commands| commands + (replica_lookups - self.replica_lookups).max(0.0));
+        // Clients with READONLY may go on reading from the previous primary, and commands without keys work there, too.
+        let reads = (replica_lookups - self.replica_lookups).max(0.0);
+        // It also counts the writes that it replicates. Clients that it redirects may send it anything while they try again.
+        let beyond_writes =
+            commands.filter(|_| !self.traffic.is_redirected()).map_or(0.0, |new| old.commands - new);
+        self.traffic.now = commands.map(|commands| commands + (reads + old.published).max(beyond_writes));
     }
 
     /// Commands per second of the new primary in the median poll of the window. Somebody who runs `check` during the incident adds

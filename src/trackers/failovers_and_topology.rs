@@ -171,6 +171,7 @@ impl TopologyTracker {
         let is_followed = view.member(takeover.old_owner).is_some_and(|old| old.primary == Some(new.id));
         // A replaced primary can return, copy the keys and take its slots back between two polls.
         let has_returned = !takeover.had_slots
+            && new.is_up()
             && self.known.get(&new.id).is_some_and(|known| known.shard == takeover.old_shard);
         has_returned || was_replica && (followed_it || is_followed || takeover.old_shard == new.shard)
     }

@@ -5,15 +5,20 @@
 //! `cluster-require-full-coverage` the failure of one shard stops all others: that time counts, but the gap is only that of
 //! the failed shard.
 
+mod stalls;
+
 use std::sync::Arc;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use crate::model::clock_offset::ClockOffset;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::errors::QueryError;
 use crate::model::service_gaps::{Gap, GapReason, MAX_GAP_AGE, ServiceRecord};
 use crate::model::slots::{SLOT_COUNT, SlotSet};
+use crate::model::time::MonotonicTime;
+use stalls::StallTracker;
 
 /// A longer time between two polls, in intervals, is a pause of the exporter.
 const MAX_INTERVALS: u32 = 3;
@@ -26,15 +31,54 @@ const MAX_GAPS: usize = 500;
 pub(super) struct GapTracker {
     pub(super) record: ServiceRecord,
     /// The gaps that have not ended.
-    open: Vec<Gap>,
+    open: Vec<OpenGap>,
+    #[serde(skip)]
+    stalls: StallTracker,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+struct OpenGap {
+    gap: Gap,
+    /// The first of the polls in a row that show its slots as uncovered.
+    #[serde(skip)]
+    uncovered_since: Option<MonotonicTime>,
 }
 
 impl GapTracker {
-    /// Adds the time from the `last` poll to this one. A PING may take `max_response` seconds.
+    /// Adds the time from the `last` poll to this one. A PING may take `max_response` seconds. `clocks` are the offsets of the
+    /// members' clocks.
     pub(super) fn update(
         &mut self,
         view: &ClusterView,
         last: &ClusterView,
+        clocks: &[Option<ClockOffset>],
+        interval: Duration,
+        max_response: f64,
+    ) {
+        self.add_time(view, last, clocks, interval, max_response);
+        for open in &mut self.open {
+            open.add_evidence(view);
+        }
+        for (id, after) in self.stalls.update(view, max_response) {
+            self.confirm_gaps(view.member(id).map(|owner| &owner.label), after);
+        }
+    }
+
+    /// Confirms the gaps of an owner that began after a time.
+    fn confirm_gaps(&mut self, owner: Option<&Arc<str>>, after: MonotonicTime) {
+        let is_meant = |gap: &Gap| !gap.is_confirmed && gap.owner.as_ref() == owner && gap.began_at >= after;
+        let has_ended = self.record.gaps.iter().any(is_meant);
+        let ended = if has_ended { &mut Arc::make_mut(&mut self.record.gaps)[..] } else { &mut [] };
+        for gap in self.open.iter_mut().map(|open| &mut open.gap).chain(ended) {
+            gap.is_confirmed |= is_meant(gap);
+        }
+    }
+
+    fn add_time(
+        &mut self,
+        view: &ClusterView,
+        last: &ClusterView,
+        clocks: &[Option<ClockOffset>],
         interval: Duration,
         max_response: f64,
     ) {
@@ -42,7 +86,7 @@ impl GapTracker {
         if elapsed > interval * MAX_INTERVALS {
             return;
         }
-        for gap in &mut self.open {
+        for OpenGap { gap, .. } in &mut self.open {
             gap.seconds += elapsed.as_secs_f64();
         }
         if are_most_silent(view, max_response) {
@@ -51,8 +95,9 @@ impl GapTracker {
         // A slot that changes its owner during a poll may be claimed by no node.
         let unassigned = view.coverage.unassigned.intersection(&last.coverage.unassigned);
         let (mut failing, mut unknown) = (vec![(None, GapReason::NoOwner, &unassigned)], Vec::new());
-        for owner in view.owners() {
-            match find_reason(view, last, owner, max_response) {
+        for (owner, clock) in view.members.iter().zip(clocks).filter(|(member, _)| member.owns_slots()) {
+            let is_slow = is_slow(owner, max_response) && !has_run_at_once(owner, *clock, max_response);
+            match find_reason(view, last, owner, is_slow) {
                 Some(reason) => failing.push((Some(owner), reason, &owner.slots)),
                 None if !owner.is_up() => unknown.push(owner.id),
                 None => {}
@@ -79,11 +124,19 @@ impl GapTracker {
             let slots = slots.difference(&counted);
             counted = counted.union(&slots);
             self.record.unserved[reason as usize] += f64::from(slots.len()) * elapsed.as_secs_f64();
-            let slots = self.open.iter().fold(slots, |new, gap| new.difference(&gap.slots));
+            let slots = self.open.iter().fold(slots, |new, open| new.difference(&open.gap.slots));
             let is_consequence = reason == GapReason::ClusterDown && owner.is_some_and(lacks_slots_of_others);
             if !slots.is_empty() && !is_consequence {
-                let owner = owner.map(|owner| owner.label.clone());
-                self.open.push(Gap { slots, owner, reason, began_at: view.polled_at, seconds: 0.0 });
+                let gap = Gap {
+                    slots,
+                    owner: owner.map(|owner| owner.label.clone()),
+                    reason,
+                    began_at: view.polled_at,
+                    seconds: 0.0,
+                    uncovered: Duration::ZERO,
+                    is_confirmed: reason != GapReason::SlowOwner,
+                };
+                self.open.push(OpenGap { gap, uncovered_since: None });
             }
         }
     }
@@ -94,15 +147,41 @@ impl GapTracker {
     }
 
     fn close_gaps(&mut self, served: &SlotSet) {
-        for gap in &mut self.open {
+        for OpenGap { gap, .. } in &mut self.open {
             let Some(slots) = gap.slots.intersection(served).non_empty() else { continue };
             let gaps = Arc::make_mut(&mut self.record.gaps);
             gaps.push(Gap { slots, ..gap.clone() });
             gaps.drain(..gaps.len().saturating_sub(MAX_GAPS));
             gap.slots = gap.slots.difference(served);
         }
-        self.open.retain(|gap| !gap.slots.is_empty());
+        self.open.retain(|open| !open.gap.slots.is_empty());
     }
+}
+
+impl OpenGap {
+    /// Adds whether its slots count as uncovered, and whether the owner or its peers show that it is blocked.
+    fn add_evidence(&mut self, view: &ClusterView) {
+        let (gap, now) = (&mut self.gap, view.polled_at);
+        match gap.slots.is_disjoint(&view.coverage.covered) {
+            true => {
+                gap.uncovered =
+                    gap.uncovered.max(now.duration_since(*self.uncovered_since.get_or_insert(now)))
+            }
+            false => self.uncovered_since = None,
+        }
+        let Some(owner) = gap.owner.as_ref().and_then(|label| view.member_by_label(label)) else { return };
+        gap.is_confirmed |= view.is_flagged(owner)
+            || matches!(owner.query_error(), Some(QueryError::Busy(_)))
+            || owner.pause_reason().is_some();
+    }
+}
+
+/// Whether the clock of a server shows that it ran the commands of a late reply at once: the delay was on the way back.
+fn has_run_at_once(member: &Member, clock: Option<ClockOffset>, max_response: f64) -> bool {
+    let reading = member.snapshot.as_ref().and_then(|snapshot| snapshot.info_clock_reading());
+    let run_after =
+        reading.zip(clock).map(|(reading, clock)| reading.local_time(clock).seconds_since(reading.sent));
+    run_after.is_some_and(|seconds| seconds < max_response / 4.0)
 }
 
 fn are_most_silent(view: &ClusterView, max_response: f64) -> bool {
@@ -112,19 +191,11 @@ fn are_most_silent(view: &ClusterView, max_response: f64) -> bool {
 }
 
 /// Why an owner does not serve its slots; `None` if it does, or if only the exporter seems not to reach it.
-fn find_reason(
-    view: &ClusterView,
-    last: &ClusterView,
-    owner: &Member,
-    max_response: f64,
-) -> Option<GapReason> {
+fn find_reason(view: &ClusterView, last: &ClusterView, owner: &Member, is_slow: bool) -> Option<GapReason> {
     let before = last.member(owner.id);
     // From the second missing reply on, the coverage shows whether clients are affected.
     let has_stopped_replying = is_blocked(owner) && !before.is_some_and(is_blocked);
-    if has_stopped_replying
-        || is_slow(owner, max_response)
-        || !owner.slots.is_disjoint(&view.coverage.owner_unresponsive)
-    {
+    if has_stopped_replying || is_slow || !owner.slots.is_disjoint(&view.coverage.owner_unresponsive) {
         return Some(GapReason::SlowOwner);
     }
     let has_ended = matches!(owner.query_error(), Some(QueryError::Connect(_)))

@@ -1,4 +1,8 @@
-//! Runs simulated clusters through the checks and returns which of them fire, with what evidence.
+//! Runs simulated clusters through the checks and returns which of them fire, with what evidence. Each scenario is also
+//! replayed without its history, and with hostile names.
+
+pub(crate) mod hostile_names;
+pub(crate) mod replay;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -24,7 +28,13 @@ pub(crate) struct Analyzer {
     /// cluster.
     pub(crate) seeds: Option<Vec<SeedAddress>>,
     pub(crate) history: History,
+    replay: replay::Replay,
+    /// The history of the same cluster with hostile names, and its number of polls.
+    hostile: (History, usize),
 }
+
+/// Number of polls of each scenario that are repeated with hostile names.
+const HOSTILE_POLLS: usize = 6;
 
 impl Analyzer {
     pub(crate) fn new() -> Self {
@@ -33,28 +43,54 @@ impl Analyzer {
             interval: Duration::from_secs(5),
             ..AnalysisSettings::default()
         };
-        Self { setup, others: Vec::new(), seeds: None, history: History::default() }
+        Self {
+            setup,
+            others: Vec::new(),
+            seeds: None,
+            history: History::default(),
+            replay: Default::default(),
+            hostile: Default::default(),
+        }
     }
 
     /// Polls a simulated cluster.
     pub(crate) fn poll(&mut self, cluster: &Cluster) -> CheckedPoll {
+        let (mut history, polls) = std::mem::take(&mut self.hostile);
+        if polls < HOSTILE_POLLS && self.seeds.is_none() {
+            let replies = cluster.clone().with_hostile_names(hostile_names::HOSTILE).replies();
+            hostile_names::assert_names_stay_text(&self.analyze(&replies, &mut history));
+        }
+        self.hostile = (history, polls + 1);
         self.replies(&cluster.replies())
     }
 
     /// Polls with recorded replies.
     pub(crate) fn replies(&mut self, replies: &[Replies]) -> CheckedPoll {
+        let (mut history, mut replay) = (std::mem::take(&mut self.history), std::mem::take(&mut self.replay));
+        let result = self.analyze(replies, &mut history);
+        replay.compare(&result, &history, |late| self.analyze(replies, late));
+        (self.history, self.replay) = (history, replay);
+        CheckedPoll(result)
+    }
+
+    /// Continues as an exporter that starts with the state file of this one, when the cluster is as given.
+    pub(crate) fn restart(&mut self, cluster: &Cluster) {
+        self.history = replay::restart(&self.history, cluster.time());
+        self.replay = Default::default();
+    }
+
+    fn analyze(&self, replies: &[Replies], history: &mut History) -> PollResult {
         let at = replies.iter().map(|replies| replies.queried_at).max().unwrap_or(START);
-        let took = Duration::from_millis(5);
-        let History { parse_cache, last_view, .. } = &mut self.history;
+        let History { parse_cache, last_view, .. } = history;
         let snapshots = poll_result::Snapshots {
             nodes: poll_result::parse_all_nodes(replies, parse_cache, last_view.as_deref()),
             seeds: self.seeds.clone(),
             other_clusters: self.others.clone(),
             polled_at: at,
-            duration: took,
+            duration: Duration::from_millis(5),
             ..Default::default()
         };
-        CheckedPoll(poll_result::analyze_snapshots(&self.setup, snapshots, &mut self.history))
+        poll_result::analyze_snapshots(&self.setup, snapshots, history)
     }
 }
 

@@ -269,6 +269,29 @@ impl Cluster {
         renamed
     }
 
+    /// The time of its poll.
+    pub(crate) fn time(&self) -> MonotonicTime {
+        self.at
+    }
+
+    /// Puts a text before all hosts and host names, and into the settings that steps repeat.
+    pub(crate) fn with_hostile_names(mut self, text: &str) -> Self {
+        let rename =
+            |address: &mut Address| *address = Address::new(&format!("{text}{}", address.host), address.port);
+        for node in self.nodes.values_mut() {
+            rename(&mut node.address);
+            for name in ["save", "cluster-announce-ip", "maxmemory-policy", "client-output-buffer-limit"] {
+                let value = node.settings.get_mut(name).filter(|value| !value.is_empty());
+                value.into_iter().for_each(|value| value.insert_str(0, text));
+            }
+        }
+        for row in self.rows.values_mut().chain(self.told.values_mut().flat_map(|told| told.values_mut())) {
+            row.address.iter_mut().for_each(rename);
+            row.hostname.iter_mut().for_each(|name| name.insert_str(0, text));
+        }
+        self
+    }
+
     /// Gives all nodes other ids and addresses.
     pub(crate) fn renamed(mut self, seed: u64) -> Self {
         let moved = |address: &mut Address| {

@@ -118,6 +118,47 @@ fn dangerous_commands_have_a_caution_and_none_shows_a_password() {
     }
 }
 
+/// The steps of all runbooks, each with its commands.
+fn steps() -> Vec<String> {
+    let mut steps: Vec<String> = Vec::new();
+    for check in CHECKS {
+        let fix = check.runbook.split("\n## ").find_map(|section| section.strip_prefix("Fix")).unwrap();
+        for line in fix.lines() {
+            match line.split_once(". ") {
+                Some((number, text)) if number.parse::<u8>().is_ok() => steps.push(text.to_owned()),
+                _ if line.starts_with("   $ ") => *steps.last_mut().unwrap() += line,
+                _ => {}
+            }
+        }
+    }
+    steps
+}
+
+/// The program reads only the marks. This test reads the words, so that a new step does not lack its mark.
+#[test]
+fn steps_that_can_delete_a_copy_or_reconnect_nodes_are_marked() {
+    const DELETING: [&str; 7] = [
+        "CLUSTER RESET",
+        "SHUTDOWN",
+        "TRIMSLOTS",
+        "--cluster fix ",
+        "Caution: the replica deletes",
+        "Restart REPLACED",
+        "Restart NODE",
+    ];
+    const RECONNECTING: [&str; 4] =
+        ["PORT CLUSTER MEET", "SET cluster-announce-", ": firewall", "Open the cluster bus"];
+    // These start nothing that has keys, or start it where it keeps them.
+    const HARMLESS: [&str; 4] = ["Start a ", "Start an empty", "Start the migration", "It keeps its keys"];
+    for step in steps() {
+        let starts_a_node = step.starts_with("Start ") && !HARMLESS.iter().any(|words| step.contains(words));
+        let deletes = starts_a_node || DELETING.iter().any(|words| step.contains(words));
+        assert!(!deletes || step.contains(" *[can delete a copy"), "{step}");
+        let reconnects = RECONNECTING.iter().any(|words| step.contains(words));
+        assert!(!reconnects || step.contains(" *[reconnects nodes]*"), "{step}");
+    }
+}
+
 /// Situations that are repaired in a configuration file, whose place only the reader knows.
 const IN_CONFIGURATION: [&str; 6] = [
     "certificate_not_trusted",

@@ -48,6 +48,12 @@ impl<'a> Context<'a> {
         (open, stalled)
     }
 
+    /// Whether a migration by SETSLOT was open in the first poll already, so that it may have been open for long.
+    pub(in crate::checks) fn is_age_unknown(&self, migration: &OpenMigration) -> bool {
+        migration.mechanism == MigrationMechanism::SetSlot
+            && migration.started_at.is_none_or(|first_seen| self.may_be_older(first_seen))
+    }
+
     /// Whether a migration by SETSLOT may move keys that are not counted: its source has several databases, or refuses to
     /// count the keys of a slot.
     pub(in crate::checks) fn is_progress_unknown(&self, migration: &OpenMigration) -> bool {

@@ -190,7 +190,9 @@ impl<'a> Context<'a> {
             let why = format!("it does not answer and {suspects} peers suspect it");
             return (suspects > 0).then(|| PromotionBlocker::new("replica_gets_no_votes", why));
         }
-        if let Some(why) = self.missing_votes(replica) {
+        let has_failed = self.view.primary_of(replica).is_some_and(|primary| primary.is_failed);
+        let outdated_epoch = has_failed.then(|| self.describe_outdated_epoch(replica)).flatten();
+        if let Some(why) = self.missing_votes(replica).or(outdated_epoch) {
             return Some(PromotionBlocker::new("replica_gets_no_votes", why));
         }
         let replication = replica.replication()?;

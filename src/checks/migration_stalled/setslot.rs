@@ -92,8 +92,8 @@ pub(super) fn find_unknown_progress(context: &Context<'_>) -> Option<String> {
                 "slots have been open for long, and the source does not count all of their keys".to_owned(),
             );
         }
-        if context.is_first_poll() {
-            return Some("how long slots have been open is not known on the first poll".to_owned());
+        if context.is_age_unknown(open) && open.progressed_at == open.started_at {
+            return Some("slots were open in the first poll, and it is not known for how long".to_owned());
         }
     }
     None

@@ -38,11 +38,15 @@ fn find_unknown(context: &Context<'_>, open: &OpenMigration, may_wait: bool) -> 
     if context.is_first_poll() {
         return Some("whether it makes progress is not known on the first poll".to_owned());
     }
+    let may_be_older = open.started_at.is_some_and(|first_seen| context.may_be_older(first_seen));
     if open.received_bytes.is_none() && target.is_none_or(Member::is_up) {
         return Some("no node that replies shows whether it receives data".to_owned());
     }
     if is_silent && open.progressed_at == open.started_at && is_source_saving(context, open) {
         return Some("its source writes an RDB file: it may begin to send only afterwards".to_owned());
+    }
+    if !is_silent && may_be_older && open.progressed_at == open.started_at {
+        return Some("its target has received no data since the first poll".to_owned());
     }
     if is_silent && may_wait {
         let target = context.end_label(open.target);

@@ -10,7 +10,7 @@ pub(super) fn build_finding(context: &Context<'_>) -> Finding {
     let nodes = &context.view.non_members;
     let why = "the nodes reply, but none knows another or owns slots any more. They have lost their nodes.conf, or were reset";
     let addresses = nodes.iter().filter_map(|node| match &node.target {
-        Target::Tcp(address) => Some((address.host.to_string(), address.port.to_string())),
+        Target::Tcp(address) => Some((quote_for_shell(&address.host).into_owned(), address.port.to_string())),
         Target::Unix(_) => None,
     });
     let (hosts, ports) = addresses.take(1).unzip();

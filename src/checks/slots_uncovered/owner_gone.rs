@@ -51,7 +51,7 @@ pub(super) fn build_finding(context: &Context<'_>, owner: &Member, slots: &SlotS
     let best = replicas.iter().filter(|replica| replica.has_the_keys()).max_by_key(|replica| replica.keys);
     let copied: Vec<&Replica<'_>> = replicas.iter().filter(|replica| replica.has_copied_keys()).collect();
     let held = match context.last_keys(owner.id) {
-        Seen { value, age } if value > 0 || context.was_seen_until_failure(owner, age) => Some(value),
+        Seen { value, .. } if value > 0 || context.was_empty_at_failure(owner) => Some(value),
         Seen { .. } | NeverSeen => None,
     };
     let advice = match (best.or(copied.first().copied()), &replicas[..]) {

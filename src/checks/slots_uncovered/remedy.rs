@@ -1,12 +1,14 @@
 //! How the slots of an owner can be served again: selects the situation of the runbook and the nodes in its steps.
 //!
 //! The best copy of the keys decides. A replica that followed the owner until it failed has them; one whose link was down before
-//! has old keys, and what the owner has on disk is newer. An owner that saves nothing to disk must not be started while a
-//! replica has keys: it comes back empty, and the replica copies that.
+//! has old keys, and what the owner has on disk is newer. Only an owner that is known to write an AOF may be started while a
+//! replica may have keys: any other can come back empty, and the replica copies that.
 
 use super::super::context::Candidates;
-use super::is_busy;
+use super::{is_busy, left_behind};
 use crate::checks::prelude::*;
+use crate::model::finding::UNSAVED;
+use crate::model::key_loss::is_most_lost;
 use crate::model::persistence::Persistence;
 
 /// Adds the situation and its nodes to the finding about the slots of an owner that does not serve them.
@@ -17,7 +19,8 @@ pub(super) fn add_remedy(
     replicas: &Candidates<'_>,
     finding: Finding,
 ) -> Finding {
-    let best = replicas.with_keys.first().or(replicas.with_old_keys.first()).copied();
+    let electable = replicas.with_keys.iter().chain(&replicas.with_old_keys).copied();
+    let best = electable.clone().find(|replica| context.describe_outdated_epoch(replica).is_none());
     let finding = finding.with_nodes("OWNER", [owner]).with_nodes("REPLICA", best);
     if reason == "owner_loading" {
         return finding.in_situation("owner_is_loading");
@@ -31,12 +34,12 @@ pub(super) fn add_remedy(
     if reason == "owner_unresponsive" {
         return finding.in_situation("owner_does_not_reply");
     }
-    let persistence = match context.last_persistence(owner.id) {
-        Seen { value, .. } => Some(value),
-        NeverSeen => None,
-    };
-    if !replicas.with_keys.is_empty() {
+    let is_current = |replica: &Member| replicas.with_keys.iter().any(|current| current.id == replica.id);
+    if best.is_some_and(is_current) {
         return finding.in_situation("replica_has_the_keys");
+    }
+    if let Some(replica) = replicas.with_keys.first() {
+        return add_takeover(finding, owner, replica);
     }
     if let Some(replica) = replicas.without_votes.first() {
         return finding.with_nodes("REPLICA", [*replica]).in_situation("replica_gets_no_votes");
@@ -44,11 +47,71 @@ pub(super) fn add_remedy(
     if let Some(replica) = replicas.indirect.first() {
         return finding.with_nodes("REPLICA", [*replica]).in_situation("indirect_replica_has_the_keys");
     }
-    let finding = finding.guarding_last_copy();
-    match persistence {
-        Some(Persistence::EveryWrite) => finding.in_situation("owner_has_the_keys"),
-        _ if best.is_some() => finding.in_situation("replica_has_old_keys"),
-        Some(Persistence::Nothing) => finding.in_situation("only_a_backup_has_the_keys"),
-        Some(Persistence::Snapshots) | None => finding.in_situation("owner_has_the_keys"),
+    if let Some(heir) = left_behind::find_heir(context, owner) {
+        return left_behind::add_remedy(finding, owner, &heir);
     }
+    add_recovery_from_files(context, owner, best, replicas.with_old_keys.first().copied(), finding)
+        .guarding_last_copy()
+}
+
+/// The remedy if no replica that replies has the current keys. `old` has old ones, and so has `electable`, which would get votes.
+fn add_recovery_from_files(
+    context: &Context<'_>,
+    owner: &Member,
+    electable: Option<&Member>,
+    old: Option<&Member>,
+    finding: Finding,
+) -> Finding {
+    let persistence = context.persistence_at_failure(owner);
+    let refusing = finding.nodes_with_role("REFUSING").first().and_then(|id| context.view.member(*id));
+    let relaxed = refusing.or_else(|| find_relaxed_node(context, owner));
+    let finding =
+        finding.with_nodes("UNSEEN", persistence.is_none().then_some(owner)).with_nodes("RELAXED", relaxed);
+    if persistence == Some(Persistence::EveryWrite) {
+        return finding.in_situation("owner_has_the_keys");
+    }
+    if electable.is_some() {
+        return finding.in_situation("replica_has_old_keys");
+    }
+    if let Some(replica) = old {
+        let keys = replica.keys().unwrap_or(0);
+        let lacks_keys =
+            matches!(context.last_keys(owner.id), Seen { value, .. } if is_most_lost(value, keys));
+        if !lacks_keys || persistence == Some(Persistence::Nothing) {
+            return add_takeover(finding, owner, replica);
+        }
+        return finding.with_nodes(UNSAVED, [replica]).in_situation("owner_has_the_keys");
+    }
+    let silent = context.find_silent_copies(owner);
+    if let Some(first) = silent.first() {
+        return finding
+            .with_nodes("REPLICA", [*first])
+            .with_nodes("SILENT", silent)
+            .in_situation("silent_replica_may_have_the_keys");
+    }
+    match persistence {
+        Some(Persistence::Nothing) => finding.in_situation("only_a_backup_has_the_keys"),
+        _ => finding.in_situation("owner_has_the_keys"),
+    }
+}
+
+/// The remedy for a replica with an outdated epoch. It needs no votes, so a majority must agree that the owner has failed.
+fn add_takeover(finding: Finding, owner: &Member, replica: &Member) -> Finding {
+    let failed = owner.is_failed.then_some(owner);
+    finding
+        .with_nodes("SUSPECTED", (!owner.is_failed).then_some(owner))
+        .with_nodes("FAILED", failed)
+        .with_nodes("REPLICA", failed.map(|_| replica))
+        .with_nodes(UNSAVED, failed)
+        .in_situation("replica_has_an_outdated_epoch")
+}
+
+/// A node on which `cluster-require-full-coverage` was switched off since the owner failed. A later step sets that back.
+fn find_relaxed_node<'a>(context: &Context<'a>, owner: &Member) -> Option<&'a Member> {
+    const SETTING: &str = "cluster-require-full-coverage";
+    let silent = context.seconds_since_last_reply(owner.id).unwrap_or(f64::INFINITY);
+    context.view.owners().find(|node| match context.setting_before_change(node.id, SETTING) {
+        Seen { value: "yes", age } => node.is_up() && age <= silent,
+        Seen { .. } | NeverSeen => false,
+    })
 }

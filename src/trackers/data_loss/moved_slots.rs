@@ -8,7 +8,8 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::{KeyCounts, MAX_LOSS_AGE, count_keys};
+use super::restored_slots::OpenLoss;
+use super::{KeyCounts, count_keys};
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::event_log::TopologyChange;
@@ -65,8 +66,7 @@ pub(in crate::trackers) struct MoveTracker {
     counted_totals: KeysByNode,
     holders: BTreeMap<NodeId, Holder>,
     moves: Vec<Move>,
-    /// Each with the keys that the new owners had when it was seen.
-    losses: Vec<(MovedLoss, KeysByNode)>,
+    losses: Vec<OpenLoss>,
 }
 
 impl MoveTracker {
@@ -87,8 +87,7 @@ impl MoveTracker {
             let age = view.polled_at.seconds_since(moved.loss.seen_at);
             match self.count_arrived(&mut moved, view, &mut summary.nodes_to_count) {
                 Some(arrived) if moved.is_loss(arrived, view, summary) => {
-                    let totals = totals_of(owners_of(view, &moved.loss.slots));
-                    self.losses.push((MovedLoss { keys_after: arrived, ..moved.loss }, totals));
+                    self.losses.push(OpenLoss::new(MovedLoss { keys_after: arrived, ..moved.loss }));
                 }
                 Some(arrived)
                     if !is_loss(moved.loss.keys_before, arrived)
@@ -99,13 +98,26 @@ impl MoveTracker {
                 _ => self.moves.push(moved),
             }
         }
-        self.losses.retain(|(loss, totals)| is_open(loss, totals, view));
-        summary.moved_losses = self.losses.iter().map(|(loss, _)| loss.clone()).collect();
+        for mut open in std::mem::take(&mut self.losses) {
+            let slots = &open.loss.slots;
+            let counted =
+                owners_of(view, slots).all(|owner| self.is_counted(owner)).then(|| self.sum_counts(slots));
+            if open.update(view, counted, &mut summary.nodes_to_count) {
+                summary.moved_losses.push(open.loss.clone());
+                self.losses.push(open);
+            }
+        }
     }
 
     /// Forgets how many keys the slots had. The losses stay.
     pub(in crate::trackers) fn forget_keys(&mut self) {
         *self = Self { losses: std::mem::take(&mut self.losses), ..Self::default() };
+    }
+
+    /// Whether key counts show all keys of an owner.
+    fn is_counted(&self, owner: &Member) -> bool {
+        self.counted_totals.contains_key(&owner.id)
+            && owner.snapshot.as_ref().is_some_and(|snapshot| !snapshot.has_keys_in_other_databases())
     }
 
     fn sum_counts(&self, slots: &SlotSet) -> u64 {
@@ -210,6 +222,7 @@ impl MoveTracker {
         for moved in self.moves.iter_mut().filter(|moved| moved.unchanged_polls >= SETTLED_POLLS) {
             moved.uncounted = moved.uncounted.difference(slots);
         }
+        self.losses.iter_mut().for_each(|open| open.add_count(slots));
         if self.counts.is_empty() && keys_by_slot.iter().all(|(_, keys)| *keys == 0) {
             return;
         }
@@ -276,13 +289,6 @@ impl Move {
         let moved = if now.contains_key(&self.loss.old_owner) { self.loss.keys_before } else { 0 };
         is_loss(before.saturating_sub(moved), sum(&now))
     }
-}
-
-/// Whether a loss is neither old nor restored: the owners of its slots have not gained half of the keys since.
-fn is_open(loss: &MovedLoss, totals: &KeysByNode, view: &ClusterView) -> bool {
-    let added = sum(&totals_of(owners_of(view, &loss.slots))).saturating_sub(sum(totals));
-    is_most_lost(loss.keys_before, added.saturating_add(loss.keys_after))
-        && view.polled_at.seconds_since(loss.seen_at) < MAX_LOSS_AGE
 }
 
 /// Only these keys are counted by slot.

@@ -1,0 +1,211 @@
+//! Replays every scenario of the checks as an exporter sees it that starts in the middle: without any history, and with the state
+//! that the one before it saved. [`Replay::compare`] fails if such an exporter takes something for fine or gives harmful advice.
+
+use std::collections::BTreeSet;
+
+use redis_cluster_exporter::advice::{Causes, MarkedStep};
+use redis_cluster_exporter::history::{History, SavedState};
+use redis_cluster_exporter::model::cluster_nodes::NodeId;
+use redis_cluster_exporter::model::cluster_view::Member;
+use redis_cluster_exporter::model::finding::{CheckState, Finding, Placeholder};
+use redis_cluster_exporter::model::time::MonotonicTime;
+use redis_cluster_exporter::poll_result::PollResult;
+
+/// Number of polls for which each exporter that starts is followed. Most checks need two.
+const FOLLOWED_POLLS: usize = 3;
+
+/// Number of polls with the same findings after which no more exporters start. The first one is followed until these change.
+const MAX_EQUAL_POLLS: usize = 4;
+
+/// Findings about the past, which no reply shows any more: the check, and the situation if it is only one.
+const PAST_EVENTS: [(&str, &str); 11] = [
+    ("failover_happened", ""),
+    ("failover_traffic_missing", ""),
+    ("resync_loop", ""),
+    ("slots_flapping", ""),
+    ("slots_interrupted", ""),
+    ("full_within_days", ""),
+    ("full_within_hours", "memory_grows"),
+    ("full_within_hours", "connections_grow"),
+    ("nodes_misplaced", "forgotten_node_is_back"),
+    // A name that has never resolved is a note.
+    ("hostname_unresolved", ""),
+    // Only `replica_has_the_keys` is left in the replies, and `is_shown` looks at it.
+    ("data_lost", ""),
+];
+
+/// An exporter that started in the middle of the scenario.
+struct LateExporter {
+    history: History,
+    has_state: bool,
+    polls: usize,
+    /// Whether it started when the present findings did.
+    is_first: bool,
+}
+
+/// The exporters that accompany one scenario.
+#[derive(Default)]
+pub(super) struct Replay {
+    exporters: Vec<LateExporter>,
+    findings: Vec<(&'static str, &'static str)>,
+    equal_polls: usize,
+    last_poll: Option<MonotonicTime>,
+}
+
+impl Replay {
+    /// Compares the result of the exporter with `history` with those of exporters that started later. `poll` runs the same poll
+    /// with another history.
+    pub(super) fn compare(
+        &mut self,
+        full: &PollResult,
+        history: &History,
+        poll: impl Fn(&mut History) -> PollResult,
+    ) {
+        let findings = Vec::from_iter(list_findings(full).map(|(code, finding)| (code, finding.situation)));
+        let has_changed = findings != std::mem::replace(&mut self.findings, findings.clone());
+        self.equal_polls = if has_changed { 0 } else { self.equal_polls + 1 };
+        // Some scenarios let no time pass, and then no exporter could measure anything.
+        if self.last_poll.replace(full.view.polled_at) >= Some(full.view.polled_at) {
+            self.exporters.clear();
+        }
+        self.exporters.retain(|late| late.polls < FOLLOWED_POLLS || (late.is_first && !has_changed));
+        let starts = !findings.is_empty() && self.equal_polls < MAX_EQUAL_POLLS;
+        if starts {
+            let history = History::default();
+            self.exporters.push(LateExporter { history, has_state: false, polls: 0, is_first: has_changed });
+        }
+        for late in &mut self.exporters {
+            late.polls += 1;
+            let result = poll(&mut late.history);
+            let what = format!(
+                "poll {} after a start {} state",
+                late.polls,
+                if late.has_state { "with" } else { "without" }
+            );
+            assert_nothing_is_taken_for_fine(full, &result, late, &what);
+            assert_no_copy_is_given_up(full, &result, &what);
+        }
+        if starts && has_changed {
+            let history = restart(history, full.view.polled_at);
+            self.exporters.push(LateExporter { history, has_state: true, polls: 0, is_first: false });
+        }
+    }
+}
+
+/// The history of an exporter that starts at this time with the state file of another one.
+pub(crate) fn restart(history: &History, now: MonotonicTime) -> History {
+    let seeds = [redis_cluster_exporter::model::address::Target::Unix("/seed".into())];
+    let file = history.to_state(&seeds).expect("a state").to_bytes().expect("a file");
+    History::from_state(SavedState::from_bytes(&file, Default::default()).expect("a valid file"), &seeds, now)
+}
+
+fn list_findings(result: &PollResult) -> impl Iterator<Item = (&'static str, &Finding)> {
+    let results = result.check_results.iter();
+    results.flat_map(|it| it.state.findings().iter().map(|finding| (it.check.code, finding)))
+}
+
+fn assert_nothing_is_taken_for_fine(
+    full: &PollResult,
+    late: &PollResult,
+    exporter: &LateExporter,
+    what: &str,
+) {
+    for (code, finding) in list_findings(full) {
+        let state =
+            &late.check_results.iter().find(|it| it.check.code == code).expect("the same checks").state;
+        let is_expected = is_shown(code, finding, full, late) || (exporter.has_state && is_stored(code));
+        assert!(
+            *state != CheckState::Clear || !is_expected,
+            "{what}: {code} is clear, but: {}",
+            finding.summary
+        );
+    }
+}
+
+/// Whether the replies of this poll show a finding, or at least that it may be there.
+fn is_shown(code: &str, finding: &Finding, full: &PollResult, late: &PollResult) -> bool {
+    if finding.summary.ends_with("It has not replied since.") {
+        return false;
+    }
+    if code == "data_lost" && finding.situation == "replica_has_the_keys" {
+        // Another check may report the same replica.
+        return !list_findings(late).any(|(_, other)| other.guards_last_copy)
+            && has_restarted_empty(finding, full);
+    }
+    !PAST_EVENTS
+        .iter()
+        .any(|(check, situation)| *check == code && ["", finding.situation].contains(situation))
+}
+
+/// Whether a replica with the keys has had no link since its primary started.
+fn has_restarted_empty(finding: &Finding, result: &PollResult) -> bool {
+    let Some(owner) = result.view.member_by_label(&finding.subject.nodes[0]) else { return false };
+    let uptime = owner.snapshot.as_ref().and_then(|snapshot| snapshot.uptime_seconds());
+    let mut down = result.view.followers(owner.id).filter_map(|replica| replica.link()?.down_seconds);
+    down.any(|down| Some(down) >= uptime)
+}
+
+/// Whether a state file has all that a check needs about the past. Traffic is measured again.
+fn is_stored(code: &str) -> bool {
+    code != "failover_traffic_missing" && PAST_EVENTS.iter().any(|(check, _)| *check == code)
+}
+
+/// What the steps that an exporter shows do to the copies of the keys.
+#[derive(Default)]
+struct Effects {
+    /// Nodes whose copy a finding guards, or a step saves or promotes.
+    protected: BTreeSet<NodeId>,
+    /// Nodes whose copy a step can delete before any has saved it, each with that step.
+    given_up: Vec<(NodeId, String)>,
+}
+
+fn assert_no_copy_is_given_up(full: &PollResult, late: &PollResult, what: &str) {
+    let (with_history, without) = (find_effects(full), find_effects(late));
+    for (node, step) in &without.given_up {
+        let is_warned =
+            with_history.protected.contains(node) && !with_history.given_up.iter().any(|(id, _)| id == node);
+        let label = late.view.member(*node).map(|member| &member.label);
+        assert!(
+            !is_warned,
+            "{what}: with its history, the exporter protects the keys of {label:?} from this step: {step}"
+        );
+    }
+}
+
+fn find_effects(result: &PollResult) -> Effects {
+    let (view, mut effects) = (&result.view, Effects::default());
+    let causes = Causes::new(&result.check_results, view);
+    for check_result in &result.check_results {
+        for finding in check_result.state.findings() {
+            if causes.find_replacement(check_result, finding).is_some() {
+                continue;
+            }
+            let mut saved = BTreeSet::new();
+            for marked in causes.find_safe_steps(check_result, finding) {
+                saved.extend(view.members.iter().filter(|node| protects(&marked, node)).map(|node| node.id));
+                let step = format!("{}: {}", check_result.check.code, marked.step.text);
+                let given_up = marked.endangered.iter().filter(|id| !saved.contains(id));
+                effects.given_up.extend(given_up.map(|id| (*id, step.clone())));
+            }
+            effects.protected.extend(saved);
+            effects.protected.extend(list_silent_copies(finding));
+        }
+    }
+    effects
+}
+
+/// The nodes of which a finding says that they may have the last copy.
+fn list_silent_copies(finding: &Finding) -> Vec<NodeId> {
+    match finding.placeholders.iter().find(|(role, _)| *role == "SILENT") {
+        Some((_, Placeholder::Nodes(ids))) => ids.clone(),
+        _ => Vec::new(),
+    }
+}
+
+/// Whether a step saves the keys of a node, or makes them those of its shard.
+fn protects(marked: &MarkedStep, node: &Member) -> bool {
+    let text = &marked.step.text;
+    let saves =
+        ["Promote `", "Save `", "Save the keys", "Copy the data director", "Copy their data director"];
+    saves.iter().any(|words| text.contains(words)) && text.contains(&format!("`{node}`"))
+}
