@@ -104,6 +104,7 @@ fn read_node(dir: &Path) -> Result<Replies, CaptureError> {
     let ping = replies.reply_to(CommandId::Ping).map(|reply| reply.duration);
     replies.response_time = meta.response_us.map(Duration::from_micros).or(ping);
     replies.duration = find_duration(&meta, replies.queried_at);
+    replies.error_cause = meta.client_error.as_ref().and_then(ClientError::cause);
     replies.error = meta.client_error.map(|error| error.to_query_error(replies.duration));
     replies.slot_key_counts = read_slot_key_counts(dir)?;
     replies.full_key_count = key_count::read(dir)?;
@@ -226,7 +227,7 @@ pub fn write_node(dir: &Path, replies: &Replies) -> Result<(), CaptureError> {
         asked_at_ms: Some(replies.queried_at.0 as f64 / 1000.0),
         took_us: Some(replies.duration.as_micros() as u64),
         response_us: replies.response_time.map(|response| response.as_micros() as u64),
-        client_error: replies.error.as_ref().map(ClientError::from_query_error),
+        client_error: ClientError::from_replies(replies),
         ..Meta::default()
     };
     for reply in &replies.command_replies {

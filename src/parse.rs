@@ -22,7 +22,7 @@ use slot_migrations::{REDIS, VALKEY, parse_log};
 pub use slot_stats::parse_slot_stats;
 
 use crate::commands::{CommandId, CommandReply, Need, Replies};
-use crate::model::errors::{CommandError, CommandResult, ParseError, QueryError};
+use crate::model::errors::{ClassifiedError, CommandError, CommandResult, ParseError, QueryError};
 use crate::model::info::Info;
 use crate::model::migration::MigrationLogEntry;
 use crate::model::node_snapshot::{CommandExecution, DeniedCommand, NodeSnapshot};
@@ -53,6 +53,7 @@ pub fn parse_replies_with_previous(
         response_time: replies.response_time,
         duration: replies.duration,
         query_result: Ok(()),
+        error_cause: None,
         databases: info.as_deref().map(info::parse_databases).unwrap_or_default(),
         replication,
         cluster_info: parser.parse(CommandId::ClusterInfo, |reply| {
@@ -90,7 +91,9 @@ pub fn parse_replies_with_previous(
     if let Some(previous) = previous {
         add_previous_results(&mut snapshot, previous);
     }
-    snapshot.query_result = find_query_result(replies, &snapshot);
+    if let Some(ClassifiedError { error, cause }) = find_query_error(replies, &snapshot, previous) {
+        (snapshot.query_result, snapshot.error_cause) = (Err(error), Some(cause));
+    }
     snapshot
 }
 
@@ -193,24 +196,34 @@ fn parse_migration_log(parser: &mut Parser<'_>) -> CommandResult<Vec<MigrationLo
     }
 }
 
-/// A query succeeds if every required command does.
-fn find_query_result(replies: &Replies, snapshot: &NodeSnapshot) -> Result<(), QueryError> {
-    if let Some(error) = &replies.error {
-        return Err(error.clone());
+/// Why the query failed; `None` if every required command succeeded.
+fn find_query_error(
+    replies: &Replies,
+    snapshot: &NodeSnapshot,
+    previous: Option<&NodeSnapshot>,
+) -> Option<ClassifiedError> {
+    if let Some(error) = replies.classified_error() {
+        return Some(error);
     }
     let required = [
-        ("INFO", snapshot.info.as_ref().err()),
-        ("CLUSTER INFO", snapshot.cluster_info.as_ref().err()),
-        ("CLUSTER NODES", snapshot.cluster_nodes.as_ref().err()),
+        (CommandId::Info, snapshot.info.as_ref().err()),
+        (CommandId::ClusterInfo, snapshot.cluster_info.as_ref().err()),
+        (CommandId::ClusterNodes, snapshot.cluster_nodes.as_ref().err()),
     ];
-    for (command, error) in required {
-        match error {
-            None => {}
-            Some(CommandError::Failed(error)) => return Err(server_kind::explain_error(error, snapshot)),
-            Some(error) => return Err(QueryError::Protocol(format!("{command}: {error}"))),
-        }
-    }
-    Ok(())
+    let (command, error) = required.into_iter().find_map(|(command, error)| Some((command, error?)))?;
+    let CommandError::Failed(error) = error else {
+        let command = command.definition().args.join(" ");
+        return Some(QueryError::Protocol(format!("{command}: {error}")).into());
+    };
+    let error = match replies.reply_to(command).map(|found| &*found.reply) {
+        Some(Reply::Error { code, text }) => ClassifiedError::from_error_reply(code, text),
+        // The command was not sent this time, and its error is that of the previous poll.
+        _ => match previous.filter(|previous| previous.query_result.as_ref() == Err(error)) {
+            Some(NodeSnapshot { error_cause: Some(cause), .. }) => error.clone().with_cause(*cause),
+            _ => error.clone().into(),
+        },
+    };
+    Some(server_kind::explain_error(error, snapshot))
 }
 
 /// Commands with the reply `NOPERM`.

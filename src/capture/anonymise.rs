@@ -66,7 +66,7 @@ impl Anonymiser {
             } else {
                 replies.target = Target::Unix("/anonymised".into());
             }
-            let error = replies.error.as_ref().map(ClientError::from_query_error);
+            let error = ClientError::from_replies(replies);
             replies.error = error.map(|error| error.without_texts().to_query_error(replies.duration));
             // Names of keys are private, and the checks do not need them.
             replies.command_replies.retain(|reply| reply.command != CommandId::HotKeys);

@@ -5,8 +5,9 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use crate::commands::Replies;
 use crate::model::address::{Address, Target};
-use crate::model::errors::QueryError;
+use crate::model::errors::{ErrorCause, QueryError};
 use crate::model::time::MonotonicTime;
 
 /// Content of `_meta.json`. Unknown keys are ignored.
@@ -54,6 +55,9 @@ pub(super) struct ClientError {
     /// [`QueryError::kind`]
     #[serde(skip_serializing_if = "String::is_empty")]
     kind: String,
+    /// Name of an [`ErrorCause`]. Versions up to 0.3.0 neither write nor read it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    cause: Option<serde_json::Value>,
     /// Name of an error class, such as `TimeoutError`.
     #[serde(skip_serializing_if = "String::is_empty")]
     error: String,
@@ -70,6 +74,11 @@ pub(super) struct ClientError {
 }
 
 impl ClientError {
+    /// The recorded cause; `None` if there is none, or if only a later version knows it.
+    pub(super) fn cause(&self) -> Option<ErrorCause> {
+        ErrorCause::deserialize(self.cause.as_ref()?).ok()
+    }
+
     /// Converts it to the exporter's own error.
     pub(super) fn to_query_error(&self, duration: Duration) -> QueryError {
         let text = self.text.clone();
@@ -101,16 +110,19 @@ impl ClientError {
         Self { text: "not shown".to_owned(), host: Some("not shown".to_owned()), ..self }
     }
 
-    /// Converts it from the exporter's own error.
-    pub(super) fn from_query_error(error: &QueryError) -> Self {
-        let mut out = Self { kind: error.kind().to_owned(), ..Self::default() };
+    /// Converts it from the error of a query; `None` if that succeeded.
+    pub(super) fn from_replies(replies: &Replies) -> Option<Self> {
+        let error = replies.error.as_ref()?;
+        let cause = replies.error_cause.map(|cause| serde_json::json!(cause));
+        let mut out = Self { kind: error.kind().to_owned(), cause, ..Self::default() };
         match error {
             QueryError::Resolve { host, text } => {
                 out.host = Some(host.clone());
                 out.text.clone_from(text);
             }
-            QueryError::Timeout { during, after_ms } => {
-                out.place = if *during == "connecting" { "connect" } else { "" }.to_owned();
+            QueryError::Timeout { after_ms, .. } => {
+                let cause = replies.classified_error()?.cause;
+                out.place = if cause == ErrorCause::ConnectTimeout { "connect" } else { "" }.to_owned();
                 out.after_ms = Some(*after_ms);
             }
             QueryError::TooLarge { limit_bytes } => out.limit_bytes = Some(*limit_bytes),
@@ -124,7 +136,7 @@ impl ClientError {
             | QueryError::Unsupported(text)
             | QueryError::Protocol(text) => out.text.clone_from(text),
         }
-        out
+        Some(out)
     }
 }
 

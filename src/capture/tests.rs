@@ -1,3 +1,5 @@
+use serde_json::json;
+
 use super::*;
 use crate::model::address::{Address, Target};
 use crate::model::errors::QueryError;
@@ -78,6 +80,59 @@ fn folder_with_only_meta_file_is_a_failed_query() {
     }
 }
 
+/// The name of each cause in captures, with kind and text as 0.2.0 and 0.3.0 recorded such an error.
+const RECORDED_ERRORS: [(&str, &str, &str); 29] = [
+    ("unresolved", "resolve", "the name does not exist or has no address"),
+    ("connection_refused", "connect", "10.0.0.1:1: Connection refused (os error 111)"),
+    ("connection_closed", "connect", "closed by the server before it replied"),
+    ("reply_timeout", "timeout", ""),
+    ("tls_port", "tls", "the server speaks TLS, and none is configured"),
+    ("plain_port", "tls", "what answers does not speak TLS: is it the plain port?"),
+    ("unusable_tls_file", "tls", "unusable file of the exporter: ca.pem: no certificate"),
+    ("client_certificate_required", "tls", "received fatal alert: CertificateRequired"),
+    ("client_certificate_rejected", "tls", "received fatal alert: CertificateExpired"),
+    ("authority_as_certificate", "tls", "invalid peer certificate: Other(OtherError(CaUsedAsEndEntity))"),
+    ("wrong_certificate_name", "tls", "invalid peer certificate: certificate not valid for name h"),
+    ("unknown_authority", "tls", "invalid peer certificate: UnknownIssuer"),
+    ("untrusted_certificate", "tls", "invalid peer certificate: BadEncoding"),
+    ("certificate_expired", "tls", "invalid peer certificate: certificate expired: verification time 2"),
+    ("tls_failed", "tls", "received fatal alert: HandshakeFailure"),
+    ("mistyped_secret", "auth", "WRONGPASS invalid; the exporter's password is in quotes"),
+    ("password_unwanted", "auth", "ERR AUTH <password> called without any password configured"),
+    ("password_required", "auth", "NOAUTH Authentication required."),
+    ("wrong_password", "auth", "WRONGPASS invalid username-password pair or user is disabled."),
+    ("login_failed", "auth", "cannot read the password from /p: No such file or directory"),
+    ("permission_missing", "denied", "NOPERM this user has no permissions"),
+    ("connection_limit", "rejected", "ERR max number of clients reached"),
+    ("sentinel", "unsupported", "this is a Sentinel: ERR unknown command"),
+    ("proxy", "unsupported", "this looks like a proxy: it ignores the argument of PING"),
+    ("no_cluster_mode", "unsupported", "ERR This instance has cluster support disabled"),
+    ("http_server", "protocol", "an HTTP server answered: HTTP/1.1 400"),
+    ("other_protocol", "protocol", "not the Redis protocol: SSH-2.0"),
+    ("unexpected_reply", "protocol", "the reply to INFO is nothing"),
+    ("other", "connect", "not shown"),
+];
+
+/// The name of the cause that is read from this `client_error`.
+fn read_cause(client_error: &serde_json::Value) -> serde_json::Value {
+    let dir = tempfile::tempdir().unwrap();
+    let replies = node(dir.path(), &json!({ "client_error": client_error }).to_string(), &[]);
+    json!(replies.classified_error().unwrap().cause)
+}
+
+#[test]
+fn cause_is_read_from_its_name_and_in_old_captures_from_the_text() {
+    for (cause, kind, text) in RECORDED_ERRORS {
+        assert_eq!(read_cause(&json!({ "kind": kind, "text": text })), cause);
+        assert_eq!(read_cause(&json!({ "kind": kind, "text": text, "cause": "of_a_later_version" })), cause);
+        assert_eq!(read_cause(&json!({ "kind": kind, "text": "reworded", "cause": cause })), cause);
+    }
+    assert_eq!(read_cause(&json!({ "kind": "timeout", "where": "connect" })), "connect_timeout");
+    for cause in ["connect_timeout", "handshake_timeout"] {
+        assert_eq!(read_cause(&json!({ "kind": "timeout", "cause": cause })), cause);
+    }
+}
+
 #[test]
 fn reads_what_it_has_written() {
     let queried_at = MonotonicTime(1_795_361_613_013_457);
@@ -87,6 +142,7 @@ fn reads_what_it_has_written() {
         response_time: Some(Duration::from_micros(7)),
         duration: Duration::from_micros(99),
         error: None,
+        error_cause: None,
         command_replies: CommandId::ALL
             .into_iter()
             .filter(|command| command.definition().frequency != Frequency::OnDemand)

@@ -5,6 +5,7 @@
 
 use super::context::setting_change::{SettingChange, with_changes};
 use crate::checks::prelude::*;
+use crate::model::errors::ErrorCause;
 
 pub(super) static CHECK: Check = check! {
     code: "clients_near_limit",
@@ -28,7 +29,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
 
 /// The finding for a node that rejected the exporter's own connection.
 fn build_rejection_finding(context: &Context<'_>, member: &Member) -> Option<Finding> {
-    let error = member.query_error().filter(|error| error.is_connection_limit())?;
+    let error = member.query_error().filter(|_| member.error_cause() == Some(ErrorCause::ConnectionLimit))?;
     let summary =
         format!("All connections of {member} are in use: it rejects new clients, and this exporter.");
     let finding = Finding::new(Subject::node(member), summary).with_evidence("error", error.to_string());

@@ -36,8 +36,8 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     let known = errors.len() + replaced.clone().count();
     let renamed = replaced.filter(|member| is_replaced_by_single_node(context.view, member)).collect_vec();
     let finding = Finding::default()
-        .with_list("error_kinds", errors.iter().map(|(_, error)| error.kind()).sorted().dedup())
-        .with_map("errors", errors.iter().map(|(node, error)| (node, error.to_string())))
+        .with_list("error_kinds", errors.iter().map(|(_, error, _)| error.kind()).sorted().dedup())
+        .with_map("errors", errors.iter().map(|(node, error, _)| (node, error.to_string())))
         .with_map("new_ids", renamed.iter().filter_map(|node| Some((node, node.replaced_by?.to_string()))));
     if !renamed.is_empty() && renamed.len() * 2 >= known {
         let summary = format!(
@@ -48,9 +48,9 @@ fn evaluate(context: &Context<'_>) -> CheckState {
         return add_former_slots(Finding { summary, ..finding }, &renamed).into();
     }
     // The cause that most nodes have.
-    let errors = errors.iter().map(|(_, error)| *error);
-    let by_situation = group_by(errors.clone(), |error| find_situation(error));
-    let error = errors.max_by_key(|error| by_situation[find_situation(error)].len());
+    let by_situation = group_by(&errors, |(_, error, _)| find_situation(error));
+    let most_common = errors.iter().max_by_key(|(_, error, _)| by_situation[find_situation(error)].len());
+    let error = most_common.map(|(_, error, _)| *error);
     let situation = match error.map_or("no_connection", find_situation) {
         "no_connection" if context.view.members.is_empty() => "no_seed_replies",
         situation => situation,
@@ -69,7 +69,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     let servers = members.chain(context.view.failed_seeds.iter().map(|seed| &seed.target));
     let finding = Finding { summary, ..finding }
         .in_situation(situation)
-        .with_optional_evidence("advice", error.and_then(QueryError::advice))
+        .with_optional_evidence("advice", most_common.and_then(|(.., cause)| cause.advice()))
         .with_servers("SERVER", servers.take(3).cloned().collect());
     finding.into()
 }

@@ -28,7 +28,7 @@ use std::time::Duration;
 use crate::checks::prelude::*;
 use crate::commands::CommandId;
 use crate::model::check_limits::{Expect, Limits};
-use crate::model::errors::{CommandError, QueryError};
+use crate::model::errors::{CommandError, ErrorCause, QueryError};
 use crate::model::history_summary::{Counter, HistorySummary, ReplicationLag};
 use crate::model::info::Number;
 use crate::model::node_snapshot::ConnectedReplica;
@@ -196,30 +196,30 @@ impl<'a> Context<'a> {
         EvidenceValue::Time(self.view.wall_clock.to_wall_time(at).as_seconds())
     }
 
-    /// The errors of the members and seeds that could not be queried, each with its label.
-    pub(super) fn query_errors(&self) -> impl Iterator<Item = (String, &'a QueryError)> {
-        let members = self
-            .view
-            .members
-            .iter()
-            .filter_map(|member| member.query_error().map(|error| (member.to_string(), error)));
-        members.chain(self.view.failed_seeds.iter().map(|seed| (seed.target.to_string(), &seed.error)))
+    /// The errors of the members and seeds that could not be queried, each with its label and its cause.
+    pub(super) fn query_errors(&self) -> impl Iterator<Item = (String, &'a QueryError, ErrorCause)> {
+        let members = self.view.members.iter().filter_map(|member| {
+            let (error, cause) = member.query_error().zip(member.error_cause())?;
+            Some((member.to_string(), error, cause))
+        });
+        let seeds = self.view.failed_seeds.iter();
+        members.chain(seeds.map(|seed| (seed.target.to_string(), &seed.error, seed.cause)))
     }
 
     /// Whether the nodes that could not be queried are missing because they reject the login of the exporter: most of them
     /// do, or any seed while no node of the cluster is known.
     pub(super) fn is_locked_out(&self) -> bool {
-        let errors = self.view.members.iter().filter_map(Member::query_error);
-        let rejecting = errors.clone().filter(|error| error.is_login_failure()).count();
-        rejecting * 2 > errors.count()
-            || self.view.failed_seeds.iter().any(|seed| seed.error.is_login_failure())
+        let causes = self.view.members.iter().filter_map(Member::error_cause);
+        let rejecting = causes.clone().filter(|cause| cause.is_login_failure()).count();
+        rejecting * 2 > causes.count()
+            || self.view.failed_seeds.iter().any(|seed| seed.cause.is_login_failure())
     }
 
     /// Whether no node is known because something else replies at the seeds. If most of them do not reply at all, the cluster may
     /// be down.
     pub(super) fn has_wrong_seeds(&self) -> bool {
         let seeds = &self.view.failed_seeds;
-        let wrong = seeds.iter().filter(|seed| seed.error.describe_wrong_server().is_some()).count();
+        let wrong = seeds.iter().filter(|seed| seed.cause.describe_wrong_server().is_some()).count();
         wrong > 0 && wrong * 2 >= seeds.len()
     }
 

@@ -5,7 +5,7 @@ use std::net::IpAddr;
 
 use crate::checks::prelude::*;
 use crate::model::address::{Address, Target};
-use crate::model::errors::QueryError;
+use crate::model::errors::{ErrorCause, QueryError};
 
 /// Announced addresses that the exporter does not reach.
 pub(super) struct InternalAddresses {
@@ -34,7 +34,7 @@ impl InternalAddresses {
         let own_number = numbers[nodes.iter().position(|(_, node)| node.id == reached.id)?];
         let (mut entries, mut comment) = (Vec::new(), "");
         for ((inside, node), number) in nodes.into_iter().zip(numbers) {
-            let target = if node.query_error().is_some_and(is_connect_failure) {
+            let target = if has_connect_failure(node) {
                 comment = "  # ports that are no seeds are guessed: compare with `docker ps`";
                 let port = (usize::from(outside.port) + number)
                     .checked_sub(own_number)
@@ -59,14 +59,10 @@ impl InternalAddresses {
     }
 }
 
-/// Whether no connection was made.
-pub(super) fn is_connect_failure(error: &QueryError) -> bool {
-    matches!(
-        error,
-        QueryError::Connect(_)
-            | QueryError::Resolve { .. }
-            | QueryError::Timeout { during: "connecting", .. }
-    )
+/// Whether the query of a node failed because no connection was made.
+pub(super) fn has_connect_failure(node: &Member) -> bool {
+    matches!(node.query_error(), Some(QueryError::Connect(_) | QueryError::Resolve { .. }))
+        || node.error_cause() == Some(ErrorCause::ConnectTimeout)
 }
 
 fn is_replicating(node: &Member) -> bool {

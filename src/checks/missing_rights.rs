@@ -6,6 +6,7 @@
 
 use crate::checks::prelude::*;
 use crate::commands::{COMMANDS, Command, Frequency, Need};
+use crate::model::errors::find_denied_user;
 
 /// Nodes where the exporter's user lacks the same permissions.
 pub(super) struct MissingRights<'a> {
@@ -76,7 +77,7 @@ impl<'a> MissingRights<'a> {
 
     /// The name of the exporter's user, which error replies of Redis 7.2 and later contain.
     fn user(&self) -> Option<&'a str> {
-        self.error()?.split_once("User ")?.1.split(' ').next()
+        find_denied_user(self.error()?)
     }
 }
 

@@ -6,9 +6,9 @@
 //! commands (`view_incomplete`). A node that is loading does reply. A node that died is flagged as PFAIL after its node
 //! timeout and as FAIL soon after, within the hold.
 
-use super::internal_addresses::{InternalAddresses, is_connect_failure};
+use super::internal_addresses::{InternalAddresses, has_connect_failure};
 use crate::checks::prelude::*;
-use crate::model::errors::QueryError;
+use crate::model::errors::{ErrorCause, QueryError};
 
 pub(super) static CHECK: Check = check! {
     code: "node_unreachable",
@@ -24,7 +24,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     for member in &context.view.members {
         let Some(finding) = evaluate_member(context, member) else { continue };
         let is_alive = member.flagged_by == 0 && finding.situation == "no_connection";
-        if internal.is_some() && is_alive && member.query_error().is_some_and(is_connect_failure) {
+        if internal.is_some() && is_alive && has_connect_failure(member) {
             hidden.push(member);
         } else {
             findings.push(finding);
@@ -55,11 +55,12 @@ fn evaluate_member(context: &Context<'_>, member: &Member) -> Option<Finding> {
         (0, flagged) => format!("{flagged} peers flag it as PFAIL or FAIL, but no majority does"),
         (alive, flagged) => format!("{flagged} peers flag it as PFAIL or FAIL, {alive} see it alive"),
     };
+    let cause = member.error_cause().or(member.announced_address_cause);
     let summary = format!("No reply from {member}: {error}; {peers}.");
     let finding = Finding::new(Subject::node(member), summary)
         .with_evidence("error_kind", error.kind())
         .with_evidence("error", error.to_string())
-        .with_optional_evidence("advice", error.advice())
+        .with_optional_evidence("advice", cause.and_then(ErrorCause::advice))
         .with_evidence("held_alive_by", Count(not_flagging as u64))
         .with_evidence("suspected_by", flagging.labels())
         .with_optional_evidence("and_more", flagging.unnamed_count());

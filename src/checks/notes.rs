@@ -24,7 +24,7 @@ pub fn notes(context: &Context<'_>) -> Vec<Note> {
 /// No seed has led to the cluster yet, and the errors show what to change in the configuration.
 fn note_failing_seeds(context: &Context<'_>) -> Option<Note> {
     let seeds = context.view.failed_seeds.iter();
-    let advice = seeds.filter_map(|seed| Some((&seed.target, seed.error.advice()?))).collect_vec();
+    let advice = seeds.filter_map(|seed| Some((&seed.target, seed.cause.advice()?))).collect_vec();
     let subject = Subject::nodes(advice.iter().map(|(seed, _)| seed));
     let content =
         Finding::new(subject, "no seed has led to the cluster yet").with_map("advice", advice.clone());

@@ -13,7 +13,7 @@ use super::missing_rights::MissingRights;
 use crate::checks::prelude::*;
 use crate::commands::Need;
 use crate::model::address::Target;
-use crate::model::errors::{QueryError, UNUSABLE_FILE};
+use crate::model::errors::{ErrorCause, QueryError};
 
 pub(super) static CHECK: Check = check! {
     code: "view_incomplete",
@@ -41,8 +41,8 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     }
     let missing = MissingRights::find(context, Need::Required);
     findings.extend(missing.iter().map(build_missing_rights_finding));
-    for (label, error) in context.query_errors() {
-        let is_wrong_seed = context.view.members.is_empty() && error.describe_wrong_server().is_some();
+    for (label, error, cause) in context.query_errors() {
+        let is_wrong_seed = context.view.members.is_empty() && cause.describe_wrong_server().is_some();
         if matches!(error, QueryError::Unsupported(_)) && !is_wrong_seed {
             findings.push(build_missing_command_finding(label, error));
         }
@@ -77,7 +77,7 @@ fn build_minority_finding(context: &Context<'_>, why: &str) -> Finding {
 /// The finding if something else than a cluster node replies at a seed, and no other seed has led to the cluster.
 fn build_wrong_seeds_finding(context: &Context<'_>) -> Option<Finding> {
     let seeds = &context.view.failed_seeds;
-    let (seed, what) = seeds.iter().find_map(|seed| Some((seed, seed.error.describe_wrong_server()?)))?;
+    let (seed, what) = seeds.iter().find_map(|seed| Some((seed, seed.cause.describe_wrong_server()?)))?;
     let finding = Finding::new(Subject::cluster(), format!("Wrong seed: {} is {what}.", seed.target))
         .in_situation(if matches!(seed.error, QueryError::Tls(_)) {
             "wrong_scheme"
@@ -85,7 +85,7 @@ fn build_wrong_seeds_finding(context: &Context<'_>) -> Option<Finding> {
             "no_cluster_node"
         })
         .with_evidence("error", seed.error.to_string())
-        .with_optional_evidence("advice", seed.error.advice());
+        .with_optional_evidence("advice", seed.cause.advice());
     Some(finding)
 }
 
@@ -95,9 +95,8 @@ fn build_lockout_finding(context: &Context<'_>) -> Option<Finding> {
         return None;
     }
     let nodes = context.view.members.len() + context.view.failed_seeds.len();
-    let rejecting: Vec<(String, &QueryError)> =
-        context.query_errors().filter(|(_, error)| error.is_login_failure()).collect();
-    let (_, error) = rejecting.first()?;
+    let rejecting = context.query_errors().filter(|(.., cause)| cause.is_login_failure()).collect_vec();
+    let (_, error, cause) = rejecting.first()?;
     let reason = error.to_string();
     let reason = reason.trim_end_matches('.');
     let (situation, action) = match context.view.count_reachable() {
@@ -121,26 +120,26 @@ fn build_lockout_finding(context: &Context<'_>) -> Option<Finding> {
     let untrusted =
         format!("Certificate not trusted: the exporter rejects that of {} of {nodes} nodes", rejecting.len());
     let consequence = format!("({reason}), so the state of the cluster is unknown.");
-    let (situation, summary) = match error {
-        QueryError::Tls(text) if text.starts_with(UNUSABLE_FILE) => {
+    let (situation, summary) = match cause {
+        ErrorCause::UnusableTlsFile => {
             ("unusable_tls_file", format!("TLS file unusable: the exporter cannot connect {consequence}"))
         }
-        _ if reason.contains("CaUsedAsEndEntity") => {
+        ErrorCause::AuthorityAsCertificate => {
             ("authority_as_certificate", format!("{untrusted} {consequence}"))
         }
-        _ if error.is_tls_setup_failure() => {
+        _ if cause.is_tls_setup_failure() => {
             ("certificate_not_trusted", format!("{untrusted} {consequence}"))
         }
         _ => (situation, summary),
     };
     let members = context.view.members.iter().filter_map(|member| member.target.as_ref());
     let servers = members.chain(context.view.failed_seeds.iter().map(|seed| &seed.target));
-    let errors = rejecting.iter().map(|(node, error)| (node, error.to_string()));
+    let errors = rejecting.iter().map(|(node, error, _)| (node, error.to_string()));
     let finding = Finding::new(Subject::cluster(), summary)
         .in_situation(situation)
         .with_word("ALTERNATIVE_NAMES", list_alternative_names(servers))
         .with_map("errors", errors)
-        .with_optional_evidence("advice", error.advice());
+        .with_optional_evidence("advice", cause.advice());
     Some(finding)
 }
 

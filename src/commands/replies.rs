@@ -5,7 +5,9 @@ use std::time::Duration;
 
 use super::{CommandId, Need};
 use crate::model::address::Target;
-use crate::model::errors::{CommandError, CommandResult, QueryError};
+use crate::model::errors::{
+    ClassifiedError, CommandError, CommandResult, ErrorCause, QueryError, released_texts,
+};
 use crate::model::node_snapshot::{CertificateExpiry, KeyCount};
 use crate::model::reply::Reply;
 use crate::model::time::MonotonicTime;
@@ -36,6 +38,9 @@ pub struct Replies {
     pub duration: Duration,
     /// Why the query failed; `None` if it succeeded.
     pub error: Option<QueryError>,
+    /// The cause of that error; `None` also if the error is from an old capture or from [`Self::from_error`].
+    #[doc(hidden)]
+    pub error_cause: Option<ErrorCause>,
     /// Replies in the order of the command table. Commands that are not sent in every poll are here with their last
     /// reply.
     pub command_replies: Vec<CommandReply>,
@@ -64,12 +69,25 @@ impl Replies {
             response_time: None,
             duration: Duration::ZERO,
             error: None,
+            error_cause: None,
             command_replies: Vec::new(),
             slot_key_counts: Vec::new(),
             full_key_count: Err(CommandError::NotQueried),
             certificate_expiry: CertificateExpiry::default(),
             exporter_commands: 0,
         }
+    }
+
+    /// Marks the query as failed.
+    pub(crate) fn with_error(self, ClassifiedError { error, cause }: ClassifiedError) -> Self {
+        Self { error: Some(error), error_cause: Some(cause), ..self }
+    }
+
+    /// The error of the query with its cause; `None` if it succeeded.
+    pub(crate) fn classified_error(&self) -> Option<ClassifiedError> {
+        let error = self.error.clone()?;
+        let cause = self.error_cause.unwrap_or_else(|| released_texts::read_cause(&error));
+        Some(error.with_cause(cause))
     }
 
     /// Whether the ACL user may not run a required command.

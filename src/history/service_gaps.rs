@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::errors::QueryError;
+use crate::model::errors::{ErrorCause, QueryError};
 use crate::model::service_gaps::{Gap, GapReason, MAX_GAP_AGE, ServiceRecord};
 use crate::model::slots::{SLOT_COUNT, SlotSet};
 
@@ -129,7 +129,8 @@ fn find_reason(
 }
 
 fn is_blocked(member: &Member) -> bool {
-    member.query_error().is_some_and(|error| error.is_missing_reply() || matches!(error, QueryError::Busy(_)))
+    member.error_cause().is_some_and(ErrorCause::is_missing_reply)
+        || matches!(member.query_error(), Some(QueryError::Busy(_)))
 }
 
 fn is_slow(member: &Member, max_response: f64) -> bool {

@@ -20,7 +20,7 @@ use itertools::Itertools;
 
 use super::address::Target;
 use super::cluster_nodes::{NodeId, NodeRow, NodeTable, Role};
-use super::errors::QueryError;
+use super::errors::{ErrorCause, QueryError};
 use super::node_snapshot::NodeSnapshot;
 use super::service::ServiceFacts;
 use super::time::{MonotonicTime, WallClock, WallTime};
@@ -79,6 +79,9 @@ pub struct FailedSeed {
     pub target: Target,
     /// Why it failed.
     pub error: QueryError,
+    /// The cause of that error.
+    #[doc(hidden)]
+    pub cause: ErrorCause,
 }
 
 /// A distinct node table, with the members that report it.

@@ -9,7 +9,7 @@ use std::time::Duration;
 use super::address::{Address, Target};
 use super::clock_offset::ClockReading;
 use super::cluster_nodes::{ClusterNodes, NodeId, Role};
-use super::errors::{CommandResult, QueryError};
+use super::errors::{CommandResult, ErrorCause, QueryError};
 use super::info::Info;
 use super::migration::MigrationLogEntry;
 use super::slots::SlotSet;
@@ -29,6 +29,9 @@ pub struct NodeSnapshot {
     pub duration: Duration,
     /// `Ok` if every required command succeeded.
     pub query_result: Result<(), QueryError>,
+    /// The cause of that error.
+    #[doc(hidden)]
+    pub error_cause: Option<ErrorCause>,
     /// `INFO`
     pub info: CommandResult<Arc<Info>>,
     /// The databases that have keys (keyspace section of `INFO`)

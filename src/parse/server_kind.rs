@@ -1,23 +1,25 @@
 //! Recognises by INFO what kind of server it is that does not have the command CLUSTER.
 
-use crate::model::errors::{NO_CLUSTER_MODE, PROXY, QueryError, SENTINEL};
+use crate::model::errors::{ClassifiedError, ErrorCause, QueryError};
 use crate::model::node_snapshot::NodeSnapshot;
 
+const PROXY: (ErrorCause, &str) = (ErrorCause::Proxy, "this looks like a proxy");
+
 /// The error of a required command, with the kind of the server if that is its cause.
-pub(super) fn explain_error(error: &QueryError, snapshot: &NodeSnapshot) -> QueryError {
-    let QueryError::Unsupported(text) = error else { return error.clone() };
-    if snapshot.cluster_nodes.is_ok() || text.contains(NO_CLUSTER_MODE) {
-        return error.clone();
+pub(super) fn explain_error(failure: ClassifiedError, snapshot: &NodeSnapshot) -> ClassifiedError {
+    let QueryError::Unsupported(reply) = &failure.error else { return failure };
+    if snapshot.cluster_nodes.is_ok() || failure.cause != ErrorCause::Other {
+        return failure;
     }
     let has_proxy_section = snapshot.info.as_ref().is_ok_and(|info| info.has_section("Proxy"));
-    let kind = match snapshot.text("redis_mode").or(snapshot.text("server_mode")) {
-        Some("sentinel") => SENTINEL,
+    let (cause, kind) = match snapshot.text("redis_mode").or(snapshot.text("server_mode")) {
+        Some("sentinel") => (ErrorCause::Sentinel, "this is a Sentinel"),
         Some("proxy") => PROXY,
         _ if has_proxy_section || snapshot.text("redis_version").is_none() => PROXY,
         // Servers call a renamed command unknown.
-        _ if !text.to_lowercase().contains("unknown") => PROXY,
-        Some("standalone") => NO_CLUSTER_MODE,
-        _ => return error.clone(),
+        _ if !reply.to_lowercase().contains("unknown") => PROXY,
+        Some("standalone") => (ErrorCause::NoClusterMode, "cluster support disabled"),
+        _ => return failure,
     };
-    QueryError::Unsupported(format!("{kind}: {}", text.trim_end()))
+    QueryError::Unsupported(format!("{kind}: {}", reply.trim_end())).with_cause(cause)
 }

@@ -39,7 +39,7 @@ fn log_cluster(cluster: &str, view: &ClusterView) {
     if view.has_reply() {
         tracing::info!(event = log_message::CLUSTER_UP, cluster, nodes, reachable, "cluster replies");
     } else {
-        let advice = view.failed_seeds.iter().find_map(|seed| seed.error.advice());
+        let advice = view.failed_seeds.iter().find_map(|seed| seed.cause.advice());
         tracing::error!(
             event = log_message::CLUSTER_DOWN,
             cluster,

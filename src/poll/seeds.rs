@@ -111,7 +111,7 @@ impl Seeds {
             return (&self.known_targets - &tried, Vec::new());
         }
         let failed = self.seeds.iter().filter_map(|seed| {
-            Some(Replies::from_error(seed.seed.clone(), now(), Duration::ZERO, seed.failure.clone()?))
+            Some(Replies::new(seed.seed.clone(), now()).with_error(seed.failure.clone()?.into()))
         });
         (self.known_targets.clone(), failed.collect())
     }

@@ -4,7 +4,7 @@ use itertools::Itertools;
 use secrecy::{ExposeSecret, SecretString};
 
 use crate::config::{Credentials, Secret, describe_path, find_secret_mistake, trim_line};
-use crate::model::errors::{OWN_SECRET, QueryError};
+use crate::model::errors::{ClassifiedError, ErrorCause, QueryError};
 use crate::model::reply::Reply;
 
 /// The login of a new connection.
@@ -21,7 +21,7 @@ impl Login {
             let Some(secret) = secret else { continue };
             command.arg(secret.expose_secret());
             mistake =
-                find_secret_mistake(secret).map(|found| format!("{OWN_SECRET} {what} {found}")).or(mistake);
+                find_secret_mistake(secret).map(|found| format!("the exporter's {what} {found}")).or(mistake);
         }
         Self { command, mistake }
     }
@@ -52,21 +52,29 @@ fn read(secret: &Secret, what: &str) -> Result<SecretString, QueryError> {
 }
 
 /// Checks the reply to AUTH.
-pub(super) fn check_auth(reply: &Reply) -> Result<(), QueryError> {
+pub(super) fn check_auth(reply: &Reply) -> Result<(), ClassifiedError> {
     let (code, text) = match reply {
         Reply::Status(text) if text == "OK" => return Ok(()),
         Reply::Error { code, text } => (code, text),
         // Not shown: it may repeat the password.
-        _ => return Err(QueryError::Protocol("the reply to AUTH is neither OK nor an error".to_owned())),
+        _ => {
+            return Err(
+                QueryError::Protocol("the reply to AUTH is neither OK nor an error".to_owned()).into()
+            );
+        }
     };
-    Err(match QueryError::from_error_reply(code, text) {
+    let refusal = ClassifiedError::from_error_reply(code, text);
+    let login_error = QueryError::Auth(format!("{code} {text}"));
+    Err(match refusal.error {
         // A server without the command repeats its arguments, the password among them.
         QueryError::Unsupported(_) => {
-            QueryError::Auth("the server does not have the command AUTH".to_owned())
+            QueryError::Auth("the server does not have the command AUTH".to_owned()).into()
         }
-        QueryError::Denied(text) => QueryError::Auth(text),
-        QueryError::Protocol(_) => QueryError::Auth(format!("{code} {text}")),
-        other => other,
+        QueryError::Protocol(_) if text.contains("without any password configured") => {
+            login_error.with_cause(ErrorCause::PasswordUnwanted)
+        }
+        QueryError::Denied(_) | QueryError::Protocol(_) => login_error.into(),
+        _ => refusal,
     })
 }
 
@@ -83,7 +91,7 @@ mod tests {
             ("DENIED Redis is running in protected mode", "rejected"),
             ("LOADING Redis is loading the dataset in memory", "loading"),
         ] {
-            assert_eq!(check_auth(&Reply::error(line)).unwrap_err().kind(), kind, "{line}");
+            assert_eq!(check_auth(&Reply::error(line)).unwrap_err().error.kind(), kind, "{line}");
         }
         assert_eq!(check_auth(&Reply::Status("OK".into())), Ok(()));
     }
@@ -91,7 +99,7 @@ mod tests {
     #[test]
     fn hides_password_that_the_server_repeats() {
         let reply = Reply::error("ERR unknown command 'AUTH', with args beginning with: 's3cret' ");
-        let error = check_auth(&reply).unwrap_err();
+        let error = check_auth(&reply).unwrap_err().error;
         assert_eq!(error.kind(), "auth");
         assert!(!error.to_string().contains("s3cret"), "{error}");
     }

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use crate::model::errors::QueryError;
+use crate::model::errors::ClassifiedError;
 
 /// The longest pause.
 const LONGEST: Duration = Duration::from_secs(10);
@@ -15,12 +15,12 @@ pub(super) struct Backoff {
     /// When the next attempt may begin.
     pub(super) until: Instant,
     /// Why the last attempt failed.
-    pub(super) error: QueryError,
+    pub(super) error: ClassifiedError,
 }
 
 impl Backoff {
     /// The pause after an attempt that began at `started` and was one of so many `failures` in a row.
-    pub(super) fn new(failures: u32, started: Instant, longest: Duration, error: QueryError) -> Self {
+    pub(super) fn new(failures: u32, started: Instant, longest: Duration, error: ClassifiedError) -> Self {
         Self { failures, until: started + pause(failures, longest, rand::random()), error }
     }
 }

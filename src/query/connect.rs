@@ -12,9 +12,9 @@ use tokio::net::{TcpStream, UnixStream};
 
 use super::auth::Login;
 use super::connection::Connection;
-use super::deadline::Deadline;
+use super::deadline::{Deadline, Step};
 use super::password_command::PasswordCommand;
-use super::protocol_detection::{replies_to_ping, speaks_tls};
+use super::protocol_detection::{plain_port_error, replies_to_ping, speaks_tls, tls_port_error};
 use super::reply_reader::ByteStream;
 use super::request::Request;
 use super::tls::TlsClient;
@@ -22,7 +22,7 @@ use crate::config::Cluster;
 use crate::dns::Resolver;
 use crate::exporter_metrics::ClusterCounters;
 use crate::model::address::{Address, Target};
-use crate::model::errors::{PLAIN_PORT, PROXY, QueryError, TLS_PORT};
+use crate::model::errors::{ClassifiedError, ErrorCause, QueryError};
 use crate::model::node_snapshot::CertificateExpiry;
 
 /// An idle connection sends a keepalive probe after this long, so that a firewall neither forgets it nor leaves a dead one
@@ -79,19 +79,19 @@ impl Connector {
         target: &Target,
         addresses: &[SocketAddr],
         deadline: Deadline,
-    ) -> Option<QueryError> {
+    ) -> Option<ClassifiedError> {
         let stream = connect_any(addresses, deadline).await.ok()?;
         let is_proxy = match &self.tls {
             Some(tls) => replies_to_ping(tls.handshake(stream, target.host()?).await.ok()?.0).await,
             None => replies_to_ping(stream).await,
         };
         if is_proxy {
-            return Some(QueryError::Unsupported(format!(
-                "{PROXY}: it replies to PING, and closes the connection at other commands"
-            )));
+            let text =
+                "this looks like a proxy: it replies to PING, and closes the connection at other commands";
+            return Some(QueryError::Unsupported(text.to_owned()).with_cause(ErrorCause::Proxy));
         }
         let is_tls = self.tls.is_none() && speaks_tls(connect_any(addresses, deadline).await.ok()?).await;
-        is_tls.then(|| QueryError::Tls(TLS_PORT.to_owned()))
+        is_tls.then(tls_port_error)
     }
 
     /// Opens a connection. TLS is used for TCP targets if the cluster has it, never for unix sockets. `addresses` are those
@@ -104,20 +104,22 @@ impl Connector {
         login: Option<&Login>,
         addresses: &mut Vec<SocketAddr>,
         deadline: Deadline,
-    ) -> Result<Connection, QueryError> {
+    ) -> Result<Connection, ClassifiedError> {
         let greeting = Request::greeting(login);
         let mut certificate_expiry = CertificateExpiry::default();
         let stream: Box<dyn ByteStream> = match (target, &self.tls) {
             // What a node announces to clients with TLS if it has no port for it, and to others likewise.
             (Target::Tcp(Address { port: 0, .. }), None) => {
-                return Err(QueryError::Tls("the node accepts only connections with TLS".to_owned()));
+                return Err(QueryError::Tls("the node accepts only connections with TLS".to_owned()).into());
             }
             (Target::Tcp(Address { port: 0, .. }), Some(_)) => {
-                return Err(QueryError::Tls("the node has no port for TLS".to_owned()));
+                return Err(QueryError::Tls("the node has no port for TLS".to_owned()).into());
             }
             (Target::Unix(path), _) => {
-                let stream = deadline.run("connecting", UnixStream::connect(path)).await?;
-                Box::new(stream.map_err(|error| QueryError::Connect(error.to_string()))?)
+                let stream = deadline.run(Step::Connect, UnixStream::connect(path)).await?;
+                Box::new(stream.map_err(|error| {
+                    QueryError::Connect(error.to_string()).with_cause(ErrorCause::from_io_error(&error))
+                })?)
             }
             (Target::Tcp(address), None) => Box::new(self.connect_tcp(address, addresses, deadline).await?),
             (Target::Tcp(address), Some(tls)) => {
@@ -126,11 +128,11 @@ impl Connector {
                     tokio::select! {
                         result = tls.handshake(stream, &address.host) => result,
                         true = is_plain_port(addresses, deadline), if self.may_be_wrong_seed(target) => {
-                            Err(QueryError::Tls(PLAIN_PORT.to_owned()))
+                            Err(plain_port_error())
                         }
                     }
                 };
-                let (stream, ends) = deadline.run("performing the TLS handshake", handshake).await??;
+                let (stream, ends) = deadline.run(Step::Handshake, handshake).await??;
                 certificate_expiry = ends;
                 Box::new(stream)
             }
@@ -145,13 +147,14 @@ impl Connector {
         address: &Address,
         known: &mut Vec<SocketAddr>,
         deadline: Deadline,
-    ) -> Result<TcpStream, QueryError> {
+    ) -> Result<TcpStream, ClassifiedError> {
         let timeout = if known.is_empty() { deadline.remaining() } else { deadline.remaining() / 2 };
         let resolved = tokio::time::timeout(timeout, self.resolver.resolve(address)).await;
-        match resolved.unwrap_or_else(|_| Err(deadline.missed("resolving the host name"))) {
-            Ok(resolved) => *known = resolved,
-            Err(error) if known.is_empty() => return Err(error),
-            Err(_) => {}
+        match resolved {
+            Ok(Ok(resolved)) => *known = resolved,
+            _ if !known.is_empty() => {}
+            Ok(Err(error)) => return Err(error.into()),
+            Err(_) => return Err(deadline.missed(Step::Resolve)),
         }
         connect_any(known, deadline).await
     }
@@ -167,8 +170,8 @@ async fn is_plain_port(addresses: &[SocketAddr], deadline: Deadline) -> bool {
 
 /// Connects to the first address that accepts. Each has an equal part of the remaining time, so that one that drops packets
 /// leaves time for the others.
-async fn connect_any(addresses: &[SocketAddr], deadline: Deadline) -> Result<TcpStream, QueryError> {
-    let mut errors = Vec::new();
+async fn connect_any(addresses: &[SocketAddr], deadline: Deadline) -> Result<TcpStream, ClassifiedError> {
+    let (mut errors, mut cause) = (Vec::new(), ErrorCause::Other);
     for (tried, address) in addresses.iter().enumerate() {
         let timeout = deadline.remaining() / (addresses.len() - tried) as u32;
         match tokio::time::timeout(timeout, TcpStream::connect(address)).await {
@@ -177,14 +180,20 @@ async fn connect_any(addresses: &[SocketAddr], deadline: Deadline) -> Result<Tcp
                     .map_err(|error| QueryError::Connect(format!("socket options: {error}")))?;
                 return Ok(stream);
             }
-            Ok(Err(error)) => errors.push(format!("{address}: {error}")),
+            Ok(Err(error)) => {
+                errors.push(format!("{address}: {error}"));
+                // Other addresses of a host are often unreachable, such as those of IPv6.
+                if cause != ErrorCause::ConnectionRefused {
+                    cause = ErrorCause::from_io_error(&error);
+                }
+            }
             Err(_) => errors.push(format!("{address}: no reply")),
         }
     }
     if deadline.remaining().is_zero() {
-        return Err(deadline.missed("connecting"));
+        return Err(deadline.missed(Step::Connect));
     }
-    Err(QueryError::Connect(errors.join("; ")))
+    Err(QueryError::Connect(errors.join("; ")).with_cause(cause))
 }
 
 fn set_options(stream: &TcpStream, timeout: Duration) -> io::Result<()> {

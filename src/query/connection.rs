@@ -5,14 +5,14 @@ use std::time::{Duration, Instant};
 use futures_util::FutureExt;
 use tokio::io::AsyncReadExt;
 
-use super::deadline::Deadline;
+use super::deadline::{Deadline, Step};
 use super::disconnect_reason::disconnect_reason;
 use super::last_replies::LastReplies;
 use super::reply_reader::{ByteStream, ReplyReader};
 use super::request::{Request, Timing};
 use crate::commands::CommandId;
 use crate::config::Cluster;
-use crate::model::errors::QueryError;
+use crate::model::errors::{ClassifiedError, QueryError};
 use crate::model::node_snapshot::CertificateExpiry;
 use crate::model::reply::Reply;
 use crate::model::time::WallTime;
@@ -55,7 +55,7 @@ pub(super) enum Commands<'a> {
 /// A query without a complete set of replies.
 #[derive(Debug)]
 pub(super) struct QueryFailure {
-    pub(super) error: QueryError,
+    pub(super) reason: ClassifiedError,
     /// Time from the request to the first byte, if one came.
     pub(super) response_time: Option<Duration>,
 }
@@ -63,13 +63,13 @@ pub(super) struct QueryFailure {
 impl QueryFailure {
     /// Whether the connection was lost before the first byte of a reply.
     pub(super) fn is_closed_before_reply(&self) -> bool {
-        self.response_time.is_none() && !matches!(self.error, QueryError::Timeout { .. })
+        self.response_time.is_none() && !matches!(self.reason.error, QueryError::Timeout { .. })
     }
 }
 
-impl From<QueryError> for QueryFailure {
-    fn from(error: QueryError) -> Self {
-        Self { error, response_time: None }
+impl From<ClassifiedError> for QueryFailure {
+    fn from(reason: ClassifiedError) -> Self {
+        Self { reason, response_time: None }
     }
 }
 
@@ -172,19 +172,18 @@ impl Connection {
     ) -> Result<(Vec<Reply>, Timing), QueryFailure> {
         let mut reader = ReplyReader::new(&mut *self.stream);
         let (sent_at, sent) = (system_clock::now(), Instant::now());
-        let replies =
-            deadline.run("waiting for replies", reader.exchange(&request.bytes, request.len())).await;
+        let replies = deadline.run(Step::FirstReply, reader.exchange(&request.bytes, request.len())).await;
         let response_time = reader.first_byte_at.map(|at| at.saturating_duration_since(sent));
-        let error = match replies {
+        let reason = match replies {
             Ok(Some(replies)) => {
                 self.has_excess_replies = replies.len() > request.len();
                 return Ok((replies, Timing { sent_at, response_time, duration: sent.elapsed() }));
             }
             Ok(None) => disconnect_reason(&reader, request.has_password()),
-            Err(_) if response_time.is_some() => deadline.missed("reading replies"),
+            Err(_) if response_time.is_some() => deadline.missed(Step::FurtherReplies),
             Err(error) => error,
         };
-        Err(QueryFailure { error, response_time })
+        Err(QueryFailure { reason, response_time })
     }
 }
 

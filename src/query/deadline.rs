@@ -4,7 +4,18 @@ use std::time::{Duration, Instant};
 
 use tokio::time::timeout_at;
 
-use crate::model::errors::QueryError;
+use crate::model::errors::{ClassifiedError, ErrorCause, QueryError};
+
+/// A step of a query at which its time can run out.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Step {
+    PasswordCommand,
+    Resolve,
+    Connect,
+    Handshake,
+    FirstReply,
+    FurtherReplies,
+}
 
 /// When a query must have ended, and its timeout.
 #[derive(Clone, Copy, Debug)]
@@ -25,17 +36,25 @@ impl Deadline {
         self.at.saturating_duration_since(Instant::now())
     }
 
-    /// Returns the result of `step`, or a timeout error that says what was `during` it.
+    /// Returns the result of `work`, or the timeout error of this `step`.
     pub(super) async fn run<T>(
         self,
-        during: &'static str,
-        step: impl Future<Output = T>,
-    ) -> Result<T, QueryError> {
-        timeout_at(self.at.into(), step).await.map_err(|_| self.missed(during))
+        step: Step,
+        work: impl Future<Output = T>,
+    ) -> Result<T, ClassifiedError> {
+        timeout_at(self.at.into(), work).await.map_err(|_| self.missed(step))
     }
 
     /// The timeout error.
-    pub(super) fn missed(self, during: &'static str) -> QueryError {
-        QueryError::Timeout { during, after_ms: self.timeout.as_millis() as u64 }
+    pub(super) fn missed(self, step: Step) -> ClassifiedError {
+        let (during, cause) = match step {
+            Step::PasswordCommand => ("waiting for password_command", ErrorCause::Other),
+            Step::Resolve => ("resolving the host name", ErrorCause::Other),
+            Step::Connect => ("connecting", ErrorCause::ConnectTimeout),
+            Step::Handshake => ("performing the TLS handshake", ErrorCause::HandshakeTimeout),
+            Step::FirstReply => ("waiting for replies", ErrorCause::ReplyTimeout),
+            Step::FurtherReplies => ("reading replies", ErrorCause::Other),
+        };
+        QueryError::Timeout { during, after_ms: self.timeout.as_millis() as u64 }.with_cause(cause)
     }
 }

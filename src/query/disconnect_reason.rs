@@ -3,61 +3,66 @@
 use std::io;
 
 use super::excerpt::excerpt;
-use super::protocol_detection::is_tls_record;
+use super::protocol_detection::{is_tls_record, tls_port_error};
 use super::reply_reader::{MEMORY_LIMIT, ReplyReader};
-use crate::model::errors::{QueryError, TLS_PORT};
+use super::tls::classify_tls_error;
+use crate::model::errors::{ClassifiedError, ErrorCause, QueryError};
 use crate::model::reply::Reply;
 
 /// The reason. With `has_password` the request held a password, which must not get into a log by way of a server that
 /// repeats its input.
-pub(super) fn disconnect_reason(reader: &ReplyReader<'_>, has_password: bool) -> QueryError {
+pub(super) fn disconnect_reason(reader: &ReplyReader<'_>, has_password: bool) -> ClassifiedError {
     if reader.is_too_large {
-        return QueryError::TooLarge { limit_bytes: MEMORY_LIMIT as u64 };
+        return QueryError::TooLarge { limit_bytes: MEMORY_LIMIT as u64 }.into();
     }
     let error = reader.error.as_ref();
     let tls_error = error.and_then(|error| error.get_ref()?.downcast_ref::<rustls::Error>());
     if let Some(error) = tls_error {
-        return QueryError::Tls(error.to_string());
+        return classify_tls_error(error);
     }
     if let Some(reason) = reason_by_first_bytes(&reader.first_bytes, has_password) {
         return reason;
     }
     let size = reader.size;
-    match error {
-        Some(error) if error.kind() == io::ErrorKind::UnexpectedEof => QueryError::Connect(match size {
-            0 => "closed by the server before it replied".to_owned(),
-            _ => format!("closed by the server within its replies, after {size} bytes"),
-        }),
-        Some(error) if size == 0 => QueryError::Connect(error.to_string()),
-        Some(error) => QueryError::Connect(format!("{error}, after {size} bytes of replies")),
-        None => QueryError::Protocol(format!(
-            "unreadable within the first {size} bytes, which begin with {}",
-            shown(&reader.first_bytes, has_password)
-        )),
-    }
+    let Some(error) = error else {
+        let start = shown(&reader.first_bytes, has_password);
+        let text = format!("unreadable within the first {size} bytes, which begin with {start}");
+        return QueryError::Protocol(text).into();
+    };
+    let (text, cause) = match (error.kind(), size) {
+        (io::ErrorKind::UnexpectedEof, 0) => {
+            ("closed by the server before it replied".to_owned(), ErrorCause::ConnectionClosed)
+        }
+        (io::ErrorKind::UnexpectedEof, _) => {
+            (format!("closed by the server within its replies, after {size} bytes"), ErrorCause::Other)
+        }
+        (_, 0) => (error.to_string(), ErrorCause::from_io_error(error)),
+        _ => (format!("{error}, after {size} bytes of replies"), ErrorCause::from_io_error(error)),
+    };
+    QueryError::Connect(text).with_cause(cause)
 }
 
-fn reason_by_first_bytes(bytes: &[u8], has_password: bool) -> Option<QueryError> {
+fn reason_by_first_bytes(bytes: &[u8], has_password: bool) -> Option<ClassifiedError> {
     let line = bytes.split(|byte| matches!(byte, b'\r' | b'\n')).next()?;
-    let reason = match bytes {
+    let (text, cause) = match bytes {
         [b'H', b'T', b'T', b'P', b'/', ..] => {
-            QueryError::Protocol(format!("an HTTP server answered: {}", shown(line, has_password)))
+            (format!("an HTTP server answered: {}", shown(line, has_password)), ErrorCause::HttpServer)
         }
-        _ if is_tls_record(bytes) => QueryError::Tls(TLS_PORT.to_owned()),
+        _ if is_tls_record(bytes) => return Some(tls_port_error()),
         [b'-', ..] => return refusal(line),
         [] | [b'+' | b':' | b'$' | b'*', ..] => return None,
-        _ => QueryError::Protocol(format!("not the Redis protocol: {}", shown(bytes, has_password))),
+        _ => (format!("not the Redis protocol: {}", shown(bytes, has_password)), ErrorCause::OtherProtocol),
     };
-    Some(reason)
+    Some(QueryError::Protocol(text).with_cause(cause))
 }
 
 /// A server that has too many clients, or is in protected mode, sends one error and closes. One that requires a password
 /// closes when its errors exceed what it sends to unauthenticated clients (1 KiB).
-fn refusal(line: &[u8]) -> Option<QueryError> {
+fn refusal(line: &[u8]) -> Option<ClassifiedError> {
     let line = String::from_utf8_lossy(line.get(1..)?);
     let Reply::Error { code, text } = Reply::error(&line) else { return None };
-    let error = QueryError::from_error_reply(&code, &text);
-    matches!(error, QueryError::Rejected(_) | QueryError::Auth(_)).then_some(error)
+    let reason = ClassifiedError::from_error_reply(&code, &text);
+    matches!(reason.error, QueryError::Rejected(_) | QueryError::Auth(_)).then_some(reason)
 }
 
 fn shown(bytes: &[u8], has_password: bool) -> String {
@@ -80,7 +85,7 @@ mod tests {
         drop(server);
         let mut reader = ReplyReader::new(&mut client);
         assert_eq!(reader.exchange(b"PING\r\nPING\r\n", 2).await, None);
-        disconnect_reason(&reader, true)
+        disconnect_reason(&reader, true).error
     }
 
     #[tokio::test]

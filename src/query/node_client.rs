@@ -11,13 +11,13 @@ use super::auth::{Login, list_logins};
 use super::backoff::Backoff;
 use super::connect::Connector;
 use super::connection::{Commands, Connection, QueryFailure};
-use super::deadline::Deadline;
+use super::deadline::{Deadline, Step};
 use super::key_count::KeyCountError;
 use super::refused_pings;
 use super::request::Responses;
 use crate::commands::{CommandId, Replies};
 use crate::model::address::Target;
-use crate::model::errors::QueryError;
+use crate::model::errors::{ClassifiedError, ErrorCause, QueryError};
 use crate::model::node_snapshot::{KeyCount, SlotStat};
 use crate::model::reply::Reply;
 use crate::model::slots::SLOT_COUNT;
@@ -78,13 +78,13 @@ impl NodeClient {
     pub async fn query(&mut self, options: QueryOptions<'_>) -> Replies {
         let (mut replies, started) = (Replies::new(self.target.clone(), system_clock::now()), Instant::now());
         if let Some(backoff) = self.backoff.as_ref().filter(|backoff| started < backoff.until) {
-            return Replies { error: Some(backoff.error.clone()), ..replies };
+            return replies.with_error(backoff.error.clone());
         }
         let cluster = Arc::clone(&self.connector.cluster);
         let responses = match self.send(Commands::Due(options, &cluster)).await {
             Ok(responses) => responses,
-            Err(QueryFailure { error, response_time }) => {
-                return Replies { error: Some(error), response_time, duration: started.elapsed(), ..replies };
+            Err(QueryFailure { reason, response_time }) => {
+                return Replies { response_time, duration: started.elapsed(), ..replies }.with_error(reason);
             }
         };
         replies.queried_at = responses.timing.sent_at;
@@ -125,14 +125,14 @@ impl NodeClient {
                 }
                 replies.command_replies.extend(responses.command_replies);
             }
-            Err(failure) => replies.error = Some(failure.error),
+            Err(failure) => return replies.with_error(failure.reason),
         }
         replies
     }
 
     /// Counts the keys of these slots, and all keys of the node before and after them.
     pub async fn count_keys(&mut self, slots: &[u16]) -> Result<KeyCount, KeyCountError> {
-        self.send(Commands::KeyCount(slots)).await.map_err(|failure| failure.error)?.key_count()
+        self.send(Commands::KeyCount(slots)).await.map_err(|failure| failure.reason.error)?.key_count()
     }
 
     /// Reads CLUSTER SLOT-STATS of all slots; `None` if the server does not have the command or refuses it. Each part of the
@@ -141,7 +141,7 @@ impl NodeClient {
         let mut statistics = Vec::new();
         for first in (0..SLOT_COUNT).step_by(SLOTS_PER_REQUEST.into()) {
             let responses = self.send(Commands::SlotStatistics(first, first + SLOTS_PER_REQUEST - 1)).await;
-            for part in responses.map_err(|failure| failure.error)?.command_replies {
+            for part in responses.map_err(|failure| failure.reason.error)?.command_replies {
                 let Ok(part) = parse_slot_stats(&part.reply) else { return Ok(None) };
                 statistics.extend(part);
             }
@@ -172,8 +172,8 @@ impl NodeClient {
         // Boxed because it is rare: otherwise the futures of all queries would have space for it.
         let result = Box::pin(self.connect_and_send(commands, deadline)).await;
         let failures = self.backoff.take().map_or(0, |backoff| backoff.failures) + 1;
-        if let Err(QueryFailure { error, .. }) = &result {
-            self.backoff = Some(Backoff::new(failures, started, self.connector.max_backoff, error.clone()));
+        if let Err(QueryFailure { reason, .. }) = &result {
+            self.backoff = Some(Backoff::new(failures, started, self.connector.max_backoff, reason.clone()));
         }
         result
     }
@@ -200,7 +200,8 @@ impl NodeClient {
         commands: Commands<'_>,
         deadline: Deadline,
     ) -> QueryResult {
-        let mut logins = list_logins(&self.connector.cluster.credentials, printed_password)?;
+        let mut logins = list_logins(&self.connector.cluster.credentials, printed_password)
+            .map_err(ClassifiedError::from)?;
         let keeps_line_ends = self.connector.keeps_line_ends.load(Relaxed);
         if keeps_line_ends {
             logins.reverse();
@@ -225,17 +226,20 @@ impl NodeClient {
     ) -> QueryResult {
         let connection = self.connector.connect(&self.target, login, &mut self.addresses, deadline).await?;
         let mut result = self.send_over(connection, commands, deadline).await;
-        match result.as_mut().map_err(|failure| &mut failure.error) {
+        match result.as_mut().map_err(|failure| &mut failure.reason) {
             Ok(_) => self.connector.has_reply.store(true, Relaxed),
-            Err(QueryError::Auth(text)) => {
+            Err(ClassifiedError { error: QueryError::Auth(text), cause }) => {
                 if let Some(mistake) = login.and_then(|login| login.mistake.as_ref()) {
                     *text = format!("{}; {mistake}", text.trim_end_matches('.'));
+                    *cause = ErrorCause::MistypedSecret;
                 }
             }
-            Err(error @ QueryError::Connect(_)) if self.connector.may_be_wrong_seed(&self.target) => {
+            Err(reason @ ClassifiedError { error: QueryError::Connect(_), .. })
+                if self.connector.may_be_wrong_seed(&self.target) =>
+            {
                 let test = self.connector.identify_seed(&self.target, &self.addresses, deadline);
-                if let Ok(Some(cause)) = deadline.run("connecting", test).await {
-                    *error = cause;
+                if let Ok(Some(found)) = deadline.run(Step::Connect, test).await {
+                    *reason = found;
                 }
             }
             Err(_) => {}
@@ -256,10 +260,10 @@ impl NodeClient {
         self.commands += replies.len() as u64;
         let responses = request.assign(replies, timing);
         self.connection = responses.is_ok().then_some(connection);
-        responses.map_err(|error| QueryFailure { error, response_time: timing.response_time })
+        responses.map_err(|reason| QueryFailure { reason, response_time: timing.response_time })
     }
 }
 
 fn is_login_refused(result: &QueryResult) -> bool {
-    matches!(result, Err(QueryFailure { error: QueryError::Auth(_), .. }))
+    result.as_ref().is_err_and(|failure| matches!(failure.reason.error, QueryError::Auth(_)))
 }

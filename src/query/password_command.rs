@@ -14,10 +14,10 @@ use tokio::io::{AsyncRead, AsyncReadExt};
 use tokio::process::Command;
 use tokio::time::timeout;
 
-use super::deadline::Deadline;
+use super::deadline::{Deadline, Step};
 use crate::config::{PasswordProgram, decode_secret};
 use crate::model::control_characters::replace_control_characters;
-use crate::model::errors::QueryError;
+use crate::model::errors::{ClassifiedError, QueryError};
 
 /// How long a password is used for new connections. The shortest tokens of cloud services are valid for 15 minutes.
 const LIFETIME: Duration = Duration::from_secs(600);
@@ -63,9 +63,12 @@ impl PasswordCommand {
     }
 
     /// Returns the password, and when the run began that printed it. Runs the program if there is no current password.
-    pub(super) async fn password(&self, deadline: Deadline) -> Result<(SecretString, Instant), QueryError> {
+    pub(super) async fn password(
+        &self,
+        deadline: Deadline,
+    ) -> Result<(SecretString, Instant), ClassifiedError> {
         let Run { started, output, .. } = self.current_run();
-        let password = deadline.run("waiting for password_command", output).await?;
+        let password = deadline.run(Step::PasswordCommand, output).await?;
         Ok((password.map_err(QueryError::Auth)?, started))
     }
 

@@ -8,6 +8,19 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use super::reply_reader::ByteStream;
 use crate::config::tls_files::crypto_provider;
+use crate::model::errors::{ClassifiedError, ErrorCause, QueryError};
+
+/// The error of a plain connection to a TLS port.
+pub(super) fn tls_port_error() -> ClassifiedError {
+    let text = "the server speaks TLS, and none is configured";
+    QueryError::Tls(text.to_owned()).with_cause(ErrorCause::TlsPort)
+}
+
+/// The error of a TLS connection to a plain port.
+pub(super) fn plain_port_error() -> ClassifiedError {
+    let text = "what answers does not speak TLS: is it the plain port?";
+    QueryError::Tls(text.to_owned()).with_cause(ErrorCause::PlainPort)
+}
 
 /// Whether a PING alone gets its reply, or a request for the password.
 pub(super) async fn replies_to_ping(stream: impl ByteStream) -> bool {

@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::auth::{Login, check_auth};
 use super::excerpt::describe;
 use crate::commands::{CommandId, CommandReply, QUERIED_SETTINGS};
-use crate::model::errors::{PROXY, QueryError};
+use crate::model::errors::{ClassifiedError, ErrorCause, QueryError};
 use crate::model::reply::Reply;
 use crate::model::time::MonotonicTime;
 
@@ -123,7 +123,7 @@ impl Request {
     ///
     /// # Errors
     /// Authentication failed, or a reply cannot be one to its command.
-    pub(super) fn assign(self, replies: Vec<Reply>, timing: Timing) -> Result<Responses, QueryError> {
+    pub(super) fn assign(self, replies: Vec<Reply>, timing: Timing) -> Result<Responses, ClassifiedError> {
         let (mut command_replies, mut settings, mut slot_keys) = (Vec::new(), Vec::new(), Vec::new());
         for (expected, reply) in self.expected.into_iter().zip(replies) {
             let reply = shorten_error(reply);
@@ -171,27 +171,29 @@ fn merge_settings(replies: Vec<Reply>) -> Reply {
     error.filter(|_| settings.is_empty()).unwrap_or(Reply::Array(settings))
 }
 
-fn check_reply(id: CommandId, reply: &Reply) -> Result<(), QueryError> {
+fn check_reply(id: CommandId, reply: &Reply) -> Result<(), ClassifiedError> {
     let row = id.definition();
     match reply {
-        Reply::Error { code, text } if code == "NOAUTH" => Err(QueryError::from_error_reply(code, text)),
+        Reply::Error { code, text } if code == "NOAUTH" => Err(ClassifiedError::from_error_reply(code, text)),
         _ if row.reply_format.matches(reply) => Ok(()),
         _ => {
             let command = row.file_stem().replace('_', " ");
-            Err(QueryError::Protocol(format!("the reply to {command} is {}", describe(reply))))
+            Err(QueryError::Protocol(format!("the reply to {command} is {}", describe(reply))).into())
         }
     }
 }
 
-fn check_marker(marker: &str, reply: &Reply) -> Result<(), QueryError> {
+fn check_marker(marker: &str, reply: &Reply) -> Result<(), ClassifiedError> {
     if matches!(reply, Reply::Error { .. }) || reply.bytes() == Some(marker.as_bytes()) {
         return Ok(());
     }
     if matches!(reply, Reply::Status(text) if text == "PONG") {
-        return Err(QueryError::Unsupported(format!("{PROXY}: it ignores the argument of PING")));
+        let text = "this looks like a proxy: it ignores the argument of PING";
+        return Err(QueryError::Unsupported(text.to_owned()).with_cause(ErrorCause::Proxy));
     }
     let last = describe(reply);
-    Err(QueryError::Protocol(format!("the replies are not one to one with the commands: last came {last}")))
+    Err(QueryError::Protocol(format!("the replies are not one to one with the commands: last came {last}"))
+        .into())
 }
 
 fn shorten_error(mut reply: Reply) -> Reply {

@@ -1,8 +1,8 @@
 //! TLS towards the nodes.
 
+mod errors;
 mod verifier;
 
-use std::io;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -17,9 +17,11 @@ use tokio_rustls::client::TlsStream;
 use crate::config::Tls;
 use crate::config::tls_files::{self, WatchedFiles, certificates};
 use crate::model::address::Target;
-use crate::model::errors::{PLAIN_PORT, QueryError, UNUSABLE_FILE};
+use crate::model::errors::{ClassifiedError, ErrorCause, QueryError};
 use crate::model::node_snapshot::CertificateExpiry;
 use crate::model::time::WallTime;
+use errors::classify_handshake_error;
+pub(super) use errors::classify_tls_error;
 use verifier::NodeVerifier;
 
 /// Performs TLS handshakes with the settings of one cluster. Its files are read again when they have changed.
@@ -53,19 +55,19 @@ impl TlsClient {
         &self,
         stream: TcpStream,
         host: &str,
-    ) -> Result<(TlsStream<TcpStream>, CertificateExpiry), QueryError> {
+    ) -> Result<(TlsStream<TcpStream>, CertificateExpiry), ClassifiedError> {
         let name = self.settings.server_name.as_deref().unwrap_or(host);
         let name = ServerName::try_from(name.to_owned())
             .map_err(|_| QueryError::Tls(format!("{name:?} is neither a DNS name nor an IP address")))?;
         let Loaded { config, exporter_end } = self.load()?;
         let stream = TlsConnector::from(config).connect(name, stream).await;
-        let stream = stream.map_err(|error| QueryError::Tls(handshake_error(&error)))?;
+        let stream = stream.map_err(|error| classify_handshake_error(&error))?;
         let certificate = stream.get_ref().1.peer_certificates().and_then(|chain| chain.first());
         let server = certificate.and_then(|certificate| not_after(certificate));
         Ok((stream, CertificateExpiry { server, exporter: exporter_end }))
     }
 
-    fn load(&self) -> Result<Loaded, QueryError> {
+    fn load(&self) -> Result<Loaded, ClassifiedError> {
         let Tls { ca_file, cert_file, key_file, .. } = &self.settings;
         let mut watched_files = WatchedFiles::default();
         for file in [ca_file, cert_file, key_file].into_iter().flatten() {
@@ -77,8 +79,10 @@ impl TlsClient {
         {
             return Ok(loaded.clone());
         }
-        let config = client_config(&self.settings, &self.seed_names);
-        let config = Arc::new(config.map_err(|error| QueryError::Tls(format!("{UNUSABLE_FILE}: {error}")))?);
+        let config = client_config(&self.settings, &self.seed_names).map(Arc::new).map_err(|error| {
+            let text = format!("unusable file of the exporter: {error}");
+            QueryError::Tls(text).with_cause(ErrorCause::UnusableTlsFile)
+        })?;
         // It was read a moment ago. If it is gone by now, only its expiry is unknown.
         let own = cert_file.as_deref().and_then(|file| certificates(file).ok());
         let exporter_end = own.and_then(|chain| not_after(chain.first()?));
@@ -128,17 +132,5 @@ fn authorities(ca_file: Option<&PathBuf>) -> Result<Arc<RootCertStore>, String> 
     match ca_file {
         Some(ca_file) => tls_files::read_authorities(ca_file),
         None => tls_files::native_authorities().map_err(|error| format!("{error}; set tls.ca_file")),
-    }
-}
-
-fn handshake_error(error: &io::Error) -> String {
-    let tls_error = error.get_ref().and_then(|inner| inner.downcast_ref::<rustls::Error>());
-    match tls_error {
-        Some(rustls::Error::InvalidMessage(_)) => PLAIN_PORT.to_owned(),
-        Some(error) => error.to_string(),
-        None if error.kind() == io::ErrorKind::UnexpectedEof => {
-            "closed by the server within the handshake".to_owned()
-        }
-        None => error.to_string(),
     }
 }

@@ -2,6 +2,7 @@
 
 mod connections;
 mod dns;
+mod error_causes;
 mod faults;
 mod host_name_seeds;
 mod key_counts;

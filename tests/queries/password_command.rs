@@ -7,7 +7,7 @@ use std::time::Duration;
 use crate::common::fake_node::FakeNode;
 use crate::common::node_client::{TestClient, cluster, kind};
 use redis_cluster_exporter::config::{Cluster, Credentials, PasswordProgram};
-use redis_cluster_exporter::model::errors::QueryError;
+use redis_cluster_exporter::model::errors::{ErrorCause, QueryError};
 use redis_cluster_exporter::query::NodeClient;
 use tempfile::TempDir;
 
@@ -88,8 +88,10 @@ async fn later_query_uses_password_of_a_slow_program() {
     let program = Program::new("while [ ! -e go ]; do sleep 0.05; done; echo secret");
     let node = FakeNode::healthy().password("secret").spawn().await;
     let mut client = program.client(&node, Duration::from_millis(500));
-    let error = client.query().await.error.unwrap();
+    let replies = client.query().await;
+    let error = replies.error.unwrap();
     assert!(error.to_string().contains("waiting for password_command"), "{error}");
+    assert_eq!(replies.error_cause, Some(ErrorCause::Other), "the node is not the one that hangs");
     assert_eq!(node.connections(), 0);
     std::fs::write(program.path("go"), "").unwrap();
     while kind(&client.query().await) != "none" {

@@ -1,6 +1,6 @@
 //! TLS connections to nodes, with certificates generated here.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use crate::common::authority::Authority;
@@ -18,8 +18,16 @@ use rustls::{RootCertStore, ServerConfig};
 
 impl Authority {
     /// A server with a certificate for this name. With `mutual`, clients must present a certificate of this authority.
-    fn server(&self, name: &str, mutual: bool) -> ServerConfig {
-        let (cert_file, key_file) = self.issue("server", name);
+    pub(super) fn server(&self, name: &str, mutual: bool) -> ServerConfig {
+        self.server_with(self.issue("server", name), mutual)
+    }
+
+    /// The same with these files.
+    pub(super) fn server_with(
+        &self,
+        (cert_file, key_file): (PathBuf, PathBuf),
+        mutual: bool,
+    ) -> ServerConfig {
         let provider = Arc::new(crypto_provider());
         let builder = ServerConfig::builder_with_provider(provider.clone())
             .with_safe_default_protocol_versions()
@@ -37,7 +45,7 @@ impl Authority {
         builder.with_single_cert(vec![certificate], PrivateKeyDer::from_pem_file(key_file).unwrap()).unwrap()
     }
 
-    fn trusted(&self) -> Tls {
+    pub(super) fn trusted(&self) -> Tls {
         Tls { ca_file: Some(self.path("ca.pem")), ..Tls::default() }
     }
 }

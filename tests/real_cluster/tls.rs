@@ -71,6 +71,15 @@ fn tls_only_cluster_works_and_certificate_errors_are_reported() {
         s.find("rediscluster_node_ask_error", &labels) == Some(1.0)
     });
 
+    // A client certificate of another authority locks out only the exporter.
+    let (other_certificate, other_key) = other_authority.issue("client", "monitor");
+    let files = format!("cert_file: {}, key_file: {}", other_certificate.display(), other_key.display());
+    let rejected = Exporter::with_file(&yaml(&seed, &format!("ca_file: {ca}, server_name: {NAME}, {files}")));
+    assert_tls_error(&rejected, address, "UnknownCA");
+    let samples = rejected.fresh();
+    let firing = |check| samples.sum("rediscluster_check_firing", &[("check", check)]);
+    assert_eq!((firing("view_incomplete"), firing("cluster_unreachable")), (1.0, 0.0));
+
     cluster.all(&["CONFIG", "SET", "tls-auth-clients", "no"]);
     assert_reachable(&exporter, cluster.nodes());
     exporter.reload(&yaml(&seed, "insecure_skip_verify: true"));

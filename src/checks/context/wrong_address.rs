@@ -2,7 +2,7 @@
 
 use crate::checks::prelude::*;
 use crate::model::address::{Address, Target, is_loopback};
-use crate::model::errors::QueryError;
+use crate::model::errors::{ErrorCause, QueryError};
 
 /// An address that a live node announces, and where clients do not reach it.
 pub(in crate::checks) struct WrongAddress<'a> {
@@ -21,7 +21,8 @@ impl Context<'_> {
     /// is right, and the fault is between the exporter and the node.
     pub(in crate::checks) fn find_wrong_address<'a>(&self, member: &'a Member) -> Option<WrongAddress<'a>> {
         let error = member.query_error().or(member.announced_address_error.as_ref());
-        let is_refused = matches!(error, Some(QueryError::Connect(text)) if text.contains("refused"));
+        let is_refused =
+            member.error_cause().or(member.announced_address_cause) == Some(ErrorCause::ConnectionRefused);
         let is_wrong = error.is_none()
             || match self.has_connected_replica(member) {
                 Some(is_connected) => !is_connected,

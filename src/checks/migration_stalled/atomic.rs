@@ -13,6 +13,7 @@
 
 use super::{SourceAndTarget, StalledSlots, find_owner, find_successor};
 use crate::checks::prelude::*;
+use crate::model::errors::find_denied_user;
 use crate::model::migration::{MigrationLogEntry, MigrationMechanism, MigrationSide, MigrationStatus};
 use crate::model::time::WallTime;
 
@@ -135,8 +136,7 @@ pub(super) fn add_remedy(
     let source = find_owner(context.view, &slots).or_else(|| context.view.member(ends.0?));
     let target = ends.1.and_then(|id| find_successor(context, id));
     let refusing = target.filter(|target| lacks_permission(target, stalled));
-    let user =
-        stalled.iter().find_map(|part| part.description.split_once("NOPERM User ")?.1.split(' ').next());
+    let user = stalled.iter().find_map(|part| find_denied_user(&part.description));
     let is_valkey = context.replying_nodes().any(|node| node.text("valkey_version").is_some());
     let (start_on_source, start_on_target) = match source.zip(target) {
         Some((source, _)) if is_valkey && !slots.is_empty() => (Some(source), None),

@@ -84,7 +84,8 @@ fn highest_epoch(snapshots: &[Arc<NodeSnapshot>]) -> Option<u64> {
 }
 
 fn to_failed_seed(snapshot: &NodeSnapshot) -> Option<FailedSeed> {
-    Some(FailedSeed { target: snapshot.target.clone(), error: snapshot.query_result.clone().err()? })
+    let (error, cause) = snapshot.query_result.clone().err().zip(snapshot.error_cause)?;
+    Some(FailedSeed { target: snapshot.target.clone(), error, cause })
 }
 
 /// Groups the replies by node table, the most reliable one first: that of most voting primaries, then that of most nodes,
@@ -161,6 +162,7 @@ fn new_member(
         announced_address,
         snapshot: None,
         announced_address_error: None,
+        announced_address_cause: None,
         duplicate: None,
         replaced_by: None,
         role: row.role,
@@ -195,6 +197,7 @@ fn without_snapshot(member: &Member) -> Member {
     Member {
         snapshot: None,
         announced_address_error: None,
+        announced_address_cause: None,
         duplicate: None,
         replaced_by: None,
         flagged_by: 0,
@@ -215,6 +218,7 @@ fn assign_snapshots(members: &mut [Member], snapshots: &[Arc<NodeSnapshot>]) {
         let Some(snapshot) = by_id.or(at_target) else { continue };
         if by_id.is_some() {
             member.announced_address_error = at_target.and_then(|failed| failed.query_result.clone().err());
+            member.announced_address_cause = at_target.and_then(|failed| failed.error_cause);
         }
         // A node without a node table (loading, or lacking permission) still reports its role in INFO.
         if let (Err(_), Ok(replication)) = (&snapshot.cluster_nodes, &snapshot.replication) {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use crate::model::address::{Address, Target};
 use crate::model::cluster_nodes::{ClusterNodes, NodeId, NodeRow, Role};
-use crate::model::errors::QueryError;
+use crate::model::errors::{ErrorCause, QueryError};
 use crate::model::info::Info;
 use crate::model::node_snapshot::{ClusterInfo, NodeSnapshot, PrimaryLink, Replication};
 use crate::model::slots::SlotSet;
@@ -30,6 +30,9 @@ pub struct Member {
     pub snapshot: Option<Arc<NodeSnapshot>>,
     /// Why the exporter cannot connect to its announced address, although it replies at another one.
     pub announced_address_error: Option<QueryError>,
+    /// The cause of that error.
+    #[doc(hidden)]
+    pub announced_address_cause: Option<ErrorCause>,
     /// The replies of another server with the same id, which runs with a copy of this node's `nodes.conf`.
     pub duplicate: Option<Arc<NodeSnapshot>>,
     /// Id of another node that replied at this member's address.
@@ -59,6 +62,11 @@ impl Member {
     /// Why the query failed; `None` if it succeeded or the node was not queried.
     pub fn query_error(&self) -> Option<&QueryError> {
         self.snapshot.as_ref()?.query_result.as_ref().err()
+    }
+
+    /// The cause of [`Self::query_error`].
+    pub(crate) fn error_cause(&self) -> Option<ErrorCause> {
+        self.snapshot.as_ref()?.error_cause
     }
 
     /// Where it replied, else where the exporter connects. Some nodes do not reply at the address that they announce.

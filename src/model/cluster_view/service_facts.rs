@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use super::ClusterView;
-use crate::model::errors::CommandError;
+use crate::model::errors::{CommandError, find_denied_user};
 use crate::model::node_snapshot::NodeSnapshot;
 use crate::model::service::{SELF_HOSTED, Service, ServiceFacts, ServiceSettings};
 
@@ -65,7 +65,7 @@ fn recognise_service(snapshot: &NodeSnapshot) -> Option<&'static Service> {
 fn is_like_memorystore(snapshot: &NodeSnapshot) -> bool {
     const PORTS: std::ops::RangeInclusive<u16> = 11_000..=13_047;
     let mut refusals = snapshot.denied_commands.iter().filter(|denied| denied.command == "config_get");
-    refusals.any(|denied| denied.text.contains("User default has no permissions"))
+    refusals.any(|denied| find_denied_user(&denied.text) == Some("default"))
         && snapshot
             .own_row()
             .and_then(|row| row.address.as_ref())

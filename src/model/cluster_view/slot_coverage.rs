@@ -2,7 +2,7 @@
 //! `cluster_state` that nodes report.
 
 use super::{ClusterView, Member};
-use crate::model::errors::QueryError;
+use crate::model::errors::{ErrorCause, QueryError};
 use crate::model::grouping::group_by;
 use crate::model::slots::SlotSet;
 
@@ -165,7 +165,9 @@ fn is_unresponsive(view: &ClusterView, previous: &ClusterView, member: &Member) 
 
 fn has_no_reply(member: &Member) -> bool {
     let (Some(snapshot), Some(error)) = (&member.snapshot, member.query_error()) else { return false };
-    matches!(error, QueryError::Busy(_)) || (error.is_missing_reply() && snapshot.response_time.is_none())
+    matches!(error, QueryError::Busy(_))
+        || (snapshot.error_cause.is_some_and(ErrorCause::is_missing_reply)
+            && snapshot.response_time.is_none())
 }
 
 /// Bytes that a replica has received since the previous poll, if its link was up in both.
@@ -178,7 +180,7 @@ fn received_bytes(previous: &ClusterView, replica: &Member) -> Option<u64> {
 fn is_unreachable(member: &Member) -> bool {
     match member.query_error() {
         Some(QueryError::Connect(_) | QueryError::Timeout { .. } | QueryError::Resolve { .. }) => true,
-        Some(error @ QueryError::Tls(_)) => !error.is_login_failure(),
+        Some(QueryError::Tls(_)) => !member.error_cause().is_some_and(ErrorCause::is_login_failure),
         _ => false,
     }
 }

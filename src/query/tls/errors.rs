@@ -1,0 +1,59 @@
+//! Classifies the errors of TLS connections.
+
+use std::io;
+
+use rustls::{AlertDescription, CertificateError, Error, OtherError};
+
+use crate::model::errors::{ClassifiedError, ErrorCause, QueryError};
+use crate::query::protocol_detection::plain_port_error;
+
+/// Classifies the error that ended a handshake.
+pub(super) fn classify_handshake_error(error: &io::Error) -> ClassifiedError {
+    match error.get_ref().and_then(|inner| inner.downcast_ref::<Error>()) {
+        Some(Error::InvalidMessage(_)) => plain_port_error(),
+        Some(error) => classify_tls_error(error),
+        None if error.kind() == io::ErrorKind::UnexpectedEof => {
+            QueryError::Tls("closed by the server within the handshake".to_owned()).into()
+        }
+        None => QueryError::Tls(error.to_string()).into(),
+    }
+}
+
+/// Classifies an error of the TLS protocol. With TLS 1.3 a server rejects a client certificate only after the handshake.
+pub(in crate::query) fn classify_tls_error(error: &Error) -> ClassifiedError {
+    let cause = match error {
+        Error::InvalidCertificate(error) => classify_certificate_error(error),
+        Error::AlertReceived(AlertDescription::CertificateRequired) => ErrorCause::ClientCertificateRequired,
+        Error::AlertReceived(
+            AlertDescription::BadCertificate
+            | AlertDescription::BadCertificateHashValue
+            | AlertDescription::BadCertificateStatusResponse
+            | AlertDescription::CertificateExpired
+            | AlertDescription::CertificateRevoked
+            | AlertDescription::CertificateUnknown
+            | AlertDescription::CertificateUnobtainable
+            | AlertDescription::NoCertificate
+            | AlertDescription::UnknownCA
+            | AlertDescription::UnsupportedCertificate,
+        ) => ErrorCause::ClientCertificateRejected,
+        _ => ErrorCause::TlsFailed,
+    };
+    QueryError::Tls(error.to_string()).with_cause(cause)
+}
+
+fn classify_certificate_error(error: &CertificateError) -> ErrorCause {
+    match error {
+        CertificateError::Expired | CertificateError::ExpiredContext { .. } => ErrorCause::CertificateExpired,
+        CertificateError::NotValidYet | CertificateError::NotValidYetContext { .. } => ErrorCause::TlsFailed,
+        CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. } => {
+            ErrorCause::WrongCertificateName
+        }
+        CertificateError::UnknownIssuer | CertificateError::BadSignature => ErrorCause::UnknownAuthority,
+        CertificateError::Other(OtherError(other))
+            if other.downcast_ref() == Some(&webpki::Error::CaUsedAsEndEntity) =>
+        {
+            ErrorCause::AuthorityAsCertificate
+        }
+        _ => ErrorCause::UntrustedCertificate,
+    }
+}
