@@ -35,8 +35,9 @@ defaults:
   # node that waits for it longer than poll.timeout counts as not replying. The systemd unit restricts it as it does the
   # exporter: no home directories, no writing.
   #password_command: [/usr/local/bin/print-token, --user, monitor]
-  # TLS to the servers. `tls:` without keys is enough if the system trusts their certificate authority; below a cluster it
-  # turns off that of `defaults`. Seeds with rediss:// or valkeys:// turn it on, too.
+  # TLS to the servers: true, false, or the keys below. `tls: true` is enough if the system trusts their certificate authority.
+  # Seeds with rediss:// or valkeys:// turn it on, too. Without any value the exporter warns and tries TLS. It then uses plain
+  # text only if the servers speak no TLS and no user or password is configured.
   #tls:
     # File with the trusted certificate authorities (PEM), instead of those of the system.
     #ca_file: ca.pem

@@ -25,6 +25,7 @@ mod sharding;
 mod sources;
 mod stray_characters;
 pub mod tls_files;
+mod tls_key;
 mod validate;
 pub mod web_config;
 mod yaml;
@@ -137,7 +138,7 @@ pub struct Cluster {
     pub seeds: Vec<Target>,
     /// User name and password; those in files are read at every connect.
     pub credentials: Credentials,
-    /// Present if connections to the nodes use TLS: `tls:` is given, or a seed is `rediss://`.
+    /// Present if connections to the nodes use TLS: `tls:` is given and not `false`, or a seed is `rediss://`.
     pub tls: Option<Tls>,
     /// Announced address to the one that is used and shown instead.
     pub address_map: BTreeMap<Address, Target>,
@@ -178,6 +179,11 @@ pub struct Tls {
     /// Accept any certificate.
     #[serde(deserialize_with = "units::switch")]
     pub insecure_skip_verify: bool,
+    /// `tls` was given without a value, which meant off in 0.2.0 and on in 0.3.0. Without credentials, the exporter then uses
+    /// plain text with servers that speak no TLS.
+    #[doc(hidden)]
+    #[serde(skip)]
+    pub is_ambiguous: bool,
 }
 
 /// The HTTP server. Key `web:`.

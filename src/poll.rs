@@ -214,6 +214,7 @@ impl Poller {
             replies.extend(self.query_round(&new, members, Vec::new(), &mut poll).await);
             (view, poll) = self.join(poll).await;
         }
+        view.facts.uses_tls = self.nodes.connector.uses_tls();
         self.seeds.record_members(&view);
         (replies, Snapshots { joined: Some(view), wall_clock: system_clock::wall_clock(), ..poll })
     }

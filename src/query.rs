@@ -22,6 +22,7 @@ mod refused_pings;
 mod reply_reader;
 mod request;
 mod tls;
+mod tls_fallback;
 
 pub use connect::Connector;
 pub use key_count::KeyCountError;

@@ -42,9 +42,10 @@ pub fn render_annotated(sources: &Sources) -> Result<(String, Vec<String>), Conf
     Ok((text, tasks))
 }
 
-/// Makes paths absolute, and removes keys without a value, which only took back a default.
+/// Makes paths absolute, and removes keys without a value, which only took back a default. `tls` without a value stays:
+/// only the servers show what it means.
 fn make_portable(keys: &mut Keys) {
-    keys.retain(|_, value| !value.is_null());
+    keys.retain(|key, value| !value.is_null() || key == "tls");
     for (key, value) in keys {
         if let Some(below) = value.as_object_mut() {
             make_portable(below);

@@ -2,45 +2,39 @@
 
 use config::{ConfigError, Map, Value, ValueKind};
 
+use super::tls_key::{EmptyTls, prepare_merge};
+
 /// The key under which values are merged. The `config` crate would take `poll.interval: 5s` at the top of a file for `interval`
 /// under `poll`; below a key it does not.
 pub(super) const ROOT: &str = "file";
 
 /// Merges each of the `clusters` over the `defaults`.
-pub(super) fn merge_defaults(root: &mut Map<String, Value>) -> Result<(), ConfigError> {
+pub(super) fn merge_defaults(root: &mut Map<String, Value>, empty_tls: EmptyTls) -> Result<(), ConfigError> {
     let mut defaults = root.remove("defaults").unwrap_or_default();
-    turn_on_empty_tls(&mut defaults);
+    if defaults.kind == ValueKind::Nil {
+        defaults = Map::<String, Value>::new().into();
+    }
+    if let (true, ValueKind::Table(defaults)) = (empty_tls.of_defaults, &mut defaults.kind) {
+        defaults.entry("tls".to_owned()).or_default();
+    }
     if let Some(Value { kind: ValueKind::Array(clusters), .. }) = root.get_mut("clusters") {
         for cluster in clusters {
-            add_defaults(cluster, &defaults)?;
+            add_defaults(cluster, &defaults, empty_tls)?;
         }
     }
     root.insert("defaults".to_owned(), defaults);
     Ok(())
 }
 
-/// Makes `tls: {}` of `tls:` without a value: all keys below it may be commented out, and without TLS the password could be
-/// read on its way.
-fn turn_on_empty_tls(settings: &mut Value) {
-    if let ValueKind::Table(settings) = &mut settings.kind
-        && let Some(tls) = settings.get_mut("tls")
-        && tls.kind == ValueKind::Nil
-    {
-        *tls = Map::<String, Value>::new().into();
-    }
-}
-
 /// Merges a cluster over the defaults, key by key. A key without value takes back the default. A user name or password
 /// of its own, as key, file or in a seed, replaces that of the defaults in whichever form.
-fn add_defaults(cluster: &mut Value, defaults: &Value) -> Result<(), ConfigError> {
-    if !matches!(&defaults.kind, ValueKind::Table(defaults) if defaults.contains_key("tls")) {
-        turn_on_empty_tls(cluster);
-    }
-    let (ValueKind::Table(own), ValueKind::Table(defaults)) = (&cluster.kind, &defaults.kind) else {
+fn add_defaults(cluster: &mut Value, defaults: &Value, empty_tls: EmptyTls) -> Result<(), ConfigError> {
+    let (ValueKind::Table(own), ValueKind::Table(defaults)) = (&mut cluster.kind, &defaults.kind) else {
         return Ok(());
     };
     let mut defaults = defaults.clone();
     defaults.retain(|key, _| key != "name" && key != "seeds");
+    prepare_merge(own, &mut defaults, empty_tls.of_cluster);
     let in_seeds = own.get("seeds").is_some_and(|seeds| seeds.to_string().contains('@'));
     for what in ["username", "password"] {
         if in_seeds || own.keys().any(|key| key.starts_with(what)) {

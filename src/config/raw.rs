@@ -13,7 +13,8 @@ use tracing::Level;
 
 use super::read::Keys;
 use super::seed::Seed;
-use super::{Log, LogFormat, Tls, Web};
+use super::tls_key::TlsKey;
+use super::{Log, LogFormat, Web};
 use crate::checks::CheckSettings;
 use crate::model::check_limits::{Expect, Limits};
 use crate::model::service::{FactSettings, SERVICES, Service};
@@ -65,7 +66,7 @@ pub(super) struct RawCluster {
     #[serde(deserialize_with = "units::text")]
     pub(super) password_file: Option<PathBuf>,
     pub(super) password_command: Option<Vec<Text>>,
-    pub(super) tls: Option<Keys<Tls>>,
+    pub(super) tls: TlsKey,
     pub(super) address_map: BTreeMap<String, Text>,
     #[serde(deserialize_with = "units::switch")]
     pub(super) prefer_hostnames: bool,

@@ -93,11 +93,15 @@ impl<'de, T: Deserialize<'de>> Visitor<'de> for KeysVisitor<T> {
     fn visit_map<A: MapAccess<'de>>(self, keys: A) -> Result<Keys<T>, A::Error> {
         T::deserialize(MapAccessDeserializer::new(keys)).map(Keys)
     }
-    /// Text in place of a map is often a key without a space after its colon.
     fn visit_str<E: Error>(self, text: &str) -> Result<Keys<T>, E> {
-        let remedy = suggest(text, list_keys::<T>().iter().map(String::as_str));
-        Err(E::custom(format!("found text, wanted a map of keys: {remedy}")))
+        Err(E::custom(explain_text::<T>(text, "a map of keys")))
     }
+}
+
+/// The error about text in place of a section. It is often a key without a space after its colon.
+pub(super) fn explain_text<'de, T: Deserialize<'de>>(text: &str, wanted: &str) -> String {
+    let remedy = suggest(text, list_keys::<T>().iter().map(String::as_str));
+    format!("found text, wanted {wanted}: {remedy}")
 }
 
 /// The keys of a section, from the error about an unknown one.

@@ -11,12 +11,16 @@ use super::defaults::{ROOT, merge_defaults};
 use super::errors::{ConfigErrors, Origin, Report, parent};
 use super::file::ConfigFile;
 use super::paths::describe_path;
+use super::tls_key::{EmptyTls, read_switch};
 
 /// All environment variables of the exporter begin so. What follows is the key, with `__` in place of each dot.
 pub const PREFIX: &str = "REDIS_CLUSTER_EXPORTER_";
 
 /// Environment variables and flags can describe one cluster, under `cluster`. It is the first and only one.
 const CLUSTER: &str = "clusters[0].";
+
+/// The variables for the key `tls`, without the prefix.
+const TLS_VARIABLES: [&str; 2] = ["DEFAULTS__TLS", "CLUSTER__TLS"];
 
 /// Where configuration comes from. It is kept for as long as the exporter runs: a reload reads the file again under the
 /// same flags and the same environment.
@@ -67,8 +71,7 @@ impl Sources {
         self.environment.get("CREDENTIALS_DIRECTORY").filter(|path| !path.is_empty()).map(PathBuf::from)
     }
 
-    /// The environment variables that set keys, with their values. An empty one sets nothing; only that of `tls` turns it on,
-    /// as the key without value does.
+    /// The environment variables that set keys, with their values. An empty one sets nothing.
     fn variables(&self) -> impl Iterator<Item = (&String, &str)> {
         // A line end can be part of a password: the login tries it with and without.
         let trimmed = self
@@ -77,9 +80,14 @@ impl Sources {
             .map(|(name, value)| (name, if name.ends_with("__PASSWORD") { value } else { trim_line(value) }));
         trimmed.filter(|(name, value)| {
             let Some(key) = name.strip_prefix(PREFIX) else { return false };
-            let is_set = !value.is_empty() || matches!(key, "CLUSTER__TLS" | "DEFAULTS__TLS");
-            is_set && key != "CONFIG__FILE" && !is_service_link(key, value)
+            !value.is_empty() && key != "CONFIG__FILE" && !is_service_link(key, value)
         })
+    }
+
+    /// The full name of a variable, if it is there and empty.
+    fn find_empty_variable(&self, name: &str) -> Option<&String> {
+        let (name, value) = self.environment.get_key_value(&format!("{PREFIX}{name}"))?;
+        trim_line(value).is_empty().then_some(name)
     }
 
     /// Merges file < environment < command line, and for each cluster `defaults` < cluster.
@@ -105,19 +113,25 @@ impl Sources {
                 report.unknown_key("clusters[0]", first, message);
             }
         }
-        let (tls, variables): (Vec<_>, Vec<_>) = self.variables().partition(|(_, value)| value.is_empty());
-        layers = layers.add_source(as_environment(variables)).add_source(as_environment(&self.flags));
-        for (name, _) in tls {
+        // `false` also turns off the keys below `tls` that other variables set, and `true` keeps them.
+        let (tls, variables): (Vec<_>, Vec<_>) =
+            self.variables().partition(|(name, _)| is_tls_key(&key_of(name)));
+        let (on, off): (Vec<_>, Vec<_>) =
+            tls.into_iter().partition(|(_, value)| read_switch(&(*value).into()) == Some(true));
+        layers = layers.add_source(as_environment(variables)).add_source(as_environment(off));
+        layers = layers.add_source(as_environment(&self.flags));
+        for (name, _) in on {
             layers = layers.set_override(format!("{ROOT}.{}", key_of(name)), Map::<String, Value>::new())?;
         }
         // What stands in place of a section stays, so that it is reported: a flag or variable for a key below it would replace
         // it silently.
         for key in given.keys().filter(|key| !key.starts_with("clusters")) {
             for section in std::iter::successors(parent(key), |section| parent(section)) {
-                let section = format!("{ROOT}.{section}");
-                let value = written.get::<Value>(&section).unwrap_or_default();
-                if !matches!(value.kind, ValueKind::Nil | ValueKind::Table(_)) {
-                    layers = layers.set_override(section, value)?;
+                let path = format!("{ROOT}.{section}");
+                let value = written.get::<Value>(&path).unwrap_or_default();
+                let is_switch = is_tls_key(section) && read_switch(&value).is_some();
+                if !is_switch && !matches!(value.kind, ValueKind::Nil | ValueKind::Table(_)) {
+                    layers = layers.set_override(path, value)?;
                 }
             }
         }
@@ -133,7 +147,9 @@ impl Sources {
             report.unknown_key("", key, "unknown key: wanted names of keys with __ between them");
         });
         if let ValueKind::Table(root) = &mut root.kind {
-            merge_defaults(root)?;
+            let [of_defaults, of_cluster] =
+                TLS_VARIABLES.map(|name| self.find_empty_variable(name).is_some());
+            merge_defaults(root, EmptyTls { of_defaults, of_cluster })?;
         }
         Ok(root)
     }
@@ -144,7 +160,10 @@ impl Sources {
         let flags = self.flags.keys().map(|name| (key_of(name), Origin::Flag(name.clone())));
         let has_seeds = !self.seeds.is_empty();
         let seeds = has_seeds.then(|| (format!("{CLUSTER}seeds"), Origin::Flag("seed".to_owned())));
-        variables.chain(flags).chain(seeds).collect()
+        // Under `defaults`, because an empty variable describes no cluster.
+        let empty = TLS_VARIABLES.into_iter().filter_map(|name| self.find_empty_variable(name));
+        let empty = empty.map(|name| ("defaults.tls".to_owned(), Origin::Variable(name.clone())));
+        empty.chain(variables).chain(flags).chain(seeds).collect()
     }
 }
 
@@ -171,6 +190,10 @@ fn is_service_link(key: &str, value: &str) -> bool {
         _ => false,
     });
     has_link_words || words[0] == "PORT" || (key.ends_with("_PORT") && value.contains("://"))
+}
+
+fn is_tls_key(key: &str) -> bool {
+    matches!(key, "defaults.tls" | "clusters[0].tls")
 }
 
 /// The key that an environment variable or a flag sets.

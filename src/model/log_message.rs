@@ -23,6 +23,7 @@ log_messages! {
     CLUSTER_DOWN = "cluster_down": "No node of the cluster replies",
     NODE_UP = "node_up": "A node replies again",
     NODE_DOWN = "node_down": "A node does not reply to all required commands, or for another reason than before",
+    TLS_FALLBACK = "tls_fallback": "`tls` has no value and the servers speak no TLS, so plain text is used",
     JOINED = "joined": "A node has joined the cluster",
     LEFT = "left": "A node has left the cluster",
     ADDRESS_CHANGED = "address_changed": "A node has another address than `before`",

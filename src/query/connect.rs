@@ -14,10 +14,11 @@ use super::auth::Login;
 use super::connection::Connection;
 use super::deadline::{Deadline, Step};
 use super::password_command::PasswordCommand;
-use super::protocol_detection::{plain_port_error, replies_to_ping, speaks_tls, tls_port_error};
+use super::protocol_detection::{plain_port_error, replies_to_ping, speaks_resp, speaks_tls, tls_port_error};
 use super::reply_reader::ByteStream;
 use super::request::Request;
 use super::tls::TlsClient;
+use super::tls_fallback::TlsFallback;
 use crate::config::Cluster;
 use crate::dns::Resolver;
 use crate::exporter_metrics::ClusterCounters;
@@ -40,6 +41,7 @@ pub struct Connector {
     pub counters: Arc<ClusterCounters>,
     resolver: Arc<Resolver>,
     tls: Option<TlsClient>,
+    fallback: TlsFallback,
     pub(super) password_command: Option<PasswordCommand>,
     /// Whether any node has replied so far.
     pub(super) has_reply: AtomicBool,
@@ -60,9 +62,35 @@ impl Connector {
             counters,
             resolver,
             tls,
+            fallback: TlsFallback::default(),
             password_command,
             has_reply: AtomicBool::new(false),
             keeps_line_ends: AtomicBool::new(false),
+        }
+    }
+
+    /// Whether new connections use TLS.
+    pub(crate) fn uses_tls(&self) -> bool {
+        self.current_tls().is_some()
+    }
+
+    fn current_tls(&self) -> Option<&TlsClient> {
+        self.tls.as_ref().filter(|_| !self.fallback.is_plain())
+    }
+
+    /// Uses TLS again if a plain connection has failed with this cause because the server speaks TLS.
+    pub(super) async fn review_fallback(
+        &self,
+        cause: ErrorCause,
+        addresses: &[SocketAddr],
+        deadline: Deadline,
+    ) {
+        let test = async { Some(speaks_tls(connect_any(addresses, deadline).await.ok()?).await) };
+        if self.fallback.is_plain()
+            && matches!(cause, ErrorCause::TlsPort | ErrorCause::ConnectionClosed)
+            && deadline.run(Step::Connect, test).await == Ok(Some(true))
+        {
+            self.fallback.switch_to_tls();
         }
     }
 
@@ -81,7 +109,7 @@ impl Connector {
         deadline: Deadline,
     ) -> Option<ClassifiedError> {
         let stream = connect_any(addresses, deadline).await.ok()?;
-        let is_proxy = match &self.tls {
+        let is_proxy = match self.current_tls() {
             Some(tls) => replies_to_ping(tls.handshake(stream, target.host()?).await.ok()?.0).await,
             None => replies_to_ping(stream).await,
         };
@@ -90,7 +118,7 @@ impl Connector {
                 "this looks like a proxy: it replies to PING, and closes the connection at other commands";
             return Some(QueryError::Unsupported(text.to_owned()).with_cause(ErrorCause::Proxy));
         }
-        let is_tls = self.tls.is_none() && speaks_tls(connect_any(addresses, deadline).await.ok()?).await;
+        let is_tls = !self.uses_tls() && speaks_tls(connect_any(addresses, deadline).await.ok()?).await;
         is_tls.then(tls_port_error)
     }
 
@@ -107,7 +135,7 @@ impl Connector {
     ) -> Result<Connection, ClassifiedError> {
         let greeting = Request::greeting(login);
         let mut certificate_expiry = CertificateExpiry::default();
-        let stream: Box<dyn ByteStream> = match (target, &self.tls) {
+        let stream: Box<dyn ByteStream> = match (target, self.current_tls()) {
             // What a node announces to clients with TLS if it has no port for it, and to others likewise.
             (Target::Tcp(Address { port: 0, .. }), None) => {
                 return Err(QueryError::Tls("the node accepts only connections with TLS".to_owned()).into());
@@ -123,22 +151,49 @@ impl Connector {
             }
             (Target::Tcp(address), None) => Box::new(self.connect_tcp(address, addresses, deadline).await?),
             (Target::Tcp(address), Some(tls)) => {
-                let stream = self.connect_tcp(address, addresses, deadline).await?;
-                let handshake = async {
-                    tokio::select! {
-                        result = tls.handshake(stream, &address.host) => result,
-                        true = is_plain_port(addresses, deadline), if self.may_be_wrong_seed(target) => {
-                            Err(plain_port_error())
-                        }
-                    }
-                };
-                let (stream, ends) = deadline.run(Step::Handshake, handshake).await??;
+                let (stream, ends) = self.connect_tls(tls, address, addresses, deadline).await?;
                 certificate_expiry = ends;
-                Box::new(stream)
+                stream
             }
         };
         self.counters.connects.inc();
         Ok(Connection::new(stream, greeting, certificate_expiry))
+    }
+
+    /// Connects with TLS; or without, if `tls` has no value and the server speaks none.
+    async fn connect_tls(
+        &self,
+        tls: &TlsClient,
+        address: &Address,
+        addresses: &mut Vec<SocketAddr>,
+        deadline: Deadline,
+    ) -> Result<(Box<dyn ByteStream>, CertificateExpiry), ClassifiedError> {
+        let stream = self.connect_tcp(address, addresses, deadline).await?;
+        let is_ambiguous = self.cluster.tls.as_ref().is_some_and(|tls| tls.is_ambiguous);
+        let may_be_plain = is_ambiguous || self.may_be_wrong_seed(&Target::Tcp(address.clone()));
+        // On a plain port a server waits for the end of a line, and cannot be told from one that hangs.
+        let test_late = async {
+            tokio::time::sleep(deadline.remaining() / 2).await;
+            is_plain_port(addresses, deadline).await
+        };
+        let handshake = async {
+            tokio::select! {
+                result = tls.handshake(stream, &address.host) => result,
+                true = test_late, if may_be_plain => Err(plain_port_error()),
+            }
+        };
+        let error = match deadline.run(Step::Handshake, handshake).await? {
+            Ok((stream, certificate_expiry)) => return Ok((Box::new(stream), certificate_expiry)),
+            Err(error) => error,
+        };
+        // With any other cause, such as a certificate, the server has shown that it speaks TLS.
+        let may_lack_tls =
+            matches!(error.cause, ErrorCause::PlainPort | ErrorCause::UnusableTlsFile | ErrorCause::Other);
+        if !(is_ambiguous && may_lack_tls && is_plain_port(addresses, deadline).await) {
+            return Err(error);
+        }
+        self.fallback.switch_to_plain(&self.cluster)?;
+        Ok((Box::new(connect_any(addresses, deadline).await?), CertificateExpiry::default()))
     }
 
     /// Resolves the host name and connects. If it cannot be resolved, half of the time is left to try the known addresses.
@@ -160,12 +215,10 @@ impl Connector {
     }
 }
 
-/// Whether a server replies without TLS, if its handshake has not ended in half of the time. On a plain port it waits for the end
-/// of a line, and cannot be told from one that hangs.
+/// Whether a server replies without TLS before the deadline.
 async fn is_plain_port(addresses: &[SocketAddr], deadline: Deadline) -> bool {
-    tokio::time::sleep(deadline.remaining() / 2).await;
     let Ok(stream) = connect_any(addresses, deadline).await else { return false };
-    replies_to_ping(stream).await
+    deadline.run(Step::FirstReply, speaks_resp(stream)).await == Ok(true)
 }
 
 /// Connects to the first address that accepts. Each has an equal part of the remaining time, so that one that drops packets

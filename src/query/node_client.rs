@@ -244,6 +244,9 @@ impl NodeClient {
             }
             Err(_) => {}
         }
+        if let Err(failure) = &result {
+            self.connector.review_fallback(failure.reason.cause, &self.addresses, deadline).await;
+        }
         result
     }
 

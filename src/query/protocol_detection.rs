@@ -10,6 +10,11 @@ use super::reply_reader::ByteStream;
 use crate::config::tls_files::crypto_provider;
 use crate::model::errors::{ClassifiedError, ErrorCause, QueryError};
 
+/// The text of [`plain_port_error`].
+pub(super) const PLAIN_PORT: &str = "what answers does not speak TLS: is it the plain port?";
+
+const PING: &[u8] = b"*1\r\n$4\r\nPING\r\n";
+
 /// The error of a plain connection to a TLS port.
 pub(super) fn tls_port_error() -> ClassifiedError {
     let text = "the server speaks TLS, and none is configured";
@@ -18,13 +23,17 @@ pub(super) fn tls_port_error() -> ClassifiedError {
 
 /// The error of a TLS connection to a plain port.
 pub(super) fn plain_port_error() -> ClassifiedError {
-    let text = "what answers does not speak TLS: is it the plain port?";
-    QueryError::Tls(text.to_owned()).with_cause(ErrorCause::PlainPort)
+    QueryError::Tls(PLAIN_PORT.to_owned()).with_cause(ErrorCause::PlainPort)
 }
 
 /// Whether a PING alone gets its reply, or a request for the password.
 pub(super) async fn replies_to_ping(stream: impl ByteStream) -> bool {
-    matches!(exchange(stream, b"*1\r\n$4\r\nPING\r\n").await.as_ref(), Some(b"+PONG" | b"-NOAU"))
+    matches!(exchange(stream, PING).await.as_ref(), Some(b"+PONG" | b"-NOAU"))
+}
+
+/// Whether a PING gets any reply in the Redis protocol: a server that is loading, busy or cannot save replies with an error.
+pub(super) async fn speaks_resp(stream: impl ByteStream) -> bool {
+    matches!(exchange(stream, PING).await, Some([b'+' | b'-', ..]))
 }
 
 /// Whether the beginning of a TLS handshake gets a reply.

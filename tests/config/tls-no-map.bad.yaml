@@ -1,3 +1,3 @@
 clusters:
-  - { name: a, seeds: [h], tls: true }
-# wanted: 2:28: clusters[0].tls: found true or false, wanted a map of keys
+  - { name: a, seeds: [h], tls: 1 }
+# wanted: 2:28: clusters[0].tls: found a number, wanted true, false or a map of keys

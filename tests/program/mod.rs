@@ -10,4 +10,5 @@ mod saved_files;
 mod secrets;
 #[cfg(unix)]
 mod systemd_service;
+mod tls_key;
 mod wrong_seeds;

@@ -10,11 +10,13 @@ use redis_cluster_exporter::config::tls_files::crypto_provider;
 use redis_cluster_exporter::config::{Cluster, Tls};
 use redis_cluster_exporter::model::address::{Address, Target};
 use redis_cluster_exporter::model::errors::QueryError;
+use redis_cluster_exporter::model::reply::Reply;
 use redis_cluster_exporter::model::time::WallTime;
 use rustls::pki_types::PrivateKeyDer;
 use rustls::pki_types::pem::PemObject;
 use rustls::server::WebPkiClientVerifier;
 use rustls::{RootCertStore, ServerConfig};
+use tokio::net::{TcpListener, TcpStream};
 
 impl Authority {
     /// A server with a certificate for this name. With `mutual`, clients must present a certificate of this authority.
@@ -202,6 +204,42 @@ async fn names_unreadable_files() {
 
 fn shown(path: &Path) -> String {
     path.display().to_string()
+}
+
+/// Forwards TLS connections to one node and plain ones to another, as some proxies do.
+async fn serve_both(listener: TcpListener, tls: &FakeNode, plain: &FakeNode) {
+    let mut relays = tokio::task::JoinSet::new();
+    while let Ok((mut client, _)) = listener.accept().await {
+        let mut first = [0];
+        client.peek(&mut first).await.unwrap();
+        let node = if first == [0x16] { tls } else { plain };
+        let mut server = TcpStream::connect(node.address().to_string()).await.unwrap();
+        relays.spawn(async move { tokio::io::copy_bidirectional(&mut client, &mut server).await });
+    }
+}
+
+#[tokio::test]
+async fn untrusted_certificate_is_no_reason_for_plain_text() {
+    let (authority, other) = (Authority::new(), Authority::new());
+    let untrusted = FakeNode::healthy().tls(other.server("127.0.0.1", false)).spawn().await;
+    let plain = FakeNode::healthy().spawn().await;
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let target = Target::Tcp(listener.local_addr().unwrap().to_string().parse().unwrap());
+    let tls = Some(Tls { is_ambiguous: true, ..authority.trusted() });
+    let mut client =
+        TestClient::with_timeout(Cluster { tls, ..cluster() }, target, std::time::Duration::from_secs(10));
+    tokio::select! {
+        () = serve_both(listener, &untrusted, &plain) => panic!("the server ended"),
+        replies = client.query() => assert_eq!((kind(&replies), plain.connections()), ("tls", 0)),
+    }
+}
+
+#[tokio::test]
+async fn ambiguous_tls_falls_back_with_a_server_that_refuses_pings() {
+    let node = FakeNode::healthy().set_reply("PING", Reply::error("MISCONF cannot save")).spawn().await;
+    let authority = Authority::new();
+    let tls = Tls { is_ambiguous: true, ..authority.trusted() };
+    assert_eq!(client(tls, &node).query().await.error, None);
 }
 
 #[tokio::test]

@@ -16,4 +16,5 @@ mod replication_lag;
 mod secrets;
 mod seeds;
 mod tls;
+mod tls_fallback;
 mod topology;

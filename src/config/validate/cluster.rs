@@ -11,6 +11,7 @@ use crate::config::errors::{Section, suggest};
 use crate::config::raw::RawCluster;
 use crate::config::read::Keys;
 use crate::config::seed::{self, Seed};
+use crate::config::tls_key::TlsKey;
 use crate::config::{Cluster, Credentials, PasswordProgram, Secret, Tls};
 use crate::model::address::{Address, Target};
 use crate::model::check_limits::Expect;
@@ -29,7 +30,7 @@ pub(super) fn validate(mut raw: RawCluster, section: &mut Section<'_>) -> Cluste
     check_size(section, raw.expect.0);
     let checks: BTreeMap<_, _> = raw.checks.into_iter().map(|(code, Keys(check))| (code, check)).collect();
     check_codes(section, &checks);
-    let tls = tls(section, raw.tls.map(|tls| tls.0), &seeds);
+    let tls = tls(section, raw.tls, &seeds);
     let facts = raw.service_facts.0;
     if let Some(ratio) = facts.maxmemory_ratio.filter(|ratio| *ratio <= 0.0 || *ratio > 1.0) {
         section
@@ -129,15 +130,24 @@ fn password_program(section: &mut Section<'_>, raw: &RawCluster, in_seeds: bool)
     None
 }
 
-fn tls(section: &mut Section<'_>, tls: Option<Tls>, seeds: &[Seed]) -> Option<Tls> {
+fn tls(section: &mut Section<'_>, key: TlsKey, seeds: &[Seed]) -> Option<Tls> {
     let has_tls_seed = seeds.iter().any(|seed| seed.tls == Some(true));
     if has_tls_seed && seeds.iter().any(|seed| seed.tls != Some(true) && seed.target.host().is_some()) {
         section.invalid("seeds", "some are TLS and some are not: wanted one of both");
-    } else if tls.is_some() && seeds.iter().any(|seed| seed.tls == Some(false)) {
+    } else if matches!(key, TlsKey::On(_)) && seeds.iter().any(|seed| seed.tls == Some(false)) {
         let message = "the seeds are redis:// or valkey://, which is without TLS: wanted one of both";
         section.invalid("tls", message);
+    } else if matches!(key, TlsKey::Off) && has_tls_seed {
+        section.invalid(
+            "tls",
+            "false, but the seeds are rediss:// or valkeys://, which is with TLS: wanted one of both",
+        );
     }
-    let Some(tls) = tls else { return has_tls_seed.then(Tls::default) };
+    let tls = match key {
+        TlsKey::On(tls) => tls,
+        TlsKey::Empty => Tls { is_ambiguous: !has_tls_seed, ..Tls::default() },
+        TlsKey::Absent | TlsKey::Off => return has_tls_seed.then(Tls::default),
+    };
     if tls.cert_file.is_some() != tls.key_file.is_some() {
         section.inconsistent("tls", "cert_file and key_file go together");
     }

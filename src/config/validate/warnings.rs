@@ -6,7 +6,7 @@ use std::net::IpAddr;
 use std::path::Path;
 
 use crate::config::errors::Report;
-use crate::config::{Cluster, Secret, Tls, describe_path, tls_files};
+use crate::config::{Cluster, Secret, Tls, describe_path, tls_files, tls_key};
 use crate::model::address::Target;
 
 const NO_HOST: &str =
@@ -30,6 +30,7 @@ pub(super) fn add_warnings<'a>(clusters: impl Iterator<Item = (usize, &'a Cluste
             }
         }
         if let Some(tls) = &cluster.tls {
+            warnings.extend(tls.is_ambiguous.then(|| ("tls".to_owned(), tls_key::AMBIGUOUS.to_owned())));
             let files = [&tls.ca_file, &tls.cert_file, &tls.key_file];
             if !files.into_iter().flatten().any(|path| is_stream(path)) {
                 warnings.extend_from_slice(by_files.entry(files).or_insert_with(|| check_tls_files(tls)));

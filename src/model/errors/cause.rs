@@ -162,7 +162,7 @@ impl ErrorCause {
                 "if this port does not speak TLS, write redis://host:port: it does not reply to a TLS handshake"
             }
             Self::TlsPort => "write rediss://host:port",
-            Self::PlainPort => "use the TLS port, or write redis://host:port without TLS settings",
+            Self::PlainPort => "use the TLS port, or write redis://host:port and set tls: false",
             Self::UnusableTlsFile => "correct this file: it is read again when it changes",
             Self::ClientCertificateRequired => {
                 "set a client certificate: --cluster.tls.cert-file and --cluster.tls.key-file, or tls of the cluster"
