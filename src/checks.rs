@@ -22,6 +22,7 @@ mod config_drift;
 mod config_risky;
 mod context;
 mod data_lost;
+mod denied_settings;
 mod duplicate_ids;
 mod epoch_collision;
 mod eviction_pressure;
@@ -84,6 +85,8 @@ use std::time::Duration;
 
 pub use context::{Context, Redundancy};
 pub(crate) use context::{DOMAINS, MigrationMemory, Promotion, link_down_reason};
+#[doc(hidden)]
+pub use denied_settings::{SETTINGS_USES, SettingsUse};
 pub use notes::notes;
 pub use source::Source;
 pub(crate) use usage::measure_usage;
@@ -271,6 +274,7 @@ fn evaluate_check(check: &Check, context: &Context<'_>) -> CheckState {
         RequiredReplies::Majority => context.find_no_majority(),
     };
     let state = missing_replies.map_or_else(|| (check.evaluate)(context), CheckState::Unknown);
+    let state = state.or_unknown(denied_settings::find_unseen_settings(check, context.view));
     match state {
         CheckState::Unknown(_) => {
             source::find_missing_source(check, context).map_or(state, CheckState::NotApplicable)

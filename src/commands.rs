@@ -13,6 +13,10 @@ pub use queried_settings::QUERIED_SETTINGS;
 pub use replies::{CommandReply, Replies};
 pub use reply_format::ReplyFormat;
 
+/// What the permission for CONFIG GET allows besides. No ACL rule limits it to some settings.
+pub(crate) const CONFIG_GET_WARNING: &str =
+    "+config|get also lets the user read the servers' passwords (requirepass, masterauth)";
+
 /// Whether a node counts as up if the command fails.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Need {
@@ -210,7 +214,8 @@ pub static COMMANDS: [Command; 20] = [
         args: &CONFIG_GET,
         frequency: Frequency::SlowInterval,
         acl_rule: "+config|get",
-        if_denied: "config_drift, config_risky and bus_links_saturated are unknown",
+        if_denied: "address_lost, bus_links_saturated, config_drift and config_risky are unknown unless other replies show a \
+                    problem; gossip_rate_high and hostname_unresolved can be unknown",
         ..DEFAULTS
     },
     Command {

@@ -9,7 +9,7 @@ use std::time::Duration;
 pub use alert_rules::{alert_name, health_rules};
 pub use alertmanager_config::alertmanager_example;
 
-use crate::commands::COMMANDS;
+use crate::commands::{COMMANDS, CommandId};
 
 /// Formats a duration like Prometheus: `30s`, `1m30s`, `6h`.
 pub fn format_duration(duration: Duration) -> String {
@@ -25,12 +25,28 @@ const CLIENT_NAME_RULE: &str = "+client|setname";
 /// The ACL SETUSER command for a user with the minimum permissions, for servers that have all commands of `since`. From
 /// Redis 7.0 on, a server rejects the whole command if it contains an unknown subcommand.
 pub fn acl_line(since: &[&str]) -> String {
-    let mut rules: Vec<&str> = Vec::new();
+    format_acl_line(&list_acl_rules(since))
+}
+
+/// The same without CONFIG GET, whose permission also reads the servers' passwords.
+#[doc(hidden)]
+pub fn acl_line_without_settings(since: &[&str]) -> String {
+    let mut rules = list_acl_rules(since);
+    rules.retain(|rule| *rule != CommandId::ConfigGet.definition().acl_rule);
+    format_acl_line(&rules)
+}
+
+fn list_acl_rules(since: &[&str]) -> Vec<&'static str> {
+    let mut rules = Vec::new();
     for probe in COMMANDS.iter().filter(|probe| probe.since == "all" || since.contains(&probe.since)) {
         if !probe.acl_rule.is_empty() && !rules.contains(&probe.acl_rule) {
             rules.push(probe.acl_rule);
         }
     }
+    rules
+}
+
+fn format_acl_line(rules: &[&str]) -> String {
     format!(
         "ACL SETUSER monitor on >PASSWORD resetkeys resetchannels -@all {} {CLIENT_NAME_RULE}",
         rules.join(" ")

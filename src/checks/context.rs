@@ -25,6 +25,7 @@ use std::cell::OnceCell;
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
+use super::denied_settings::denies_settings;
 use crate::checks::prelude::*;
 use crate::commands::CommandId;
 use crate::model::check_limits::{Expect, Limits};
@@ -264,12 +265,12 @@ impl<'a> Context<'a> {
         Some(format!("CONFIG is disabled or renamed on {node}, so only the few settings in INFO are known"))
     }
 
-    /// The nodes that report their settings. Those that have no CONFIG GET report a few of them in INFO, and there are no more
-    /// to be had.
+    /// The nodes that report their settings. Those that lack or deny CONFIG GET report a few of them in INFO.
     pub(super) fn nodes_with_settings(&self) -> impl Iterator<Item = Node<'a>> {
         self.replying_nodes().filter(move |node| {
-            node.snapshot.settings.is_ok()
-                || (self.lacks_command(*node, CommandId::ConfigGet) && node.setting("maxmemory").is_some())
+            let is_refused =
+                self.lacks_command(*node, CommandId::ConfigGet) || denies_settings(self.view, node.member);
+            node.snapshot.settings.is_ok() || (is_refused && node.setting("maxmemory").is_some())
         })
     }
 

@@ -5,7 +5,7 @@
 //! rule, and also refuses subcommands that it does not have: no rule is offered for those.
 
 use crate::checks::prelude::*;
-use crate::commands::{COMMANDS, Command, Frequency, Need};
+use crate::commands::{COMMANDS, Command, CommandId, Frequency, Need};
 use crate::model::errors::find_denied_user;
 
 /// Nodes where the exporter's user lacks the same permissions.
@@ -32,6 +32,12 @@ impl<'a> MissingRights<'a> {
             }
         }
         groups.into_values().collect()
+    }
+
+    /// Takes a command out, and returns it as a group of its own; `None` if it is not refused.
+    pub(super) fn split_off(&mut self, command: CommandId) -> Option<Self> {
+        let index = self.commands.iter().position(|refused| refused.name == command.definition().name)?;
+        Some(Self { commands: vec![self.commands.remove(index)], members: self.members.clone() })
     }
 
     /// The ACL rules that allow the commands.

@@ -3,20 +3,15 @@
 use super::internal_addresses::InternalAddresses;
 use super::missing_rights::MissingRights;
 use crate::checks::prelude::*;
-use crate::commands::Need;
+use crate::commands::{CONFIG_GET_WARNING, CommandId, Need};
 use crate::model::note::Note;
 
 /// All notes on one poll.
 pub fn notes(context: &Context<'_>) -> Vec<Note> {
-    let mut missing = MissingRights::find(context, Need::Optional);
-    if !context.view.facts.can_grant_rights {
-        missing.clear();
-    }
-    let rights = missing.iter().map(|missing| note_missing_rights(context, missing));
     note_failing_seeds(context)
         .into_iter()
         .chain(note_outside(context))
-        .chain(rights)
+        .chain(note_optional_rights(context))
         .chain(super::hostname_unresolved::note_unresolved(context))
         .collect()
 }
@@ -42,6 +37,27 @@ fn note_outside(context: &Context<'_>) -> Option<Note> {
         content: Finding::new(Subject::cluster(), summary),
         shell_commands: Vec::new(),
     })
+}
+
+/// The notes on refused optional commands. CONFIG GET has its own, so that nobody grants it together with harmless permissions.
+fn note_optional_rights(context: &Context<'_>) -> Vec<Note> {
+    if !context.view.facts.can_grant_rights {
+        return Vec::new();
+    }
+    let mut notes = Vec::new();
+    for mut missing in MissingRights::find(context, Need::Optional) {
+        let settings = missing.split_off(CommandId::ConfigGet);
+        if !missing.commands.is_empty() {
+            notes.push(note_missing_rights(context, &missing));
+        }
+        if let Some(settings) = settings {
+            let mut note = note_missing_rights(context, &settings);
+            note.content.summary =
+                format!("{CONFIG_GET_WARNING}, so it may be left out: {}", note.content.summary);
+            notes.push(note);
+        }
+    }
+    notes
 }
 
 /// Nodes refuse optional commands to the exporter.

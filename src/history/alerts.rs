@@ -96,7 +96,7 @@ impl AlertTracker {
             let result = results.iter().find(|result| result.check.code == check.code);
             let was_unknown = std::mem::take(&mut tracked.was_unknown);
             match result.map(|result| (result, &result.state)) {
-                Some((_, CheckState::Unknown(_))) => {
+                Some((_, CheckState::Unknown(_))) if !check.lacks_settings(view) => {
                     tracked.was_unknown = true;
                     tracked.anywhere.add_unknown(now);
                     tracked.problems.values_mut().for_each(|times| times.add_unknown(now));

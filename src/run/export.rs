@@ -9,8 +9,9 @@ use itertools::Itertools;
 use serde_json::json;
 
 use crate::cli::Export;
+use crate::commands::{CONFIG_GET_WARNING, CommandId};
 use crate::config::{self, Config, Poll, Sources, Web};
-use crate::generated::{ACL_SERVERS, acl_line};
+use crate::generated::{ACL_SERVERS, acl_line, acl_line_without_settings};
 
 /// The configuration of Prometheus, which gets the address of the exporter.
 pub const PROMETHEUS: &str = "prometheus.yml";
@@ -60,12 +61,18 @@ pub fn export(
 }
 
 fn render_acl() -> String {
-    let mut text =
-        "# Run the line for your version in redis-cli on every node, then CONFIG REWRITE or ACL SAVE.\n\
-                    # `redis-cluster-exporter access` explains each permission.\n"
-            .to_owned();
+    let mut text = format!(
+        "# Run one line for your version in redis-cli on every node, then CONFIG REWRITE or ACL SAVE.\n\
+         # `redis-cluster-exporter access` explains each permission.\n\
+         #\n\
+         # Warning: {CONFIG_GET_WARNING}.\n\
+         # The second line of each version leaves it out.\n\
+         # Then {}.\n",
+        CommandId::ConfigGet.definition().if_denied
+    );
     for (servers, since) in ACL_SERVERS {
-        text += &format!("\n# {servers}\n{}\n", acl_line(since));
+        let (with, without) = (acl_line(since), acl_line_without_settings(since));
+        text += &format!("\n# {servers}\n{with}\n# The same without access to passwords\n{without}\n");
     }
     text
 }

@@ -542,7 +542,7 @@ fn differing_safety_settings_are_reported_and_others_are_not() {
     let own = healthy().setting("r1", "replica-priority", "0").setting("m1", "save", "");
     assert!(poll_once(&own.setting("r2", "cluster-replica-no-failover", "yes")).is_clear("config_drift"));
     let mute = change_all(healthy(), |c, name| c.refuse(name, CommandId::ConfigGet, "NOPERM no permissions"));
-    assert!(poll_once(&mute).unknown("config_drift").contains("0 nodes"));
+    assert!(poll_once(&mute).unknown("config_drift").contains("settings"));
     assert!(poll_once(&mute).unknown("config_risky").contains("settings"));
 }
 

@@ -5,6 +5,7 @@ mod atomic_migrations;
 mod calculated_settings;
 mod cluster_state;
 mod commands_refused;
+mod denied_settings;
 mod everyday_operation;
 mod failover_traffic;
 mod first_steps;

@@ -134,7 +134,7 @@ fn right_that_nobody_can_grant_is_neither_advised_nor_a_gap() {
     let noperm = "NOPERM User default has no permissions to run the 'config|get' command";
     let cluster = refuse_everywhere(Cluster::healthy(3, 1), CommandId::ConfigGet, noperm);
     let own = Analyzer::new().poll(&cluster);
-    assert!(own.unknown("config_drift").contains("0 nodes") && own.0.notes.len() == 1);
+    assert!(own.unknown("config_drift").contains("settings") && own.0.notes.len() == 1);
     let managed = judge_service("memorystore").poll(&cluster);
     assert!(managed.is_clear("config_drift") && managed.0.notes.is_empty());
 }

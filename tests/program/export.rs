@@ -36,7 +36,13 @@ fn writes_all_rules_and_dashboards_with_the_given_labels() {
         }
     }
     assert!(read("prometheus.yml").contains("[\"localhost:7\"]"));
-    assert!(read("acl.txt").contains("\nACL SETUSER monitor "));
+    let acl = read("acl.txt");
+    let lines = acl.lines().filter(|line| line.starts_with("ACL SETUSER monitor "));
+    let (with, without): (Vec<_>, Vec<_>) = lines.partition(|line| line.contains("+config|get"));
+    assert!(
+        !with.is_empty() && with.len() == without.len() && acl.contains("passwords (requirepass"),
+        "{acl}"
+    );
     assert!(read("config.yaml").contains("    # Name of the cluster"));
     let migration = "migration/redis-exporter.rules.yml";
     let rules: Value = serde_saphyr::from_str(&read(migration)).unwrap();

@@ -88,9 +88,10 @@ fn commands_of_the_note_add_the_missing_optional_permissions() {
     let before = check_report(&seed);
     assert_eq!((&before["verdict"], &before["findings"]), (&json!("ok"), &json!([])), "{before:#}");
     let notes = before["notes"].as_array().expect("notes");
-    assert_eq!(notes.len(), 1, "{notes:#?}");
-    let commands = notes[0]["commands"].as_array().expect("commands");
-    assert_eq!(commands.len(), cluster.nodes().len());
+    assert_eq!(notes.len(), 2, "CONFIG GET has its own: {notes:#?}");
+    let commands: Vec<_> =
+        notes.iter().flat_map(|note| note["commands"].as_array().expect("commands")).collect();
+    assert_eq!(commands.len(), 2 * cluster.nodes().len());
     for command in commands {
         let line = command.as_str().expect("a command line").replacen("redis-cli", &cli_program(), 1);
         let output = Command::new("sh").args(["-c", &line]).output().expect("a shell");

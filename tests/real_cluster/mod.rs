@@ -7,6 +7,7 @@ mod announced_addresses;
 mod browser;
 mod compared_with_redis_cli;
 mod credential_rotation;
+mod denied_settings;
 mod harness;
 mod membership;
 mod node_failures;

@@ -7,6 +7,7 @@ use super::{Handover, MAX_HANDOVER_LAG, Reason, ShardRoles, StopAnswer, StopSimu
 use crate::checks::{Promotion, link_down_reason};
 use crate::model::cluster_view::Member;
 use crate::model::finding::{EvidenceValue, Finding, Subject, format_seconds};
+use crate::model::node_snapshot::NodeSnapshot;
 use crate::model::slots::SlotSet;
 
 /// Whether a primary serves its slots and can vote, as far as its peers and this exporter see.
@@ -45,6 +46,11 @@ impl StopSimulation<'_> {
         }
         let connected = replicas.iter().filter(|replica| self.is_connected(**replica)).count();
         answer.reasons.extend(self.writes_refused(primary, connected));
+        if !stopped_replicas.is_empty() && requires_unknown_replicas(primary) {
+            answer.unknown.push(format!(
+                "whether {primary} would accept writes: it has min-replicas-to-write, and does not report the value"
+            ));
+        }
         let mut promotions =
             stopped_replicas.iter().map(|replica| self.context.check_promotion(&members[*replica]));
         if !candidates.is_empty() || promotions.all(|promotion| matches!(promotion, Promotion::Blocked(_))) {
@@ -255,4 +261,10 @@ fn no_candidate_left(shard: &ShardRoles, primary: &Member) -> Reason {
         shard.slots
     );
     Reason { code: "no_failover_candidate", content: Finding::new(subject(&shard.slots, primary), summary) }
+}
+
+/// Whether a primary needs replicas to accept writes, and refuses CONFIG GET. INFO counts good replicas only if it needs some.
+fn requires_unknown_replicas(primary: &Member) -> bool {
+    let has_count = |snapshot: &NodeSnapshot| snapshot.text("min_slaves_good_slaves").is_some();
+    primary.setting("min-replicas-to-write").is_none() && primary.snapshot.as_deref().is_some_and(has_count)
 }

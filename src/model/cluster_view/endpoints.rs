@@ -57,7 +57,8 @@ impl ClusterView {
         found
     }
 
-    fn hostname_of<'a>(&'a self, owner: &'a Member) -> Option<&'a Arc<str>> {
+    /// The host name that an owner announces.
+    pub(crate) fn hostname_of<'a>(&'a self, owner: &'a Member) -> Option<&'a Arc<str>> {
         self.reference_row(owner.id).or(owner.own_row())?.hostname.as_ref()
     }
 }

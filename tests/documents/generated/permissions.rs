@@ -1,7 +1,8 @@
 //! Generated parts of `docs/redis-acl.md`: the ACL commands for each server version, and the table of all commands.
 
+use redis_cluster_exporter::checks::SETTINGS_USES;
 use redis_cluster_exporter::commands::{COMMANDS, Command, Frequency, Need};
-use redis_cluster_exporter::generated::{ACL_SERVERS, acl_line};
+use redis_cluster_exporter::generated::{ACL_SERVERS, acl_line, acl_line_without_settings};
 
 use super::blocks::{replace_block, table};
 
@@ -12,6 +13,19 @@ pub(crate) fn update(document: &str) -> String {
         let block = format!("```\n{}\n```", acl_line(since));
         text = replace_block(&text, &format!("### {servers}"), &block);
     }
+    for (servers, since) in ACL_SERVERS {
+        let block = format!("```\n{}\n```", acl_line_without_settings(since));
+        text = replace_block(&text, &format!("### {servers}, without CONFIG GET"), &block);
+    }
+    let costs = SETTINGS_USES.iter().map(|row| {
+        [
+            format!("[`{0}`](runbooks/{0}.md)", row.code),
+            row.still_finds.to_owned(),
+            row.unknown_when.to_owned(),
+        ]
+    });
+    let costs = table(["Check", "Still finds", "Otherwise unknown"], costs);
+    text = replace_block(&text, "## Without CONFIG GET", &costs);
     let head = ["Command", "Needed", "Sent", "Servers", "ACL rule", "Without it", "Label `probe`"];
     replace_block(&text, "## All commands", &table(head, COMMANDS.iter().map(row)))
 }
