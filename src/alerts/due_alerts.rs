@@ -120,10 +120,12 @@ impl AlertTracker {
             let result = results.iter().find(|result| result.check.code == check.code);
             let was_unknown = std::mem::take(&mut tracked.was_unknown);
             match result.map(|result| (result, &result.state)) {
-                Some((_, CheckState::Unknown(_))) => {
+                Some((_, CheckState::Unknown(_))) if !check.lacks_settings(view) => {
                     tracked.was_unknown = true;
                     tracked.anywhere.add_unknown(now);
                     tracked.problems.values_mut().for_each(|times| times.add_unknown(now));
+                    // By then the rules have ended the alert, and the next one needs its hold.
+                    tracked.due.retain(|_, due| now.duration_since(due.last_seen) <= longest_absence(check));
                     continue;
                 }
                 // A check that confirms its problem by a second poll is clear in the first one.
@@ -151,8 +153,7 @@ impl AlertTracker {
     /// Prepares stored alerts for the first poll after an absence of the exporter. That time counts towards no hold, and ends
     /// no alert. After a long absence, a problem has to last for its whole hold again.
     pub(super) fn resume(&mut self, absence: Duration) {
-        self.checks
-            .retain(|code, _| find_check(code).is_some_and(|check| absence <= check.hold.max(SHORT_ABSENCE)));
+        self.checks.retain(|code, _| find_check(code).is_some_and(|check| absence <= longest_absence(check)));
         for tracked in self.checks.values_mut() {
             tracked.anywhere.skip(absence);
             tracked.problems.values_mut().for_each(|times| times.skip(absence));
@@ -296,6 +297,11 @@ fn group_by_place<'a>(result: &'a CheckResult, carried: &CarriedFindings, view: 
 fn is_cause_due(finding: &Finding, place: &AlertPlace, alerts: &[Alert]) -> bool {
     let mut of_cause = alerts.iter().filter(|alert| alert.is_due && Some(alert.check) == finding.caused_by);
     of_cause.any(|alert| alert.place.shard == place.shard)
+}
+
+/// How long an alert and the progress of its hold are kept without any known result.
+fn longest_absence(check: &Check) -> Duration {
+    check.hold.max(SHORT_ABSENCE)
 }
 
 /// How long an alert stays due after its problem.

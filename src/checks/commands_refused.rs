@@ -36,7 +36,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
         Some(node) => Unknown(format!(
             "{node} has replied with too many error codes and counts no errors until CONFIG RESETSTAT"
         )),
-        None => state,
+        None => state.or_unknown(cluster_state::find_state_of_unknown_age(context)),
     }
 }
 

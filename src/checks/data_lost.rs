@@ -27,8 +27,15 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     let first_poll = "the first poll does not show how many keys there were before";
     let moved = context.history.moved_losses.iter().map(|loss| build_move_finding(context, loss));
     CheckState::from_findings(owners.map(|(owner, loss)| build_finding(context, owner, loss)).chain(moved))
+        .or_unknown(find_unseen_restart(context))
         .or_unknown(context.find_no_reply())
         .or_unknown(context.is_first_poll().then_some(first_poll))
+}
+
+/// Why it is unknown whether an empty primary has lost keys: only its replica could show that, and that is down.
+fn find_unseen_restart(context: &Context<'_>) -> Option<String> {
+    let primary = context.view.members.iter().find_map(|replica| context.find_emptied_primary(replica))?;
+    Some(format!("{primary} has no keys, and the exporter has not seen those of its replica, which is down"))
 }
 
 fn build_finding(context: &Context<'_>, owner: &Member, loss: &DataLoss) -> Finding {

@@ -22,6 +22,7 @@ pub(super) static CHECK: Check = check! {
 fn evaluate(context: &Context<'_>) -> CheckState {
     let failed = context.view.voting_members().filter(|owner| owner.is_failed);
     CheckState::from_findings(failed.filter_map(|owner| evaluate_primary(context, owner)))
+        .or_unknown(context.find_failure_of_unknown_age())
 }
 
 fn evaluate_primary(context: &Context<'_>, primary: &Member) -> Option<Finding> {

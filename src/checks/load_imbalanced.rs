@@ -64,6 +64,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     let high = LOADS.iter().filter_map(|load| find_high_load(context, load, &owners));
     let by_node = group_by(high, |load| load.node.member.id);
     CheckState::from_findings(by_node.values().map(|found| build_finding(context, found[0].node, found)))
+        .or_unknown(context.find_missing_rates())
 }
 
 /// One kind of load that is too high on one node.

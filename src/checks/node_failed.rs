@@ -6,6 +6,7 @@
 //! reported: it is cut off from its peers.
 
 use crate::checks::prelude::*;
+use crate::model::finding::UNSAVED;
 
 pub(super) static CHECK: Check = check! {
     code: "node_failed",
@@ -39,8 +40,18 @@ fn build_finding(context: &Context<'_>, member: &Member) -> Finding {
         (false, true) => "replaced_or_replica",
         (false, false) => "owns_slots",
     };
-    Finding::new(Subject::node(member), summary + &context.describe_bus_difference(member))
+    let mut finding = Finding::new(Subject::node(member), summary + &context.describe_bus_difference(member))
         .in_situation(situation)
+        .with_nodes(UNSAVED, []);
+    if let Some(primary) = context.find_emptied_primary(member) {
+        finding.summary +=
+            &format!(" Its primary {primary} has no keys, and may have lost them in a restart.");
+        finding = finding
+            .in_situation("primary_may_have_lost_its_keys")
+            .with_nodes("PRIMARY", [primary])
+            .guarding_last_copy();
+    }
+    finding
         .with_evidence("role", role)
         .with_evidence("slots", member.slots.clone())
         .with_evidence("failed_for", flagged_by.labels())

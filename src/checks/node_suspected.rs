@@ -27,7 +27,13 @@ fn evaluate(context: &Context<'_>) -> CheckState {
         (is_cut_off || listens_on.is_some())
             .then(|| build_finding(context, member, &without_link, listens_on))
     });
-    context.clear_only_with_majority(findings)
+    let mut tables = context.view.members.iter().filter_map(Member::cluster_nodes);
+    let lacks_link = |id: &NodeId| context.view.member(*id).is_some_and(Member::is_up);
+    let is_unconfirmed =
+        context.is_first_poll() && tables.any(|reply| reply.disconnected_peers.iter().any(lacks_link));
+    context.clear_only_with_majority(findings).or_unknown(
+        is_unconfirmed.then_some("the first poll does not show whether a lost bus link comes back"),
+    )
 }
 
 /// `without_link` are the peers without a link to the node, `listens_on` is its bus port if it announces another one.

@@ -14,7 +14,7 @@ mod remedy;
 mod unassigned;
 
 use crate::checks::prelude::*;
-use crate::model::errors::QueryError;
+use crate::model::errors::{ErrorCause, QueryError};
 use crate::model::impact::{Effect, format_percent};
 use crate::model::slots::SLOT_COUNT;
 
@@ -52,7 +52,18 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     }
     let uncovered = context.confirmed_uncovered_slots().into_iter();
     let findings = uncovered.flat_map(|(reason, slots)| build_findings(context, reason, slots));
-    CheckState::from_findings(findings)
+    CheckState::from_findings(findings).or_unknown(find_unconfirmed_silence(context))
+}
+
+/// Why the first poll cannot tell: an owner counts as unresponsive only when it has not replied to two.
+fn find_unconfirmed_silence(context: &Context<'_>) -> Option<String> {
+    let waits = |owner: &&Member| {
+        is_busy(owner)
+            || owner.error_cause().is_some_and(ErrorCause::is_missing_reply)
+            || (!context.view.facts.has_gossip && owner.query_error().is_some() && owner.info().is_none())
+    };
+    let owner = context.view.owners().find(waits).filter(|_| context.is_first_poll())?;
+    Some(format!("{owner} has not replied to the first poll"))
 }
 
 /// One finding for each owner of these slots, and one for the slots without an owner.

@@ -1,10 +1,12 @@
 //! Follows the steps of findings on real clusters, with their commands exactly as printed. No command may fail. Afterwards clients
 //! must read and write all keys, replicas must follow, temporary settings must be taken back, and no P1 or P2 may be open.
 //!
-//! Every situation whose steps change something has a scene. `CAMPAIGN=full` plays all, `CAMPAIGN_ONLY=WORD,WORD` some.
+//! Every situation whose steps change something has a scene. One in which a node is down is played again with the steps of `check`.
+//! `CAMPAIGN=full` plays all, `CAMPAIGN_ONLY=WORD,WORD` some.
 
 mod client_view;
 mod faults;
+mod fresh_check;
 mod lost_keys;
 mod membership;
 mod memory;
@@ -24,6 +26,7 @@ use super::planned_operations::is_full_run;
 use crate::common::real_servers::{available, server};
 use crate::common::recommended_commands::CHANGING;
 use crate::results_page::Table;
+use fresh_check::{HAD_NODE_DOWN, IS_FRESH};
 
 /// Number of scenes that are played at the same time. They mostly wait.
 const MAX_SCENES: usize = 8;
@@ -78,12 +81,19 @@ fn steps_of_findings_make_the_cluster_well_again() {
             scope.spawn(|| {
                 loop {
                     let Some(Scene(name, play)) = waiting.lock().unwrap().next() else { return };
-                    match catch_unwind(|| play(name)) {
-                        Ok(Ok(cells)) => rows.lock().unwrap().push(format!("| `{name}` | {cells} |\n")),
-                        Ok(Err(need)) => {
-                            rows.lock().unwrap().push(format!("| `{name}` | needs {need} | | | |\n"));
+                    for is_fresh in [false, true] {
+                        IS_FRESH.set(is_fresh);
+                        let title = format!("`{name}`{}", if is_fresh { ", by `check`" } else { "" });
+                        match catch_unwind(|| play(name)) {
+                            Ok(Ok(cells)) => rows.lock().unwrap().push(format!("| {title} | {cells} |\n")),
+                            Ok(Err(need)) => {
+                                rows.lock().unwrap().push(format!("| {title} | needs {need} | | | |\n"))
+                            }
+                            Err(_) => failed.lock().unwrap().push(title),
                         }
-                        Err(_) => failed.lock().unwrap().push(name),
+                        if !HAD_NODE_DOWN.take() {
+                            break;
+                        }
                     }
                 }
             });

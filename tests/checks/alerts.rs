@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use crate::common::scenario::{Analyzer, commands};
+use crate::common::scenario::{Analyzer, CheckedPoll, commands};
 use crate::common::simulated_cluster::{Cluster, Link};
 use redis_cluster_exporter::checks::CheckSettings;
 use redis_cluster_exporter::model::alert::Alert;
@@ -15,12 +15,21 @@ fn is_due(code: &str, polls: &[(u64, &Cluster)]) -> Vec<Option<bool>> {
     let mut analyzer = Analyzer::new();
     let mut due = Vec::new();
     for (seconds, cluster) in polls {
-        let result = analyzer.poll(&(*cluster).clone().later(Duration::from_secs(*seconds))).0;
+        let result =
+            poll_as_planned(&mut analyzer, (*cluster).clone().later(Duration::from_secs(*seconds))).0;
         let alerts: Vec<bool> =
             result.alerts.iter().filter(|alert| alert.check == code).map(|alert| alert.is_due).collect();
         due.push(if alerts.is_empty() { None } else { Some(alerts.contains(&true)) });
     }
     due
+}
+
+/// Polls with the interval that ends at the time of the cluster, so that the exporter has not paused.
+fn poll_as_planned(analyzer: &mut Analyzer, cluster: Cluster) -> CheckedPoll {
+    if let Some(last) = &analyzer.history.last_view {
+        analyzer.setup.interval = cluster.time().duration_since(last.polled_at);
+    }
+    analyzer.poll(&cluster)
 }
 
 fn healthy() -> Cluster {
@@ -60,7 +69,7 @@ fn with_failed(node: &str) -> Cluster {
 
 /// Polls at this second, and returns the alerts of a check.
 fn poll(analyzer: &mut Analyzer, second: u64, cluster: Cluster, code: &str) -> Vec<Alert> {
-    let mut alerts = analyzer.poll(&cluster.later(Duration::from_secs(second))).0.alerts;
+    let mut alerts = poll_as_planned(analyzer, cluster.later(Duration::from_secs(second))).0.alerts;
     alerts.retain(|alert| alert.check == code);
     alerts
 }
@@ -142,7 +151,20 @@ fn rolling_restart_is_due_only_for_the_node_that_stays_away_whatever_the_priorit
 fn unknown_results_neither_start_nor_end_an_alert() {
     let (healthy, failed, unknown) = (healthy(), with_failed_primary(), healthy().hide("m2").hide("m3"));
     let due = |polls: &[(u64, &Cluster)]| is_due("slots_uncovered", polls);
-    assert_eq!(due(&[(0, &failed), (40, &unknown), (45, &failed)]), [None, None, Some(true)]);
+    assert_eq!(
+        due(&[(0, &failed), (15, &failed), (40, &unknown), (45, &failed)]),
+        [None, None, None, Some(true)]
+    );
+    assert_eq!(
+        due(&[(0, &failed), (40, &unknown), (45, &failed)]),
+        [None; 3],
+        "only two moments were observed"
+    );
+    assert_eq!(
+        due(&[(0, &failed), (30, &failed), (700, &unknown), (705, &failed)])[3],
+        None,
+        "the alert has ended"
+    );
     assert_eq!(due(&[(0, &failed), (400, &unknown), (405, &failed)]), [None, None, None]);
     for (last, expected) in [(&failed, [Some(true), Some(true)]), (&healthy, [None, Some(false)])] {
         let polls = [(0, &failed), (30, &failed), (400, &unknown), (405, last), (410, last)];
@@ -170,13 +192,13 @@ fn alert_ends_when_its_priority_changes_or_its_check_is_disabled() {
 fn texts_of_cause_and_consequence_have_the_commands_of_the_page() {
     let mut analyzer = Analyzer::new();
     analyzer.poll(&with_failed_primary());
-    let checked = analyzer.poll(&with_failed_primary().later(Duration::from_secs(60)));
+    let checked = poll_as_planned(&mut analyzer, with_failed_primary().later(Duration::from_secs(60)));
     let mut expected = commands(&checked, "slots_uncovered");
     expected.retain(|line| line.starts_with("redis-cli"));
     assert!(!expected.is_empty());
     for code in ["slots_uncovered", "node_failed"] {
         let alert = checked.0.alerts.iter().find(|alert| alert.check == code).unwrap();
-        let text = alert.text.as_deref().unwrap();
+        let text = format!("{}{}", alert.text.as_deref().unwrap(), alert.more_steps);
         assert!(text.starts_with(&checked.finding(code).summary), "{text}");
         assert_eq!(
             text.split('`').filter(|part| part.starts_with("redis-cli")).collect::<Vec<_>>(),

@@ -432,8 +432,10 @@ fn failed_save_does_not_matter_without_persistence() {
         let cluster = healthy().info("m1", "rdb_last_bgsave_status", "err").info("m1", "aof_enabled", aof);
         analyze(&cluster.setting("m1", "save", save))
     };
-    assert!(failed("", "0").is_clear("persistence_failing"), "nothing is meant to be saved");
-    assert!(failed("", "1").is_clear("persistence_failing"), "the AOF is fine");
+    // Nothing is meant to be saved, or the AOF is fine. The save may have been a backup of today.
+    for aof in ["0", "1"] {
+        assert!(failed("", aof).unknown("persistence_failing").ends_with("has not seen when"));
+    }
     assert_eq!(failed("3600 1", "0").findings("persistence_failing").len(), 1);
     let backup =
         |status: &str| healthy().setting("m1", "save", "").info("m1", "rdb_last_bgsave_status", status);

@@ -175,3 +175,14 @@ fn only_clients_with_recent_commands_for_keys_and_without_readonly_count() {
     let text = parse_redirected_clients(many.collect::<String>().as_bytes()).to_string();
     assert!(text.ends_with("and 92 more") && text.len() < 500, "{text}");
 }
+
+#[test]
+fn commands_without_keys_that_the_old_primary_still_runs_are_not_missing() {
+    // It also runs the 400 writes of the new primary.
+    let mut traffic = Traffic::after(180, &USUAL).promote("r1");
+    traffic.run(300, &[("r1", COMMANDS, 401), ("m1", COMMANDS, 1000), OTHERS]);
+    assert!(!traffic.has_fired);
+    let mut traffic = Traffic::after(180, &USUAL).promote("r1");
+    traffic.run(300, &[("r1", COMMANDS, 401), ("m1", COMMANDS, 400), OTHERS]);
+    assert!(traffic.has_fired);
+}

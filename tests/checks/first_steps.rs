@@ -67,8 +67,9 @@ fn replica_with_the_keys_is_promoted_before_a_failed_owner_is_started() {
     let promote = "-h 10.0.0.4 -p 6379 CLUSTER FAILOVER FORCE";
     let before = with_keys(with_keys(healthy(), "m1", 1000), "r1", 1000);
     let checked = analyze(&fail_primary(before.clone()));
-    assert_situation(&checked, "slots_uncovered", "replica_has_the_keys", &[promote, ""]);
-    assert!(steps(&checked, "slots_uncovered")[1].starts_with("Start `10.0.0.1:6379` when"));
+    assert_situation(&checked, "slots_uncovered", "replica_has_the_keys", &[promote, "", ""]);
+    assert!(steps(&checked, "slots_uncovered")[1].starts_with("Copy the data directory of `10.0.0.1:6379`"));
+    assert!(steps(&checked, "slots_uncovered")[2].starts_with("Start `10.0.0.1:6379` when"));
 
     let emptied = analyze(&fail_primary(with_keys(before.clone(), "r1", 0)));
     assert_eq!(emptied.finding("slots_uncovered").situation, "owner_has_the_keys");

@@ -167,3 +167,13 @@ fn backtest_warns_of_most_limits_and_is_rarely_wrong() {
     assert!(sum(|it| it.right.iter().sum()) > sum(|it| it.wrong.iter().sum()) * 4, "{table}");
     assert!(!is_full || include_str!("../../docs/forecasts.md").contains(&table), "{table}");
 }
+
+#[test]
+fn only_the_check_of_the_same_resource_explains_a_forecast() {
+    let crowded = watch(30, |cluster, at| leak(cluster, at).info("m1", "connected_clients", "9500"));
+    assert!(crowded.firing().contains(&"clients_near_limit"));
+    crowded.assert_steps(HOURS, &["Stop the application that fills"]);
+    crowded.assert_steps(DAYS, &["See full_within_hours"]);
+    let nearly_full = watch(45, leak);
+    nearly_full.assert_steps(HOURS, &["See memory_exhaustion"]);
+}

@@ -143,7 +143,7 @@ fn slot_that_waits_for_a_failed_node_is_reported_after_its_failover() {
     assert!(
         commands[2].contains(&format!("10.0.0.4 -p 6379 CLUSTER SETSLOT $slot MIGRATING {}", after.id("m2")))
     );
-    assert!(steps(&checked, "migration_stalled")[1].text.starts_with("Start `10.0.0.1:6379`"));
+    assert!(steps(&checked, "migration_stalled")[2].text.starts_with("Start `10.0.0.1:6379`"));
 }
 
 #[test]
@@ -164,7 +164,7 @@ fn slot_open_on_one_end_is_reported_as_stalled() {
     let open = healthy().open_slot(300, "m1", "m2").migrating("r1", 300, "m2");
     assert_eq!(
         poll_once(&open).unknown("migration_stalled"),
-        "how long slots have been open is not known on the first poll"
+        "slots were open in the first poll, and it is not known for how long"
     );
     assert!(poll_twice(&open, &open).is_clear("migration_stalled"));
 }
@@ -433,7 +433,7 @@ fn keys_in_foreign_slots_are_reported_after_a_second_count() {
     let finding = alone.finding("orphaned_keys");
     assert_eq!((evidence(finding, "keys"), evidence(finding, "found_in")), ("40".into(), "6000".into()));
     assert_eq!(finding.situation, "another_node_owns_the_slots");
-    assert!(commands(&alone, "orphaned_keys")[1].contains("MIGRATE 10.0.0.2 6379 & 0"));
+    assert!(commands(&alone, "orphaned_keys")[1].contains("0 5000\\n' 10.0.0.2 6379 \"$key\""));
     assert_eq!(poll_once(&cluster).unknown("orphaned_keys"), "no node's keys have been counted yet");
 
     let mut watch = PollSequence::default();
@@ -542,7 +542,7 @@ fn differing_safety_settings_are_reported_and_others_are_not() {
     let own = healthy().setting("r1", "replica-priority", "0").setting("m1", "save", "");
     assert!(poll_once(&own.setting("r2", "cluster-replica-no-failover", "yes")).is_clear("config_drift"));
     let mute = change_all(healthy(), |c, name| c.refuse(name, CommandId::ConfigGet, "NOPERM no permissions"));
-    assert!(poll_once(&mute).unknown("config_drift").contains("0 nodes"));
+    assert!(poll_once(&mute).unknown("config_drift").contains("settings"));
     assert!(poll_once(&mute).unknown("config_risky").contains("settings"));
 }
 

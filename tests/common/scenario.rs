@@ -14,6 +14,7 @@ use redis_cluster_exporter::history::History;
 use redis_cluster_exporter::model::cluster_nodes::NodeId;
 use redis_cluster_exporter::model::cluster_view::SeedAddress;
 use redis_cluster_exporter::model::finding::{CheckState, EvidenceValue, Finding};
+use redis_cluster_exporter::model::time::MonotonicTime;
 use redis_cluster_exporter::poll_result::{self, AnalysisSettings, PollResult};
 
 use super::recommended_commands::{CHANGING, HARMLESS};
@@ -73,9 +74,9 @@ impl Analyzer {
         CheckedPoll(result)
     }
 
-    /// Continues as an exporter that starts with the state file of this one, when the cluster is as given.
-    pub(crate) fn restart(&mut self, cluster: &Cluster) {
-        self.history = replay::restart(&self.history, cluster.time());
+    /// Continues as an exporter that starts at this time with the state file of this one.
+    pub(crate) fn restart(&mut self, now: MonotonicTime) {
+        self.history = replay::restart(&self.history, now);
         self.replay = Default::default();
     }
 
@@ -146,6 +147,33 @@ impl CheckedPoll {
 
     pub(crate) fn is_clear(&self, code: &str) -> bool {
         *self.check_state(code) == CheckState::Clear
+    }
+
+    /// Whether an alert of a check is due; `None` if nothing is decided.
+    pub(crate) fn is_due(&self, code: &str) -> Option<bool> {
+        self.0.alerts.iter().filter(|alert| alert.check == code).map(|alert| alert.is_due).max()
+    }
+
+    /// The texts of the steps that pages show for the one finding of a check.
+    pub(crate) fn shown_steps(&self, code: &str) -> Vec<String> {
+        let causes = advice::Causes::new(&self.0.check_results, &self.0.view);
+        let result =
+            self.0.check_results.iter().find(|result| result.check.code == code).expect("the check exists");
+        match causes.find_replacement(result, self.finding(code)) {
+            Some(cause) => vec![format!("See {}", cause.check.code)],
+            None => causes
+                .find_safe_steps(result, self.finding(code))
+                .into_iter()
+                .map(|it| it.step.text)
+                .collect(),
+        }
+    }
+
+    /// Fails unless the steps that are shown for a check begin with these words, in this order.
+    pub(crate) fn assert_steps(&self, code: &str, beginnings: &[&str]) {
+        let steps = self.shown_steps(code);
+        let are_expected = steps.iter().zip(beginnings).all(|(step, words)| step.starts_with(words));
+        assert!(are_expected && steps.len() == beginnings.len(), "{code}: {steps:#?}");
     }
 
     pub(crate) fn findings(&self, code: &str) -> &[Finding] {

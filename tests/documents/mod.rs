@@ -10,4 +10,5 @@ mod mixin;
 mod module_dependencies;
 mod redis_exporter_migration;
 mod runbooks;
+mod shell_commands;
 mod supply_chain;

@@ -18,6 +18,17 @@ impl Context<'_> {
         }
     }
 
+    /// Why it is not known yet whether a failover takes too long: an owner had failed before the first poll. A peer that was
+    /// restarted, or has heard of a later pong, reports a shorter time.
+    pub(in crate::checks) fn find_failure_of_unknown_age(&self) -> Option<String> {
+        let observed = self.observed_seconds();
+        let is_older =
+            |owner: &&Member| matches!(self.first_failure(owner.id), Seen { age, .. } if age >= observed);
+        let owner = self.view.owners().find(is_older).filter(|_| observed <= self.failover_timeout())?;
+        self.replicas_of(owner).next()?;
+        Some(format!("{owner} had failed before the first poll, and a failover may be under way"))
+    }
+
     /// Whether a failover may be under way: the owner of uncovered slots failed less than the timeout ago.
     pub(in crate::checks) fn is_failover_under_way(&self) -> bool {
         let uncovered = &self.view.coverage.owner_failed;

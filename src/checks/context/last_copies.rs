@@ -5,8 +5,8 @@ use crate::model::finding::{Placeholder, UNSAVED};
 use crate::model::key_loss::is_loss;
 use crate::model::persistence::Persistence;
 
-/// Seconds by which a replica must have failed before its primary, for the snapshots of the primary to count as the better copy.
-const MIN_SECONDS_BEHIND: f64 = 60.0;
+/// Seconds by which one event must precede another, for their order to be certain.
+const CERTAIN_SECONDS: f64 = 60.0;
 
 impl<'a> Context<'a> {
     /// What a node that is down saved to disk when it failed; `None` if that was not seen.
@@ -32,7 +32,7 @@ impl<'a> Context<'a> {
         for replica in self.replicas_of(primary).filter(|replica| !replica.is_up() || replica.is_loading()) {
             let since =
                 self.seconds_since_last_reply(replica.id).zip(self.seconds_since_last_reply(primary.id));
-            let is_behind = since.is_some_and(|(replica, primary)| replica - primary > MIN_SECONDS_BEHIND);
+            let is_behind = since.is_some_and(|(replica, primary)| replica - primary > CERTAIN_SECONDS);
             let is_older = is_behind && persistence == Some(Persistence::Snapshots);
             if !is_older && (replica.is_loading() || !self.was_empty_at_failure(replica)) {
                 silent.push(replica);
@@ -75,8 +75,16 @@ impl<'a> Context<'a> {
         }
         // A primary that was there before its replica failed has not changed its keys by a restart.
         let uptime = primary.and_then(Member::snapshot_with_info).and_then(NodeSnapshot::uptime_seconds);
-        uptime
-            .zip(self.seconds_since_last_reply(node.id))
-            .is_none_or(|(uptime, silent)| uptime as f64 <= silent)
+        let silent = self.seconds_since_last_reply(node.id).map(|silent| silent + CERTAIN_SECONDS);
+        uptime.zip(silent).is_none_or(|(uptime, silent)| uptime as f64 <= silent)
+    }
+
+    /// The primary of a replica that is down, if that primary is empty and may have lost its keys before the first poll.
+    pub(in crate::checks) fn find_emptied_primary(&self, replica: &Member) -> Option<&'a Member> {
+        let primary = self
+            .view
+            .primary_of(replica)
+            .filter(|primary| primary.owns_slots() && primary.keys() == Some(0))?;
+        (replica.keys().is_none() && self.may_have_last_copy(replica)).then_some(primary)
     }
 }

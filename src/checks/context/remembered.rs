@@ -1,7 +1,7 @@
 //! The questions that checks ask about earlier polls. Each answer is [`Remembered`]: it has an age, or was never seen.
 
 use crate::checks::prelude::*;
-use crate::model::history_summary::OwnerRate;
+use crate::model::history_summary::{Counter, OwnerRate};
 use crate::model::key_loss::KeyLoss;
 use crate::model::persistence::Persistence;
 use crate::model::time::MonotonicTime;
@@ -19,6 +19,12 @@ impl<'a> Context<'a> {
     /// Whether something that was first seen at this time may have begun long before: no earlier poll lacked it.
     pub(in crate::checks) fn may_be_older(&self, first_seen: MonotonicTime) -> bool {
         self.history.times.observed_since.is_none_or(|since| first_seen <= since)
+    }
+
+    /// Why a check that compares rates cannot be clear yet; `None` once the polls have measured the commands of any node.
+    pub(in crate::checks) fn find_missing_rates(&self) -> Option<&'static str> {
+        let mut rates = self.history.counter_rates.iter().map(|rates| rates.get(Counter::ExporterCommands));
+        rates.all(|rate| rate.is_none()).then_some("rates are measured over several polls")
     }
 
     /// The number of keys of a node at its last reply.

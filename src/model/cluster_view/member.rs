@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::model::address::{Address, Target};
 use crate::model::cluster_nodes::{ClusterNodes, NodeId, NodeRow, Role};
-use crate::model::errors::QueryError;
+use crate::model::errors::{ErrorCause, QueryError};
 use crate::model::info::Info;
 use crate::model::node_snapshot::{ClusterInfo, NodeSnapshot, PrimaryLink, Replication};
 use crate::model::slots::SlotSet;
@@ -34,6 +34,10 @@ pub struct Member {
     /// Why the exporter cannot connect to its announced address, although it replies at another one.
     #[serde(skip)]
     pub announced_address_error: Option<QueryError>,
+    /// The cause of that error.
+    #[doc(hidden)]
+    #[serde(skip)]
+    pub announced_address_cause: Option<ErrorCause>,
     /// The replies of another server with the same id, which runs with a copy of this node's `nodes.conf`.
     #[serde(skip)]
     pub duplicate: Option<Arc<NodeSnapshot>>,
@@ -66,6 +70,11 @@ impl Member {
     /// Why the query failed; `None` if it succeeded or the node was not queried.
     pub fn query_error(&self) -> Option<&QueryError> {
         self.snapshot.as_ref()?.query_result.as_ref().err()
+    }
+
+    /// The cause of [`Self::query_error`].
+    pub(crate) fn error_cause(&self) -> Option<ErrorCause> {
+        self.snapshot.as_ref()?.error_cause
     }
 
     /// Where it replied, else where the exporter connects. Some nodes do not reply at the address that they announce.

@@ -110,6 +110,18 @@ impl Stage {
         backup
     }
 
+    /// Copies the keys of a backup to a node, with the command in the runbook of `data_lost`.
+    pub(super) fn restore_keys(&mut self, backup: &str, node: &str) {
+        let runbook = include_str!("../../../docs/runbooks/data_lost.md");
+        let line = runbook
+            .lines()
+            .find(|line| line.contains("MIGRATE") && line.contains(" HOST PORT "))
+            .expect("the command");
+        let line = line.trim_start_matches([' ', '$']).split("  # ").next().expect("a command");
+        let line = line.replace("BACKUP_HOST -p BACKUP_PORT", &backup.replace(':', " -p "));
+        self.run(&line.replace("HOST PORT", &node.replace(':', " ")));
+    }
+
     /// Starts an empty server: `NEW` in the steps.
     pub(super) fn start_new_server(&mut self) -> String {
         let new = self.cluster.add();

@@ -1,9 +1,10 @@
 //! Scenes in which keys exist in one place only.
 
-use super::Scene;
 use super::faults::{in_memory, without_failover};
+use super::fresh_check::IS_FRESH;
 use super::stage::Stage;
 use super::stage::watch;
+use super::{Outcome, Scene};
 use crate::campaign_scenes::bus::BusRelays;
 use crate::campaign_scenes::load::write_bytes;
 use crate::common::real_servers::Cluster;
@@ -17,20 +18,14 @@ pub(super) static SCENES: &[Scene] = &[
         stage.finish()
     }),
     Scene("data_lost silent_replica_may_have_the_keys", |name| {
-        let mut stage = Stage::new(
-            name,
-            without_failover().conf("repl-diskless-sync-delay 5").conf("repl-diskless-sync-max-replicas 1"),
-        );
-        add_keys(&stage);
-        stage.change(&stage.replica, "SAVE");
-        stage.cluster.kill(&stage.replica);
-        stage.restart(&stage.primary);
-        stage.follow_until("Copy");
-        stage.cluster.start(&stage.replica);
-        stage.await_reply(&stage.primary, "INFO replication", "wait_bgsave");
-        stage.exporter.fresh();
-        stage.exporter.fresh();
-        stage.finish()
+        let mut stage = empty_primary_of_stopped_replica(name);
+        stage.check_without_history = Some("node_failed");
+        restore_from_stopped_replica(stage)
+    }),
+    Scene("node_failed primary_may_have_lost_its_keys", |name| {
+        let mut stage = empty_primary_of_stopped_replica(name);
+        stage.exporter = watch(stage.cluster.nodes(), "", "");
+        restore_from_stopped_replica(stage)
     }),
     Scene("data_lost only_files_have_the_keys", |name| {
         let mut stage = Stage::new(name, without_failover().conf("save 3600 1"));
@@ -57,11 +52,18 @@ pub(super) static SCENES: &[Scene] = &[
         stage.exporter.fresh();
         stage.change(&heir, "CLUSTER DELSLOTSRANGE 0 5460");
         stage.change(&heir, "CLUSTER ADDSLOTSRANGE 0 5460");
-        stage.follow_until("Do not start");
-        let _backup = stage.start_backup(&stage.node(0));
-
-        stage.continue_with("node_failed replaced_or_replica");
+        stage.check_without_history = Some("node_failed");
+        stage.follow_until(if IS_FRESH.get() { "Copy" } else { "Do not start" });
+        let backup = stage.start_backup(&stage.node(0));
+        if !IS_FRESH.get() {
+            stage.continue_with("node_failed replaced_or_replica");
+        }
+        stage.follow_until("Start");
         stage.cluster.start(&stage.primary);
+        if IS_FRESH.get() {
+            stage.follow_until("Restore");
+            stage.restore_keys(&backup.address, &heir);
+        }
         // It is the first replica of a cluster without any.
         stage.remaining_checks = &["replicas_missing"];
         stage.finish()
@@ -97,6 +99,26 @@ pub(super) static SCENES: &[Scene] = &[
         stage.finish()
     }),
 ];
+
+/// The replica has saved the keys and has stopped. Then its primary was restarted without them.
+fn empty_primary_of_stopped_replica(name: &'static str) -> Stage {
+    let shape = in_memory().conf("repl-diskless-sync-delay 5").conf("repl-diskless-sync-max-replicas 1");
+    let stage = Stage::new(name, shape);
+    add_keys(&stage);
+    stage.change(&stage.replica, "SAVE");
+    stage.cluster.kill(&stage.replica);
+    stage.restart(&stage.primary);
+    stage
+}
+
+fn restore_from_stopped_replica(mut stage: Stage) -> Outcome {
+    stage.follow_until("Copy");
+    stage.cluster.start(&stage.replica);
+    stage.await_reply(&stage.primary, "INFO replication", "wait_bgsave");
+    stage.exporter.fresh();
+    stage.exporter.fresh();
+    stage.finish()
+}
 
 /// Writes so many keys to slot 0 that their loss is reported.
 fn add_keys(stage: &Stage) {

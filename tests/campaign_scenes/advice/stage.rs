@@ -10,6 +10,7 @@ use serde_json::Value as Json;
 
 use super::Outcome;
 use super::client_view::{ClientView, KEYS, write_keys};
+use super::fresh_check::{self, HAD_NODE_DOWN, IS_FRESH};
 use crate::common::exporter::{CLUSTER, Exporter};
 use crate::common::real_servers::{Cluster, HANGS, Shape, cli_program};
 
@@ -52,6 +53,9 @@ pub(super) struct Stage {
     /// Checks that may still fire in the end.
     pub(super) remaining_checks: &'static [&'static str],
     pub(super) exporter: Exporter,
+    /// The check under which `check` reports the first finding, if only the history shows that of the scene.
+    pub(super) check_without_history: Option<&'static str>,
+    config: String,
     name: &'static str,
     settings: Vec<String>,
     /// What only a person can fill in, each with its values.
@@ -65,12 +69,15 @@ pub(super) struct Stage {
 
 /// Starts an exporter, and waits until it knows the cluster.
 pub(super) fn watch(seeds: &[String], cluster_keys: &str, poll_keys: &str) -> Exporter {
-    let cluster = format!("{{name: {CLUSTER}, seeds: {seeds:?}, {cluster_keys}}}");
-    let exporter =
-        Exporter::with_file(&format!("poll: {{slow_interval: 2s, {poll_keys}}}\nclusters: [{cluster}]"));
+    let exporter = Exporter::with_file(&write_config(seeds, cluster_keys, poll_keys));
     exporter.fresh();
     exporter.fresh();
     exporter
+}
+
+fn write_config(seeds: &[String], cluster_keys: &str, poll_keys: &str) -> String {
+    let cluster = format!("{{name: {CLUSTER}, seeds: {seeds:?}, {cluster_keys}}}");
+    format!("poll: {{slow_interval: 2s, {poll_keys}}}\nclusters: [{cluster}]")
 }
 
 fn read_settings(cluster: &Cluster) -> Vec<String> {
@@ -93,6 +100,8 @@ impl Stage {
             expected_errors: &[],
             remaining_checks: &[],
             exporter: watch(cluster.nodes(), config, ""),
+            check_without_history: None,
+            config: write_config(cluster.nodes(), config, "interval: 2s, timeout: 1s"),
             name,
             settings: read_settings(&cluster),
             words: Vec::new(),
@@ -225,9 +234,26 @@ impl Stage {
             polls == 3
         });
         found.dedup_by_key(|(cluster, _)| *cluster);
+        if self.cluster.nodes().iter().any(|node| fresh_check::is_down(node)) {
+            HAD_NODE_DOWN.set(true);
+            if IS_FRESH.get() {
+                found = vec![(0, self.read_fresh_finding(name))];
+            }
+        }
         for (_, finding) in found {
             self.steps.extend(finding["steps"].as_array().expect("steps").iter().cloned());
         }
+    }
+
+    /// Waits until `check` has steps for the check of a finding. Its situation may be another one.
+    fn read_fresh_finding(&mut self, name: &str) -> Json {
+        let code = self.check_without_history.take().or(name.split(' ').next()).expect("a code");
+        let mut finding = None;
+        self.wait_for(&format!("steps for {code} from check"), || {
+            finding = fresh_check::find(&self.config, code);
+            finding.is_some()
+        });
+        finding.expect("waited for")
     }
 
     fn follow(&mut self, step: &Json) {

@@ -174,10 +174,59 @@ pub(super) static SCENES: &[Scene] = &[
         let mut stage = Stage::new(name, in_memory());
         stage.cluster.kill(&stage.primary);
         stage.cluster.kill(&stage.node(1));
-        stage.expected_errors = &["to a replica"];
         stage.follow_until("Start");
         stage.start_as_replica();
         stage.cluster.start(&stage.node(1));
+        stage.finish()
+    }),
+    Scene("slots_uncovered silent_replica_may_have_the_keys", |name| {
+        let mut stage = Stage::new(name, in_memory());
+        stage.change(&stage.replica, "SAVE");
+        stage.cluster.kill(&stage.replica);
+        stage.cluster.kill(&stage.primary);
+        stage.await_reply(&stage.node(1), "CLUSTER INFO", "cluster_state:fail");
+        stage.follow_until("Start");
+        stage.cluster.start(&stage.replica);
+        stage.follow_until("Start");
+        stage.start_as_replica();
+        stage.finish()
+    }),
+    Scene("slots_uncovered replica_has_an_outdated_epoch", |name| {
+        let mut stage = Stage::new(name, in_memory().conf("cluster-replica-validity-factor 0"));
+        stage.change(&stage.replica, "SAVE");
+        stage.cluster.kill(&stage.replica);
+        let bumped = stage.send(&stage.primary, "CLUSTER BUMPEPOCH");
+        let epoch = bumped.strip_prefix("BUMPED ").expect("a new epoch");
+        for voter in [stage.node(1), stage.node(2)] {
+            stage.await_reply(&voter, "CLUSTER NODES", &format!(" {epoch} connected 0-5460"));
+        }
+        stage.cluster.kill(&stage.primary);
+        stage.await_reply(&stage.node(1), "CLUSTER INFO", "cluster_state:fail");
+        stage.cluster.start(&stage.replica);
+        stage.await_reply(&stage.replica, "CLUSTER INFO", "cluster_slots_fail:5461");
+        // Newer servers tell the replica the epoch when they deny their votes.
+        std::thread::sleep(std::time::Duration::from_secs(15));
+        if stage.send(&stage.replica, "ROLE").starts_with("master") {
+            return Err("a server that does not correct the epoch");
+        }
+        stage.follow_until("Start");
+        stage.start_as_replica();
+        stage.finish()
+    }),
+    Scene("slots_uncovered slots_were_left_behind", |name| {
+        let mut stage = Stage::new(name, in_memory());
+        let dead = stage.id(&stage.primary);
+        stage.cluster.kill(&stage.primary);
+        stage.await_reply(&stage.replica, "ROLE", "master");
+        stage.await_reply(&stage.node(1), "CLUSTER INFO", "cluster_slots_ok:16384");
+        stage.exporter.fresh();
+        // That stands in for a race. The slot has no keys.
+        for node in [stage.replica.clone(), stage.node(1), stage.node(2)] {
+            stage.change(&node, &format!("CLUSTER SETSLOT 1 NODE {dead}"));
+        }
+        stage.follow_until("Start");
+        stage.await_reply(&stage.node(1), "CLUSTER INFO", "cluster_slots_ok:16384");
+        stage.cluster.start(&stage.primary);
         stage.finish()
     }),
 ];

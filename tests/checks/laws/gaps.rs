@@ -10,7 +10,7 @@ use crate::common::simulated_cluster::{Cluster, Link};
 
 const FAULTS: [fn(Cluster, &str) -> Cluster; 6] = [
     Cluster::kill,
-    Cluster::hang,
+    |cluster, name| cluster.hang(name).seen_from("r1", name, FailureFlag::Pfail),
     Cluster::loading,
     pause,
     |cluster, name| cluster.cluster_info(name, "cluster_state", "fail"),

@@ -148,8 +148,15 @@ proptest! {
         prop_assert!(checked.firing().contains(&"data_lost"));
         prop_assert_eq!(evidence(checked.finding("data_lost"), "keys_before"), keys[index].to_string());
         prop_assert_eq!(evidence(checked.finding("data_lost"), "slots"), SLOTS[index].to_string());
-        dataset.keys = keys;
-        prop_assert!(dataset.poll().is_clear("data_lost"));
+        // Neither do the keys of other slots restore it, nor does the next owner of the empty slot.
+        dataset.apply(Change::Write, index ^ 1);
+        dataset.apply(Change::Write, (index + 2) % 6);
+        dataset.apply(Change::Write, (index + 4) % 6);
+        prop_assert!(!dataset.settle().is_clear("data_lost"));
+        dataset.apply(Change::Move, index);
+        prop_assert!(!dataset.settle().is_clear("data_lost"));
+        dataset.keys[index] = keys[index];
+        prop_assert!(dataset.settle().is_clear("data_lost"));
     }
 
     #[test]
@@ -193,4 +200,17 @@ fn node_that_was_filled_during_a_count_is_counted_again() {
     replies[0].full_key_count = Ok(dataset.count("m1"));
     let checked = dataset.timeline.analyzer.replies(&replies);
     assert!(checked.0.history.nodes_to_count.contains(&cluster.id("m1")));
+}
+
+#[test]
+fn slot_that_arrives_with_its_keys_does_not_restore_those_of_a_restart() {
+    let mut dataset = Dataset::new([1000, 0, 5000, 0, 0, 0]);
+    dataset.apply(Change::Restart, 0);
+    dataset.keys[0] = 0;
+    assert!(!dataset.settle().is_clear("data_lost"));
+    dataset.apply(Change::Move, 2);
+    assert_eq!(dataset.owner(SLOTS[2]), "m1");
+    assert!(!dataset.settle().is_clear("data_lost"));
+    dataset.keys[0] = 1000;
+    assert!(dataset.settle().is_clear("data_lost"));
 }

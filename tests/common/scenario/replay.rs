@@ -18,7 +18,7 @@ const FOLLOWED_POLLS: usize = 3;
 const MAX_EQUAL_POLLS: usize = 4;
 
 /// Findings about the past, which no reply shows any more: the check, and the situation if it is only one.
-const PAST_EVENTS: [(&str, &str); 11] = [
+const PAST_EVENTS: [(&str, &str); 13] = [
     ("failover_happened", ""),
     ("failover_traffic_missing", ""),
     ("resync_loop", ""),
@@ -28,6 +28,10 @@ const PAST_EVENTS: [(&str, &str); 11] = [
     ("full_within_hours", "memory_grows"),
     ("full_within_hours", "connections_grow"),
     ("nodes_misplaced", "forgotten_node_is_back"),
+    // Its counter has grown before the first poll.
+    ("clients_rejected", "buffers_exceed_the_limit"),
+    // A replica for which another has joined is a failed node instead.
+    ("ghost_nodes", "may_return"),
     // A name that has never resolved is a note.
     ("hostname_unresolved", ""),
     // Only `replica_has_the_keys` is left in the replies, and `is_shown` looks at it.
@@ -37,7 +41,8 @@ const PAST_EVENTS: [(&str, &str); 11] = [
 /// An exporter that started in the middle of the scenario.
 struct LateExporter {
     history: History,
-    has_state: bool,
+    /// The checks whose findings about the past its state file contains.
+    stored: Vec<&'static str>,
     polls: usize,
     /// Whether it started when the present findings did.
     is_first: bool,
@@ -72,22 +77,25 @@ impl Replay {
         let starts = !findings.is_empty() && self.equal_polls < MAX_EQUAL_POLLS;
         if starts {
             let history = History::default();
-            self.exporters.push(LateExporter { history, has_state: false, polls: 0, is_first: has_changed });
+            self.exporters.push(LateExporter {
+                history,
+                stored: Vec::new(),
+                polls: 0,
+                is_first: has_changed,
+            });
         }
         for late in &mut self.exporters {
             late.polls += 1;
             let result = poll(&mut late.history);
-            let what = format!(
-                "poll {} after a start {} state",
-                late.polls,
-                if late.has_state { "with" } else { "without" }
-            );
+            let what =
+                format!("poll {} after a start with the stored findings {:?}", late.polls, late.stored);
             assert_nothing_is_taken_for_fine(full, &result, late, &what);
             assert_no_copy_is_given_up(full, &result, &what);
         }
         if starts && has_changed {
             let history = restart(history, full.view.polled_at);
-            self.exporters.push(LateExporter { history, has_state: true, polls: 0, is_first: false });
+            let stored = findings.iter().map(|(code, _)| *code).filter(|code| is_stored(code)).collect();
+            self.exporters.push(LateExporter { history, stored, polls: 0, is_first: false });
         }
     }
 }
@@ -113,7 +121,7 @@ fn assert_nothing_is_taken_for_fine(
     for (code, finding) in list_findings(full) {
         let state =
             &late.check_results.iter().find(|it| it.check.code == code).expect("the same checks").state;
-        let is_expected = is_shown(code, finding, full, late) || (exporter.has_state && is_stored(code));
+        let is_expected = is_shown(code, finding, full, late) || exporter.stored.contains(&code);
         assert!(
             *state != CheckState::Clear || !is_expected,
             "{what}: {code} is clear, but: {}",
@@ -124,7 +132,10 @@ fn assert_nothing_is_taken_for_fine(
 
 /// Whether the replies of this poll show a finding, or at least that it may be there.
 fn is_shown(code: &str, finding: &Finding, full: &PollResult, late: &PollResult) -> bool {
-    if finding.summary.ends_with("It has not replied since.") {
+    // Seeds that lead to no or to several clusters do not show which one was meant.
+    let is_same_cluster = full.view.ids().eq(late.view.ids());
+    let is_about_identity = ["cluster_unreachable", "seeds_disagree"].contains(&code);
+    if finding.summary.ends_with("It has not replied since.") || (is_about_identity && !is_same_cluster) {
         return false;
     }
     if code == "data_lost" && finding.situation == "replica_has_the_keys" {
@@ -145,9 +156,10 @@ fn has_restarted_empty(finding: &Finding, result: &PollResult) -> bool {
     down.any(|down| Some(down) >= uptime)
 }
 
-/// Whether a state file has all that a check needs about the past. Traffic is measured again.
+/// Whether a state file has all that a check needs about the past. Rates are measured again.
 fn is_stored(code: &str) -> bool {
-    code != "failover_traffic_missing" && PAST_EVENTS.iter().any(|(check, _)| *check == code)
+    !["failover_traffic_missing", "clients_rejected"].contains(&code)
+        && PAST_EVENTS.iter().any(|(check, _)| *check == code)
 }
 
 /// What the steps that an exporter shows do to the copies of the keys.

@@ -1,0 +1,55 @@
+//! Polls a simulated cluster at regular times.
+
+use std::time::Duration;
+
+use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
+
+use crate::common::scenario::{Analyzer, CheckedPoll};
+use crate::common::simulated_cluster::{Cluster, START};
+
+/// Polls states of a cluster, five seconds apart.
+pub(super) struct Timeline {
+    pub(super) analyzer: Analyzer,
+    pub(super) seconds: u64,
+}
+
+impl Timeline {
+    pub(super) fn new() -> Self {
+        Self { analyzer: Analyzer::new(), seconds: 0 }
+    }
+
+    /// The cluster at the time of the next poll.
+    pub(super) fn advance(&mut self, cluster: &Cluster) -> Cluster {
+        self.seconds += 5;
+        cluster.clone().later(Duration::from_secs(self.seconds))
+    }
+
+    /// Polls so many times, and returns the last result.
+    pub(super) fn poll(&mut self, cluster: &Cluster, polls: usize) -> CheckedPoll {
+        let cluster_now = self.advance(cluster);
+        let checked = self.analyzer.poll(&cluster_now);
+        if polls > 1 { self.poll(cluster, polls - 1) } else { checked }
+    }
+
+    /// Restarts the exporter with its state file, after it was away for so many seconds.
+    pub(super) fn restart(&mut self, seconds: u64) {
+        self.seconds += seconds;
+        self.analyzer.restart(START.plus(Duration::from_secs(self.seconds)));
+    }
+}
+
+/// Sets the number of keys of some nodes.
+pub(super) fn with_keys(cluster: Cluster, names: &[&str], keys: u64) -> Cluster {
+    let keyspace = format!("keys={keys},expires=0,avg_ttl=0");
+    names.iter().fold(cluster, |cluster, name| cluster.info(name, "db0", &keyspace))
+}
+
+/// A node that is a new process with so many keys.
+pub(super) fn restarted(cluster: Cluster, name: &str, keys: u64) -> Cluster {
+    with_keys(cluster, &[name], keys).info(name, "run_id", "restarted").info(name, "uptime_in_seconds", "2")
+}
+
+/// A node that is dead, and that all peers flag as FAIL.
+pub(super) fn failed(cluster: Cluster, name: &str) -> Cluster {
+    cluster.kill(name).seen_by_all(name, FailureFlag::Fail)
+}
