@@ -1,4 +1,4 @@
-//! Reads the replies recorded from real servers, `tests/captures/recorded.tar.xz`.
+//! Reads the archives in `tests/captures/`: replies that were recorded from real servers, and from simulated ones.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -7,26 +7,26 @@ use std::sync::LazyLock;
 use redis_cluster_exporter::capture;
 use redis_cluster_exporter::commands::Replies;
 
-static ARCHIVE: &[u8] = include_bytes!("../captures/recorded.tar.xz");
+static RECORDED: LazyLock<PathBuf> = LazyLock::new(|| unpack(include_bytes!("../captures/recorded.tar.xz")));
 
-/// Directory of the unpacked archive, in the target directory, named by the hash of the archive: it is unpacked once,
+/// Unpacks an archive into the target directory. The directory is named by the hash of the archive: it is unpacked once,
 /// not by every test binary. The rename makes the complete directory appear at once.
-static UNPACKED: LazyLock<PathBuf> = LazyLock::new(|| {
+fn unpack(archive: &[u8]) -> PathBuf {
     let home = Path::new(env!("CARGO_TARGET_TMPDIR"));
-    let hash = ARCHIVE
+    let hash = archive
         .iter()
         .fold(0xcbf2_9ce4_8422_2325u64, |h, b| (h ^ u64::from(*b)).wrapping_mul(0x100_0000_01b3));
     let place = home.join(format!("captures-{hash:016x}"));
     if !place.exists() {
         let fresh = tempfile::tempdir_in(home).unwrap();
-        tar::Archive::new(lzma_rust2::XzReader::new(ARCHIVE, false)).unpack(fresh.path()).unwrap();
+        tar::Archive::new(lzma_rust2::XzReader::new(archive, false)).unpack(fresh.path()).unwrap();
         // Another test binary may have been faster: then its copy is used.
         if fs::rename(fresh.path(), &place).is_err() {
             assert!(place.exists(), "cannot move the unpacked captures to {}", place.display());
         }
     }
     place
-});
+}
 
 /// One recorded state of a cluster.
 pub(crate) struct State {
@@ -56,7 +56,7 @@ impl std::fmt::Display for State {
 /// All recorded states, by server and name.
 pub(crate) fn states() -> Vec<State> {
     let mut states = Vec::new();
-    for server in folders(&UNPACKED) {
+    for server in folders(&RECORDED) {
         for dir in folders(&server).into_iter().filter(|dir| name(dir) != "errors") {
             let truth = fs::read(dir.join("_truth.json")).unwrap();
             let truth = serde_json::from_slice(&truth).unwrap();
@@ -72,10 +72,16 @@ pub(crate) fn state(server: &str, name: &str) -> State {
     found.unwrap_or_else(|| panic!("no recorded state {server}/{name}"))
 }
 
+/// The directory of each simulated state, by its name, with the captures of its polls in order.
+pub(crate) fn simulated_states() -> Vec<(String, PathBuf, Vec<PathBuf>)> {
+    let states = folders(&unpack(include_bytes!("../captures/simulated.tar.xz")));
+    states.iter().map(|dir| (name(dir), dir.clone(), folders(dir))).collect()
+}
+
 /// Recorded error replies: server, situation, bytes.
 pub(crate) fn errors() -> Vec<(String, String, Vec<u8>)> {
     let mut errors = Vec::new();
-    for server in folders(&UNPACKED) {
+    for server in folders(&RECORDED) {
         let Ok(files) = fs::read_dir(server.join("errors")) else { continue };
         for path in files.map(|entry| entry.unwrap().path()) {
             if path.extension().is_some_and(|ending| ending == "resp") {

@@ -90,7 +90,7 @@ fn run(version: &Path, lines: &[String]) -> BTreeMap<String, Json> {
     results
 }
 
-fn program() -> Command {
+pub(super) fn program() -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_redis-cluster-exporter"));
     // Also enough while all commands start at the same time.
     command.env_clear().env("REDIS_CLUSTER_EXPORTER_POLL__TIMEOUT", "4s");

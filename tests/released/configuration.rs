@@ -1,15 +1,16 @@
 //! Configurations that were written for released versions are valid for this program and mean the same.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 
-use redis_cluster_exporter::config::{Cluster, Config, PREFIX, Secret, Sources, load};
+use itertools::Itertools;
+use redis_cluster_exporter::config::{Cluster, Config, PREFIX, Secret, Sources, load, web_config};
 use redis_cluster_exporter::model::finding::Severity;
 use secrecy::ExposeSecret;
 use serde_json::{Value as Json, json};
 
-use super::{assert_kept, json_facts, read, read_json, released};
+use super::{read, read_json, released};
 use crate::common::authority::Authority;
 use crate::common::config_example::config_keys;
 
@@ -44,7 +45,8 @@ fn meanings(version: &Path) -> Json {
     serde_json::from_str(&meanings.to_string().replace(&home, "")).unwrap()
 }
 
-fn describe(config: &Config) -> Json {
+/// The effective settings, by key.
+pub(super) fn describe(config: &Config) -> Json {
     let Config { poll, clusters, shard, web, log, warnings: _ } = config;
     json!({
         "poll": {
@@ -59,11 +61,23 @@ fn describe(config: &Config) -> Json {
         "web": {
             "listen_address": web.listen,
             "config_file": web.config_file,
+            "access": web.config_file.as_deref().map(describe_access),
             "enable_lifecycle": web.enable_lifecycle,
             "max_connections": web.max_connections,
             "header_timeout": web.header_timeout.as_secs_f64(),
         },
         "log": { "level": log.level.to_string(), "format": format!("{:?}", log.format) },
+    })
+}
+
+fn describe_access(web_file: &Path) -> Json {
+    let access = web_config::read(web_file).outcome.unwrap();
+    let headers = access.headers.iter().map(|(name, value)| format!("{name}: {}", value.to_str().unwrap()));
+    json!({
+        "tls": access.tls.is_some(),
+        "needs_password": !access.users.is_empty(),
+        "headers": headers.sorted().collect::<Vec<_>>(),
+        "rate_limit": access.rate.map(|rate| json!([rate.interval.as_secs_f64(), rate.burst])),
     })
 }
 
@@ -108,17 +122,36 @@ fn describe_cluster(cluster: &Cluster) -> Json {
     })
 }
 
-fn facts(meanings: &Json) -> BTreeSet<String> {
-    json_facts("", meanings, |value| {
-        value.as_f64().map_or_else(|| value.to_string(), |number| number.to_string())
-    })
+/// Finds the settings that have another value now, each as `path: released value, now value`. New keys are no change.
+pub(super) fn find_changes(path: &str, released: &Json, now: &Json) -> Vec<String> {
+    let mut changes = Vec::new();
+    match (released, now) {
+        (Json::Object(released), Json::Object(now)) => {
+            for (key, value) in released {
+                match now.get(key) {
+                    Some(now) => changes.extend(find_changes(&format!("{path}.{key}"), value, now)),
+                    None => changes.push(format!("{path}.{key}: {value}, now missing")),
+                }
+            }
+        }
+        (Json::Array(released), Json::Array(now)) if released.len() == now.len() => {
+            for (n, (released, now)) in released.iter().zip(now).enumerate() {
+                changes.extend(find_changes(&format!("{path}[{n}]"), released, now));
+            }
+        }
+        (Json::Number(released), Json::Number(now)) if released.as_f64() == now.as_f64() => {}
+        _ if released == now => {}
+        _ => changes.push(format!("{path}: {released}, now {now}")),
+    }
+    changes
 }
 
 #[test]
 fn released_configurations_mean_the_same() {
     for version in released() {
         let file = version.join("configuration.json");
-        assert_kept(&file, &facts(&read_json(&file)), &facts(&meanings(&version)));
+        let changes = find_changes("", &read_json(&file), &meanings(&version));
+        assert!(changes.is_empty(), "released in {}, and different now: {changes:#?}", file.display());
     }
 }
 

@@ -3,7 +3,7 @@
 //! Each directory `tests/released/VERSION` shows what that version accepted, printed and served. `scripts/release` writes it, and
 //! nobody changes it later: not by hand, and not by `UPDATE=1`. The tests turn such a file, and what this program does, into
 //! facts: one line of text each, such as the name of a flag. They fail if a released fact is missing now. If a released result
-//! was wrong, the test leaves it out, and says why.
+//! was wrong, the test has a named exception for it, with the reason.
 //!
 //! | file | content |
 //! |---|---|
@@ -13,9 +13,11 @@
 //! | `config.yaml`, `environment`, `configuration.json` | all keys and all environment variables, and what they mean |
 //! | `deploy.txt`, `overlay/` | paths and names in `deploy/`, and a kustomization that refers to them |
 //! | `exporter.rules.yml`, `health.rules.yml` | alert rules, which work with later exporters, too |
+//! | `findings.jsonl` | the JSON keys of the findings in the broken states of `tests/captures/`, evidence included |
 //! | `help.txt` | `--help` of all commands |
 //! | `http.json`, `metrics.txt` | responses of all routes; one series of each kind |
 //! | `log_messages.txt` | names of all log messages, since 0.3.0 |
+//! | `settings.json` | the configurations of `tests/released/settings.yaml` that it accepted, and what they mean |
 //! | `values.yaml` | all values of the Helm chart |
 //! | `web.yml` | a web configuration with all keys |
 
@@ -24,9 +26,11 @@ mod cluster;
 mod commands;
 mod configuration;
 mod deployment;
+mod findings;
 mod flags;
 mod http;
 mod log_messages;
+mod settings;
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -44,6 +48,11 @@ fn released() -> Vec<PathBuf> {
 
 fn home() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released")
+}
+
+/// The number of a version, such as `0.2.0`.
+fn version_number(version: &Path) -> &str {
+    version.file_name().unwrap().to_str().unwrap()
 }
 
 fn read(path: &Path) -> String {
@@ -102,6 +111,8 @@ fn write_directory_of_this_version() {
     // It appears when it is complete.
     let new = tempfile::tempdir_in(home()).unwrap();
     configuration::write(new.path());
+    settings::write(new.path());
+    findings::write(new.path());
     commands::write(new.path());
     http::write(new.path());
     alerts::write(new.path());
