@@ -16,6 +16,7 @@
 //! | `findings.jsonl` | the JSON keys of the findings in the broken states of `tests/captures/`, evidence included |
 //! | `help.txt` | `--help` of all commands |
 //! | `http.json`, `metrics.txt` | responses of all routes; one series of each kind |
+//! | `library/` | Rust code that uses its public items; `tests/released_library.rs` compiles it |
 //! | `log_messages.txt` | names of all log messages, since 0.3.0 |
 //! | `settings.json` | the configurations of `tests/released/settings.yaml` that it accepted, and what they mean |
 //! | `values.yaml` | all values of the Helm chart |
