@@ -18,6 +18,9 @@ const FACTORS: [&str; 5] = [
 /// From this value on, such a ratio is probably a percentage.
 const UNLIKELY_FACTOR: f64 = 10.0;
 
+/// A share that can also be a factor: a replica may be allowed to lag by several backlogs.
+const BACKLOG_RATIO: &str = "replication_lag_backlog_ratio";
+
 /// Converts a percentage to a ratio. A threshold of 2 to 100 times the whole would never be reached, so it is one, too.
 pub(super) fn normalize_ratio(path: &str, key: &str, value: &mut Value, report: &mut Report) {
     let text = value.to_string();
@@ -33,6 +36,11 @@ pub(super) fn normalize_ratio(path: &str, key: &str, value: &mut Value, report: 
     let is_share = path.contains(".limits.") && !FACTORS.contains(&key);
     if text.ends_with('%') {
         value.kind = ValueKind::Float(number / 100.0);
+    } else if key == BACKLOG_RATIO && (2.0..UNLIKELY_FACTOR).contains(&number) {
+        let percent = (number * 100.0).round();
+        let message =
+            format!("{number} is read as a factor of {number}: write {percent}%, or {number}% for percent");
+        report.warn(path.to_owned(), message);
     } else if is_share && (2.0..=100.0).contains(&number) {
         value.kind = ValueKind::Float(number / 100.0);
         report.warn(path.to_owned(), format!("{number} is read as {number} percent: write {number}%"));

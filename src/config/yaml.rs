@@ -112,12 +112,15 @@ fn is_secret(key: &str) -> bool {
     key.starts_with("password") || key == "username"
 }
 
-/// Finds text that YAML reads as something else than what is probably meant: `&word` names an anchor, and `password:word` in a
-/// line of its own can belong to the value before it. `password: #word` stays a comment: it is how people note that none is set.
+/// Finds secrets that YAML reads as something else: `password: &word` names an anchor, and `password:word` in a line of its own
+/// can belong to the value before it. `password: #word` stays a comment: it is how people note that none is set.
 fn find_lost_text(text: &str) -> Option<YamlError> {
+    let mut may_be_secret = false;
     for (event, span) in Parser::new_from_str(text).map_while(Result::ok) {
         let range = span.byte_range().unwrap_or_default();
-        let Event::Scalar(_, style, anchor, _) = event else {
+        let Event::Scalar(value, style, anchor, _) = event else {
+            // A file of one word is probably a password file.
+            may_be_secret = matches!(event, Event::DocumentStart(..));
             continue;
         };
         if style == ScalarStyle::Plain && span.start.line() < span.end.line() {
@@ -126,11 +129,12 @@ fn find_lost_text(text: &str) -> Option<YamlError> {
                 return missing_space;
             }
         }
-        if range.is_empty() && anchor != 0 {
+        if may_be_secret && range.is_empty() && anchor != 0 {
             let (line, column) = position(text, text.get(..range.start)?.rfind('&')?);
             let message = "what begins with & names an anchor: quote it to have it as text".to_owned();
             return Some(YamlError { line, column, message });
         }
+        may_be_secret = matches!(&*value, "password" | "username");
     }
     None
 }

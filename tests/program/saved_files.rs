@@ -101,6 +101,43 @@ fn shares_take_percentages() {
 }
 
 #[test]
+fn backlog_ratio_below_ten_is_a_factor() {
+    for (text, ratio, warning) in [
+        ("1.5", 1.5, ""),
+        ("2", 2.0, "2 is read as a factor of 2: write 200%, or 2% for percent"),
+        ("9.9", 9.9, "write 990%"),
+        ("10", 0.1, "10 percent"),
+        ("2%", 0.02, ""),
+        ("200%", 2.0, ""),
+    ] {
+        let limits = format!("{{ replication_lag_backlog_ratio: {text} }}");
+        let config = load_yaml(format!("{YAML}defaults: {{ limits: {limits} }}")).unwrap();
+        assert_eq!(config.clusters[0].limits.replication_lag_backlog_ratio, ratio);
+        assert_warning(&config, warning);
+    }
+}
+
+#[test]
+fn anchor_without_a_value_is_refused_only_in_place_of_a_secret() {
+    for (keys, is_refused) in [
+        ("limits: &usual", false),
+        ("password: secret\n  limits: &usual\n    # clients_ratio: 0.9", false),
+        ("password: password\n  limits: &usual", false),
+        ("password_file: &file", false),
+        ("password: &word", true),
+        ("password: &word # a comment", true),
+        ("password: # a comment\n    &word", true),
+        ("'password': &word", true),
+        ("limits: &usual\n  username: &word", true),
+        ("{ password: &word , hot_keys: true }", true),
+    ] {
+        let errors = load_yaml(format!("{YAML}defaults:\n  {keys}\n")).err();
+        assert_eq!(errors.is_some(), is_refused, "{keys}: {errors:?}");
+        assert!(errors.is_none_or(|errors| errors.contains("names an anchor") && !errors.contains("word")));
+    }
+}
+
+#[test]
 fn pasted_addresses_are_seeds() {
     for (text, wanted, warning) in [
         ("10.0.0.1:6379@16379", "10.0.0.1:6379", ""),

@@ -20,7 +20,14 @@ struct Exception {
     change: &'static str,
 }
 
-const EXCEPTIONS: [Exception; 5] = [
+const EXCEPTIONS: [Exception; 6] = [
+    // `replication_lag_backlog_ratio: 2` meant twice the backlog in 0.2.0, and 2 % in 0.3.0, where the check fired for almost any
+    // lag. Values below 10 are factors again, with a warning.
+    Exception {
+        versions: &["0.3.0"],
+        cases: "backlog_factor",
+        change: ".clusters[0].limits.replication_lag_backlog_ratio",
+    },
     // `tls` without a value meant off in 0.2.0 and on in 0.3.0. It now means: try TLS, warn, and fall back to plain text if
     // the server speaks none. That serves both readings, and is neither of them.
     Exception { versions: &["0.2.0", "0.3.0"], cases: "ambiguous_tls_alone", change: ".clusters[0].tls" },
