@@ -224,7 +224,7 @@ pub struct CheckSettings {
     pub enabled: Option<bool>,
     /// Replaces the severity of the table.
 
-    #[serde(deserialize_with = "Severity::deserialize")]
+    #[serde(deserialize_with = "units::severity")]
     pub severity: Option<Severity>,
 }
 

@@ -30,6 +30,7 @@ pub mod reply;
 pub mod server_version;
 pub mod service;
 pub mod service_gaps;
+mod severity;
 pub mod shell_quote;
 pub mod slot_transfer;
 pub mod slots;

@@ -36,7 +36,10 @@ fn evaluate(context: &Context<'_>) -> CheckState {
              or behind NAT. Their peers see them alive: the exporter needs an address_map.",
             hidden.len()
         );
-        findings.insert(0, internal.describe(Finding::new(Subject::nodes(&hidden), summary)));
+        // The evidence is that of the node in the summary.
+        let evidence = evaluate_member(context, first).map(|own| own.evidence).unwrap_or_default();
+        let finding = Finding { evidence, ..Finding::new(Subject::nodes(&hidden), summary) };
+        findings.insert(0, internal.describe(finding));
     }
     CheckState::from_findings(findings)
 }

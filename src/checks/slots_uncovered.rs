@@ -117,7 +117,8 @@ fn build_finding(context: &Context<'_>, reason: &'static str, slots: &SlotSet, o
     let mut finding = start_finding(context, reason, slots, Some(owner), &why)
         .with_list("replicas_that_could_take_over", candidates)
         .with_list("owners_that_reply", replying)
-        .with_optional_evidence("owners_with_a_script", is_busy(owner).then_some(&owner.label));
+        .with_optional_evidence("owners_with_a_script", is_busy(owner).then(|| EvidenceValue::list([owner])))
+        .with_optional_evidence("keys_held_by", unassigned::list_key_holders(context, slots));
     let effect = match finding.impact.and_then(|impact| impact.commands) {
         _ if is_all_refused(context, slots) => ALL_REFUSED.to_owned(),
         Some(commands) => format!("{} of commands fail", format_percent(commands.ratio)),

@@ -44,7 +44,10 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     for (label, error) in context.query_errors() {
         let is_wrong_seed = context.view.members.is_empty() && error.describe_wrong_server().is_some();
         if matches!(error, QueryError::Unsupported(_)) && !is_wrong_seed {
-            findings.push(build_missing_command_finding(label, error));
+            let silent = is_explained.then(|| list_silent_voters(context));
+            findings.push(
+                build_missing_command_finding(label, error).with_optional_evidence("silent_voters", silent),
+            );
         }
     }
     let why_unknown = no_majority.map(|why| format!("{why}, and others have not been queried yet"));
@@ -62,16 +65,22 @@ fn may_reach_majority(context: &Context<'_>) -> bool {
 
 fn build_minority_finding(context: &Context<'_>, why: &str) -> Finding {
     let is_denied = context.view.failed_seeds.iter().any(|seed| matches!(seed.error, QueryError::Denied(_)));
-    let mut silent = Vec::new();
-    for voter in context.view.voting_members().filter(|voter| voter.cluster_nodes().is_none()) {
-        silent.push((voter, voter.query_error().map_or("not queried yet".to_owned(), ToString::to_string)));
-    }
     let summary = format!("Incomplete view: {why}, so the state of the cluster is unknown.");
-    let finding = Finding::new(Subject::cluster(), summary).with_map("silent_voters", silent);
+    let finding =
+        Finding::new(Subject::cluster(), summary).with_evidence("silent_voters", list_silent_voters(context));
     match InternalAddresses::find(context) {
         Some(internal) if internal.concerns_all => internal.describe(finding),
         _ => finding.in_situation(if is_denied { "seeds_deny_commands" } else { "too_few_replies" }),
     }
+}
+
+/// The voting primaries without a node table, each with the reason.
+fn list_silent_voters(context: &Context<'_>) -> EvidenceValue {
+    let mut silent = Vec::new();
+    for voter in context.view.voting_members().filter(|voter| voter.cluster_nodes().is_none()) {
+        silent.push((voter, voter.query_error().map_or("not queried yet".to_owned(), ToString::to_string)));
+    }
+    EvidenceValue::map(silent)
 }
 
 /// The finding if something else than a cluster node replies at a seed, and no other seed has led to the cluster.
@@ -85,7 +94,8 @@ fn build_wrong_seeds_finding(context: &Context<'_>) -> Option<Finding> {
             "no_cluster_node"
         })
         .with_evidence("error", seed.error.to_string())
-        .with_optional_evidence("advice", seed.error.advice());
+        .with_optional_evidence("advice", seed.error.advice())
+        .with_evidence("silent_voters", list_silent_voters(context));
     Some(finding)
 }
 
@@ -140,7 +150,11 @@ fn build_lockout_finding(context: &Context<'_>) -> Option<Finding> {
         .in_situation(situation)
         .with_word("ALTERNATIVE_NAMES", list_alternative_names(servers))
         .with_map("errors", errors)
-        .with_optional_evidence("advice", error.advice());
+        .with_optional_evidence("advice", error.advice())
+        .with_optional_evidence(
+            "silent_voters",
+            error.is_tls_setup_failure().then(|| list_silent_voters(context)),
+        );
     Some(finding)
 }
 

@@ -13,51 +13,8 @@ use super::cluster_view::{ClusterView, Member};
 use super::impact::Impact;
 use super::slots::SlotSet;
 
+pub use super::severity::Severity;
 pub use evidence::{EvidenceValue, format_bytes, format_seconds};
-
-/// How urgent a finding is. There is no default: each check sets its severity.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Severity {
-    /// Immediately: it pages the person on call.
-    P1,
-    /// Within one hour.
-    P2,
-    /// On the next business day.
-    P3,
-}
-
-impl Severity {
-    /// All severities, worst first.
-    pub const ALL: [Self; 3] = [Self::P1, Self::P2, Self::P3];
-
-    /// `P1`, `P2`, `P3`: value of the label `severity`.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::P1 => "P1",
-            Self::P2 => "P2",
-            Self::P3 => "P3",
-        }
-    }
-
-    /// `critical`, `warning`, `info`: label `severity` of alerts.
-    pub fn alert_severity(self) -> &'static str {
-        match self {
-            Self::P1 => "critical",
-            Self::P2 => "warning",
-            Self::P3 => "info",
-        }
-    }
-
-    /// Reads a severity in the configuration.
-    pub(crate) fn deserialize<'de, D: serde::Deserializer<'de>>(from: D) -> Result<Option<Self>, D::Error> {
-        let wanted = "no severity: wanted P1, P2 or P3";
-        super::units::parsed(
-            from,
-            |text| Self::ALL.into_iter().find(|known| known.as_str().eq_ignore_ascii_case(text)),
-            wanted,
-        )
-    }
-}
 
 /// Result of one check in one poll. A check cannot fail, and *unknown* is never treated as *clear*.
 #[derive(Clone, Debug, PartialEq)]
@@ -199,6 +156,11 @@ impl Finding {
         entries: impl IntoIterator<Item = (impl ToString, impl Into<EvidenceValue>)>,
     ) -> Self {
         self.with_evidence(name, EvidenceValue::map(entries))
+    }
+
+    /// The evidence that people are shown: all but empty lists and texts. JSON has these, too.
+    pub(crate) fn shown_evidence(&self) -> impl Iterator<Item = &(&'static str, EvidenceValue)> {
+        self.evidence.iter().filter(|(_, value)| !value.to_string().is_empty())
     }
 
     /// Sets the situation, which selects the steps of the runbook.

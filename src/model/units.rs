@@ -7,6 +7,7 @@ use std::time::Duration;
 use config::{Value, ValueKind};
 use serde::de::{Deserialize, Deserializer, Error, Unexpected};
 
+use super::severity::Severity;
 use super::text_encoding::trim_pasted;
 
 /// Units of durations in milliseconds, the longest first.
@@ -190,6 +191,16 @@ impl<'de> Deserialize<'de> for Text {
 /// As for [`Text`].
 pub fn text<'de, D: Deserializer<'de>, T: From<String>>(from: D) -> Result<Option<T>, D::Error> {
     Ok(Some(Text::deserialize(from)?.0.into()))
+}
+
+/// The severity of a check: `P1`, `P2` or `P3`.
+///
+/// # Errors
+/// The value is none.
+#[doc(hidden)]
+pub fn severity<'de, D: Deserializer<'de>, T: From<Severity>>(from: D) -> Result<T, D::Error> {
+    let find = |text: &str| Severity::ALL.into_iter().find(|known| known.as_str().eq_ignore_ascii_case(text));
+    parsed(from, find, "no severity: wanted P1, P2 or P3")
 }
 
 #[cfg(test)]

@@ -122,7 +122,7 @@ impl Section<'_> {
                 }
                 @if n < DETAILED_FINDINGS {
                     (self.render_steps(check_result, n))
-                    @if !finding.evidence.is_empty() {
+                    @if finding.shown_evidence().next().is_some() {
                         details #{ "evidence-" (check_result.check.code) "-" (n) } {
                             summary { "Evidence" }
                             (render_evidence(finding))
@@ -184,7 +184,7 @@ pub(super) fn render_commands(commands: &[String]) -> Markup {
 
 /// Renders the evidence of a finding.
 pub(super) fn render_evidence(finding: &Finding) -> Markup {
-    html! { dl { @for (name, entry) in &finding.evidence { dt { (name) } dd { (render_value(entry)) } } } }
+    html! { dl { @for (name, entry) in finding.shown_evidence() { dt { (name) } dd { (render_value(entry)) } } } }
 }
 
 fn render_value(evidence: &EvidenceValue) -> Markup {

@@ -102,6 +102,18 @@ fn commands_escape_hostile_host_names() {
 }
 
 #[test]
+fn empty_evidence_is_only_in_json() {
+    let result = analyze(&Cluster::healthy(3, 1).unassign(100..=200)).0;
+    let json = status::check_report::render_json([&result].into_iter());
+    assert_eq!(json["clusters"][0]["findings"][0]["evidence"]["replicas_with_keys"], serde_json::json!([]));
+    let page = page(&result);
+    let text = status::check_report::render_text([&result].into_iter());
+    for shown in [section(&page, "evidence-slots_uncovered-0"), &text] {
+        assert!(shown.contains("reason") && !shown.contains("replicas_with_keys"), "{shown}");
+    }
+}
+
+#[test]
 fn page_of_a_healthy_cluster_reports_no_problem() {
     let healthy = Cluster::healthy(3, 1);
     let page = page(&analyze_second(&healthy, &healthy).0);

@@ -22,7 +22,9 @@ struct Exception {
     key: &'static str,
 }
 
-const EXCEPTIONS: [Exception; 1] = [
+const EXCEPTIONS: [Exception; 2] = [
+    // It was a list of nodes in 0.2.0, as its name says, and became the text of one node by mistake. It is a list again.
+    Exception { version: "0.3.0", check: "slots_uncovered", key: ".evidence.owners_with_a_script" },
     // Its keys are the names of the settings that are risky. A backlog that would exceed the dataset is no longer advised.
     Exception { version: "0.2.0", check: "config_risky", key: ".evidence.settings.repl-backlog-size" },
 ];

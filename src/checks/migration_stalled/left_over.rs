@@ -36,10 +36,10 @@ fn build_finding(
     peer: NodeId,
     slots: &SlotSet,
 ) -> Finding {
-    let (label, peer) = (member.label.clone(), context.label(peer));
+    let label = &member.label;
     let (reason, source, target) = match direction {
-        SlotDirection::Migrating => ("left_on_former_owner", label.clone(), peer),
-        SlotDirection::Importing => ("left_on_owner", peer, label.clone()),
+        SlotDirection::Migrating => ("left_on_former_owner", member.id, peer),
+        SlotDirection::Importing => ("left_on_owner", peer, member.id),
     };
     // Valkey reports its mode since 8.0. From then on, replicas execute the SETSLOT of their primary.
     let follows_primary = member.info().is_some_and(|info| info.text("server_mode").is_some());
@@ -55,11 +55,13 @@ fn build_finding(
     );
     Finding::new(Subject { slots: Some(slots.clone()), ..Subject::node(member) }, summary)
         .with_evidence("slots", slots.clone())
-        .with_evidence("source", &source)
-        .with_evidence("target", &target)
+        .with_evidence("source", &context.label(source))
+        .with_evidence("target", &context.label(target))
         .with_list("mechanism", ["setslot"])
         .with_map("reasons", [(reason, slots.clone())])
         .with_optional_evidence("owner", find_owner(context.view, slots).map(describe_owner))
+        .with_optional_evidence("keys_at_source", context.view.count_keys_at(source, slots).map(Count))
+        .with_optional_evidence("keys_at_target", context.view.count_keys_at(target, slots).map(Count))
         .with_nodes("REPLICA", promoted)
         .with_nodes("PRIMARY", [closed_on])
         .with_word("SLOTS", slots.to_shell_arguments())

@@ -1,12 +1,13 @@
 //! Slots that no node owns, according to most node tables. A node that still has their keys owned them, and can get them back.
 
 use super::start_finding;
+use crate::checks::context::Candidates;
 use crate::checks::prelude::*;
 
 /// The finding for all unassigned slots.
 pub(super) fn build_finding(context: &Context<'_>, slots: &SlotSet) -> Finding {
-    let holders = context.replying_primaries().filter_map(|node| count_keys(node, slots)).collect_vec();
-    let has_holders = !holders.is_empty();
+    let holders = list_key_holders(context, slots);
+    let has_holders = holders.is_some();
     let replica = find_replica_of_nobody(context);
     let why = match replica.zip(replica.and_then(Member::keys)) {
         Some((replica, keys)) if !has_holders => {
@@ -15,7 +16,8 @@ pub(super) fn build_finding(context: &Context<'_>, slots: &SlotSet) -> Finding {
         _ => "assigned to no node".to_owned(),
     };
     let finding = start_finding(context, "unassigned", slots, None, &why)
-        .with_optional_evidence("keys_held_by", has_holders.then_some(holders));
+        .with_optional_evidence("keys_held_by", holders);
+    let finding = add_claimants(context, slots, finding);
     let primaries = context.replying_primaries();
     let former_owners: Vec<(&Member, SlotSet)> =
         primaries.filter_map(|node| Some((node.member, context.slots_to_give_back(node)?))).collect();
@@ -43,6 +45,24 @@ pub(super) fn build_finding(context: &Context<'_>, slots: &SlotSet) -> Finding {
     }
 }
 
+/// Adds the evidence about owners and their replicas. Here the owners are the nodes that still claim some of the slots, and
+/// usually there are none.
+fn add_claimants(context: &Context<'_>, slots: &SlotSet, finding: Finding) -> Finding {
+    let owners = context.view.owners().filter(|owner| !owner.slots.is_disjoint(slots)).collect_vec();
+    let mut replicas = Candidates::default();
+    for own in owners.iter().map(|owner| context.group_candidates(owner)) {
+        replicas.with_keys.extend(own.with_keys);
+        replicas.with_old_keys.extend(own.with_old_keys);
+        replicas.without_votes.extend(own.without_votes);
+        replicas.indirect.extend(own.indirect);
+    }
+    let candidates = owners.iter().flat_map(|owner| context.failover_candidates(owner));
+    replicas
+        .add_evidence(finding)
+        .with_list("replicas_that_could_take_over", candidates.filter(|replica| !replica.is_failed))
+        .with_list("owners_that_reply", owners.iter().filter(|owner| owner.is_up()))
+}
+
 /// The live replica with most keys that no owner of slots leads to: it follows a node that is a replica, too, so that nobody
 /// in its shard owns the slots. After a failover two nodes can follow each other.
 fn find_replica_of_nobody<'a>(context: &Context<'a>) -> Option<&'a Member> {
@@ -50,6 +70,12 @@ fn find_replica_of_nobody<'a>(context: &Context<'a>) -> Option<&'a Member> {
     let live = view.members.iter().filter(|member| !member.is_primary() && member.is_up());
     let replicas = live.filter(|member| view.primary_of(member).is_some_and(|primary| !primary.is_primary()));
     replicas.filter(|member| member.keys() > Some(0)).max_by_key(|member| member.keys())
+}
+
+/// The primaries that have keys in these slots, each with their number; `None` if no keys were counted.
+pub(super) fn list_key_holders(context: &Context<'_>, slots: &SlotSet) -> Option<EvidenceValue> {
+    let holders = context.replying_primaries().filter_map(|node| count_keys(node, slots)).collect_vec();
+    (!holders.is_empty()).then(|| holders.into())
 }
 
 /// The number of keys in these slots on a primary, with its label; `None` if it has none.

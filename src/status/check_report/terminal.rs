@@ -168,7 +168,7 @@ fn write_findings(
     if group.iter().any(|other| other.steps != *steps) {
         writeln!(out, "  These steps are for the first node; --format json has those for each.")?;
     }
-    if !finding.evidence.is_empty() {
+    if finding.shown_evidence().next().is_some() {
         writeln!(out, "  evidence{}:", if group.len() > 1 { " of the first node" } else { "" })?;
         write_evidence(out, finding)?;
     }
@@ -191,8 +191,7 @@ fn write_steps(out: &mut String, steps: &[Step], options: &TextOptions) -> std::
 
 /// Writes the evidence of a finding, one value per line, without the empty ones.
 pub(in crate::status) fn write_evidence(out: &mut String, finding: &Finding) -> std::fmt::Result {
-    let evidence: Vec<_> =
-        finding.evidence.iter().filter(|(_, value)| !value.to_string().is_empty()).collect();
+    let evidence: Vec<_> = finding.shown_evidence().collect();
     let width = evidence.iter().map(|(name, _)| name.len()).max().unwrap_or(0);
     for (name, value) in evidence {
         match value {
