@@ -50,6 +50,10 @@ pub use redis_exporter::convert_redis_exporter;
 pub use sharding::ExporterShard;
 pub use sources::{PREFIX, Sources};
 
+// A path of version 0.2.0.
+#[doc(hidden)]
+pub use credentials::strip_newline;
+
 /// Reads and validates the configuration. To reload is to call it again with the same sources.
 ///
 /// # Errors

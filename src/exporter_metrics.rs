@@ -3,6 +3,7 @@
 //! The series of a cluster exist, at 0, as soon as the cluster is configured, and are removed together with it.
 
 mod families;
+mod former_names;
 pub mod process;
 
 use std::collections::BTreeMap;
@@ -16,6 +17,8 @@ use prometheus_client::registry::Registry;
 use crate::metrics::ExpositionFormat;
 use crate::model::errors::QueryError;
 use crate::model::time::{MonotonicTime, WallClock};
+#[doc(hidden)]
+pub use former_names::OpenConnection;
 
 /// The exporter's metrics about itself.
 #[derive(Debug)]

@@ -28,3 +28,7 @@ pub use key_count::KeyCountError;
 pub use node_client::NodeClient;
 pub(crate) use reply_reader::ByteStream;
 pub(crate) use tls::TlsClient;
+
+// A path of version 0.2.0.
+#[doc(hidden)]
+pub use crate::schedule::QueryOptions;

@@ -43,9 +43,14 @@ impl Secret {
 pub fn decode_secret(bytes: Vec<u8>) -> Option<SecretString> {
     // The bytes are moved, not copied: the secret's type erases them.
     let text = SecretString::from(String::from_utf8(convert_to_utf8(bytes)).ok()?);
+    Some(strip_newline(&text))
+}
+
+/// Removes one line end from the end of a secret.
+pub fn strip_newline(text: &SecretString) -> SecretString {
     let line = text.expose_secret();
     let line = line.strip_suffix('\n').unwrap_or(line);
-    Some(line.strip_suffix('\r').unwrap_or(line).into())
+    line.strip_suffix('\r').unwrap_or(line).into()
 }
 
 /// Removes what editors and programs add to a line: a byte order mark, its end, and blank lines after it. Spaces in the line

@@ -6,18 +6,25 @@ use std::sync::Arc;
 use super::address::Target;
 use super::clock_offset::ClockOffset;
 use super::cluster_nodes::NodeId;
-use super::event_log::{EventLog, NodeChange, TopologyChange};
+use super::event_log::EventLog;
 use super::failover_traffic::FailoverTraffic;
 use super::finding::{format_bytes, format_seconds};
 use super::forecast::Forecast;
 use super::hot_slots::HotSlot;
-use super::key_loss::{DataLoss, KeyHistory, MovedLoss};
+use super::key_loss::MovedLoss;
 use super::migration::{MigrationStatus, OpenMigration};
 use super::persistence::Persistence;
 use super::service_gaps::ServiceRecord;
 use super::slot_transfer::{Reshard, SlotTransfer, TransferTotals};
 use super::slots::SlotSet;
 use super::time::MonotonicTime;
+
+// Paths of version 0.2.0.
+#[doc(hidden)]
+pub use super::{
+    event_log::{NodeChange, TopologyChange},
+    key_loss::{DataLoss, KeyHistory, KeyLoss, LossCause},
+};
 
 /// What earlier polls of a cluster contribute to the results of the current one.
 #[derive(Clone, Debug, Default)]

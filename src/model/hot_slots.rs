@@ -2,6 +2,10 @@
 
 use super::node_snapshot::SlotStat;
 
+// Paths of version 0.2.0.
+#[doc(hidden)]
+pub use super::node_snapshot::{HotKey, KeyLoad};
+
 /// Number of slots that are reported of each kind: by CPU time, and by network traffic.
 const SLOTS_OF_KIND: usize = 5;
 

@@ -8,6 +8,8 @@ mod replacements;
 mod table;
 
 pub use replacements::Replacement;
+#[doc(hidden)]
+pub use replacements::{Action, find_action};
 pub use table::{SELF_HOSTED, SERVICES};
 
 use super::units;
