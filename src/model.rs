@@ -34,6 +34,7 @@ pub(crate) mod replying_node;
 pub mod server_version;
 pub mod service;
 pub mod service_gaps;
+mod severity;
 pub mod shell_quote;
 pub mod slot_transfer;
 pub mod slots;
