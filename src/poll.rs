@@ -35,6 +35,8 @@ use crate::query::Connector;
 use crate::schedule::Schedule;
 use crate::system_clock::{self, now};
 pub use concurrency_limit::ConcurrencyLimit;
+#[doc(hidden)]
+pub use concurrency_limit::PERMIT_TIMEOUT_DIVISOR;
 use endpoint_names::EndpointNames;
 use key_counts::KeyCounter;
 use nodes::{Nodes, run_for_nodes};

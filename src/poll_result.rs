@@ -2,6 +2,8 @@
 //! [`analyze_snapshots`] does the rest, for live and recorded polls alike. These are pure functions of the replies, the history
 //! and the time; all I/O is done by other modules.
 
+mod former_names;
+
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -23,6 +25,8 @@ use crate::model::note::Note;
 use crate::model::service::ServiceSettings;
 use crate::model::time::{MonotonicTime, WallClock};
 use crate::parse::{self, ParseCache};
+#[doc(hidden)]
+pub use former_names::{OtherClusterIds, run_checks, view_from_replies};
 
 /// Settings of one cluster that parsing and checks need.
 #[derive(Clone, Debug, Default)]

@@ -9,7 +9,7 @@ use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
 /// A query no longer counts towards the limit once it has taken its timeout divided by this.
-const PERMIT_TIMEOUT_DIVISOR: u32 = 20;
+pub const PERMIT_TIMEOUT_DIVISOR: u32 = 20;
 
 /// Limits how many futures run at the same time. Clones share the limit.
 #[derive(Clone, Debug)]

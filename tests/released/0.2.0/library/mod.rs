@@ -2,4 +2,5 @@
 //! items that both versions have.
 
 mod items;
+mod polls;
 mod usage;
