@@ -27,7 +27,8 @@ groups:
             description: >-
               {{ $labels.redis_cluster }}
               {{- with query (printf `rediscluster_alert_text{redis_cluster=%q,check=%q,redis_shard=%q,redis_node=%q}`
-              $labels.redis_cluster $labels.check (or $labels.redis_shard ``) (or $labels.redis_node ``)) }}: {{ first . | label `text` }}
+              $labels.redis_cluster $labels.check (or $labels.redis_shard ``) (or $labels.redis_node ``)) }}:
+              {{ print (first . | label `text`) (first . | label `more_steps`) | reReplaceAll ` The status page has the remaining steps. ` ` ` }}
               {{- else }}{{ with $labels.redis_shard }}, shard {{ . }}{{ end }}{{ with $labels.redis_node }}, node {{ . }}{{ end }}.
               First: open the status page of the exporter, which has the steps for this case.{{ end }}
             runbook_url: >-

@@ -126,7 +126,7 @@ impl Trackers {
         summary.unformed_at = self.unformed_at;
         summary.forgotten_at.clone_from(&self.forgotten_nodes.forgotten_at);
         summary.returned_at.clone_from(&self.forgotten_nodes.returned_at);
-        self.node_states.update(view, last.is_none(), &summary.resolved_names);
+        self.node_states.update(view, &summary.resolved_names);
         self.node_states.fill_summary(summary);
         slot_conflicts::update(&mut self.slot_conflicts, view);
         summary.slot_conflicts = self.slot_conflicts.clone();

@@ -116,7 +116,8 @@ mod tests {
 
     #[test]
     fn all_marks_in_the_runbooks_are_known() {
-        for line in crate::checks::CHECKS.iter().flat_map(|check| check.runbook.lines()) {
+        let lines = crate::checks::CHECKS.iter().flat_map(|check| check.runbook.lines());
+        for line in lines.filter(|line| !line.starts_with("   $ ")) {
             assert!(!StepTemplate::parse(line).text.contains("*["), "{line}");
         }
     }

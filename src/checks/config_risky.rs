@@ -33,7 +33,7 @@ pub(super) static CHECK: Check = check! {
     severity: Severity::P3,
     hold: minutes(10),
     summary: "Risky settings: a failure will cost more time or data than necessary.",
-    evaluate: |context| evaluate(context).or_unknown(context.find_disabled_config()).or_unknown(context.find_missing_rates()),
+    evaluate: |context| evaluate(context).or_unknown(find_unknown(context)),
     sources: &[Source::Command(CommandId::ConfigGet)],
 };
 
@@ -41,6 +41,14 @@ pub(super) static CHECK: Check = check! {
 struct RiskySetting<'a> {
     rule: &'static Rule,
     nodes: BTreeMap<Arc<str>, (String, Risk<'a>)>,
+}
+
+/// Why the check cannot be clear. The size of the replication buffers is compared with the rate of writes.
+fn find_unknown(context: &Context<'_>) -> Option<String> {
+    let has_settings = context.view.snapshots().any(|snapshot| snapshot.settings.is_ok());
+    context
+        .find_disabled_config()
+        .or(context.find_missing_rates().filter(|_| has_settings).map(str::to_owned))
 }
 
 fn evaluate(context: &Context<'_>) -> CheckState {

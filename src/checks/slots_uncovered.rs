@@ -60,7 +60,9 @@ fn find_unconfirmed_silence(context: &Context<'_>) -> Option<String> {
     let waits = |owner: &&Member| {
         is_busy(owner)
             || owner.error_cause().is_some_and(ErrorCause::is_missing_reply)
-            || (!context.view.facts.has_gossip && owner.query_error().is_some() && owner.info().is_none())
+            || (!context.view.facts.has_gossip
+                && owner.info().is_none()
+                && owner.error_cause().is_some_and(|cause| !cause.is_login_failure()))
     };
     let owner = context.view.owners().find(waits).filter(|_| context.is_first_poll())?;
     Some(format!("{owner} has not replied to the first poll"))

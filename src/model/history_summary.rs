@@ -123,7 +123,7 @@ impl HistorySummary {
 pub struct StateFailure {
     /// Time of the first poll that showed it.
     pub since: MonotonicTime,
-    /// Whether this was the first poll of the exporter, so that it may have begun long before.
+    /// Whether this was the first reply of the node to the exporter, so that it may have begun long before.
     pub may_be_older: bool,
     /// The last poll in which it reported slots without a healthy owner: the usual cause.
     pub cause_seen_at: Option<MonotonicTime>,

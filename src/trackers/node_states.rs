@@ -33,6 +33,9 @@ pub(super) struct NodeStateTracker {
 struct NodeState {
     #[serde(skip)]
     state_failure: Option<StateFailure>,
+    /// Whether a poll of this process has shown its `cluster_state`.
+    #[serde(skip)]
+    has_reported_state: bool,
     last_save: LastSave,
     /// With the last poll that showed it.
     persistence: Option<(Persistence, MonotonicTime)>,
@@ -59,17 +62,12 @@ struct Setting {
 
 impl NodeStateTracker {
     /// Adds what the nodes of a view report, and forgets nodes that left.
-    pub(super) fn update(
-        &mut self,
-        view: &ClusterView,
-        is_first_poll: bool,
-        resolved_names: &BTreeMap<Arc<str>, bool>,
-    ) {
+    pub(super) fn update(&mut self, view: &ClusterView, resolved_names: &BTreeMap<Arc<str>, bool>) {
         self.nodes.retain(|id, _| view.member(*id).is_some());
         for member in &view.members {
             let node = self.nodes.entry(member.id).or_default();
             if let Some(snapshot) = &member.snapshot {
-                node.update_state_failure(snapshot, view.polled_at, is_first_poll);
+                node.update_state_failure(snapshot, view.polled_at);
                 node.update_persistence(snapshot, view.polled_at);
                 node.update_settings(snapshot, view.polled_at);
             }
@@ -120,13 +118,14 @@ impl NodeStateTracker {
 }
 
 impl NodeState {
-    fn update_state_failure(&mut self, snapshot: &NodeSnapshot, now: MonotonicTime, is_first_poll: bool) {
+    fn update_state_failure(&mut self, snapshot: &NodeSnapshot, now: MonotonicTime) {
         let Ok(info) = &snapshot.cluster_info else { return };
+        let may_be_older = !std::mem::replace(&mut self.has_reported_state, true);
         if info.state_ok {
             self.state_failure = None;
             return;
         }
-        let new = StateFailure { since: now, may_be_older: is_first_poll, cause_seen_at: None };
+        let new = StateFailure { since: now, may_be_older, cause_seen_at: None };
         let failure = self.state_failure.get_or_insert(new);
         if info.sum_lines(&["cluster_slots_ok"]) < SLOT_COUNT.into() {
             failure.cause_seen_at = Some(now);

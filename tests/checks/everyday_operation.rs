@@ -116,10 +116,10 @@ fn maxmemory_that_the_host_does_not_have_is_risky() {
     let settings = evidence(too_much.finding("config_risky"), "settings");
     assert!(settings.contains("limits of 64.0 GB on a host of 10.0 GB"), "{settings}");
     assert!(
-        analyze(&limited("64000000000", "4200000000")).is_clear("config_risky"),
+        analyze(&limited("64000000000", "4200000000")).is_clear_so_far("config_risky"),
         "half of the host is free"
     );
-    assert!(analyze(&limited("9000000000", "6000000000")).is_clear("config_risky"));
+    assert!(analyze(&limited("9000000000", "6000000000")).is_clear_so_far("config_risky"));
     let together = at_one_address(limited("5000000000", "1000000000"), "10.1.0.1");
     assert!(evidence(analyze(&together).finding("config_risky"), "settings").contains("limits of 30.0 GB"));
 }
@@ -166,13 +166,13 @@ fn unknown_memory_limit_is_reported() {
 
     let mut configured = Analyzer::new();
     configured.setup.limits.host_memory_bytes = Some(16_000_000_000);
-    assert!(configured.poll(&pod).is_clear("config_risky"), "the limit is configured");
+    assert!(configured.poll(&pod).is_clear_so_far("config_risky"), "the limit is configured");
     configured.setup.limits.host_memory_bytes = Some(4_294_967_296);
     assert_eq!(configured.poll(&pod).findings("memory_exhaustion").len(), 6);
     let limited = on_all(pod, |cluster, name| cluster.setting(name, "maxmemory", "5000000000"));
-    assert!(analyze(&limited).is_clear("config_risky"), "maxmemory is set");
+    assert!(analyze(&limited).is_clear_so_far("config_risky"), "maxmemory is set");
     let small = on_all(healthy(), |cluster, name| cluster.setting(name, "maxmemory", "0"));
-    assert!(analyze(&small).is_clear("config_risky"), "little data needs no limit");
+    assert!(analyze(&small).is_clear_so_far("config_risky"), "little data needs no limit");
 }
 
 /// Every node at the same address, with a port each.
@@ -233,9 +233,9 @@ fn impossible_dataset_size_is_unknown() {
         "m1" => cluster,
         _ => cluster.info(name, "used_memory_dataset", "190000000"),
     });
-    assert!(analyze(&large).is_clear("load_imbalanced"));
+    assert!(analyze(&large).is_clear_so_far("load_imbalanced"));
     let beyond_used = healthy().info("m1", "used_memory_dataset", "900000000000");
-    assert!(analyze(&beyond_used).is_clear("load_imbalanced"));
+    assert!(analyze(&beyond_used).is_clear_so_far("load_imbalanced"));
 }
 
 // Databases.
@@ -247,7 +247,7 @@ fn keys_of_all_databases_count() {
     };
     let even =
         ["m1", "m2", "m3"].iter().fold(healthy().server(Server::Valkey9), |c, name| keys(c, name, 200_000));
-    assert!(analyze(&even).is_clear("load_imbalanced"));
+    assert!(analyze(&even).is_clear_so_far("load_imbalanced"));
     let hot = analyze(&keys(even.clone(), "m2", 900_000));
     assert!(hot.finding("load_imbalanced").summary.contains("keys"), "db1 of m2 has most of the keys");
 
@@ -408,11 +408,11 @@ fn write_quorum_without_a_spare_replica_is_risky() {
     assert!(strict.finding("config_risky").summary.contains("min-replicas-to-write"));
     let command = "redis-cli -h 10.0.0.1 -p 6379 CONFIG SET min-replicas-to-write 0".to_owned();
     assert!(commands(&strict, "config_risky").contains(&command));
-    assert!(with(2, "1").is_clear("config_risky"), "one replica may be lost");
+    assert!(with(2, "1").is_clear_so_far("config_risky"), "one replica may be lost");
     let unchecked = on_all(healthy(), |cluster, name| {
         cluster.setting(name, "min-replicas-to-write", "1").setting(name, "min-replicas-max-lag", "0")
     });
-    assert!(analyze(&unchecked).is_clear("config_risky"), "0 disables it");
+    assert!(analyze(&unchecked).is_clear_so_far("config_risky"), "0 disables it");
 }
 
 #[test]

@@ -166,7 +166,8 @@ fn slot_open_on_one_end_is_reported_as_stalled() {
         poll_once(&open).unknown("migration_stalled"),
         "slots were open in the first poll, and it is not known for how long"
     );
-    assert!(poll_twice(&open, &open).is_clear("migration_stalled"));
+    assert!(poll_twice(&open, &open).unknown("migration_stalled").ends_with("not known for how long"));
+    assert!(poll_twice(&healthy(), &open.later(Duration::from_secs(5))).is_clear("migration_stalled"));
 }
 
 #[test]
@@ -593,7 +594,7 @@ fn risky_settings_are_reported_with_a_better_value() {
         all("client-output-buffer-limit", "normal 0 0 0 slave 0 0 0 pubsub 0 0 0"),
         small_buffer,
     ] {
-        assert!(poll_twice(&quiet, &quiet).is_clear("config_risky"));
+        assert!(poll_twice(&quiet, &quiet).is_clear_so_far("config_risky"));
     }
 }
 
@@ -601,7 +602,7 @@ fn risky_settings_are_reported_with_a_better_value() {
 fn backlog_smaller_than_recent_writes_is_reported() {
     let written = |offset: u64| healthy().offset("m1", offset).offset("r1", offset);
     let mut watch = PollSequence::default();
-    let quiet = (0..6).map(|n| watch.poll(&written(1_000_000 + n * 50_000)).is_clear("config_risky"));
+    let quiet = (0..6).map(|n| watch.poll(&written(1_000_000 + n * 50_000)).is_clear_so_far("config_risky"));
     assert!(quiet.collect::<Vec<_>>().iter().all(|clear| *clear));
     let mut watch = PollSequence::default();
     let last = (0..6).map(|n| watch.poll(&written(1_000_000 + n * 500_000))).last().unwrap();
@@ -828,9 +829,9 @@ fn overloaded_shard_is_reported_with_its_load() {
     assert_eq!(evidence(finding, "hottest_slots"), "6000: keys: 90000");
     let plan = "redis-cluster-exporter plan rebalance --by memory 10.0.0.2:6379";
     assert_eq!(commands(&hot, "load_imbalanced").last().unwrap(), plan);
-    assert!(poll_once(&loads("220000000", "200000")).is_clear("load_imbalanced"));
+    assert!(poll_once(&loads("220000000", "200000")).is_clear_so_far("load_imbalanced"));
     // Not in an idle cluster.
-    assert!(poll_once(&healthy().info("m2", "db0", "keys=90000")).is_clear("load_imbalanced"));
+    assert!(poll_once(&healthy().info("m2", "db0", "keys=90000")).is_clear_so_far("load_imbalanced"));
     assert!(poll_once(&loads("400000000", "1").hide("m1")).unknown("load_imbalanced").contains("2 of 3"));
     let commands = |count: &str| healthy().info("m3", "total_commands_processed", count);
     let busy = poll_twice(&commands("0"), &commands("50000"));
@@ -838,7 +839,7 @@ fn overloaded_shard_is_reported_with_its_load() {
     let mut watch = PollSequence::default();
     watch.poll_with(&commands("0"), |_, _| ());
     let swept = watch.poll_with(&commands("50000"), |_, snapshot| snapshot.exporter_commands = 49_000);
-    assert!(swept.is_clear("load_imbalanced"), "the exporter's own commands do not count");
+    assert!(swept.is_clear_so_far("load_imbalanced"), "the exporter's own commands do not count");
 }
 
 #[test]

@@ -75,8 +75,8 @@ fn poll_with_delays(delay: Delay, count: u64) -> CheckedPoll {
         }
         let mut replies = cluster.replies();
         let slow_commands = if delay == Delay::SlowLog { poll / 5 } else { 0 };
+        replies[0].duration += if is_late { LATE } else { Duration::ZERO };
         for reply in &mut replies[0].command_replies {
-            reply.duration += if is_late { LATE } else { Duration::ZERO };
             if reply.command == CommandId::SlowlogLen {
                 reply.reply = Reply::Int(slow_commands as i64).into();
             }

@@ -61,13 +61,19 @@ fn aof_that_was_seen_long_before_the_failure_does_not_count() {
 
 #[test]
 fn silent_replica_comes_back_before_a_primary_that_may_be_empty() {
-    let steps = ["Do not start `10.0.0.1:6379`", "Start `10.0.0.4:6379`", "Promote", "Start `10.0.0.1:6379`"];
+    let mut steps = vec![
+        "Let",
+        "Do not start `10.0.0.1:6379`",
+        "Start `10.0.0.4:6379`",
+        "Promote",
+        "Start `10.0.0.1:6379`",
+        "Set",
+    ];
     for how in ["rdb", "nothing"] {
-        let broken = failed(failed(saving(how), "m1"), "r1");
-        watch(&saving(how), &broken).assert_steps(UNCOVERED, &steps);
-        analyze(&broken)
-            .assert_steps(UNCOVERED, &[steps[0], "Look for an AOF", steps[1], steps[2], steps[3]]);
+        watch(&saving(how), &failed(failed(saving(how), "m1"), "r1")).assert_steps(UNCOVERED, &steps);
     }
+    steps.insert(2, "Look for an AOF");
+    analyze(&failed(failed(saving("aof"), "m1"), "r1")).assert_steps(UNCOVERED, &steps);
     let with_aof = watch(&saving("aof"), &failed(failed(saving("aof"), "m1"), "r1"));
     assert_eq!(with_aof.finding(UNCOVERED).situation, "owner_has_the_keys");
     let without_quorum = lose_quorum(saving("nothing")).kill("r1");

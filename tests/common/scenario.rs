@@ -76,7 +76,7 @@ impl Analyzer {
 
     /// Continues as an exporter that starts at this time with the state file of this one.
     pub(crate) fn restart(&mut self, now: MonotonicTime) {
-        self.history = replay::restart(&self.history, now);
+        self.history = replay::restart(&self.history, now).expect("a state");
         self.replay = Default::default();
     }
 
@@ -147,6 +147,11 @@ impl CheckedPoll {
 
     pub(crate) fn is_clear(&self, code: &str) -> bool {
         *self.check_state(code) == CheckState::Clear
+    }
+
+    /// Whether a check that also compares rates has found nothing, in a poll that may have no rates yet.
+    pub(crate) fn is_clear_so_far(&self, code: &str) -> bool {
+        self.is_clear(code) || self.unknown(code) == "rates are measured over several polls"
     }
 
     /// Whether an alert of a check is due; `None` if nothing is decided.

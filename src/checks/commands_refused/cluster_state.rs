@@ -54,14 +54,14 @@ pub(super) fn find_refusing_primaries(context: &Context<'_>) -> Vec<Finding> {
     by_reason.into_iter().map(|(reason, primaries)| build_finding(context, reason, &primaries)).collect()
 }
 
-/// Why it is not known yet whether a primary refuses commands for longer than after a start or during a failover: it did so in the
-/// first poll already.
+/// Why it is not known yet whether a primary refuses commands for longer than after a start or during a failover: it did so in its
+/// first reply already.
 pub(super) fn find_state_of_unknown_age(context: &Context<'_>) -> Option<String> {
     let is_older = |id| context.history.state_failures.get(&id).is_some_and(|failure| failure.may_be_older);
     let primary =
         context.view.owners().find(|owner| !owner.is_failed && reports_fail(owner) && is_older(owner.id))?;
     Some(format!(
-        "{primary} has reported cluster_state:fail since the first poll, as it does after a start or in a failover"
+        "{primary} has reported cluster_state:fail since its first reply, as it does after a start or in a failover"
     ))
 }
 

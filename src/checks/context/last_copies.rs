@@ -70,7 +70,9 @@ impl<'a> Context<'a> {
                 && primary.and_then(Member::keys).is_some_and(|own| is_loss(keys, own));
         }
         // The keys that the exporter has seen are compared with those of their next holder.
-        if self.last_keys(node.id) != NeverSeen || self.view.count_connected_peers(node.id) > 0 {
+        let is_reported = primary.is_some_and(|primary| self.history.data_losses.contains_key(&primary.id));
+        if is_reported || self.last_keys(node.id) != NeverSeen || self.view.count_connected_peers(node.id) > 0
+        {
             return false;
         }
         // A primary that was there before its replica failed has not changed its keys by a restart.

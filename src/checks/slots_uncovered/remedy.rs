@@ -109,7 +109,10 @@ fn add_takeover(finding: Finding, owner: &Member, replica: &Member) -> Finding {
 /// A node on which `cluster-require-full-coverage` was switched off since the owner failed. A later step sets that back.
 fn find_relaxed_node<'a>(context: &Context<'a>, owner: &Member) -> Option<&'a Member> {
     const SETTING: &str = "cluster-require-full-coverage";
-    let silent = context.seconds_since_last_reply(owner.id).unwrap_or(f64::INFINITY);
+    let silent = match context.last_keys(owner.id) {
+        Seen { age, .. } => age,
+        NeverSeen => f64::INFINITY,
+    };
     context.view.owners().find(|node| match context.setting_before_change(node.id, SETTING) {
         Seen { value: "yes", age } => node.is_up() && age <= silent,
         Seen { .. } | NeverSeen => false,

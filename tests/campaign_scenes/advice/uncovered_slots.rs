@@ -185,10 +185,12 @@ pub(super) static SCENES: &[Scene] = &[
         stage.cluster.kill(&stage.replica);
         stage.cluster.kill(&stage.primary);
         stage.await_reply(&stage.node(1), "CLUSTER INFO", "cluster_state:fail");
+        stage.expected_errors = &["Connection refused"];
         stage.follow_until("Start");
         stage.cluster.start(&stage.replica);
         stage.follow_until("Start");
         stage.start_as_replica();
+        stage.await_reply(&stage.node(1), "CLUSTER INFO", "cluster_slots_ok:16384");
         stage.finish()
     }),
     Scene("slots_uncovered replica_has_an_outdated_epoch", |name| {

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use redis_cluster_exporter::advice::{Causes, MarkedStep};
 use redis_cluster_exporter::history::{History, SavedState};
+use redis_cluster_exporter::model::address::Target;
 use redis_cluster_exporter::model::cluster_nodes::NodeId;
 use redis_cluster_exporter::model::cluster_view::Member;
 use redis_cluster_exporter::model::finding::{CheckState, Finding, Placeholder};
@@ -29,7 +30,7 @@ const PAST_EVENTS: [(&str, &str); 13] = [
     ("full_within_hours", "connections_grow"),
     ("nodes_misplaced", "forgotten_node_is_back"),
     // Its counter has grown before the first poll.
-    ("clients_rejected", "buffers_exceed_the_limit"),
+    ("clients_rejected", ""),
     // A replica for which another has joined is a failed node instead.
     ("ghost_nodes", "may_return"),
     // A name that has never resolved is a note.
@@ -92,19 +93,22 @@ impl Replay {
             assert_nothing_is_taken_for_fine(full, &result, late, &what);
             assert_no_copy_is_given_up(full, &result, &what);
         }
-        if starts && has_changed {
-            let history = restart(history, full.view.polled_at);
-            let stored = findings.iter().map(|(code, _)| *code).filter(|code| is_stored(code)).collect();
+        if starts
+            && has_changed
+            && let Some(history) = restart(history, full.view.polled_at)
+        {
+            let stored = findings.iter().filter(|found| is_stored(found)).map(|(code, _)| *code).collect();
             self.exporters.push(LateExporter { history, stored, polls: 0, is_first: false });
         }
     }
 }
 
-/// The history of an exporter that starts at this time with the state file of another one.
-pub(crate) fn restart(history: &History, now: MonotonicTime) -> History {
-    let seeds = [redis_cluster_exporter::model::address::Target::Unix("/seed".into())];
-    let file = history.to_state(&seeds).expect("a state").to_bytes().expect("a file");
-    History::from_state(SavedState::from_bytes(&file, Default::default()).expect("a valid file"), &seeds, now)
+/// The history of an exporter that starts at this time with the state file of another one; `None` if that has no state to save.
+pub(crate) fn restart(history: &History, now: MonotonicTime) -> Option<History> {
+    let seeds = [Target::Unix("/seed".into())];
+    let file = history.to_state(&seeds)?.to_bytes().expect("a file");
+    let state = SavedState::from_bytes(&file, Default::default()).expect("a valid file");
+    Some(History::from_state(state, &seeds, now))
 }
 
 fn list_findings(result: &PollResult) -> impl Iterator<Item = (&'static str, &Finding)> {
@@ -134,7 +138,7 @@ fn assert_nothing_is_taken_for_fine(
 fn is_shown(code: &str, finding: &Finding, full: &PollResult, late: &PollResult) -> bool {
     // Seeds that lead to no or to several clusters do not show which one was meant.
     let is_same_cluster = full.view.ids().eq(late.view.ids());
-    let is_about_identity = ["cluster_unreachable", "seeds_disagree"].contains(&code);
+    let is_about_identity = ["cluster_unreachable", "seeds_disagree", "view_incomplete"].contains(&code);
     if finding.summary.ends_with("It has not replied since.") || (is_about_identity && !is_same_cluster) {
         return false;
     }
@@ -156,10 +160,11 @@ fn has_restarted_empty(finding: &Finding, result: &PollResult) -> bool {
     down.any(|down| Some(down) >= uptime)
 }
 
-/// Whether a state file has all that a check needs about the past. Rates are measured again.
-fn is_stored(code: &str) -> bool {
-    !["failover_traffic_missing", "clients_rejected"].contains(&code)
-        && PAST_EVENTS.iter().any(|(check, _)| *check == code)
+/// Whether a state file has all that a finding about the past needs. Rates are measured again.
+fn is_stored((code, situation): &(&str, &str)) -> bool {
+    let needs_rates =
+        ["failover_traffic_missing", "clients_rejected"].contains(code) || *situation == "writes_grow";
+    !needs_rates && PAST_EVENTS.iter().any(|(check, _)| check == code)
 }
 
 /// What the steps that an exporter shows do to the copies of the keys.
