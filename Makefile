@@ -1,7 +1,7 @@
 # The two main commands are `make demo` and `make test`.
 CARGO ?= cargo
 .DEFAULT_GOAL := help
-.PHONY: help demo demo-fault demo-heal test test-core test-release build deb bench bench-scale bench-peer fmt docs e2e maintenance campaign soak chaos managed fuzz screenshots release
+.PHONY: help demo demo-fault demo-heal test test-core test-release build deb bench bench-scale bench-peer fmt docs e2e maintenance campaign soak chaos kills managed fuzz screenshots release
 
 help: ## list the commands
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-12s %s\n", $$1, $$2 }' Makefile
@@ -34,9 +34,10 @@ deb: $(if $(PROGRAM),,build) ## build a Debian package for this machine in dist/
 release: ## build a release in dist/ for x86-64 and arm64: programs, Debian packages, images, Helm chart, checksums
 	@scripts/release
 
-bench: ## benchmark parsing, analysis and encoding; then the whole program with a real cluster
+bench: ## benchmark parsing, analysis, encoding and state files; then the whole program with a real cluster
 	@scripts/setup
 	$(CARGO) bench --locked --bench core
+	$(CARGO) bench --locked --bench state
 	$(CARGO) bench --locked --bench cost
 
 bench-scale: ## benchmark with simulated clusters: up to 1000 nodes, and up to 300 clusters of 20
@@ -64,6 +65,10 @@ soak: ## run for SOAK_MINUTES=60 with a real cluster, faults, scrapers and slow 
 chaos: ## inject many faults at once for CHAOS_MINUTES=10; polls of a healthy cluster must not be affected
 	@scripts/setup
 	CHAOS_MINUTES=$${CHAOS_MINUTES:-10} $(CARGO) test --locked --test release chaos_faults
+
+kills: ## kill the exporter KILLS=200 times, mostly during a save; it must start again with its last complete state
+	@scripts/setup
+	KILLS=$${KILLS:-200} $(CARGO) test --locked --test release exporter_kills -- --nocapture
 
 managed: ## watch real clusters through proxies that answer like ElastiCache, Memorystore, Redis Enterprise and others
 	@scripts/setup

@@ -206,6 +206,11 @@ shard:
   # Number of exporters.
   count: 1
 
+#storage:
+  # Directory for the state that survives a restart, instead of $STATE_DIRECTORY, which systemd sets. With neither, or with "",
+  # nothing is stored. If systemd sets that variable, a relative path in this file starts there. See docs/state.md.
+  #path: /var/lib/redis-cluster-exporter
+
 web:
   # Address to listen on, or a list. Without a host: all IPv4 and IPv6 addresses.
   listen_address: ":19121"

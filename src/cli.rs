@@ -192,6 +192,9 @@ pub struct Flags {
     /// Number of exporters that share the clusters [default: 1]
     #[arg(long = "shard.count", value_name = "NUMBER", global = true)]
     shard_count: Option<String>,
+    /// Directory for the state that survives a restart; empty: store nothing [default: $STATE_DIRECTORY, if it is set]
+    #[arg(long = "storage.path", value_name = "DIR", global = true)]
+    storage_path: Option<String>,
 }
 
 /// Leaves the general flags out of the help of a command and of those below it. They are still accepted there.
@@ -273,6 +276,7 @@ impl Flags {
             ),
             ("--shard.index", self.shard_index.clone()),
             ("--shard.count", self.shard_count.clone()),
+            ("--storage.path", self.storage_path.clone()),
         ];
         flags.into_iter().filter_map(|(name, value)| Some((name.to_owned(), value?))).collect()
     }

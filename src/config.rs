@@ -59,7 +59,7 @@ pub fn load(sources: &Sources) -> Result<Config, ConfigErrors> {
     let mut report = errors::Report::default();
     let (file, mut values) = read_values(sources, &mut report)?;
     let raw = read::read(&mut values, "", &mut report);
-    let mut config = validate::validate(raw, &mut report);
+    let mut config = validate::validate(raw, sources.state_directory(), &mut report);
     misplaced_keys::explain_misplaced_keys(&mut report);
     config.warnings = origins::locate_errors(report, file.as_ref(), sources.given_keys())?;
     if let Some(file) = &config.web.config_file {
@@ -78,6 +78,7 @@ fn read_values(
     let directories = read::Directories {
         file: file.as_ref().map_or(Path::new(""), file::ConfigFile::directory),
         credentials: sources.credentials_directory(),
+        state: sources.state_directory(),
     };
     directories.normalize("", "", &mut values, report);
     Ok((file, values))
@@ -99,6 +100,9 @@ pub struct Config {
     pub log: Log,
     /// Probable mistakes that do not keep the exporter from starting, in the form of [`ConfigErrors`].
     pub warnings: Vec<String>,
+    /// The directory of the state files; `None` if nothing is stored.
+    #[doc(hidden)]
+    pub storage_path: Option<PathBuf>,
 }
 
 /// When nodes are queried, and how long that may take. Key `poll:`.

@@ -70,6 +70,10 @@ pub struct ClusterCounters {
     pub panics: Counter,
     /// New connections to nodes.
     pub connects: Counter,
+    /// States that were saved.
+    pub(crate) saves: Counter,
+    /// States that could not be saved.
+    pub(crate) failed_saves: Counter,
     errors: [Counter; QueryError::KINDS.len()],
 }
 
@@ -161,7 +165,7 @@ mod tests {
     fn series_of_a_cluster_exist_before_the_first_event() {
         let text = two_clusters().encode(None, WallClock::default());
         for cluster in ["a", "b"] {
-            for family in ["polls", "polls_overrun", "polls_panicked", "connects"] {
+            for family in ["polls", "polls_overrun", "polls_panicked", "connects", "state_saves_failed"] {
                 let line = format!("rediscluster_exporter_{family}_total{{redis_cluster=\"{cluster}\"}} 0\n");
                 assert!(text.contains(&line), "{line}{text}");
             }

@@ -12,13 +12,18 @@ use std::path::PathBuf;
 /// Panics if the file `RCE_PANIC_FILE` has a line with the name of the cluster. A line `NAME with history` applies only if
 /// there is a history.
 pub(crate) fn panic_on_request(cluster: &str, has_history: bool) {
+    panic_if_listed(cluster, "");
+    if has_history {
+        panic_if_listed(cluster, " with history");
+    }
+}
+
+/// Panics if the file `RCE_PANIC_FILE` has a line with the name of the cluster and this condition.
+pub(crate) fn panic_if_listed(cluster: &str, condition: &str) {
     let Some(file) = std::env::var_os("RCE_PANIC_FILE") else { return };
     let text = std::fs::read_to_string(file).unwrap_or_default();
-    let is_meant = |line: &str| match line.strip_suffix(" with history") {
-        Some(name) => name == cluster && has_history,
-        None => line == cluster,
-    };
-    assert!(!text.lines().any(is_meant), "a test wants the poll loop of {cluster} to panic");
+    let is_listed = text.lines().any(|line| line.strip_suffix(condition) == Some(cluster));
+    assert!(!is_listed, "a test wants the poll loop of {cluster} to panic");
 }
 
 /// The `resolv.conf` and the DNS port to use instead of the system's. `None` unless both variables are set.

@@ -22,6 +22,7 @@
 //! | [`schedule`] | what each node is queried for, and when |
 //! | [`query`] | queries one node |
 //! | [`poll`] | polls one cluster repeatedly |
+//! | `storage` | state files |
 //! | [`http`] | HTTP server |
 //! | [`systemd`], [`log`] | notifications to systemd; log lines |
 //! | [`mod@run`], [`cli`] | starts everything; command line |
@@ -51,6 +52,8 @@ pub mod query;
 pub mod run;
 pub mod schedule;
 pub mod status;
+#[doc(hidden)]
+pub mod storage;
 pub mod system_clock;
 pub mod systemd;
 mod trackers;

@@ -226,12 +226,14 @@ async fn write_capture(config: &Config, capture: &Capture) -> anyhow::Result<Exi
     Ok(print(&format!("{written} nodes written to {}\n", capture.out.display())))
 }
 
-/// The environment variables that begin with `prefix`, and the directory of systemd credentials. Values that are not UTF-8
+/// The environment variables that begin with `prefix`, and the directories that systemd provides. Values that are not UTF-8
 /// are left out.
 fn environment(prefix: &str) -> BTreeMap<String, String> {
     std::env::vars_os()
         .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)))
-        .filter(|(name, _)| name.starts_with(prefix) || name == "CREDENTIALS_DIRECTORY")
+        .filter(|(name, _)| {
+            name.starts_with(prefix) || ["CREDENTIALS_DIRECTORY", "STATE_DIRECTORY"].contains(&name.as_str())
+        })
         .collect()
 }
 

@@ -133,6 +133,15 @@ impl Poller {
 
     /// Polls at once and then once per interval, until `shutdown` completes. Calls `publish` with every result.
     pub async fn run(&mut self, publish: impl Fn(PollResult), shutdown: impl Future<Output = ()>) {
+        self.run_with_history(|result, _| publish(result), shutdown).await;
+    }
+
+    /// The same, and `publish` also gets the history after each poll.
+    pub(crate) async fn run_with_history(
+        &mut self,
+        mut publish: impl FnMut(PollResult, &History),
+        shutdown: impl Future<Output = ()>,
+    ) {
         let interval = self.poll_settings.interval;
         let second_poll = Instant::now() + time_to_second_poll(&self.settings.cluster, interval);
         let mut ticks = interval_at(second_poll.into(), interval);
@@ -145,7 +154,7 @@ impl Poller {
                 snapshots = self.query_within_limit() => snapshots,
             };
             // Never interrupted: the history is on another thread meanwhile.
-            publish(self.analyze(snapshots).await);
+            publish(self.analyze(snapshots).await, &self.history);
             self.context.counters.polls.inc();
             if started.elapsed() > interval {
                 self.context.counters.overruns.inc();

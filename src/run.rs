@@ -24,6 +24,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
 use arc_swap::ArcSwap;
+use rustix::process::Signal;
 use tokio::net::TcpListener;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::{mpsc, watch};
@@ -59,6 +60,8 @@ pub async fn run(config: &Config, sources: &Sources, log: LogControl) -> anyhow:
     let mut terminate = signal(SignalKind::terminate())?;
     let mut interrupt = signal(SignalKind::interrupt())?;
     let mut hangups = signal(SignalKind::hangup())?;
+    // By default this signal kills a process that exceeds its limit for the size of files. With a handler, only the save fails.
+    let _file_too_large = signal(SignalKind::from_raw(Signal::XFSZ.as_raw()))?;
     let access = config.web.config_file.as_deref().map(AccessControl::open).transpose()?;
     let listeners = listen(config)?;
     log_warnings(config);

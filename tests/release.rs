@@ -17,6 +17,7 @@ mod campaign_scenes;
 mod chaos_faults;
 #[allow(dead_code, unreachable_pub, reason = "each test program uses its part")]
 mod common;
+mod exporter_kills;
 mod managed_services;
 mod paging_chain;
 mod results_page;

@@ -31,3 +31,4 @@ mod program;
 mod queries;
 mod real_cluster;
 mod released;
+mod state_files;

@@ -23,6 +23,7 @@ pub fn render_annotated(sources: &Sources) -> Result<(String, Vec<String>), Conf
     let mut sections: Keys = values.try_deserialize()?;
     // Each cluster has them by now.
     sections.remove("defaults");
+    let storage = sections.remove("storage").unwrap_or_default();
     let mut text =
         "# Configuration of redis-cluster-exporter. config.example.yaml has all keys with their defaults.\n"
             .to_owned();
@@ -39,7 +40,17 @@ pub fn render_annotated(sources: &Sources) -> Result<(String, Vec<String>), Conf
             text += &render_keys(keys, "  ");
         }
     }
-    Ok((text, tasks))
+    Ok((text + &render_storage(&storage["path"]), tasks))
+}
+
+/// Renders the section `storage`. Without a configured path, the state is kept next to the file.
+fn render_storage(configured: &Value) -> String {
+    let path = match configured.as_str().map(std::path::absolute) {
+        Some(Ok(path)) => path.display().to_string().into(),
+        _ if configured.is_null() => "state".into(),
+        _ => configured.clone(),
+    };
+    format!("\nstorage:\n{}", render_keys(&Keys::from_iter([("path".to_owned(), path)]), "  "))
 }
 
 /// Makes paths absolute, and removes keys without a value, which only took back a default.

@@ -1,7 +1,7 @@
 //! Explains unknown keys that another section has: most often their indentation is wrong.
 
 use super::errors::Report;
-use super::raw::{RawCluster, RawConfig, RawPoll, RawShard};
+use super::raw::{RawCluster, RawConfig, RawPoll, RawShard, RawStorage};
 use super::read::list_keys;
 use super::{Log, Tls, Web};
 use crate::checks::CheckSettings;
@@ -20,6 +20,7 @@ pub(super) fn explain_misplaced_keys(report: &mut Report) {
         ("below `service_facts`", list_keys::<FactSettings>()),
         ("below the name of a check", list_keys::<CheckSettings>()),
         ("below `shard`", list_keys::<RawShard>()),
+        ("below `storage`", list_keys::<RawStorage>()),
         ("below `web`", list_keys::<Web>()),
         ("below `log`", list_keys::<Log>()),
     ];

@@ -29,6 +29,7 @@ pub(super) struct RawConfig {
     /// Become [`RawCluster`]s, read one by one, because every error repeats the reading.
     pub(super) clusters: Vec<Value>,
     pub(super) shard: Keys<RawShard>,
+    pub(super) storage: Keys<RawStorage>,
     pub(super) web: Keys<Web>,
     pub(super) log: Keys<Log>,
 }
@@ -90,6 +91,14 @@ pub(super) struct RawShard {
     pub(super) index: Option<u32>,
     #[serde(deserialize_with = "units::count")]
     pub(super) count: Option<u32>,
+}
+
+#[derive(Default, serde::Deserialize)]
+#[serde(deny_unknown_fields, default)]
+pub(super) struct RawStorage {
+    /// Empty if nothing is to be stored.
+    #[serde(deserialize_with = "units::text")]
+    pub(super) path: Option<PathBuf>,
 }
 
 impl<'de> Deserialize<'de> for Seed {

@@ -28,6 +28,8 @@ pub(super) struct Directories<'a> {
     pub(super) file: &'a Path,
     /// For files with secrets, wherever they are named, if systemd holds them.
     pub(super) credentials: Option<PathBuf>,
+    /// For `storage.path` in the configuration file, if systemd provides it: the service can write nowhere else.
+    pub(super) state: Option<PathBuf>,
 }
 
 impl Directories<'_> {
@@ -50,6 +52,13 @@ impl Directories<'_> {
                     _ => return,
                 };
                 *text = directory.join(&text).display().to_string();
+            }
+            ValueKind::String(text) if path == "storage.path" && !can_be_path(text) => {
+                report.unreadable(path.to_owned(), "found a URL or control characters, wanted a directory");
+                value.kind = ValueKind::Nil;
+            }
+            ValueKind::String(text) if path == "storage.path" && is_from_file && !text.is_empty() => {
+                *text = self.state.as_deref().unwrap_or(self.file).join(&text).display().to_string();
             }
             ValueKind::Array(items) => {
                 for (n, item) in items.iter_mut().enumerate() {

@@ -67,6 +67,12 @@ impl Sources {
         self.environment.get("CREDENTIALS_DIRECTORY").filter(|path| !path.is_empty()).map(PathBuf::from)
     }
 
+    /// The directory that systemd provides for state: the first, if the unit names several.
+    pub(super) fn state_directory(&self) -> Option<PathBuf> {
+        let first = self.environment.get("STATE_DIRECTORY")?.split(':').next();
+        first.filter(|path| !path.is_empty()).map(PathBuf::from)
+    }
+
     /// The environment variables that set keys, with their values. An empty one sets nothing; only that of `tls` turns it on,
     /// as the key without value does.
     fn variables(&self) -> impl Iterator<Item = (&String, &str)> {

@@ -4,6 +4,7 @@ mod cluster;
 mod warnings;
 
 use std::collections::BTreeSet;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -18,7 +19,7 @@ use super::{Cluster, Config, ExporterShard, Poll, Web};
 const SHORTEST_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Makes a configuration, which is only valid if the report has no errors afterwards.
-pub(super) fn validate(raw: RawConfig, report: &mut Report) -> Config {
+pub(super) fn validate(raw: RawConfig, state_directory: Option<PathBuf>, report: &mut Report) -> Config {
     let poll = poll(&raw.poll.0, report);
     let mut clusters = clusters(raw.defaults, raw.clusters, report);
     let shard = shard(&raw.shard.0, report);
@@ -26,7 +27,9 @@ pub(super) fn validate(raw: RawConfig, report: &mut Report) -> Config {
         clusters.iter().map(Arc::as_ref).enumerate().filter(|(_, cluster)| shard.watches(&cluster.name));
     warnings::add_warnings(watched, report);
     clusters.retain(|cluster| shard.watches(&cluster.name));
-    Config { poll, clusters, shard, web: web(raw.web.0, report), log: raw.log.0, warnings: Vec::new() }
+    let storage_path = raw.storage.0.path.or(state_directory).filter(|path| !path.as_os_str().is_empty());
+    let web = web(raw.web.0, report);
+    Config { poll, clusters, shard, web, log: raw.log.0, warnings: Vec::new(), storage_path }
 }
 
 fn poll(raw: &RawPoll, report: &mut Report) -> Poll {

@@ -80,7 +80,12 @@ fn validate(path: &Path, watched_files: &mut WatchedFiles) -> Result<WebConfig, 
     let file = ConfigFile::open(path)?;
     let mut report = Report::default();
     let mut values = file.parse()?;
-    Directories { file: file.directory(), credentials: None }.normalize("", "", &mut values, &mut report);
+    Directories { file: file.directory(), credentials: None, state: None }.normalize(
+        "",
+        "",
+        &mut values,
+        &mut report,
+    );
     let raw: RawWebConfig = read_values(&mut values, "", &mut report);
     let mut notes = Vec::new();
     let http2 = raw.http_server_config.0.http2.unwrap_or(true);

@@ -31,7 +31,7 @@ type Sample = (Vec<(&'static str, String)>, SampleValue);
 /// Name, help text and value of a counter that each cluster has.
 type ClusterCounter = (&'static str, &'static str, fn(&ClusterCounters) -> u64);
 
-const CLUSTER_COUNTERS: [ClusterCounter; 4] = [
+const CLUSTER_COUNTERS: [ClusterCounter; 6] = [
     ("polls", "Finished polls of the cluster", |counters| counters.polls.get()),
     (
         "polls_overrun",
@@ -44,6 +44,14 @@ const CLUSTER_COUNTERS: [ClusterCounter; 4] = [
         |counters| counters.panics.get(),
     ),
     ("connects", "Connections opened to nodes of the cluster", |counters| counters.connects.get()),
+    ("state_saves", "Saves of the cluster's state file that succeeded; 0 without storage", |counters| {
+        counters.saves.get()
+    }),
+    (
+        "state_saves_failed",
+        "Saves of the cluster's state file that failed or do not end; the log has the reason",
+        |counters| counters.failed_saves.get(),
+    ),
 ];
 
 /// Reads all values; of the clusters only those of `cluster`, if it is given.

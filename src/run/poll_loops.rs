@@ -6,7 +6,7 @@ use std::sync::Arc;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
-use super::restart_after_panic::Supervisor;
+use super::restart_after_panic::{Start, Supervisor};
 use crate::config::{Cluster, Config, Poll};
 use crate::exporter_metrics::ExporterMetrics;
 use crate::history::History;
@@ -14,6 +14,7 @@ use crate::http::ServedCluster;
 use crate::model::log_message;
 use crate::poll::{ConcurrencyLimit, OtherClusters, PollerContext};
 use crate::poll_result::PollResult;
+use crate::storage::Storage;
 
 /// How many clusters have their first poll at the same time. Later polls are spread over the interval. Without this limit,
 /// the first replies of hundreds of clusters would be in memory at once, and the allocator would not return that memory.
@@ -22,13 +23,15 @@ const FIRST_POLLS_AT_ONCE: usize = 16;
 type Publisher = Arc<watch::Sender<Option<Arc<PollResult>>>>;
 
 /// What is kept of a cluster while its poll loop is replaced. Its last result is served until the next one is there.
-type StoppedLoop = (Publisher, History);
+type StoppedLoop = (Publisher, Start);
 
 /// The running poll loops, by name of the cluster.
 pub(super) struct PollLoops {
     exporter_metrics: Arc<ExporterMetrics>,
     other_clusters: OtherClusters,
     running: BTreeMap<Arc<str>, PollLoop>,
+    /// Where they save their states.
+    storage: Option<Storage>,
 }
 
 /// A running poll loop and the settings that it was started with.
@@ -41,14 +44,29 @@ struct PollLoop {
 impl PollLoops {
     /// No poll loops yet. They will count polls and errors in `exporter_metrics`.
     pub(super) fn new(exporter_metrics: Arc<ExporterMetrics>) -> Self {
-        Self { exporter_metrics, other_clusters: OtherClusters::default(), running: BTreeMap::new() }
+        Self {
+            exporter_metrics,
+            other_clusters: OtherClusters::default(),
+            running: BTreeMap::new(),
+            storage: None,
+        }
     }
 
     /// Starts, stops and replaces poll loops so that they match `config`, and returns the published clusters in its order. A
-    /// cluster whose settings have changed gets a new poll loop with the same history.
+    /// cluster whose settings have changed gets a new poll loop with the same history. So do all clusters if the storage path has
+    /// changed. Only a new cluster begins with its state file.
     pub(super) async fn apply(&mut self, config: &Config) -> Vec<ServedCluster> {
+        let has_same_storage =
+            self.storage.as_ref().map(Storage::directory) == config.storage_path.as_deref();
+        if !has_same_storage {
+            self.storage = config.storage_path.as_deref().map(Storage::start);
+        }
+        // First, so that no cluster that is polled already waits for the disk.
+        let mut restored = self.restore_new_clusters(config).await;
         let (unchanged, old) = std::mem::take(&mut self.running).into_iter().partition(|(_, running)| {
-            running.supervisor.poll == config.poll && config.clusters.contains(&running.supervisor.cluster)
+            has_same_storage
+                && running.supervisor.poll == config.poll
+                && config.clusters.contains(&running.supervisor.cluster)
         });
         self.running = unchanged;
         let mut stopped = self.stop_all(old).await;
@@ -56,7 +74,8 @@ impl PollLoops {
         let first_polls = ConcurrencyLimit::new(FIRST_POLLS_AT_ONCE, config.poll.timeout);
         for cluster in &config.clusters {
             if !self.running.contains_key(&cluster.name) {
-                let previous = stopped.remove(&cluster.name).unwrap_or_default();
+                let previous = stopped.remove(&cluster.name).or_else(|| restored.remove(&cluster.name));
+                let previous = previous.unwrap_or_default();
                 let started = self.start(cluster, config.poll, previous, first_polls.clone());
                 self.running.insert(Arc::clone(&cluster.name), started);
             }
@@ -65,17 +84,31 @@ impl PollLoops {
         clusters.map(|running| running.supervisor.published.clone()).collect()
     }
 
-    /// Stops all poll loops.
+    /// Stops all poll loops, and waits for their last saves.
     pub(super) async fn stop(mut self) {
         let running = std::mem::take(&mut self.running);
         self.stop_all(running).await;
+        if let Some(storage) = self.storage {
+            storage.flush().await;
+        }
+    }
+
+    /// Reads the state files of the clusters that are not polled yet.
+    async fn restore_new_clusters(&self, config: &Config) -> BTreeMap<Arc<str>, StoppedLoop> {
+        let Some(storage) = &self.storage else { return BTreeMap::new() };
+        let new = config.clusters.iter().filter(|cluster| !self.running.contains_key(&cluster.name));
+        let mut restored = BTreeMap::new();
+        for (name, history) in storage.load(&Vec::from_iter(new)).await {
+            restored.insert(name, (Publisher::default(), Start { history, is_restored: true }));
+        }
+        restored
     }
 
     fn start(
         &self,
         cluster: &Arc<Cluster>,
         poll: Poll,
-        (publisher, history): StoppedLoop,
+        (publisher, start): StoppedLoop,
         first_polls: ConcurrencyLimit,
     ) -> PollLoop {
         let published = ServedCluster::new(Arc::clone(&cluster.name), poll.interval, publisher.subscribe());
@@ -85,9 +118,11 @@ impl PollLoops {
             resolver: None,
             first_poll_limit: Some(first_polls),
         };
+        let saver =
+            self.storage.as_ref().map(|storage| storage.new_saver(cluster, Arc::clone(&context.counters)));
         let supervisor = Supervisor { cluster: Arc::clone(cluster), poll, context, publisher, published };
         let (stop, stopped) = watch::channel(false);
-        let task = tokio::spawn(supervisor.clone().run(history, stopped));
+        let task = tokio::spawn(supervisor.clone().run(start, saver, stopped));
         PollLoop { supervisor, stop, task }
     }
 
@@ -99,7 +134,8 @@ impl PollLoops {
         for (name, running) in loops {
             match running.task.await {
                 Ok(history) => {
-                    stopped.insert(Arc::clone(&name), (running.supervisor.publisher, history));
+                    let start = Start { history, is_restored: false };
+                    stopped.insert(Arc::clone(&name), (running.supervisor.publisher, start));
                 }
                 Err(error) => {
                     tracing::error!(event = log_message::POLL_LOOP_PANICKED, cluster = &*name, %error, "the poll loop ended by a panic");

@@ -17,9 +17,16 @@ use crate::http::ServedCluster;
 use crate::model::log_message;
 use crate::poll::{Poller, PollerContext};
 use crate::poll_result::PollResult;
+use crate::storage::Saver;
 
 /// Longest pause before a restart, unless the poll interval is longer.
 const MAX_PAUSE: Duration = Duration::from_secs(60);
+
+/// How long after the start a state file counts as the possible cause of panics.
+const STATE_SUSPECTED_FOR: Duration = Duration::from_secs(600);
+
+/// The number of panics in that time at which the restored history is dropped.
+const MAX_PANICS_WITH_STATE: u32 = 3;
 
 /// What every start of the poll loop of one cluster needs.
 #[derive(Clone)]
@@ -31,19 +38,55 @@ pub(super) struct Supervisor {
     pub(super) published: ServedCluster,
 }
 
+/// What a poll loop begins with.
+#[derive(Default)]
+pub(super) struct Start {
+    pub(super) history: History,
+    /// Whether the history comes from a state file.
+    pub(super) is_restored: bool,
+}
+
 impl Supervisor {
     /// Polls until `stop` is set, and returns the history. After a panic the history is kept. After a second one without a
     /// result in between it is dropped, because it may be the cause.
-    pub(super) async fn run(self, mut history: History, stop: watch::Receiver<bool>) -> History {
-        let mut panics = 0;
+    ///
+    /// A restored history is also dropped if it panics often with results in between, and its file is set aside: otherwise every
+    /// restart of the exporter would bring the cause back.
+    pub(super) async fn run(
+        self,
+        Start { mut history, mut is_restored }: Start,
+        mut saver: Option<Saver>,
+        stop: watch::Receiver<bool>,
+    ) -> History {
+        let (started, mut panics, mut all_panics) = (Instant::now(), 0, 0);
         loop {
             let mut poller = Poller::new(&self.cluster, self.poll, history, self.context.clone());
             let results = self.publisher.subscribe();
-            let polls =
-                AssertUnwindSafe(poller.run(|result| self.publish(result), wait_until_set(stop.clone())));
-            let Err(panic) = polls.catch_unwind().await else { return poller.into_history() };
-            panics = if results.has_changed().unwrap_or(false) { 1 } else { panics + 1 };
-            history = if panics == 1 { poller.into_history() } else { History::default() };
+            let publish = |result, history: &History| {
+                self.publish(result, history, &mut saver);
+                #[cfg(debug_assertions)]
+                if is_restored {
+                    crate::fault_injection::panic_if_listed(&self.cluster.name, " with state");
+                }
+            };
+            let polls = AssertUnwindSafe(poller.run_with_history(publish, wait_until_set(stop.clone())));
+            let ended = polls.catch_unwind().await;
+            let has_result = results.has_changed().unwrap_or(false);
+            history = poller.into_history();
+            let Err(panic) = ended else {
+                // Without a result, the history is that of the file, or a panic has left it half updated.
+                if let Some(saver) = saver.filter(|_| has_result) {
+                    saver.save(&history);
+                }
+                return history;
+            };
+            (panics, all_panics) = (if has_result { 1 } else { panics + 1 }, all_panics + 1);
+            is_restored &= started.elapsed() < STATE_SUSPECTED_FOR;
+            if panics > 1 || (is_restored && all_panics >= MAX_PANICS_WITH_STATE) {
+                history = History::default();
+                saver.iter_mut().filter(|_| is_restored).for_each(Saver::reject_file);
+                is_restored = false;
+            }
             let pause = pause(panics, self.poll.interval);
             self.context.counters.panics.inc();
             self.published.poll_ended(Instant::now() + pause);
@@ -56,9 +99,13 @@ impl Supervisor {
         }
     }
 
-    fn publish(&self, result: PollResult) {
-        self.publisher.send_replace(Some(Arc::new(result)));
+    fn publish(&self, result: PollResult, history: &History, saver: &mut Option<Saver>) {
+        let result = Arc::new(result);
+        self.publisher.send_replace(Some(Arc::clone(&result)));
         self.published.poll_ended(Instant::now());
+        if let Some(saver) = saver {
+            saver.save_if_due(&result, history);
+        }
     }
 }
 

@@ -32,10 +32,10 @@ pub(super) fn render_section(result: &PollResult, api: &str, now: Now) -> Markup
         section #events aria-labelledby="events-title" {
             h2 #events-title { "Events" }
             @if lines.is_empty() {
-                p.quiet { "No events since the exporter started." }
+                p.quiet { "No events so far." }
             } @else {
                 ol.events { @for (at, line) in &lines { li { span.when { (render_time_ago(*at, now)) } (line) } } }
-                p.quiet { "Since the exporter started. " a href={ (api) "/events" } { "All " (events.len()) " events as JSON" } "." }
+                p.quiet { a href={ (api) "/events" } { "All " (events.len()) " events as JSON" } "." }
             }
         }
     }

@@ -45,10 +45,15 @@ pub struct Response {
 impl Exporter {
     /// Starts it with these seeds and flags, and waits until it is ready.
     pub fn start(arguments: &[&str]) -> Self {
+        Self::start_through(&[], arguments)
+    }
+
+    /// The same through a command such as `env NAME=VALUE`, which must replace itself with the exporter.
+    pub fn start_through(wrapper: &[&str], arguments: &[&str]) -> Self {
         let dir = TempDir::with_prefix("rce-exporter-").expect("temporary directory");
         let address = format!("127.0.0.1:{}", free_port());
         let flags = ["--web.listen-address", &address, "--cluster.name", CLUSTER];
-        Self::launch(dir, &address, &[&flags, arguments].concat(), &[])
+        Self::launch_through(wrapper, dir, &address, &[&flags, arguments].concat(), &[])
     }
 
     /// Starts it with this YAML as its configuration file, and waits until it is ready.
@@ -129,8 +134,20 @@ impl Exporter {
     }
 
     fn launch(dir: TempDir, address: &str, arguments: &[&str], environment: &[(&str, String)]) -> Self {
+        Self::launch_through(&[], dir, address, arguments, environment)
+    }
+
+    fn launch_through(
+        wrapper: &[&str],
+        dir: TempDir,
+        address: &str,
+        arguments: &[&str],
+        environment: &[(&str, String)],
+    ) -> Self {
         let log = File::create(dir.path().join("log")).expect("log file");
-        let mut command = Command::new(env!("CARGO_BIN_EXE_redis-cluster-exporter"));
+        let words = [wrapper, &[env!("CARGO_BIN_EXE_redis-cluster-exporter")]].concat();
+        let mut command = Command::new(words[0]);
+        command.args(&words[1..]);
         if !arguments.contains(&"--poll.interval") {
             command.args(["--poll.interval", "1s", "--poll.timeout", "900ms"]);
         }

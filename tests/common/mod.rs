@@ -26,6 +26,7 @@ pub(crate) mod samples;
 pub(crate) mod scenario;
 pub(crate) mod simulated_cluster;
 pub(crate) mod simulated_servers;
+pub(crate) mod state_directory;
 pub(crate) mod tcp_relay;
 pub(crate) mod tools;
 pub(crate) mod web;

@@ -1,3 +1,3 @@
 poll.interval: 7s
 clusters: [{ name: a, seeds: [h] }]
-# wanted: 1:1: unknown key, known are poll, defaults, clusters, shard, web, log
+# wanted: 1:1: unknown key, known are poll, defaults, clusters, shard, storage, web, log

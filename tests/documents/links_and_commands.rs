@@ -82,7 +82,7 @@ fn keys_and_environment_variables_exist() {
 
 /// The configuration key that a text in backquotes names, directly or as an environment variable.
 fn named_key(code: &str) -> Option<String> {
-    const SECTIONS: [&str; 5] = ["defaults.", "log.", "poll.", "shard.", "web."];
+    const SECTIONS: [&str; 6] = ["defaults.", "log.", "poll.", "shard.", "storage.", "web."];
     if !code.chars().all(|c| c == '_' || c == '.' || c.is_ascii_alphabetic()) {
         return None;
     }

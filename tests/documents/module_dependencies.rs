@@ -22,7 +22,7 @@ const LAYERS: [&[&str]; 20] = [
     &["system_clock", "config", "dns", "exporter_metrics", "capture"],
     &["schedule"],
     &["query"],
-    &["poll"],
+    &["poll", "storage"],
     &["http"],
     &["systemd", "log"],
     &["cli", "run", "lib", "main"],

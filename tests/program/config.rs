@@ -467,6 +467,7 @@ fn example_contains_every_key() {
         "defaults.limits",
         "defaults.checks.config_risky",
         "shard",
+        "storage",
         "web",
         "log",
     ];

@@ -45,7 +45,7 @@ fn meanings(version: &Path) -> Json {
 }
 
 fn describe(config: &Config) -> Json {
-    let Config { poll, clusters, shard, web, log, warnings: _ } = config;
+    let Config { poll, clusters, shard, web, log, warnings: _, storage_path } = config;
     json!({
         "poll": {
             "interval": poll.interval.as_secs_f64(),
@@ -56,6 +56,7 @@ fn describe(config: &Config) -> Json {
         },
         "clusters": clusters.iter().map(|cluster| describe_cluster(cluster)).collect::<Vec<_>>(),
         "shard": shard.to_string(),
+        "storage": { "path": storage_path },
         "web": {
             "listen_address": web.listen,
             "config_file": web.config_file,

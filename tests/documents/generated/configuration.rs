@@ -9,12 +9,13 @@ use super::blocks::{replace_block, table};
 use crate::common::config_example::{ConfigKey, config_keys};
 
 /// Headings, each with the beginning of the keys below it.
-const SECTIONS: [(&str, &str); 7] = [
+const SECTIONS: [(&str, &str); 8] = [
     ("### Polling: `poll`", "poll."),
     ("### Clusters: `clusters`", "clusters."),
     ("### Settings of a cluster: `defaults` or `clusters`", "defaults."),
     ("### Thresholds: `limits`", LIMITS),
     ("### Sharding: `shard`", "shard."),
+    ("### State files: `storage`", "storage."),
     ("### HTTP server: `web`", "web."),
     ("### Logging: `log`", "log."),
 ];

@@ -1,0 +1,206 @@
+//! The files of one cluster in the storage directory. All functions block.
+//!
+//! | file | content |
+//! |---|---|
+//! | `NAME.state.json` | the last complete state |
+//! | `.NAME.state.tmp` | the next state, until it is complete |
+//! | `.NAME.state.lock` | nothing: only the exporter that has locked it changes the other files |
+//! | `NAME.state.damaged`, `NAME.state.newer` | the last file of each kind that was set aside |
+
+use std::fs::{self, DirBuilder, File, TryLockError};
+use std::io::{self, ErrorKind, Read, Write};
+use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::UNIX_EPOCH;
+
+use super::file_name::to_file_stem;
+use crate::history::{SavedState, StateError};
+use crate::model::log_message;
+use crate::model::time::WallTime;
+use crate::system_clock;
+
+/// Largest file that is read or written, in bytes.
+const MAX_SIZE: u64 = 64 << 20;
+
+/// Why a state file was not read or not saved.
+#[derive(Debug, thiserror::Error)]
+pub enum FileError {
+    /// The system refused.
+    #[error("cannot {action} {}: {error}", path.display())]
+    System {
+        /// What was tried, as a verb.
+        action: &'static str,
+        /// The file or directory.
+        path: PathBuf,
+        /// The reason.
+        error: io::Error,
+    },
+    /// Another process holds the lock of the cluster.
+    #[error("another exporter saves this cluster in the same directory")]
+    Locked,
+    /// The file is a directory, a link, a pipe or a device.
+    #[error("it is no regular file")]
+    NotRegular,
+    /// The file or the state exceeds the size limit.
+    #[error("it is larger than {} MiB", MAX_SIZE >> 20)]
+    TooLarge,
+    /// The content cannot be used.
+    #[error(transparent)]
+    Content(#[from] StateError),
+    /// The state cannot be written as JSON.
+    #[error("it cannot be serialised: {0}")]
+    Serialise(#[from] serde_json::Error),
+    /// Reading or writing has not ended in time.
+    #[error("the disk does not respond")]
+    Hangs,
+    /// Using the state has met a bug.
+    #[error("it makes the exporter panic")]
+    Panicked,
+}
+
+/// Adds to an error of the system what was tried.
+fn cannot(action: &'static str, path: &Path) -> impl FnOnce(io::Error) -> FileError {
+    move |error| FileError::System { action, path: path.to_owned(), error }
+}
+
+/// The state file of one cluster. Dropping it releases the lock.
+#[derive(Debug)]
+pub struct StateFile {
+    cluster: Arc<str>,
+    directory: PathBuf,
+    stem: String,
+    lock: Option<File>,
+    /// Whether the file was found to be missing or usable while the lock was held.
+    is_replaceable: bool,
+}
+
+impl StateFile {
+    /// Names the file, and does not use the disk yet.
+    pub fn new(directory: &Path, cluster: &Arc<str>) -> Self {
+        let (directory, stem) = (directory.to_owned(), to_file_stem(cluster));
+        Self { cluster: Arc::clone(cluster), directory, stem, lock: None, is_replaceable: false }
+    }
+
+    /// Reads the state, and when it was saved. A file that cannot be used is reported, and set aside if that is possible.
+    pub fn load(&mut self) -> Option<(SavedState, WallTime)> {
+        // The first save reports why there is no lock.
+        let has_lock = self.lock().is_ok();
+        let read = self.read().inspect_err(|error| self.reject(error)).ok()?;
+        self.is_replaceable = has_lock;
+        read
+    }
+
+    /// Replaces the file at once. Returns its size in bytes.
+    ///
+    /// # Errors
+    /// Another exporter has the lock, or the disk refuses. The previous file is then unchanged.
+    pub fn save(&mut self, state: &SavedState) -> Result<usize, FileError> {
+        self.lock()?;
+        // The previous holder of the lock may have been a newer version.
+        if !self.is_replaceable
+            && let Err(error) = self.read()
+        {
+            self.set_aside(&error)?;
+        }
+        self.is_replaceable = true;
+        let bytes = state.to_bytes()?;
+        if bytes.len() as u64 > MAX_SIZE {
+            return Err(FileError::TooLarge);
+        }
+        let (temporary, path) = (self.hidden_path("tmp"), self.path("json"));
+        let written = write_new(&temporary, &bytes).and_then(|()| fs::rename(&temporary, &path));
+        if written.is_err() {
+            // On a full disk, others need the space.
+            drop(fs::remove_file(&temporary));
+        }
+        written.map(|()| bytes.len()).map_err(cannot("write", &path))
+    }
+
+    /// Sets the file aside, or else reports that it is not used.
+    pub(super) fn reject(&mut self, error: &FileError) {
+        if self.lock().and_then(|()| self.set_aside(error)).is_err() {
+            let (cluster, path) = (&*self.cluster, self.path("json"));
+            tracing::warn!(event = log_message::STATE_NOT_READ, cluster, file = %path.display(), %error, "state file not read");
+        }
+    }
+
+    fn path(&self, ending: &str) -> PathBuf {
+        self.directory.join(format!("{}.state.{ending}", self.stem))
+    }
+
+    fn hidden_path(&self, ending: &str) -> PathBuf {
+        self.directory.join(format!(".{}.state.{ending}", self.stem))
+    }
+
+    /// Takes the lock, unless it is held already. A lock whose file was deleted excludes nobody, and is taken again.
+    fn lock(&mut self) -> Result<(), FileError> {
+        let path = self.hidden_path("lock");
+        if self.lock.as_ref().is_some_and(|lock| is_same_file(lock, &path)) {
+            return Ok(());
+        }
+        (self.lock, self.is_replaceable) = (None, false);
+        let created = DirBuilder::new().recursive(true).mode(0o700).create(&self.directory);
+        created.map_err(cannot("create the directory", &self.directory))?;
+        // Without `read`, opening a pipe would block.
+        let opened = File::options().read(true).append(true).create(true).mode(0o600).open(&path);
+        let lock = opened.map_err(cannot("write", &path))?;
+        lock.try_lock().map_err(|error| match error {
+            TryLockError::WouldBlock => FileError::Locked,
+            TryLockError::Error(error) => cannot("lock", &path)(error),
+        })?;
+        self.lock = Some(lock);
+        Ok(())
+    }
+
+    /// `None` if there is no file.
+    fn read(&self) -> Result<Option<(SavedState, WallTime)>, FileError> {
+        let path = self.path("json");
+        let metadata = match fs::symlink_metadata(&path) {
+            Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) => {
+                return Ok(None);
+            }
+            found => found.map_err(cannot("read", &path))?,
+        };
+        if !metadata.is_file() {
+            return Err(FileError::NotRegular);
+        }
+        if metadata.len() > MAX_SIZE {
+            return Err(FileError::TooLarge);
+        }
+        let mut bytes = Vec::with_capacity(metadata.len() as usize);
+        let read = File::open(&path).and_then(|file| file.take(MAX_SIZE).read_to_end(&mut bytes));
+        read.map_err(cannot("read", &path))?;
+        let saved_at = metadata.modified().ok().and_then(|time| time.duration_since(UNIX_EPOCH).ok());
+        let saved_at = WallTime(saved_at.unwrap_or_default().as_micros() as u64);
+        Ok(Some((SavedState::from_bytes(&bytes, system_clock::wall_clock())?, saved_at)))
+    }
+
+    /// Renames the file. A newer one has a name of its own, so that no damaged one replaces it.
+    fn set_aside(&self, error: &FileError) -> Result<(), FileError> {
+        let is_newer = matches!(error, FileError::Content(StateError::Newer(_)));
+        let (path, aside) = (self.path("json"), self.path(if is_newer { "newer" } else { "damaged" }));
+        // A file cannot replace a directory. One that has content stays, and the error names it.
+        drop(fs::remove_dir(&aside));
+        if fs::symlink_metadata(&path).is_ok_and(|found| found.is_dir()) {
+            drop(fs::remove_file(&aside));
+        }
+        fs::rename(&path, &aside).map_err(cannot("set the state file aside as", &aside))?;
+        let cluster = &*self.cluster;
+        tracing::warn!(event = log_message::STATE_SET_ASIDE, cluster, file = %aside.display(), %error, "state file set aside");
+        Ok(())
+    }
+}
+
+fn is_same_file(file: &File, path: &Path) -> bool {
+    let (Ok(open), Ok(named)) = (file.metadata(), fs::metadata(path)) else { return false };
+    (open.dev(), open.ino()) == (named.dev(), named.ino())
+}
+
+/// Writes a file that only this user can read, and waits until the disk has it. What a killed process has left is removed first.
+fn write_new(path: &Path, bytes: &[u8]) -> io::Result<()> {
+    drop(fs::remove_file(path));
+    let mut file = File::options().write(true).create_new(true).mode(0o600).open(path)?;
+    file.write_all(bytes)?;
+    file.sync_all()
+}

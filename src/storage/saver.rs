@@ -1,0 +1,63 @@
+//! The side of the storage that a poll loop uses. It never waits.
+
+use std::sync::{Arc, mpsc};
+
+use super::file::FileError;
+use super::schedule::{Action, Facts, SaveSchedule};
+use super::status::SaveStatus;
+use super::worker::Job;
+use crate::config::Cluster;
+use crate::exporter_metrics::ClusterCounters;
+use crate::history::History;
+use crate::poll_result::PollResult;
+
+/// Hands the states of one cluster to the thread that saves them. Dropping it releases the lock of the cluster.
+pub(crate) struct Saver {
+    cluster: Arc<Cluster>,
+    schedule: SaveSchedule,
+    status: Arc<SaveStatus>,
+    jobs: mpsc::Sender<Job>,
+}
+
+impl Saver {
+    pub(super) fn new(
+        cluster: Arc<Cluster>,
+        counters: Arc<ClusterCounters>,
+        jobs: mpsc::Sender<Job>,
+    ) -> Self {
+        let status = Arc::new(SaveStatus::new(Arc::clone(&cluster.name), counters));
+        Self { cluster, schedule: SaveSchedule::default(), status, jobs }
+    }
+
+    /// Saves the history after a poll, if that is due.
+    pub(crate) fn save_if_due(&mut self, result: &PollResult, history: &History) {
+        let (now, facts) = (result.view.polled_at, Facts::new(&result.history, &result.alerts));
+        match self.schedule.decide(now, result.interval, &facts, self.status.outcome()) {
+            Action::Save if self.save(history) => self.schedule.record_save(now, facts),
+            Action::ReportHang => self.status.report_failure(FileError::Hangs),
+            Action::Save | Action::Wait => {}
+        }
+    }
+
+    /// Saves the history, unless the file must stay as it is. Returns whether a save has begun.
+    pub(crate) fn save(&self, history: &History) -> bool {
+        let Some(state) = history.to_state(&self.cluster.seeds) else { return false };
+        self.status.start();
+        if self.jobs.send(Job::Save(Arc::clone(&self.status), Box::new(state))).is_err() {
+            self.status.fail("the thread for state files does not run");
+        }
+        true
+    }
+
+    /// Sets the file aside because its state makes polls panic.
+    pub(crate) fn reject_file(&mut self) {
+        self.schedule = SaveSchedule::default();
+        drop(self.jobs.send(Job::Reject(Arc::clone(&self.cluster.name))));
+    }
+}
+
+impl Drop for Saver {
+    fn drop(&mut self) {
+        drop(self.jobs.send(Job::Close(Arc::clone(&self.cluster.name))));
+    }
+}

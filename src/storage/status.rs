@@ -1,0 +1,62 @@
+//! How the last save of a cluster has ended: counted, and logged when it changes.
+
+use std::fmt::Display;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use super::schedule::Outcome;
+use crate::exporter_metrics::ClusterCounters;
+use crate::model::log_message;
+
+/// Shared by the poll loop of a cluster and the thread that saves.
+pub(super) struct SaveStatus {
+    pub(super) cluster: Arc<str>,
+    counters: Arc<ClusterCounters>,
+    last: Mutex<LastSave>,
+}
+
+struct LastSave {
+    outcome: Outcome,
+    /// The error that was logged last, until a save succeeds.
+    error: Option<String>,
+}
+
+impl SaveStatus {
+    pub(super) fn new(cluster: Arc<str>, counters: Arc<ClusterCounters>) -> Self {
+        Self { cluster, counters, last: Mutex::new(LastSave { outcome: Outcome::Saved, error: None }) }
+    }
+
+    pub(super) fn outcome(&self) -> Outcome {
+        self.last().outcome
+    }
+
+    pub(super) fn start(&self) {
+        self.last().outcome = Outcome::Running;
+    }
+
+    pub(super) fn succeed(&self) {
+        let before = std::mem::replace(&mut *self.last(), LastSave { outcome: Outcome::Saved, error: None });
+        if before.error.is_some() {
+            tracing::info!(event = log_message::STATE_SAVED, cluster = &*self.cluster, "state saved again");
+        }
+        self.counters.saves.inc();
+    }
+
+    pub(super) fn fail(&self, error: impl Display) {
+        self.report_failure(error);
+        self.last().outcome = Outcome::Failed;
+    }
+
+    /// Counts and logs a failure, also of a save that still runs.
+    pub(super) fn report_failure(&self, error: impl Display) {
+        let (cluster, error) = (&*self.cluster, error.to_string());
+        let logged = self.last().error.replace(error.clone());
+        if logged.as_ref() != Some(&error) {
+            tracing::warn!(event = log_message::STATE_SAVE_FAILED, cluster, error, "state not saved");
+        }
+        self.counters.failed_saves.inc();
+    }
+
+    fn last(&self) -> MutexGuard<'_, LastSave> {
+        self.last.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
