@@ -21,7 +21,7 @@ x-node: &node
     - ""
   tmpfs: [/data]
 
-# Ports on this machine alone; nothing that the exporter needs is written to.
+# Ports on this machine alone; nothing is written to but volumes.
 x-hardened: &hardened
   read_only: true
   cap_drop: [ALL]
@@ -58,7 +58,13 @@ services:
       context: ../..
       dockerfile: deploy/docker/Dockerfile
     image: redis-cluster-exporter
-    command: [--cluster.name=demo, "172.30.19.11:6379", "172.30.19.12:6379", "172.30.19.13:6379"]
+    command:
+      - --cluster.name=demo
+      - --storage.path=/var/lib/redis-cluster-exporter
+      - 172.30.19.11:6379
+      - 172.30.19.12:6379
+      - 172.30.19.13:6379
+    volumes: ["exporter-state:/var/lib/redis-cluster-exporter"]
     networks: [cluster, monitoring]
     ports: ["127.0.0.1:19121:19121"]
     depends_on:
@@ -98,6 +104,9 @@ services:
       - ../grafana/provisioning/dashboards:/etc/grafana/provisioning/dashboards:ro
       - ./grafana-datasource.yml:/etc/grafana/provisioning/datasources/prometheus.yml:ro
       - ../../dashboards:/var/lib/grafana/dashboards/redis-clusters:ro
+
+volumes:
+  exporter-state:
 
 networks:
   cluster:

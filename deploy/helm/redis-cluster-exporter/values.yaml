@@ -16,6 +16,20 @@ replicaCount: 1
 # Number of exporters that divide the clusters among them, for many clusters. More than 1 needs `replicaCount: 1`.
 shardCount: 1
 
+persistence:
+  # Keep open findings, events and the history of forecasts on a volume, so that they survive a restart.
+  enabled: false
+  # Size of each claim that the chart creates.
+  size: 1Gi
+  # Storage class of these claims. Empty: the default class.
+  storageClass: ""
+  # Access modes of the claim, also of an existing one. Without ReadWriteMany, the old pod ends before the new one starts.
+  accessModes: [ReadWriteOnce]
+  # Existing PersistentVolumeClaim, instead of a new one. With `shardCount` it needs ReadWriteMany; not possible with `replicaCount`.
+  existingClaim: ""
+  # Use an emptyDir instead of a claim. The state then survives a restart of the container, but not a new pod.
+  emptyDir: false
+
 image:
   # Registry and name of the image.
   repository: redis-cluster-exporter

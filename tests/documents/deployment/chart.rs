@@ -26,7 +26,7 @@ fn values_of(example: &str) -> String {
 }
 
 /// Renders the chart in `dir` with more arguments.
-fn render(helm: &str, dir: &str, arguments: &[&str]) -> String {
+pub(super) fn render(helm: &str, dir: &str, arguments: &[&str]) -> String {
     let command = ["template", "redis-cluster-exporter", dir, "--namespace=monitoring"];
     run(helm, &[&command, arguments].concat())
         .lines()
@@ -40,7 +40,7 @@ fn objects_of(helm: &str, example: &str) -> Vec<Value> {
     parse_objects(&render(helm, CHART, &[&values_of(example)]))
 }
 
-fn find<'a>(objects: &'a [Value], kind: &str) -> &'a Value {
+pub(super) fn find<'a>(objects: &'a [Value], kind: &str) -> &'a Value {
     objects.iter().find(|object| object["kind"] == kind).unwrap_or_else(|| panic!("no {kind}"))
 }
 
@@ -176,7 +176,9 @@ fn redis_ports(policy: &Value) -> Vec<(u64, u64)> {
 #[test]
 fn chart_and_kustomize_give_equivalent_objects() {
     let (Some(helm), Some(kubectl)) = (helm(), kubectl()) else { return };
-    for (example, overlay) in [("one", "base"), ("pair", "ha"), ("sharded", "sharded")] {
+    for (example, overlay) in
+        [("one", "base"), ("pair", "ha"), ("sharded", "sharded"), ("persistence", "persistence")]
+    {
         let mut chart = normalized(objects_of(&helm, example));
         let mut overlay = normalized(parse_objects(&render_overlay(&kubectl, overlay)));
         let names = |objects: &BTreeMap<String, Value>| objects.keys().cloned().collect::<Vec<_>>();

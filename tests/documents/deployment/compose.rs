@@ -36,6 +36,9 @@ fn services_refer_to_existing_services_networks_and_files() {
         );
         for volume in list(&service["volumes"]) {
             let (from, _) = as_text(volume).split_once(':').unwrap();
+            if names(&compose["volumes"]).contains(&from) {
+                continue;
+            }
             assert!(as_text(volume).ends_with(":ro"), "{name}: {volume}");
             assert!(absolute("deploy/docker").join(from).exists(), "{name} mounts {from}");
         }
@@ -62,6 +65,18 @@ fn exporter_seeds_are_nodes_of_the_cluster() {
     assert!(!seeds.is_empty() && seeds.iter().all(|seed| nodes.contains(seed)), "{seeds:?} of {nodes:?}");
     let script = as_text(&list(at(&compose, "/services/form-cluster/command"))[0]).to_owned();
     assert!(nodes.iter().all(|node| script.contains(node.as_str())), "{script}");
+}
+
+#[test]
+fn exporter_stores_its_state_on_a_volume_that_its_user_can_write() {
+    let exporter = &yaml(COMPOSE)["services"]["exporter"];
+    let (_, path) = as_text(at(exporter, "/volumes/0")).split_once(':').unwrap();
+    assert!(list(&exporter["command"]).contains(&format!("--storage.path={path}").into()), "{exporter}");
+    // Docker gives a new volume the mode of the directory in the image.
+    let folder = tempfile::tempdir().unwrap();
+    let root = format!("{}/root", folder.path().display());
+    run("bash", &["scripts/rootfs", "/bin/true", &root]);
+    assert_eq!(run("stat", &["--format=%a", &format!("{root}{path}")]), "1777\n");
 }
 
 #[test]

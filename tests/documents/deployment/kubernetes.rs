@@ -39,7 +39,7 @@ fn prometheus_rule_contains_all_alert_rules() {
 
 #[test]
 fn kustomizations_list_all_files_of_their_directory() {
-    for dir in [BASE, "deploy/kubernetes/ha", SHARDED, "dashboards"] {
+    for dir in [BASE, "deploy/kubernetes/ha", "deploy/kubernetes/persistence", SHARDED, "dashboards"] {
         let kustomization = yaml(&format!("{dir}/kustomization.yaml"));
         let patches = list(&kustomization["patches"]).iter().filter_map(|patch| patch["path"].as_str());
         let made = list(&kustomization["configMapGenerator"]).iter().flat_map(|map| list(&map["files"]));

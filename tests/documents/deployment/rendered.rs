@@ -10,7 +10,7 @@ use super::{absolute, as_text, list, run, text, tool, yaml};
 use crate::common::real_servers::available;
 use crate::common::tools::kubectl;
 
-const OVERLAYS: [&str; 3] = ["base", "ha", "sharded"];
+const OVERLAYS: [&str; 4] = ["base", "ha", "persistence", "sharded"];
 
 /// The oldest version of Kubernetes that the manifests and the chart support.
 pub(super) const OLDEST_KUBERNETES: &str = "1.26";

@@ -36,6 +36,25 @@ fn unit_starts_the_program_with_valid_arguments() {
 }
 
 #[test]
+fn purging_the_package_removes_the_state_directory_of_the_unit() {
+    let folder = tempfile::tempdir().unwrap();
+    let root = folder.path().to_str().unwrap();
+    let name = unit_values("StateDirectory").remove(0);
+    let (state, link) = (format!("{root}/var/lib/private/{name}"), format!("{root}/var/lib/{name}"));
+    fs::create_dir_all(&state).unwrap();
+    fs::write(format!("{state}/orders.state.json"), "").unwrap();
+    std::os::unix::fs::symlink(&state, &link).unwrap();
+    // Every absolute path of the script leads into the temporary directory.
+    let script = text("deploy/debian/postrm").replace(" /", &format!(" {root}/"));
+    assert_eq!(script.matches("/var/").count(), script.matches(&format!("{root}/var/")).count(), "{script}");
+    let exist = || [&state, &link].map(|path| fs::symlink_metadata(path).is_ok());
+    run("sh", &["-c", &script, "postrm", "remove"]);
+    assert_eq!(exist(), [true; 2]);
+    run("sh", &["-c", &script, "postrm", "purge"]);
+    assert_eq!(exist(), [false; 2]);
+}
+
+#[test]
 fn systemd_analyze_accepts_the_unit() {
     if !available("systemd-analyze") {
         return;

@@ -1,5 +1,6 @@
 # Sets the values that the other examples leave out, so that the tests render every template in full.
 shardCount: 2
+persistence: {enabled: true, size: 2Gi, storageClass: fast}
 web: {existingSecret: w, tls: true}
 scrapeConfig:
   enabled: true

@@ -1,5 +1,6 @@
 {{- /* The pod template of the Deployment and the StatefulSet. */}}
 {{- define "redis-cluster-exporter.pod" -}}
+{{- $persistence := include "redis-cluster-exporter.persistence" . | fromYaml }}
 {{- $secrets := .Values.existingSecrets }}
 {{- with .Values.web.existingSecret }}{{ $secrets = append $secrets . | uniq }}{{ end -}}
 metadata:
@@ -33,6 +34,9 @@ spec:
         - --config.file=/etc/redis-cluster-exporter/config.yaml
         {{- with .Values.web.existingSecret }}
         - --web.config.file=/run/secrets/{{ . }}/web.yml
+        {{- end }}
+        {{- if $persistence.volume }}
+        - --storage.path=/var/lib/redis-cluster-exporter
         {{- end }}
         {{- with .Values.extraArgs }}
         {{- toYaml . | nindent 8 }}
@@ -81,6 +85,10 @@ spec:
           mountPath: /run/secrets/{{ $name }}
           readOnly: true
         {{- end }}
+        {{- if $persistence.volume }}
+        - name: state
+          mountPath: /var/lib/redis-cluster-exporter
+        {{- end }}
         {{- with .Values.extraVolumeMounts }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
@@ -94,6 +102,14 @@ spec:
         secretName: {{ $name }}
         # 0440
         defaultMode: 288
+    {{- end }}
+    {{- if eq $persistence.volume "emptyDir" }}
+    - name: state
+      emptyDir: {}
+    {{- else if has $persistence.volume (list "claim" "existingClaim") }}
+    - name: state
+      persistentVolumeClaim:
+        claimName: {{ $persistence.existingClaim | default (include "redis-cluster-exporter.fullname" .) | quote }}
     {{- end }}
     {{- with .Values.extraVolumes }}
     {{- toYaml . | nindent 4 }}

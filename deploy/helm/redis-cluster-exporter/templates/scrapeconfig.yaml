@@ -7,7 +7,7 @@
 {{- if gt (int .Values.shardCount) 1 }}
 {{- $hosts = list }}
 {{- range until (int .Values.shardCount) }}
-{{- $hosts = append $hosts (printf "%s-%d.%s-shards.%s.svc:19121" $name . $name $.Release.Namespace) }}
+{{- $hosts = append $hosts (printf "%s-%d.%s-shards.%s.svc:19121" (include "redis-cluster-exporter.workload" $ | fromYaml).name . $name $.Release.Namespace) }}
 {{- end }}
 {{- end }}
 {{- $access := dict }}

@@ -19,7 +19,7 @@ spec:
     - name: http
       port: {{ .Values.service.port }}
       targetPort: http
-{{- if gt (int .Values.shardCount) 1 }}
+{{- if eq (include "redis-cluster-exporter.workload" . | fromYaml).kind "StatefulSet" }}
 ---
 # A name for each pod, also before it is ready.
 apiVersion: v1
