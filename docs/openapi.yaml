@@ -37,7 +37,7 @@ paths:
       parameters: [{ $ref: "#/components/parameters/name" }]
       responses:
         "200":
-          description: "The last 256 findings, the last 256 slot moves and the last 256 other events since the exporter started."
+          description: "The last 256 findings, the last 256 slot moves and the last 256 other events. With a state file, they include those from before the exporter started."
           content: { application/json: { schema: { $ref: "#/components/schemas/Events" } } }
         "404": { $ref: "#/components/responses/NoSuchCluster" }
   /api/v1/clusters/{name}/ok-to-stop:
