@@ -74,12 +74,11 @@ impl<'a> Description<'a> {
     }
 }
 
-/// The parts of a text. Summary and first steps are one label, and the further steps another.
+/// The two parts of a text. Its second label begins with a line end in the steps.
 #[derive(Clone, Debug)]
 struct Parts {
     summary: String,
     steps: String,
-    more_steps: Arc<str>,
 }
 
 impl Parts {
@@ -90,13 +89,11 @@ impl Parts {
             MAX_LENGTH.saturating_sub(steps.first().map_or(0, |first| measure(first)) + MORE_STEPS.len());
         let limit = if room < MIN_SUMMARY_LENGTH { MAX_SUMMARY_LENGTH } else { room.min(MAX_SUMMARY_LENGTH) };
         let summary = shorten(&replace_control_characters(summary), limit);
-        let (first_steps, count) = take_steps(&steps, MAX_LENGTH - measure(&summary));
-        let (more_steps, more_count) = take_steps(&steps[count..], MAX_LENGTH);
-        Self {
-            summary,
-            steps: first_steps,
-            more_steps: if more_count == 0 { "" } else { &more_steps }.into(),
+        let (mut text, count) = take_steps(&steps, MAX_LENGTH - measure(&summary));
+        if let (more, 1..) = take_steps(&steps[count..], MAX_LENGTH) {
+            text += &format!("\n{more}");
         }
+        Self { summary, steps: text }
     }
 
     /// Whether they differ in nothing but quantities in the summary. Addresses and ids are no quantities.
@@ -106,7 +103,7 @@ impl Parts {
             !word.replacen('.', "", 1).bytes().all(|c| c.is_ascii_digit())
         };
         let [ours, theirs] = [self, other].map(|parts| parts.summary.split(' ').filter(is_no_quantity));
-        self.steps == other.steps && self.more_steps == other.more_steps && ours.eq(theirs)
+        self.steps == other.steps && ours.eq(theirs)
     }
 
     fn join(&self) -> Arc<str> {
@@ -143,15 +140,6 @@ impl AlertText {
 
     pub(super) fn current(&self) -> Option<Arc<str>> {
         self.current.clone()
-    }
-
-    /// The steps that follow those of [`Self::current`].
-    pub(super) fn more_steps(&self) -> Arc<str> {
-        if self.has_steps && self.current.is_some() {
-            Arc::clone(&self.parts.more_steps)
-        } else {
-            Arc::default()
-        }
     }
 
     /// Writes the text again if it is old enough. Until then there is none if its steps might delete the last copy of some keys.
@@ -262,11 +250,12 @@ mod tests {
         for length in 1..MAX_LENGTH {
             let long = "ä\"".repeat(length / 2) + &"x".repeat(length % 2);
             let parts = Parts::new(&"nöde:1 ".repeat(200), &[step("one"), step(&long), step("three")]);
-            let (first, text) = (parts.join(), format!("{}{}", parts.join(), parts.more_steps));
-            assert!(measure(&first) <= MAX_LENGTH && measure(&parts.more_steps) <= MAX_LENGTH, "{text}");
+            let text = parts.join();
+            let (first, more) = text.split_once('\n').unwrap_or((&text, ""));
+            assert!(measure(first) <= MAX_LENGTH && measure(more) <= MAX_LENGTH, "{text}");
             assert!(first.contains("nöde:1 … First: Run: `one`"), "{text}");
             assert_eq!(text.contains("Step"), text.contains(&format!(" Step 2: Run: `{long}`")), "{text}");
-            for label in [&*first, &text] {
+            for label in [first, &text] {
                 assert!(label.ends_with("`three`") || label.ends_with(MORE_STEPS), "{text}");
             }
         }

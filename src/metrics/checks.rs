@@ -73,13 +73,13 @@ pub(super) static METRICS: &[Metric] = &[
          has further steps. Each has at most 1000 bytes, and changes at most once a minute",
         ClusterBy(&["check", "redis_shard", "redis_node", "text", "more_steps"], |result, emit| {
             for alert in &result.alerts {
-                if let Some(text) = &alert.text {
+                if let Some((text, more_steps)) = alert.text_labels() {
                     let labels = [
                         ("check", alert.check),
                         ("redis_shard", &*alert.place.shard),
                         ("redis_node", &*alert.place.node),
                         ("text", text),
-                        ("more_steps", &*alert.more_steps),
+                        ("more_steps", more_steps),
                     ];
                     emit(&labels, SampleValue::Uint(1));
                 }

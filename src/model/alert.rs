@@ -17,11 +17,17 @@ pub struct Alert {
     pub place: AlertPlace,
     /// Whether somebody must be notified; `false` if the problem is over, or there is none.
     pub is_due: bool,
-    /// What is wrong and what to do. Only an alert that is due can have it.
+    /// What is wrong and what to do. Only an alert that is due can have it. Steps that do not fit into one label of a
+    /// metric are a second line.
     pub text: Option<Arc<str>>,
-    /// The steps for which `text` has no room.
-    #[doc(hidden)]
-    pub more_steps: Arc<str>,
+}
+
+impl Alert {
+    /// The two labels of its text: the finding with its first steps, and the further steps.
+    pub(crate) fn text_labels(&self) -> Option<(&str, &str)> {
+        let text = self.text.as_deref()?;
+        Some(text.split_once('\n').unwrap_or((text, "")))
+    }
 }
 
 /// Where the problem of an alert is. Parts that are not a single one are empty.

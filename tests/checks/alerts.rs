@@ -1,8 +1,10 @@
 //! Which alerts are due: the exporter counts for how long a problem lasts.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::time::Duration;
 
+use crate::common::samples::exposition;
 use crate::common::scenario::{Analyzer, CheckedPoll, commands};
 use crate::common::simulated_cluster::{Cluster, Link};
 use redis_cluster_exporter::checks::CheckSettings;
@@ -198,7 +200,7 @@ fn texts_of_cause_and_consequence_have_the_commands_of_the_page() {
     assert!(!expected.is_empty());
     for code in ["slots_uncovered", "node_failed"] {
         let alert = checked.0.alerts.iter().find(|alert| alert.check == code).unwrap();
-        let text = format!("{}{}", alert.text.as_deref().unwrap(), alert.more_steps);
+        let text = alert.text.as_deref().unwrap();
         assert!(text.starts_with(&checked.finding(code).summary), "{text}");
         assert_eq!(
             text.split('`').filter(|part| part.starts_with("redis-cli")).collect::<Vec<_>>(),
@@ -265,4 +267,31 @@ fn ten_findings_whose_numbers_always_change_make_few_series_in_a_day() {
         }
         assert_eq!(series.len(), expected, "{:?}", series.first());
     }
+}
+
+/// The limit of Azure's Prometheus is 1023 bytes, and one longer label fails the whole scrape.
+#[test]
+fn no_label_has_more_than_a_thousand_bytes_and_two_have_all_steps_of_a_split_brain() {
+    let split = healthy().split(&["m1"]).promote("r1").claims("m1", 0..=5460);
+    let mut analyzer = Analyzer::new();
+    analyzer.poll(&split);
+    let checked = poll_as_planned(&mut analyzer, split.later(Duration::from_secs(300)));
+    let (steps, metrics) = (checked.shown_steps("split_brain"), exposition(&Arc::new(checked.0)));
+    let longest = metrics
+        .lines()
+        .filter(|line| !line.starts_with('#'))
+        .flat_map(|line| line.split("=\""))
+        .map(|rest| rest.rfind('"').unwrap_or(0))
+        .max();
+    assert!((800..=1000).contains(&longest.unwrap()), "{longest:?}");
+    let line = metrics
+        .lines()
+        .find(|line| line.contains("alert_text{") && line.contains("\"split_brain\""))
+        .unwrap();
+    let (text, more_steps) = line.split_once("\",more_steps=\"").unwrap();
+    assert!(
+        text.contains(" First: Pause") && text.ends_with(" The status page has the remaining steps."),
+        "{text}"
+    );
+    assert!(more_steps.contains(&format!(" Step {}: ", steps.len())), "{more_steps}");
 }

@@ -90,10 +90,9 @@ fn poll_with_delays(delay: Delay, count: u64) -> CheckedPoll {
 #[test]
 fn late_replies_page_only_if_the_server_shows_that_it_was_blocked() {
     for delay in [Delay::Sleeps, Delay::Computes, Delay::SlowLog] {
-        assert!(
-            poll_with_delays(delay, 3).finding("slots_flapping").summary.ends_with("was blocked."),
-            "{delay:?}"
-        );
+        let checked = poll_with_delays(delay, 3);
+        assert_eq!(checked.firing(), ["slots_flapping"], "{delay:?}: {:?}", checked.0.history.service.gaps);
+        assert!(checked.finding("slots_flapping").summary.ends_with("was blocked."));
     }
     let unproven = poll_with_delays(Delay::OnTheWayThere, 5);
     assert!(unproven.is_clear("slots_flapping"));

@@ -100,6 +100,7 @@ fn released_alerts_fire_with_the_same_labels() {
 fn rules_of_all_versions_make_the_same_alerts_of_what_this_program_exports() {
     let cluster = Cluster::healthy(3, 1).kill("m1").seen_by_all("m1", FailureFlag::Fail);
     let mut analyzer = Analyzer::new();
+    analyzer.setup.interval = Duration::from_secs(180);
     analyzer.poll(&cluster);
     let checked = analyzer.poll(&cluster.later(Duration::from_secs(180)));
     let (subject, view) = (&checked.finding("node_failed").subject, &checked.0.view);

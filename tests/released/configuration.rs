@@ -47,7 +47,7 @@ fn meanings(version: &Path) -> Json {
 
 /// The effective settings, by key.
 pub(super) fn describe(config: &Config) -> Json {
-    let Config { poll, clusters, shard, web, log, warnings: _ } = config;
+    let Config { poll, clusters, shard, web, log, warnings: _, storage_path } = config;
     json!({
         "poll": {
             "interval": poll.interval.as_secs_f64(),
@@ -58,6 +58,7 @@ pub(super) fn describe(config: &Config) -> Json {
         },
         "clusters": clusters.iter().map(|cluster| describe_cluster(cluster)).collect::<Vec<_>>(),
         "shard": shard.to_string(),
+        "storage": { "path": storage_path },
         "web": {
             "listen_address": web.listen,
             "config_file": web.config_file,
