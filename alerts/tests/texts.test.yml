@@ -21,6 +21,23 @@ tests:
               runbook_url: https://x/runbooks/node_slow
               status_url: https://x/clusters/a%20b%3F%23%2B%2F%22
 
+  - name: the steps of the second label follow those of the first
+    interval: 1m
+    input_series:
+      - { series: 'rediscluster_alert{instance="rce",redis_cluster="orders",check="node_slow"}', values: 1 }
+      - series: 'rediscluster_alert_text{redis_cluster="orders",check="node_slow",text="Slow. First: A. The status page has the remaining steps.",more_steps=" Step 2: B. The status page has the remaining steps."}'
+        values: 1
+    alert_rule_test:
+      - eval_time: 0m
+        alertname: RedisClusterNodeSlow
+        exp_alerts:
+          - exp_labels: { redis_cluster: orders, check: node_slow }
+            exp_annotations:
+              summary: "Slow node: clients wait for its replies."
+              description: "orders: Slow. First: A. Step 2: B. The status page has the remaining steps."
+              runbook_url: http://rce/runbooks/node_slow
+              status_url: http://rce/clusters/orders
+
   - name: while the exporter is away, the links stay and the text has no steps, which may be outdated
     interval: 1m
     input_series:

@@ -70,7 +70,10 @@ fn evaluate_shard(context: &Context<'_>, shard: &Arc<str>, recent: &[&FullSyncs]
     let since = context.view.polled_at.seconds_since(last_but_one.seen_at);
     Some(match primary {
         Some(primary) => add_reason(context, finding, primary, cut_off > 0, since),
-        None => finding.in_situation("link_breaks"),
+        None => {
+            let silent = context.view.primaries().find(|primary| primary.shard == *shard)?;
+            finding.with_nodes("PRIMARY", [silent]).in_situation("link_breaks")
+        }
     })
 }
 

@@ -156,9 +156,7 @@ impl NodeState {
                     known.change = Some(ChangedSetting { before, seen_at: now });
                 }
                 None => {
-                    _ = self
-                        .settings
-                        .insert(name.to_owned(), Setting { value: value.to_owned(), change: None })
+                    self.settings.insert(name.to_owned(), Setting { value: value.to_owned(), change: None });
                 }
             }
         }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::common::samples::exposition;
+use crate::common::analyzed_replies::exposition;
 use crate::common::scenario::{Analyzer, CheckedPoll, commands};
 use crate::common::simulated_cluster::{Cluster, Link};
 use redis_cluster_exporter::checks::CheckSettings;

@@ -22,6 +22,7 @@ mod missing_permissions;
 mod node_identity;
 mod nodes;
 mod recorded_findings;
+mod released_state;
 mod remembered_facts;
 mod restarts_and_failovers;
 mod restored_state;

@@ -75,13 +75,16 @@ fn poll_with_delays(delay: Delay, count: u64) -> CheckedPoll {
         }
         let mut replies = cluster.replies();
         let slow_commands = if delay == Delay::SlowLog { poll / 5 } else { 0 };
-        replies[0].duration += if is_late { LATE } else { Duration::ZERO };
+        let wait = if is_late { LATE } else { Duration::ZERO };
+        replies[0].duration += wait;
+        replies[0].response_time = replies[0].response_time.map(|time| time + wait);
         for reply in &mut replies[0].command_replies {
+            reply.duration += wait;
             if reply.command == CommandId::SlowlogLen {
                 reply.reply = Reply::Int(slow_commands as i64).into();
             }
         }
-        replies[0].response_time = replies[0].response_time.map(|time| if is_late { LATE } else { time });
+
         last = Some(timeline.analyzer.replies(&replies));
     }
     last.unwrap()

@@ -21,6 +21,8 @@
 //! | `settings.json` | the configurations of `tests/released/settings.yaml` that it accepted, and what they mean |
 //! | `values.yaml` | all values of the Helm chart |
 //! | `web.yml` | a web configuration with all keys |
+//!
+//! `state-N.json` is a state file of format N. `tests/checks/released_state.rs` writes and reads it.
 
 mod alerts;
 mod cluster;

@@ -1,0 +1,146 @@
+//! State files of every released format open, whole. `tests/released/state-VERSION.json` is a sample of each, which never changes.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use redis_cluster_exporter::history::{History, SavedState};
+use redis_cluster_exporter::model::address::Target;
+use redis_cluster_exporter::model::node_snapshot::KeyCount;
+use redis_cluster_exporter::model::time::WallClock;
+use serde_json::Value as Json;
+
+use super::timeline::{Timeline, failed, restarted, with_keys};
+use crate::common::scenario::{CheckedPoll, evidence};
+use crate::common::simulated_cluster::{Cluster, START, Server};
+
+fn sample_path(version: impl std::fmt::Display) -> String {
+    format!("{}/tests/released/state-{version}.json", env!("CARGO_MANIFEST_DIR"))
+}
+
+fn read_sample(version: u32) -> (Vec<u8>, SavedState) {
+    let file = std::fs::read(sample_path(version)).unwrap();
+    let state = SavedState::from_bytes(&file, WallClock::default()).unwrap();
+    (file, state)
+}
+
+/// The minute at which the sample was saved.
+const LAST_MINUTE: u64 = 36;
+
+/// A cluster in which as much as possible has happened by this minute.
+fn cluster_at(minute: u64) -> Cluster {
+    let mut cluster =
+        Cluster::healthy(4, 1).server(Server::Valkey9).join_replica("x", "m4").join_replica("y", "m4");
+    for name in cluster.names() {
+        cluster = cluster.info(&name, "total_commands_processed", &(minute * 60_000).to_string());
+        cluster = cluster.offset(&name, 1_000_000 + minute * 6000);
+    }
+    cluster = cluster.info("m4", "maxmemory", "1000000000").info("m4", "maxmemory_policy", "noeviction");
+    cluster = cluster.info("m4", "used_memory", &((602 + 5 * minute) * 1_000_000).to_string());
+    if minute >= 28 {
+        cluster = cluster.kill("m2").promote("r2").info("m3", "sync_full", "9").open_slot(9000, "m3", "m4");
+        cluster =
+            cluster.atomic("m3", "m4", 9001..=9002, "failed").info("r4", "rdb_last_bgsave_status", "err");
+    }
+    if minute >= 30 {
+        cluster = with_keys(restarted(cluster, "m1", 0), &["r1"], 0);
+        cluster = with_keys(cluster.assign("m4", 8192..=8192), &["m3", "r3"], 6000);
+    }
+    if minute >= 31 {
+        cluster = cluster.setting("m1", "save", "");
+    }
+    for (removed, minutes) in [("x", 32..=32), ("y", LAST_MINUTE..=u64::MAX)] {
+        if minutes.contains(&minute) {
+            let names = cluster.names();
+            cluster = names.iter().fold(cluster, |cluster, name| cluster.forget(name, removed)).kill(removed);
+        }
+    }
+    if minute >= LAST_MINUTE {
+        cluster = cluster.assign("r2", 16_001..=16_001);
+    }
+    if minute == 33 || minute >= 35 {
+        cluster = failed(cluster, "m3");
+    }
+    cluster
+}
+
+/// Polls once a minute. The third primary has most of its keys in one slot, which moves without them.
+fn poll_minute(timeline: &mut Timeline, minute: u64) -> CheckedPoll {
+    timeline.analyzer.setup.interval = Duration::from_secs(60);
+    let cluster = cluster_at(minute).later(Duration::from_secs(60 * minute));
+    let mut replies = cluster.replies();
+    for (name, replies) in
+        cluster.names().iter().zip(&mut replies).filter(|(_, replies)| replies.error.is_none())
+    {
+        let slots = cluster.seen(name, name).slots.clone();
+        let keys_by_slot = match (name.as_str(), minute) {
+            ("m3", ..30) => vec![(8192, 10_727), (8193, 6000)],
+            ("m3", _) => vec![(8193, 6000)],
+            ("m4", _) => vec![(16_000, 16_727)],
+            _ => continue,
+        };
+        let total_keys = keys_by_slot.iter().map(|(_, keys)| keys).sum();
+        replies.full_key_count = Ok(KeyCount { total_keys, slots, keys_by_slot });
+    }
+    timeline.analyzer.replies(&replies)
+}
+
+fn seeds() -> [Target; 1] {
+    [Target::Tcp(cluster_at(0).address("m1"))]
+}
+
+/// Each value in a document, with its path.
+fn list_values(path: &str, json: &Json, values: &mut BTreeSet<String>) {
+    match json {
+        Json::Object(fields) => {
+            fields.iter().for_each(|(key, it)| list_values(&format!("{path}.{key}"), it, values))
+        }
+        Json::Array(items) => {
+            items.iter().zip(0..).for_each(|(it, n)| list_values(&format!("{path}[{n}]"), it, values))
+        }
+        value => _ = values.insert(format!("{path}: {value}")),
+    }
+}
+
+#[test]
+fn every_value_of_format_1_is_read() {
+    let (file, state) = read_sample(1);
+    let [released, now] = [file, state.to_bytes().unwrap()].map(|file| {
+        let mut values = BTreeSet::new();
+        list_values("", &serde_json::from_slice::<Json>(&file).unwrap()["state"], &mut values);
+        values
+    });
+    assert!(released.len() > 1000);
+    assert_eq!(Vec::from_iter(released.difference(&now).take(10)), [""; 0]);
+}
+
+#[test]
+fn exporter_goes_on_with_a_file_of_format_1() {
+    let (mut timeline, (_, state)) = (Timeline::new(), read_sample(1));
+    timeline.analyzer.history =
+        History::from_state(state, &seeds(), START.plus(Duration::from_secs(60 * LAST_MINUTE)));
+    poll_minute(&mut timeline, LAST_MINUTE + 1);
+    let checked = poll_minute(&mut timeline, LAST_MINUTE + 2);
+    let lost =
+        Vec::from_iter(checked.findings("data_lost").iter().map(|finding| evidence(finding, "keys_before")));
+    assert_eq!(lost, ["16727", "10727"]);
+    for code in ["data_lost", "failover_happened", "full_within_hours", "resync_loop"] {
+        assert!(checked.firing().contains(&code), "{code}");
+    }
+    assert_eq!(checked.is_due("slots_uncovered"), Some(true));
+    assert!(
+        checked.0.history.event_log.newest_first().iter().any(|logged| logged.event.kind() == "failover")
+    );
+}
+
+#[test]
+#[ignore = "writes tests/released/state-VERSION.json, once for each version of the format"]
+fn write_sample_of_this_format() {
+    let mut timeline = Timeline::new();
+    timeline.analyzer.others = vec![("other".into(), Arc::new([cluster_at(0).renamed(1).id("m1")].into()))];
+    (0..=LAST_MINUTE).for_each(|minute| drop(poll_minute(&mut timeline, minute)));
+    let file = timeline.analyzer.history.to_state(&seeds()).unwrap().to_bytes().unwrap();
+    let path = sample_path(&serde_json::from_slice::<Json>(&file).unwrap()["version"]);
+    assert!(!std::fs::exists(&path).unwrap(), "{path} exists: a released format never changes");
+    std::fs::write(path, file).unwrap();
+}
