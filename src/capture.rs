@@ -16,7 +16,10 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::commands::{CommandId, CommandReply, Frequency, Need, QUERIED_SETTINGS, Replies, ReplyFormat};
+use crate::commands::{
+    ClassifiedReplies, CommandId, CommandReply, Frequency, Need, QUERIED_SETTINGS, Replies, ReplyFormat,
+};
+use crate::model::errors::ErrorCause;
 use crate::model::reply::Reply;
 use crate::model::slots::SLOT_COUNT;
 use crate::model::text_encoding::convert_to_utf8;
@@ -65,6 +68,12 @@ impl CaptureError {
 
 /// Reads a capture. Returns the folder name and the replies of each node, in order of the names.
 pub fn read(dir: &Path) -> Result<Vec<(String, Replies)>, CaptureError> {
+    Ok(read_with_causes(dir)?.into_iter().map(|(name, node)| (name, node.replies)).collect())
+}
+
+/// Like [`read`], with the recorded cause of each error.
+#[doc(hidden)]
+pub fn read_with_causes(dir: &Path) -> Result<Vec<(String, ClassifiedReplies)>, CaptureError> {
     let mut nodes = Vec::new();
     for path in list_directory(dir)? {
         if path.join("_meta.json").is_file() {
@@ -86,7 +95,7 @@ fn is_file_of_node(path: &Path) -> bool {
     ["_meta.json", "cluster_nodes.resp", "cluster_nodes.txt"].contains(&&*file_name(path).to_lowercase())
 }
 
-fn read_node(dir: &Path) -> Result<Replies, CaptureError> {
+fn read_node(dir: &Path) -> Result<ClassifiedReplies, CaptureError> {
     let path = dir.join("_meta.json");
     let meta: Meta = serde_json::from_slice(&read_file(&path)?.unwrap_or_default()).map_err(|error| {
         CaptureError::incomplete(&path, &format!("not the JSON that was recorded: {error}"))
@@ -104,11 +113,11 @@ fn read_node(dir: &Path) -> Result<Replies, CaptureError> {
     let ping = replies.reply_to(CommandId::Ping).map(|reply| reply.duration);
     replies.response_time = meta.response_us.map(Duration::from_micros).or(ping);
     replies.duration = find_duration(&meta, replies.queried_at);
-    replies.error_cause = meta.client_error.as_ref().and_then(ClientError::cause);
+    let error_cause = meta.client_error.as_ref().and_then(ClientError::cause);
     replies.error = meta.client_error.map(|error| error.to_query_error(replies.duration));
     replies.slot_key_counts = read_slot_key_counts(dir)?;
     replies.full_key_count = key_count::read(dir)?;
-    Ok(replies)
+    Ok(ClassifiedReplies { replies, error_cause })
 }
 
 fn find_query_time(meta: &Meta) -> MonotonicTime {
@@ -211,23 +220,41 @@ fn parse_text_file(bytes: Vec<u8>, shape: ReplyFormat) -> Option<Reply> {
 /// # Errors
 /// A folder already exists, or something cannot be written.
 pub fn write(dir: &Path, replies: &[Replies]) -> Result<usize, CaptureError> {
+    write_with_causes(dir, replies.iter().map(|replies| (replies, None)))
+}
+
+/// Like [`write()`], and records the cause of each error.
+#[doc(hidden)]
+pub fn write_with_causes<'a>(
+    dir: &Path,
+    nodes: impl ExactSizeIterator<Item = (&'a Replies, Option<ErrorCause>)>,
+) -> Result<usize, CaptureError> {
     fs::create_dir_all(dir).map_err(io_error(dir))?;
-    for replies in replies {
+    let count = nodes.len();
+    for (replies, error_cause) in nodes {
         let name = replies.target.to_string().replace(['/', ':', '[', ']'], "_");
-        write_node(&dir.join(name), replies)?;
+        write_node_with_cause(&dir.join(name), replies, error_cause)?;
     }
-    Ok(replies.len())
+    Ok(count)
 }
 
 /// Writes the replies of a node into `dir`, a new folder.
 pub fn write_node(dir: &Path, replies: &Replies) -> Result<(), CaptureError> {
+    write_node_with_cause(dir, replies, None)
+}
+
+fn write_node_with_cause(
+    dir: &Path,
+    replies: &Replies,
+    cause: Option<ErrorCause>,
+) -> Result<(), CaptureError> {
     fs::create_dir(dir).map_err(io_error(dir))?;
     let mut meta = Meta {
         addr: Some(replies.target.to_string()),
         asked_at_ms: Some(replies.queried_at.0 as f64 / 1000.0),
         took_us: Some(replies.duration.as_micros() as u64),
         response_us: replies.response_time.map(|response| response.as_micros() as u64),
-        client_error: ClientError::from_replies(replies),
+        client_error: replies.error.as_ref().map(|error| ClientError::from_query_error(error, cause)),
         ..Meta::default()
     };
     for reply in &replies.command_replies {

@@ -10,6 +10,8 @@ mod reply_format;
 
 use queried_settings::CONFIG_GET;
 pub use queried_settings::QUERIED_SETTINGS;
+#[doc(hidden)]
+pub use replies::ClassifiedReplies;
 pub use replies::{CommandReply, Replies};
 pub use reply_format::ReplyFormat;
 

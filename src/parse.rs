@@ -22,7 +22,9 @@ use slot_migrations::{REDIS, VALKEY, parse_log};
 pub use slot_stats::parse_slot_stats;
 
 use crate::commands::{CommandId, CommandReply, Need, Replies};
-use crate::model::errors::{ClassifiedError, CommandError, CommandResult, ParseError, QueryError};
+use crate::model::errors::{
+    ClassifiedError, CommandError, CommandResult, ErrorCause, ParseError, QueryError, released_texts,
+};
 use crate::model::info::Info;
 use crate::model::migration::MigrationLogEntry;
 use crate::model::node_snapshot::{CommandExecution, DeniedCommand, NodeSnapshot};
@@ -38,6 +40,16 @@ pub fn parse_replies(replies: &Replies, cache: &mut ParseCache) -> NodeSnapshot 
 /// are taken from it if these commands were not sent this time.
 pub fn parse_replies_with_previous(
     replies: &Replies,
+    cache: &mut ParseCache,
+    previous: Option<&NodeSnapshot>,
+) -> NodeSnapshot {
+    parse_replies_with_cause(replies, None, cache, previous)
+}
+
+/// Like [`parse_replies_with_previous`], with the cause of the error in `replies`.
+pub(crate) fn parse_replies_with_cause(
+    replies: &Replies,
+    error_cause: Option<ErrorCause>,
     cache: &mut ParseCache,
     previous: Option<&NodeSnapshot>,
 ) -> NodeSnapshot {
@@ -91,7 +103,9 @@ pub fn parse_replies_with_previous(
     if let Some(previous) = previous {
         add_previous_results(&mut snapshot, previous);
     }
-    if let Some(ClassifiedError { error, cause }) = find_query_error(replies, &snapshot, previous) {
+    if let Some(ClassifiedError { error, cause }) =
+        find_query_error(replies, error_cause, &snapshot, previous)
+    {
         (snapshot.query_result, snapshot.error_cause) = (Err(error), Some(cause));
     }
     snapshot
@@ -199,11 +213,12 @@ fn parse_migration_log(parser: &mut Parser<'_>) -> CommandResult<Vec<MigrationLo
 /// Why the query failed; `None` if every required command succeeded.
 fn find_query_error(
     replies: &Replies,
+    error_cause: Option<ErrorCause>,
     snapshot: &NodeSnapshot,
     previous: Option<&NodeSnapshot>,
 ) -> Option<ClassifiedError> {
-    if let Some(error) = replies.classified_error() {
-        return Some(error);
+    if let Some(error) = &replies.error {
+        return Some(error.clone().with_cause(released_texts::find_cause(error, error_cause)));
     }
     let required = [
         (CommandId::Info, snapshot.info.as_ref().err()),

@@ -23,7 +23,7 @@ use std::time::{Duration, Instant};
 
 use tokio::time::{MissedTickBehavior, interval_at};
 
-use crate::commands::Replies;
+use crate::commands::{ClassifiedReplies, Replies};
 use crate::config::{Cluster, Poll};
 use crate::dns::Resolver;
 use crate::exporter_metrics::ClusterCounters;
@@ -224,7 +224,7 @@ impl Poller {
     }
 
     /// Queries all nodes of the cluster. The returned replies are without those of single commands unless [`Self::with_replies`]
-    /// was called.
+    /// was called. Replies and snapshots are in the same order.
     pub async fn query_cluster(&mut self) -> (Vec<Replies>, Snapshots) {
         let mut poll = Snapshots { polled_at: now(), ..Snapshots::default() };
         let slow = self.schedule.start_poll(poll.polled_at);
@@ -258,19 +258,19 @@ impl Poller {
         &mut self,
         targets: &BTreeSet<Target>,
         members: usize,
-        unresolved: Vec<Replies>,
+        unresolved: Vec<ClassifiedReplies>,
         poll: &mut Snapshots,
     ) -> Vec<Replies> {
         let previous = self.history.last_view.as_deref().map(ClusterView::snapshots_by_target);
         self.schedule.start_round(targets, members, &previous.unwrap_or_default());
         let mut replies = self.nodes.query(targets, &self.schedule).await;
         replies.extend(unresolved);
-        for replies in &mut replies {
-            self.key_counter.add_to_replies(replies, &mut self.schedule);
+        for node in &mut replies {
+            self.key_counter.add_to_replies(&mut node.replies, &mut self.schedule);
         }
         let polled = self.nodes.parse_with_tables(replies, &mut self.schedule, &mut self.history).await;
         poll.nodes.extend(polled.snapshots);
-        polled.replies
+        polled.replies.into_iter().map(|node| node.replies).collect()
     }
 
     /// Joins the snapshots that there are so far.

@@ -17,6 +17,7 @@ use crate::model::alert::Alert;
 use crate::model::check_limits::{Expect, Limits};
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterSeeds, ClusterView, SeedAddress, build_view};
+use crate::model::errors::ErrorCause;
 use crate::model::finding::CheckState;
 use crate::model::history_summary::HistorySummary;
 use crate::model::impact::{Effect, Impact};
@@ -104,13 +105,23 @@ pub fn parse_all_nodes(
     cache: &mut ParseCache,
     previous: Option<&ClusterView>,
 ) -> Vec<Arc<NodeSnapshot>> {
+    parse_all_nodes_with_causes(replies.iter().map(|replies| (replies, None)), cache, previous)
+}
+
+/// Like [`parse_all_nodes`], with the cause of each error.
+#[doc(hidden)]
+pub fn parse_all_nodes_with_causes<'a>(
+    nodes: impl ExactSizeIterator<Item = (&'a Replies, Option<ErrorCause>)>,
+    cache: &mut ParseCache,
+    previous: Option<&ClusterView>,
+) -> Vec<Arc<NodeSnapshot>> {
     let previous = LazyCell::new(|| previous.map(ClusterView::snapshots_by_target).unwrap_or_default());
-    let mut snapshots = Vec::with_capacity(replies.len());
-    for replies in replies {
+    let mut snapshots = Vec::with_capacity(nodes.len());
+    for (replies, error_cause) in nodes {
         let is_complete = replies.error.is_some()
             || CommandId::KEPT_PARSED.iter().all(|command| replies.reply_to(*command).is_some());
         let previous = if is_complete { None } else { previous.get(&replies.target).copied() };
-        snapshots.push(Arc::new(parse::parse_replies_with_previous(replies, cache, previous)));
+        snapshots.push(Arc::new(parse::parse_replies_with_cause(replies, error_cause, cache, previous)));
     }
     snapshots
 }

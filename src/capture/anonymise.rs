@@ -8,6 +8,7 @@ use std::sync::Arc;
 use super::meta::ClientError;
 use crate::commands::{CommandId, Replies};
 use crate::model::address::{Address, Target};
+use crate::model::errors::QueryError;
 use crate::model::info::sub_value;
 use crate::model::reply::Reply;
 
@@ -66,8 +67,14 @@ impl Anonymiser {
             } else {
                 replies.target = Target::Unix("/anonymised".into());
             }
-            let error = ClientError::from_replies(replies);
-            replies.error = error.map(|error| error.without_texts().to_query_error(replies.duration));
+            // A timeout has no text of the resolver or the server.
+            if let Some(error) = &mut replies.error
+                && !matches!(error, QueryError::Timeout { .. })
+            {
+                *error = ClientError::from_query_error(error, None)
+                    .without_texts()
+                    .to_query_error(replies.duration);
+            }
             // Names of keys are private, and the checks do not need them.
             replies.command_replies.retain(|reply| reply.command != CommandId::HotKeys);
             for command_reply in &mut replies.command_replies {

@@ -5,9 +5,8 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::commands::Replies;
 use crate::model::address::{Address, Target};
-use crate::model::errors::{ErrorCause, QueryError};
+use crate::model::errors::{ErrorCause, QueryError, released_texts};
 use crate::model::time::MonotonicTime;
 
 /// Content of `_meta.json`. Unknown keys are ignored.
@@ -110,18 +109,17 @@ impl ClientError {
         Self { text: "not shown".to_owned(), host: Some("not shown".to_owned()), ..self }
     }
 
-    /// Converts it from the error of a query; `None` if that succeeded.
-    pub(super) fn from_replies(replies: &Replies) -> Option<Self> {
-        let error = replies.error.as_ref()?;
-        let cause = replies.error_cause.map(|cause| serde_json::json!(cause));
-        let mut out = Self { kind: error.kind().to_owned(), cause, ..Self::default() };
+    /// Converts it from the error of a query, and its cause if that is known.
+    pub(super) fn from_query_error(error: &QueryError, cause: Option<ErrorCause>) -> Self {
+        let name = cause.map(|cause| serde_json::json!(cause));
+        let mut out = Self { kind: error.kind().to_owned(), cause: name, ..Self::default() };
         match error {
             QueryError::Resolve { host, text } => {
                 out.host = Some(host.clone());
                 out.text.clone_from(text);
             }
             QueryError::Timeout { after_ms, .. } => {
-                let cause = replies.classified_error()?.cause;
+                let cause = released_texts::find_cause(error, cause);
                 out.place = if cause == ErrorCause::ConnectTimeout { "connect" } else { "" }.to_owned();
                 out.after_ms = Some(*after_ms);
             }
@@ -136,7 +134,7 @@ impl ClientError {
             | QueryError::Unsupported(text)
             | QueryError::Protocol(text) => out.text.clone_from(text),
         }
-        Some(out)
+        out
     }
 }
 

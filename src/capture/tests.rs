@@ -5,6 +5,7 @@ use crate::model::address::{Address, Target};
 use crate::model::errors::QueryError;
 use crate::model::node_snapshot::{CertificateExpiry, KeyCount};
 use crate::model::slots::SlotSet;
+use crate::parse::{ParseCache, parse_replies_with_cause};
 
 fn node(dir: &Path, meta: &str, files: &[(&str, &str)]) -> Replies {
     fs::create_dir(dir.join("m1")).unwrap();
@@ -116,8 +117,9 @@ const RECORDED_ERRORS: [(&str, &str, &str); 29] = [
 /// The name of the cause that is read from this `client_error`.
 fn read_cause(client_error: &serde_json::Value) -> serde_json::Value {
     let dir = tempfile::tempdir().unwrap();
-    let replies = node(dir.path(), &json!({ "client_error": client_error }).to_string(), &[]);
-    json!(replies.classified_error().unwrap().cause)
+    fs::write(dir.path().join("_meta.json"), json!({ "client_error": client_error }).to_string()).unwrap();
+    let ClassifiedReplies { replies, error_cause } = read_node(dir.path()).unwrap();
+    json!(parse_replies_with_cause(&replies, error_cause, &mut ParseCache::default(), None).error_cause)
 }
 
 #[test]
@@ -142,7 +144,6 @@ fn reads_what_it_has_written() {
         response_time: Some(Duration::from_micros(7)),
         duration: Duration::from_micros(99),
         error: None,
-        error_cause: None,
         command_replies: CommandId::ALL
             .into_iter()
             .filter(|command| command.definition().frequency != Frequency::OnDemand)

@@ -5,9 +5,7 @@ use std::time::Duration;
 
 use super::{CommandId, Need};
 use crate::model::address::Target;
-use crate::model::errors::{
-    ClassifiedError, CommandError, CommandResult, ErrorCause, QueryError, released_texts,
-};
+use crate::model::errors::{ClassifiedError, CommandError, CommandResult, ErrorCause, QueryError};
 use crate::model::node_snapshot::{CertificateExpiry, KeyCount};
 use crate::model::reply::Reply;
 use crate::model::time::MonotonicTime;
@@ -38,9 +36,6 @@ pub struct Replies {
     pub duration: Duration,
     /// Why the query failed; `None` if it succeeded.
     pub error: Option<QueryError>,
-    /// The cause of that error; `None` also if the error is from an old capture or from [`Self::from_error`].
-    #[doc(hidden)]
-    pub error_cause: Option<ErrorCause>,
     /// Replies in the order of the command table. Commands that are not sent in every poll are here with their last
     /// reply.
     pub command_replies: Vec<CommandReply>,
@@ -69,7 +64,6 @@ impl Replies {
             response_time: None,
             duration: Duration::ZERO,
             error: None,
-            error_cause: None,
             command_replies: Vec::new(),
             slot_key_counts: Vec::new(),
             full_key_count: Err(CommandError::NotQueried),
@@ -79,15 +73,8 @@ impl Replies {
     }
 
     /// Marks the query as failed.
-    pub(crate) fn with_error(self, ClassifiedError { error, cause }: ClassifiedError) -> Self {
-        Self { error: Some(error), error_cause: Some(cause), ..self }
-    }
-
-    /// The error of the query with its cause; `None` if it succeeded.
-    pub(crate) fn classified_error(&self) -> Option<ClassifiedError> {
-        let error = self.error.clone()?;
-        let cause = self.error_cause.unwrap_or_else(|| released_texts::read_cause(&error));
-        Some(error.with_cause(cause))
+    pub(crate) fn with_error(self, ClassifiedError { error, cause }: ClassifiedError) -> ClassifiedReplies {
+        ClassifiedReplies { replies: Self { error: Some(error), ..self }, error_cause: Some(cause) }
     }
 
     /// Whether the ACL user may not run a required command.
@@ -101,5 +88,22 @@ impl Replies {
     /// The reply to a command.
     pub fn reply_to(&self, command: CommandId) -> Option<&CommandReply> {
         self.command_replies.iter().find(|reply| reply.command == command)
+    }
+}
+
+/// Replies together with the cause of their error. [`Replies`] has no field for it, because other code builds it with a literal.
+#[doc(hidden)]
+#[derive(Clone, Debug)]
+pub struct ClassifiedReplies {
+    /// The replies.
+    pub replies: Replies,
+    /// Why the query failed; `None` if it succeeded, or if an old capture has only the text of the error.
+    pub error_cause: Option<ErrorCause>,
+}
+
+impl ClassifiedReplies {
+    /// Borrows the replies, for functions that also take bare [`Replies`] without a cause.
+    pub fn as_pair(&self) -> (&Replies, Option<ErrorCause>) {
+        (&self.replies, self.error_cause)
     }
 }

@@ -12,7 +12,7 @@ use futures_util::stream::{FuturesUnordered, select};
 use tokio::task::spawn_blocking;
 
 use super::concurrency_limit::ConcurrencyLimit;
-use crate::commands::Replies;
+use crate::commands::ClassifiedReplies;
 use crate::config::Poll;
 use crate::history::History;
 use crate::model::address::Target;
@@ -29,7 +29,7 @@ const MAX_NODES_INLINE: usize = 50;
 
 /// The replies of some nodes and the snapshots parsed from them, in the same order.
 pub(super) struct PolledNodes {
-    pub(super) replies: Vec<Replies>,
+    pub(super) replies: Vec<ClassifiedReplies>,
     pub(super) snapshots: Vec<Arc<NodeSnapshot>>,
 }
 
@@ -54,7 +54,11 @@ impl Nodes {
 
     /// Queries these nodes: connected ones within the concurrency limit, the others all at the same time, because they may take
     /// the whole timeout and must not delay the rest.
-    pub(super) async fn query(&mut self, targets: &BTreeSet<Target>, schedule: &Schedule) -> Vec<Replies> {
+    pub(super) async fn query(
+        &mut self,
+        targets: &BTreeSet<Target>,
+        schedule: &Schedule,
+    ) -> Vec<ClassifiedReplies> {
         for target in targets {
             let client = self.clients.entry(target.clone());
             client.or_insert_with(|| NodeClient::new(target.clone(), Arc::clone(&self.connector)));
@@ -62,20 +66,20 @@ impl Nodes {
         let (mut connected, unlimited) = (Vec::new(), FuturesUnordered::new());
         for (target, client) in self.clients.iter_mut().filter(|(target, _)| targets.contains(*target)) {
             let is_limited = client.is_connected() && targets.len() > self.settings.concurrency;
-            let query = client.query(schedule.options(target));
+            let query = client.query_with_cause(schedule.options(target));
             // Boxed because an idle socket keeps the waker of its last query, and so the memory of a future that is not boxed.
             if is_limited { connected.push(query) } else { unlimited.push(Box::pin(query)) }
         }
         let limit = ConcurrencyLimit::new(self.settings.concurrency, self.settings.timeout);
-        let mut replies: Vec<Replies> = select(limit.run_all(connected), unlimited).collect().await;
-        replies.sort_by(|a, b| a.target.cmp(&b.target));
+        let mut replies: Vec<ClassifiedReplies> = select(limit.run_all(connected), unlimited).collect().await;
+        replies.sort_by(|a, b| a.replies.target.cmp(&b.replies.target));
         replies
     }
 
     /// Parses the replies. In a large cluster it then queries some nodes for their tables, and all others if one of these has changed.
     pub(super) async fn parse_with_tables(
         &mut self,
-        replies: Vec<Replies>,
+        replies: Vec<ClassifiedReplies>,
         schedule: &mut Schedule,
         history: &mut History,
     ) -> PolledNodes {
@@ -95,7 +99,7 @@ impl Nodes {
             polled.snapshots.iter().for_each(|snapshot| schedule.record_query(snapshot));
         }
         if !self.keeps_replies {
-            polled.replies.iter_mut().for_each(|replies| replies.command_replies = Vec::new());
+            polled.replies.iter_mut().for_each(|node| node.replies.command_replies = Vec::new());
         }
         polled
     }
@@ -121,7 +125,7 @@ impl Nodes {
                     if Instant::now() > latest_start {
                         return None;
                     }
-                    Some((index, client.query_more(commands, replies).await))
+                    Some((index, client.query_more_with_cause(commands, replies).await))
                 });
             }
         }
@@ -161,11 +165,12 @@ pub(super) async fn run_for_nodes<T: Send + 'static>(
 }
 
 /// Parses the replies of some nodes.
-async fn parse_replies(history: &mut History, replies: Vec<Replies>) -> PolledNodes {
+async fn parse_replies(history: &mut History, replies: Vec<ClassifiedReplies>) -> PolledNodes {
     // If this future is dropped early, the history loses only parsed replies, which can be parsed again.
     let (mut cache, previous) = (std::mem::take(&mut history.parse_cache), history.last_view.clone());
     let parsing = run_for_nodes(replies.len(), move || {
-        let snapshots = poll_result::parse_all_nodes(&replies, &mut cache, previous.as_deref());
+        let nodes = replies.iter().map(ClassifiedReplies::as_pair);
+        let snapshots = poll_result::parse_all_nodes_with_causes(nodes, &mut cache, previous.as_deref());
         (PolledNodes { replies, snapshots }, cache)
     });
     let (polled, cache) = parsing.await;

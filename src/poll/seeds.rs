@@ -13,7 +13,7 @@ use std::time::Duration;
 use tokio::task::{JoinError, JoinSet};
 use tokio::time::{Instant, timeout_at};
 
-use crate::commands::Replies;
+use crate::commands::{ClassifiedReplies, Replies};
 use crate::config::Cluster;
 use crate::dns::Resolver;
 use crate::model::address::{Address, Target};
@@ -95,7 +95,7 @@ impl Seeds {
         slow: bool,
         last: Option<&ClusterView>,
         limit: Duration,
-    ) -> (BTreeSet<Target>, Vec<Replies>) {
+    ) -> (BTreeSet<Target>, Vec<ClassifiedReplies>) {
         let uses_all = slow || last.is_none_or(|view| view.count_reachable() == 0);
         self.collect_results();
         if uses_all {

@@ -15,7 +15,7 @@ use super::deadline::{Deadline, Step};
 use super::key_count::KeyCountError;
 use super::refused_pings;
 use super::request::Responses;
-use crate::commands::{CommandId, Replies};
+use crate::commands::{ClassifiedReplies, CommandId, Replies};
 use crate::model::address::Target;
 use crate::model::errors::{ClassifiedError, ErrorCause, QueryError};
 use crate::model::node_snapshot::{KeyCount, SlotStat};
@@ -76,6 +76,12 @@ impl NodeClient {
     /// Sends all commands that are due, and returns within the timeout. During the pause after failed attempts to connect it
     /// returns the last error at once.
     pub async fn query(&mut self, options: QueryOptions<'_>) -> Replies {
+        self.query_with_cause(options).await.replies
+    }
+
+    /// Like [`Self::query`], and also returns the cause of an error.
+    #[doc(hidden)]
+    pub async fn query_with_cause(&mut self, options: QueryOptions<'_>) -> ClassifiedReplies {
         let (mut replies, started) = (Replies::new(self.target.clone(), system_clock::now()), Instant::now());
         if let Some(backoff) = self.backoff.as_ref().filter(|backoff| started < backoff.until) {
             return replies.with_error(backoff.error.clone());
@@ -100,7 +106,8 @@ impl NodeClient {
             // Boxed because it is rare, as in `send`.
             Box::pin(self.add_refused_pings(&mut replies, deadline)).await;
         }
-        Replies { exporter_commands: self.commands, ..replies }
+        replies.exporter_commands = self.commands;
+        ClassifiedReplies { replies, error_cause: None }
     }
 
     /// Queries INFO commandstats, and INFO again so that both count the same PINGs. If that fails, the replies stay as they are.
@@ -117,17 +124,26 @@ impl NodeClient {
     }
 
     /// Sends only these commands, and adds their replies to those of the same poll.
-    pub async fn query_more(&mut self, commands: &[CommandId], mut replies: Replies) -> Replies {
+    pub async fn query_more(&mut self, commands: &[CommandId], replies: Replies) -> Replies {
+        self.query_more_with_cause(commands, ClassifiedReplies { replies, error_cause: None }).await.replies
+    }
+
+    /// Like [`Self::query_more`], and also returns the cause of an error.
+    pub(crate) async fn query_more_with_cause(
+        &mut self,
+        commands: &[CommandId],
+        mut node: ClassifiedReplies,
+    ) -> ClassifiedReplies {
         match self.send(Commands::Only(commands)).await {
             Ok(responses) => {
                 if let Some(connection) = &mut self.connection {
                     connection.last_replies.record_denials(&responses.command_replies);
                 }
-                replies.command_replies.extend(responses.command_replies);
+                node.replies.command_replies.extend(responses.command_replies);
             }
-            Err(failure) => return replies.with_error(failure.reason),
+            Err(failure) => return node.replies.with_error(failure.reason),
         }
-        replies
+        node
     }
 
     /// Counts the keys of these slots, and all keys of the node before and after them.

@@ -12,7 +12,9 @@ use crate::capture::{self, CaptureError};
 use crate::config::{Config, Web, web_config};
 use crate::history::History;
 use crate::poll::{Poller, PollerContext};
-use crate::poll_result::{self, AnalysisSettings, PollResult};
+use crate::poll_result::{
+    AnalysisSettings, PollResult, Snapshots, analyze_snapshots, parse_all_nodes_with_causes,
+};
 use crate::status::check_report::TextOptions;
 
 /// Time limit for counting all keys of a cluster. If it is exceeded, the result of `orphaned_keys` is unknown.
@@ -53,9 +55,13 @@ pub fn check_captures(
     let mut history = History::default();
     let mut last = None;
     for directory in directories {
-        let replies: Vec<_> = capture::read(directory)?.into_iter().map(|(_, replies)| replies).collect();
-        let at = replies.iter().map(|replies| replies.queried_at).max().unwrap_or_default();
-        last = Some(poll_result::analyze(settings, &replies, &mut history, at, Duration::ZERO));
+        let recorded = capture::read_with_causes(directory)?;
+        let polled_at = recorded.iter().map(|(_, node)| node.replies.queried_at).max().unwrap_or_default();
+        let replies = recorded.iter().map(|(_, node)| node.as_pair());
+        let nodes =
+            parse_all_nodes_with_causes(replies, &mut history.parse_cache, history.last_view.as_deref());
+        let snapshots = Snapshots { nodes, polled_at, ..Snapshots::default() };
+        last = Some(analyze_snapshots(settings, snapshots, &mut history));
     }
     Ok(last)
 }

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use redis_cluster_exporter::commands::Replies;
+use redis_cluster_exporter::commands::{ClassifiedReplies, Replies};
 use redis_cluster_exporter::config::{Cluster, Credentials, Secret};
 use redis_cluster_exporter::dns::Resolver;
 use redis_cluster_exporter::model::address::Target;
@@ -79,8 +79,18 @@ impl TestClient {
     }
 
     pub async fn query_with(&mut self, slow: bool, count_slots: &[u16]) -> Replies {
+        let options = self.options(slow, count_slots);
+        self.node.query(options).await
+    }
+
+    pub async fn query_with_cause(&mut self) -> ClassifiedReplies {
+        let options = self.options(false, &[]);
+        self.node.query_with_cause(options).await
+    }
+
+    fn options<'a>(&self, slow: bool, count_slots: &'a [u16]) -> QueryOptions<'a> {
         let links = slow || !self.node.is_connected();
-        self.node.query(QueryOptions { slow, tables: true, settings: false, links, count_slots }).await
+        QueryOptions { slow, tables: true, settings: false, links, count_slots }
     }
 }
 

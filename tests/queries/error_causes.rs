@@ -1,16 +1,19 @@
 //! Results depend on the cause of an error, which is decided where the error arises, and not on its text.
 
+use std::iter::once;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
 use redis_cluster_exporter::capture::{self, Anonymiser};
-use redis_cluster_exporter::commands::Replies;
+use redis_cluster_exporter::commands::{ClassifiedReplies, Replies};
 use redis_cluster_exporter::config::{self, Credentials, Secret, Tls};
 use redis_cluster_exporter::history::History;
 use redis_cluster_exporter::model::errors::{ErrorCause, QueryError};
 use redis_cluster_exporter::model::reply::Reply;
-use redis_cluster_exporter::poll_result::{AnalysisSettings, Snapshots, analyze_snapshots, parse_all_nodes};
+use redis_cluster_exporter::poll_result::{
+    AnalysisSettings, Snapshots, analyze_snapshots, parse_all_nodes_with_causes,
+};
 use tokio::net::TcpStream;
 
 use crate::common::authority::Authority;
@@ -85,7 +88,7 @@ fn list_tls_cases(authority: &Authority) -> Vec<Case> {
 }
 
 /// The replies of one failed query for each cause.
-async fn provoke_errors() -> Vec<Replies> {
+async fn provoke_errors() -> Vec<ClassifiedReplies> {
     let authority = Authority::new();
     let cases = list_plain_cases().into_iter().chain(list_tls_cases(&authority));
     join_all(cases.map(|(cluster, script, cause)| async move {
@@ -94,10 +97,12 @@ async fn provoke_errors() -> Vec<Replies> {
         while cause == ErrorCause::ConnectionRefused
             && TcpStream::connect(node.address().to_string()).await.is_ok()
         {}
-        let replies = TestClient::with_timeout(cluster, node.target(), Duration::from_secs(5)).query().await;
-        let snapshot = redis_cluster_exporter::parse::parse_replies(&replies, &mut Default::default());
+        let mut client = TestClient::with_timeout(cluster, node.target(), Duration::from_secs(5));
+        let failed = client.query_with_cause().await;
+        let snapshot =
+            parse_all_nodes_with_causes(once(failed.as_pair()), &mut Default::default(), None).remove(0);
         assert_eq!(snapshot.error_cause, Some(cause), "{:?}", snapshot.query_result);
-        replies
+        failed
     }))
     .await
 }
@@ -121,17 +126,21 @@ fn reword(error: &mut QueryError) {
 
 /// What is decided if a seed, one primary, or all nodes fail like this for two polls: the state of each check, the situation and
 /// advice of each finding, and the notes. `change` is applied to the errors of the parsed replies.
-fn list_verdicts(failed: &Replies, change: fn(&mut QueryError)) -> Vec<String> {
+fn list_verdicts(failed: &ClassifiedReplies, change: fn(&mut QueryError)) -> Vec<String> {
     let mut verdicts = Vec::new();
     for (first_poll, failing) in [(1, 6), (0, 1), (0, 6)] {
         let mut history = History::default();
         for poll in first_poll..3 {
             let mut replies = Cluster::healthy(3, 1).later(Duration::from_secs(5 * poll)).replies();
-            for node in replies.iter_mut().take(if poll == 0 { 0 } else { failing }) {
-                *node =
-                    Replies { target: node.target.clone(), queried_at: node.queried_at, ..failed.clone() };
+            let mut causes = vec![None; replies.len()];
+            for (node, cause) in replies.iter_mut().zip(&mut causes).take(if poll == 0 { 0 } else { failing })
+            {
+                let (target, queried_at) = (node.target.clone(), node.queried_at);
+                *node = Replies { target, queried_at, ..failed.replies.clone() };
+                *cause = failed.error_cause;
             }
-            let mut nodes = parse_all_nodes(&replies, &mut history.parse_cache, None);
+            let mut nodes =
+                parse_all_nodes_with_causes(replies.iter().zip(causes), &mut history.parse_cache, None);
             nodes
                 .iter_mut()
                 .filter_map(|node| Arc::make_mut(node).query_result.as_mut().err())
@@ -156,9 +165,9 @@ async fn rewording_an_error_changes_no_verdict() {
     for original in provoke_errors().await {
         let verdicts = list_verdicts(&original, |_| {});
         let mut reworded = original.clone();
-        reworded.error.iter_mut().for_each(reword);
-        assert_eq!(list_verdicts(&reworded, reword), verdicts, "{:?}", original.error);
-        let without_cause = Replies { error_cause: None, ..reworded };
+        reworded.replies.error.iter_mut().for_each(reword);
+        assert_eq!(list_verdicts(&reworded, reword), verdicts, "{:?}", original.replies.error);
+        let without_cause = ClassifiedReplies { error_cause: None, ..reworded };
         depend_on_cause += usize::from(list_verdicts(&without_cause, reword) != verdicts);
     }
     assert!(depend_on_cause > 15, "the verdicts show only {depend_on_cause} causes");
@@ -167,11 +176,16 @@ async fn rewording_an_error_changes_no_verdict() {
 #[tokio::test]
 async fn capture_keeps_the_verdicts_also_without_the_texts() {
     for original in provoke_errors().await {
-        let (dir, mut anonymised) = (tempfile::tempdir().unwrap(), [original.clone()]);
+        let (dir, mut anonymised) = (tempfile::tempdir().unwrap(), [original.replies.clone()]);
         Anonymiser::from_replies(&anonymised).anonymise(&mut anonymised);
-        capture::write(dir.path(), &anonymised).unwrap();
-        let (_, read) = capture::read(dir.path()).unwrap().remove(0);
-        assert_eq!(list_verdicts(&read, |_| {}), list_verdicts(&original, |_| {}), "{:?}", original.error);
+        capture::write_with_causes(dir.path(), once((&anonymised[0], original.error_cause))).unwrap();
+        let (_, read) = capture::read_with_causes(dir.path()).unwrap().remove(0);
+        assert_eq!(
+            list_verdicts(&read, |_| {}),
+            list_verdicts(&original, |_| {}),
+            "{:?}",
+            original.replies.error
+        );
     }
 }
 
@@ -179,12 +193,12 @@ async fn capture_keeps_the_verdicts_also_without_the_texts() {
 #[tokio::test]
 async fn public_methods_understand_the_current_texts() {
     for original in provoke_errors().await {
-        let only_text = Replies { error_cause: None, ..original.clone() };
+        let only_text = ClassifiedReplies { error_cause: None, ..original.clone() };
         assert_eq!(
             list_verdicts(&only_text, |_| {}),
             list_verdicts(&original, |_| {}),
             "{:?}",
-            original.error
+            original.replies.error
         );
     }
 }

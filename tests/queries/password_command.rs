@@ -6,9 +6,11 @@ use std::time::Duration;
 
 use crate::common::fake_node::FakeNode;
 use crate::common::node_client::{TestClient, cluster, kind};
-use redis_cluster_exporter::config::{Cluster, Credentials, PasswordProgram};
+use redis_cluster_exporter::config::{self, Cluster, Credentials, PasswordProgram, Sources};
 use redis_cluster_exporter::model::errors::{ErrorCause, QueryError};
+use redis_cluster_exporter::poll_result::AnalysisSettings;
 use redis_cluster_exporter::query::NodeClient;
+use redis_cluster_exporter::run::{capture::capture, check::check_captures};
 use tempfile::TempDir;
 
 /// Long enough for a program on a busy machine.
@@ -88,10 +90,10 @@ async fn later_query_uses_password_of_a_slow_program() {
     let program = Program::new("while [ ! -e go ]; do sleep 0.05; done; echo secret");
     let node = FakeNode::healthy().password("secret").spawn().await;
     let mut client = program.client(&node, Duration::from_millis(500));
-    let replies = client.query().await;
-    let error = replies.error.unwrap();
+    let failed = client.query_with_cause().await;
+    let error = failed.replies.error.unwrap();
     assert!(error.to_string().contains("waiting for password_command"), "{error}");
-    assert_eq!(replies.error_cause, Some(ErrorCause::Other), "the node is not the one that hangs");
+    assert_eq!(failed.error_cause, Some(ErrorCause::Other), "the node is not the one that hangs");
     assert_eq!(node.connections(), 0);
     std::fs::write(program.path("go"), "").unwrap();
     while kind(&client.query().await) != "none" {
@@ -130,4 +132,22 @@ async fn arguments_are_passed_without_a_shell() {
     let program = command("printf", &["%s", "a b; $HOME"]);
     assert!(!Path::new("printf").exists());
     assert_eq!(kind(&TestClient::with_timeout(program, node.target(), TIMEOUT).query().await), "none");
+}
+
+/// By its text, this timeout is that of a node that hangs. So the result is wrong if the poll, `capture` or `check` drops the cause.
+#[tokio::test]
+async fn capture_of_a_poll_keeps_the_cause_of_a_slow_program() {
+    let node = FakeNode::healthy().password("secret").spawn().await;
+    let sources = Sources { seeds: vec![node.address().to_string()], ..Sources::default() };
+    let mut config = config::load(&sources).unwrap();
+    config.poll.timeout = Duration::from_millis(300);
+    config.clusters = vec![Cluster { seeds: vec![node.target()], ..command("sleep", &["20"]) }.into()];
+    for anonymise in [false, true] {
+        let dir = tempfile::tempdir().unwrap();
+        capture(&config, dir.path(), anonymise).await.unwrap();
+        let result = check_captures(&AnalysisSettings::default(), &[dir.path().into()]).unwrap().unwrap();
+        let [seed] = &result.view.failed_seeds[..] else { panic!("{:?}", result.view.failed_seeds) };
+        assert!(seed.error.is_missing_reply(), "{}", seed.error);
+        assert_eq!(seed.cause, ErrorCause::Other);
+    }
 }

@@ -39,8 +39,13 @@ impl QueryError {
     }
 }
 
+/// Returns the cause that came with an error. Without one, it reads the cause from the text.
+pub(crate) fn find_cause(error: &QueryError, known: Option<ErrorCause>) -> ErrorCause {
+    known.unwrap_or_else(|| read_cause(error))
+}
+
 /// Reads the cause of an error from its text.
-pub(crate) fn read_cause(error: &QueryError) -> ErrorCause {
+fn read_cause(error: &QueryError) -> ErrorCause {
     use QueryError::{Auth, Connect, Protocol, Rejected, Timeout, Tls, Unsupported};
     match error {
         Connect(text) if text.contains("refused") => ErrorCause::ConnectionRefused,
