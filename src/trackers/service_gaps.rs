@@ -162,12 +162,11 @@ impl OpenGap {
     /// Adds whether its slots count as uncovered, and whether the owner or its peers show that it is blocked.
     fn add_evidence(&mut self, view: &ClusterView) {
         let (gap, now) = (&mut self.gap, view.polled_at);
-        match gap.slots.is_disjoint(&view.coverage.covered) {
-            true => {
-                gap.uncovered =
-                    gap.uncovered.max(now.duration_since(*self.uncovered_since.get_or_insert(now)))
-            }
-            false => self.uncovered_since = None,
+        if gap.slots.is_disjoint(&view.coverage.covered) {
+            let since = *self.uncovered_since.get_or_insert(now);
+            gap.uncovered = gap.uncovered.max(now.duration_since(since));
+        } else {
+            self.uncovered_since = None;
         }
         let Some(owner) = gap.owner.as_ref().and_then(|label| view.member_by_label(label)) else { return };
         gap.is_confirmed |= view.is_flagged(owner)

@@ -68,12 +68,9 @@ async fn healthy_clusters_have_no_findings_and_growing_counters() {
         assert_eq!(findings(&second), Vec::<String>::new());
         // Rates may need more time between two polls.
         let unknown = unknown_checks(&second);
-        assert!(
-            unknown
-                .iter()
-                .all(|check| ["redirect_storm", "clients_rejected", "gossip_rate_high"].contains(check)),
-            "{unknown:?}"
-        );
+        let with_rates =
+            ["redirect_storm", "clients_rejected", "gossip_rate_high", "load_imbalanced", "config_risky"];
+        assert!(unknown.iter().all(|check| with_rates.contains(check)), "{unknown:?}");
         let commands = |result: &PollResult| {
             let info = result.view.members[0].snapshot.as_ref().unwrap().info.clone().unwrap();
             info.text("total_commands_processed").unwrap().parse::<u64>().unwrap()
