@@ -178,7 +178,7 @@ pub static COMMANDS: [Command; 20] = [
         frequency: Frequency::SlowInterval,
         reply_format: ReplyFormat::Id,
         acl_rule: "+cluster|myshardid",
-        if_denied: "shards are named after their primaries, so a failover changes their names",
+        if_denied: "shards are named by their smallest node id, which can change when nodes are replaced",
         ..DEFAULTS
     },
     Command {

@@ -2,7 +2,7 @@
 //! were reset. The other checks have nothing to evaluate then. Or the nodes know each other, and none has had slots or keys:
 //! the cluster is being created.
 //!
-//! If nodes have owned slots since the exporter started, clients miss them: then `slots_uncovered` fires instead.
+//! If the exporter has seen nodes own slots, clients miss them: then `slots_uncovered` fires instead.
 
 use crate::checks::prelude::*;
 use crate::model::slots::SLOT_COUNT;

@@ -44,11 +44,11 @@ pub struct HistorySummary {
     pub change_totals: ChangeTotals,
     /// Topology changes since the previous poll.
     pub changes: Vec<NodeChange>,
-    /// The latest events since the exporter started, this poll included.
+    /// The latest events, this poll included.
     pub event_log: Arc<EventLog>,
     /// When the topology last changed; `None` if no change was seen.
     pub topology_changed_at: Option<MonotonicTime>,
-    /// Whether a node has owned slots since the exporter started.
+    /// Whether any remembered poll has shown a node that owns slots.
     pub had_slots: bool,
     /// Failovers of the last 24 hours, oldest first, at most [`HistorySummary::MAX_FAILOVERS`].
     pub failovers: Vec<Failover>,

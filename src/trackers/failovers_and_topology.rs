@@ -31,7 +31,7 @@ struct LastKnownNode {
     joined_at: Option<MonotonicTime>,
 }
 
-/// Last known topology, and the changes that were seen since the exporter started.
+/// Last known topology, and the changes that were seen.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct TopologyTracker {
     known: BTreeMap<NodeId, LastKnownNode>,
