@@ -2,6 +2,7 @@
 
 use super::client_view::KEYS_OF_OTHER_SHARDS;
 use super::faults::{in_memory, primaries};
+use super::fresh_check::IS_FRESH;
 use super::stage::{Stage, watch};
 use super::{Outcome, Scene};
 use crate::campaign_scenes::bus::BusRelays;
@@ -87,6 +88,12 @@ pub(super) static SCENES: &[Scene] = &[
         stage.exporter.fresh();
         stage.cluster.kill(&ghost);
         stage.expected_errors = &["Unknown node", "Connection refused"];
+        if IS_FRESH.get() {
+            // Without history it may be a primary that was failed over, which should come back.
+            stage.check_without_history = Some("node_failed");
+            stage.follow_until("Start");
+            stage.cluster.start(&ghost);
+        }
         stage.finish()
     }),
     Scene("membership_disagrees forgotten_nodes", |name| {
