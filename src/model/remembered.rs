@@ -1,4 +1,4 @@
-//! Facts from earlier polls. A check gets such a fact as [`Remembered`]: with its age, or as never seen. The exporter may have
+//! Facts from earlier polls. A check gets such a fact as `Remembered`: with its age, or as never seen. The exporter may have
 //! started a moment ago, so a fact that is missing says nothing about the cluster.
 
 use std::collections::BTreeMap;

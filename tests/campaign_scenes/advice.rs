@@ -87,7 +87,7 @@ fn steps_of_findings_make_the_cluster_well_again() {
                         match catch_unwind(|| play(name)) {
                             Ok(Ok(cells)) => rows.lock().unwrap().push(format!("| {title} | {cells} |\n")),
                             Ok(Err(need)) => {
-                                rows.lock().unwrap().push(format!("| {title} | needs {need} | | | |\n"))
+                                rows.lock().unwrap().push(format!("| {title} | needs {need} | | | |\n"));
                             }
                             Err(_) => failed.lock().unwrap().push(title),
                         }

@@ -93,10 +93,10 @@ fn seeds() -> [Target; 1] {
 fn list_values(path: &str, json: &Json, values: &mut BTreeSet<String>) {
     match json {
         Json::Object(fields) => {
-            fields.iter().for_each(|(key, it)| list_values(&format!("{path}.{key}"), it, values))
+            fields.iter().for_each(|(key, it)| list_values(&format!("{path}.{key}"), it, values));
         }
         Json::Array(items) => {
-            items.iter().zip(0..).for_each(|(it, n)| list_values(&format!("{path}[{n}]"), it, values))
+            items.iter().zip(0..).for_each(|(it, n)| list_values(&format!("{path}[{n}]"), it, values));
         }
         value => _ = values.insert(format!("{path}: {value}")),
     }
