@@ -122,9 +122,9 @@ fn healthy(stage: &BrowserTest) {
         "the cluster's page",
         "location.pathname === '/clusters/orders' && document.querySelector('#verdict.ok')",
     );
-    assert_eq!(browser.eval("document.querySelectorAll('.matrix td.ok').length"), 36);
     // The mouse has no effect before the script is loaded.
     browser.until("the page is complete", "document.readyState === 'complete'");
+    assert_eq!(browser.eval("document.querySelectorAll('.matrix td.ok').length"), 36);
     await_that("the slots below the mouse are named", || {
         browser.point("#verdict");
         browser.point("#slots path");
