@@ -257,7 +257,7 @@ pub static COMMANDS: [Command; 20] = [
     Command {
         name: "info_commandstats",
         args: &["INFO", "commandstats"],
-        frequency: Frequency::OptIn,
+        frequency: Frequency::SlowInterval,
         reply_format: ReplyFormat::InfoSections,
         acl_rule: "+info",
         if_denied: "metrics by command are missing, and refused PINGs are only estimated",
@@ -352,7 +352,8 @@ impl CommandId {
 
     /// Commands whose replies are kept only in parsed form: the original replies would take more memory than all other
     /// data of a node.
-    pub const KEPT_PARSED: [Self; 3] = [Self::ClusterNodes, Self::ClusterLinks, Self::ConfigGet];
+    pub const KEPT_PARSED: [Self; 4] =
+        [Self::ClusterNodes, Self::ClusterLinks, Self::ConfigGet, Self::CommandStats];
 
     /// The command's row in [`COMMANDS`].
     pub fn definition(self) -> &'static Command {

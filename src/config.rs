@@ -160,7 +160,7 @@ pub struct Cluster {
     pub limits: Limits,
     /// Changed severities and disabled checks, by code of the check.
     pub checks: BTreeMap<String, CheckSettings>,
-    /// Also query INFO commandstats.
+    /// Export the series by command, from INFO commandstats.
     pub command_stats: bool,
     /// Also query INFO latencystats.
     pub latency_stats: bool,

@@ -21,6 +21,8 @@ pub use client_list::parse_redirected_clients;
 use slot_migrations::{REDIS, VALKEY, parse_log};
 pub use slot_stats::parse_slot_stats;
 
+use std::sync::Arc;
+
 use crate::commands::{CommandId, CommandReply, Need, Replies};
 use crate::model::errors::{
     ClassifiedError, CommandError, CommandResult, ErrorCause, ParseError, QueryError, released_texts,
@@ -58,6 +60,7 @@ pub(crate) fn parse_replies_with_cause(
         info::parse_info(reply, |text| cache.info_layouts.parse_info(target, text))
     });
     let replication = info.clone().and_then(|info| Ok(info::parse_replication(&info)?));
+    let command_stats = parse_command_stats(&mut parser, &info, previous);
     let counts = replies.slot_key_counts.iter();
     let mut snapshot = NodeSnapshot {
         target: replies.target.clone(),
@@ -88,7 +91,8 @@ pub(crate) fn parse_replies_with_cause(
         }),
         slowlog_length: parser.parse(CommandId::SlowlogLen, scalars::parse_count),
         latency_events: parser.parse(CommandId::LatencyLatest, latency_latest::parse_latency_events),
-        command_stats: parser.parse(CommandId::CommandStats, |reply| info::parse_info(reply, Info::parse)),
+        command_stats_at: command_stats.is_ok().then_some(replies.queried_at),
+        command_stats,
         latency_stats: parser.parse(CommandId::LatencyStats, |reply| info::parse_info(reply, Info::parse)),
         slot_key_counts: counts.filter_map(|(slot, reply)| Some((*slot, reply.unsigned()?))).collect(),
         full_key_count: replies.full_key_count.clone(),
@@ -111,12 +115,33 @@ pub(crate) fn parse_replies_with_cause(
     snapshot
 }
 
+/// Parses INFO commandstats, fast if it lists the same commands as before. Recorded replies to INFO may contain that section.
+fn parse_command_stats(
+    parser: &mut Parser<'_>,
+    info: &CommandResult<Arc<Info>>,
+    previous: Option<&NodeSnapshot>,
+) -> CommandResult<Arc<Info>> {
+    let layout = previous.and_then(|previous| previous.command_stats.as_deref().ok()).map(Info::layout);
+    let parse = |text: &str| {
+        layout.and_then(|layout| Info::parse_with_layout(layout, text)).unwrap_or_else(|| Info::parse(text))
+    };
+    let own = parser.parse(CommandId::CommandStats, |reply| info::parse_info(reply, parse));
+    match info {
+        Ok(info) if info.with_prefix("cmdstat_").next().is_some() => Ok(Arc::clone(info)),
+        _ => own,
+    }
+}
+
 /// Takes the results of commands that were not sent in this poll from the `previous` snapshot.
 fn add_previous_results(snapshot: &mut NodeSnapshot, previous: &NodeSnapshot) {
     let table = reuse(&mut snapshot.cluster_nodes, &previous.cluster_nodes);
     let links = are_links_valid(previous, snapshot) && reuse(&mut snapshot.bus_links, &previous.bus_links);
     let settings = reuse(&mut snapshot.settings, &previous.settings);
-    for (command, is_reused) in CommandId::KEPT_PARSED.into_iter().zip([table, links, settings]) {
+    let stats = reuse(&mut snapshot.command_stats, &previous.command_stats);
+    if stats {
+        snapshot.command_stats_at = previous.command_stats_at;
+    }
+    for (command, is_reused) in CommandId::KEPT_PARSED.into_iter().zip([table, links, settings, stats]) {
         if is_reused {
             let name = command.definition().name;
             let (executed, denied) = (previous.executed_commands.iter(), previous.denied_commands.iter());

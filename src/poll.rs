@@ -337,6 +337,7 @@ pub fn analysis_settings(cluster: &Cluster, interval: Duration) -> AnalysisSetti
         limits: cluster.limits.clone(),
         expect: cluster.expect,
         overrides: cluster.checks.clone(),
+        hides_command_stats: !cluster.command_stats,
     }
 }
 

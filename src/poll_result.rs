@@ -46,6 +46,9 @@ pub struct AnalysisSettings {
     pub expect: Expect,
     /// Changed severities and disabled checks, by code of the check.
     pub overrides: BTreeMap<String, CheckSettings>,
+    /// Whether the series by command are left out of the metrics.
+    #[doc(hidden)]
+    pub hides_command_stats: bool,
 }
 
 /// One poll of one cluster, with the results of all checks. It never changes once published, so readers need no lock.
@@ -69,6 +72,9 @@ pub struct PollResult {
     pub redundancy: Vec<checks::Redundancy>,
     /// Remarks about this poll that are no findings and affect no check.
     pub notes: Vec<Note>,
+    /// Whether the series by command are left out of the metrics.
+    #[doc(hidden)]
+    pub hides_command_stats: bool,
 }
 
 /// A result older than this many poll intervals is stale.
@@ -98,7 +104,7 @@ impl PollResult {
     }
 }
 
-/// Parses the replies of all nodes. CLUSTER NODES, CLUSTER LINKS and CONFIG GET are not sent with every poll: where they were
+/// Parses the replies of all nodes. The commands of [`CommandId::KEPT_PARSED`] are not sent with every poll: where they were
 /// not, the results are taken from the `previous` view.
 pub fn parse_all_nodes(
     replies: &[Replies],
@@ -186,6 +192,7 @@ pub fn analyze_snapshots(
         impact,
         redundancy,
         notes,
+        hides_command_stats: settings.hides_command_stats,
     }
 }
 

@@ -5,6 +5,7 @@
 //! cluster are spread over the polls, node by node: see `cluster_links` and `node_tables`.
 
 mod cluster_links;
+mod command_stats;
 mod node_tables;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -20,6 +21,7 @@ use crate::model::node_snapshot::NodeSnapshot;
 use crate::model::reply::Reply;
 use crate::model::time::MonotonicTime;
 use cluster_links::LastQuery;
+use command_stats::CommandStatsSchedule;
 use node_tables::is_large_cluster;
 
 /// Time until an optional command is sent again that the ACL denies. It is long because the server logs every refusal.
@@ -73,7 +75,6 @@ impl QueryOptions<'_> {
 /// Whether the configuration enables an opt-in command.
 fn is_enabled(id: CommandId, cluster: &Cluster) -> bool {
     match id {
-        CommandId::CommandStats => cluster.command_stats,
         CommandId::LatencyStats => cluster.latency_stats,
         CommandId::HotKeys => cluster.hot_keys,
         _ => false,
@@ -111,6 +112,7 @@ pub(crate) struct NodeSchedule {
     /// Whether CLUSTER LINKS is due in this poll.
     links: bool,
     last_links_query: LastQuery,
+    command_stats: CommandStatsSchedule,
     /// When all its keys are to be counted again, between the polls.
     pub(crate) next_key_count: MonotonicTime,
     /// When its hot slots may be read again, between the polls.
@@ -168,6 +170,7 @@ impl Schedule {
             let node = self.node(target);
             node.links = false;
             let (last, snapshot) = (node.last_links_query, previous.get(target).copied());
+            node.command_stats.update(snapshot);
             let reason = last.due_reason(snapshot, self.last_slow_poll, self.full_link_ratio);
             due.extend(reason.map(|reason| (reason, last.poll, target)));
         }
@@ -188,6 +191,11 @@ impl Schedule {
             links: self.nodes.get(target).is_some_and(|node| node.links),
             count_slots: self.count_slots.get(target).map_or(&[], Vec::as_slice),
         }
+    }
+
+    /// Whether a node is queried for INFO commandstats in this poll, even if it is no slow one.
+    pub(crate) fn needs_command_stats(&self, target: &Target) -> bool {
+        self.nodes.get(target).is_some_and(|node| node.command_stats.is_due)
     }
 
     /// Chooses the nodes of a large cluster that are queried for their tables, by their other replies in this poll.

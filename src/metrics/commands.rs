@@ -1,32 +1,42 @@
 //! Metrics by command. Exported only if `command_stats` or `latency_stats` is enabled in the configuration.
 
-use super::SampleSource::NodeBy;
+use super::SampleSource::{KnownNodeBy, NodeBy};
 use super::{EmitSample, Metric, SampleValue};
+use crate::model::cluster_view::Member;
 use crate::model::info::{parse_number, sub_value};
 use crate::model::node_snapshot::NodeSnapshot;
+use crate::poll_result::PollResult;
 
 pub(super) static METRICS: &[Metric] = &[
     Metric::counter(
         "node_command_calls_total",
         "Calls by command; only with command_stats enabled (INFO commandstats calls)",
-        NodeBy(&["command"], |snapshot, emit| emit_command_stats(snapshot, "calls", 1.0, emit)),
+        KnownNodeBy(&["command"], |result, member, emit| {
+            emit_command_stats(result, member, "calls", 1.0, emit)
+        }),
     ),
     Metric::counter(
         "node_command_duration_seconds_total",
         "Execution time by command; only with command_stats enabled (INFO commandstats usec)",
-        NodeBy(&["command"], |snapshot, emit| emit_command_stats(snapshot, "usec", 1e-6, emit)),
+        KnownNodeBy(&["command"], |result, member, emit| {
+            emit_command_stats(result, member, "usec", 1e-6, emit)
+        }),
     ),
     Metric::counter(
         "node_command_rejected_total",
         "Calls rejected before execution, by command; only with command_stats enabled (INFO commandstats \
          rejected_calls)",
-        NodeBy(&["command"], |snapshot, emit| emit_command_stats(snapshot, "rejected_calls", 1.0, emit)),
+        KnownNodeBy(&["command"], |result, member, emit| {
+            emit_command_stats(result, member, "rejected_calls", 1.0, emit)
+        }),
     ),
     Metric::counter(
         "node_command_failed_total",
         "Calls that failed during execution, by command; only with command_stats enabled (INFO commandstats \
          failed_calls)",
-        NodeBy(&["command"], |snapshot, emit| emit_command_stats(snapshot, "failed_calls", 1.0, emit)),
+        KnownNodeBy(&["command"], |result, member, emit| {
+            emit_command_stats(result, member, "failed_calls", 1.0, emit)
+        }),
     ),
     Metric::gauge(
         "node_command_latency_seconds",
@@ -37,7 +47,14 @@ pub(super) static METRICS: &[Metric] = &[
 ];
 
 /// Emits the value of `key` in INFO commandstats for every command, multiplied by `scale`.
-fn emit_command_stats(snapshot: &NodeSnapshot, key: &str, scale: f64, emit: &mut EmitSample<'_>) {
+fn emit_command_stats(
+    result: &PollResult,
+    member: &Member,
+    key: &str,
+    scale: f64,
+    emit: &mut EmitSample<'_>,
+) {
+    let Some(snapshot) = member.snapshot.as_ref().filter(|_| !result.hides_command_stats) else { return };
     let Ok(stats) = &snapshot.command_stats else { return };
     for (command, value) in stats.with_prefix("cmdstat_") {
         let Some(number) = sub_value(value, key).and_then(|number| number.parse::<u64>().ok()) else {

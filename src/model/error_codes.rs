@@ -32,6 +32,9 @@ const SERVER_ERROR_CODES: [&str; 28] = [
     "WRONGTYPE",
 ];
 
+/// The codes that send a client to another node, or make it try again during a migration. Cluster clients do so by themselves.
+pub(crate) const REDIRECTS: [&str; 3] = ["MOVED", "ASK", "TRYAGAIN"];
+
 /// Whether this is one of the servers' own codes.
 pub fn is_server_error_code(code: &str) -> bool {
     SERVER_ERROR_CODES.binary_search(&code).is_ok()

@@ -58,8 +58,11 @@ pub struct NodeSnapshot {
     pub slowlog_length: CommandResult<u64>,
     /// `LATENCY LATEST`
     pub latency_events: CommandResult<Vec<LatencyEvent>>,
-    /// `INFO commandstats` (opt-in)
+    /// `INFO commandstats`; not queried with every poll
     pub command_stats: CommandResult<Arc<Info>>,
+    /// `queried_at` of the poll that read them; `None` if they are missing.
+    #[doc(hidden)]
+    pub command_stats_at: Option<MonotonicTime>,
     /// `INFO latencystats` (opt-in; 7.0 and later)
     pub latency_stats: CommandResult<Arc<Info>>,
     /// `CLUSTER COUNTKEYSINSLOT` of slots that were migrating or unassigned in the previous poll: slot and keys

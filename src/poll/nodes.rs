@@ -12,7 +12,7 @@ use futures_util::stream::{FuturesUnordered, select};
 use tokio::task::spawn_blocking;
 
 use super::concurrency_limit::ConcurrencyLimit;
-use crate::commands::ClassifiedReplies;
+use crate::commands::{ClassifiedReplies, CommandId};
 use crate::config::Poll;
 use crate::history::History;
 use crate::model::address::Target;
@@ -65,6 +65,9 @@ impl Nodes {
         }
         let (mut connected, unlimited) = (Vec::new(), FuturesUnordered::new());
         for (target, client) in self.clients.iter_mut().filter(|(target, _)| targets.contains(*target)) {
+            if schedule.needs_command_stats(target) {
+                client.make_due(CommandId::CommandStats);
+            }
             let is_limited = client.is_connected() && targets.len() > self.settings.concurrency;
             let query = client.query_with_cause(schedule.options(target));
             // Boxed because an idle socket keeps the waker of its last query, and so the memory of a future that is not boxed.

@@ -73,6 +73,15 @@ impl NodeClient {
         self.commands
     }
 
+    /// Adds a slow command to the next query, unless the node has refused it.
+    pub(crate) fn make_due(&mut self, id: CommandId) {
+        if let Some(connection) = &mut self.connection
+            && !matches!(connection.last_replies.get(id), Some(Reply::Error { .. }))
+        {
+            connection.last_replies.remove(id);
+        }
+    }
+
     /// Sends all commands that are due, and returns within the timeout. During the pause after failed attempts to connect it
     /// returns the last error at once.
     pub async fn query(&mut self, options: QueryOptions<'_>) -> Replies {

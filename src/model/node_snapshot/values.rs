@@ -82,6 +82,11 @@ impl NodeSnapshot {
         }
     }
 
+    /// The same by the code of the error.
+    pub(crate) fn count_errors(&self, code: &str) -> Option<u64> {
+        self.count_error_replies(&format!("errorstat_{code}"))
+    }
+
     /// Whether the server has stopped counting errors by code. Redis does so after 128 codes, 7.4 and later.
     pub fn has_stopped_counting_errors(&self) -> bool {
         self.text("errorstat_ERRORSTATS_DISABLED").is_some()

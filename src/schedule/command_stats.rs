@@ -1,0 +1,108 @@
+//! When a node is queried for INFO commandstats between the slow polls: while INFO shows something that only the counts by command
+//! explain. The reply follows one poll after that sign, and loses nothing, because its counters only grow.
+
+use std::time::Duration;
+
+use crate::model::error_codes::REDIRECTS;
+use crate::model::node_snapshot::NodeSnapshot;
+use crate::model::time::MonotonicTime;
+
+/// Time for which the counts are read after the last error, and after the first reply of a node. It exceeds the window in which
+/// requests are judged, so the last reply shows a whole window without errors.
+const READING_TIME: Duration = Duration::from_secs(20);
+
+/// Commands per second by which the load of a node must change, besides doubling or halving.
+const MIN_RATE_CHANGE: f64 = 20.0;
+
+/// The counters of INFO that are compared from poll to poll.
+#[derive(Clone, Copy, Debug)]
+struct Signs {
+    at: MonotonicTime,
+    /// Error replies, without redirects.
+    errors: u64,
+    keys: u64,
+    /// Commands of others than this exporter.
+    commands: u64,
+}
+
+impl Signs {
+    fn from_snapshot(snapshot: &NodeSnapshot) -> Option<Self> {
+        let (keys, _) = snapshot.count_keys()?;
+        let count = |field| snapshot.unsigned(field).unwrap_or(0);
+        let redirects = REDIRECTS.iter().filter_map(|code| snapshot.count_errors(code));
+        Some(Self {
+            at: snapshot.queried_at,
+            errors: redirects.fold(count("total_error_replies"), u64::saturating_sub),
+            keys,
+            commands: count("total_commands_processed").wrapping_sub(snapshot.exporter_commands),
+        })
+    }
+}
+
+/// The signs of one node in its last reply.
+#[derive(Debug, Default)]
+pub(super) struct CommandStatsSchedule {
+    last: Option<Signs>,
+    /// Commands per second between its last two replies.
+    rate: Option<f64>,
+    read_until: MonotonicTime,
+    /// Whether the counts are read in this poll.
+    pub(super) is_due: bool,
+}
+
+impl CommandStatsSchedule {
+    /// Decides by the snapshot of the previous poll. Without one, the decision for that poll stands.
+    pub(super) fn update(&mut self, previous: Option<&NodeSnapshot>) {
+        if let Some(signs) = previous.and_then(Signs::from_snapshot) {
+            self.add_signs(signs);
+        }
+    }
+
+    fn add_signs(&mut self, now: Signs) {
+        let last = self.last.replace(now);
+        if last.is_none_or(|last| last.errors != now.errors) {
+            self.read_until = now.at.plus(READING_TIME);
+        }
+        self.is_due = now.at < self.read_until;
+        let Some(last) = last.filter(|last| last.at < now.at) else { return };
+        let rate =
+            now.commands.wrapping_sub(last.commands).cast_signed() as f64 / now.at.seconds_since(last.at);
+        let has_other_load = self.rate.replace(rate).is_some_and(|before| {
+            let (low, high) = (before.min(rate), before.max(rate));
+            high > 2.0 * low && high - low > MIN_RATE_CHANGE
+        });
+        self.is_due |= has_other_load || now.keys < last.keys / 2;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The polls, five seconds apart, after which the counts are due. `counters` gives errors, keys and commands at each poll.
+    fn due_after(counters: fn(u64) -> (u64, u64, u64)) -> Vec<u64> {
+        let (mut schedule, mut due) = (CommandStatsSchedule::default(), Vec::new());
+        for poll in 0..20 {
+            let (errors, keys, commands) = counters(poll);
+            schedule.add_signs(Signs { at: MonotonicTime(poll * 5_000_000), errors, keys, commands });
+            due.extend(schedule.is_due.then_some(poll));
+        }
+        due
+    }
+
+    #[test]
+    fn steady_node_is_read_only_at_first() {
+        assert_eq!(due_after(|poll| (7, 1000 - poll, poll * 5000)), [0, 1, 2, 3]);
+    }
+
+    #[test]
+    fn is_due_for_a_while_after_an_error() {
+        assert_eq!(due_after(|poll| (u64::from(poll >= 10), 0, 0))[4..], [10, 11, 12, 13]);
+    }
+
+    #[test]
+    fn is_due_once_after_keys_or_load_have_halved() {
+        assert_eq!(due_after(|poll| (0, if poll < 10 { 1000 } else { 3 }, 0))[4..], [10]);
+        assert_eq!(due_after(|poll| (0, 0, poll.min(10) * 5000))[4..], [11]);
+    }
+}
