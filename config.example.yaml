@@ -75,7 +75,7 @@ defaults:
     #maxmemory_ratio: 0.75
     # cluster-node-timeout, if nodes do not report it.
     #node_timeout_seconds: 15s
-  # nodes_unexpected, replicas_missing: expected size of the cluster.
+  # nodes_unexpected, replicas_missing, requests_failing: expected size and load of the cluster.
   #expect:
     # Expected number of primaries that own slots.
     #primaries: 3
@@ -83,6 +83,10 @@ defaults:
     #replicas_per_primary: 1
     # Expected number of nodes.
     #nodes: 6
+    # Least number of successful requests per second in the whole cluster. Without it, traffic that stops is only a note.
+    #requests_per_second: 100
+    # The same for every shard that owns slots.
+    #requests_per_second_per_shard: 10
   # Export statistics for each command: one series for each node and command.
   command_stats: false
   # Export latency percentiles for each command: three series for each node and command.
@@ -159,6 +163,19 @@ defaults:
     orphaned_keys_confirmations: 2
     # redirect_storm: MOVED and ASK replies of one node per second.
     redirects_per_second: 100
+    # requests_failing: share of a node's requests, or of its scripts, that must fail.
+    failed_requests_ratio: 0.05
+    # requests_failing: share of the calls of one command that must fail, if that command worked before.
+    failed_command_ratio: 0.5
+    # commands_refused: share of a primary's requests that must fail, with any error …
+    failed_requests_critical_ratio: 0.45
+    # commands_refused: … while at most this share of its usual requests succeeds.
+    fallen_requests_ratio: 0.7
+    # requests_failing, client_errors: errors per second of one node below which no share counts.
+    errors_per_second: 0.5
+    # requests_failing, client_errors: codes of errors that your applications expect, such as WRONGTYPE. `other` stands for all
+    # codes of scripts and modules.
+    ignored_error_codes: []
     # clients_near_limit: connected clients as a share of maxclients.
     clients_ratio: 0.8
     # bus_links_saturated: send buffer of a link as a share of its limit.

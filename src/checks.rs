@@ -11,6 +11,7 @@ mod address_lost;
 mod big_keys;
 mod bus_links_saturated;
 mod cert_expiring;
+mod client_errors;
 mod clients_near_limit;
 mod clients_rejected;
 mod clock_skew;
@@ -66,6 +67,7 @@ mod replica_orphaned;
 mod replicas_missing;
 mod replication_lag;
 mod replication_lag_critical;
+mod requests_failing;
 mod resync_loop;
 mod seeds_disagree;
 mod slot_maps_disagree;
@@ -120,6 +122,9 @@ pub struct Check {
     pub explains: &'static [&'static str],
     /// What to do, in Markdown.
     pub runbook: &'static str,
+    /// The check whose runbook has the steps for the situations that its own lacks.
+    #[doc(hidden)]
+    pub shares_steps_of: Option<&'static str>,
     /// Which nodes must have replied.
     pub required_replies: RequiredReplies,
     /// What the check reads, if some servers do not have it: the check is not applicable there.
@@ -158,7 +163,7 @@ impl Check {
 }
 
 /// All checks, by severity.
-pub static CHECKS: [&Check; 63] = [
+pub static CHECKS: [&Check; 65] = [
     &slots_uncovered::CHECK,
     &split_brain::CHECK,
     &quorum_lost::CHECK,
@@ -205,6 +210,7 @@ pub static CHECKS: [&Check; 63] = [
     &clients_rejected::CHECK,
     &failover_traffic_missing::CHECK,
     &full_within_hours::CHECK,
+    &requests_failing::CHECK,
     &fragmentation_elevated::CHECK,
     &gossip_rate_high::CHECK,
     &migration_slow::CHECK,
@@ -222,6 +228,7 @@ pub static CHECKS: [&Check; 63] = [
     &cert_expiring::CHECK,
     &nodes_misplaced::CHECK,
     &full_within_days::CHECK,
+    &client_errors::CHECK,
 ];
 
 /// The check with this code.
@@ -314,6 +321,7 @@ macro_rules! check {
                 evaluate: $evaluate,
                 runbook: include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/runbooks/", $code, ".md")),
                 explains: &[],
+                shares_steps_of: None,
                 required_replies: RequiredReplies::AnyNode,
                 sources: &[],
             }

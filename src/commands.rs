@@ -260,7 +260,7 @@ pub static COMMANDS: [Command; 20] = [
         frequency: Frequency::SlowInterval,
         reply_format: ReplyFormat::InfoSections,
         acl_rule: "+info",
-        if_denied: "metrics by command are missing, and refused PINGs are only estimated",
+        if_denied: "metrics by command are missing; client_errors and requests_failing are unknown while there are errors",
         ..DEFAULTS
     },
     Command {

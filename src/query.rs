@@ -18,7 +18,6 @@ mod last_replies;
 mod node_client;
 mod password_command;
 mod protocol_detection;
-mod refused_pings;
 mod reply_reader;
 mod request;
 mod tls;

@@ -16,6 +16,7 @@ mod orphaned_keys;
 mod other_clusters;
 mod previous_poll;
 mod replication_lag;
+mod requests;
 mod service_gaps;
 mod slot_conflicts;
 mod slot_owners;
@@ -72,6 +73,8 @@ pub(crate) struct Trackers {
     forgotten_nodes: forgotten_nodes::ForgottenNodes,
     forecasts: forecasts::ForecastTracker,
     traffic: failover_traffic::TrafficTracker,
+    #[serde(default)]
+    requests: requests::RequestTracker,
     pub(crate) separate_clusters: other_clusters::SeparateClusters,
     #[serde(skip)]
     observed_since: Option<MonotonicTime>,
@@ -164,14 +167,15 @@ impl Trackers {
         summary: &mut HistorySummary,
     ) {
         summary.counter_rates = self.counter_rates.update(view);
-        self.healthy_rates.update(view, &summary.counter_rates);
+        summary.requests = self.requests.update(view, &summary.changes, limits);
+        self.healthy_rates.update(view, &summary.requests);
         summary.healthy_rates = Arc::clone(&self.healthy_rates.owners);
         summary.times.healthy_rates = self.healthy_rates.seen_at;
         if let Some(last) = previous.view.as_deref().filter(|_| summary.had_slots) {
             self.gaps.update(view, last, &summary.clock_offsets, interval, limits.node_response_seconds);
         }
         summary.service = self.gaps.record.clone();
-        summary.failover_traffic = self.traffic.update(view, &summary.changes, limits);
+        summary.failover_traffic = self.traffic.update(view, &summary.changes, &summary.requests, limits);
     }
 
     /// Prepares stored trackers for the first poll after an absence of the exporter: forgets what is too old to judge by.
@@ -182,6 +186,7 @@ impl Trackers {
             self.migration_progress = migration_progress::MigrationTracker::default();
             self.traffic = failover_traffic::TrafficTracker::default();
             self.gaps.forget_open_gaps();
+            self.requests.forget_levels();
         }
         if absence > MAX_COMPARED_ABSENCE {
             self.key_histories.clear();

@@ -3,7 +3,7 @@
 use super::placeholders;
 use super::runbook_section::{self, Endangered, StepTemplate};
 use super::step::{ShellCommand, Step};
-use crate::checks::CheckResult;
+use crate::checks::{Check, CheckResult, find_check};
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::finding::{Finding, UNSAVED};
@@ -43,7 +43,7 @@ pub fn find_marked_steps(
     let mut needs_warning =
         !view.coverage.conflicting.is_empty() && !CONFLICT_CHECKS.contains(&check_result.check.code);
     let mut unsaved = placeholders::find_nodes(UNSAVED, finding, view);
-    for template in runbook_section::find_steps(check_result.check.runbook, finding.situation) {
+    for template in find_templates(check_result.check, finding.situation) {
         let Some(step) = fill_in(&template, finding, view) else { continue };
         let (endangered, first_new) = (find_endangered(&template, finding, view), steps.len());
         if add_replacements(&mut steps, &step, view) {
@@ -58,6 +58,14 @@ pub fn find_marked_steps(
         steps.push(MarkedStep { step, endangered });
     }
     steps
+}
+
+fn find_templates(check: &Check, situation: &str) -> Vec<StepTemplate<'static>> {
+    let own = runbook_section::find_steps(check.runbook, situation);
+    match check.shares_steps_of.and_then(find_check) {
+        Some(other) if own.is_empty() => runbook_section::find_steps(other.runbook, situation),
+        _ => own,
+    }
 }
 
 fn unmarked(step: Step) -> MarkedStep {

@@ -11,7 +11,7 @@
 use super::context::WrongAddress;
 use crate::checks::prelude::*;
 use crate::model::cluster_view::{DeadEnd, ENDPOINT_TYPE};
-use crate::model::impact::Effect;
+use crate::model::impact::Impact;
 
 pub(super) static CHECK: Check = check! {
     code: "address_lost",
@@ -35,8 +35,7 @@ pub(super) static CHECK: Check = check! {
 
 fn evaluate(context: &Context<'_>) -> CheckState {
     let lost = context.view.owners().filter_map(|owner| evaluate_owner(context, owner));
-    let dead_ends =
-        context.view.find_dead_ends().into_iter().map(|dead_end| describe_dead_end(context, dead_end));
+    let dead_ends = context.view.find_dead_ends().into_iter().map(describe_dead_end);
     CheckState::from_findings(lost.chain(find_moved_nodes(context)).chain(dead_ends))
 }
 
@@ -70,7 +69,7 @@ fn evaluate_owner(context: &Context<'_>, owner: &Member) -> Option<Finding> {
     let finding = Finding::new(Subject::node(owner), summary)
         // Two nodes can announce one address.
         .with_nodes("NODE", [owner])
-        .with_impact(context.impact(Effect::CommandsFail, &owner.slots))
+        .with_impact(Impact::on_new_clients(&owner.slots))
         .with_evidence("id", owner.id.to_string())
         .with_evidence("slots", owner.slots.clone())
         .with_list("peers", &peers);
@@ -107,10 +106,7 @@ fn find_moved_nodes(context: &Context<'_>) -> Option<Finding> {
     Some(finding)
 }
 
-fn describe_dead_end(
-    context: &Context<'_>,
-    DeadEnd { directing, owners, description }: DeadEnd<'_>,
-) -> Finding {
+fn describe_dead_end(DeadEnd { directing, owners, description }: DeadEnd<'_>) -> Finding {
     let slots = SlotSet::union_of(owners.iter().map(|owner| &owner.slots));
     let summary = format!(
         "Redirects lead nowhere: by their {ENDPOINT_TYPE}, {} nodes send the clients of {} slots to {description}.",
@@ -119,7 +115,7 @@ fn describe_dead_end(
     );
     Finding::new(Subject::cluster(), summary)
         .in_situation("wrong_endpoint_type")
-        .with_impact(context.impact(Effect::CommandsFail, &slots))
+        .with_impact(Impact::on_new_clients(&slots))
         .with_evidence("slots", slots)
         .with_list("owners", &owners)
         .with_list("peers", &directing)

@@ -1,5 +1,5 @@
 //! Clients arrive at a node and are not served: within the last minute it has closed connections for their memory
-//! (`evicted_clients`), or has refused reads as a replica without a link (MASTERDOWN). `clients_near_limit` reports rejected
+//! (`evicted_clients`) or for the limit of one buffer, or has refused reads as a replica without a link (MASTERDOWN). `clients_near_limit` reports rejected
 //! connections.
 
 use crate::checks::prelude::*;
@@ -26,6 +26,22 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
             .with_evidence("evicted", PerSecond(evicted))
             .with_optional_evidence("limit", node.setting("maxmemory-clients"))
             .into();
+    }
+    if let Some(closed) =
+        context.rate_of_last_minute(node, Counter::BufferDisconnections).filter(|closed| *closed > 0.0)
+    {
+        let summary = format!(
+            "{closed:.2} connections/s closed by {node}: their replies or requests exceed the limit of a buffer."
+        );
+        // Replicas are counted, too.
+        return Finding {
+            caused_by: Some("resync_loop"),
+            ..Finding::new(Subject::node(node.member), summary)
+        }
+        .in_situation("one_buffer_exceeds_its_limit")
+        .with_evidence("closed", PerSecond(closed))
+        .with_optional_evidence("limit", node.setting("client-output-buffer-limit"))
+        .into();
     }
     // Such a replica also refuses commands of this exporter, and PINGs of others.
     let own = context.rate_of_last_minute(node, Counter::ExporterCommands).unwrap_or(0.0);

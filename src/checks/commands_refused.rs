@@ -1,6 +1,8 @@
 //! Clients get the errors CLUSTERDOWN, OOM, MISCONF or NOREPLICAS: the error counts of a node (INFO errorstats) grew since
 //! the previous poll. A failover causes CLUSTERDOWN for some seconds, which the hold covers.
 //!
+//! Or about half of the requests of a primary fail with any other error, and fewer succeed than usual: see `trackers::requests`.
+//!
 //! Or primaries refuse all commands, whether clients try or not: see the module `cluster_state`. Or they have paused writes.
 //!
 //! CLUSTERDOWN is the state of the whole cluster, which any node may report: such a finding concerns no single node.
@@ -12,13 +14,16 @@ mod cluster_state;
 
 use crate::checks::context::REFUSALS;
 use crate::checks::prelude::*;
+use crate::model::requests::Harm;
 
 pub(super) static CHECK: Check = check! {
     code: "commands_refused",
     severity: Severity::P1,
     hold: minutes(1),
-    summary: "Commands refused: clients get CLUSTERDOWN, OOM, MISCONF or NOREPLICAS errors.",
+    summary: "Commands refused: a node refuses writes or all commands, or about half of its requests fail.",
     evaluate: evaluate,
+    explains: &["requests_failing"],
+    shares_steps_of: Some("requests_failing"),
     sources: &[Source::Info("total_error_replies")],
 };
 
@@ -30,17 +35,12 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     if !findings.is_empty() {
         return CheckState::Firing(findings);
     }
-    // The other primaries do not show what this one refuses.
-    let mut owners = context.replying_nodes().filter(|node| node.member.owns_slots());
-    match owners.find(|node| node.snapshot.has_stopped_counting_errors()) {
-        Some(node) => Unknown(format!(
-            "{node} has replied with too many error codes and counts no errors until CONFIG RESETSTAT"
-        )),
-        None => state.or_unknown(cluster_state::find_state_of_unknown_age(context)),
-    }
+    state
+        .or_unknown(context.find_uncounted_errors())
+        .or_unknown(cluster_state::find_state_of_unknown_age(context))
 }
 
-fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
+fn evaluate_node<'a>(context: &Context<'a>, node: Node<'a>) -> CheckState {
     let mut refused = Vec::new();
     for (kind, field, situation, _) in REFUSALS.into_iter().filter(|row| node.member.owns_slots() || !row.3) {
         let Some(rate) = context.rate_of_refusals(node, field) else {
@@ -51,7 +51,8 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         }
     }
     if refused.is_empty() {
-        return Clear;
+        let state = context.evaluate_requests(node, |harm| harm == Harm::Severe);
+        return if node.member.owns_slots() && !state.findings().is_empty() { state } else { Clear };
     }
     let rates: Vec<String> = refused.iter().map(|(kind, rate, _)| format!("{rate:.1}/s {kind}")).collect();
     let summary = format!("Commands refused by {node}: {}.", rates.join(", "));

@@ -1,6 +1,7 @@
 //! The data that checks read, and the calculations that several checks share.
 
 mod bus_links;
+mod failing_requests;
 mod failover_progress;
 mod flagged_by;
 mod former_owner;
@@ -16,7 +17,6 @@ mod promotion;
 mod redis_cli;
 mod redundancy;
 mod refused_commands;
-mod refused_pings;
 mod refusing_primaries;
 mod remembered;
 mod replication_buffers;
@@ -40,6 +40,7 @@ use crate::model::previous_poll::PreviousPoll;
 use crate::model::service::SELF_HOSTED;
 use crate::model::time::MonotonicTime;
 
+pub(super) use failing_requests::format_rate;
 pub(super) use long_migrations::LongMigrations;
 pub(crate) use migration_memory::MigrationMemory;
 pub(in crate::checks) use promotion::{Candidates, describe_incompatible_versions};

@@ -2,8 +2,7 @@
 //! its capacity before the others do, and so limits the whole cluster.
 //!
 //! If the mean is below a floor, differences are noise: an idle or small cluster is clear. The mean needs a reply of every
-//! primary with slots. Rates of commands cover the last minute, without the exporter's own commands (it counts the keys of
-//! one primary after the other); memory and keys are evaluated from the first poll on.
+//! primary with slots. Commands are the requests of applications. Memory and keys are evaluated from the first poll on.
 //!
 //! While a node is reported, the poller measures which of its slots are busy. The names of hot keys are part of the evidence
 //! and never of the summary, which is in the event log.
@@ -50,7 +49,7 @@ const LOADS: [LoadKind; 3] = [
     LoadKind {
         name: "commands",
         floor: 1000.0,
-        measure: |context, node| context.history.counter_rates.get(node.index)?.commands_of_others(),
+        measure: |context, node| context.requests(node)?.load(),
         to_value: PerSecond,
     },
 ];

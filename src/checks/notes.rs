@@ -13,6 +13,7 @@ pub fn notes(context: &Context<'_>) -> Vec<Note> {
         .chain(note_outside(context))
         .chain(note_optional_rights(context))
         .chain(super::hostname_unresolved::note_unresolved(context))
+        .chain(super::requests_failing::note_stopped_requests(context))
         .collect()
 }
 

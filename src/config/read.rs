@@ -13,8 +13,9 @@ use super::paths::{NO_PATH, can_be_path};
 use super::ratios::normalize_ratio;
 
 /// Keys that take a list; or one text with commas, as environment variables and flags give it.
-const LISTS: [&str; 6] = [
+const LISTS: [&str; 7] = [
     "seeds",
+    "ignored_error_codes",
     "password_command",
     "listen_address",
     "client_allowed_sans",

@@ -1,13 +1,26 @@
-//! Metrics of how well the slots were served, of how many failures each shard survives, and of forecasts.
+//! Metrics of how well requests and slots were served, of how many failures each shard survives, and of forecasts.
 
 use std::collections::BTreeMap;
 
-use super::Metric;
-use super::SampleSource::{Cluster, ClusterBy, KnownNodeBy};
+use super::SampleSource::{Cluster, ClusterBy, KnownNode, KnownNodeBy};
+use super::{Metric, SampleValue};
 use crate::checks::DOMAINS;
+use crate::model::requests::NodeRequests;
 use crate::model::service_gaps::GapReason;
+use crate::poll_result::PollResult;
 
 pub(super) static METRICS: &[Metric] = &[
+    Metric::counter(
+        "node_requests_total",
+        "Requests of applications since the exporter started: commands without monitoring, administration, logins, replication \
+         and redirects. Commands inside scripts are included",
+        KnownNode(|result, index| count_requests(result, index, |it| it.successful_total + it.failed_total)),
+    ),
+    Metric::counter(
+        "node_requests_failed_total",
+        "Requests of applications that got an error since the exporter started, without errors that are part of normal operation",
+        KnownNode(|result, index| count_requests(result, index, |it| it.failed_total)),
+    ),
     Metric::counter(
         "slots_observed_seconds_total",
         "Slots times seconds that the exporter observed, without its pauses and polls in which most nodes were silent",
@@ -65,3 +78,9 @@ pub(super) static METRICS: &[Metric] = &[
         }),
     ),
 ];
+
+/// A total of a node that replies.
+fn count_requests(result: &PollResult, index: usize, count: fn(&NodeRequests) -> f64) -> Option<SampleValue> {
+    result.view.members.get(index)?.info()?;
+    Some((count(result.history.requests.get(index)?) as u64).into())
+}

@@ -77,8 +77,8 @@ pub(super) static METRICS: &[Metric] = &[
     ),
     Metric::gauge(
         "impact_commands_ratio",
-        "Share of commands that clients have trouble with now, by effect, calculated from the rate of each node \
-         before the fault; absent if that was not observed. commands_fail includes refused writes (OOM, MISCONF, NOREPLICAS)",
+        "Share of the requests of applications that have trouble now, by effect: measured errors, and the requests that slots \
+         without service had before the fault; absent if it is not known",
         ClusterBy(&["effect"], |result, emit| {
             for impact in result.impact.iter().flatten() {
                 if let Some(commands) = impact.commands {

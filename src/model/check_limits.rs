@@ -2,7 +2,7 @@
 
 use super::units;
 
-/// Expected size of a cluster. Keys of `expect:`; without a key nothing is expected.
+/// Expected size and load of a cluster. Keys of `expect:`; without a key nothing is expected.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Deserialize, serde::Serialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Expect {
@@ -15,6 +15,12 @@ pub struct Expect {
     /// All nodes.
     #[serde(deserialize_with = "units::count")]
     pub nodes: Option<u32>,
+    /// Least successful requests per second of the whole cluster.
+    #[serde(deserialize_with = "units::count")]
+    pub requests_per_second: Option<u32>,
+    /// The same for every shard that owns slots.
+    #[serde(deserialize_with = "units::count")]
+    pub requests_per_second_per_shard: Option<u32>,
 }
 
 /// Thresholds of the checks. Keys of `limits:`; an absent key has the value of [`Limits::default`].
@@ -109,6 +115,24 @@ pub struct Limits {
     /// `redirect_storm`: MOVED and ASK replies of one node.
     #[serde(deserialize_with = "units::number")]
     pub redirects_per_second: f64,
+    /// `requests_failing`: share of a node's requests, or of its scripts, that must fail.
+    #[serde(deserialize_with = "units::number")]
+    pub failed_requests_ratio: f64,
+    /// `requests_failing`: share of the calls of one command that must fail.
+    #[serde(deserialize_with = "units::number")]
+    pub failed_command_ratio: f64,
+    /// `commands_refused`: share of a primary's requests that must fail …
+    #[serde(deserialize_with = "units::number")]
+    pub failed_requests_critical_ratio: f64,
+    /// `commands_refused`: … while at most this share of its usual requests succeeds.
+    #[serde(deserialize_with = "units::number")]
+    pub fallen_requests_ratio: f64,
+    /// `requests_failing`, `client_errors`: errors of one node below which no share counts.
+    #[serde(deserialize_with = "units::number")]
+    pub errors_per_second: f64,
+    /// `requests_failing`, `client_errors`: codes of errors that applications expect.
+    #[serde(deserialize_with = "units::error_codes")]
+    pub ignored_error_codes: Vec<String>,
     /// `clients_near_limit`: connected clients as a share of `maxclients`.
     #[serde(deserialize_with = "units::number")]
     pub clients_ratio: f64,
@@ -191,6 +215,12 @@ impl Default for Limits {
             migration_incoming_ratio: 0.25,
             orphaned_keys_confirmations: 2,
             redirects_per_second: 100.0,
+            failed_requests_ratio: 0.05,
+            failed_command_ratio: 0.5,
+            failed_requests_critical_ratio: 0.45,
+            fallen_requests_ratio: 0.7,
+            errors_per_second: 0.5,
+            ignored_error_codes: Vec::new(),
             clients_ratio: 0.8,
             bus_link_buffer_ratio: 0.8,
             gossip_factor: 3.0,

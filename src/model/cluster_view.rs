@@ -3,6 +3,7 @@
 
 mod build;
 mod endpoints;
+mod impaired_owners;
 mod member;
 mod membership;
 mod migrations;

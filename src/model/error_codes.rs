@@ -35,6 +35,24 @@ const SERVER_ERROR_CODES: [&str; 28] = [
 /// The codes that send a client to another node, or make it try again during a migration. Cluster clients do so by themselves.
 pub(crate) const REDIRECTS: [&str; 3] = ["MOVED", "ASK", "TRYAGAIN"];
 
+/// The codes that show a state of the server. The checks of that state report them.
+pub(crate) const REPORTED_ELSEWHERE: [&str; 7] =
+    ["BUSY", "CLUSTERDOWN", "LOADING", "MASTERDOWN", "MISCONF", "NOREPLICAS", "OOM"];
+
+/// The codes that no application expects: the server refuses a request that it will never run.
+pub(crate) const PERMANENT_REFUSALS: [&str; 2] = ["CROSSSLOT", "NOPERM"];
+
+/// The code of requests without a login.
+pub(crate) const NOAUTH: &str = "NOAUTH";
+
+/// Stands for all codes that are not the servers' own. These may contain data of users.
+pub(crate) const OTHER: &str = "other";
+
+/// Returns a code as it may be shown.
+pub(crate) fn to_public_code(code: &str) -> &'static str {
+    SERVER_ERROR_CODES.binary_search(&code).map_or(OTHER, |index| SERVER_ERROR_CODES[index])
+}
+
 /// Whether this is one of the servers' own codes.
 pub fn is_server_error_code(code: &str) -> bool {
     SERVER_ERROR_CODES.binary_search(&code).is_ok()

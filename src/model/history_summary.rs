@@ -17,6 +17,7 @@ use super::key_loss::MovedLoss;
 use super::migration::{MigrationStatus, OpenMigration};
 use super::persistence::Persistence;
 use super::remembered::FactTimes;
+use super::requests::NodeRequests;
 use super::service_gaps::ServiceRecord;
 use super::slot_transfer::{Reshard, SlotTransfer, TransferTotals};
 use super::slots::SlotSet;
@@ -109,6 +110,9 @@ pub struct HistorySummary {
     pub hot_slots: BTreeMap<Target, Vec<HotSlot>>,
     /// Commands per second of each owner of slots when the cluster was last healthy; empty if that was not observed.
     pub healthy_rates: Arc<[OwnerRate]>,
+    /// The requests of applications, by index of the member.
+    #[doc(hidden)]
+    pub requests: Vec<NodeRequests>,
     #[doc(hidden)]
     pub times: FactTimes,
 }
@@ -174,11 +178,13 @@ pub enum Counter {
     MasterDownReplies,
     /// Connections closed because of `maxmemory-clients` (INFO `evicted_clients`).
     EvictedClients,
+    /// Connections closed because their output or query buffer exceeded its limit (INFO `client_…_limit_disconnections`).
+    BufferDisconnections,
 }
 
 impl Counter {
     /// All counters, in order.
-    pub const ALL: [Self; 9] = [
+    pub const ALL: [Self; 10] = [
         Self::GossipMessages,
         Self::PublishedMessages,
         Self::TopologyMessages,
@@ -188,6 +194,7 @@ impl Counter {
         Self::AskReplies,
         Self::MasterDownReplies,
         Self::EvictedClients,
+        Self::BufferDisconnections,
     ];
 }
 
@@ -218,7 +225,7 @@ impl CounterRates {
 pub struct OwnerRate {
     /// The slots that it owned.
     pub slots: SlotSet,
-    /// Commands of clients per second, over the last minute.
+    /// Requests of applications per second.
     pub commands_per_second: f64,
 }
 

@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use super::slots::{SLOT_COUNT, SlotSet};
+
 /// Commands per second that each replica sends to its primary (`REPLCONF ACK`), which counts them as processed.
 pub const COMMANDS_OF_REPLICA: f64 = 1.0;
 
@@ -14,6 +16,8 @@ pub enum Effect {
     TwoPrimaries,
     /// Commands work, but are redirected, or fail if they use several keys.
     Redirected,
+    /// Clients fail that connect or follow a redirect. Those with an open connection to the owner are served.
+    NewClientsFail,
 }
 
 impl Effect {
@@ -26,6 +30,7 @@ impl Effect {
             Self::CommandsFail => "commands_fail",
             Self::TwoPrimaries => "two_primaries",
             Self::Redirected => "redirected",
+            Self::NewClientsFail => "new_clients_fail",
         }
     }
 }
@@ -46,9 +51,25 @@ pub struct Impact {
     pub effect: Effect,
     /// Affected share of the 16384 slots, 0 to 1.
     pub slots_ratio: f64,
-    /// The commands that these slots had before the fault; `None` if that was not observed. The failing commands of a whole
-    /// cluster include the writes that are refused on other slots.
+    /// The commands that these slots had before the fault; `None` if that is not known. The failing commands of a whole
+    /// cluster include the requests that fail on other slots.
     pub commands: Option<CommandShare>,
+}
+
+impl Impact {
+    /// The impact on clients that connect or follow a redirect. How many commands they would send is not known.
+    pub(crate) fn on_new_clients(slots: &SlotSet) -> Self {
+        Self {
+            effect: Effect::NewClientsFail,
+            slots_ratio: f64::from(slots.len()) / f64::from(SLOT_COUNT),
+            commands: None,
+        }
+    }
+
+    /// Whether it says nothing: no slot is affected for certain, and the share of commands is not known.
+    pub(crate) fn is_unknown(&self) -> bool {
+        self.slots_ratio <= 0.0 && self.commands.is_none()
+    }
 }
 
 /// Writes one sentence without a full stop: `31 % of commands fail`.
@@ -59,13 +80,19 @@ impl fmt::Display for Impact {
             Effect::CommandsFail => "fail",
             Effect::TwoPrimaries => "go to two primaries",
             Effect::Redirected => "may be redirected or fail",
+            Effect::NewClientsFail => {
+                return write!(
+                    f,
+                    "New and redirected clients fail on {slots} of the slots. Open connections still work"
+                );
+            }
         };
         let Some(commands) = self.commands else {
             return write!(f, "Commands on {slots} of the slots {effect}");
         };
         let (share, rate) = (format_percent(commands.ratio), commands.per_second);
         if self.effect == Effect::CommandsFail && self.slots_ratio <= 0.0 {
-            write!(f, "{share} of commands fail: {rate:.1} writes/s are refused")
+            write!(f, "{share} of commands fail ({rate:.1}/s)")
         } else if self.effect == Effect::CommandsFail && self.slots_ratio >= 1.0 {
             write!(f, "{share} of commands fail ({rate:.0}/s before the fault)")
         } else if self.effect == Effect::CommandsFail {

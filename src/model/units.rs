@@ -7,6 +7,7 @@ use std::time::Duration;
 use config::{Value, ValueKind};
 use serde::de::{Deserialize, Deserializer, Error, Unexpected};
 
+use super::error_codes::is_server_error_code;
 use super::severity::Severity;
 use super::text_encoding::trim_pasted;
 
@@ -191,6 +192,19 @@ impl<'de> Deserialize<'de> for Text {
 /// As for [`Text`].
 pub fn text<'de, D: Deserializer<'de>, T: From<String>>(from: D) -> Result<Option<T>, D::Error> {
     Ok(Some(Text::deserialize(from)?.0.into()))
+}
+
+/// A list of error codes. A code is the first word of an error reply, and the servers write theirs in capitals.
+pub(crate) fn error_codes<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<String>, D::Error> {
+    let mut codes = Vec::new();
+    for Text(code) in Vec::<Text>::deserialize(from)? {
+        if code.is_empty() || code.contains(char::is_whitespace) {
+            return Err(D::Error::custom("wanted the first word of an error reply, such as WRONGTYPE"));
+        }
+        let capitals = code.to_uppercase();
+        codes.push(if is_server_error_code(&capitals) { capitals } else { code });
+    }
+    Ok(codes)
 }
 
 /// The severity of a check: `P1`, `P2` or `P3`.

@@ -13,7 +13,6 @@ use super::connect::Connector;
 use super::connection::{Commands, Connection, QueryFailure};
 use super::deadline::{Deadline, Step};
 use super::key_count::KeyCountError;
-use super::refused_pings;
 use super::request::Responses;
 use crate::commands::{ClassifiedReplies, CommandId, Replies};
 use crate::model::address::Target;
@@ -40,22 +39,12 @@ pub struct NodeClient {
     /// The addresses to which the target's host name last resolved.
     addresses: Vec<SocketAddr>,
     commands: u64,
-    /// PING got an error in the last query.
-    refuses_pings: bool,
 }
 
 impl NodeClient {
     /// Does not connect yet.
     pub fn new(target: Target, connector: Arc<Connector>) -> Self {
-        Self {
-            target,
-            connector,
-            connection: None,
-            backoff: None,
-            addresses: Vec::new(),
-            commands: 0,
-            refuses_pings: false,
-        }
+        Self { target, connector, connection: None, backoff: None, addresses: Vec::new(), commands: 0 }
     }
 
     /// The address or socket that it connects to.
@@ -110,26 +99,8 @@ impl NodeClient {
             replies.command_replies = connection.last_replies.record(responses.command_replies);
             replies.certificate_expiry = connection.certificate_expiry;
         }
-        if refused_pings::is_number_missing(&replies, &mut self.refuses_pings) {
-            let deadline = Deadline::after(started, self.connector.timeout);
-            // Boxed because it is rare, as in `send`.
-            Box::pin(self.add_refused_pings(&mut replies, deadline)).await;
-        }
         replies.exporter_commands = self.commands;
         ClassifiedReplies { replies, error_cause: None }
-    }
-
-    /// Queries INFO commandstats, and INFO again so that both count the same PINGs. If that fails, the replies stay as they are.
-    async fn add_refused_pings(&mut self, replies: &mut Replies, deadline: Deadline) {
-        let Some(connection) = self.connection.take() else { return };
-        let commands = Commands::Only(&[CommandId::Info, CommandId::CommandStats]);
-        let Ok(responses) = self.send_over(connection, commands, deadline).await else { return };
-        let [info, stats] = &responses.command_replies[..] else { return };
-        refused_pings::replace_info(replies, info, stats);
-        if let (Some(connection), Reply::Error { .. }) = (&mut self.connection, &*stats.reply) {
-            // It is not sent again on this connection.
-            connection.last_replies.record(vec![stats.clone()]);
-        }
     }
 
     /// Sends only these commands, and adds their replies to those of the same poll.

@@ -6,10 +6,12 @@ use crate::model::finding::Finding;
 use crate::model::impact::Impact;
 use crate::poll_result::PollResult;
 
-/// The effects on clients that are present now; `None` if too few nodes replied to tell.
+/// The effects on clients that are present now; `None` if it is not known whether there are any.
 fn current_impacts(result: &PollResult) -> Option<impl Iterator<Item = &Impact>> {
-    let impacts = result.impact.as_ref()?.iter();
-    Some(impacts.filter(|it| it.slots_ratio > 0.0 || it.commands.is_some_and(|share| share.ratio > 0.0)))
+    let mut all = result.impact.as_ref()?.iter();
+    let present =
+        all.clone().filter(|it| it.slots_ratio > 0.0 || it.commands.is_some_and(|share| share.ratio > 0.0));
+    (present.clone().next().is_some() || !all.any(Impact::is_unknown)).then_some(present)
 }
 
 /// Returns what clients notice now, in one line; `None` if nothing is known to affect them.

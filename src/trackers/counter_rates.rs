@@ -117,6 +117,12 @@ fn read_counter(snapshot: &NodeSnapshot, counter: Counter) -> Option<u64> {
         Counter::EvictedClients => {
             Some(snapshot.info.as_ref().ok()?.unsigned("evicted_clients").unwrap_or(0))
         }
+        // Servers before 7.2 do not count them.
+        Counter::BufferDisconnections => {
+            let fields =
+                ["client_output_buffer_limit_disconnections", "client_query_buffer_limit_disconnections"];
+            Some(fields.into_iter().filter_map(|field| snapshot.unsigned(field)).fold(0, u64::saturating_add))
+        }
         Counter::AskReplies => snapshot.count_error_replies("errorstat_ASK"),
     }
 }

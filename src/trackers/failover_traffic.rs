@@ -1,4 +1,4 @@
-//! Compares the commands of a shard after a failover with those before. Reported by `failover_traffic_missing`.
+//! Compares the successful requests of a shard after a failover with those before. Reported by `failover_traffic_missing`.
 //!
 //! All rates cover a window of `failover_traffic_seconds`. Those of the last minute would not do: until its promotion, a replica
 //! counts the writes of its primary as commands.
@@ -13,6 +13,8 @@ use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::event_log::{Event, NodeChange, TopologyChange};
 use crate::model::failover_traffic::{ClientListResult, FailoverTraffic};
 use crate::model::impact::COMMANDS_OF_REPLICA;
+use crate::model::requests::NodeRequests;
+use crate::model::statistics::lower_median;
 use crate::model::time::MonotonicTime;
 
 /// Commands per second that a shard must have had. Fewer may be those of health checks and monitors.
@@ -32,6 +34,8 @@ const MAX_AGE: f64 = 3600.0;
 #[derive(Clone, Copy, Debug)]
 struct Reading {
     at: MonotonicTime,
+    /// Requests of applications that succeeded; `None` on a replica.
+    successful: Option<u64>,
     commands: u64,
     exporter_commands: u64,
     replicas: usize,
@@ -54,7 +58,7 @@ struct Rates {
 }
 
 impl Reading {
-    fn from_member(member: &Member) -> Option<Self> {
+    fn from_member(member: &Member, requests: &NodeRequests) -> Option<Self> {
         let snapshot = member.snapshot_with_info()?;
         let [hits, misses] =
             ["keyspace_hits", "keyspace_misses"].map(|key| snapshot.unsigned(key).unwrap_or(0));
@@ -63,6 +67,7 @@ impl Reading {
         Some(Self {
             published: cluster_info.sum_lines(&["cluster_stats_messages_publish_sent"]) / peers,
             at: snapshot.queried_at,
+            successful: member.is_primary().then_some(requests.successful_total as u64),
             commands: snapshot.unsigned("total_commands_processed")?,
             exporter_commands: snapshot.exporter_commands,
             replicas: member.replication()?.replicas.len(),
@@ -81,8 +86,10 @@ impl Reading {
         let rate = |now: u64, before: u64| Some(now.checked_sub(before)? as f64 / seconds);
         let exporter = rate(self.exporter_commands, earlier.exporter_commands).unwrap_or(0.0);
         let replicas = self.replicas as f64 * COMMANDS_OF_REPLICA;
+        let processed = (rate(self.commands, earlier.commands)? - exporter - replicas).max(0.0);
+        let successful = self.successful.zip(earlier.successful).and_then(|(now, before)| rate(now, before));
         Some(Rates {
-            commands: (rate(self.commands, earlier.commands)? - exporter - replicas).max(0.0),
+            commands: successful.unwrap_or(processed),
             lookups: rate(self.lookups, earlier.lookups)?,
             published: rate(self.published, earlier.published).unwrap_or(0.0),
             redirects: self.redirects.zip(earlier.redirects).and_then(|(now, before)| rate(now, before)),
@@ -107,11 +114,6 @@ impl NodeTraffic {
         let recent = self.commands.iter().rev().take(MIN_WINDOWS - 1).copied().fold(0.0, f64::max);
         (self.commands.len() >= MIN_WINDOWS).then_some(median.min(recent))
     }
-}
-
-fn lower_median(mut values: Vec<f64>) -> Option<f64> {
-    values.sort_by(f64::total_cmp);
-    values.get(values.len().checked_sub(1)? / 2).copied()
 }
 
 /// A failover whose traffic is measured.
@@ -149,6 +151,7 @@ impl TrafficTracker {
         &mut self,
         view: &ClusterView,
         changes: &[NodeChange],
+        requests: &[NodeRequests],
         limits: &Limits,
     ) -> Vec<FailoverTraffic> {
         for change in changes {
@@ -160,13 +163,13 @@ impl TrafficTracker {
             .sampled_at
             .is_none_or(|at| view.polled_at.seconds_since(at) >= limits.failover_traffic_seconds)
         {
-            self.sample_nodes(view);
+            self.sample_nodes(view, requests);
         }
         for (id, mut failover) in std::mem::take(&mut self.failovers) {
             // With other slots, it has other traffic.
             let is_comparable = |new: &&Member| new.slots.len() == failover.slots || !new.is_up();
             let Some(new) = view.member(id).filter(is_comparable) else { continue };
-            failover.measure(view, limits.failover_traffic_seconds);
+            failover.measure(view, requests, limits.failover_traffic_seconds);
             self.events.extend(failover.detect_return(new, limits));
             let age = view.polled_at.seconds_since(failover.traffic.promoted_at);
             failover.traffic.is_missing = failover.is_missing(age, self.sum_other_shards(view, id), limits);
@@ -185,12 +188,12 @@ impl TrafficTracker {
         }
     }
 
-    fn sample_nodes(&mut self, view: &ClusterView) {
+    fn sample_nodes(&mut self, view: &ClusterView, requests: &[NodeRequests]) {
         self.sampled_at = Some(view.polled_at);
         self.nodes.retain(|id, _| view.member(*id).is_some());
-        for member in &view.members {
+        for (member, requests) in view.members.iter().zip(requests) {
             let node = self.nodes.entry(member.id).or_default();
-            let earlier = std::mem::replace(&mut node.reading, Reading::from_member(member));
+            let earlier = std::mem::replace(&mut node.reading, Reading::from_member(member, requests));
             let Some((now, earlier)) = node.reading.zip(earlier) else { continue };
             let Some(rates) = now.rates_since(&earlier) else { continue };
             node.latest = rates;
@@ -252,12 +255,15 @@ fn nodes_of_shard<'a>(
 
 impl WatchedFailover {
     /// Adds the readings of a poll, and computes the rates of the last `window` seconds.
-    fn measure(&mut self, view: &ClusterView, window: f64) {
+    fn measure(&mut self, view: &ClusterView, requests: &[NodeRequests], window: f64) {
         let (mut commands, mut replica_lookups, mut old) = (None, 0.0, Rates::default());
         let mut earlier = std::mem::take(&mut self.readings);
         self.traffic.redirects = None;
         for member in nodes_of_shard(view, &self.traffic) {
-            let Some(now) = Reading::from_member(member) else { continue };
+            let requests = view.index_of(member.id).and_then(|index| requests.get(index));
+            let Some(now) = requests.and_then(|requests| Reading::from_member(member, requests)) else {
+                continue;
+            };
             let readings =
                 self.readings.entry(member.id).or_insert(earlier.remove(&member.id).unwrap_or_default());
             if readings.back().is_some_and(|last| now.rates_since(last).is_none()) {

@@ -211,8 +211,8 @@ impl CheckedPoll {
 }
 
 /// Placeholders that only the reader can fill in: a server that does not exist yet, a backup, a choice.
-const FILLED_IN_BY_READER: [&str; 8] =
-    ["NEW_HOST", "NEW_PORT", "BACKUP_HOST", "BACKUP_PORT", "KEY", "FILE", "CLIENT_ID", "VALUE"];
+const FILLED_IN_BY_READER: [&str; 9] =
+    ["USER", "NEW_HOST", "NEW_PORT", "BACKUP_HOST", "BACKUP_PORT", "KEY", "FILE", "CLIENT_ID", "VALUE"];
 
 /// Fails if there are no steps for a finding, or a command in them lacks a host, a port or another value.
 fn assert_steps_are_complete(code: &str, finding: &Finding, steps: &[Step]) {

@@ -11,6 +11,5 @@ mod large_replies;
 mod memory;
 mod password_command;
 mod query_schedule;
-mod refused_pings;
 mod simulated_servers;
 mod tls;

@@ -1,7 +1,8 @@
-//! What a fault costs clients, by the commands per second before it.
+//! What a fault costs clients, by the requests before it and by those that fail now.
 
 use crate::checks::prelude::*;
 use crate::model::impact::{CommandShare, Effect, Impact};
+use crate::model::requests::{NodeRequests, divide};
 use crate::model::slots::SLOT_COUNT;
 
 /// Commands per second of the whole cluster below which shares mean nothing: health checks and monitoring tools are most
@@ -61,10 +62,7 @@ impl Context<'_> {
             return None;
         }
         let uncovered = SlotSet::union_of(self.confirmed_uncovered_slots().map(|(_, slots)| slots));
-        let mut failing = uncovered.union(&self.refused_slots(!uncovered.is_empty()));
-        for owner in self.view.find_dead_ends().into_iter().flat_map(|dead_end| dead_end.owners) {
-            failing = failing.union(&owner.slots);
-        }
+        let failing = uncovered.union(&self.refused_slots(!uncovered.is_empty()));
         let conflicts = self.history.slot_conflicts.lasting_for(self.limits.split_brain_polls as usize);
         let conflicting = SlotSet::union_of(conflicts.map(|(_, slots, _)| slots));
         if failing.is_empty() && self.find_no_majority().is_some() {
@@ -72,19 +70,62 @@ impl Context<'_> {
         }
         Some(Effect::EXPORTED.map(|effect| match effect {
             Effect::TwoPrimaries => self.impact(effect, &conflicting),
-            _ => self.impact_with_refused_writes(&failing),
+            _ => self.impact_with_failed_requests(&failing),
         }))
     }
 
-    /// All commands on the `failing` slots fail, and of the other commands the writes that are refused.
-    fn impact_with_refused_writes(&self, failing: &SlotSet) -> Impact {
+    /// All commands on the `failing` slots fail. Of the others, those fail that their owners show as failed or missing.
+    fn impact_with_failed_requests(&self, failing: &SlotSet) -> Impact {
         let mut impact = self.impact(Effect::CommandsFail, failing);
-        if let Some(commands) = &mut impact.commands
-            && let Some(refused) = self.share_of_refused_writes(failing)
-        {
-            commands.ratio += (1.0 - commands.ratio) * refused.ratio;
-            commands.per_second += refused.per_second;
+        let impaired = self.find_impaired_owners();
+        let (mut wanted, mut failed, mut is_known) = (0.0, 0.0, true);
+        for (owner, requests) in self.view.members.iter().zip(&self.history.requests) {
+            if !owner.owns_slots() || !owner.slots.is_disjoint(failing) {
+                continue;
+            }
+            let own = self.measure_failed_requests(owner, requests, impaired.contains(&owner.id));
+            let usual = requests.usual.map_or(0.0, |(usual, _)| usual);
+            wanted +=
+                own.zip(requests.recent.as_ref()).map_or(usual, |(failed, rates)| failed + rates.successful);
+            failed += own.unwrap_or(0.0);
+            is_known &= own.is_some();
         }
+        if let Some(commands) = &mut impact.commands {
+            commands.ratio += (1.0 - commands.ratio) * divide(failed, wanted);
+            commands.per_second += failed;
+        }
+        impact.commands = impact.commands.filter(|commands| is_known || commands.ratio > 0.0);
         impact
+    }
+
+    /// The requests per second that fail on an owner of slots; `None` if that is not known. Requests that hang or do not arrive
+    /// get no error, so on an impaired owner those count that are missing.
+    fn measure_failed_requests(
+        &self,
+        owner: &Member,
+        requests: &NodeRequests,
+        is_impaired: bool,
+    ) -> Option<f64> {
+        owner.info()?;
+        let Some(rates) = &requests.recent else { return (!is_impaired).then_some(0.0) };
+        let counted = if requests.trouble.is_some() { rates.failed() } else { rates.refused_by_state() };
+        if !is_impaired && !requests.is_locked_out() {
+            return Some(counted);
+        }
+        let usual = requests.usual.filter(|(_, at)| self.view.polled_at.seconds_since(*at) < MAX_RATE_AGE);
+        match usual.filter(|(usual, _)| rates.successful < usual * self.limits.fallen_requests_ratio) {
+            Some((usual, _)) => Some(counted.max(usual - rates.successful)),
+            None if requests.is_locked_out() => Some(counted + rates.wrong_logins),
+            None => (counted > 0.0).then_some(counted),
+        }
+    }
+
+    /// The owners of slots that reply, and that some clients do not reach or wait for.
+    fn find_impaired_owners(&self) -> BTreeSet<NodeId> {
+        let mut impaired = self.view.find_impaired_owners();
+        impaired.extend(
+            self.view.owners().filter(|owner| self.find_wrong_address(owner).is_some()).map(|owner| owner.id),
+        );
+        impaired
     }
 }

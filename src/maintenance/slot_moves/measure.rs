@@ -7,8 +7,8 @@ use super::{FreeMemory, Load, Measure, NodeLoad};
 use crate::checks::{Context, MigrationMemory};
 use crate::model::address::Target;
 use crate::model::cluster_view::Member;
-use crate::model::history_summary::CounterRates;
 use crate::model::node_snapshot::{NodeSnapshot, SlotStat};
+use crate::model::requests::NodeRequests;
 
 /// CLUSTER SLOT-STATS of all slots of the primaries, read twice, so that the work between the two is known.
 #[derive(Clone, Debug, Default)]
@@ -57,7 +57,7 @@ fn measure_node(
     let memory = measure_memory(context, member)
         .ok_or_else(|| format!("{member} does not report its memory, so nothing can be planned"))?;
     let index = context.view.index_of(member.id).unwrap_or_default();
-    let commands = context.history.counter_rates.get(index).and_then(CounterRates::commands_of_others);
+    let commands = context.history.requests.get(index).and_then(NodeRequests::load);
     if measure == Measure::Commands && commands.is_none() {
         return Err(format!(
             "the commands per second of {member} are not known: the time between two polls must be at least 3 s"

@@ -1,0 +1,269 @@
+//! Describes the requests that fail on a node, and their cause as far as it is known. `trackers::requests` has judged them; the
+//! three checks that report them differ only in how much harm they need.
+
+use crate::checks::prelude::*;
+use crate::model::error_codes::OTHER;
+use crate::model::impact::format_percent;
+use crate::model::requests::{CommandRates, Failure, Harm, NodeRequests, RequestRates, Trouble};
+
+/// Share of the calls from which all of them count as failing. The others began before the fault.
+const EVERY: f64 = 0.97;
+/// Share by which the errors of a command and those with a code may differ, and still be the same errors.
+const TOLERANCE: f64 = 0.1;
+/// Number of codes, and of commands, that a summary names.
+const MAX_NAMED: usize = 3;
+/// Seconds from which the age of a problem is worth naming.
+const MIN_AGE: f64 = 10.0;
+
+impl<'a> Context<'a> {
+    /// The requests of a node.
+    pub(in crate::checks) fn requests(&self, node: Node<'_>) -> Option<&'a NodeRequests> {
+        self.history.requests.get(node.index)
+    }
+
+    /// The rates of the requests of a node; `None` until it has replied twice.
+    pub(in crate::checks) fn request_rates(&self, node: Node<'_>) -> Option<&'a RequestRates> {
+        self.requests(node)?.recent.as_deref()
+    }
+
+    /// Evaluates a node for a check that reports this much harm.
+    pub(in crate::checks) fn evaluate_requests(
+        &self,
+        node: Node<'a>,
+        is_reported: fn(Harm) -> bool,
+    ) -> CheckState {
+        let Some(rates) = self.request_rates(node) else {
+            return Unknown(format!("the requests of {node} cannot be compared with an earlier poll"));
+        };
+        match self.requests(node).and_then(|requests| requests.trouble.as_ref()) {
+            Some(trouble) if is_reported(trouble.harm) => self.describe_trouble(node, rates, trouble).into(),
+            _ if rates.unattributed_errors >= self.limits.errors_per_second => Unknown(format!(
+                "{node} replies with errors, and INFO commandstats does not show to which commands"
+            )),
+            _ => Clear,
+        }
+    }
+
+    /// Why no check of errors can be clear: the other nodes do not show what this one replies.
+    pub(in crate::checks) fn find_uncounted_errors(&self) -> Option<String> {
+        let mut owners = self.replying_nodes().filter(|node| node.member.owns_slots());
+        let node = owners.find(|node| node.snapshot.has_stopped_counting_errors())?;
+        Some(format!(
+            "{node} has replied with too many error codes and counts no errors until CONFIG RESETSTAT"
+        ))
+    }
+
+    fn describe_trouble(&self, node: Node<'a>, rates: &RequestRates, trouble: &Trouble) -> Finding {
+        let age = trouble.since.map(|since| self.view.polled_at.seconds_since(since));
+        let duration = age.filter(|age| *age >= MIN_AGE).map(|age| format!(" for {}", format_seconds(age)));
+        let duration = duration.unwrap_or_default();
+        let mut finding = Finding::new(Subject::node(node.member), "").with_nodes("NODE", [node.member]);
+        finding = match &trouble.failure {
+            Failure::Logins => describe_logins(finding, node, rates, trouble.harm, &duration),
+            failure => self.add_cause(
+                describe_errors(finding, node, rates, failure, &duration),
+                node,
+                rates,
+                failure,
+            ),
+        };
+        let usual = self.requests(node).and_then(|requests| requests.usual).map(|(usual, _)| usual);
+        if let Some(usual) =
+            usual.filter(|usual| rates.successful <= usual * self.limits.fallen_requests_ratio)
+        {
+            finding.summary += &format!(
+                " {} requests succeed, usually {}.",
+                format_rate(rates.successful),
+                format_rate(usual)
+            );
+        }
+        if age.is_none() {
+            finding.summary += " The exporter has not seen when this began.";
+        }
+        let failing = list_failing_commands(rates);
+        finding
+            .with_map("errors", rates.errors.iter().map(|(code, rate)| (code, PerSecond(*rate))))
+            .with_map(
+                "failing_commands",
+                failing.iter().map(|it| (format_command(&it.name), PerSecond(it.failed))),
+            )
+            .with_evidence("failed_share", Ratio(rates.share(rates.failed())))
+            .with_evidence("refused_logins", PerSecond(rates.refused_logins()))
+            .with_evidence("successful", PerSecond(rates.successful))
+            .with_optional_evidence("usually_successful", usual.map(PerSecond))
+    }
+
+    /// Names the situation by the code and the command that fail most.
+    fn add_cause(
+        &self,
+        mut finding: Finding,
+        node: Node<'a>,
+        rates: &RequestRates,
+        failure: &Failure,
+    ) -> Finding {
+        let command = find_main_command(rates, failure);
+        let code = command
+            .and_then(|command| find_code_of(command, rates))
+            .or(rates.own_errors().next().map(|(code, _)| code));
+        let calls_functions = command.is_some_and(|command| command.name.starts_with("fcall"));
+        let (situation, cause) = match code.unwrap_or_default() {
+            "NOPERM" => ("permission_is_missing", " The user lacks a permission."),
+            "CROSSSLOT" => ("keys_are_in_several_slots", " The keys of one request are in different slots."),
+            "NOSCRIPT" => {
+                ("scripts_are_missing", " The node lacks a script, and the clients do not load it again.")
+            }
+            "ERR" if calls_functions => return self.add_missing_functions(finding, node),
+            "ERR" if rates.unknown_commands * 2.0 > rates.failed_with("ERR") => {
+                ("commands_are_unknown", " The server does not have these commands.")
+            }
+            _ => ("other_errors", ""),
+        };
+        finding.summary += cause;
+        finding.in_situation(situation)
+    }
+
+    fn add_missing_functions(&self, mut finding: Finding, node: Node<'a>) -> Finding {
+        let count = |node: &Node<'_>| node.unsigned("number_of_libraries");
+        let source =
+            self.replying_primaries().max_by_key(count).filter(|source| count(source) > count(&node));
+        let (own, most) = (count(&node), source.as_ref().and_then(count).unwrap_or(0));
+        let (situation, cause) = match (own, source) {
+            (Some(0), Some(source)) => (
+                "functions_are_missing",
+                format!(" This node has no function library, and {source} has {most}."),
+            ),
+            (Some(own), Some(source)) => (
+                "functions_are_missing",
+                format!(" This node has {own} of the {most} function libraries of {source}."),
+            ),
+            (Some(0), None) => ("no_node_has_functions", " No primary has a function library.".to_owned()),
+            _ => ("other_errors", String::new()),
+        };
+        finding.summary += &cause;
+        finding.in_situation(situation).with_nodes("SOURCE", source.map(|source| source.member))
+    }
+}
+
+fn describe_logins(
+    finding: Finding,
+    node: Node<'_>,
+    rates: &RequestRates,
+    harm: Harm,
+    duration: &str,
+) -> Finding {
+    let mut refused = Vec::new();
+    if rates.wrong_logins > 0.0 {
+        refused.push(format!(
+            "{} logins with a wrong user or password (WRONGPASS)",
+            format_rate(rates.wrong_logins)
+        ));
+    }
+    if rates.failed_with("NOAUTH") > 0.0 {
+        refused
+            .push(format!("{} requests without a login (NOAUTH)", format_rate(rates.failed_with("NOAUTH"))));
+    }
+    let (start, end) = match harm {
+        Harm::Severe => ("Applications are locked out", ""),
+        Harm::Notable => {
+            ("Logins of applications fail", " Connections that were open before may still work.")
+        }
+        Harm::Tolerated => ("Refused logins", " Other clients are served as usual."),
+    };
+    let summary = format!("{start}: {node} has refused {}{duration}.{end}", refused.join(" and "));
+    Finding { summary, ..finding }.in_situation("logins_are_refused")
+}
+
+fn describe_errors(
+    finding: Finding,
+    node: Node<'_>,
+    rates: &RequestRates,
+    failure: &Failure,
+    duration: &str,
+) -> Finding {
+    let all: f64 = rates.own_errors().map(|(_, rate)| rate).sum();
+    let command = find_main_command(rates, failure);
+    let code = command.and_then(|command| find_code_of(command, rates));
+    let is_alone = command.is_some_and(|command| are_equal(command.failed, all));
+    let scripts = rates.sum_scripts();
+    let (what, rate, code) = match command {
+        Some(command) if is_alone || matches!(failure, Failure::Command(_)) => {
+            let name = format_command(&command.name);
+            let what = match command.failed_share() {
+                EVERY.. => format!("Every {name} on {node} has"),
+                share => format!("{} of the {name} calls on {node} have", format_percent(share)),
+            };
+            (what, command.failed, code)
+        }
+        _ if *failure == Failure::Scripts => (
+            format!("{} of the scripts on {node} have", format_percent(scripts.failed_share())),
+            scripts.failed,
+            find_only_code(rates),
+        ),
+        _ => (
+            format!("{} of the requests on {node} have", format_percent(rates.share(all))),
+            all,
+            find_only_code(rates),
+        ),
+    };
+    let with_code = code.map(|code| format!(" with {}", format_code(code))).unwrap_or_default();
+    let mut summary = format!("{what} failed{with_code}{duration} ({}).", format_rate(rate));
+    if code.is_none() || !are_equal(rate, all) {
+        let errors =
+            rates.own_errors().take(MAX_NAMED).map(|(code, rate)| format!("{code} {}", format_rate(rate)));
+        summary += &format!(" Errors: {}.", errors.format(", "));
+    }
+    let failing = list_failing_commands(rates);
+    if !is_alone && !failing.is_empty() {
+        let named = failing
+            .iter()
+            .take(MAX_NAMED)
+            .map(|it| format!("{} {}", format_command(&it.name), format_rate(it.failed)));
+        summary += &format!(" Failing commands: {}.", named.format(", "));
+    }
+    Finding { summary, ..finding }
+}
+
+/// The commands that fail, most first. A script precedes the command inside it that fails as often.
+fn list_failing_commands(rates: &RequestRates) -> Vec<&CommandRates> {
+    let weigh =
+        |command: &CommandRates| command.failed * if command.is_script() { 1.0 + TOLERANCE } else { 1.0 };
+    let failing = rates.commands.iter().filter(|command| command.failed > 0.0);
+    failing.sorted_by(|a, b| weigh(b).total_cmp(&weigh(a))).collect()
+}
+
+fn find_main_command<'a>(rates: &'a RequestRates, failure: &Failure) -> Option<&'a CommandRates> {
+    list_failing_commands(rates).into_iter().find(|command| match failure {
+        Failure::Command(name) => command.name == *name,
+        Failure::Scripts => command.is_script(),
+        Failure::Requests | Failure::Logins => true,
+    })
+}
+
+/// The code with which a command fails. INFO does not link the two, so it must be the only code, or the only one with that rate.
+fn find_code_of(command: &CommandRates, rates: &RequestRates) -> Option<&'static str> {
+    let matching = rates.own_errors().filter(|(_, rate)| are_equal(*rate, command.failed));
+    find_only_code(rates).or(matching.exactly_one().ok().map(|(code, _)| code))
+}
+
+fn find_only_code(rates: &RequestRates) -> Option<&'static str> {
+    let (code, rate) = rates.own_errors().next()?;
+    are_equal(rate, rates.own_errors().map(|(_, rate)| rate).sum()).then_some(code)
+}
+
+fn are_equal(one: f64, other: f64) -> bool {
+    (one - other).abs() <= one.max(other) * TOLERANCE
+}
+
+/// Writes `xgroup|create` as `XGROUP CREATE`.
+fn format_command(name: &str) -> String {
+    name.chars().take(40).collect::<String>().replace('|', " ").to_uppercase()
+}
+
+fn format_code(code: &str) -> &str {
+    if code == OTHER { "an error code of a script or module" } else { code }
+}
+
+/// Writes `40/s` or `1.5/s`.
+pub(in crate::checks) fn format_rate(per_second: f64) -> String {
+    if per_second < 9.95 { format!("{per_second:.1}/s") } else { format!("{per_second:.0}/s") }
+}

@@ -1,0 +1,102 @@
+//! Which commands are requests of applications. This is their only definition.
+//!
+//! A request is every command except logins, and what sets up a connection, replicates, monitors or administers a server. So no
+//! command of this exporter, of another one or of a health probe is a request. Servers count the commands inside scripts like
+//! all others, so these cannot be left out.
+
+use std::collections::BTreeMap;
+use std::sync::LazyLock;
+
+/// What a command is for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum CommandKind {
+    /// A request that runs a script or function.
+    Script,
+    /// Any other request.
+    Request,
+    /// `AUTH` or `HELLO`.
+    Login,
+    /// No request: see the module's description.
+    Overhead,
+}
+
+const SCRIPTS: &str = "eval eval_ro evalsha evalsha_ro fcall fcall_ro";
+
+/// Commands that are no requests, with all their subcommands.
+const OVERHEAD: &str = "acl asking bgrewriteaof bgsave client cluster command commandlog config dbsize debug echo failover \
+    hotkeys info lastsave latency lolwut memory migrate module monitor ping psync quit readonly readwrite replconf replicaof \
+    reset restore-asking role save select sflush shutdown slaveof slowlog sync time trimslots";
+
+/// Subcommands that differ from their command. Cluster clients cannot work without the map of slots.
+const REQUEST_SUBCOMMANDS: &str = "cluster|shards cluster|slots";
+const OVERHEAD_SUBCOMMANDS: &str = "function|dump function|kill function|list function|stats script|kill";
+
+/// Requests that a primary never sends to its replicas.
+const NOT_REPLICATED: &str = "bitcount bitfield_ro bitpos dump exists expiretime geodist geohash geopos georadius_ro \
+    georadiusbymember_ro geosearch get getbit getrange hexists hexpiretime hget hgetall hkeys hlen hmget hpexpiretime hpttl \
+    hrandfield hscan hstrlen httl hvals keys lcs lindex llen lpos lrange mget object pexpiretime pfcount psubscribe pttl publish \
+    pubsub punsubscribe randomkey scan scard sdiff sinter sintercard sismember smembers smismember sort_ro srandmember sscan \
+    ssubscribe strlen subscribe substr sunion sunsubscribe ttl type unsubscribe xinfo xlen xpending xrange xread xrevrange zcard \
+    zcount zdiff zinter zintercard zlexcount zmscore zrandmember zrange zrangebylex zrangebyscore zrank zrevrange \
+    zrevrangebylex zrevrangebyscore zrevrank zscan zscore zunion cluster";
+
+/// Requests that no script can call.
+const NOT_IN_SCRIPTS: &str = "discard exec function multi psubscribe punsubscribe script ssubscribe subscribe sunsubscribe \
+    unsubscribe unwatch watch";
+
+static KINDS: LazyLock<BTreeMap<&str, CommandKind>> = LazyLock::new(|| {
+    let lists = [
+        (SCRIPTS, CommandKind::Script),
+        ("auth hello", CommandKind::Login),
+        (OVERHEAD, CommandKind::Overhead),
+        (OVERHEAD_SUBCOMMANDS, CommandKind::Overhead),
+        (REQUEST_SUBCOMMANDS, CommandKind::Request),
+    ];
+    lists.into_iter().flat_map(|(names, kind)| names.split(' ').map(move |name| (name, kind))).collect()
+});
+
+impl CommandKind {
+    /// The kind of a command by its name in INFO commandstats, such as `get` or `client|setinfo`.
+    pub(crate) fn from_name(name: &str) -> Self {
+        KINDS.get(name).or_else(|| KINDS.get(strip_subcommand(name))).copied().unwrap_or(Self::Request)
+    }
+
+    pub(crate) fn is_request(self) -> bool {
+        matches!(self, Self::Script | Self::Request)
+    }
+}
+
+/// Whether the calls of a request on a replica come from clients. The others may be the writes of its primary.
+pub(crate) fn is_sent_to_replicas_by_clients(name: &str) -> bool {
+    is_listed(NOT_REPLICATED, name) || is_listed(SCRIPTS, name)
+}
+
+/// Whether a script can call a request.
+pub(crate) fn is_callable_in_scripts(name: &str) -> bool {
+    !is_listed(NOT_IN_SCRIPTS, name) && !is_listed(SCRIPTS, name)
+}
+
+fn is_listed(names: &str, name: &str) -> bool {
+    let command = strip_subcommand(name);
+    names.split(' ').any(|listed| listed == command)
+}
+
+fn strip_subcommand(name: &str) -> &str {
+    name.split_once('|').map_or(name, |(command, _)| command)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn subcommands_have_the_kind_of_their_command_unless_they_are_listed() {
+        let kinds =
+            ["client|setinfo", "cluster|nodes", "cluster|slots", "script|load", "json.get", "fcall", "hello"];
+        let (overhead, request) = (CommandKind::Overhead, CommandKind::Request);
+        assert_eq!(
+            kinds.map(CommandKind::from_name),
+            [overhead, overhead, request, request, request, CommandKind::Script, CommandKind::Login]
+        );
+    }
+}

@@ -1,0 +1,241 @@
+//! Finds the failed requests among the errors of a node.
+//!
+//! INFO counts errors once by code and once by command, and does not link the two. So the errors that are no failed requests are
+//! taken out of both counts: redirects, errors of other commands than requests, and errors that applications expect. Where that
+//! is ambiguous, an error does not count.
+
+use std::collections::BTreeMap;
+
+use super::reading::{Calls, Growth, IGNORED};
+use crate::model::command_kinds::{CommandKind, is_callable_in_scripts, is_sent_to_replicas_by_clients};
+use crate::model::error_codes::{NOAUTH, OTHER, PERMANENT_REFUSALS, REDIRECTS, REPORTED_ELSEWHERE};
+use crate::model::requests::{CommandRates, RequestRates, is_own_error};
+
+/// Commands that a library sends on each new connection, although the server may lack them: `HELLO`, `CLIENT SETINFO` and others.
+const GREETINGS_PER_CONNECTION: f64 = 5.0;
+/// Commands per second that the server lacks, and that monitoring tools may send over open connections.
+const UNKNOWN_COMMANDS_OF_TOOLS: f64 = 2.0;
+/// `NOSCRIPT` errors that one loaded script explains.
+const MISSES_PER_LOAD: f64 = 2.0;
+/// Errors that one script may handle with `redis.pcall`.
+const HANDLED_PER_SCRIPT: f64 = 100.0;
+/// Share by which two counts may differ and still match.
+const TOLERANCE: f64 = 0.1;
+
+/// The codes that commands of each kind get, the most likely first.
+const CODES_OF_LOGINS: [&str; 3] = ["NOPROTO", NOAUTH, "ERR"];
+const CODES_OF_FAILED_OVERHEAD: [&str; 6] = ["NOTBUSY", "UNKILLABLE", "INPROG", "IOERR", "BUSYKEY", "ERR"];
+const CODES_OF_REJECTED_OVERHEAD: [&str; 7] =
+    [NOAUTH, "NOPERM", "MISCONF", "LOADING", "BUSY", "MASTERDOWN", "ERR"];
+const CODES_IN_SCRIPTS: [&str; 5] = ["WRONGTYPE", "NOGROUP", "BUSYKEY", "ERR", OTHER];
+
+/// Errors by code that are not explained yet.
+struct Errors(BTreeMap<&'static str, f64>);
+
+impl Errors {
+    fn sum(&self, codes: &[&'static str]) -> f64 {
+        codes.iter().filter_map(|code| self.0.get(code)).sum()
+    }
+
+    /// Removes up to so many errors, from these codes in their order. Returns how many there were.
+    fn take(&mut self, most: f64, codes: &[&'static str]) -> f64 {
+        let mut taken = 0.0;
+        for code in codes {
+            let Some(count) = self.0.get_mut(code) else { continue };
+            let part = count.min(most - taken).max(0.0);
+            *count -= part;
+            taken += part;
+        }
+        taken
+    }
+
+    fn take_all(&mut self, codes: &[&'static str]) -> f64 {
+        self.take(f64::INFINITY, codes)
+    }
+
+    /// The rates of the remaining errors, the highest first.
+    fn into_rates(self, seconds: f64) -> Vec<(&'static str, f64)> {
+        let remaining = self.0.into_iter().filter(|(_, count)| *count > 0.0);
+        let mut rates = Vec::from_iter(remaining.map(|(code, count)| (code, count / seconds)));
+        rates.sort_by(|a, b| b.1.total_cmp(&a.1));
+        rates
+    }
+}
+
+/// Computes the rates of requests. `usual` has the successful calls per second of each command before the errors.
+pub(super) fn measure_requests(growth: &Growth<'_>, usual: &BTreeMap<Box<str>, f32>) -> RequestRates {
+    let mut errors = Errors(growth.errors.clone().unwrap_or_default());
+    let all_errors = errors.0.values().sum();
+    let redirects = errors.take_all(&REDIRECTS);
+    let wrong_logins = errors.take_all(&["WRONGPASS"]);
+    let mut rates = match &growth.commands {
+        Some(commands) => {
+            Attribution { growth, commands, usual, all_errors, redirects, wrong_logins }.measure(&mut errors)
+        }
+        None => measure_without_commands(growth, wrong_logins, &mut errors),
+    };
+    rates.wrong_logins = (wrong_logins - growth.exporter_failed_logins).max(0.0) / growth.seconds;
+    RequestRates { seconds: growth.seconds, errors: errors.into_rates(growth.seconds), ..rates }
+}
+
+/// Without the counts by command, only the codes count that no script handles and no library ignores.
+fn measure_without_commands(growth: &Growth<'_>, wrong_logins: f64, errors: &mut Errors) -> RequestRates {
+    errors.take(growth.own_refused_pings, &["MISCONF"]);
+    errors.take_all(&[NOAUTH]);
+    let expected = errors.take_all(&["BUSYGROUP", "EXECABORT", IGNORED]);
+    let is_doubtful = |code: &&str| !REPORTED_ELSEWHERE.contains(code) && !PERMANENT_REFUSALS.contains(code);
+    let doubtful: f64 = errors.0.extract_if(.., |code, _| is_doubtful(code)).map(|(_, count)| count).sum();
+    // A refused command is not counted as processed.
+    let successful = (growth.estimated_requests - wrong_logins - expected - doubtful).max(0.0);
+    RequestRates {
+        successful: successful / growth.seconds,
+        unattributed_errors: doubtful / growth.seconds,
+        ..RequestRates::default()
+    }
+}
+
+/// The counts of one node within some time.
+struct Attribution<'a> {
+    growth: &'a Growth<'a>,
+    commands: &'a [Calls<'a>],
+    usual: &'a BTreeMap<Box<str>, f32>,
+    all_errors: f64,
+    redirects: f64,
+    wrong_logins: f64,
+}
+
+/// The errors that were taken out, as far as the counts by command still contain them.
+#[derive(Default)]
+struct Explained {
+    /// `NOSCRIPT` errors that were followed by a load.
+    missed_scripts: f64,
+    /// `BUSYGROUP` errors: applications create their consumer group at each start.
+    existing_groups: f64,
+    /// `EXECABORT` errors: each follows the error of another command.
+    aborted_transactions: f64,
+    handled_by_scripts: f64,
+    /// Errors that any command may have got.
+    anywhere: f64,
+}
+
+impl Attribution<'_> {
+    fn measure(&self, errors: &mut Errors) -> RequestRates {
+        let seconds = self.growth.seconds;
+        let failed_scripts = self.sum(CommandKind::Script, |calls| calls.failed) - errors.sum(&["NOSCRIPT"]);
+        // A script that fails by one of its commands is one error, and two failed calls.
+        let in_failed_scripts = failed_scripts.clamp(0.0, self.count_errors_possibly_in_scripts());
+        let by_command: f64 = self.commands.iter().map(|calls| calls.failed + calls.rejected).sum();
+        let mut unknown = (self.all_errors - by_command + in_failed_scripts).clamp(0.0, errors.sum(&["ERR"]));
+
+        self.take_errors_of_overhead(errors);
+        let of_tools =
+            GREETINGS_PER_CONNECTION * self.growth.connections + UNKNOWN_COMMANDS_OF_TOOLS * seconds;
+        unknown -= errors.take(unknown.min(of_tools), &["ERR"]);
+        let mut explained = self.take_expected_errors(errors);
+        let candidates = self.count_errors_possibly_in_scripts() - in_failed_scripts + unknown;
+        explained.handled_by_scripts = self.take_handled_errors(errors, candidates, failed_scripts);
+        explained.anywhere +=
+            errors.0.iter().filter(|(code, _)| !is_own_error(code)).map(|(_, count)| count).sum::<f64>();
+
+        let own_errors: f64 =
+            errors.0.iter().filter(|(code, _)| is_own_error(code)).map(|(_, count)| count).sum();
+        let mut commands = Vec::new();
+        for calls in self.commands.iter().filter(|calls| calls.kind.is_request()) {
+            let is_from_clients = self.growth.is_primary || is_sent_to_replicas_by_clients(calls.name);
+            let successful = if is_from_clients { (calls.executed - calls.failed).max(0.0) } else { 0.0 };
+            let failed = self.count_certain_failures(calls, &explained).min(own_errors);
+            commands.push(CommandRates {
+                name: calls.name.into(),
+                successful: successful / seconds,
+                failed: failed / seconds,
+            });
+        }
+        RequestRates {
+            successful: commands.iter().map(|command| command.successful).sum(),
+            unknown_commands: unknown.min(errors.sum(&["ERR"])) / seconds,
+            commands,
+            logins: self.sum(CommandKind::Login, |calls| (calls.executed - calls.failed).max(0.0)) / seconds,
+            ..RequestRates::default()
+        }
+    }
+
+    fn sum(&self, kind: CommandKind, count: fn(&Calls<'_>) -> f64) -> f64 {
+        self.commands.iter().filter(|calls| calls.kind == kind).map(count).sum()
+    }
+
+    fn count_successful_scripts(&self) -> f64 {
+        self.sum(CommandKind::Script, |calls| (calls.executed - calls.failed).max(0.0))
+    }
+
+    fn take_errors_of_overhead(&self, errors: &mut Errors) {
+        errors.take(
+            self.sum(CommandKind::Login, |calls| calls.failed + calls.rejected) - self.wrong_logins,
+            &CODES_OF_LOGINS,
+        );
+        errors.take(self.sum(CommandKind::Overhead, |calls| calls.failed), &CODES_OF_FAILED_OVERHEAD);
+        errors.take(self.sum(CommandKind::Overhead, |calls| calls.rejected), &CODES_OF_REJECTED_OVERHEAD);
+    }
+
+    fn take_expected_errors(&self, errors: &mut Errors) -> Explained {
+        let loading = self
+            .commands
+            .iter()
+            .filter(|calls| ["eval", "eval_ro", "script", "script|load"].contains(&calls.name));
+        let loads: f64 = loading.map(|calls| calls.executed).sum();
+        Explained {
+            missed_scripts: errors.take(MISSES_PER_LOAD * loads, &["NOSCRIPT"]),
+            existing_groups: errors.take_all(&["BUSYGROUP"]),
+            aborted_transactions: errors.take_all(&["EXECABORT"]),
+            handled_by_scripts: 0.0,
+            anywhere: errors.take_all(&[IGNORED]),
+        }
+    }
+
+    /// The errors of requests that may have come from a script.
+    fn count_errors_possibly_in_scripts(&self) -> f64 {
+        let callable = self.commands.iter().filter(|calls| self.may_be_in_scripts(calls));
+        let (failed, rejected) =
+            callable.fold((0.0, 0.0), |sum, calls| (sum.0 + calls.failed, sum.1 + calls.rejected));
+        failed + (rejected - self.redirects).max(0.0)
+    }
+
+    /// Whether the errors of a command may have come from scripts. Not if they have replaced its successful calls, and are more
+    /// than one for each script.
+    fn may_be_in_scripts(&self, calls: &Calls<'_>) -> bool {
+        let errors = calls.failed + calls.rejected;
+        if errors == 0.0 || calls.kind != CommandKind::Request || !is_callable_in_scripts(calls.name) {
+            return false;
+        }
+        let usual = self.usual.get(calls.name).map_or(0.0, |rate| f64::from(*rate) * self.growth.seconds);
+        let has_broken = calls.executed - calls.failed < usual / 2.0;
+        !has_broken || errors <= self.sum(CommandKind::Script, |calls| calls.executed) * (1.0 + TOLERANCE)
+    }
+
+    /// Takes out up to `candidates` errors that successful scripts may have handled, and returns their number. Those of the
+    /// `failed_scripts` stay.
+    fn take_handled_errors(&self, errors: &mut Errors, candidates: f64, failed_scripts: f64) -> f64 {
+        let scripts = self.count_successful_scripts();
+        let all_commands: f64 = self.commands.iter().map(|calls| calls.executed + calls.rejected).sum();
+        let unknown_commands = errors.sum(&["ERR"]);
+        let in_scripts = all_commands + unknown_commands - self.growth.min_direct_commands;
+        let most = candidates.min(HANDLED_PER_SCRIPT * scripts).min(in_scripts);
+        let handled =
+            errors.take(most.min(errors.sum(&CODES_IN_SCRIPTS) - failed_scripts.max(0.0)), &CODES_IN_SCRIPTS);
+        // Scripts rarely try a forbidden command, so that must show in the counts.
+        let is_once_per_script = (errors.sum(&["NOPERM"]) - scripts).abs() <= scripts * TOLERANCE;
+        handled + if is_once_per_script { errors.take(most - handled, &["NOPERM"]) } else { 0.0 }
+    }
+
+    /// The errors of a command that remain, even if it got as many of the explained errors as it can have.
+    fn count_certain_failures(&self, calls: &Calls<'_>, explained: &Explained) -> f64 {
+        let expected = match calls.name {
+            "evalsha" | "evalsha_ro" => explained.missed_scripts,
+            "xgroup" | "xgroup|create" => explained.existing_groups,
+            "exec" => explained.aborted_transactions,
+            _ => 0.0,
+        };
+        let handled = if self.may_be_in_scripts(calls) { explained.handled_by_scripts } else { 0.0 };
+        (calls.failed + (calls.rejected - self.redirects).max(0.0) - expected - handled - explained.anywhere)
+            .max(0.0)
+    }
+}

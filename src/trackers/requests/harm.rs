@@ -1,0 +1,107 @@
+//! Judges how much applications suffer from the errors of one node.
+
+use super::baseline::{Baseline, Level};
+use crate::model::check_limits::Limits;
+use crate::model::error_codes::PERMANENT_REFUSALS;
+use crate::model::requests::{CommandRates, Failure, Harm, RequestRates, divide};
+
+/// Errors in one measurement that cannot be chance, whatever their rate.
+const MIN_ERRORS: f64 = 5.0;
+/// The same for refused logins while the requests have collapsed: libraries wait for seconds between their attempts.
+const MIN_LOGINS: f64 = 2.0;
+/// Usual requests per second below which it means nothing that they fall.
+const MIN_USUAL_REQUESTS: f64 = 2.0;
+/// Share of the usual requests below which they have collapsed.
+pub(super) const COLLAPSED: f64 = 0.1;
+/// Share of the usual clients below which connections were closed.
+const FEWER_CLIENTS: f64 = 0.75;
+
+/// What is known about one node.
+pub(super) struct Judge<'a> {
+    pub(super) rates: &'a RequestRates,
+    pub(super) clients: f64,
+    pub(super) baseline: &'a Baseline,
+    /// The usual load, with the most refused logins that are usual on any node: a forgotten client follows failovers.
+    pub(super) usual: Option<Level>,
+    pub(super) limits: &'a Limits,
+}
+
+impl Judge<'_> {
+    /// The worst of the errors and the refused logins; `None` if neither is worth a finding.
+    pub(super) fn find_harm(&self) -> Option<(Harm, Failure)> {
+        let logins = self.judge_logins().map(|harm| (harm, Failure::Logins));
+        logins.into_iter().chain(self.judge_errors()).max_by_key(|(harm, _)| *harm)
+    }
+
+    fn is_frequent(&self, per_second: f64) -> bool {
+        per_second >= self.limits.errors_per_second && per_second * self.rates.seconds >= MIN_ERRORS
+    }
+
+    /// Whether at most this share of the usual requests succeeds.
+    fn has_fallen_to(&self, share: f64) -> bool {
+        self.usual.is_some_and(|usual| {
+            usual.successful >= MIN_USUAL_REQUESTS && self.rates.successful <= share * usual.successful
+        })
+    }
+
+    fn judge_errors(&self) -> Option<(Harm, Failure)> {
+        let (rates, limits) = (self.rates, self.limits);
+        let all: f64 = rates.own_errors().map(|(_, rate)| rate).sum();
+        let is_new = |code| PERMANENT_REFUSALS.contains(&code) || !self.baseline.is_old(code, rates);
+        let new = rates.own_errors().filter(|(code, _)| is_new(code)).map(|(_, rate)| rate).sum();
+        let has_worked = |command: &&CommandRates| self.baseline.commands.contains_key(&command.name);
+        let broken = self.find_failing_command(rates.commands.iter().filter(has_worked));
+        let Some(failure) = self.find_notable_share(new).or(broken) else {
+            let failure =
+                self.find_notable_share(all).or_else(|| self.find_failing_command(rates.commands.iter()))?;
+            return Some((Harm::Tolerated, failure));
+        };
+        let is_severe = rates.share(all) >= limits.failed_requests_critical_ratio
+            && self.has_fallen_to(limits.fallen_requests_ratio);
+        Some((if is_severe { Harm::Severe } else { Harm::Notable }, failure))
+    }
+
+    /// Whether so many errors per second are a notable share of the requests, or of the scripts. The commands inside scripts
+    /// count as requests, and would hide that most scripts fail.
+    fn find_notable_share(&self, errors: f64) -> Option<Failure> {
+        if self.is_frequent(errors) && self.rates.share(errors) >= self.limits.failed_requests_ratio {
+            return Some(Failure::Requests);
+        }
+        let scripts = self.rates.sum_scripts();
+        let failed = scripts.failed.min(errors);
+        let is_notable =
+            divide(failed, scripts.failed + scripts.successful) >= self.limits.failed_requests_ratio;
+        (self.is_frequent(failed) && is_notable).then_some(Failure::Scripts)
+    }
+
+    fn find_failing_command<'c>(&self, commands: impl Iterator<Item = &'c CommandRates>) -> Option<Failure> {
+        let failing = commands.filter(|it| {
+            self.is_frequent(it.failed) && it.failed_share() >= self.limits.failed_command_ratio
+        });
+        Some(Failure::Command(failing.max_by(|a, b| a.failed.total_cmp(&b.failed))?.name.clone()))
+    }
+
+    /// Refused logins alone may be those of a forgotten client. Applications are locked out only if something is missing that was
+    /// there before: their logins, or their requests together with their connections.
+    fn judge_logins(&self) -> Option<Harm> {
+        let (rates, refused) = (self.rates, self.rates.refused_logins());
+        let tolerated = self.is_frequent(refused).then_some(Harm::Tolerated);
+        let has_risen =
+            |usual: &Level| refused > 2.0 * usual.refused_logins && refused * rates.seconds >= MIN_LOGINS;
+        let Some(usual) = self.usual.filter(has_risen) else { return tolerated };
+        let lacks_logins = self.is_frequent(usual.logins) && rates.logins <= usual.logins / 2.0;
+        let lacks_clients = self.clients <= FEWER_CLIENTS * usual.clients;
+        let replaces_requests = refused >= (usual.successful - rates.successful) / 2.0;
+        let has_fallen = self.has_fallen_to(self.limits.fallen_requests_ratio);
+        let is_most =
+            divide(refused, refused + rates.successful) >= self.limits.failed_requests_critical_ratio;
+        if has_fallen
+            && (lacks_logins || lacks_clients || replaces_requests)
+            && (is_most || self.has_fallen_to(COLLAPSED))
+        {
+            return Some(Harm::Severe);
+        }
+        let is_notable = lacks_logins || (lacks_clients && self.has_fallen_to(0.5));
+        tolerated.map(|harm| if is_notable { Harm::Notable } else { harm })
+    }
+}
