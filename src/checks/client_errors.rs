@@ -11,7 +11,7 @@ pub(super) static CHECK: Check = check! {
     severity: Severity::P3,
     hold: minutes(30),
     summary: "Client errors: some client keeps sending requests or logins that fail.",
-    evaluate: |context| context.evaluate_nodes(evaluate_node).or_unknown(context.find_uncounted_errors()),
+    evaluate: |context| context.evaluate_nodes(evaluate_node).or_unknown(context.find_unjudged_errors()),
     sources: &[Source::Info("total_error_replies")],
     shares_steps_of: Some("requests_failing"),
 };

@@ -19,7 +19,7 @@ pub(super) static CHECK: Check = check! {
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {
-    let state = context.evaluate_nodes(evaluate_node).or_unknown(context.find_uncounted_errors());
+    let state = context.evaluate_nodes(evaluate_node).or_unknown(context.find_unjudged_errors());
     match evaluate_minimum_of_cluster(context) {
         Some(missing) if state.findings().is_empty() && missing != Clear => missing,
         _ => state,

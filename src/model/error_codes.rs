@@ -1,7 +1,7 @@
 //! The error codes of the servers. A code is the first word of an error reply.
 
 /// Codes that Redis and Valkey use themselves, sorted. Scripts and modules can return any other.
-const SERVER_ERROR_CODES: [&str; 28] = [
+const SERVER_ERROR_CODES: [&str; 29] = [
     "ASK",
     "BUSY",
     "BUSYGROUP",
@@ -27,13 +27,14 @@ const SERVER_ERROR_CODES: [&str; 28] = [
     "OOM",
     "READONLY",
     "TRYAGAIN",
+    "UNBLOCKED",
     "UNKILLABLE",
     "WRONGPASS",
     "WRONGTYPE",
 ];
 
-/// The codes that send a client to another node, or make it try again during a migration. Cluster clients do so by themselves.
-pub(crate) const REDIRECTS: [&str; 3] = ["MOVED", "ASK", "TRYAGAIN"];
+/// The codes that send a client to another node, or make it try again during a migration or a failover.
+pub(crate) const REDIRECTS: [&str; 4] = ["MOVED", "ASK", "TRYAGAIN", "UNBLOCKED"];
 
 /// The codes that show a state of the server. The checks of that state report them.
 pub(crate) const REPORTED_ELSEWHERE: [&str; 7] =

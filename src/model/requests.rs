@@ -33,13 +33,15 @@ pub(crate) struct RequestRates {
 }
 
 /// The calls of one command per second.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct CommandRates {
     /// Its name in INFO commandstats.
     pub(crate) name: Box<str>,
     pub(crate) successful: f64,
     /// Those that have certainly failed with one of the [`RequestRates::own_errors`].
     pub(crate) failed: f64,
+    /// Whether any call has succeeded since the server started.
+    pub(crate) has_ever_succeeded: bool,
 }
 
 impl CommandRates {
@@ -85,7 +87,7 @@ impl RequestRates {
 
     /// All scripts and functions together.
     pub(crate) fn sum_scripts(&self) -> CommandRates {
-        let mut sum = CommandRates { name: "".into(), successful: 0.0, failed: 0.0 };
+        let mut sum = CommandRates::default();
         for script in self.commands.iter().filter(|command| command.is_script()) {
             sum.successful += script.successful;
             sum.failed += script.failed;

@@ -129,19 +129,27 @@ impl Counters {
         else {
             return false;
         };
-        let run_id = snapshot.run_id().unwrap_or_default();
-        if self.run_id != run_id || self.readings.back().is_some_and(|last| !reading.continues(last)) {
-            run_id.clone_into(&mut self.run_id);
-            self.readings.clear();
-            self.counted = self.requests.successful_total;
-            (self.requests.recent, self.requests.trouble) = (None, None);
-        }
+        self.drop_outdated_readings(&reading, snapshot.run_id().unwrap_or_default());
         if reading.has_commands() && snapshot.command_stats_at != Some(snapshot.queried_at) {
             self.estimate_total(&reading);
         } else if self.readings.back().is_none_or(|last| last.at < reading.at) {
             self.add_reading(reading, baseline);
         }
         true
+    }
+
+    /// Drops the readings with which a new one cannot be compared. What a new process counted while it loaded its data is left out.
+    fn drop_outdated_readings(&mut self, reading: &Reading, run_id: &str) {
+        let last = self.readings.back().filter(|last| self.run_id == run_id && reading.is_comparable(last));
+        if last.is_some_and(|last| !reading.was_reset_since(last)) {
+            return;
+        }
+        self.readings = last.map(Reading::to_reset).into_iter().collect();
+        run_id.clone_into(&mut self.run_id);
+        self.counted = self.requests.successful_total;
+        if self.readings.is_empty() {
+            (self.requests.recent, self.requests.trouble) = (None, None);
+        }
     }
 
     /// Lets the total grow as before, unless the node has processed less. A burst may be the key count of another exporter.

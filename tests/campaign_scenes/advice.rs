@@ -13,6 +13,7 @@ mod memory;
 mod migrations;
 mod nodes;
 mod replicas;
+mod requests;
 mod stage;
 mod uncovered_slots;
 
@@ -45,7 +46,7 @@ type Outcome = Result<String, &'static str>;
 
 fn all_scenes() -> impl Iterator<Item = &'static Scene> {
     let topology = [uncovered_slots::SCENES, lost_keys::SCENES, membership::SCENES, migrations::SCENES];
-    topology.into_iter().chain([replicas::SCENES, memory::SCENES, nodes::SCENES]).flatten()
+    topology.into_iter().chain([replicas::SCENES, memory::SCENES, nodes::SCENES, requests::SCENES]).flatten()
 }
 
 #[test]

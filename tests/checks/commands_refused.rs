@@ -75,13 +75,6 @@ fn counts_from_a_reset_of_the_counters() {
 }
 
 #[test]
-fn subtracts_all_refused_pings_if_their_earlier_number_is_unknown() {
-    let before = Cluster::healthy(3, 1).info("m1", "errorstat_MISCONF", "count=100");
-    assert_eq!(refused(&before, &counting(130, 80)), "");
-    assert_eq!(refused(&before, &counting(190, 80)), "MISCONF: 2.0/s");
-}
-
-#[test]
 fn subtracts_own_commands_if_the_server_does_not_count_refused_pings() {
     assert!(poll_twice(&failing(10), &failing(17), 7).is_clear("commands_refused"));
     assert_eq!(refused(&failing(10), &failing(27)), "MISCONF: 2.0/s");

@@ -24,6 +24,7 @@ mod nodes;
 mod recorded_findings;
 mod released_state;
 mod remembered_facts;
+mod requests;
 mod restarts_and_failovers;
 mod restored_state;
 mod service_facts;

@@ -1,6 +1,7 @@
 //! Shared by the test programs: servers, clients and clusters, real and simulated.
 
 pub(crate) mod analyzed_replies;
+pub(crate) mod application;
 pub(crate) mod authority;
 pub(crate) mod browser;
 pub(crate) mod captures;

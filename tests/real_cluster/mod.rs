@@ -8,6 +8,7 @@ mod browser;
 mod compared_with_redis_cli;
 mod credential_rotation;
 mod denied_settings;
+mod failing_requests;
 mod harness;
 mod membership;
 mod node_failures;

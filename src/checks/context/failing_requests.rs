@@ -37,9 +37,6 @@ impl<'a> Context<'a> {
         };
         match self.requests(node).and_then(|requests| requests.trouble.as_ref()) {
             Some(trouble) if is_reported(trouble.harm) => self.describe_trouble(node, rates, trouble).into(),
-            _ if rates.unattributed_errors >= self.limits.errors_per_second => Unknown(format!(
-                "{node} replies with errors, and INFO commandstats does not show to which commands"
-            )),
             _ => Clear,
         }
     }
@@ -51,6 +48,16 @@ impl<'a> Context<'a> {
         Some(format!(
             "{node} has replied with too many error codes and counts no errors until CONFIG RESETSTAT"
         ))
+    }
+
+    /// The same for the checks that judge all codes.
+    pub(in crate::checks) fn find_unjudged_errors(&self) -> Option<String> {
+        let has_errors = |rates: &RequestRates| rates.unattributed_errors >= self.limits.errors_per_second;
+        let node = self.replying_nodes().find(|node| self.request_rates(*node).is_some_and(has_errors));
+        node.map(|node| {
+            format!("{node} replies with errors, and INFO commandstats does not show to which commands")
+        })
+        .or_else(|| self.find_uncounted_errors())
     }
 
     fn describe_trouble(&self, node: Node<'a>, rates: &RequestRates, trouble: &Trouble) -> Finding {
@@ -154,20 +161,26 @@ fn describe_logins(
     let mut refused = Vec::new();
     if rates.wrong_logins > 0.0 {
         refused.push(format!(
-            "{} logins with a wrong user or password (WRONGPASS)",
-            format_rate(rates.wrong_logins)
+            "{} logins/s with a wrong user or password (WRONGPASS)",
+            format_number(rates.wrong_logins)
         ));
     }
     if rates.failed_with("NOAUTH") > 0.0 {
-        refused
-            .push(format!("{} requests without a login (NOAUTH)", format_rate(rates.failed_with("NOAUTH"))));
+        refused.push(format!(
+            "{} requests/s without a login (NOAUTH)",
+            format_number(rates.failed_with("NOAUTH"))
+        ));
     }
     let (start, end) = match harm {
         Harm::Severe => ("Applications are locked out", ""),
         Harm::Notable => {
             ("Logins of applications fail", " Connections that were open before may still work.")
         }
-        Harm::Tolerated => ("Refused logins", " Other clients are served as usual."),
+        Harm::Tolerated if rates.successful < rates.refused_logins() => (
+            "Refused logins",
+            " Hardly any request succeeds: the applications are idle, or they are locked out.",
+        ),
+        Harm::Tolerated => ("Refused logins", " Other clients are served."),
     };
     let summary = format!("{start}: {node} has refused {}{duration}.{end}", refused.join(" and "));
     Finding { summary, ..finding }.in_situation("logins_are_refused")
@@ -265,5 +278,9 @@ fn format_code(code: &str) -> &str {
 
 /// Writes `40/s` or `1.5/s`.
 pub(in crate::checks) fn format_rate(per_second: f64) -> String {
-    if per_second < 9.95 { format!("{per_second:.1}/s") } else { format!("{per_second:.0}/s") }
+    format!("{}/s", format_number(per_second))
+}
+
+fn format_number(number: f64) -> String {
+    if number < 9.95 { format!("{number:.1}") } else { format!("{number:.0}") }
 }

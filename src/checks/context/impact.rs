@@ -110,7 +110,8 @@ impl Context<'_> {
         let Some(rates) = &requests.recent else { return (!is_impaired).then_some(0.0) };
         let counted = if requests.trouble.is_some() { rates.failed() } else { rates.refused_by_state() };
         if !is_impaired && !requests.is_locked_out() {
-            return Some(counted);
+            // Requests that have stopped may fail before they reach the server.
+            return (requests.stop.is_none() || counted > 0.0).then_some(counted);
         }
         let usual = requests.usual.filter(|(_, at)| self.view.polled_at.seconds_since(*at) < MAX_RATE_AGE);
         match usual.filter(|(usual, _)| rates.successful < usual * self.limits.fallen_requests_ratio) {

@@ -148,6 +148,7 @@ impl Attribution<'_> {
                 name: calls.name.into(),
                 successful: successful / seconds,
                 failed: failed / seconds,
+                has_ever_succeeded: calls.has_ever_succeeded,
             });
         }
         RequestRates {

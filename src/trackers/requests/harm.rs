@@ -2,7 +2,7 @@
 
 use super::baseline::{Baseline, Level};
 use crate::model::check_limits::Limits;
-use crate::model::error_codes::PERMANENT_REFUSALS;
+use crate::model::error_codes::{NOAUTH, PERMANENT_REFUSALS};
 use crate::model::requests::{CommandRates, Failure, Harm, RequestRates, divide};
 
 /// Errors in one measurement that cannot be chance, whatever their rate.
@@ -49,7 +49,10 @@ impl Judge<'_> {
         let all: f64 = rates.own_errors().map(|(_, rate)| rate).sum();
         let is_new = |code| PERMANENT_REFUSALS.contains(&code) || !self.baseline.is_old(code, rates);
         let new = rates.own_errors().filter(|(code, _)| is_new(code)).map(|(_, rate)| rate).sum();
-        let has_worked = |command: &&CommandRates| self.baseline.commands.contains_key(&command.name);
+        // A command such as SUBSCRIBE may have run only before the first poll.
+        let has_worked = |it: &&CommandRates| {
+            self.baseline.commands.contains_key(&it.name) || (it.has_ever_succeeded && it.failed <= new)
+        };
         let broken = self.find_failing_command(rates.commands.iter().filter(has_worked));
         let Some(failure) = self.find_notable_share(new).or(broken) else {
             let failure =
@@ -82,7 +85,7 @@ impl Judge<'_> {
     }
 
     /// Refused logins alone may be those of a forgotten client. Applications are locked out only if something is missing that was
-    /// there before: their logins, or their requests together with their connections.
+    /// there before: their logins, their connections, or the requests that now come without a login.
     fn judge_logins(&self) -> Option<Harm> {
         let (rates, refused) = (self.rates, self.rates.refused_logins());
         let tolerated = self.is_frequent(refused).then_some(Harm::Tolerated);
@@ -91,7 +94,7 @@ impl Judge<'_> {
         let Some(usual) = self.usual.filter(has_risen) else { return tolerated };
         let lacks_logins = self.is_frequent(usual.logins) && rates.logins <= usual.logins / 2.0;
         let lacks_clients = self.clients <= FEWER_CLIENTS * usual.clients;
-        let replaces_requests = refused >= (usual.successful - rates.successful) / 2.0;
+        let replaces_requests = rates.failed_with(NOAUTH) >= (usual.successful - rates.successful) / 2.0;
         let has_fallen = self.has_fallen_to(self.limits.fallen_requests_ratio);
         let is_most =
             divide(refused, refused + rates.successful) >= self.limits.failed_requests_critical_ratio;

@@ -47,6 +47,8 @@ pub(super) struct Calls<'a> {
     pub(super) failed: f64,
     /// Those that the server refused or redirected before they ran.
     pub(super) rejected: f64,
+    /// Whether any call has succeeded since the server started.
+    pub(super) has_ever_succeeded: bool,
 }
 
 /// What a node has counted between two replies.
@@ -92,15 +94,31 @@ impl Reading {
         self.commands.is_some()
     }
 
-    /// Whether the counters continue those of an earlier reply. A replica counts the writes of its primary, so the role must be
-    /// the same, too.
-    pub(super) fn continues(&self, earlier: &Self) -> bool {
-        let count_errors = |it: &Self| {
-            it.errors.as_ref().map(|errors| errors.values().copied().fold(0, u64::saturating_add))
-        };
-        self.processed >= earlier.processed
-            && self.is_primary == earlier.is_primary
-            && count_errors(self) >= count_errors(earlier)
+    /// Whether it counts the same things as an earlier reply. A replica also counts the writes of its primary.
+    pub(super) fn is_comparable(&self, earlier: &Self) -> bool {
+        self.is_primary == earlier.is_primary && self.has_commands() == earlier.has_commands()
+    }
+
+    /// Whether the counters were reset since an earlier reply, as by `CONFIG RESETSTAT`.
+    pub(super) fn was_reset_since(&self, earlier: &Self) -> bool {
+        let count_errors =
+            |it: &Self| it.errors.iter().flat_map(BTreeMap::values).copied().fold(0, u64::saturating_add);
+        self.processed < earlier.processed || count_errors(self) < count_errors(earlier)
+    }
+
+    /// The counters after a reset at the time of this reply.
+    pub(super) fn to_reset(&self) -> Self {
+        let commands = self.commands.as_ref().map(|_| Arc::new(Info::parse("")));
+        Self {
+            commands,
+            errors: Some(BTreeMap::new()),
+            processed: 0,
+            lookups: 0,
+            connections: 0,
+            reads: 0,
+            bytes_read: 0,
+            ..*self
+        }
     }
 
     /// The commands of others than this exporter and the replicas since an earlier reply. On a replica, the keys that were read.
@@ -180,7 +198,15 @@ fn list_calls<'a>(now: &'a Info, before: &Info) -> Vec<Calls<'a>> {
         let Some(name) = field.strip_prefix("cmdstat_").filter(|_| counts != old_counts) else { continue };
         let [executed, failed, rejected] = ["calls", "failed_calls", "rejected_calls"]
             .map(|key| subtract(read_count(counts, key), read_count(old_counts, key)));
-        calls.push(Calls { name, kind: CommandKind::from_name(name), executed, failed, rejected });
+        let has_ever_succeeded = read_count(counts, "calls") > read_count(counts, "failed_calls");
+        calls.push(Calls {
+            name,
+            kind: CommandKind::from_name(name),
+            executed,
+            failed,
+            rejected,
+            has_ever_succeeded,
+        });
     }
     calls
 }

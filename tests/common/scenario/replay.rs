@@ -142,6 +142,10 @@ fn is_shown(code: &str, finding: &Finding, full: &PollResult, late: &PollResult)
     if finding.summary.ends_with("It has not replied since.") || (is_about_identity && !is_same_cluster) {
         return false;
     }
+    // These cover the last 15 seconds, and errors whose beginning was not seen have a lower priority.
+    if finding.evidence.iter().any(|(name, _)| *name == "successful") {
+        return false;
+    }
     if code == "data_lost" && finding.situation == "replica_has_the_keys" {
         // Another check may report the same replica.
         return !list_findings(late).any(|(_, other)| other.guards_last_copy)

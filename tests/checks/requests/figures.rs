@@ -1,0 +1,97 @@
+//! The counters of requests, the share that fails, and traffic that stops.
+
+use std::sync::Arc;
+
+use redis_cluster_exporter::model::impact::{Effect, Impact};
+
+use super::traffic::Each::{Failed, Ok, Rejected};
+use super::{Traffic, USUAL, change, describe, priority, usual_and};
+use crate::common::analyzed_replies::samples;
+use crate::common::scenario::CheckedPoll;
+
+/// The requests of the first primary, and the failed ones.
+pub(super) fn read_counters(checked: &CheckedPoll) -> (u64, u64) {
+    read_counters_of(checked, "10.0.0.1:6379")
+}
+
+fn read_counters_of(checked: &CheckedPoll, node: &str) -> (u64, u64) {
+    let samples = samples(&Arc::new(checked.0.clone()));
+    let read = |name| samples.value(name, &[("redis_node", node)]) as u64;
+    (read("rediscluster_node_requests_total"), read("rediscluster_node_requests_failed_total"))
+}
+
+fn find_impact(checked: &CheckedPoll) -> Impact {
+    checked.0.impact.unwrap().into_iter().find(|impact| impact.effect == Effect::CommandsFail).unwrap()
+}
+
+#[test]
+fn counters_have_only_requests_and_go_on_after_a_reset() {
+    let others =
+        [Ok("ping", 9.0), Ok("auth", 9.0), Ok("replconf", 1.0), Ok("cluster|countkeysinslot", 999.0)];
+    let load = [&USUAL[..], &others, &[Rejected("get", "MOVED", 9.0), Rejected("set", "OOM", 2.0)]].concat();
+    let mut traffic = Traffic::after(&load, 1);
+    assert_eq!(read_counters(&traffic.poll(&load, 4)), (2040, 40));
+    traffic.reset_counters();
+    assert_eq!(read_counters(&traffic.poll(&load, 2)), (3060, 60));
+}
+
+#[test]
+fn writes_of_the_primary_are_no_requests_to_its_replica() {
+    let mut traffic = Traffic::after(&[], 1);
+    traffic.node = "r1";
+    assert_eq!(read_counters_of(&traffic.poll(&USUAL, 2), "10.0.0.4:6379"), (700, 0));
+}
+
+#[test]
+fn share_of_failing_commands_is_measured() {
+    let ratio = |checked: &CheckedPoll| {
+        find_impact(checked).commands.map(|commands| (commands.ratio * 100.0).round())
+    };
+    assert_eq!(ratio(&change(&USUAL, &[Ok("get", 70.0), Rejected("set", "NOPERM", 30.0)])), Some(30.0));
+    assert_eq!(ratio(&change(&USUAL, &usual_and(&[Failed("auth", "WRONGPASS", 30.0)]))), Some(0.0));
+
+    let mut locked_out = Traffic::after(&USUAL, 5);
+    locked_out.set("m1", "connected_clients", "9");
+    assert_eq!(ratio(&locked_out.poll(&[Ok("get", 20.0), Failed("auth", "WRONGPASS", 1.0)], 6)), Some(80.0));
+}
+
+#[test]
+fn share_is_unknown_where_only_redirected_clients_fail() {
+    let mut traffic = Traffic::after(&USUAL, 5);
+    traffic.cluster = traffic.cluster.clone().setting("m2", "cluster-preferred-endpoint-type", "hostname");
+    let checked = traffic.poll(&USUAL, 6);
+    assert_eq!(
+        find_impact(&checked),
+        Impact { effect: Effect::CommandsFail, slots_ratio: 0.0, commands: None }
+    );
+    assert_eq!(
+        checked.finding("address_lost").impact.unwrap().to_string(),
+        "New and redirected clients fail on 100 % of the slots. Open connections still work"
+    );
+    // The applications start again, and find no node.
+    assert_eq!(find_impact(&traffic.poll(&[], 100)).commands.unwrap().ratio, 1.0);
+}
+
+#[test]
+fn traffic_that_stops_is_a_note_unless_a_minimum_is_expected() {
+    let mut traffic = Traffic::after(&USUAL, 5);
+    let checked = traffic.poll(&[Ok("get", 1.0), Ok("ping", 50.0)], 100);
+    let summary = "requests to 10.0.0.1:6379 fell from 100/s to 1.0/s about 8 min ago";
+    assert!(checked.0.notes[0].content.summary.starts_with(summary), "{:?}", checked.0.notes);
+    assert_eq!((priority(&checked), find_impact(&checked).commands), ("", None));
+
+    traffic.timeline.analyzer.setup.expect.requests_per_second = Some(50);
+    let checked = traffic.poll(&[Ok("get", 1.0)], 1);
+    assert_eq!(
+        describe(&checked).1,
+        "Too few requests: 1.0/s succeed in the cluster, expected at least 50/s."
+    );
+    let checked = traffic.poll(&USUAL, 4);
+    assert_eq!((priority(&checked), checked.0.notes.len()), ("", 0));
+
+    traffic.timeline.analyzer.setup.expect.requests_per_second_per_shard = Some(10);
+    let idle = Vec::from_iter(
+        traffic.poll(&USUAL, 1).findings("requests_failing").iter().map(|it| it.subject.to_string()),
+    );
+    assert_eq!(idle, ["10.0.0.2:6379", "10.0.0.3:6379"]);
+}

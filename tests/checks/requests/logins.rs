@@ -1,0 +1,70 @@
+//! Refused logins: a locked-out application, or a forgotten client.
+
+use super::traffic::Each::{self, Failed, Ok, Rejected};
+use super::{Traffic, USUAL, change, describe, priority, usual_and};
+use crate::common::simulated_cluster::Link;
+
+const FORGOTTEN: Each = Failed("auth", "WRONGPASS", 2.0);
+
+#[test]
+fn application_whose_user_is_deleted_pages() {
+    for logins in [100.0, 0.2] {
+        let mut traffic = Traffic::after(&USUAL, 5);
+        traffic.set("m1", "connected_clients", "2");
+        let checked = traffic.poll(&[Failed("hello", "WRONGPASS", logins)], 30);
+        assert_eq!(priority(&checked), "P1", "{logins}");
+        assert!(describe(&checked).1.starts_with("Applications are locked out: 10.0.0.1:6379 has refused"));
+        assert_eq!(checked.is_due("commands_refused"), Some(true));
+    }
+}
+
+#[test]
+fn requests_without_a_login_page_if_they_replace_the_others() {
+    let refused = Rejected("get", "NOAUTH", 100.0);
+    assert_eq!(priority(&change(&USUAL, &[refused])), "P1");
+    assert_eq!(priority(&change(&USUAL, &usual_and(&[refused]))), "P3");
+}
+
+#[test]
+fn disabled_user_is_urgent_while_old_connections_still_work() {
+    let checked = change(&usual_and(&[Ok("auth", 2.0)]), &usual_and(&[FORGOTTEN]));
+    assert_eq!((priority(&checked), describe(&checked).0), ("P2", "logins_are_refused"));
+}
+
+#[test]
+fn forgotten_client_is_a_ticket_whatever_the_application_does() {
+    let mut traffic = Traffic::after(&USUAL, 20);
+    // A deployment with the new password, after which the old one is removed.
+    traffic.poll(&usual_and(&[Ok("auth", 10.0)]), 12);
+    let mut expect_ticket = |load: &[Each], clients: &str| {
+        traffic.set("m1", "connected_clients", clients);
+        for _ in 0..20 {
+            assert!(["", "P3"].contains(&priority(&traffic.poll(load, 1))));
+        }
+        assert_eq!(priority(&traffic.poll(load, 1)), "P3");
+    };
+    // The application pauses at the same moment, and keeps its connections.
+    expect_ticket(&[FORGOTTEN], "50");
+    expect_ticket(&usual_and(&[FORGOTTEN]), "50");
+    // It is stopped for the night.
+    expect_ticket(&[FORGOTTEN], "2");
+}
+
+#[test]
+fn logins_of_a_replica_are_no_finding() {
+    let mut traffic = Traffic::after(&USUAL, 5);
+    traffic.cluster = traffic.cluster.clone().link("r1", Link::NeverUp);
+    let handshakes = [FORGOTTEN, Rejected("ping", "NOAUTH", 2.0), Rejected("replconf", "NOAUTH", 6.0)];
+    assert_eq!(priority(&traffic.poll(&usual_and(&handshakes), 6)), "");
+}
+
+#[test]
+fn logins_that_failed_from_the_start_name_the_doubt() {
+    let checked = Traffic::after(&[FORGOTTEN], 1).poll(&[FORGOTTEN], 1);
+    assert!(
+        checked
+            .finding("client_errors")
+            .summary
+            .contains("the applications are idle, or they are locked out")
+    );
+}

@@ -1,0 +1,84 @@
+//! Real servers count errors as the checks of requests expect.
+
+use std::thread::sleep;
+use std::time::Duration;
+
+use crate::common::application::Application;
+use crate::common::exporter::Exporter;
+use crate::common::real_servers::{Cluster, available, await_that, server};
+
+const LIBRARY: &str = "#!lua name=app\nredis.register_function('one', function() return 1 end)";
+
+/// The checks and summaries of the findings about requests.
+fn list_findings(exporter: &Exporter) -> Vec<String> {
+    let report: serde_json::Value =
+        serde_json::from_str(&exporter.get("/api/v1/clusters", "").unwrap().body).unwrap();
+    let findings = report["clusters"][0]["findings"].as_array().unwrap().iter();
+    let lines =
+        findings.map(|it| format!("{}: {}", it["check"].as_str().unwrap(), it["summary"].as_str().unwrap()));
+    lines
+        .filter(|line| {
+            ["commands_refused", "requests_failing", "client_errors"]
+                .iter()
+                .any(|code| line.starts_with(code))
+        })
+        .collect()
+}
+
+/// The tags `b`, `c` and `a` are on the first, second and third primary.
+#[test]
+fn failed_requests_are_reported_and_normal_errors_are_not() {
+    if !available(&server()) {
+        return;
+    }
+    let cluster = Cluster::of(3, 0).boot();
+    let [locked, without_function, healthy] = [0, 1, 2].map(|shard| cluster.primary(shard));
+    cluster.all(&["ACL", "SETUSER", "app", "on", ">secret", "~*", "+@all"]);
+    for node in cluster.nodes() {
+        assert_eq!(cluster.cli(node, &["FUNCTION", "LOAD", LIBRARY]), "app");
+    }
+    let _clients = [
+        Application::start(&format!("app:secret@{locked}"), &[&["GET", "b"]]),
+        Application::start(
+            without_function,
+            &[&["GET", "c"], &["GET", "c"], &["GET", "c"], &["FCALL", "one", "0"]],
+        ),
+        Application::start(healthy, &[&["SET", "a", "text"]]),
+    ];
+    let exporter = Exporter::with_file(&format!("clusters: [{{name: e2e, seeds: ['{healthy}']}}]"));
+    // Errors of the first ten seconds count as old.
+    exporter.fresh();
+    sleep(Duration::from_secs(11));
+
+    let _normal_errors = Application::start(
+        healthy,
+        &[
+            &["GET", "b"],
+            &["EVAL", "redis.pcall('INCR', KEYS[1]) return 1", "1", "a"],
+            &["EVALSHA", "0000000000000000000000000000000000000000", "0"],
+            &["XGROUP", "CREATE", "{a}stream", "group", "0", "MKSTREAM"],
+            &["CLIENT", "NEWER-SUBCOMMAND"],
+            &["HELLO", "4"],
+            &["QUIT"],
+            &["PING"],
+        ],
+    );
+    assert_eq!(cluster.cli(locked, &["ACL", "DELUSER", "app"]), "1");
+    assert_eq!(cluster.cli(without_function, &["FUNCTION", "FLUSH"]), "OK");
+    let expected = [
+        format!("commands_refused: Applications are locked out: {locked} has refused"),
+        format!("requests_failing: Every FCALL on {without_function} has failed with ERR"),
+    ];
+    await_that("both faults are reported", || {
+        let findings = list_findings(&exporter);
+        assert!(findings.iter().all(|line| !line.contains(&format!("on {healthy}"))), "{findings:#?}");
+        expected.iter().all(|start| findings.iter().any(|line| line.starts_with(start)))
+    });
+    let samples = exporter.scrape();
+    let failed = |node| samples.value("rediscluster_node_requests_failed_total", &[("redis_node", node)]);
+    assert!(failed(locked) > 0.0 && failed(without_function) > 0.0);
+    assert!(
+        failed(healthy)
+            < samples.value("rediscluster_node_requests_total", &[("redis_node", healthy)]) / 50.0
+    );
+}
