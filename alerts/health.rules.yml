@@ -67,7 +67,7 @@ groups:
             or last_over_time(rediscluster_alert{check="commands_refused"}[10m])
             unless on (redis_cluster) last_over_time(max by (redis_cluster) (rediscluster_alert{check="commands_refused"})[10m:15s]) == 0) == 1
         labels: { check: commands_refused }
-        annotations: { summary: "Commands refused: clients get CLUSTERDOWN, OOM, MISCONF or NOREPLICAS errors.", <<: *shared }
+        annotations: { summary: "Commands refused: a node refuses writes or all commands, or about half of its requests fail.", <<: *shared }
       - alert: RedisClusterMemoryExhaustion
         expr: |
           max by (redis_cluster, redis_shard, redis_node, check, priority, severity) (last_over_time(rediscluster_alert{check="memory_exhaustion"}[40s])
@@ -360,6 +360,13 @@ groups:
             unless on (redis_cluster) last_over_time(max by (redis_cluster) (rediscluster_alert{check="full_within_hours"})[20m:1m]) == 0) == 1
         labels: { check: full_within_hours }
         annotations: { summary: "Limit reached within hours: a node will refuse writes or connections.", <<: *shared }
+      - alert: RedisClusterRequestsFailing
+        expr: |
+          max by (redis_cluster, redis_shard, redis_node, check, priority, severity) (last_over_time(rediscluster_alert{check="requests_failing"}[40s])
+            or last_over_time(rediscluster_alert{check="requests_failing"}[10m])
+            unless on (redis_cluster) last_over_time(max by (redis_cluster) (rediscluster_alert{check="requests_failing"})[10m:1m]) == 0) == 1
+        labels: { check: requests_failing }
+        annotations: { summary: "Failing requests: applications get errors, or fewer requests succeed than expected.", <<: *shared }
   - name: redis-cluster-p3
     rules:
       - alert: RedisClusterFragmentationElevated
@@ -481,3 +488,10 @@ groups:
             unless on (redis_cluster) last_over_time(max by (redis_cluster) (rediscluster_alert{check="full_within_days"})[1h10m:1m]) == 0) == 1
         labels: { check: full_within_days }
         annotations: { summary: "Limit reached within days: memory, connections or a replication buffer will not suffice.", <<: *shared }
+      - alert: RedisClusterClientErrors
+        expr: |
+          max by (redis_cluster, redis_shard, redis_node, check, priority, severity) (last_over_time(rediscluster_alert{check="client_errors"}[40s])
+            or last_over_time(rediscluster_alert{check="client_errors"}[40m])
+            unless on (redis_cluster) last_over_time(max by (redis_cluster) (rediscluster_alert{check="client_errors"})[40m:1m]) == 0) == 1
+        labels: { check: client_errors }
+        annotations: { summary: "Client errors: some client keeps sending requests or logins that fail.", <<: *shared }

@@ -119,7 +119,7 @@ components:
         impact:
           type: [array, "null"]
           items: { $ref: "#/components/schemas/Impact" }
-          description: "Trouble that clients have now: empty without any, null if too few nodes reply."
+          description: "Trouble that clients have now: empty without any, null if that is not known."
         stale: { type: boolean, description: Whether the last poll is older than three poll intervals. }
         findings: { type: array, items: { $ref: "#/components/schemas/Finding" }, description: Worst first. }
         migrations: { type: array, items: { $ref: "#/components/schemas/Transfer" }, description: "Speed and progress of the slots that move now, by source and target." }
@@ -171,9 +171,9 @@ components:
       type: object
       required: [effect, slots_ratio, commands_ratio, commands_per_second]
       properties:
-        effect: { enum: [commands_fail, two_primaries, redirected] }
+        effect: { enum: [commands_fail, two_primaries, redirected, new_clients_fail] }
         slots_ratio: { type: number, description: "Affected share of the 16384 slots, 0 to 1." }
-        commands_ratio: { type: [number, "null"], description: "Their share of all commands before the fault, 0 to 1; null if that was not observed. For a cluster, `commands_fail` includes refused writes here and in the rate." }
+        commands_ratio: { type: [number, "null"], description: "Their share of all commands before the fault, 0 to 1; null if that is not known. For a cluster, `commands_fail` includes the requests that fail on other slots, here and in the rate." }
         commands_per_second: { type: [number, "null"], description: Commands per second on these slots before the fault. }
     Unknown:
       type: object
@@ -185,7 +185,7 @@ components:
       type: object
       required: [note, subject, summary, evidence, commands]
       properties:
-        note: { enum: [optional_rights_missing, seeds_failing, hostnames_unresolved, exporter_outside, clients_redirected], description: Kind of note; later versions may have more. }
+        note: { enum: [optional_rights_missing, seeds_failing, hostnames_unresolved, exporter_outside, clients_redirected, requests_stopped], description: Kind of note; later versions may have more. }
         subject: { $ref: "#/components/schemas/Subject" }
         summary: { type: string, description: One sentence with the values. }
         evidence: { type: object, description: "For missing permissions: effects (by refused command) and acl (the command that adds them). For failing seeds: advice (by seed)." }

@@ -167,14 +167,16 @@ impl Trackers {
         summary: &mut HistorySummary,
     ) {
         summary.counter_rates = self.counter_rates.update(view);
-        summary.requests = self.requests.update(view, &summary.changes, limits);
-        self.healthy_rates.update(view, &summary.requests);
-        summary.healthy_rates = Arc::clone(&self.healthy_rates.owners);
-        summary.times.healthy_rates = self.healthy_rates.seen_at;
         if let Some(last) = previous.view.as_deref().filter(|_| summary.had_slots) {
             self.gaps.update(view, last, &summary.clock_offsets, interval, limits.node_response_seconds);
         }
         summary.service = self.gaps.record.clone();
+        let mut impaired = view.find_impaired_owners();
+        impaired.extend(self.gaps.find_interrupted_owners(view));
+        summary.requests = self.requests.update(view, &summary.changes, &impaired, limits);
+        self.healthy_rates.update(view, &summary.requests);
+        summary.healthy_rates = Arc::clone(&self.healthy_rates.owners);
+        summary.times.healthy_rates = self.healthy_rates.seen_at;
         summary.failover_traffic = self.traffic.update(view, &summary.changes, &summary.requests, limits);
     }
 

@@ -96,6 +96,8 @@ tests:
       - { series: 'rediscluster_alert_text{instance="rce:19121",redis_cluster="orders",check="failover_traffic_missing",text="About failover_traffic_missing."}', values: 1 stale }
       - { series: 'rediscluster_alert{instance="rce:19121",redis_cluster="orders",check="full_within_hours",priority="P2",severity="warning"}', values: 1 0 }
       - { series: 'rediscluster_alert_text{instance="rce:19121",redis_cluster="orders",check="full_within_hours",text="About full_within_hours."}', values: 1 stale }
+      - { series: 'rediscluster_alert{instance="rce:19121",redis_cluster="orders",check="requests_failing",priority="P2",severity="warning"}', values: 1 0 }
+      - { series: 'rediscluster_alert_text{instance="rce:19121",redis_cluster="orders",check="requests_failing",text="About requests_failing."}', values: 1 stale }
       - { series: 'rediscluster_alert{instance="rce:19121",redis_cluster="orders",check="fragmentation_elevated",priority="P3",severity="info"}', values: 1 0 }
       - { series: 'rediscluster_alert_text{instance="rce:19121",redis_cluster="orders",check="fragmentation_elevated",text="About fragmentation_elevated."}', values: 1 stale }
       - { series: 'rediscluster_alert{instance="rce:19121",redis_cluster="orders",check="gossip_rate_high",priority="P3",severity="info"}', values: 1 0 }
@@ -130,6 +132,8 @@ tests:
       - { series: 'rediscluster_alert_text{instance="rce:19121",redis_cluster="orders",check="nodes_misplaced",text="About nodes_misplaced."}', values: 1 stale }
       - { series: 'rediscluster_alert{instance="rce:19121",redis_cluster="orders",check="full_within_days",priority="P3",severity="info"}', values: 1 0 }
       - { series: 'rediscluster_alert_text{instance="rce:19121",redis_cluster="orders",check="full_within_days",text="About full_within_days."}', values: 1 stale }
+      - { series: 'rediscluster_alert{instance="rce:19121",redis_cluster="orders",check="client_errors",priority="P3",severity="info"}', values: 1 0 }
+      - { series: 'rediscluster_alert_text{instance="rce:19121",redis_cluster="orders",check="client_errors",text="About client_errors."}', values: 1 stale }
     alert_rule_test:
       - { eval_time: 1m, alertname: RedisClusterSlotsUncovered, exp_alerts: [] }
       - { eval_time: 0m, alertname: RedisClusterSlotsUncovered, exp_alerts: [{
@@ -154,7 +158,7 @@ tests:
       - { eval_time: 1m, alertname: RedisClusterCommandsRefused, exp_alerts: [] }
       - { eval_time: 0m, alertname: RedisClusterCommandsRefused, exp_alerts: [{
           exp_labels: { redis_cluster: orders, check: commands_refused, priority: P1, severity: critical },
-          exp_annotations: { summary: "Commands refused: clients get CLUSTERDOWN, OOM, MISCONF or NOREPLICAS errors.", description: "orders: About commands_refused.",
+          exp_annotations: { summary: "Commands refused: a node refuses writes or all commands, or about half of its requests fail.", description: "orders: About commands_refused.",
             runbook_url: "http://rce:19121/runbooks/commands_refused", status_url: "http://rce:19121/clusters/orders" } }] }
       - { eval_time: 1m, alertname: RedisClusterMemoryExhaustion, exp_alerts: [] }
       - { eval_time: 0m, alertname: RedisClusterMemoryExhaustion, exp_alerts: [{
@@ -361,6 +365,11 @@ tests:
           exp_labels: { redis_cluster: orders, check: full_within_hours, priority: P2, severity: warning },
           exp_annotations: { summary: "Limit reached within hours: a node will refuse writes or connections.", description: "orders: About full_within_hours.",
             runbook_url: "http://rce:19121/runbooks/full_within_hours", status_url: "http://rce:19121/clusters/orders" } }] }
+      - { eval_time: 1m, alertname: RedisClusterRequestsFailing, exp_alerts: [] }
+      - { eval_time: 0m, alertname: RedisClusterRequestsFailing, exp_alerts: [{
+          exp_labels: { redis_cluster: orders, check: requests_failing, priority: P2, severity: warning },
+          exp_annotations: { summary: "Failing requests: applications get errors, or fewer requests succeed than expected.", description: "orders: About requests_failing.",
+            runbook_url: "http://rce:19121/runbooks/requests_failing", status_url: "http://rce:19121/clusters/orders" } }] }
       - { eval_time: 1m, alertname: RedisClusterFragmentationElevated, exp_alerts: [] }
       - { eval_time: 0m, alertname: RedisClusterFragmentationElevated, exp_alerts: [{
           exp_labels: { redis_cluster: orders, check: fragmentation_elevated, priority: P3, severity: info },
@@ -446,3 +455,8 @@ tests:
           exp_labels: { redis_cluster: orders, check: full_within_days, priority: P3, severity: info },
           exp_annotations: { summary: "Limit reached within days: memory, connections or a replication buffer will not suffice.", description: "orders: About full_within_days.",
             runbook_url: "http://rce:19121/runbooks/full_within_days", status_url: "http://rce:19121/clusters/orders" } }] }
+      - { eval_time: 1m, alertname: RedisClusterClientErrors, exp_alerts: [] }
+      - { eval_time: 0m, alertname: RedisClusterClientErrors, exp_alerts: [{
+          exp_labels: { redis_cluster: orders, check: client_errors, priority: P3, severity: info },
+          exp_annotations: { summary: "Client errors: some client keeps sending requests or logins that fail.", description: "orders: About client_errors.",
+            runbook_url: "http://rce:19121/runbooks/client_errors", status_url: "http://rce:19121/clusters/orders" } }] }

@@ -164,6 +164,8 @@ pub struct NodeRequests {
     pub(crate) usual: Option<(f64, MonotonicTime)>,
     pub(crate) trouble: Option<Trouble>,
     pub(crate) stop: Option<TrafficStop>,
+    /// Whether some clients wait for it or do not reach it, so that requests fail which it does not count.
+    pub(crate) is_impaired: bool,
     /// Requests since the exporter started. Between two replies with counts by command, their growth is estimated.
     pub(crate) successful_total: f64,
     pub(crate) failed_total: f64,

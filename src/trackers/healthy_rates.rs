@@ -32,6 +32,8 @@ impl HealthyRates {
 
 /// The requests that applications send to an owner of slots; `None` unless it replies and accepts them.
 fn measure_owner(member: &Member, requests: &NodeRequests) -> Option<OwnerRate> {
-    member.cluster_info().filter(|info| info.state_ok && !requests.is_locked_out())?;
+    member
+        .cluster_info()
+        .filter(|info| info.state_ok && !requests.is_impaired && !requests.is_locked_out())?;
     Some(OwnerRate { slots: member.slots.clone(), commands_per_second: requests.load()? })
 }

@@ -8,7 +8,7 @@ mod baseline;
 mod harm;
 mod reading;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
@@ -64,11 +64,12 @@ pub(super) struct RequestTracker {
 }
 
 impl RequestTracker {
-    /// Adds a view, and returns the requests of each member, by its index.
+    /// Adds a view, and returns the requests of each member, by its index. The `impaired` owners do not serve all their clients.
     pub(super) fn update(
         &mut self,
         view: &ClusterView,
         changes: &[NodeChange],
+        impaired: &BTreeSet<NodeId>,
         limits: &Limits,
     ) -> Vec<NodeRequests> {
         self.follow_failovers(changes);
@@ -76,22 +77,22 @@ impl RequestTracker {
         self.counters.retain(|id, _| view.member(*id).is_some());
         let usual_levels = self.roles.values().filter_map(|role| role.baseline.usual());
         let refused_logins = usual_levels.map(|usual| usual.refused_logins).fold(0.0, f64::max);
-        let (impaired, mut all) = (view.find_impaired_owners(), Vec::with_capacity(view.members.len()));
+        let mut all = Vec::with_capacity(view.members.len());
         for member in &view.members {
             let (counters, role) =
                 (self.counters.entry(member.id).or_default(), self.roles.entry(member.id).or_default());
             let has_replied = counters.add_reply(member, &role.baseline, limits);
-            let usual = role.baseline.usual();
+            let (usual, is_impaired) = (role.baseline.usual(), impaired.contains(&member.id));
             if let Some(rates) =
                 counters.requests.recent.clone().filter(|_| counters.requests.latest.is_some())
             {
                 let usual = usual.map(|usual| Level { refused_logins, ..usual });
-                let trouble = role.judge(member, &rates, usual, impaired.contains(&member.id), limits);
+                let trouble = role.judge(member, &rates, usual, is_impaired, limits);
                 counters.count_failures(trouble);
             }
             let requests = &mut counters.requests;
             requests.usual = usual.map(|usual| usual.successful).zip(role.baseline.learned_at);
-            requests.stop = role.stop;
+            (requests.stop, requests.is_impaired) = (role.stop, is_impaired);
             all.push(if has_replied {
                 requests.clone()
             } else {

@@ -12,7 +12,9 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::RATE_WINDOW;
 use crate::model::clock_offset::ClockOffset;
+use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::errors::{ErrorCause, QueryError};
 use crate::model::service_gaps::{Gap, GapReason, MAX_GAP_AGE, ServiceRecord};
@@ -139,6 +141,16 @@ impl GapTracker {
                 self.open.push(OpenGap { gap, uncovered_since: None });
             }
         }
+    }
+
+    /// The owners whose slots have had more than one gap in the last minute.
+    pub(super) fn find_interrupted_owners(&self, view: &ClusterView) -> Vec<NodeId> {
+        let gaps = self.record.gaps.iter().chain(self.open.iter().map(|open| &open.gap));
+        let recent =
+            Vec::from_iter(gaps.filter(|gap| view.polled_at.seconds_since(gap.began_at) <= RATE_WINDOW));
+        let count_gaps =
+            |owner: &Member| recent.iter().filter(|gap| !gap.slots.is_disjoint(&owner.slots)).count();
+        view.owners().filter(|owner| count_gaps(owner) > 1).map(|owner| owner.id).collect()
     }
 
     /// Forgets the gaps whose end was not observed.

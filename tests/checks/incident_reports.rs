@@ -84,7 +84,7 @@ fn refused_writes_are_failing_commands() {
     for error in ["OOM", "MISCONF", "NOREPLICAS"] {
         let checked = poll_until(5, |seconds| refusing(seconds, error));
         let failing = checked.0.impact.unwrap()[0];
-        assert_eq!(failing.to_string(), "20 % of commands fail: 250.0 writes/s are refused");
+        assert_eq!(failing.to_string(), "20 % of commands fail (250.0/s)");
         let page = page(&checked);
         assert!(page.id("verdict").unwrap().text.contains("20 % of commands fail"));
         assert_eq!(page.id("explained-memory_exhaustion").is_some(), error == "OOM", "{error}");

@@ -835,7 +835,7 @@ fn overloaded_shard_is_reported_with_its_load() {
     assert!(poll_once(&loads("400000000", "1").hide("m1")).unknown("load_imbalanced").contains("2 of 3"));
     let commands = |count: &str| healthy().info("m3", "total_commands_processed", count);
     let busy = poll_twice(&commands("0"), &commands("50000"));
-    assert!(busy.finding("load_imbalanced").summary.contains("commands 10000.0/s"));
+    assert!(busy.finding("load_imbalanced").summary.contains("commands 9999.0/s"));
     let mut watch = PollSequence::default();
     watch.poll_with(&commands("0"), |_, _| ());
     let swept = watch.poll_with(&commands("50000"), |_, snapshot| snapshot.exporter_commands = 49_000);

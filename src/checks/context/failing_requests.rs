@@ -79,8 +79,8 @@ impl<'a> Context<'a> {
             usual.filter(|usual| rates.successful <= usual * self.limits.fallen_requests_ratio)
         {
             finding.summary += &format!(
-                " {} requests succeed, usually {}.",
-                format_rate(rates.successful),
+                " {} requests/s succeed, usually {}.",
+                format_number(rates.successful),
                 format_rate(usual)
             );
         }

@@ -77,13 +77,12 @@ impl Context<'_> {
     /// All commands on the `failing` slots fail. Of the others, those fail that their owners show as failed or missing.
     fn impact_with_failed_requests(&self, failing: &SlotSet) -> Impact {
         let mut impact = self.impact(Effect::CommandsFail, failing);
-        let impaired = self.find_impaired_owners();
         let (mut wanted, mut failed, mut is_known) = (0.0, 0.0, true);
         for (owner, requests) in self.view.members.iter().zip(&self.history.requests) {
             if !owner.owns_slots() || !owner.slots.is_disjoint(failing) {
                 continue;
             }
-            let own = self.measure_failed_requests(owner, requests, impaired.contains(&owner.id));
+            let own = self.measure_failed_requests(owner, requests);
             let usual = requests.usual.map_or(0.0, |(usual, _)| usual);
             wanted +=
                 own.zip(requests.recent.as_ref()).map_or(usual, |(failed, rates)| failed + rates.successful);
@@ -100,13 +99,9 @@ impl Context<'_> {
 
     /// The requests per second that fail on an owner of slots; `None` if that is not known. Requests that hang or do not arrive
     /// get no error, so on an impaired owner those count that are missing.
-    fn measure_failed_requests(
-        &self,
-        owner: &Member,
-        requests: &NodeRequests,
-        is_impaired: bool,
-    ) -> Option<f64> {
+    fn measure_failed_requests(&self, owner: &Member, requests: &NodeRequests) -> Option<f64> {
         owner.info()?;
+        let is_impaired = requests.is_impaired || self.find_wrong_address(owner).is_some();
         let Some(rates) = &requests.recent else { return (!is_impaired).then_some(0.0) };
         let counted = if requests.trouble.is_some() { rates.failed() } else { rates.refused_by_state() };
         if !is_impaired && !requests.is_locked_out() {
@@ -119,14 +114,5 @@ impl Context<'_> {
             None if requests.is_locked_out() => Some(counted + rates.wrong_logins),
             None => (counted > 0.0).then_some(counted),
         }
-    }
-
-    /// The owners of slots that reply, and that some clients do not reach or wait for.
-    fn find_impaired_owners(&self) -> BTreeSet<NodeId> {
-        let mut impaired = self.view.find_impaired_owners();
-        impaired.extend(
-            self.view.owners().filter(|owner| self.find_wrong_address(owner).is_some()).map(|owner| owner.id),
-        );
-        impaired
     }
 }
