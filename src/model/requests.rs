@@ -57,7 +57,7 @@ impl CommandRates {
 impl RequestRates {
     /// Requests that failed.
     pub(crate) fn failed(&self) -> f64 {
-        self.errors.iter().map(|(_, rate)| rate).sum()
+        self.errors.iter().fold(0.0, |sum, (_, rate)| sum + rate)
     }
 
     /// All requests.

@@ -250,7 +250,7 @@ fn circle_through_three_files_is_found() {
 }
 
 /// Fields of the history that checks may read directly.
-const DIRECT_FIELDS: [&str; 21] = [
+const DIRECT_FIELDS: [&str; 22] = [
     // Measured up to the current poll.
     "clock_offsets",
     "counter_rates",
@@ -258,6 +258,7 @@ const DIRECT_FIELDS: [&str; 21] = [
     "hot_slots",
     "migration_statuses",
     "replication_lags",
+    "requests",
     "resolved_names",
     "slot_conflicts",
     "write_rates",

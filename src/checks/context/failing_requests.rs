@@ -74,9 +74,9 @@ impl<'a> Context<'a> {
                 failure,
             ),
         };
-        let usual = self.requests(node).and_then(|requests| requests.usual).map(|(usual, _)| usual);
-        if let Some(usual) =
-            usual.filter(|usual| rates.successful <= usual * self.limits.fallen_requests_ratio)
+        let usual = self.requests(node).and_then(|requests| self.find_usual_requests(requests));
+        if let Some(usual) = usual
+            .filter(|usual| *usual >= 1.0 && rates.successful <= usual * self.limits.fallen_requests_ratio)
         {
             finding.summary += &format!(
                 " {} requests/s succeed, usually {}.",
@@ -176,6 +176,7 @@ fn describe_logins(
         Harm::Notable => {
             ("Logins of applications fail", " Connections that were open before may still work.")
         }
+        Harm::Tolerated if !node.member.owns_slots() => ("Refused logins", ""),
         Harm::Tolerated if rates.successful < rates.refused_logins() => (
             "Refused logins",
             " Hardly any request succeeds: the applications are idle, or they are locked out.",
@@ -282,5 +283,7 @@ pub(in crate::checks) fn format_rate(per_second: f64) -> String {
 }
 
 fn format_number(number: f64) -> String {
+    // The sum of no numbers is -0.
+    let number = number.abs();
     if number < 9.95 { format!("{number:.1}") } else { format!("{number:.0}") }
 }

@@ -83,7 +83,7 @@ impl Context<'_> {
                 continue;
             }
             let own = self.measure_failed_requests(owner, requests);
-            let usual = requests.usual.map_or(0.0, |(usual, _)| usual);
+            let usual = self.find_usual_requests(requests).unwrap_or(0.0);
             wanted +=
                 own.zip(requests.recent.as_ref()).map_or(usual, |(failed, rates)| failed + rates.successful);
             failed += own.unwrap_or(0.0);
@@ -97,6 +97,14 @@ impl Context<'_> {
         impact
     }
 
+    /// The successful requests per second that applications want of a node, unless that was never seen or is too long ago.
+    pub(super) fn find_usual_requests(&self, requests: &NodeRequests) -> Option<f64> {
+        match self.usual_requests(requests) {
+            Seen { value, age } if age < MAX_RATE_AGE => Some(value),
+            Seen { .. } | NeverSeen => None,
+        }
+    }
+
     /// The requests per second that fail on an owner of slots; `None` if that is not known. Requests that hang or do not arrive
     /// get no error, so on an impaired owner those count that are missing.
     fn measure_failed_requests(&self, owner: &Member, requests: &NodeRequests) -> Option<f64> {
@@ -108,9 +116,11 @@ impl Context<'_> {
             // Requests that have stopped may fail before they reach the server.
             return (requests.stop.is_none() || counted > 0.0).then_some(counted);
         }
-        let usual = requests.usual.filter(|(_, at)| self.view.polled_at.seconds_since(*at) < MAX_RATE_AGE);
-        match usual.filter(|(usual, _)| rates.successful < usual * self.limits.fallen_requests_ratio) {
-            Some((usual, _)) => Some(counted.max(usual - rates.successful)),
+        match self
+            .find_usual_requests(requests)
+            .filter(|usual| rates.successful < usual * self.limits.fallen_requests_ratio)
+        {
+            Some(usual) => Some(counted.max(usual - rates.successful)),
             None if requests.is_locked_out() => Some(counted + rates.wrong_logins),
             None => (counted > 0.0).then_some(counted),
         }

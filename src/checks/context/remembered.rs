@@ -4,6 +4,7 @@ use crate::checks::prelude::*;
 use crate::model::history_summary::{Counter, OwnerRate};
 use crate::model::key_loss::KeyLoss;
 use crate::model::persistence::Persistence;
+use crate::model::requests::NodeRequests;
 use crate::model::time::MonotonicTime;
 
 impl<'a> Context<'a> {
@@ -25,6 +26,11 @@ impl<'a> Context<'a> {
     pub(in crate::checks) fn find_missing_rates(&self) -> Option<&'static str> {
         let mut rates = self.history.counter_rates.iter().map(|rates| rates.get(Counter::ExporterCommands));
         rates.all(|rate| rate.is_none()).then_some("rates are measured over several polls")
+    }
+
+    /// The successful requests per second that were usual when a node last served its clients.
+    pub(in crate::checks) fn usual_requests(&self, requests: &NodeRequests) -> Remembered<f64> {
+        self.remember(requests.usual)
     }
 
     /// The number of keys of a node at its last reply.

@@ -152,7 +152,7 @@ impl Attribution<'_> {
             });
         }
         RequestRates {
-            successful: commands.iter().map(|command| command.successful).sum(),
+            successful: commands.iter().fold(0.0, |sum, command| sum + command.successful),
             unknown_commands: unknown.min(errors.sum(&["ERR"])) / seconds,
             commands,
             logins: self.sum(CommandKind::Login, |calls| (calls.executed - calls.failed).max(0.0)) / seconds,
@@ -175,6 +175,11 @@ impl Attribution<'_> {
         );
         errors.take(self.sum(CommandKind::Overhead, |calls| calls.failed), &CODES_OF_FAILED_OVERHEAD);
         errors.take(self.sum(CommandKind::Overhead, |calls| calls.rejected), &CODES_OF_REJECTED_OVERHEAD);
+        // A command of this exporter that is denied after INFO and before INFO commandstats appears in the two counts at different
+        // times. So only as many denials count as requests have got errors.
+        let of_requests = self.commands.iter().filter(|calls| calls.kind.is_request());
+        let most: f64 = of_requests.map(|calls| calls.failed + calls.rejected).sum();
+        errors.take(errors.sum(&["NOPERM"]) - most, &["NOPERM"]);
     }
 
     fn take_expected_errors(&self, errors: &mut Errors) -> Explained {

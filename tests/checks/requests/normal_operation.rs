@@ -64,6 +64,7 @@ fn greetings_that_the_server_lacks_are_normal() {
 #[test]
 fn errors_of_exporters_and_probes_are_normal() {
     assert_quiet(&[Rejected("ping", "NOAUTH", 9.0), Rejected("config|get", "NOPERM", 9.0), Unknown(1.0)]);
+    assert_quiet(&[Rejected("", "NOPERM", 9.0)]);
 }
 
 #[test]

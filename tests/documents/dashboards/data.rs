@@ -8,6 +8,7 @@ use std::time::Duration;
 use serde_json::Value;
 
 use super::file::{all_dashboards, list, text};
+use crate::common::application::Application;
 use crate::common::exporter::{CLUSTER, Exporter};
 use crate::common::prometheus::Prometheus;
 use crate::common::real_servers::{Cluster, available, await_that, id, server};
@@ -80,6 +81,7 @@ fn every_query_returns_series_from_a_real_cluster() {
         // Each node owns a third of these keys and rejects the others.
         (0..20).for_each(|key| drop(cluster.cli(node, &["SET", &format!("key:{key}"), "1"])));
     }
+    let _application = Application::start(cluster.primary(2), &[&["GET", "a"]]);
     let pair = [0, 1].map(|seed| Exporter::start(&[cluster.primary(seed)]));
     for exporter in &pair {
         exporter.until("all nodes reply", |s| s.find("rediscluster_nodes_reachable", &[]) == Some(6.0));
