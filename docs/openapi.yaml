@@ -218,7 +218,7 @@ components:
       required: [reason, subject, summary, evidence]
       properties:
         reason:
-          enum: [failover_needed, owner_lost, quorum_lost, writes_refused, last_candidate, migration_open, slots_uncovered, split_brain, no_failover_candidate]
+          enum: [failover_needed, owner_lost, quorum_lost, writes_refused, last_candidate, migration_open, slots_uncovered, split_brain, no_failover_candidate, nodes_differ]
           description: Later versions may have more.
         subject: { $ref: "#/components/schemas/Subject" }
         summary: { type: string, description: One sentence with the values. }

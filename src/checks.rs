@@ -52,6 +52,7 @@ mod node_failed;
 mod node_slow;
 mod node_suspected;
 mod node_unreachable;
+mod nodes_differ;
 mod nodes_misplaced;
 mod nodes_unexpected;
 mod notes;
@@ -86,6 +87,7 @@ pub use context::{Context, Redundancy};
 pub(crate) use context::{DOMAINS, MigrationMemory, Promotion, link_down_reason};
 #[doc(hidden)]
 pub use denied_settings::{SETTINGS_USES, SettingsUse};
+pub(crate) use nodes_differ::find_handover_risks;
 pub use notes::notes;
 pub use source::Source;
 
@@ -158,7 +160,7 @@ impl Check {
 }
 
 /// All checks, by severity.
-pub static CHECKS: [&Check; 63] = [
+pub static CHECKS: [&Check; 64] = [
     &slots_uncovered::CHECK,
     &split_brain::CHECK,
     &quorum_lost::CHECK,
@@ -211,6 +213,7 @@ pub static CHECKS: [&Check; 63] = [
     &slots_imbalanced::CHECK,
     &load_imbalanced::CHECK,
     &config_risky::CHECK,
+    &nodes_differ::CHECK,
     &failure_domain_risk::CHECK,
     &too_few_primaries::CHECK,
     &ghost_nodes::CHECK,

@@ -116,6 +116,8 @@ pub enum CommandId {
     DbSize,
     /// Connections of clients.
     ClientList,
+    /// Names of the users.
+    AclUsers,
 }
 
 /// Unless its row differs, a command is optional, all servers have it, and its reply is an array.
@@ -131,7 +133,7 @@ const DEFAULTS: Command = Command {
 };
 
 /// All commands, in the order in which they are sent.
-pub static COMMANDS: [Command; 20] = [
+pub static COMMANDS: [Command; 21] = [
     Command {
         name: "ping",
         args: &["PING"],
@@ -216,8 +218,8 @@ pub static COMMANDS: [Command; 20] = [
         args: &CONFIG_GET,
         frequency: Frequency::SlowInterval,
         acl_rule: "+config|get",
-        if_denied: "address_lost, bus_links_saturated, config_drift and config_risky are unknown unless other replies show a \
-                    problem; gossip_rate_high and hostname_unresolved can be unknown",
+        if_denied: "address_lost, bus_links_saturated, config_drift, config_risky and nodes_differ are unknown unless other \
+                    replies show a problem; gossip_rate_high and hostname_unresolved can be unknown",
         ..DEFAULTS
     },
     Command {
@@ -319,6 +321,15 @@ pub static COMMANDS: [Command; 20] = [
         if_denied: "failover_traffic_missing does not name the clients",
         ..DEFAULTS
     },
+    Command {
+        name: "acl_users",
+        args: &["ACL", "USERS"],
+        frequency: Frequency::SlowInterval,
+        // The recommended ACL rules do not contain `+acl|users`: it is for those who want the comparison.
+        acl_rule: "",
+        if_denied: "nodes_differ does not compare the names of users",
+        ..DEFAULTS
+    },
 ];
 
 impl CommandId {
@@ -344,6 +355,7 @@ impl CommandId {
         Self::CountKeysInSlot,
         Self::DbSize,
         Self::ClientList,
+        Self::AclUsers,
     ];
 
     /// Commands whose replies grow with the number of nodes. In a large cluster they are sent to a few nodes at a time, apart
@@ -352,7 +364,8 @@ impl CommandId {
 
     /// Commands whose replies are kept only in parsed form: the original replies would take more memory than all other
     /// data of a node.
-    pub const KEPT_PARSED: [Self; 3] = [Self::ClusterNodes, Self::ClusterLinks, Self::ConfigGet];
+    pub const KEPT_PARSED: [Self; 4] =
+        [Self::ClusterNodes, Self::ClusterLinks, Self::ConfigGet, Self::AclUsers];
 
     /// The command's row in [`COMMANDS`].
     pub fn definition(self) -> &'static Command {

@@ -2,6 +2,7 @@
 //! are not an error, because servers add them in any version. Errors are stored in the snapshot: no module after this
 //! one returns a `Result`.
 
+mod acl_users;
 mod cache;
 mod client_list;
 mod cluster_info;
@@ -94,6 +95,8 @@ pub(crate) fn parse_replies_with_cause(
         full_key_count: replies.full_key_count.clone(),
         slot_stats: parser.parse(CommandId::SlotStats, parse_slot_stats),
         hot_keys: parser.parse(CommandId::HotKeys, hot_keys::parse_hot_keys),
+        user_names: parser
+            .parse(CommandId::AclUsers, |reply| acl_users::parse_user_names(reply, &mut cache.user_names)),
         certificate_expiry: replies.certificate_expiry,
         exporter_commands: replies.exporter_commands,
         executed_commands: parser.list_executed_commands(),
@@ -116,7 +119,8 @@ fn add_previous_results(snapshot: &mut NodeSnapshot, previous: &NodeSnapshot) {
     let table = reuse(&mut snapshot.cluster_nodes, &previous.cluster_nodes);
     let links = are_links_valid(previous, snapshot) && reuse(&mut snapshot.bus_links, &previous.bus_links);
     let settings = reuse(&mut snapshot.settings, &previous.settings);
-    for (command, is_reused) in CommandId::KEPT_PARSED.into_iter().zip([table, links, settings]) {
+    let users = reuse(&mut snapshot.user_names, &previous.user_names);
+    for (command, is_reused) in CommandId::KEPT_PARSED.into_iter().zip([table, links, settings, users]) {
         if is_reused {
             let name = command.definition().name;
             let (executed, denied) = (previous.executed_commands.iter(), previous.denied_commands.iter());
@@ -188,10 +192,12 @@ impl Parser<'_> {
     }
 }
 
-/// Whether the server does not have this optional command.
+/// Whether the server does not have this optional command. Every refusal of ACL USERS counts as that: the recommended user lacks
+/// the permission, which must not look like a fault.
 fn is_unsupported(reply: &CommandReply) -> bool {
-    reply.command.definition().need == Need::Optional
-        && matches!(&*reply.reply, Reply::Error { code, text } if QueryError::is_unsupported_reply(code, text))
+    let Reply::Error { code, text } = &*reply.reply else { return false };
+    reply.command == CommandId::AclUsers
+        || (reply.command.definition().need == Need::Optional && QueryError::is_unsupported_reply(code, text))
 }
 
 /// When the pipeline with a command was sent, and when its last reply came.
@@ -244,7 +250,7 @@ fn find_query_error(
 /// Commands with the reply `NOPERM`.
 fn list_denied_commands(replies: &Replies) -> Vec<DeniedCommand> {
     let denied = replies.command_replies.iter().filter_map(|denied| match &*denied.reply {
-        Reply::Error { code, text } if code == "NOPERM" => {
+        Reply::Error { code, text } if code == "NOPERM" && !is_unsupported(denied) => {
             Some(DeniedCommand { command: denied.command.definition().name, text: format!("{code} {text}") })
         }
         _ => None,

@@ -19,6 +19,7 @@ mod node_client;
 mod password_command;
 mod protocol_detection;
 mod refused_pings;
+mod refused_users;
 mod reply_reader;
 mod request;
 mod tls;

@@ -50,6 +50,7 @@ impl QueryOptions<'_> {
         let is_scheduled = match row.frequency {
             _ if !self.tables && CommandId::GROWING_REPLIES.contains(&id) => return false,
             _ if row.need == Need::Required => return true,
+            _ if id == CommandId::AclUsers && !compares_users(cluster) => return false,
             Frequency::EveryPoll => true,
             Frequency::SlowInterval => self.slow || (self.settings && id == CommandId::ConfigGet),
             Frequency::OptIn if is_enabled(id, cluster) => self.slow,
@@ -63,7 +64,7 @@ impl QueryOptions<'_> {
                 // The connection forgets it after `RETRY_AFTER_REFUSAL`.
                 QueryError::Denied(_) => false,
                 QueryError::Loading(_) | QueryError::Busy(_) => true,
-                _ => is_scheduled,
+                _ => is_scheduled && id != CommandId::AclUsers,
             },
             Some(_) => is_scheduled,
         }
@@ -78,6 +79,11 @@ fn is_enabled(id: CommandId, cluster: &Cluster) -> bool {
         CommandId::HotKeys => cluster.hot_keys,
         _ => false,
     }
+}
+
+/// Whether the only check that reads the names of users is enabled.
+fn compares_users(cluster: &Cluster) -> bool {
+    cluster.checks.get("nodes_differ").is_none_or(|check| check.enabled != Some(false))
 }
 
 /// What is due on the nodes of one cluster.

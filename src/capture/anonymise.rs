@@ -1,4 +1,4 @@
-//! Anonymises captures: replaces addresses and ids, each by the same substitute everywhere, so that the checks give the
+//! Anonymises captures: replaces addresses, ids and names of users, each by the same substitute everywhere, so that the checks give the
 //! same results.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -8,7 +8,7 @@ use std::sync::Arc;
 use super::meta::ClientError;
 use crate::commands::{CommandId, Replies};
 use crate::model::address::{Address, Target};
-use crate::model::errors::QueryError;
+use crate::model::errors::{QueryError, find_denied_user};
 use crate::model::info::sub_value;
 use crate::model::reply::Reply;
 
@@ -21,12 +21,13 @@ const PRIVATE_LINES: [&str; 3] = ["executable:", "config_file:", "os:"];
 /// Line of INFO with the availability zone. Its name is private, but checks need to know which nodes share a zone.
 const ZONE_LINE: &str = "availability_zone:";
 
-/// Substitutes for hosts, ids and zones.
+/// Substitutes for hosts, ids, zones and users.
 #[derive(Debug, Default)]
 pub struct Anonymiser {
     hosts: BTreeMap<String, String>,
     ids: BTreeMap<Vec<u8>, String>,
     zones: BTreeMap<String, usize>,
+    users: BTreeMap<Vec<u8>, usize>,
 }
 
 impl Anonymiser {
@@ -58,7 +59,7 @@ impl Anonymiser {
         anonymiser
     }
 
-    /// Replaces hosts, ids and zones in the replies.
+    /// Replaces hosts, ids, zones and users in the replies.
     pub fn anonymise(&mut self, replies: &mut [Replies]) {
         for replies in replies {
             if let Target::Tcp(address) = &replies.target {
@@ -78,9 +79,41 @@ impl Anonymiser {
             // Names of keys are private, and the checks do not need them.
             replies.command_replies.retain(|reply| reply.command != CommandId::HotKeys);
             for command_reply in &mut replies.command_replies {
-                command_reply.reply = Arc::new(self.anonymise_reply(&command_reply.reply));
+                command_reply.reply = Arc::new(match &*command_reply.reply {
+                    Reply::Array(names) if command_reply.command == CommandId::AclUsers => {
+                        self.anonymise_users(names)
+                    }
+                    reply => self.anonymise_reply(reply),
+                });
             }
         }
+    }
+
+    /// Replaces the names in the reply to ACL USERS.
+    fn anonymise_users(&mut self, names: &[Reply]) -> Reply {
+        let names = names.iter().filter_map(Reply::bytes).map(|name| self.replace_user(name));
+        Reply::Array(names.map(|name| Reply::Bulk(name.into_bytes())).collect())
+    }
+
+    /// Every server has the user `default`, and a refusal to it shows some services.
+    fn replace_user(&mut self, name: &[u8]) -> String {
+        if name == b"default" {
+            return "default".to_owned();
+        }
+        let next = self.users.len() + 1;
+        format!("user-{}", self.users.entry(name.to_vec()).or_insert(next))
+    }
+
+    fn anonymise_error(&mut self, code: &str, text: &str) -> String {
+        let text = match find_denied_user(&format!("{code} {text}")) {
+            Some(user) => text.replacen(
+                &format!("User {user}"),
+                &format!("User {}", self.replace_user(user.as_bytes())),
+                1,
+            ),
+            None => text.to_owned(),
+        };
+        self.anonymise_text(&text)
     }
 
     fn anonymise_reply(&mut self, reply: &Reply) -> Reply {
@@ -89,7 +122,7 @@ impl Anonymiser {
                 Reply::Bulk(self.anonymise_text(&String::from_utf8_lossy(bytes)).into_bytes())
             }
             Reply::Error { code, text } => {
-                Reply::Error { code: code.clone(), text: self.anonymise_text(text) }
+                Reply::Error { code: code.clone(), text: self.anonymise_error(code, text) }
             }
             Reply::Array(items) => {
                 Reply::Array(items.iter().map(|item| self.anonymise_reply(item)).collect())

@@ -5,6 +5,7 @@ mod failover_progress;
 mod flagged_by;
 mod former_owner;
 mod full_memory;
+mod function_libraries;
 mod impact;
 mod last_copies;
 mod last_reply;

@@ -20,7 +20,7 @@ pub struct SettingsUse {
 
 /// All such checks.
 #[doc(hidden)]
-pub static SETTINGS_USES: [SettingsUse; 6] = [
+pub static SETTINGS_USES: [SettingsUse; 7] = [
     SettingsUse {
         code: "address_lost",
         still_finds: "lost addresses and wrong ports, but no wrong `cluster-preferred-endpoint-type`",
@@ -56,6 +56,12 @@ pub static SETTINGS_USES: [SettingsUse; 6] = [
         still_finds: "nothing",
         unknown_when: "if primaries announce host names",
         is_clear_a_guess: |view| view.owners().any(|owner| view.hostname_of(owner).is_some()),
+    },
+    SettingsUse {
+        code: "nodes_differ",
+        still_finds: "differences in functions, modules, users and `maxclients`",
+        unknown_when: "always",
+        is_clear_a_guess: |_| true,
     },
 ];
 

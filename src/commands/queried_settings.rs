@@ -2,9 +2,11 @@
 
 /// Settings that are queried with a single CONFIG GET. They are listed by name, because `*` would also return
 /// passwords. Redis 6.2 replies to several names with an error, and gets one command for each.
-pub const QUERIED_SETTINGS: [&str; 32] = [
+pub const QUERIED_SETTINGS: [&str; 39] = [
     "appendonly",
     "client-output-buffer-limit",
+    "client-query-buffer-limit",
+    "cluster-allow-pubsubshard-when-down",
     "cluster-allow-reads-when-down",
     "cluster-announce-bus-port",
     "cluster-announce-ip",
@@ -17,6 +19,7 @@ pub const QUERIED_SETTINGS: [&str; 32] = [
     "cluster-replica-priority",
     "cluster-replica-validity-factor",
     "cluster-require-full-coverage",
+    "lua-time-limit",
     "maxclients",
     "maxclients-reserved",
     "maxmemory",
@@ -24,6 +27,8 @@ pub const QUERIED_SETTINGS: [&str; 32] = [
     "maxmemory-policy",
     "min-replicas-max-lag",
     "min-replicas-to-write",
+    "notify-keyspace-events",
+    "proto-max-bulk-len",
     "replica-priority",
     "replica-serve-stale-data",
     "repl-backlog-size",
@@ -34,6 +39,8 @@ pub const QUERIED_SETTINGS: [&str; 32] = [
     "slowlog-log-slower-than",
     "slowlog-max-len",
     "stop-writes-on-bgsave-error",
+    "tcp-keepalive",
+    "timeout",
     "tls-cluster",
 ];
 

@@ -13,7 +13,7 @@ use std::sync::Arc;
 use super::node_selection::{NodeNames, Selection, select_nodes};
 use super::shards::{ShardRoles, Shards};
 use crate::advice::Causes;
-use crate::checks::Context;
+use crate::checks::{Context, find_handover_risks};
 use crate::model::cluster_view::Member;
 use crate::model::finding::Finding;
 use crate::model::time::MonotonicTime;
@@ -159,11 +159,20 @@ impl<'a> StopSimulation<'a> {
                 after.iter_mut().for_each(|shard| shard.promote(handover.replica));
             }
             if !handovers.is_empty() && self.evaluate(&after, &stopped).verdict() == Answer::Yes {
+                answer.risks.extend(handovers.iter().flat_map(|handover| self.find_differences(handover)));
                 answer.handovers = handovers;
             }
         }
         answer.nodes = stopped.iter().map(|index| Arc::clone(&self.member(*index).label)).collect();
         answer
+    }
+
+    /// What clients would find different on the replica after a handover.
+    fn find_differences(&self, handover: &Handover) -> Vec<Reason> {
+        let Some(primary) = self.primary_of(handover.replica) else { return Vec::new() };
+        let risks =
+            find_handover_risks(&self.context, self.member(primary).id, self.member(handover.replica).id);
+        risks.into_iter().map(|content| Reason { code: "nodes_differ", content }).collect()
     }
 
     /// The member with this index.

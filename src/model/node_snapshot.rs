@@ -3,6 +3,7 @@
 mod alternative_sources;
 mod values;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -70,6 +71,9 @@ pub struct NodeSnapshot {
     pub slot_stats: CommandResult<Vec<SlotStat>>,
     /// `HOTKEYS GET` (opt-in; Redis 8.6, Valkey 9.2 and later)
     pub hot_keys: CommandResult<Vec<HotKey>>,
+    /// `ACL USERS`; unsupported, too, if the exporter's user may not run it
+    #[doc(hidden)]
+    pub user_names: CommandResult<Arc<BTreeSet<String>>>,
     /// When the certificates of this connection expire.
     pub certificate_expiry: CertificateExpiry,
     /// Number of commands from this exporter that the node has replied to since the first connection, this poll

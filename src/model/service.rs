@@ -162,6 +162,11 @@ impl ServiceFacts {
         if self.service.name == SELF_HOSTED.name { "this server" } else { self.service.title }
     }
 
+    /// Whether a provider runs the servers, so that their users have no access to hosts and files.
+    pub(crate) fn is_managed(&self) -> bool {
+        self.refuses("SHUTDOWN")
+    }
+
     /// Whether the servers refuse a command to everybody. `command` begins with the words of the command, in any case, and
     /// can have arguments: `CONFIG SET maxmemory 1gb`.
     pub fn refuses(&self, command: &str) -> bool {

@@ -15,6 +15,7 @@ pub struct ParseCache {
     pub(super) info_layouts: LayoutCache,
     pub(super) cluster_info_layouts: LayoutCache,
     pub(super) settings: Interner<Settings>,
+    pub(super) user_names: Interner<BTreeSet<String>>,
 }
 
 impl ParseCache {
@@ -24,6 +25,7 @@ impl ParseCache {
         self.info_layouts.remove_unused();
         self.cluster_info_layouts.remove_unused();
         self.settings.remove_unused();
+        self.user_names.remove_unused();
     }
 }
 

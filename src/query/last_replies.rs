@@ -37,9 +37,11 @@ impl LastReplies {
         id.definition().need == Need::Optional && self.get(id).is_some_and(is_denial)
     }
 
-    /// Makes the commands due again that were denied long enough ago.
+    /// Makes the commands due again that were denied long enough ago, except ACL USERS: see [`super::refused_users`].
     pub(super) fn expire_denials(&mut self, now: MonotonicTime) {
-        self.remove_denials(|denial| denial.sent_at.plus(RETRY_AFTER_REFUSAL) <= now);
+        self.remove_denials(|denial| {
+            denial.command != CommandId::AclUsers && denial.sent_at.plus(RETRY_AFTER_REFUSAL) <= now
+        });
     }
 
     fn remove_denials(&mut self, is_meant: impl Fn(&CommandReply) -> bool) {

@@ -14,6 +14,7 @@ use super::connection::{Commands, Connection, QueryFailure};
 use super::deadline::{Deadline, Step};
 use super::key_count::KeyCountError;
 use super::refused_pings;
+use super::refused_users::RefusedUsers;
 use super::request::Responses;
 use crate::commands::{ClassifiedReplies, CommandId, Replies};
 use crate::model::address::Target;
@@ -42,6 +43,7 @@ pub struct NodeClient {
     commands: u64,
     /// PING got an error in the last query.
     refuses_pings: bool,
+    refused_users: RefusedUsers,
 }
 
 impl NodeClient {
@@ -55,6 +57,7 @@ impl NodeClient {
             addresses: Vec::new(),
             commands: 0,
             refuses_pings: false,
+            refused_users: RefusedUsers::default(),
         }
     }
 
@@ -100,6 +103,7 @@ impl NodeClient {
         if let Some(connection) = &mut self.connection {
             replies.command_replies = connection.last_replies.record(responses.command_replies);
             replies.certificate_expiry = connection.certificate_expiry;
+            self.refused_users.update(&replies);
         }
         if refused_pings::is_number_missing(&replies, &mut self.refuses_pings) {
             let deadline = Deadline::after(started, self.connector.timeout);
@@ -240,7 +244,9 @@ impl NodeClient {
         commands: Commands<'_>,
         deadline: Deadline,
     ) -> QueryResult {
-        let connection = self.connector.connect(&self.target, login, &mut self.addresses, deadline).await?;
+        let mut connection =
+            self.connector.connect(&self.target, login, &mut self.addresses, deadline).await?;
+        self.refused_users.copy_to(&mut connection.last_replies, system_clock::now());
         let mut result = self.send_over(connection, commands, deadline).await;
         match result.as_mut().map_err(|failure| &mut failure.reason) {
             Ok(_) => self.connector.has_reply.store(true, Relaxed),

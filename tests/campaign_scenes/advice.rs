@@ -5,6 +5,7 @@
 //! `CAMPAIGN=full` plays all, `CAMPAIGN_ONLY=WORD,WORD` some.
 
 mod client_view;
+mod differences;
 mod faults;
 mod fresh_check;
 mod lost_keys;
@@ -45,7 +46,10 @@ type Outcome = Result<String, &'static str>;
 
 fn all_scenes() -> impl Iterator<Item = &'static Scene> {
     let topology = [uncovered_slots::SCENES, lost_keys::SCENES, membership::SCENES, migrations::SCENES];
-    topology.into_iter().chain([replicas::SCENES, memory::SCENES, nodes::SCENES]).flatten()
+    topology
+        .into_iter()
+        .chain([replicas::SCENES, memory::SCENES, nodes::SCENES, differences::SCENES])
+        .flatten()
 }
 
 #[test]

@@ -21,6 +21,7 @@ mod migrations_and_settings;
 mod missing_permissions;
 mod node_identity;
 mod nodes;
+mod nodes_differ;
 mod recorded_findings;
 mod released_state;
 mod remembered_facts;

@@ -17,7 +17,7 @@ const EXPECTED_FINDINGS: [(&str, &str); 53] = [
     ("bgsave_failed", "persistence_failing config_drift"),
     ("busy_script", "node_unreachable config_drift"),
     ("client_pause_all", "node_unreachable config_drift"),
-    ("clients_near_max", "clients_near_limit config_drift"),
+    ("clients_near_max", "clients_near_limit config_drift nodes_differ"),
     ("config_mismatch", "failover_not_ready config_drift config_risky"),
     (
         "delslots_owner_only",

@@ -1,9 +1,11 @@
 //! Settings of a healthy server.
 
 /// Every setting that the exporter reads, with a harmless value.
-pub(super) const HEALTHY_SETTINGS: [(&str, &str); 32] = [
+pub(super) const HEALTHY_SETTINGS: [(&str, &str); 39] = [
     ("appendonly", "no"),
     ("client-output-buffer-limit", "normal 0 0 0 slave 268435456 67108864 60 pubsub 33554432 8388608 60"),
+    ("client-query-buffer-limit", "1073741824"),
+    ("cluster-allow-pubsubshard-when-down", "yes"),
     ("cluster-allow-reads-when-down", "no"),
     ("cluster-announce-bus-port", "0"),
     ("cluster-announce-ip", ""),
@@ -16,6 +18,7 @@ pub(super) const HEALTHY_SETTINGS: [(&str, &str); 32] = [
     ("cluster-replica-priority", "0"),
     ("cluster-replica-validity-factor", "10"),
     ("cluster-require-full-coverage", "yes"),
+    ("lua-time-limit", "5000"),
     ("maxclients", "10000"),
     ("maxclients-reserved", "0"),
     ("maxmemory", "1000000000"),
@@ -23,6 +26,8 @@ pub(super) const HEALTHY_SETTINGS: [(&str, &str); 32] = [
     ("maxmemory-policy", "noeviction"),
     ("min-replicas-max-lag", "10"),
     ("min-replicas-to-write", "0"),
+    ("notify-keyspace-events", ""),
+    ("proto-max-bulk-len", "536870912"),
     ("replica-priority", "100"),
     ("replica-serve-stale-data", "yes"),
     ("repl-backlog-size", "1048576"),
@@ -33,5 +38,7 @@ pub(super) const HEALTHY_SETTINGS: [(&str, &str); 32] = [
     ("slowlog-log-slower-than", "10000"),
     ("slowlog-max-len", "128"),
     ("stop-writes-on-bgsave-error", "yes"),
+    ("tcp-keepalive", "300"),
+    ("timeout", "0"),
     ("tls-cluster", "no"),
 ];

@@ -76,6 +76,7 @@ struct Node {
     info: Vec<(String, String)>,
     cluster_info: Vec<(String, String)>,
     settings: BTreeMap<String, String>,
+    users: Vec<String>,
     refused: BTreeMap<CommandId, String>,
     key_counts: BTreeMap<u16, u64>,
     /// Names of nodes that are missing in its node table.
@@ -173,6 +174,7 @@ impl Cluster {
             info: Vec::new(),
             cluster_info: Vec::new(),
             settings: BTreeMap::new(),
+            users: Vec::new(),
             refused: BTreeMap::new(),
             key_counts: BTreeMap::new(),
             unknown: BTreeSet::new(),
@@ -280,7 +282,9 @@ impl Cluster {
             |address: &mut Address| *address = Address::new(&format!("{text}{}", address.host), address.port);
         for node in self.nodes.values_mut() {
             rename(&mut node.address);
-            for name in ["save", "cluster-announce-ip", "maxmemory-policy", "client-output-buffer-limit"] {
+            for name in
+                ["save", "cluster-announce-ip", "maxmemory-policy", "client-output-buffer-limit", "timeout"]
+            {
                 let value = node.settings.get_mut(name).filter(|value| !value.is_empty());
                 value.into_iter().for_each(|value| value.insert_str(0, text));
             }

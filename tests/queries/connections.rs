@@ -5,6 +5,7 @@ use std::time::Duration;
 use crate::common::dns_server::{Answer, DnsServer};
 use crate::common::fake_node::{FakeNode, Fault};
 use crate::common::node_client::{TestClient, cluster, kind, with_password_file};
+use redis_cluster_exporter::checks::CheckSettings;
 use redis_cluster_exporter::commands::{COMMANDS, CommandId, Frequency, QUERIED_SETTINGS, Replies};
 use redis_cluster_exporter::config::Cluster;
 use redis_cluster_exporter::model::address::{Address, Target};
@@ -58,7 +59,7 @@ async fn names_connection_with_first_request_only() {
     assert_eq!(first[..2], ["CLIENT SETNAME redis-cluster-exporter", "PING"]);
     assert_eq!(
         first.len(),
-        2 + 14,
+        2 + 15,
         "every command_id but the opt-in ones, one of them PING, and the mark: {first:?}"
     );
     client.query().await;
@@ -120,6 +121,31 @@ async fn sends_unsupported_command_once_per_connection() {
 }
 
 #[tokio::test]
+async fn sends_acl_users_once_to_a_node_that_refuses_it() {
+    for error in ["NOPERM no permissions", "ERR unknown command 'ACL'", "ERR not for customers"] {
+        let node = FakeNode::healthy().spawn().await;
+        node.set_reply("ACL USERS", Reply::error(error));
+        let mut client = TestClient::new(node.target());
+        for _ in 0..3 {
+            client.query_slow().await;
+            assert_eq!(kind(&client.query_slow().await), "none");
+            node.close_connections();
+        }
+        let sent = node.new_commands().iter().filter(|command| *command == "ACL USERS").count();
+        assert_eq!((sent, node.connections()), (1, 3), "{error}");
+    }
+}
+
+#[tokio::test]
+async fn does_not_send_acl_users_if_its_check_is_disabled() {
+    let node = FakeNode::healthy().spawn().await;
+    let disabled = CheckSettings { enabled: Some(false), severity: None };
+    let checks = [("nodes_differ".to_owned(), disabled)].into();
+    let replies = TestClient::with_cluster(Cluster { checks, ..cluster() }, node.target()).query().await;
+    assert!(replies.reply_to(CommandId::Info).is_some() && replies.reply_to(CommandId::AclUsers).is_none());
+}
+
+#[tokio::test]
 async fn does_not_repeat_denied_commands_on_the_same_connection() {
     let node = FakeNode::healthy().fault(Fault::NoPerm(&["CONFIG", "CLUSTER GETSLOT"])).spawn().await;
     let mut client = TestClient::new(node.target());
@@ -172,7 +198,7 @@ async fn returns_errors_of_loading_busy_and_redirecting_nodes() {
         );
         node.clear_fault();
         let healed = client.query().await;
-        assert_eq!(healed.command_replies.len(), 14);
+        assert_eq!(healed.command_replies.len(), 15);
         let settings_are_back = matches!(reply(&healed, CommandId::ConfigGet), Reply::Array(_));
         assert_eq!(
             settings_are_back,

@@ -10,13 +10,13 @@ use crate::common::real_servers::{Cluster, available, await_that, cli, server, s
 
 const PASSWORD: &str = "correct-horse";
 
-fn run(arguments: &[&str]) -> (Option<i32>, String) {
+pub(super) fn run(arguments: &[&str]) -> (Option<i32>, String) {
     let output = Command::new(env!("CARGO_BIN_EXE_redis-cluster-exporter")).args(arguments).output().unwrap();
     (output.status.code(), String::from_utf8(output.stdout).unwrap())
 }
 
 /// Creates the user on all nodes, with the newest line of `access` that the servers accept.
-fn create_user(cluster: &Cluster, has_config_get: bool) {
+pub(super) fn create_user(cluster: &Cluster, has_config_get: bool) {
     let text = run(&["access"]).1.replace(">PASSWORD", ">pw");
     let lines = text.lines().rev().filter(|line| line.starts_with("ACL SETUSER monitor on"));
     let lines = lines.filter(|line| line.contains("+config|get") == has_config_get);
@@ -24,12 +24,12 @@ fn create_user(cluster: &Cluster, has_config_get: bool) {
     cluster.all(&commands.find(|words| cluster.cli(cluster.primary(0), words) == "OK").unwrap());
 }
 
-fn seed(cluster: &Cluster) -> String {
+pub(super) fn seed(cluster: &Cluster) -> String {
     format!("redis://monitor:pw@{}", cluster.primary(0))
 }
 
 /// The exit code of `check`, and its report.
-fn check(cluster: &Cluster) -> (Option<i32>, Value) {
+pub(super) fn check(cluster: &Cluster) -> (Option<i32>, Value) {
     let (code, text) = run(&["check", "--format", "json", "--poll.interval", "2s", &seed(cluster)]);
     (code, serde_json::from_str::<Value>(&text).unwrap()["clusters"][0].clone())
 }

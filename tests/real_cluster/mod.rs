@@ -11,6 +11,7 @@ mod denied_settings;
 mod harness;
 mod membership;
 mod node_failures;
+mod nodes_differ;
 mod prometheus;
 mod reload;
 mod replication_lag;

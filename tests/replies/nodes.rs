@@ -48,7 +48,8 @@ fn has_command(server: &str, command: CommandId) -> bool {
         | CommandId::HotKeys
         | CommandId::CountKeysInSlot
         | CommandId::DbSize
-        | CommandId::ClientList => false,
+        | CommandId::ClientList
+        | CommandId::AclUsers => false,
         _ => true,
     }
 }
@@ -302,8 +303,8 @@ fn settings_are_those_that_were_requested() {
         naive.sort();
         assert_eq!(settings.0, naive, "{case}");
         assert!(naive.iter().all(|(name, _)| QUERIED_SETTINGS.contains(&name.as_str())), "{case}");
-        // Seven of them were not recorded; 6.2 lacks three more.
-        let missing = if case.state.server == "redis-6.2.16" { 10 } else { 7 };
+        // Fourteen of them were not recorded; 6.2 lacks three more.
+        let missing = if case.state.server == "redis-6.2.16" { 17 } else { 14 };
         assert!(naive.len() >= QUERIED_SETTINGS.len() - missing, "{case}: {} settings", naive.len());
     });
 }

@@ -19,7 +19,7 @@ const STUBS: &str = "for name in redis-cli redis-cluster-exporter getent openssl
 static TRIED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
 
 /// Runs all commands for the findings that contain a hostile name.
-pub(super) fn assert_names_stay_text(result: &PollResult) {
+pub(crate) fn assert_names_stay_text(result: &PollResult) {
     let mut lines = Vec::from_iter(result.notes.iter().flat_map(|note| note.shell_commands.clone()));
     for check_result in &result.check_results {
         for finding in check_result.state.findings().iter().take(2) {

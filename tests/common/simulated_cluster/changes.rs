@@ -294,6 +294,11 @@ impl Cluster {
         self.with(name, |node| node.cluster_info.push((key.to_owned(), value.to_owned())))
     }
 
+    /// Adds a user to a node. All nodes have the user `default`.
+    pub(crate) fn user(self, name: &str, user: &str) -> Self {
+        self.with(name, |node| node.users.push(user.to_owned()))
+    }
+
     /// Changes a setting of a node.
     pub(crate) fn setting(self, name: &str, key: &str, value: &str) -> Self {
         assert!(QUERIED_SETTINGS.contains(&key), "{key} is not a setting that the exporter reads");

@@ -134,6 +134,9 @@ impl Cluster {
             CommandId::LatencyLatest => shared.empty.clone(),
             CommandId::SlotStats | CommandId::HotKeys => shared.empty.clone(),
             CommandId::CountKeysInSlot | CommandId::DbSize => Arc::new(Reply::Int(0)),
+            CommandId::AclUsers => {
+                Arc::new(Reply::Array(node.users.iter().chain([&"default".to_owned()]).map(bulk).collect()))
+            }
             CommandId::ClientList => unreachable!("it is part of no poll"),
             CommandId::CommandStats => text("# Commandstats\r\n".to_owned()),
             CommandId::LatencyStats => text("# Latencystats\r\n".to_owned()),

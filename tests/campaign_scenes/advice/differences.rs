@@ -1,0 +1,55 @@
+//! Scenes in which nodes differ in what applications depend on.
+
+use super::faults::{primaries, without_failover};
+use super::stage::Stage;
+use super::{Outcome, Scene};
+
+const OLD_LIBRARY: &str = "#!lua name=app\nredis.register_function('one', function() return 1 end)";
+const NEW_FUNCTION: &str = "\nredis.register_function('two', function() return 2 end)";
+
+pub(super) static SCENES: &[Scene] = &[
+    Scene("nodes_differ functions_are_missing", |name| {
+        let mut stage = with_library(name)?;
+        stage.change(&stage.primary, "FUNCTION FLUSH");
+        stage.follow_all();
+        assert_eq!(stage.send(&stage.primary, "FCALL one 0"), "1");
+        stage.finish()
+    }),
+    Scene("nodes_differ functions_differ", deploy_to_one_primary),
+    Scene("nodes_differ settings_differ", |name| {
+        let mut stage = Stage::new(name, without_failover());
+        stage.change(&stage.primary, "CONFIG SET notify-keyspace-events E$");
+        stage.change(&stage.replica, "CONFIG SET timeout 300");
+        stage.follow_all();
+        assert_eq!(stage.setting(&stage.replica, "notify-keyspace-events"), "$E");
+        stage.finish()
+    }),
+    Scene("nodes_differ users_differ", |name| {
+        let mut stage = Stage::new(name, without_failover());
+        stage.change(&stage.primary, "ACL SETUSER it's;app on >secret +ping");
+        stage.fill_in("RULES", "on '>secret' +ping");
+        stage.follow_all();
+        assert_eq!(stage.send(&stage.replica, "AUTH it's;app secret"), "OK");
+        stage.finish()
+    }),
+];
+
+/// A cluster whose primaries have the same library.
+fn with_library(name: &'static str) -> Result<Stage, &'static str> {
+    let stage = Stage::new(name, primaries());
+    for node in stage.cluster.nodes() {
+        if stage.cluster.cli(node, &["FUNCTION", "LOAD", OLD_LIBRARY]) != "app" {
+            return Err("Redis 7.0");
+        }
+    }
+    Ok(stage)
+}
+
+fn deploy_to_one_primary(name: &'static str) -> Outcome {
+    let mut stage = with_library(name)?;
+    let (file, code) = (stage.cluster.file(&stage.primary, "app.lua"), [OLD_LIBRARY, NEW_FUNCTION].concat());
+    std::fs::write(&file, &code).expect("a file");
+    stage.cluster.cli(&stage.primary, &["FUNCTION", "LOAD", "REPLACE", &code]);
+    stage.fill_in("FILE", &file);
+    stage.finish()
+}
