@@ -9,6 +9,7 @@
 //! commands of clients, whoever sends them: exporters, liveness probes and connection pools do. They are subtracted.
 
 mod cluster_state;
+mod paused_writes;
 
 use crate::checks::context::REFUSALS;
 use crate::checks::prelude::*;
@@ -26,7 +27,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     let mut findings = cluster_state::find_refusing_primaries(context);
     let state = context.evaluate_nodes(evaluate_node);
     findings.extend_from_slice(state.findings());
-    findings.extend(context.view.owners().filter_map(|owner| find_paused_writes(context, owner)));
+    findings.extend(paused_writes::find_paused_owners(context));
     if !findings.is_empty() {
         return CheckState::Firing(findings);
     }
@@ -71,20 +72,4 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         .with_word("MIN_REPLICAS", node.snapshot.required_replicas().unwrap_or(1))
         .with_map("refused", rates)
         .into()
-}
-
-/// The losing side of a split brain is paused on purpose.
-fn find_paused_writes(context: &Context<'_>, owner: &Member) -> Option<Finding> {
-    if owner.pause_reason()? != "client_pause" || !owner.slots.is_disjoint(&context.view.coverage.conflicting)
-    {
-        return None;
-    }
-    let remaining = owner.info()?.unsigned("paused_timeout_milliseconds")? as f64 / 1e3;
-    let summary = format!(
-        "Writes paused on {owner} by CLIENT PAUSE: those to its {} slots hang for another {}.",
-        owner.slots.len(),
-        format_seconds(remaining)
-    );
-    let finding = Finding::new(Subject::node(owner), summary).in_situation("writes_are_paused");
-    Some(finding.with_evidence("time_to_wait", Seconds(remaining)))
 }
