@@ -318,7 +318,8 @@ pub static COMMANDS: [Command; 21] = [
         frequency: Frequency::OnDemand,
         reply_format: ReplyFormat::ClientRows,
         acl_rule: "+client|list",
-        if_denied: "failover_traffic_missing does not name the clients",
+        if_denied: "failover_traffic_missing does not name the clients, and commands_refused finds paused writes only on \
+                    Valkey 8.1 and later",
         ..DEFAULTS
     },
     Command {

@@ -23,6 +23,7 @@ use crate::model::hot_slots::HotSlot;
 use crate::model::node_snapshot::KeyCount;
 use crate::model::previous_poll::PreviousPoll;
 use crate::model::time::MonotonicTime;
+use crate::model::write_pause::{BlockedClients, ListFailure};
 use crate::parse::ParseCache;
 use crate::trackers::{IdsByCluster, Trackers, find_previous_poll};
 
@@ -100,6 +101,12 @@ impl History {
     /// Stores the clients that a previous primary redirects, for the next polls.
     pub fn add_redirected_clients(&mut self, old_primary: NodeId, clients: ClientListResult) {
         self.trackers.add_redirected_clients(old_primary, clients);
+    }
+
+    /// Stores the blocked clients of an owner of slots, for the next poll.
+    #[doc(hidden)]
+    pub fn add_blocked_clients(&mut self, owner: NodeId, list: Result<BlockedClients, ListFailure>) {
+        self.trackers.add_blocked_clients(owner, list);
     }
 
     /// Decides which alerts are due.

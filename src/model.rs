@@ -43,3 +43,5 @@ pub mod text_encoding;
 pub mod time;
 pub mod units;
 pub mod usage_series;
+#[doc(hidden)]
+pub mod write_pause;

@@ -3,6 +3,7 @@
 //! one returns a `Result`.
 
 mod acl_users;
+mod blocked_clients;
 mod cache;
 mod client_list;
 mod cluster_info;
@@ -17,6 +18,8 @@ mod server_kind;
 mod slot_migrations;
 mod slot_stats;
 
+#[doc(hidden)]
+pub use blocked_clients::parse_blocked_clients;
 pub use cache::ParseCache;
 pub use client_list::parse_redirected_clients;
 use slot_migrations::{REDIS, VALKEY, parse_log};

@@ -6,6 +6,7 @@
 
 #![allow(clippy::disallowed_methods, reason = "part of the shell: polls are started by the clock")]
 
+mod blocked_clients;
 mod change_log;
 mod concurrency_limit;
 mod endpoint_names;
@@ -34,6 +35,7 @@ use crate::poll_result::{self, AnalysisSettings, PollResult, Snapshots};
 use crate::query::Connector;
 use crate::schedule::Schedule;
 use crate::system_clock::{self, now};
+use blocked_clients::BlockedClientReader;
 pub use concurrency_limit::ConcurrencyLimit;
 #[doc(hidden)]
 pub use concurrency_limit::PERMIT_TIMEOUT_DIVISOR;
@@ -73,6 +75,7 @@ pub struct Poller {
     endpoint_names: EndpointNames,
     hot_slot_reader: HotSlotReader,
     client_list_reader: ClientListReader,
+    blocked_client_reader: BlockedClientReader,
 }
 
 impl Poller {
@@ -106,6 +109,7 @@ impl Poller {
                 partial_counts,
             ),
             client_list_reader: ClientListReader::default(),
+            blocked_client_reader: BlockedClientReader::default(),
             hot_slot_reader: HotSlotReader::new(poll_settings.slow_interval, connector),
         }
     }
@@ -192,12 +196,14 @@ impl Poller {
         crate::fault_injection::panic_on_request(&self.settings.cluster, previous.is_some());
         self.hot_slot_reader.collect_results(&mut self.history.hot_slots);
         self.client_list_reader.collect_results(&mut self.history);
+        self.blocked_client_reader.collect_results(&mut self.history);
         self.endpoint_names.collect_results(&mut self.history.resolved_names);
         let result = self.run_checks(snapshots).await;
 
         self.context.other_clusters.set_ids(&result.cluster, &result.view);
         self.hot_slot_reader.read_busy_nodes(&result, &mut self.schedule, &mut self.history.hot_slots);
         self.client_list_reader.read_old_primaries(&result, &self.nodes.connector);
+        self.blocked_client_reader.read_suspects(&result, &self.nodes.connector);
         self.endpoint_names.resolve(
             &result.view,
             &mut self.history.resolved_names,
@@ -306,9 +312,13 @@ impl Poller {
     }
 
     /// Polls a last time, and adds notes that name the clients which replicas redirect. For callers that run too briefly to observe
-    /// a failover.
+    /// a failover. If the clients of a node then show a pause of writes, one more poll reports it.
     pub async fn poll_and_name_clients(&mut self) -> PollResult {
         let mut result = self.poll().await;
+        if self.blocked_client_reader.await_new_pause(&result, &mut self.history).await {
+            tokio::time::sleep(self.poll_settings.interval).await;
+            result = self.poll().await;
+        }
         let notes = redirected_clients::note_clients(&result, &self.nodes.connector).await;
         result.notes.extend(notes);
         result

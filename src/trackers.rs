@@ -20,6 +20,7 @@ mod service_gaps;
 mod slot_conflicts;
 mod slot_owners;
 mod slot_transfers;
+mod write_pauses;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -37,6 +38,7 @@ use crate::model::key_loss::KeyHistory;
 use crate::model::migration::MigrationStatus;
 use crate::model::previous_poll::PreviousPoll;
 use crate::model::time::MonotonicTime;
+use crate::model::write_pause::{BlockedClients, ListFailure};
 
 pub(crate) use other_clusters::IdsByCluster;
 pub(crate) use previous_poll::find_previous_poll;
@@ -85,6 +87,8 @@ pub(crate) struct Trackers {
     replication: replication_lag::ReplicationTracker,
     #[serde(skip)]
     slot_transfers: slot_transfers::SlotTransferTracker,
+    #[serde(skip)]
+    write_pauses: write_pauses::PauseTracker,
 }
 
 impl Trackers {
@@ -167,8 +171,9 @@ impl Trackers {
         self.healthy_rates.update(view, &summary.counter_rates);
         summary.healthy_rates = Arc::clone(&self.healthy_rates.owners);
         summary.times.healthy_rates = self.healthy_rates.seen_at;
+        summary.write_pauses = self.write_pauses.update(view, previous);
         if let Some(last) = previous.view.as_deref().filter(|_| summary.had_slots) {
-            self.gaps.update(view, last, &summary.clock_offsets, interval, limits.node_response_seconds);
+            self.gaps.update(view, last, summary, interval, limits.node_response_seconds);
         }
         summary.service = self.gaps.record.clone();
         summary.failover_traffic = self.traffic.update(view, &summary.changes, limits);
@@ -193,6 +198,11 @@ impl Trackers {
     /// Stores the clients that a previous primary redirects, for the next polls.
     pub(crate) fn add_redirected_clients(&mut self, old_primary: NodeId, clients: ClientListResult) {
         self.traffic.add_clients(old_primary, clients);
+    }
+
+    /// Stores the blocked clients of an owner of slots, for the next poll.
+    pub(crate) fn add_blocked_clients(&mut self, owner: NodeId, list: Result<BlockedClients, ListFailure>) {
+        self.write_pauses.add_list(owner, list);
     }
 
     /// Takes the events that are no changes of the topology.

@@ -9,7 +9,7 @@
 //! commands of clients, whoever sends them: exporters, liveness probes and connection pools do. They are subtracted.
 
 mod cluster_state;
-mod paused_writes;
+pub(super) mod paused_writes;
 
 use crate::checks::context::REFUSALS;
 use crate::checks::prelude::*;
@@ -37,7 +37,9 @@ fn evaluate(context: &Context<'_>) -> CheckState {
         Some(node) => Unknown(format!(
             "{node} has replied with too many error codes and counts no errors until CONFIG RESETSTAT"
         )),
-        None => state.or_unknown(cluster_state::find_state_of_unknown_age(context)),
+        None => state
+            .or_unknown(cluster_state::find_state_of_unknown_age(context))
+            .or_unknown(paused_writes::find_pending_list(context)),
     }
 }
 

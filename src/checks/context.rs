@@ -13,6 +13,7 @@ mod long_migrations;
 mod migration_memory;
 mod outdated_addresses;
 mod outdated_epoch;
+mod paused_owners;
 mod promotion;
 mod redis_cli;
 mod redundancy;

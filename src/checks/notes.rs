@@ -12,6 +12,7 @@ pub fn notes(context: &Context<'_>) -> Vec<Note> {
         .into_iter()
         .chain(note_outside(context))
         .chain(note_optional_rights(context))
+        .chain(super::commands_refused::paused_writes::note_possible_pauses(context))
         .chain(super::hostname_unresolved::note_unresolved(context))
         .collect()
 }

@@ -21,6 +21,7 @@ use super::service_gaps::ServiceRecord;
 use super::slot_transfer::{Reshard, SlotTransfer, TransferTotals};
 use super::slots::SlotSet;
 use super::time::MonotonicTime;
+use super::write_pause::WritePauses;
 
 // Paths of version 0.2.0.
 #[doc(hidden)]
@@ -109,6 +110,8 @@ pub struct HistorySummary {
     pub hot_slots: BTreeMap<Target, Vec<HotSlot>>,
     /// Commands per second of each owner of slots when the cluster was last healthy; empty if that was not observed.
     pub healthy_rates: Arc<[OwnerRate]>,
+    #[doc(hidden)]
+    pub write_pauses: WritePauses,
     #[doc(hidden)]
     pub times: FactTimes,
 }

@@ -8,11 +8,13 @@ use tokio::task::JoinSet;
 use crate::history::History;
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::Member;
+use crate::model::errors::QueryError;
 use crate::model::failover_traffic::{ClientListResult, MIN_REDIRECTS, RedirectedClients};
 use crate::model::finding::{Finding, Subject};
 use crate::model::history_summary::Counter;
 use crate::model::note::Note;
 use crate::model::reply::Reply;
+use crate::model::write_pause::ListFailure;
 use crate::parse::parse_redirected_clients;
 use crate::poll_result::PollResult;
 use crate::query::{Connector, NodeClient};
@@ -80,15 +82,27 @@ pub(super) async fn note_clients(result: &PollResult, connector: &Arc<Connector>
 }
 
 async fn read_clients(member: &Member, connector: Arc<Connector>) -> ClientListResult {
-    const FAILED: &str = "CLIENT LIST failed";
+    let list = list_clients(member, connector, parse_redirected_clients).await;
+    list.map(|(clients, _)| clients).map_err(ListFailure::describe)
+}
+
+/// Sends CLIENT LIST unless the node has too many clients. Returns the parsed reply, and the client for further commands.
+pub(super) async fn list_clients<T>(
+    member: &Member,
+    connector: Arc<Connector>,
+    parse: fn(&[u8]) -> T,
+) -> Result<(T, NodeClient), ListFailure> {
     let connected = member.info().and_then(|info| info.unsigned("connected_clients"));
     if connected.is_none_or(|connected| connected > MAX_CLIENTS) {
-        return Err("CLIENT LIST could block the server for too long");
+        return Err(ListFailure::TooManyClients);
     }
-    let mut client = NodeClient::new(member.replies_at().ok_or(FAILED)?.clone(), connector);
+    let mut client = NodeClient::new(member.replies_at().ok_or(ListFailure::Failed)?.clone(), connector);
     match client.list_clients().await.as_deref() {
-        Some(Reply::Bulk(text)) => Ok(parse_redirected_clients(text)),
-        Some(Reply::Error { code, .. }) if code == "NOPERM" => Err("the exporter's user lacks +client|list"),
-        _ => Err(FAILED),
+        Some(Reply::Bulk(text)) => Ok((parse(text), client)),
+        Some(Reply::Error { code, .. }) if code == "NOPERM" => Err(ListFailure::Denied),
+        Some(Reply::Error { code, text }) if QueryError::is_unsupported_reply(code, text) => {
+            Err(ListFailure::Unsupported)
+        }
+        _ => Err(ListFailure::Failed),
     }
 }

@@ -15,6 +15,7 @@ use serde::{Deserialize, Serialize};
 use crate::model::clock_offset::ClockOffset;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::errors::{ErrorCause, QueryError};
+use crate::model::history_summary::HistorySummary;
 use crate::model::service_gaps::{Gap, GapReason, MAX_GAP_AGE, ServiceRecord};
 use crate::model::slots::{SLOT_COUNT, SlotSet};
 use crate::model::time::MonotonicTime;
@@ -45,17 +46,17 @@ struct OpenGap {
 }
 
 impl GapTracker {
-    /// Adds the time from the `last` poll to this one. A PING may take `max_response` seconds. `clocks` are the offsets of the
-    /// members' clocks.
+    /// Adds the time from the `last` poll to this one. A PING may take `max_response` seconds. `history` has the offsets of the
+    /// members' clocks, and the pauses that servers do not report.
     pub(super) fn update(
         &mut self,
         view: &ClusterView,
         last: &ClusterView,
-        clocks: &[Option<ClockOffset>],
+        history: &HistorySummary,
         interval: Duration,
         max_response: f64,
     ) {
-        self.add_time(view, last, clocks, interval, max_response);
+        self.add_time(view, last, history, interval, max_response);
         for open in &mut self.open {
             open.add_evidence(view);
         }
@@ -78,7 +79,7 @@ impl GapTracker {
         &mut self,
         view: &ClusterView,
         last: &ClusterView,
-        clocks: &[Option<ClockOffset>],
+        history: &HistorySummary,
         interval: Duration,
         max_response: f64,
     ) {
@@ -95,9 +96,11 @@ impl GapTracker {
         // A slot that changes its owner during a poll may be claimed by no node.
         let unassigned = view.coverage.unassigned.intersection(&last.coverage.unassigned);
         let (mut failing, mut unknown) = (vec![(None, GapReason::NoOwner, &unassigned)], Vec::new());
+        let (clocks, pauses) = (&history.clock_offsets, &history.write_pauses);
         for (owner, clock) in view.members.iter().zip(clocks).filter(|(member, _)| member.owns_slots()) {
             let is_slow = is_slow(owner, max_response) && !has_run_at_once(owner, *clock, max_response);
-            match find_reason(view, last, owner, is_slow) {
+            let was_paused = pauses.paused.contains_key(&owner.id) || pauses.ended.contains(&owner.id);
+            match find_reason(view, last, owner, is_slow).or(was_paused.then_some(GapReason::WritesPaused)) {
                 Some(reason) => failing.push((Some(owner), reason, &owner.slots)),
                 None if !owner.is_up() => unknown.push(owner.id),
                 None => {}

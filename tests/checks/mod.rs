@@ -22,6 +22,7 @@ mod missing_permissions;
 mod node_identity;
 mod nodes;
 mod nodes_differ;
+mod paused_writes;
 mod recorded_findings;
 mod released_state;
 mod remembered_facts;

@@ -15,6 +15,8 @@ use redis_cluster_exporter::model::cluster_nodes::NodeId;
 use redis_cluster_exporter::model::cluster_view::SeedAddress;
 use redis_cluster_exporter::model::finding::{CheckState, EvidenceValue, Finding};
 use redis_cluster_exporter::model::time::MonotonicTime;
+use redis_cluster_exporter::model::write_pause::ListFailure;
+use redis_cluster_exporter::parse::parse_blocked_clients;
 use redis_cluster_exporter::poll_result::{self, AnalysisSettings, PollResult};
 
 use super::recommended_commands::{CHANGING, HARMLESS};
@@ -29,6 +31,8 @@ pub(crate) struct Analyzer {
     /// cluster.
     pub(crate) seeds: Option<Vec<SeedAddress>>,
     pub(crate) history: History,
+    /// What any node replies to CLIENT LIST just after a poll.
+    pub(crate) client_list: Result<String, ListFailure>,
     replay: replay::Replay,
     /// The history of the same cluster with hostile names, and its number of polls.
     hostile: (History, usize),
@@ -49,6 +53,7 @@ impl Analyzer {
             others: Vec::new(),
             seeds: None,
             history: History::default(),
+            client_list: Ok(String::new()),
             replay: Default::default(),
             hostile: Default::default(),
         }
@@ -91,7 +96,14 @@ impl Analyzer {
             duration: Duration::from_millis(5),
             ..Default::default()
         };
-        poll_result::analyze_snapshots(&self.setup, snapshots, history)
+        let result = poll_result::analyze_snapshots(&self.setup, snapshots, history);
+        for id in &result.history.write_pauses.to_list {
+            history.add_blocked_clients(
+                *id,
+                self.client_list.clone().map(|list| parse_blocked_clients(list.as_bytes())),
+            );
+        }
+        result
     }
 }
 

@@ -12,6 +12,7 @@ mod harness;
 mod membership;
 mod node_failures;
 mod nodes_differ;
+mod paused_writes;
 mod prometheus;
 mod reload;
 mod replication_lag;

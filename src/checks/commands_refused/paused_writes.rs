@@ -1,24 +1,60 @@
-//! Primaries that have paused writes.
+//! Primaries that have paused writes. Valkey 8.1 and later report that; for other servers see `trackers::write_pauses`.
 
 use crate::checks::prelude::*;
+use crate::model::note::Note;
 
 /// One finding for each owner of slots with paused writes.
 pub(super) fn find_paused_owners(context: &Context<'_>) -> Vec<Finding> {
-    context.view.owners().filter_map(|owner| find_paused_writes(context, owner)).collect()
+    context.owners_with_paused_writes().into_iter().map(|owner| build_finding(context, owner)).collect()
 }
 
-/// The losing side of a split brain is paused on purpose.
-fn find_paused_writes(context: &Context<'_>, owner: &Member) -> Option<Finding> {
-    if owner.pause_reason()? != "client_pause" || !owner.slots.is_disjoint(&context.view.coverage.conflicting)
-    {
-        return None;
-    }
-    let remaining = owner.info()?.unsigned("paused_timeout_milliseconds")? as f64 / 1e3;
+fn build_finding(context: &Context<'_>, owner: &Member) -> Finding {
+    let millis = owner.info().and_then(|info| info.unsigned("paused_timeout_milliseconds"));
+    let remaining = millis.map(|millis| millis as f64 / 1e3);
+    let end =
+        remaining.map_or_else(String::new, |seconds| format!(" for another {}", format_seconds(seconds)));
     let summary = format!(
-        "Writes paused on {owner} by CLIENT PAUSE: those to its {} slots hang for another {}.",
-        owner.slots.len(),
-        format_seconds(remaining)
+        "Writes paused on {owner} by CLIENT PAUSE: those to its {} slots hang{end}.",
+        owner.slots.len()
     );
-    let finding = Finding::new(Subject::node(owner), summary).in_situation("writes_are_paused");
-    Some(finding.with_evidence("time_to_wait", Seconds(remaining)))
+    let clients = context.history.write_pauses.paused.get(&owner.id);
+    Finding::new(Subject::node(owner), summary)
+        .in_situation("writes_are_paused")
+        .with_optional_evidence("time_to_wait", remaining.map(Seconds))
+        .with_optional_evidence("paused_clients", clients.copied().map(Count))
+}
+
+/// Why the check cannot be clear in this poll: the next one shows whether an owner is paused.
+pub(super) fn find_pending_list(context: &Context<'_>) -> Option<String> {
+    let (id, _) =
+        context.history.write_pauses.suspected.iter().find(|(_, suspicion)| suspicion.failure.is_none())?;
+    Some(format!("the blocked clients of {} are not listed yet", context.label(*id)))
+}
+
+/// The note about owners that look paused, and whose clients cannot be listed. Idle workers look the same, so it is no finding.
+pub(in crate::checks) fn note_possible_pauses(context: &Context<'_>) -> Option<Note> {
+    let mut suspects = Vec::new();
+    for (id, suspicion) in &context.history.write_pauses.suspected {
+        if let (Some(failure), Some(node)) = (suspicion.failure, context.replying_node(*id))
+            && may_have_got_pause(node)
+        {
+            suspects.push((node, suspicion.clients, failure));
+        }
+    }
+    let (first, _, failure) = suspects.first()?;
+    let others = if suspects.len() > 1 { format!(" and {} more", suspects.len() - 1) } else { String::new() };
+    let summary = format!(
+        "writes may be paused on {first}{others}: nothing is written there, and clients are blocked. They may also be idle workers; {}",
+        failure.describe()
+    );
+    let content = Finding::new(Subject::nodes(suspects.iter().map(|(node, ..)| node)), summary)
+        .with_map("blocked_clients", suspects.iter().map(|(node, clients, _)| (node, Count(*clients))));
+    let shell_commands = vec![context.redis_cli(first.member, "CLIENT LIST | grep -E ' flags=[a-zA-Z]*b'")];
+    Some(Note { code: "writes_may_be_paused", content, shell_commands })
+}
+
+/// Whether a node may have got CLIENT PAUSE. From Redis 7.0 on, INFO commandstats counts each subcommand.
+fn may_have_got_pause(node: Node<'_>) -> bool {
+    let Ok(stats) = &node.snapshot.command_stats else { return true };
+    stats.text("cmdstat_client|pause").is_some() || stats.text("cmdstat_cluster|info").is_none()
 }

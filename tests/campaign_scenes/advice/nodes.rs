@@ -42,10 +42,8 @@ pub(super) static SCENES: &[Scene] = &[
     }),
     Scene("commands_refused writes_are_paused", |name| {
         let stage = Stage::new(name, without_failover());
-        if !stage.send(&stage.primary, "INFO clients").contains("paused_reason") {
-            return Err("Valkey 8.1");
-        }
         stage.change(&stage.primary, "CLIENT PAUSE 600000 WRITE");
+        let _client = stage.keep_sending("SET {06S} 1");
         stage.finish()
     }),
     Scene("clock_skew", |name| {

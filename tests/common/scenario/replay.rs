@@ -142,6 +142,12 @@ fn is_shown(code: &str, finding: &Finding, full: &PollResult, late: &PollResult)
     if finding.summary.ends_with("It has not replied since.") || (is_about_identity && !is_same_cluster) {
         return false;
     }
+    // Nothing shows a pause whose clients cannot be listed.
+    if finding.situation == "writes_are_paused"
+        && late.notes.iter().any(|note| note.code == "writes_may_be_paused")
+    {
+        return false;
+    }
     if code == "data_lost" && finding.situation == "replica_has_the_keys" {
         // Another check may report the same replica.
         return !list_findings(late).any(|(_, other)| other.guards_last_copy)

@@ -55,7 +55,8 @@ fn row(command: &Command) -> [String; 7] {
         Frequency::RoundRobin => "each `poll.slow_interval`; with more than 8 nodes, some nodes in each poll",
         Frequency::OptIn => "each `poll.slow_interval`, if turned on",
         Frequency::OnDemand if command.name == "client_list" => {
-            "once per failover that clients do not follow, and by `check` to replicas that redirect"
+            "once per failover that clients do not follow, by `check` to replicas that redirect, and to primaries that may \
+             have paused writes"
         }
         Frequency::OnDemand => "for open slots, and to count all keys of a primary",
     };

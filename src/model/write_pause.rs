@@ -1,0 +1,70 @@
+//! Paused writes on servers that do not report them: all versions of Redis, and Valkey before 8.1. `trackers::write_pauses` detects
+//! them.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::cluster_nodes::NodeId;
+use super::node_snapshot::NodeSnapshot;
+
+/// The clients with the flag `b` in CLIENT LIST.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct BlockedClients {
+    /// Those in commands that only a pause holds up.
+    pub paused: u64,
+    /// Those in other commands, which may block by design.
+    pub waiting: u64,
+}
+
+/// Why the clients of a node were not listed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ListFailure {
+    /// The node has too many.
+    TooManyClients,
+    /// The permission is missing.
+    Denied,
+    /// The server does not have the command.
+    Unsupported,
+    /// There was no usable reply.
+    Failed,
+}
+
+impl ListFailure {
+    /// The reason as a part of a sentence.
+    pub(crate) fn describe(self) -> &'static str {
+        match self {
+            Self::TooManyClients => "CLIENT LIST could block the server for too long",
+            Self::Denied => "the exporter's user lacks +client|list",
+            Self::Unsupported | Self::Failed => "CLIENT LIST failed",
+        }
+    }
+}
+
+/// What is known about pauses in one poll, by owner of slots. Those of handovers, shutdowns and atomic migrations are left out.
+#[derive(Clone, Debug, Default)]
+pub struct WritePauses {
+    /// The owners whose clients are to be listed now.
+    pub to_list: BTreeSet<NodeId>,
+    /// The owners that are paused, with the number of clients that were held up.
+    pub(crate) paused: BTreeMap<NodeId, u64>,
+    /// The owners that were paused just after the previous poll, and are no longer.
+    pub(crate) ended: BTreeSet<NodeId>,
+    /// The owners on which writes have stopped and more clients wait than usual, without a list that shows why.
+    pub(crate) suspected: BTreeMap<NodeId, Suspicion>,
+}
+
+/// Clients that may be held up by a pause.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Suspicion {
+    /// Number of clients that are blocked without a timeout.
+    pub(crate) clients: u64,
+    /// Why they cannot be listed; `None` if the next poll has the list.
+    pub(crate) failure: Option<ListFailure>,
+}
+
+impl NodeSnapshot {
+    /// A counter that grows with each write, and falls when a save ends. The replication offset would not do: it grows during a
+    /// pause, and stands still without replicas.
+    pub(crate) fn count_changes(&self) -> Option<u64> {
+        self.unsigned("rdb_changes_since_last_save")
+    }
+}

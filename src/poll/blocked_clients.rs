@@ -1,0 +1,81 @@
+//! Reads CLIENT LIST of the owners of slots that may have paused writes, between the polls. Only numbers of clients are kept.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::task::JoinSet;
+
+use super::redirected_clients::list_clients;
+use crate::commands::{CommandId, Replies};
+use crate::history::History;
+use crate::model::cluster_nodes::NodeId;
+use crate::model::cluster_view::Member;
+use crate::model::write_pause::{BlockedClients, ListFailure};
+use crate::parse::{ParseCache, parse_blocked_clients, parse_replies};
+use crate::poll_result::PollResult;
+use crate::query::Connector;
+use crate::system_clock;
+
+/// How long nothing may be written after the list. Some services block each write for milliseconds, until it is durable.
+const CONFIRMATION_TIME: Duration = Duration::from_millis(250);
+
+/// Lists that are read at the same time. Each can have megabytes.
+const MAX_LISTS: usize = 64;
+
+type ListResult = Result<BlockedClients, ListFailure>;
+
+/// Lists the blocked clients of the nodes that the last poll has named.
+#[derive(Default)]
+pub(super) struct BlockedClientReader {
+    tasks: JoinSet<(NodeId, ListResult)>,
+    /// The nodes of these tasks.
+    nodes: BTreeSet<NodeId>,
+}
+
+impl BlockedClientReader {
+    /// Adds what was read since the last call.
+    pub(super) fn collect_results(&mut self, history: &mut History) {
+        while let Some(Ok((id, list))) = self.tasks.try_join_next() {
+            self.nodes.remove(&id);
+            history.add_blocked_clients(id, list);
+        }
+    }
+
+    /// Waits for all lists and adds them. Returns whether one shows a pause that `result` does not report.
+    pub(super) async fn await_new_pause(&mut self, result: &PollResult, history: &mut History) -> bool {
+        let mut is_new = false;
+        while let Some(Ok((id, list))) = self.tasks.join_next().await {
+            let is_known = result.history.write_pauses.paused.contains_key(&id);
+            is_new |= !is_known && list.is_ok_and(|clients| clients.paused > 0);
+            self.nodes.remove(&id);
+            history.add_blocked_clients(id, list);
+        }
+        is_new
+    }
+
+    /// Starts to query the nodes whose lists are due.
+    pub(super) fn read_suspects(&mut self, result: &PollResult, connector: &Arc<Connector>) {
+        for owner in result.history.write_pauses.to_list.iter().filter_map(|id| result.view.member(*id)) {
+            if self.tasks.len() < MAX_LISTS && self.nodes.insert(owner.id) {
+                let (owner, connector) = (owner.clone(), Arc::clone(connector));
+                self.tasks.spawn(async move { (owner.id, read_blocked_clients(&owner, connector).await) });
+            }
+        }
+    }
+}
+
+/// Counts the blocked clients. They count as paused only if nothing is written from the poll until a moment after the list.
+async fn read_blocked_clients(owner: &Member, connector: Arc<Connector>) -> ListResult {
+    let (clients, mut client) = list_clients(owner, connector, parse_blocked_clients).await?;
+    if clients.paused == 0 {
+        return Ok(clients);
+    }
+    tokio::time::sleep(CONFIRMATION_TIME).await;
+    let replies = Replies::new(client.target().clone(), system_clock::now());
+    let replies = client.query_more(&[CommandId::Info], replies).await;
+    let after =
+        parse_replies(&replies, &mut ParseCache::default()).count_changes().ok_or(ListFailure::Failed)?;
+    let has_written = Some(after) > owner.snapshot.as_ref().and_then(|snapshot| snapshot.count_changes());
+    Ok(if has_written { BlockedClients { paused: 0, ..clients } } else { clients })
+}
