@@ -355,6 +355,7 @@ components:
               - $ref: "#/components/schemas/RoleEvent"
               - $ref: "#/components/schemas/SlotEvent"
               - $ref: "#/components/schemas/TrafficEvent"
+              - $ref: "#/components/schemas/FlushEvent"
               - $ref: "#/components/schemas/OpenedEvent"
               - $ref: "#/components/schemas/ClosedEvent"
         dropped: { type: integer, description: Number of older events that were removed. }
@@ -403,6 +404,16 @@ components:
         node: { type: string }
         node_id: { type: string }
         seconds: { type: number }
+    FlushEvent:
+      type: object
+      required: [at, kind, node, node_id, command, keys]
+      properties:
+        at: { type: number }
+        kind: { const: keys_flushed }
+        node: { $ref: "#/components/schemas/Label" }
+        node_id: { $ref: "#/components/schemas/NodeId" }
+        command: { enum: [FLUSHALL, FLUSHDB, null], description: Null if CONFIG RESETSTAT has erased it. }
+        keys: { type: integer, description: "Number of removed keys, as of the last poll before the flush." }
     OpenedEvent:
       type: object
       required: [at, kind, check, severity, subject, summary]

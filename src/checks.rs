@@ -39,6 +39,7 @@ mod ghost_nodes;
 mod gossip_rate_high;
 mod hostname_unresolved;
 mod internal_addresses;
+mod keys_flushed;
 mod load_imbalanced;
 mod lua_memory_high;
 mod membership_disagrees;
@@ -160,7 +161,7 @@ impl Check {
 }
 
 /// All checks, by severity.
-pub static CHECKS: [&Check; 64] = [
+pub static CHECKS: [&Check; 65] = [
     &slots_uncovered::CHECK,
     &split_brain::CHECK,
     &quorum_lost::CHECK,
@@ -207,6 +208,7 @@ pub static CHECKS: [&Check; 64] = [
     &clients_rejected::CHECK,
     &failover_traffic_missing::CHECK,
     &full_within_hours::CHECK,
+    &keys_flushed::CHECK,
     &fragmentation_elevated::CHECK,
     &gossip_rate_high::CHECK,
     &migration_slow::CHECK,

@@ -262,7 +262,7 @@ pub static COMMANDS: [Command; 21] = [
         frequency: Frequency::SlowInterval,
         reply_format: ReplyFormat::InfoSections,
         acl_rule: "+info",
-        if_denied: "metrics by command are missing, and refused PINGs are only estimated",
+        if_denied: "keys_flushed is unknown, metrics by command are missing, and refused PINGs are only estimated",
         ..DEFAULTS
     },
     Command {

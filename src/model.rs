@@ -13,6 +13,8 @@ pub mod errors;
 pub mod event_log;
 pub mod failover_traffic;
 pub mod finding;
+#[doc(hidden)]
+pub mod flush;
 pub mod forecast;
 pub mod grouping;
 pub mod history_summary;

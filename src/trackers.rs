@@ -6,6 +6,7 @@ mod counter_rates;
 mod data_loss;
 mod failover_traffic;
 mod failovers_and_topology;
+mod flushes;
 mod forecasts;
 mod forgotten_nodes;
 mod full_syncs;
@@ -74,6 +75,8 @@ pub(crate) struct Trackers {
     forgotten_nodes: forgotten_nodes::ForgottenNodes,
     forecasts: forecasts::ForecastTracker,
     traffic: failover_traffic::TrafficTracker,
+    #[serde(default)]
+    flushes: flushes::FlushTracker,
     pub(crate) separate_clusters: other_clusters::SeparateClusters,
     #[serde(skip)]
     observed_since: Option<MonotonicTime>,
@@ -156,6 +159,7 @@ impl Trackers {
         summary.orphaned_keys.clone_from(&self.orphaned_keys);
         self.moves.update(view, summary);
         summary.data_losses = self.data_loss.update(view, previous, &summary.changes);
+        summary.flushes = self.flushes.update(view);
     }
 
     /// Tracks the commands of clients, and the times in which slots were not served.
@@ -192,6 +196,7 @@ impl Trackers {
             self.key_histories.clear();
             self.data_loss.forget_keys();
             self.moves.forget_keys();
+            self.flushes.forget_keys();
         }
     }
 
@@ -207,6 +212,6 @@ impl Trackers {
 
     /// Takes the events that are no changes of the topology.
     pub(crate) fn take_events(&mut self) -> Vec<Event> {
-        std::mem::take(&mut self.traffic.events)
+        self.traffic.events.drain(..).chain(self.flushes.events.drain(..)).collect()
     }
 }

@@ -2,14 +2,16 @@
 
 /// Settings that are queried with a single CONFIG GET. They are listed by name, because `*` would also return
 /// passwords. Redis 6.2 replies to several names with an error, and gets one command for each.
-pub const QUERIED_SETTINGS: [&str; 39] = [
+pub const QUERIED_SETTINGS: [&str; 41] = [
     "appendonly",
+    "auto-aof-rewrite-percentage",
     "client-output-buffer-limit",
     "client-query-buffer-limit",
     "cluster-allow-pubsubshard-when-down",
     "cluster-allow-reads-when-down",
     "cluster-announce-bus-port",
     "cluster-announce-ip",
+    "cluster-databases",
     "cluster-link-sendbuf-limit",
     "cluster-migration-barrier",
     "cluster-node-timeout",

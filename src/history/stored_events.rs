@@ -8,6 +8,7 @@ use crate::checks::find_check;
 use crate::model::cluster_nodes::NodeId;
 use crate::model::event_log::{CloseReason, Event, EventLog, LoggedEvent, NodeChange};
 use crate::model::finding::{Severity, Subject};
+use crate::model::flush::FlushCommand;
 use crate::model::time::MonotonicTime;
 
 /// The events with their times, oldest first.
@@ -36,6 +37,12 @@ enum StoredEvent {
         since: MonotonicTime,
         reason: CloseReason,
     },
+    KeysFlushed {
+        node: Arc<str>,
+        id: NodeId,
+        command: FlushCommand,
+        keys: u64,
+    },
 }
 
 impl StoredEvents {
@@ -62,6 +69,7 @@ impl StoredEvent {
         match event {
             Event::TopologyChanged(change) => Self::TopologyChanged(change),
             Event::TrafficReturned { node, id, seconds } => Self::TrafficReturned { node, id, seconds },
+            Event::KeysFlushed { node, id, command, keys } => Self::KeysFlushed { node, id, command, keys },
             Event::FindingOpened { check, severity, subject, summary } => {
                 Self::FindingOpened { check: check.to_owned(), severity, subject, summary }
             }
@@ -75,6 +83,7 @@ impl StoredEvent {
         Some(match self {
             Self::TopologyChanged(change) => Event::TopologyChanged(change),
             Self::TrafficReturned { node, id, seconds } => Event::TrafficReturned { node, id, seconds },
+            Self::KeysFlushed { node, id, command, keys } => Event::KeysFlushed { node, id, command, keys },
             Self::FindingOpened { check, severity, subject, summary } => {
                 Event::FindingOpened { check: find_check(&check)?.code, severity, subject, summary }
             }

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::cluster_nodes::{NodeId, Role};
 use super::cluster_view::Member;
 use super::finding::{Severity, Subject};
+use super::flush::FlushCommand;
 use super::time::MonotonicTime;
 
 /// An event, and when it was seen.
@@ -57,14 +58,26 @@ pub enum Event {
         /// Why it is gone.
         reason: CloseReason,
     },
+    /// FLUSHALL or FLUSHDB removed keys from a primary.
+    KeysFlushed {
+        /// Label of the primary.
+        node: Arc<str>,
+        /// Its id.
+        id: NodeId,
+        /// The command.
+        command: FlushCommand,
+        /// Number of keys in the last poll before it.
+        keys: u64,
+    },
 }
 
 impl Event {
-    /// Stable short name: one of [`TopologyChange::kind`], `traffic_returned`, `finding_opened` or `finding_closed`.
+    /// Stable short name: one of [`TopologyChange::kind`], `traffic_returned`, `keys_flushed`, `finding_opened` or `finding_closed`.
     pub fn kind(&self) -> &'static str {
         match self {
             Self::TopologyChanged(event) => event.change.kind(),
             Self::TrafficReturned { .. } => "traffic_returned",
+            Self::KeysFlushed { .. } => "keys_flushed",
             Self::FindingOpened { .. } => "finding_opened",
             Self::FindingClosed { .. } => "finding_closed",
         }
@@ -97,8 +110,8 @@ impl CloseReason {
     }
 }
 
-/// The latest events. Findings, slot moves and all other events have separate limits, so that neither a finding that
-/// toggles in every poll nor a long resharding removes the last failover from the log.
+/// The latest events. Findings, slot moves with flushes, and all other events have separate limits, so that neither a
+/// finding that toggles in every poll nor a long resharding removes the last failover from the log.
 #[derive(Clone, Debug, Default)]
 pub struct EventLog {
     rings: [VecDeque<Arc<LoggedEvent>>; 3],
@@ -137,7 +150,8 @@ impl EventLog {
 fn ring_index(what: &Event) -> usize {
     match what {
         Event::FindingOpened { .. } | Event::FindingClosed { .. } => 0,
-        Event::TopologyChanged(NodeChange { change: TopologyChange::SlotsMoved { .. }, .. }) => 1,
+        Event::TopologyChanged(NodeChange { change: TopologyChange::SlotsMoved { .. }, .. })
+        | Event::KeysFlushed { .. } => 1,
         Event::TopologyChanged(_) | Event::TrafficReturned { .. } => 2,
     }
 }

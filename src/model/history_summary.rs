@@ -11,6 +11,7 @@ use super::cluster_nodes::NodeId;
 use super::event_log::EventLog;
 use super::failover_traffic::FailoverTraffic;
 use super::finding::{format_bytes, format_seconds};
+use super::flush::Flushes;
 use super::forecast::Forecast;
 use super::hot_slots::HotSlot;
 use super::key_loss::MovedLoss;
@@ -110,6 +111,8 @@ pub struct HistorySummary {
     pub hot_slots: BTreeMap<Target, Vec<HotSlot>>,
     /// Commands per second of each owner of slots when the cluster was last healthy; empty if that was not observed.
     pub healthy_rates: Arc<[OwnerRate]>,
+    #[doc(hidden)]
+    pub flushes: Flushes,
     #[doc(hidden)]
     pub write_pauses: WritePauses,
     #[doc(hidden)]

@@ -156,6 +156,9 @@ fn event_to_json(record: &LoggedEvent, now: Now) -> Json {
         Event::TrafficReturned { node, id, seconds } => {
             json!({ "node": &**node, "node_id": id.to_string(), "seconds": seconds })
         }
+        Event::KeysFlushed { node, id, command, keys } => {
+            json!({ "node": &**node, "node_id": id.to_string(), "command": command.name(), "keys": keys })
+        }
         Event::FindingOpened { check, severity, subject, summary } => {
             let mut json = finding_change_to_json(check, *severity, subject);
             json["summary"] = summary.as_str().into();

@@ -64,7 +64,7 @@ fn is_same_change(one: &LoggedEvent, other: &LoggedEvent) -> bool {
     let [ours, theirs] = [one, other].map(|record| match &record.event {
         Event::FindingOpened { check, .. } => Some((*check, None)),
         Event::FindingClosed { check, since, .. } => Some((*check, Some(*since))),
-        Event::TopologyChanged(_) | Event::TrafficReturned { .. } => None,
+        Event::TopologyChanged(_) | Event::TrafficReturned { .. } | Event::KeysFlushed { .. } => None,
     });
     one.seen_at == other.seen_at && ours.is_some() && ours == theirs
 }
@@ -96,6 +96,9 @@ fn render_events(records: &[&LoggedEvent]) -> Markup {
         Event::TrafficReturned { node, seconds, .. } => html! {
             span { (render_name(node)) " had the traffic of its shard back within " (format_seconds(*seconds)) }
         },
+        Event::KeysFlushed { node, command, keys, .. } => html! {
+            span { (render_name(node)) " lost " (keys) " keys to " b { (command.describe()) } }
+        },
         Event::FindingOpened { check, severity, .. } => {
             render_finding_change(*severity, check, "firing", records)
         }
@@ -119,7 +122,7 @@ fn describe_ending(ending: CloseReason) -> &'static str {
 fn render_finding_change(severity: Severity, check: &str, change: &str, records: &[&LoggedEvent]) -> Markup {
     let subjects = records.iter().rev().filter_map(|record| match &record.event {
         Event::FindingOpened { subject, .. } | Event::FindingClosed { subject, .. } => Some(subject),
-        Event::TopologyChanged(_) | Event::TrafficReturned { .. } => None,
+        Event::TopologyChanged(_) | Event::TrafficReturned { .. } | Event::KeysFlushed { .. } => None,
     });
     html! {
         span {

@@ -21,7 +21,8 @@ use crate::model::slots::SLOT_COUNT;
 use crate::model::time::MonotonicTime;
 
 /// The settings whose last change is kept.
-const TEMPORARY_SETTINGS: [&str; 2] = ["cluster-require-full-coverage", "save"];
+const TEMPORARY_SETTINGS: [&str; 3] =
+    ["auto-aof-rewrite-percentage", "cluster-require-full-coverage", "save"];
 
 /// The states of all nodes.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]

@@ -7,6 +7,7 @@
 mod client_view;
 mod differences;
 mod faults;
+mod flushes;
 mod fresh_check;
 mod lost_keys;
 mod membership;
@@ -48,7 +49,7 @@ fn all_scenes() -> impl Iterator<Item = &'static Scene> {
     let topology = [uncovered_slots::SCENES, lost_keys::SCENES, membership::SCENES, migrations::SCENES];
     topology
         .into_iter()
-        .chain([replicas::SCENES, memory::SCENES, nodes::SCENES, differences::SCENES])
+        .chain([replicas::SCENES, memory::SCENES, nodes::SCENES, differences::SCENES, flushes::SCENES])
         .flatten()
 }
 

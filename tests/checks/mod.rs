@@ -13,6 +13,7 @@ mod forecasts;
 mod impact_and_migration_speed;
 mod incident_reports;
 mod interrupted_events;
+mod keys_flushed;
 mod laws;
 mod lost_volume;
 mod maintenance;

@@ -1,14 +1,16 @@
 //! Settings of a healthy server.
 
 /// Every setting that the exporter reads, with a harmless value.
-pub(super) const HEALTHY_SETTINGS: [(&str, &str); 39] = [
+pub(super) const HEALTHY_SETTINGS: [(&str, &str); 41] = [
     ("appendonly", "no"),
+    ("auto-aof-rewrite-percentage", "100"),
     ("client-output-buffer-limit", "normal 0 0 0 slave 268435456 67108864 60 pubsub 33554432 8388608 60"),
     ("client-query-buffer-limit", "1073741824"),
     ("cluster-allow-pubsubshard-when-down", "yes"),
     ("cluster-allow-reads-when-down", "no"),
     ("cluster-announce-bus-port", "0"),
     ("cluster-announce-ip", ""),
+    ("cluster-databases", "1"),
     ("cluster-link-sendbuf-limit", "0"),
     ("cluster-migration-barrier", "1"),
     ("cluster-node-timeout", "15000"),

@@ -9,6 +9,7 @@ mod compared_with_redis_cli;
 mod credential_rotation;
 mod denied_settings;
 mod harness;
+mod keys_flushed;
 mod membership;
 mod node_failures;
 mod nodes_differ;

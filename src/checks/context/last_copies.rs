@@ -2,6 +2,7 @@
 
 use crate::checks::prelude::*;
 use crate::model::finding::{Placeholder, UNSAVED};
+use crate::model::info::sub_value;
 use crate::model::key_loss::is_loss;
 use crate::model::persistence::Persistence;
 
@@ -75,6 +76,10 @@ impl<'a> Context<'a> {
         {
             return false;
         }
+        // A flush may be younger than the failure of the replica, which has not run it then.
+        if primary.is_some_and(has_run_flush) {
+            return true;
+        }
         // A primary that was there before its replica failed has not changed its keys by a restart.
         let uptime = primary.and_then(Member::snapshot_with_info).and_then(NodeSnapshot::uptime_seconds);
         let silent = self.seconds_since_last_reply(node.id).map(|silent| silent + CERTAIN_SECONDS);
@@ -89,4 +94,13 @@ impl<'a> Context<'a> {
             .filter(|primary| primary.owns_slots() && primary.keys() == Some(0))?;
         (replica.keys().is_none() && self.may_have_last_copy(replica)).then_some(primary)
     }
+}
+
+/// Whether a node has run FLUSHALL or FLUSHDB since it was started.
+fn has_run_flush(node: &Member) -> bool {
+    let Some(Ok(stats)) = node.snapshot.as_ref().map(|snapshot| &snapshot.command_stats) else {
+        return false;
+    };
+    let lines = ["cmdstat_flushall", "cmdstat_flushdb"].into_iter().filter_map(|field| stats.text(field));
+    lines.filter_map(|line| sub_value(line, "calls")).any(|calls| calls != "0")
 }

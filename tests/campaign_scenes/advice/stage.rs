@@ -32,7 +32,8 @@ const ERRORS: [&str; 10] = [
 ];
 
 /// Settings that steps change for a while only.
-const TEMPORARY_SETTINGS: [&str; 5] = [
+const TEMPORARY_SETTINGS: [&str; 6] = [
+    "auto-aof-rewrite-percentage",
     "cluster-require-full-coverage",
     "min-replicas-to-write",
     "activedefrag",

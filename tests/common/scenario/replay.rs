@@ -19,7 +19,8 @@ const FOLLOWED_POLLS: usize = 3;
 const MAX_EQUAL_POLLS: usize = 4;
 
 /// Findings about the past, which no reply shows any more: the check, and the situation if it is only one.
-const PAST_EVENTS: [(&str, &str); 13] = [
+const PAST_EVENTS: [(&str, &str); 14] = [
+    ("keys_flushed", ""),
     ("failover_happened", ""),
     ("failover_traffic_missing", ""),
     ("resync_loop", ""),

@@ -1,0 +1,110 @@
+//! Where the keys of a flushed shard can still be. Connected replicas run the flush too, and their files follow the same rules as
+//! those of the primary.
+
+use crate::checks::prelude::*;
+use crate::model::flush::{Flush, FlushCommand};
+use crate::model::key_loss::is_most_lost;
+use crate::model::persistence::Persistence;
+
+/// Servers count their times in whole seconds.
+const ROUNDING: f64 = 2.0;
+
+/// Kinds of copies, the best one first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Place {
+    /// The memory of a replica whose link was down.
+    Replica,
+    /// An AOF, up to the flush command in it.
+    Aof,
+    /// The memory or the files of a replica that does not reply.
+    SilentReplica,
+    /// An RDB file from before the flush.
+    Rdb,
+    /// Nothing in the cluster.
+    Backup,
+}
+
+impl Place {
+    pub(super) fn situation(self) -> &'static str {
+        match self {
+            Self::Replica => "replica_missed_the_flush",
+            Self::Aof => "aof_has_the_keys",
+            Self::SilentReplica => "silent_replica_may_have_missed_the_flush",
+            Self::Rdb => "rdb_file_may_have_the_keys",
+            Self::Backup => "only_backups_have_the_keys",
+        }
+    }
+
+    pub(super) fn is_replica(self) -> bool {
+        matches!(self, Self::Replica | Self::SilentReplica)
+    }
+}
+
+/// The best kind of copy that a shard has.
+pub(super) struct Copies<'a> {
+    pub(super) place: Place,
+    /// One node that has it, or all silent replicas that may.
+    pub(super) holders: Vec<&'a Member>,
+}
+
+impl<'a> Copies<'a> {
+    pub(super) fn find(context: &Context<'a>, owner: &Member, flush: &Flush) -> Self {
+        let mut found = Vec::new();
+        // Nobody can get at the nodes and files of a managed service.
+        for member in context.view.members.iter().filter(|_| !context.view.facts.is_managed()) {
+            if member.shard == owner.shard || member.primary == Some(owner.id) {
+                found.extend(find_place(context, member, flush).map(|place| (place, member)));
+            }
+        }
+        found.sort_by_key(|(place, member)| (*place, member.id != owner.id, &member.label));
+        let place = found.first().map_or(Place::Backup, |(place, _)| *place);
+        let holders = found.into_iter().filter(|(other, _)| *other == place).map(|(_, member)| member);
+        Self {
+            place,
+            holders: holders.take(if place == Place::SilentReplica { usize::MAX } else { 1 }).collect(),
+        }
+    }
+}
+
+fn find_place(context: &Context<'_>, member: &Member, flush: &Flush) -> Option<Place> {
+    let Some(node) = context.replying_node(member.id) else {
+        let had_keys = match context.last_keys(member.id) {
+            Seen { value, .. } => !is_most_lost(flush.keys, value),
+            NeverSeen => true,
+        };
+        let is_other = member.id != flush.node && member.announced_address.is_some();
+        return (had_keys && is_other).then_some(Place::SilentReplica);
+    };
+    let since_flush = context.view.polled_at.seconds_since(flush.emptied_at);
+    let was_cut_off = member.link().is_some_and(|link| {
+        !link.up && link.down_seconds.is_none_or(|down| down as f64 + ROUNDING >= since_flush)
+    });
+    let begun_at = context.history.flushes.aof_begun_at.get(&member.id);
+    if was_cut_off {
+        member.keys().filter(|keys| !is_most_lost(flush.keys, *keys)).map(|_| Place::Replica)
+    } else if node.text("aof_enabled") == Some("1") && begun_at.is_none_or(|at| *at <= flush.held_until) {
+        Some(Place::Aof)
+    } else {
+        has_older_rdb_file(context, node, flush).then_some(Place::Rdb)
+    }
+}
+
+/// Whether a node has saved or loaded keys before the flush, and has not saved since.
+fn has_older_rdb_file(context: &Context<'_>, node: Node<'_>, flush: &Flush) -> bool {
+    let Some(saved_at) = node.snapshot.last_saved_at() else { return false };
+    let age = node.snapshot.server_time(context.view.wall_clock).seconds_since(saved_at);
+    let since_flush = context.view.polled_at.seconds_since(flush.emptied_at);
+    // A server that has never saved reports the time of its start.
+    let has_saved = node.amount("rdb_saves") > 0 || age + ROUNDING < node.amount("uptime_in_seconds") as f64;
+    let has_loaded = node.unsigned("rdb_last_load_keys_loaded").map_or_else(
+        || Persistence::from_snapshot(node.snapshot) == Some(Persistence::Snapshots),
+        |keys| keys > 0 && node.text("aof_enabled") != Some("1"),
+    );
+    let has_save_points = node.setting("save").is_some_and(|points| !points.is_empty());
+    // Each flushed key is a change, until the next save.
+    let is_unsaved = node.snapshot.count_changes().is_some_and(|changes| !is_most_lost(flush.keys, changes));
+    (has_saved || has_loaded)
+        && is_unsaved
+        && age + ROUNDING >= since_flush
+        && !(flush.command == FlushCommand::FlushAll && has_save_points)
+}

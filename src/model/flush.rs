@@ -1,0 +1,69 @@
+//! FLUSHALL and FLUSHDB that removed keys. `trackers::flushes` detects them.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::cluster_nodes::NodeId;
+use super::time::MonotonicTime;
+
+/// How long a flush is reported.
+pub(crate) const REPORTING_TIME: Duration = Duration::from_secs(900);
+
+/// The command that removed the keys.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum FlushCommand {
+    /// FLUSHALL, which also overwrites the RDB file of a server with save points.
+    FlushAll,
+    /// FLUSHDB.
+    FlushDb,
+    /// CONFIG RESETSTAT has erased which of them it was.
+    Unknown,
+}
+
+impl FlushCommand {
+    /// Its name; `None` if it is not known.
+    pub(crate) fn name(self) -> Option<&'static str> {
+        match self {
+            Self::FlushAll => Some("FLUSHALL"),
+            Self::FlushDb => Some("FLUSHDB"),
+            Self::Unknown => None,
+        }
+    }
+
+    /// The command as a part of a sentence.
+    pub(crate) fn describe(self) -> &'static str {
+        self.name().unwrap_or("a probable FLUSHALL or FLUSHDB")
+    }
+}
+
+/// A flush of one primary.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Flush {
+    pub(crate) node: NodeId,
+    pub(crate) shard: Arc<str>,
+    pub(crate) command: FlushCommand,
+    /// The keys that it removed, as counted by the last poll before it.
+    pub(crate) keys: u64,
+    /// Whether it emptied an owner of slots that is no cache.
+    pub(crate) is_loss: bool,
+    /// The polls between which it happened.
+    pub(crate) held_until: MonotonicTime,
+    pub(crate) emptied_at: MonotonicTime,
+    /// The poll that showed the command.
+    pub(crate) seen_at: MonotonicTime,
+    /// Number of flush commands in its shard since `held_until`. An AOF has all of them.
+    pub(crate) calls: u64,
+}
+
+/// What is known about the flushes of the last [`REPORTING_TIME`].
+#[derive(Clone, Debug, Default)]
+pub struct Flushes {
+    /// Oldest first. A flush is left out if a later one of its shard removed as many keys.
+    pub(crate) recent: Vec<Flush>,
+    /// The poll that showed the beginning of a node's present AOF; missing if that is older than the polls.
+    pub(crate) aof_begun_at: BTreeMap<NodeId, MonotonicTime>,
+}

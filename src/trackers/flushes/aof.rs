@@ -1,0 +1,38 @@
+//! Since when the AOF of each node has all commands. A rewrite replaces them by the keys that the node has when it begins.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use crate::model::cluster_nodes::NodeId;
+use crate::model::replying_node::Node;
+use crate::model::time::MonotonicTime;
+
+/// The AOF of one node.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct AofState {
+    /// INFO `aof_base_size` and `aof_current_size`; `None` without an AOF.
+    sizes: Option<(u64, u64)>,
+    /// The first poll that showed the rewrite which is running.
+    rewriting_since: Option<MonotonicTime>,
+    /// The first poll that showed the last finished rewrite.
+    pub(super) begun_at: Option<MonotonicTime>,
+}
+
+/// Adds the reply of a node.
+pub(super) fn update(states: &mut BTreeMap<NodeId, AofState>, node: Node<'_>, now: MonotonicTime) {
+    let sizes = node.unsigned("aof_base_size").zip(node.unsigned("aof_current_size"));
+    let state =
+        states.entry(node.member.id).or_insert(AofState { sizes, rewriting_since: None, begun_at: None });
+    let is_replaced = match (std::mem::replace(&mut state.sizes, sizes), sizes) {
+        // A restart sets the size of the base to that of all files.
+        (Some(before), Some((base, current))) => current < before.1 || (base != before.0 && base < before.1),
+        (None, Some(_)) => true,
+        (_, None) => false,
+    };
+    if is_replaced {
+        state.begun_at = Some(state.rewriting_since.take().unwrap_or(now));
+    }
+    let is_rewriting = node.text("aof_rewrite_in_progress") == Some("1");
+    state.rewriting_since = is_rewriting.then(|| state.rewriting_since.unwrap_or(now));
+}

@@ -1,0 +1,85 @@
+//! Scenes in which a primary was flushed.
+
+use std::path::Path;
+
+use tempfile::TempDir;
+
+use super::faults::{in_memory, without_failover};
+use super::fresh_check::IS_FRESH;
+use super::stage::Stage;
+use super::{Outcome, Scene};
+use crate::common::real_servers::Standalone;
+
+pub(super) static SCENES: &[Scene] = &[
+    Scene("keys_flushed replica_missed_the_flush", |name| {
+        let mut stage = Stage::new(name, without_failover());
+        stage.break_link();
+        flush(&mut stage, "FLUSHALL");
+        stage.follow_until("Copy");
+        let _backup = stage.start_backup(&stage.node(3));
+        stage.follow_all();
+        stage.cluster.cli(&stage.replica, &["CONFIG", "SET", "masterauth", ""]);
+        stage.finish()
+    }),
+    Scene("keys_flushed aof_has_the_keys", cut_aof),
+    Scene("keys_flushed silent_replica_may_have_missed_the_flush", |name| {
+        let mut stage = Stage::new(name, in_memory().conf("repl-diskless-sync-delay 5"));
+        stage.change(&stage.replica, "SAVE");
+        stage.cluster.kill(&stage.replica);
+        flush(&mut stage, "FLUSHALL");
+        stage.check_without_history = Some("node_failed");
+        stage.follow_until("Copy");
+        let backup = stage.start_backup(&stage.node(3));
+        match IS_FRESH.get() {
+            // Without the history, the steps only keep the copy.
+            true => stage.restore_keys(&backup.address, &stage.node(0)),
+            false => stage.follow_all(),
+        }
+        stage.cluster.start(&stage.replica);
+        stage.finish()
+    }),
+    Scene("keys_flushed rdb_file_may_have_the_keys", |name| {
+        let mut stage = Stage::new(name, without_failover().conf("save 3600 1"));
+        stage.change(&stage.primary, "SAVE");
+        flush(&mut stage, "FLUSHDB");
+        stage.follow_until("Copy");
+        let _backup = stage.start_backup(&stage.node(0));
+        stage.follow_all();
+        assert_eq!(stage.setting(&stage.primary, "save"), "3600 1");
+        stage.finish()
+    }),
+    Scene("keys_flushed only_backups_have_the_keys", |name| {
+        let mut stage = Stage::new(name, without_failover().conf("save 3600 1"));
+        stage.change(&stage.primary, "SAVE");
+        let _backup = stage.start_backup(&stage.node(0));
+        flush(&mut stage, "FLUSHALL");
+        stage.finish()
+    }),
+];
+
+/// Empties the first primary. The finding stays for 15 minutes, whatever the steps restore.
+fn flush(stage: &mut Stage, command: &str) {
+    stage.change(&stage.primary, command);
+    stage.remaining_checks = &["keys_flushed"];
+}
+
+/// A key and a second flush follow the first one in the file.
+fn cut_aof(name: &'static str) -> Outcome {
+    let mut stage = Stage::new(name, without_failover().conf("appendonly yes"));
+    flush(&mut stage, "FLUSHALL");
+    stage.change(&stage.primary, "SET {06S} 1");
+    stage.change(&stage.primary, "flushdb async");
+    stage.follow_until("Copy");
+    let copy = TempDir::new().expect("a directory");
+    let (from, to) = (stage.cluster.file(&stage.primary, ""), copy.path().display());
+    stage.run(&format!("cp -r {from}/appendonly* {to}"));
+    let has_parts = Path::new(&from).join("appendonlydir").exists();
+    stage.fill_in(
+        "FILE",
+        &format!("{to}/{}", if has_parts { "appendonlydir/*.incr.aof" } else { "appendonly.aof" }),
+    );
+    stage.follow_until("Cut");
+    let backup = Standalone::with_files(copy.path());
+    stage.fill_in_servers("BACKUP", std::slice::from_ref(&backup.address));
+    stage.finish()
+}
