@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::cluster_nodes::NodeId;
+use super::info::sub_value;
 use super::node_snapshot::NodeSnapshot;
 
 /// The clients with the flag `b` in CLIENT LIST.
@@ -44,6 +45,8 @@ impl ListFailure {
 pub struct WritePauses {
     /// The owners whose clients are to be listed now.
     pub to_list: BTreeSet<NodeId>,
+    /// Those of them that are likely to be paused. If their list shows nothing, it is worth waiting for the next blocked client.
+    pub(crate) to_watch: BTreeSet<NodeId>,
     /// The owners that are paused, with the number of clients that were held up.
     pub(crate) paused: BTreeMap<NodeId, u64>,
     /// The owners that were paused just after the previous poll, and are no longer.
@@ -62,6 +65,15 @@ pub(crate) struct Suspicion {
 }
 
 impl NodeSnapshot {
+    /// Calls of CLIENT PAUSE; `None` if the server does not count subcommands, as before Redis 7.0.
+    pub(crate) fn count_pause_calls(&self) -> Option<u64> {
+        let stats = self.command_stats.as_ref().ok()?;
+        match stats.text("cmdstat_client|pause") {
+            Some(counts) => sub_value(counts, "calls")?.parse().ok(),
+            None => stats.text("cmdstat_cluster|info").map(|_| 0),
+        }
+    }
+
     /// A counter that grows with each write, and falls when a save ends. The replication offset would not do: it grows during a
     /// pause, and stands still without replicas.
     pub(crate) fn count_changes(&self) -> Option<u64> {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use tokio::task::JoinSet;
 
@@ -11,14 +11,19 @@ use crate::commands::{CommandId, Replies};
 use crate::history::History;
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::Member;
+use crate::model::node_snapshot::NodeSnapshot;
+use crate::model::reply::Reply;
 use crate::model::write_pause::{BlockedClients, ListFailure};
 use crate::parse::{ParseCache, parse_blocked_clients, parse_replies};
 use crate::poll_result::PollResult;
-use crate::query::Connector;
+use crate::query::{Connector, NodeClient};
 use crate::system_clock;
 
 /// How long nothing may be written after the list. Some services block each write for milliseconds, until it is durable.
 const CONFIRMATION_TIME: Duration = Duration::from_millis(250);
+
+/// Longest wait for a blocked client on a node that is likely to be paused. It ends before the next poll.
+const MAX_WAIT: Duration = Duration::from_secs(3);
 
 /// Lists that are read at the same time. Each can have megabytes.
 const MAX_LISTS: usize = 64;
@@ -56,26 +61,43 @@ impl BlockedClientReader {
 
     /// Starts to query the nodes whose lists are due.
     pub(super) fn read_suspects(&mut self, result: &PollResult, connector: &Arc<Connector>) {
-        for owner in result.history.write_pauses.to_list.iter().filter_map(|id| result.view.member(*id)) {
+        let (pauses, longest) = (&result.history.write_pauses, MAX_WAIT.min(result.interval * 3 / 5));
+        for owner in pauses.to_list.iter().filter_map(|id| result.view.member(*id)) {
             if self.tasks.len() < MAX_LISTS && self.nodes.insert(owner.id) {
+                let wait = if pauses.to_watch.contains(&owner.id) { longest } else { Duration::ZERO };
                 let (owner, connector) = (owner.clone(), Arc::clone(connector));
-                self.tasks.spawn(async move { (owner.id, read_blocked_clients(&owner, connector).await) });
+                self.tasks
+                    .spawn(async move { (owner.id, read_blocked_clients(&owner, connector, wait).await) });
             }
         }
     }
 }
 
-/// Counts the blocked clients. They count as paused only if nothing is written from the poll until a moment after the list.
-async fn read_blocked_clients(owner: &Member, connector: Arc<Connector>) -> ListResult {
-    let (clients, mut client) = list_clients(owner, connector, parse_blocked_clients).await?;
-    if clients.paused == 0 {
-        return Ok(clients);
+/// Counts the blocked clients. They count as paused only if nothing is written from the poll until a moment after the list. If there
+/// are none, it waits so long for another blocked client.
+async fn read_blocked_clients(owner: &Member, connector: Arc<Connector>, wait: Duration) -> ListResult {
+    let (mut clients, mut client) = list_clients(owner, connector, parse_blocked_clients).await?;
+    let changes = owner.snapshot.as_ref().and_then(|snapshot| snapshot.count_changes());
+    let until = Instant::now() + wait;
+    while clients.paused > 0 || Instant::now() < until {
+        tokio::time::sleep(CONFIRMATION_TIME).await;
+        let info = query_info(&mut client).await;
+        if Some(info.count_changes().ok_or(ListFailure::Failed)?) > changes {
+            return Ok(BlockedClients { paused: 0, ..clients });
+        }
+        if clients.paused > 0 {
+            break;
+        }
+        if info.unsigned("blocked_clients") > Some(clients.waiting) {
+            let list = client.list_clients().await;
+            clients =
+                parse_blocked_clients(list.as_deref().and_then(Reply::bytes).ok_or(ListFailure::Failed)?);
+        }
     }
-    tokio::time::sleep(CONFIRMATION_TIME).await;
+    Ok(clients)
+}
+
+async fn query_info(client: &mut NodeClient) -> NodeSnapshot {
     let replies = Replies::new(client.target().clone(), system_clock::now());
-    let replies = client.query_more(&[CommandId::Info], replies).await;
-    let after =
-        parse_replies(&replies, &mut ParseCache::default()).count_changes().ok_or(ListFailure::Failed)?;
-    let has_written = Some(after) > owner.snapshot.as_ref().and_then(|snapshot| snapshot.count_changes());
-    Ok(if has_written { BlockedClients { paused: 0, ..clients } } else { clients })
+    parse_replies(&client.query_more(&[CommandId::Info], replies).await, &mut ParseCache::default())
 }

@@ -2,6 +2,7 @@
 //!
 //! INFO only raises a suspicion: a pause blocks clients without a timeout, and so does `BLPOP key 0`. CLIENT LIST tells them apart.
 //! It is read just after a poll that shows more such clients than workers explain, and its result is part of the next poll.
+//! Clients that time out are not blocked all the time. So it is also read after a new CLIENT PAUSE, and throughout a pause.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -40,6 +41,7 @@ struct Reading {
     /// Handovers that its replicas have requested.
     handovers: u64,
     is_migrating: bool,
+    pause_calls: u64,
 }
 
 impl Reading {
@@ -56,6 +58,7 @@ impl Reading {
             changes: snapshot.count_changes()?,
             handovers: cluster.sum_lines(&["cluster_stats_messages_mfstart_received"]),
             is_migrating: cluster.active_migrations.is_some_and(|count| count > 0),
+            pause_calls: snapshot.count_pause_calls().unwrap_or(0),
         })
     }
 }
@@ -132,8 +135,11 @@ impl OwnerState {
                 self.blocked_while_writing = now.blocked;
             }
         }
-        if self.is_list_due(now, has_stopped) {
+        let has_new_call = now.pause_calls > before.map_or(0, |before| before.pause_calls);
+        let is_likely = self.pause.is_some() || (has_new_call && (has_stopped || before.is_none()));
+        if self.may_list(now.at) && (is_likely || self.has_unexplained_clients(now, has_stopped)) {
             pauses.to_list.insert(id);
+            pauses.to_watch.extend(is_likely.then_some(id));
         }
         let failure = self.failure.map(|(failure, _)| failure);
         let explained = if failure.is_some() { self.blocked_while_writing } else { self.count_usual() };
@@ -198,19 +204,20 @@ impl OwnerState {
         self.usual.map_or(0, |(blocked, _)| blocked)
     }
 
-    fn is_list_due(&self, now: Reading, has_stopped: bool) -> bool {
+    fn may_list(&self, now: MonotonicTime) -> bool {
         let retry_at = self.failure.map(|(failure, at)| match failure {
             ListFailure::Denied | ListFailure::Unsupported => at.plus(RETRY_AFTER_REFUSAL),
             ListFailure::TooManyClients | ListFailure::Failed => at.plus(LIST_INTERVAL),
         });
-        if now.blocked == 0 || retry_at.is_some_and(|at| now.at < at) {
-            return false;
-        }
+        retry_at.is_none_or(|at| now >= at)
+    }
+
+    fn has_unexplained_clients(&self, now: Reading, has_stopped: bool) -> bool {
         // Paused clients may have taken the place of workers. On an idle node, nothing has changed since the last list.
         let is_outdated = self.healthy_list.is_none_or(|listed| {
             (now.blocked > listed.blocked || now.changes != listed.changes)
                 && now.at.duration_since(listed.at) >= LIST_INTERVAL
         });
-        self.pause.is_some() || now.blocked > self.count_usual() || (has_stopped && is_outdated)
+        now.blocked > self.count_usual() || (now.blocked > 0 && has_stopped && is_outdated)
     }
 }

@@ -126,6 +126,14 @@ fn pause_goes_on_while_clients_time_out_and_reconnect() {
 }
 
 #[test]
+fn new_call_of_client_pause_causes_one_list_although_no_client_is_blocked() {
+    let mut primary = Primary::new();
+    primary.change(|cluster| cluster.info("m1", "cmdstat_client|pause", "calls=1"));
+    assert!(primary.poll(5, 0, &[]).is_clear(CODE));
+    assert_eq!(primary.lists, 1);
+}
+
+#[test]
 fn three_short_pauses_are_flapping_slots() {
     let mut primary = Primary::new();
     for pauses in 1..=3 {

@@ -250,7 +250,7 @@ fn circle_through_three_files_is_found() {
 }
 
 /// Fields of the history that checks may read directly.
-const DIRECT_FIELDS: [&str; 21] = [
+const DIRECT_FIELDS: [&str; 23] = [
     // Measured up to the current poll.
     "clock_offsets",
     "counter_rates",
@@ -260,11 +260,13 @@ const DIRECT_FIELDS: [&str; 21] = [
     "replication_lags",
     "resolved_names",
     "slot_conflicts",
+    "write_pauses",
     "write_rates",
     // Events and states that contain their times.
     "data_losses",
     "failover_traffic",
     "failovers",
+    "flushes",
     "full_syncs",
     "migrations",
     "moved_losses",

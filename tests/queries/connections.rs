@@ -59,7 +59,7 @@ async fn names_connection_with_first_request_only() {
     assert_eq!(first[..2], ["CLIENT SETNAME redis-cluster-exporter", "PING"]);
     assert_eq!(
         first.len(),
-        2 + 15,
+        2 + 16,
         "every command_id but the opt-in ones, one of them PING, and the mark: {first:?}"
     );
     client.query().await;
@@ -198,7 +198,7 @@ async fn returns_errors_of_loading_busy_and_redirecting_nodes() {
         );
         node.clear_fault();
         let healed = client.query().await;
-        assert_eq!(healed.command_replies.len(), 15);
+        assert_eq!(healed.command_replies.len(), 16);
         let settings_are_back = matches!(reply(&healed, CommandId::ConfigGet), Reply::Array(_));
         assert_eq!(
             settings_are_back,

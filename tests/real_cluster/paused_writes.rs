@@ -2,6 +2,8 @@
 
 use std::io::Write;
 use std::net::TcpStream;
+use std::sync::mpsc::{RecvTimeoutError, channel};
+use std::time::Duration;
 
 use super::denied_settings::{check, create_user, seed};
 use crate::common::exporter::Exporter;
@@ -33,7 +35,15 @@ fn paused_writes_are_told_from_workers() {
     assert!(lists.as_ref().is_none_or(|counts| counts.starts_with("calls=1,")), "{lists:?}");
 
     cluster.all(&["CLIENT", "PAUSE", "600000", "WRITE"]);
-    let _writer = send(node, "SET a 2");
+    // It gives up on each write, and is not connected most of the time.
+    let (running, end) = channel::<()>();
+    let address = node.to_owned();
+    std::thread::spawn(move || {
+        while end.recv_timeout(Duration::from_millis(500)) == Err(RecvTimeoutError::Timeout) {
+            let _writer = send(&address, "SET a 2");
+            std::thread::sleep(Duration::from_millis(400));
+        }
+    });
     exporter.until("the pause is found", |samples| samples.value(firing, &refused) == 1.0);
     let (code, report) = check(&cluster);
     assert_eq!(
@@ -52,4 +62,5 @@ fn paused_writes_are_told_from_workers() {
     }
     cluster.all(&["CLIENT", "UNPAUSE"]);
     exporter.until("the pause has ended", |samples| samples.value(firing, &refused) == 0.0);
+    drop(running);
 }

@@ -36,7 +36,7 @@ pub(in crate::checks) fn note_possible_pauses(context: &Context<'_>) -> Option<N
     let mut suspects = Vec::new();
     for (id, suspicion) in &context.history.write_pauses.suspected {
         if let (Some(failure), Some(node)) = (suspicion.failure, context.replying_node(*id))
-            && may_have_got_pause(node)
+            && node.snapshot.count_pause_calls() != Some(0)
         {
             suspects.push((node, suspicion.clients, failure));
         }
@@ -51,10 +51,4 @@ pub(in crate::checks) fn note_possible_pauses(context: &Context<'_>) -> Option<N
         .with_map("blocked_clients", suspects.iter().map(|(node, clients, _)| (node, Count(*clients))));
     let shell_commands = vec![context.redis_cli(first.member, "CLIENT LIST | grep -E ' flags=[a-zA-Z]*b'")];
     Some(Note { code: "writes_may_be_paused", content, shell_commands })
-}
-
-/// Whether a node may have got CLIENT PAUSE. From Redis 7.0 on, INFO commandstats counts each subcommand.
-fn may_have_got_pause(node: Node<'_>) -> bool {
-    let Ok(stats) = &node.snapshot.command_stats else { return true };
-    stats.text("cmdstat_client|pause").is_some() || stats.text("cmdstat_cluster|info").is_none()
 }
