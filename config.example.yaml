@@ -187,6 +187,8 @@ defaults:
     failover_traffic_ratio: 0.7
     # failover_traffic_missing: time over which commands are counted.
     failover_traffic_seconds: 30s
+    # keys_flushed: how long a flush is reported.
+    flush_recent_seconds: 15m
     # clock_skew: difference between the clocks of two nodes.
     clock_skew_seconds: 1s
     # cert_expiring: remaining validity of a certificate below which the check fires.

@@ -112,6 +112,7 @@ impl Trackers {
             HistorySummary { resolved_names: resolved_names.clone(), ..HistorySummary::default() };
         self.track_nodes(view, previous.view.as_deref(), &mut summary);
         self.track_keys(view, previous, &mut summary);
+        summary.flushes = self.flushes.update(view, limits.flush_recent_seconds);
         self.track_service(view, previous, interval, limits, &mut summary);
         summary.forecasts = self.forecasts.update(view, limits, &summary.write_rates);
         summary.separate_clusters = Arc::clone(&self.separate_clusters.ids);
@@ -159,7 +160,6 @@ impl Trackers {
         summary.orphaned_keys.clone_from(&self.orphaned_keys);
         self.moves.update(view, summary);
         summary.data_losses = self.data_loss.update(view, previous, &summary.changes);
-        summary.flushes = self.flushes.update(view);
     }
 
     /// Tracks the commands of clients, and the times in which slots were not served.

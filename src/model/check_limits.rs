@@ -152,6 +152,9 @@ pub struct Limits {
     /// `failover_traffic_missing`: time over which commands are counted.
     #[serde(deserialize_with = "units::seconds")]
     pub failover_traffic_seconds: f64,
+    /// `keys_flushed`: how long a flush is reported.
+    #[serde(deserialize_with = "units::seconds")]
+    pub flush_recent_seconds: f64,
     /// `clock_skew`: difference between the clocks of two nodes.
     #[serde(deserialize_with = "units::seconds")]
     pub clock_skew_seconds: f64,
@@ -205,6 +208,7 @@ impl Default for Limits {
             failover_recent_seconds: 900.0,
             failover_traffic_ratio: 0.7,
             failover_traffic_seconds: 30.0,
+            flush_recent_seconds: 900.0,
             clock_skew_seconds: 1.0,
             certificate_remaining_seconds: 1_209_600.0,
         }

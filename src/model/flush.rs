@@ -2,15 +2,11 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
 use super::cluster_nodes::NodeId;
 use super::time::MonotonicTime;
-
-/// How long a flush is reported.
-pub(crate) const REPORTING_TIME: Duration = Duration::from_secs(900);
 
 /// The command that removed the keys.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -59,7 +55,7 @@ pub(crate) struct Flush {
     pub(crate) calls: u64,
 }
 
-/// What is known about the flushes of the last [`REPORTING_TIME`].
+/// What is known about the flushes of the last `flush_recent_seconds`.
 #[derive(Clone, Debug, Default)]
 pub struct Flushes {
     /// Oldest first. A flush is left out if a later one of its shard removed as many keys.

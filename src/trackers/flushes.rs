@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::event_log::Event;
-use crate::model::flush::{Flush, FlushCommand, Flushes, REPORTING_TIME};
+use crate::model::flush::{Flush, FlushCommand, Flushes};
 use crate::model::info::{Info, sub_value};
 use crate::model::node_snapshot::NodeSnapshot;
 use crate::model::time::MonotonicTime;
@@ -83,11 +83,11 @@ pub(super) struct FlushTracker {
 }
 
 impl FlushTracker {
-    /// Adds a view.
-    pub(super) fn update(&mut self, view: &ClusterView) -> Flushes {
+    /// Adds a view. A flush is kept for so many seconds.
+    pub(super) fn update(&mut self, view: &ClusterView, seconds: f64) -> Flushes {
         self.nodes.retain(|id, _| view.member(*id).is_some());
         self.aofs.retain(|id, _| view.member(*id).is_some());
-        self.recent.retain(|flush| view.polled_at.duration_since(flush.seen_at) < REPORTING_TIME);
+        self.recent.retain(|flush| view.polled_at.seconds_since(flush.seen_at) < seconds);
         // A node that is loading has only a part of its keys.
         for node in view.replying_nodes().filter(|node| !node.snapshot.is_loading()) {
             aof::update(&mut self.aofs, node, view.polled_at);

@@ -13,7 +13,7 @@ use redis_cluster_exporter::system_clock::now;
 
 use super::results::Row;
 use super::watched_clusters::{
-    FAILOVER_RECENT, FindingKey, PollFindings, RESYNCS_WINDOW, WatchedClusters, wait_until,
+    FAILOVER_RECENT, FLUSH_RECENT, FindingKey, PollFindings, RESYNCS_WINDOW, WatchedClusters, wait_until,
 };
 
 /// A finding must appear in the second poll after the servers show the fault at the latest, and end in the second poll
@@ -21,8 +21,8 @@ use super::watched_clusters::{
 const MAX_POLLS: usize = 2;
 
 /// Checks that report past events for some time, and for how many seconds with the limits of the campaign.
-const REPORT_PAST_EVENTS: [(&str, u64); 2] =
-    [("failover_happened", FAILOVER_RECENT), ("resync_loop", RESYNCS_WINDOW)];
+const REPORT_PAST_EVENTS: [(&str, u64); 3] =
+    [("failover_happened", FAILOVER_RECENT), ("resync_loop", RESYNCS_WINDOW), ("keys_flushed", FLUSH_RECENT)];
 
 /// A P1 finding that an operation may cause for a moment: code of its check, and a condition for the finding.
 pub(crate) type AllowedP1 = (&'static str, fn(&Finding) -> bool);

@@ -76,6 +76,7 @@ pub(crate) fn scene(table: &Results) {
     act.wait_until_visible(|| connected() >= Some(50));
     let finding = act.expect_finding("clients_near_limit", Subject::Node(second));
     assert_eq!(evidence(&finding, "maxclients"), "60");
+    act.allow("nodes_differ", "its replica has the old limit");
     act.mark_repaired();
     drop(clients);
     set(&cluster, second, "maxclients", "10000");

@@ -73,6 +73,7 @@ pub(crate) fn scene(table: &Results) {
     assert_eq!(evidence(&finding, "keys"), "40");
     act.allow("slot_maps_disagree", "node tables get the new owner one after the other");
     act.allow("nodes_unexpected", "until then their slot counts differ");
+    act.allow("keys_flushed", "the repair flushes the source");
     act.mark_repaired();
     slot(source, &["NODE", &target_id]);
     assert_eq!(cluster.cli(source, &["FLUSHALL"]), "OK");

@@ -128,6 +128,7 @@ pub(super) static SCENES: &[Scene] = &[
         let mut stage = Stage::new(name, in_memory());
         stage.disable_election();
         stage.change(&stage.primary, "FLUSHALL");
+        stage.remaining_checks = &["keys_flushed"];
         stage.keys = KEYS_OF_OTHER_SHARDS;
         stage.exporter.fresh();
         stage.cluster.lose_volume(&stage.primary);
