@@ -185,7 +185,7 @@ components:
       type: object
       required: [note, subject, summary, evidence, commands]
       properties:
-        note: { enum: [optional_rights_missing, seeds_failing, hostnames_unresolved, exporter_outside, clients_redirected, requests_stopped], description: Kind of note; later versions may have more. }
+        note: { enum: [optional_rights_missing, seeds_failing, hostnames_unresolved, exporter_outside, clients_redirected, requests_stopped, writes_may_be_paused], description: Kind of note; later versions may have more. }
         subject: { $ref: "#/components/schemas/Subject" }
         summary: { type: string, description: One sentence with the values. }
         evidence: { type: object, description: "For missing permissions: effects (by refused command) and acl (the command that adds them). For failing seeds: advice (by seed)." }
@@ -218,7 +218,7 @@ components:
       required: [reason, subject, summary, evidence]
       properties:
         reason:
-          enum: [failover_needed, owner_lost, quorum_lost, writes_refused, last_candidate, migration_open, slots_uncovered, split_brain, no_failover_candidate]
+          enum: [failover_needed, owner_lost, quorum_lost, writes_refused, last_candidate, migration_open, slots_uncovered, split_brain, no_failover_candidate, nodes_differ]
           description: Later versions may have more.
         subject: { $ref: "#/components/schemas/Subject" }
         summary: { type: string, description: One sentence with the values. }
@@ -355,6 +355,7 @@ components:
               - $ref: "#/components/schemas/RoleEvent"
               - $ref: "#/components/schemas/SlotEvent"
               - $ref: "#/components/schemas/TrafficEvent"
+              - $ref: "#/components/schemas/FlushEvent"
               - $ref: "#/components/schemas/OpenedEvent"
               - $ref: "#/components/schemas/ClosedEvent"
         dropped: { type: integer, description: Number of older events that were removed. }
@@ -403,6 +404,16 @@ components:
         node: { type: string }
         node_id: { type: string }
         seconds: { type: number }
+    FlushEvent:
+      type: object
+      required: [at, kind, node, node_id, command, keys]
+      properties:
+        at: { type: number }
+        kind: { const: keys_flushed }
+        node: { $ref: "#/components/schemas/Label" }
+        node_id: { $ref: "#/components/schemas/NodeId" }
+        command: { enum: [FLUSHALL, FLUSHDB, null], description: Null if CONFIG RESETSTAT has erased it. }
+        keys: { type: integer, description: "Number of removed keys, as of the last poll before the flush." }
     OpenedEvent:
       type: object
       required: [at, kind, check, severity, subject, summary]

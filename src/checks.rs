@@ -40,6 +40,7 @@ mod ghost_nodes;
 mod gossip_rate_high;
 mod hostname_unresolved;
 mod internal_addresses;
+mod keys_flushed;
 mod load_imbalanced;
 mod lua_memory_high;
 mod membership_disagrees;
@@ -53,6 +54,7 @@ mod node_failed;
 mod node_slow;
 mod node_suspected;
 mod node_unreachable;
+mod nodes_differ;
 mod nodes_misplaced;
 mod nodes_unexpected;
 mod notes;
@@ -88,6 +90,7 @@ pub use context::{Context, Redundancy};
 pub(crate) use context::{DOMAINS, MigrationMemory, Promotion, link_down_reason};
 #[doc(hidden)]
 pub use denied_settings::{SETTINGS_USES, SettingsUse};
+pub(crate) use nodes_differ::find_handover_risks;
 pub use notes::notes;
 pub use source::Source;
 
@@ -163,7 +166,7 @@ impl Check {
 }
 
 /// All checks, by severity.
-pub static CHECKS: [&Check; 65] = [
+pub static CHECKS: [&Check; 67] = [
     &slots_uncovered::CHECK,
     &split_brain::CHECK,
     &quorum_lost::CHECK,
@@ -211,12 +214,14 @@ pub static CHECKS: [&Check; 65] = [
     &failover_traffic_missing::CHECK,
     &full_within_hours::CHECK,
     &requests_failing::CHECK,
+    &keys_flushed::CHECK,
     &fragmentation_elevated::CHECK,
     &gossip_rate_high::CHECK,
     &migration_slow::CHECK,
     &slots_imbalanced::CHECK,
     &load_imbalanced::CHECK,
     &config_risky::CHECK,
+    &nodes_differ::CHECK,
     &failure_domain_risk::CHECK,
     &too_few_primaries::CHECK,
     &ghost_nodes::CHECK,

@@ -14,6 +14,8 @@ pub mod errors;
 pub mod event_log;
 pub mod failover_traffic;
 pub mod finding;
+#[doc(hidden)]
+pub mod flush;
 pub mod forecast;
 pub mod grouping;
 pub mod history_summary;
@@ -47,3 +49,5 @@ pub mod text_encoding;
 pub mod time;
 pub mod units;
 pub mod usage_series;
+#[doc(hidden)]
+pub mod write_pause;

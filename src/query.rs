@@ -18,6 +18,7 @@ mod last_replies;
 mod node_client;
 mod password_command;
 mod protocol_detection;
+mod refused_users;
 mod reply_reader;
 mod request;
 mod tls;

@@ -6,6 +6,7 @@ mod counter_rates;
 mod data_loss;
 mod failover_traffic;
 mod failovers_and_topology;
+mod flushes;
 mod forecasts;
 mod forgotten_nodes;
 mod full_syncs;
@@ -21,6 +22,7 @@ mod service_gaps;
 mod slot_conflicts;
 mod slot_owners;
 mod slot_transfers;
+mod write_pauses;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -38,6 +40,7 @@ use crate::model::key_loss::KeyHistory;
 use crate::model::migration::MigrationStatus;
 use crate::model::previous_poll::PreviousPoll;
 use crate::model::time::MonotonicTime;
+use crate::model::write_pause::{BlockedClients, ListFailure};
 
 pub(crate) use other_clusters::IdsByCluster;
 pub(crate) use previous_poll::find_previous_poll;
@@ -75,6 +78,8 @@ pub(crate) struct Trackers {
     traffic: failover_traffic::TrafficTracker,
     #[serde(default)]
     requests: requests::RequestTracker,
+    #[serde(default)]
+    flushes: flushes::FlushTracker,
     pub(crate) separate_clusters: other_clusters::SeparateClusters,
     #[serde(skip)]
     observed_since: Option<MonotonicTime>,
@@ -88,6 +93,8 @@ pub(crate) struct Trackers {
     replication: replication_lag::ReplicationTracker,
     #[serde(skip)]
     slot_transfers: slot_transfers::SlotTransferTracker,
+    #[serde(skip)]
+    write_pauses: write_pauses::PauseTracker,
 }
 
 impl Trackers {
@@ -108,6 +115,7 @@ impl Trackers {
             HistorySummary { resolved_names: resolved_names.clone(), ..HistorySummary::default() };
         self.track_nodes(view, previous.view.as_deref(), &mut summary);
         self.track_keys(view, previous, &mut summary);
+        summary.flushes = self.flushes.update(view, limits.flush_recent_seconds);
         self.track_service(view, previous, interval, limits, &mut summary);
         summary.forecasts = self.forecasts.update(view, limits, &summary.write_rates);
         summary.separate_clusters = Arc::clone(&self.separate_clusters.ids);
@@ -167,11 +175,13 @@ impl Trackers {
         summary: &mut HistorySummary,
     ) {
         summary.counter_rates = self.counter_rates.update(view);
+        summary.write_pauses = self.write_pauses.update(view, previous);
         if let Some(last) = previous.view.as_deref().filter(|_| summary.had_slots) {
-            self.gaps.update(view, last, &summary.clock_offsets, interval, limits.node_response_seconds);
+            self.gaps.update(view, last, summary, interval, limits.node_response_seconds);
         }
         summary.service = self.gaps.record.clone();
         let mut impaired = view.find_impaired_owners();
+        impaired.extend(summary.write_pauses.paused.keys());
         impaired.extend(self.gaps.find_interrupted_owners(view));
         summary.requests = self.requests.update(view, &summary.changes, &impaired, limits);
         self.healthy_rates.update(view, &summary.requests);
@@ -194,6 +204,7 @@ impl Trackers {
             self.key_histories.clear();
             self.data_loss.forget_keys();
             self.moves.forget_keys();
+            self.flushes.forget_keys();
         }
     }
 
@@ -202,8 +213,13 @@ impl Trackers {
         self.traffic.add_clients(old_primary, clients);
     }
 
+    /// Stores the blocked clients of an owner of slots, for the next poll.
+    pub(crate) fn add_blocked_clients(&mut self, owner: NodeId, list: Result<BlockedClients, ListFailure>) {
+        self.write_pauses.add_list(owner, list);
+    }
+
     /// Takes the events that are no changes of the topology.
     pub(crate) fn take_events(&mut self) -> Vec<Event> {
-        std::mem::take(&mut self.traffic.events)
+        self.traffic.events.drain(..).chain(self.flushes.events.drain(..)).collect()
     }
 }

@@ -11,6 +11,7 @@
 //! commands of clients, whoever sends them: exporters, liveness probes and connection pools do. They are subtracted.
 
 mod cluster_state;
+pub(super) mod paused_writes;
 
 use crate::checks::context::REFUSALS;
 use crate::checks::prelude::*;
@@ -31,13 +32,14 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     let mut findings = cluster_state::find_refusing_primaries(context);
     let state = context.evaluate_nodes(evaluate_node);
     findings.extend_from_slice(state.findings());
-    findings.extend(context.view.owners().filter_map(|owner| find_paused_writes(context, owner)));
+    findings.extend(paused_writes::find_paused_owners(context));
     if !findings.is_empty() {
         return CheckState::Firing(findings);
     }
     state
         .or_unknown(context.find_uncounted_errors())
         .or_unknown(cluster_state::find_state_of_unknown_age(context))
+        .or_unknown(paused_writes::find_pending_list(context))
 }
 
 fn evaluate_node<'a>(context: &Context<'a>, node: Node<'a>) -> CheckState {
@@ -72,20 +74,4 @@ fn evaluate_node<'a>(context: &Context<'a>, node: Node<'a>) -> CheckState {
         .with_word("MIN_REPLICAS", node.snapshot.required_replicas().unwrap_or(1))
         .with_map("refused", rates)
         .into()
-}
-
-/// The losing side of a split brain is paused on purpose.
-fn find_paused_writes(context: &Context<'_>, owner: &Member) -> Option<Finding> {
-    if owner.pause_reason()? != "client_pause" || !owner.slots.is_disjoint(&context.view.coverage.conflicting)
-    {
-        return None;
-    }
-    let remaining = owner.info()?.unsigned("paused_timeout_milliseconds")? as f64 / 1e3;
-    let summary = format!(
-        "Writes paused on {owner} by CLIENT PAUSE: those to its {} slots hang for another {}.",
-        owner.slots.len(),
-        format_seconds(remaining)
-    );
-    let finding = Finding::new(Subject::node(owner), summary).in_situation("writes_are_paused");
-    Some(finding.with_evidence("time_to_wait", Seconds(remaining)))
 }

@@ -12,14 +12,14 @@ pub(super) static METRICS: &[Metric] = &[
         "node_command_calls_total",
         "Calls by command; only with command_stats enabled (INFO commandstats calls)",
         KnownNodeBy(&["command"], |result, member, emit| {
-            emit_command_stats(result, member, "calls", 1.0, emit)
+            emit_command_stats(result, member, "calls", 1.0, emit);
         }),
     ),
     Metric::counter(
         "node_command_duration_seconds_total",
         "Execution time by command; only with command_stats enabled (INFO commandstats usec)",
         KnownNodeBy(&["command"], |result, member, emit| {
-            emit_command_stats(result, member, "usec", 1e-6, emit)
+            emit_command_stats(result, member, "usec", 1e-6, emit);
         }),
     ),
     Metric::counter(
@@ -27,7 +27,7 @@ pub(super) static METRICS: &[Metric] = &[
         "Calls rejected before execution, by command; only with command_stats enabled (INFO commandstats \
          rejected_calls)",
         KnownNodeBy(&["command"], |result, member, emit| {
-            emit_command_stats(result, member, "rejected_calls", 1.0, emit)
+            emit_command_stats(result, member, "rejected_calls", 1.0, emit);
         }),
     ),
     Metric::counter(
@@ -35,7 +35,7 @@ pub(super) static METRICS: &[Metric] = &[
         "Calls that failed during execution, by command; only with command_stats enabled (INFO commandstats \
          failed_calls)",
         KnownNodeBy(&["command"], |result, member, emit| {
-            emit_command_stats(result, member, "failed_calls", 1.0, emit)
+            emit_command_stats(result, member, "failed_calls", 1.0, emit);
         }),
     ),
     Metric::gauge(

@@ -11,6 +11,7 @@ use super::cluster_nodes::NodeId;
 use super::event_log::EventLog;
 use super::failover_traffic::FailoverTraffic;
 use super::finding::{format_bytes, format_seconds};
+use super::flush::Flushes;
 use super::forecast::Forecast;
 use super::hot_slots::HotSlot;
 use super::key_loss::MovedLoss;
@@ -22,6 +23,7 @@ use super::service_gaps::ServiceRecord;
 use super::slot_transfer::{Reshard, SlotTransfer, TransferTotals};
 use super::slots::SlotSet;
 use super::time::MonotonicTime;
+use super::write_pause::WritePauses;
 
 // Paths of version 0.2.0.
 #[doc(hidden)]
@@ -113,6 +115,10 @@ pub struct HistorySummary {
     /// The requests of applications, by index of the member.
     #[doc(hidden)]
     pub requests: Vec<NodeRequests>,
+    #[doc(hidden)]
+    pub flushes: Flushes,
+    #[doc(hidden)]
+    pub write_pauses: WritePauses,
     #[doc(hidden)]
     pub times: FactTimes,
 }

@@ -13,6 +13,7 @@ use super::connect::Connector;
 use super::connection::{Commands, Connection, QueryFailure};
 use super::deadline::{Deadline, Step};
 use super::key_count::KeyCountError;
+use super::refused_users::RefusedUsers;
 use super::request::Responses;
 use crate::commands::{ClassifiedReplies, CommandId, Replies};
 use crate::model::address::Target;
@@ -39,12 +40,21 @@ pub struct NodeClient {
     /// The addresses to which the target's host name last resolved.
     addresses: Vec<SocketAddr>,
     commands: u64,
+    refused_users: RefusedUsers,
 }
 
 impl NodeClient {
     /// Does not connect yet.
     pub fn new(target: Target, connector: Arc<Connector>) -> Self {
-        Self { target, connector, connection: None, backoff: None, addresses: Vec::new(), commands: 0 }
+        Self {
+            target,
+            connector,
+            connection: None,
+            backoff: None,
+            addresses: Vec::new(),
+            commands: 0,
+            refused_users: RefusedUsers::default(),
+        }
     }
 
     /// The address or socket that it connects to.
@@ -98,6 +108,7 @@ impl NodeClient {
         if let Some(connection) = &mut self.connection {
             replies.command_replies = connection.last_replies.record(responses.command_replies);
             replies.certificate_expiry = connection.certificate_expiry;
+            self.refused_users.update(&replies);
         }
         replies.exporter_commands = self.commands;
         ClassifiedReplies { replies, error_cause: None }
@@ -220,7 +231,9 @@ impl NodeClient {
         commands: Commands<'_>,
         deadline: Deadline,
     ) -> QueryResult {
-        let connection = self.connector.connect(&self.target, login, &mut self.addresses, deadline).await?;
+        let mut connection =
+            self.connector.connect(&self.target, login, &mut self.addresses, deadline).await?;
+        self.refused_users.copy_to(&mut connection.last_replies, system_clock::now());
         let mut result = self.send_over(connection, commands, deadline).await;
         match result.as_mut().map_err(|failure| &mut failure.reason) {
             Ok(_) => self.connector.has_reply.store(true, Relaxed),

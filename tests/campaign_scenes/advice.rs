@@ -5,7 +5,9 @@
 //! `CAMPAIGN=full` plays all, `CAMPAIGN_ONLY=WORD,WORD` some.
 
 mod client_view;
+mod differences;
 mod faults;
+mod flushes;
 mod fresh_check;
 mod lost_keys;
 mod membership;
@@ -46,7 +48,8 @@ type Outcome = Result<String, &'static str>;
 
 fn all_scenes() -> impl Iterator<Item = &'static Scene> {
     let topology = [uncovered_slots::SCENES, lost_keys::SCENES, membership::SCENES, migrations::SCENES];
-    topology.into_iter().chain([replicas::SCENES, memory::SCENES, nodes::SCENES, requests::SCENES]).flatten()
+    let others = [replicas::SCENES, memory::SCENES, nodes::SCENES, differences::SCENES, flushes::SCENES];
+    topology.into_iter().chain(others).chain([requests::SCENES]).flatten()
 }
 
 #[test]

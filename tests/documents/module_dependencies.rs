@@ -250,7 +250,7 @@ fn circle_through_three_files_is_found() {
 }
 
 /// Fields of the history that checks may read directly.
-const DIRECT_FIELDS: [&str; 22] = [
+const DIRECT_FIELDS: [&str; 24] = [
     // Measured up to the current poll.
     "clock_offsets",
     "counter_rates",
@@ -261,11 +261,13 @@ const DIRECT_FIELDS: [&str; 22] = [
     "requests",
     "resolved_names",
     "slot_conflicts",
+    "write_pauses",
     "write_rates",
     // Events and states that contain their times.
     "data_losses",
     "failover_traffic",
     "failovers",
+    "flushes",
     "full_syncs",
     "migrations",
     "moved_losses",

@@ -130,7 +130,7 @@ impl<'a> Context<'a> {
     }
 
     fn add_missing_functions(&self, mut finding: Finding, node: Node<'a>) -> Finding {
-        let count = |node: &Node<'_>| node.unsigned("number_of_libraries");
+        let count = |node: &Node<'_>| self.count_function_libraries(node.member);
         let source =
             self.replying_primaries().max_by_key(count).filter(|source| count(source) > count(&node));
         let (own, most) = (count(&node), source.as_ref().and_then(count).unwrap_or(0));

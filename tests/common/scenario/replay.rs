@@ -19,7 +19,8 @@ const FOLLOWED_POLLS: usize = 3;
 const MAX_EQUAL_POLLS: usize = 4;
 
 /// Findings about the past, which no reply shows any more: the check, and the situation if it is only one.
-const PAST_EVENTS: [(&str, &str); 13] = [
+const PAST_EVENTS: [(&str, &str); 14] = [
+    ("keys_flushed", ""),
     ("failover_happened", ""),
     ("failover_traffic_missing", ""),
     ("resync_loop", ""),
@@ -144,6 +145,12 @@ fn is_shown(code: &str, finding: &Finding, full: &PollResult, late: &PollResult)
     }
     // These cover the last 15 seconds, and errors whose beginning was not seen have a lower priority.
     if finding.evidence.iter().any(|(name, _)| *name == "successful") {
+        return false;
+    }
+    // Nothing shows a pause whose clients cannot be listed.
+    if finding.situation == "writes_are_paused"
+        && late.notes.iter().any(|note| note.code == "writes_may_be_paused")
+    {
         return false;
     }
     if code == "data_lost" && finding.situation == "replica_has_the_keys" {
