@@ -110,6 +110,7 @@ fn add_optional_replies(replies: &mut Replies) {
     ] {
         let (sent_at, duration) = (replies.queried_at, replies.duration);
         let reply = Arc::new(Reply::Bulk(text.into()));
+        replies.command_replies.retain(|old| old.command != command);
         replies.command_replies.push(CommandReply { command, sent_at, duration, reply });
     }
 }
