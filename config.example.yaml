@@ -91,6 +91,9 @@ defaults:
   # page, in the JSON API and by `check`; never in metrics and logs. Turn on the detection on the servers first:
   # docs/rebalancing.md.
   hot_keys: false
+  # Open one more connection to each node in every poll.slow_interval, to test that new clients can connect. It logs in,
+  # sends PING and is closed. Turn it off where new connections are limited or cost money: docs/alerts.md.
+  connection_probes: true
   # Changes to single checks.
   #checks:
     #config_risky:
@@ -161,6 +164,9 @@ defaults:
     redirects_per_second: 100
     # clients_near_limit: connected clients as a share of maxclients.
     clients_ratio: 0.8
+    # connections_refused: new connections per second that health probes and other monitoring tools may open to one node.
+    # Only more than that count as those of applications.
+    monitoring_connections_per_second: 1
     # bus_links_saturated: send buffer of a link as a share of its limit.
     bus_link_buffer_ratio: 0.8
     # gossip_rate_high: multiple of the rate that is expected at this cluster size and node timeout.

@@ -20,6 +20,7 @@ mod clusters_merged;
 mod commands_refused;
 mod config_drift;
 mod config_risky;
+mod connections_refused;
 mod context;
 mod data_lost;
 mod denied_settings;
@@ -158,7 +159,7 @@ impl Check {
 }
 
 /// All checks, by severity.
-pub static CHECKS: [&Check; 63] = [
+pub static CHECKS: [&Check; 64] = [
     &slots_uncovered::CHECK,
     &split_brain::CHECK,
     &quorum_lost::CHECK,
@@ -168,6 +169,7 @@ pub static CHECKS: [&Check; 63] = [
     &cluster_unreachable::CHECK,
     &clusters_merged::CHECK,
     &address_lost::CHECK,
+    &connections_refused::CHECK,
     &data_lost::CHECK,
     &slots_flapping::CHECK,
     &replication_lag::CHECK,

@@ -23,6 +23,8 @@ pub mod info;
 pub mod key_loss;
 pub mod log_message;
 pub mod migration;
+#[doc(hidden)]
+pub mod new_connections;
 pub mod node_snapshot;
 pub mod note;
 pub mod persistence;

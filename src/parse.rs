@@ -27,6 +27,7 @@ use crate::model::errors::{
 };
 use crate::model::info::Info;
 use crate::model::migration::MigrationLogEntry;
+use crate::model::new_connections::ConnectionProbe;
 use crate::model::node_snapshot::{CommandExecution, DeniedCommand, NodeSnapshot};
 use crate::model::reply::Reply;
 use crate::model::time::MonotonicTime;
@@ -96,6 +97,9 @@ pub(crate) fn parse_replies_with_cause(
         hot_keys: parser.parse(CommandId::HotKeys, hot_keys::parse_hot_keys),
         certificate_expiry: replies.certificate_expiry,
         exporter_commands: replies.exporter_commands,
+        exporter_connections: 0,
+        exporter_failed_logins: 0,
+        connection_probe: ConnectionProbe::NotRecorded,
         executed_commands: parser.list_executed_commands(),
         denied_commands: list_denied_commands(replies),
         info,

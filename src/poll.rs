@@ -8,10 +8,12 @@
 
 mod change_log;
 mod concurrency_limit;
+mod connection_probes;
 mod endpoint_names;
 mod key_counts;
 mod nodes;
 mod other_clusters;
+mod probe_runner;
 mod redirected_clients;
 mod seeds;
 mod slot_statistics;
@@ -37,6 +39,7 @@ use crate::system_clock::{self, now};
 pub use concurrency_limit::ConcurrencyLimit;
 #[doc(hidden)]
 pub use concurrency_limit::PERMIT_TIMEOUT_DIVISOR;
+use connection_probes::Prober;
 use endpoint_names::EndpointNames;
 use key_counts::KeyCounter;
 use nodes::{Nodes, run_for_nodes};
@@ -70,6 +73,7 @@ pub struct Poller {
     /// Other addresses of members that were queried since the last slow poll.
     tried_addresses: BTreeSet<Target>,
     key_counter: KeyCounter,
+    prober: Prober,
     endpoint_names: EndpointNames,
     hot_slot_reader: HotSlotReader,
     client_list_reader: ClientListReader,
@@ -105,6 +109,7 @@ impl Poller {
                 Arc::clone(&connector),
                 partial_counts,
             ),
+            prober: Prober::new(poll_settings, Arc::clone(&connector)),
             client_list_reader: ClientListReader::default(),
             hot_slot_reader: HotSlotReader::new(poll_settings.slow_interval, connector),
         }
@@ -163,6 +168,7 @@ impl Poller {
             }
             if let Some(view) = &self.history.last_view {
                 self.key_counter.start_next(view, &mut self.schedule, key_counts::MAX_TIME_PER_NODE);
+                self.prober.start_due(view);
             }
             tokio::select! {
                 () = &mut shutdown => break,
@@ -238,6 +244,7 @@ impl Poller {
         known.extend(last.into_iter().flat_map(known_addresses).cloned());
         self.nodes.retain(&known);
         self.schedule.retain(&known);
+        self.prober.retain(&known);
 
         let members = last.map_or(0, |view| view.members.len());
         let mut replies = self.query_round(&known, members, unresolved, &mut poll).await;
@@ -268,7 +275,8 @@ impl Poller {
         for node in &mut replies {
             self.key_counter.add_to_replies(&mut node.replies, &mut self.schedule);
         }
-        let polled = self.nodes.parse_with_tables(replies, &mut self.schedule, &mut self.history).await;
+        let mut polled = self.nodes.parse_with_tables(replies, &mut self.schedule, &mut self.history).await;
+        self.prober.add_to_snapshots(&mut polled);
         poll.nodes.extend(polled.snapshots);
         polled.replies.into_iter().map(|node| node.replies).collect()
     }
@@ -283,12 +291,15 @@ impl Poller {
     }
 
     /// The addresses of members that are not `known`. Once for each slow poll also other addresses at which peers reach a member:
-    /// another server with the same id may reply there.
+    /// another server with the same id may reply there, or a node whose address for clients is wrong.
     fn find_new_addresses(&mut self, view: &ClusterView, known: &BTreeSet<Target>) -> BTreeSet<Target> {
         let mut targets: Vec<_> = view.members.iter().filter_map(|member| member.target.clone()).collect();
-        for row in view.other_addresses() {
-            let Some(address) = &row.address else { continue };
-            let target = self.settings.naming.translate(address, row.hostname.as_deref());
+        let naming = &self.settings.naming;
+        let of_peers = view.other_addresses();
+        let of_peers =
+            of_peers.filter_map(|row| Some(naming.translate(row.address.as_ref()?, row.hostname.as_deref())));
+        let of_replicas = view.owners().filter_map(|owner| view.find_replication_address(owner));
+        for target in of_peers.chain(of_replicas.map(|address| naming.translate(&address, None))) {
             if self.tried_addresses.insert(target.clone()) {
                 targets.push(target);
             }

@@ -11,6 +11,7 @@ mod forgotten_nodes;
 mod full_syncs;
 mod healthy_rates;
 mod migration_progress;
+mod new_connections;
 mod node_states;
 mod orphaned_keys;
 mod other_clusters;
@@ -82,6 +83,8 @@ pub(crate) struct Trackers {
     #[serde(skip)]
     counter_rates: counter_rates::CounterRateTracker,
     #[serde(skip)]
+    new_connections: new_connections::NewConnectionTracker,
+    #[serde(skip)]
     replication: replication_lag::ReplicationTracker,
     #[serde(skip)]
     slot_transfers: slot_transfers::SlotTransferTracker,
@@ -128,6 +131,7 @@ impl Trackers {
         summary.returned_at.clone_from(&self.forgotten_nodes.returned_at);
         self.node_states.update(view, &summary.resolved_names);
         self.node_states.fill_summary(summary);
+        summary.new_connections = self.new_connections.update(view);
         slot_conflicts::update(&mut self.slot_conflicts, view);
         summary.slot_conflicts = self.slot_conflicts.clone();
 

@@ -41,6 +41,7 @@ impl Anonymiser {
                 let text = String::from_utf8_lossy(text);
                 hosts.extend(text.lines().flat_map(find_hosts));
             }
+            hosts.extend(find_announced_hosts(replies));
         }
         hosts.remove("");
         let mut anonymiser = Self::default();
@@ -155,6 +156,18 @@ impl Anonymiser {
 /// Whether a word is an id.
 fn is_id(word: &str) -> bool {
     word.len() == ID_DIGITS && word.bytes().all(|c| c.is_ascii_hexdigit())
+}
+
+/// Finds the hosts in the settings of a node. A node table has only one of them.
+fn find_announced_hosts(replies: &Replies) -> Vec<String> {
+    const SETTINGS: [&[u8]; 3] =
+        [b"cluster-announce-ip", b"cluster-announce-client-ipv4", b"cluster-announce-client-ipv6"];
+    let Some(Reply::Array(settings)) = replies.reply_to(CommandId::ConfigGet).map(|it| &*it.reply) else {
+        return Vec::new();
+    };
+    let announced =
+        settings.chunks_exact(2).filter(|pair| pair[0].bytes().is_some_and(|name| SETTINGS.contains(&name)));
+    announced.filter_map(|pair| Some(pair[1].text()?.to_string())).collect()
 }
 
 /// Finds the hosts in a line of CLUSTER NODES or INFO.

@@ -248,3 +248,12 @@ fn anonymises_listeners_and_text_that_is_not_utf8() {
     let expected = "# Server\r\nlistener0:name=tcp,port=1\r\nlistener1:name=unix\r\nmaster_host:10.0.0.1\r\n";
     assert_eq!(reply.reply.text(), Some(expected));
 }
+
+#[test]
+fn anonymises_announced_addresses_that_no_node_table_has() {
+    let settings = |host: &str| {
+        Reply::Array(["cluster-announce-client-ipv6", host].map(|text| Reply::Bulk(text.into())).into())
+    };
+    let replies = anonymised([(CommandId::ConfigGet, settings("2001:db8::7"))]);
+    assert_eq!(*replies[0].reply, settings("fd00::1"));
+}

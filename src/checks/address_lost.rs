@@ -3,7 +3,9 @@
 //!
 //! - Peers list a live primary without an address (`noaddr`) and redirect clients to port 0 (`MOVED 42 :0`). It happens when
 //!   nodes restart and exchange addresses.
-//! - A primary announces an address where clients cannot connect: a port mapping or `cluster-announce-ip` is wrong.
+//! - A primary announces an address where clients cannot connect: a port mapping, `cluster-announce-ip` or Valkey's
+//!   `cluster-announce-client-*` is wrong.
+//! - A primary announces port 0: before 7.2, a server with only a TLS port does so unless `tls-cluster` is on.
 //! - `cluster-preferred-endpoint-type` selects an endpoint that leads nowhere.
 //! - All nodes were restarted at the same time and have new addresses. No node finds another, and the cluster stays down until
 //!   somebody introduces them again.
@@ -34,10 +36,38 @@ pub(super) static CHECK: Check = check! {
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {
-    let lost = context.view.owners().filter_map(|owner| evaluate_owner(context, owner));
+    let owners = context.view.owners();
+    let lost = owners
+        .filter_map(|owner| evaluate_port_zero(context, owner).or_else(|| evaluate_owner(context, owner)));
     let dead_ends =
         context.view.find_dead_ends().into_iter().map(|dead_end| describe_dead_end(context, dead_end));
     CheckState::from_findings(lost.chain(find_moved_nodes(context)).chain(dead_ends))
+}
+
+fn evaluate_port_zero(context: &Context<'_>, owner: &Member) -> Option<Finding> {
+    let (peers, rows): (Vec<_>, Vec<_>) = context.view.find_port_zero(owner).into_iter().unzip();
+    let announced = rows.first().filter(|_| !owner.is_failed)?.address.as_ref()?;
+    let summary = format!(
+        "Address lost: {} peers redirect the clients of {} slots to {announced}. Their primary announces port 0, as it does with \
+         only a TLS port and tls-cluster no.",
+        peers.len(),
+        owner.slots.len()
+    );
+    Some(
+        WrongAddress::from_port_zero(announced, owner)
+            .describe(start_finding(context, owner, &peers, summary)),
+    )
+}
+
+/// A finding about one owner. `peers` are those that direct its clients to the wrong place.
+fn start_finding(context: &Context<'_>, owner: &Member, peers: &[&Member], summary: String) -> Finding {
+    Finding::new(Subject::node(owner), summary)
+        // Two nodes can announce one address.
+        .with_nodes("NODE", [owner])
+        .with_impact(context.impact(Effect::CommandsFail, &owner.slots))
+        .with_evidence("id", owner.id.to_string())
+        .with_evidence("slots", owner.slots.clone())
+        .with_list("peers", peers)
 }
 
 fn evaluate_owner(context: &Context<'_>, owner: &Member) -> Option<Finding> {
@@ -67,13 +97,7 @@ fn evaluate_owner(context: &Context<'_>, owner: &Member) -> Option<Finding> {
             context.view.peer_rows(owner.id).count(),
         ),
     };
-    let finding = Finding::new(Subject::node(owner), summary)
-        // Two nodes can announce one address.
-        .with_nodes("NODE", [owner])
-        .with_impact(context.impact(Effect::CommandsFail, &owner.slots))
-        .with_evidence("id", owner.id.to_string())
-        .with_evidence("slots", owner.slots.clone())
-        .with_list("peers", &peers);
+    let finding = start_finding(context, owner, &peers, summary);
     if let Some(wrong) = wrong {
         return Some(wrong.describe(finding));
     }

@@ -1,5 +1,5 @@
 //! A TLS certificate expires within the limit, or has expired. Checked are the certificates that a node presents as a server
-//! (seen in the handshake with the exporter, or reported in INFO by Valkey 9.1) and as a client of its peers (only reported
+//! (seen in the newest handshake with the exporter, or reported in INFO by Valkey 9.1) and as a client of its peers (only reported
 //! in INFO), and that of the exporter.
 //!
 //! A node without a TLS listener has no certificate to check. Valkey reports serial `none` and 0 seconds for a certificate
@@ -69,7 +69,8 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>, limit: f64) -> CheckStat
     }
     let label = &node.member.label;
     let summary = format!("Certificate of {label} ({usage}) {}.", describe_expiry(remaining, limit));
-    Finding::new(Subject::node(node.member), summary)
+    let caused_by = (usage == "server" && remaining <= 0.0).then_some("connections_refused");
+    Finding { caused_by, ..Finding::new(Subject::node(node.member), summary) }
         .with_evidence("certificate", usage)
         .with_evidence("remaining", Seconds(remaining))
         .with_evidence("limit", Seconds(limit))
@@ -90,11 +91,7 @@ fn reported_remaining_seconds(node: Node<'_>, (remaining, serial): (&str, &str))
     node.number(remaining).filter(|seconds| *seconds != 0.0 || node.text(serial).is_some())
 }
 
-/// INFO fields of the listeners. Servers number them without gaps: TCP, Unix socket, TLS, RDMA.
-const LISTENERS: [&str; 4] = ["listener0", "listener1", "listener2", "listener3"];
-
 /// Whether the node has a TLS listener. INFO lists them from 7.0 on.
 fn has_tls_listener(node: Node<'_>) -> bool {
-    let mut listeners = LISTENERS.iter().map_while(|field| node.text(field));
-    listeners.any(|line| line.split(',').any(|pair| pair == "name=tls"))
+    node.snapshot.listeners().any(|line| line.split(',').any(|pair| pair == "name=tls"))
 }

@@ -1,7 +1,7 @@
 //! More than the limit's share of a node's `maxclients` is in use, or the node rejected connections since the previous poll.
 //! Clients, replicas and links of the cluster bus share `maxclients`; when it is reached, the exporter cannot connect
 //! either. From Valkey 9.2 on, `maxclients-reserved` of them are for clients in `priority-subnets`: others are rejected
-//! earlier.
+//! earlier. The exporter's own probes do not count as rejected connections.
 
 use super::context::setting_change::{SettingChange, with_changes};
 use crate::checks::prelude::*;
@@ -33,13 +33,32 @@ fn build_rejection_finding(context: &Context<'_>, member: &Member) -> Option<Fin
     let summary =
         format!("All connections of {member} are in use: it rejects new clients, and this exporter.");
     let finding = Finding::new(Subject::node(member), summary).with_evidence("error", error.to_string());
-    let limit =
-        context.replying_nodes().filter_map(|node| node.maxclients()).max().unwrap_or(DEFAULT_MAXCLIENTS);
-    Some(with_changes(finding, &[double_limit(member, limit)]).in_situation("full"))
+    Some(describe_full_node(context, finding, member))
 }
 
-fn double_limit(node: &Member, limit: u64) -> SettingChange<'_> {
-    SettingChange { node, setting: "maxclients", value: (limit * 2).to_string() }
+fn describe_full_node(context: &Context<'_>, finding: Finding, member: &Member) -> Finding {
+    let finding = Finding { caused_by: Some("connections_refused"), ..finding };
+    with_higher_limit(context, finding, member).in_situation("full")
+}
+
+/// Adds the changes that double `maxclients` of a node. A failover brings its clients to a replica, so they concern its shard.
+pub(super) fn with_higher_limit(context: &Context<'_>, finding: Finding, member: &Member) -> Finding {
+    let (nodes, limit) = match context.replying_node(member.id).and_then(|node| node.maxclients()) {
+        Some(limit) => (context.nodes_of_shard(member).iter().map(|node| node.member).collect(), Some(limit)),
+        None => (vec![member], context.replying_nodes().filter_map(|node| node.maxclients()).max()),
+    };
+    let value = (limit.unwrap_or(DEFAULT_MAXCLIENTS) * 2).to_string();
+    let changes =
+        nodes.into_iter().map(|node| SettingChange { node, setting: "maxclients", value: value.clone() });
+    with_changes(finding, &changes.collect_vec())
+}
+
+/// Connections per second that a node has rejected since the previous poll, without the exporter's own.
+fn measure_rejections(context: &Context<'_>, node: Node<'_>) -> Option<f64> {
+    let rejected = context.rate_since_last_poll(node, "rejected_connections")?;
+    let own =
+        context.previous.rate(node.index, node.snapshot, |snapshot| Some(snapshot.exporter_connections));
+    Some((rejected - own.filter(|_| node.snapshot.has_failed_probe()).unwrap_or(0.0)).max(0.0))
 }
 
 fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
@@ -49,7 +68,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         return Unknown(format!("{node} does not report its connections"));
     };
     let (share, allowed) = (in_use as f64 / limit as f64, context.limits.clients_ratio);
-    let rejected = context.rate_since_last_poll(node, "rejected_connections");
+    let rejected = measure_rejections(context, node);
     let is_near = share > allowed;
     match rejected {
         Some(rejected) if !is_near && rejected <= 0.0 => return Clear,
@@ -82,8 +101,10 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         .with_evidence("replicas", Count(replicas))
         .with_evidence("bus_links", Count(bus))
         .with_optional_evidence("rejected", rejected.map(PerSecond));
-    // A failover brings the clients to a replica.
-    let nodes = context.nodes_of_shard(node.member);
-    let changes: Vec<_> = nodes.iter().map(|node| double_limit(node.member, maxclients)).collect();
-    with_changes(finding, &changes).in_situation("almost_full").into()
+    if context.is_at_connection_limit(node.member) {
+        return describe_full_node(context, finding, node.member).into();
+    }
+    // In protected mode, the rejections are those that the other check reports.
+    let finding = Finding { caused_by: (!is_near).then_some("connections_refused"), ..finding };
+    with_higher_limit(context, finding, node.member).in_situation("almost_full").into()
 }

@@ -10,6 +10,7 @@ mod last_copies;
 mod last_reply;
 mod long_migrations;
 mod migration_memory;
+mod new_connections;
 mod outdated_addresses;
 mod outdated_epoch;
 mod promotion;
@@ -42,6 +43,7 @@ use crate::model::time::MonotonicTime;
 
 pub(super) use long_migrations::LongMigrations;
 pub(crate) use migration_memory::MigrationMemory;
+pub(super) use new_connections::{ConnectFailure, Refusal, find_failed_probes};
 pub(in crate::checks) use promotion::{Candidates, describe_incompatible_versions};
 pub(crate) use promotion::{Promotion, PromotionBlocker, link_down_reason};
 pub(crate) use redundancy::DOMAINS;
@@ -68,6 +70,8 @@ pub struct Context<'a> {
     pub other_clusters: &'a [(Arc<str>, Arc<BTreeSet<NodeId>>)],
     /// Whether `slots_uncovered` is enabled, and a P1.
     pub(super) pages_for_uncovered_slots: bool,
+    /// The same for `connections_refused`.
+    pub(super) pages_for_refused_connections: bool,
     /// Number of voting primaries with a node table in this poll, and of all. Most checks need it.
     voter_counts: (usize, usize),
     /// `cluster-node-timeout`, in seconds.
@@ -108,6 +112,7 @@ impl<'a> Context<'a> {
             interval,
             other_clusters,
             pages_for_uncovered_slots: true,
+            pages_for_refused_connections: true,
             voter_counts: count_voters(view),
             node_timeout: view.node_timeout(),
             hosts: OnceCell::new(),
@@ -116,9 +121,13 @@ impl<'a> Context<'a> {
 
     /// Adds how the checks are configured.
     pub(crate) fn with_overrides(self, overrides: &BTreeMap<String, CheckSettings>) -> Self {
-        let configured = overrides.get("slots_uncovered").copied().unwrap_or_default();
-        let is_urgent = configured.severity.is_none_or(|severity| severity == Severity::P1);
-        Self { pages_for_uncovered_slots: is_urgent && configured.enabled != Some(false), ..self }
+        let [pages_for_uncovered_slots, pages_for_refused_connections] =
+            ["slots_uncovered", "connections_refused"].map(|code| {
+                let configured = overrides.get(code).copied().unwrap_or_default();
+                configured.severity.is_none_or(|severity| severity == Severity::P1)
+                    && configured.enabled != Some(false)
+            });
+        Self { pages_for_uncovered_slots, pages_for_refused_connections, ..self }
     }
 
     /// Creates the context of questions that depend neither on the previous poll nor on the configuration.

@@ -5,7 +5,6 @@ use std::net::IpAddr;
 
 use crate::checks::prelude::*;
 use crate::model::address::{Address, Target};
-use crate::model::errors::{ErrorCause, QueryError};
 
 /// Announced addresses that the exporter does not reach.
 pub(super) struct InternalAddresses {
@@ -19,7 +18,9 @@ impl InternalAddresses {
     /// `None` unless the exporter is outside.
     pub(super) fn find(context: &Context<'_>) -> Option<Self> {
         let members = &context.view.members;
-        let mut elsewhere = members.iter().filter(|node| node.announced_address_error.is_some());
+        let mut elsewhere = members
+            .iter()
+            .filter(|node| node.announced_address_error.is_some() && !context.has_wrong_client_address(node));
         let reached =
             elsewhere.find(|node| is_replicating(node) || context.find_wrong_address(node).is_none())?;
         let Target::Tcp(outside) = reached.replies_at()? else { return None };
@@ -34,7 +35,7 @@ impl InternalAddresses {
         let own_number = numbers[nodes.iter().position(|(_, node)| node.id == reached.id)?];
         let (mut entries, mut comment) = (Vec::new(), "");
         for ((inside, node), number) in nodes.into_iter().zip(numbers) {
-            let target = if has_connect_failure(node) {
+            let target = if node.has_connect_failure() {
                 comment = "  # ports that are no seeds are guessed: compare with `docker ps`";
                 let port = (usize::from(outside.port) + number)
                     .checked_sub(own_number)
@@ -57,12 +58,6 @@ impl InternalAddresses {
     pub(super) fn describe(&self, finding: Finding) -> Finding {
         finding.in_situation("internal_addresses").with_evidence("configuration", self.address_map.clone())
     }
-}
-
-/// Whether the query of a node failed because no connection was made.
-pub(super) fn has_connect_failure(node: &Member) -> bool {
-    matches!(node.query_error(), Some(QueryError::Connect(_) | QueryError::Resolve { .. }))
-        || node.error_cause() == Some(ErrorCause::ConnectTimeout)
 }
 
 fn is_replicating(node: &Member) -> bool {

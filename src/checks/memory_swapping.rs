@@ -21,7 +21,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     }
     let ratio = node.number("mem_fragmentation_ratio");
     let used = node.unsigned("used_memory");
-    let resident = node.unsigned("used_memory_rss");
+    let resident = node.unsigned("used_memory_rss").filter(|_| !node.snapshot.lacks_resident_memory());
     let (Some(ratio), Some(used), Some(resident)) = (ratio, used, resident) else {
         return Unknown(format!("{node} does not report its memory"));
     };

@@ -1,12 +1,14 @@
 //! A node does not reply to this exporter, although no majority flags it as FAIL. If no peer flags it, the fault is between
 //! exporter and node: the network, the client port or the credentials. If some peers flag it, the finding contains their
-//! number. A node that replies, but not at the address that it announces, is reported, too.
+//! number. A node that replies, but not at the address that it announces, is reported, too. So is a node that replies on
+//! the old connection and has failed two probes with a new one.
 //!
 //! Other checks report failed nodes (`node_failed`), entries of removed nodes (`ghost_nodes`) and nodes that refuse
 //! commands (`view_incomplete`). A node that is loading does reply. A node that died is flagged as PFAIL after its node
 //! timeout and as FAIL soon after, within the hold.
 
-use super::internal_addresses::{InternalAddresses, has_connect_failure};
+use super::context::{ConnectFailure, find_failed_probes};
+use super::internal_addresses::InternalAddresses;
 use crate::checks::prelude::*;
 use crate::model::errors::{ErrorCause, QueryError};
 
@@ -14,17 +16,19 @@ pub(super) static CHECK: Check = check! {
     code: "node_unreachable",
     severity: Severity::P2,
     hold: minutes(1),
-    summary: "Unreachable node: it does not reply to the exporter, but no majority flags it as FAIL.",
+    summary: "Unreachable node: the exporter gets no reply or no new connection, but no majority flags it as FAIL.",
     evaluate: evaluate,
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {
     let internal = InternalAddresses::find(context).filter(|internal| internal.concerns_all);
-    let (mut findings, mut hidden) = (Vec::new(), Vec::new());
-    for member in &context.view.members {
+    let (logins, refusing) = find_refused_logins(context).unzip();
+    let refusing = BTreeSet::from_iter(refusing.into_iter().flatten().map(|member| member.id));
+    let (mut findings, mut hidden) = (Vec::from_iter(logins), Vec::new());
+    for member in context.view.members.iter().filter(|member| !refusing.contains(&member.id)) {
         let Some(finding) = evaluate_member(context, member) else { continue };
         let is_alive = member.flagged_by == 0 && finding.situation == "no_connection";
-        if internal.is_some() && is_alive && has_connect_failure(member) {
+        if internal.is_some() && is_alive && member.has_connect_failure() {
             hidden.push(member);
         } else {
             findings.push(finding);
@@ -46,35 +50,95 @@ fn evaluate(context: &Context<'_>) -> CheckState {
 
 fn evaluate_member(context: &Context<'_>, member: &Member) -> Option<Finding> {
     let wrong_address = context.find_wrong_address(member).filter(|wrong| wrong.error.is_some());
-    let error = member.query_error().or_else(|| wrong_address.as_ref()?.error)?;
+    let Some(error) = member.query_error().or_else(|| wrong_address.as_ref()?.error) else {
+        return evaluate_probes(context, member);
+    };
     let has_replied = matches!(error, QueryError::Loading(_) | QueryError::Denied(_));
     if has_replied || member.is_failed || context.is_forgotten_by_most(member) || member.is_loading() {
         return None;
     }
-    let not_flagging = context.view.peer_rows(member.id).filter(|(_, row)| !row.is_flagged()).count();
-    let flagging = context.flagged_by(member.id, FailureFlag::Pfail);
-    let peers = match (not_flagging, flagging.count) {
+    let not_flagging = count_not_flagging(context, member);
+    let peers = match (not_flagging, context.flagged_by(member.id, FailureFlag::Pfail).count) {
         (alive, 0) => format!("{alive} peers see it alive"),
         (0, flagged) => format!("{flagged} peers flag it as PFAIL or FAIL, but no majority does"),
         (alive, flagged) => format!("{flagged} peers flag it as PFAIL or FAIL, {alive} see it alive"),
     };
     let cause = member.error_cause().or(member.announced_address_cause);
-    let summary = format!("No reply from {member}: {error}; {peers}.");
-    let finding = Finding::new(Subject::node(member), summary)
+    let finding =
+        build_finding(context, member, format!("No reply from {member}: {error}; {peers}."), error, cause);
+    Some(match wrong_address {
+        Some(wrong_address) => wrong_address.describe(finding),
+        None => finding.in_situation(find_situation(error).unwrap_or("no_connection")),
+    })
+}
+
+/// The finding for a node that replies on the old connection, and takes no new one.
+fn evaluate_probes(context: &Context<'_>, member: &Member) -> Option<Finding> {
+    let ConnectFailure { error, cause } = find_failed_probes(member).filter(|_| !member.is_failed)?;
+    let reason = error.to_string();
+    let summary = format!(
+        "No new connection to {member}: {}. It still replies on the old one, so only new clients can be affected.",
+        reason.trim_end_matches('.')
+    );
+    let situation = match context.is_at_connection_limit(member) {
+        true => "connections_rejected",
+        false => find_situation(error).unwrap_or("no_new_connection"),
+    };
+    // The advice is for the first attempt to reach a seed, and this address has worked.
+    let cause = Some(cause).filter(|_| situation == "login_rejected");
+    Some(build_finding(context, member, summary, error, cause).in_situation(situation))
+}
+
+/// The one finding for all nodes that refuse the login of probes, if most do: the exporter's own credentials are outdated then.
+fn find_refused_logins<'a>(context: &Context<'a>) -> Option<(Finding, Vec<&'a Member>)> {
+    let members = context.view.members.iter();
+    let refusing =
+        members.filter(|node| find_failed_probes(node).is_some_and(|it| it.cause.is_login_failure()));
+    let refusing = refusing.collect_vec();
+    if refusing.len() < 2 || refusing.len() * 2 <= context.view.count_reachable() {
+        return None;
+    }
+    let ConnectFailure { error, cause } = find_failed_probes(refusing[0])?;
+    let summary = format!(
+        "New logins fail on {} nodes ({}). The exporter will be locked out when its old connections end.",
+        refusing.len(),
+        error.to_string().trim_end_matches('.')
+    );
+    let finding = build_finding(context, refusing[0], summary, error, Some(cause));
+    Some((
+        Finding { subject: Subject::nodes(&refusing), ..finding }.in_situation("credentials_outdated"),
+        refusing,
+    ))
+}
+
+fn count_not_flagging(context: &Context<'_>, member: &Member) -> usize {
+    context.view.peer_rows(member.id).filter(|(_, row)| !row.is_flagged()).count()
+}
+
+fn build_finding(
+    context: &Context<'_>,
+    member: &Member,
+    summary: String,
+    error: &QueryError,
+    cause: Option<ErrorCause>,
+) -> Finding {
+    let flagging = context.flagged_by(member.id, FailureFlag::Pfail);
+    let caused_by = context.is_at_connection_limit(member).then_some("clients_near_limit");
+    Finding { caused_by, ..Finding::new(Subject::node(member), summary) }
         .with_evidence("error_kind", error.kind())
         .with_evidence("error", error.to_string())
         .with_optional_evidence("advice", cause.and_then(ErrorCause::advice))
-        .with_evidence("held_alive_by", Count(not_flagging as u64))
+        .with_evidence("held_alive_by", Count(count_not_flagging(context, member) as u64))
         .with_evidence("suspected_by", flagging.labels())
-        .with_optional_evidence("and_more", flagging.unnamed_count());
-    if let Some(wrong_address) = wrong_address {
-        return Some(wrong_address.describe(finding));
+        .with_optional_evidence("and_more", flagging.unnamed_count())
+}
+
+/// The situation of a node that has replied with this error; `None` for errors without a reply.
+fn find_situation(error: &QueryError) -> Option<&'static str> {
+    match error {
+        QueryError::Busy(_) => Some("busy_script"),
+        QueryError::Auth(_) | QueryError::Tls(_) => Some("login_rejected"),
+        QueryError::Rejected(_) => Some("connections_rejected"),
+        _ => None,
     }
-    let situation = match error {
-        QueryError::Busy(_) => "busy_script",
-        QueryError::Auth(_) | QueryError::Tls(_) => "login_rejected",
-        QueryError::Rejected(_) => "connections_rejected",
-        _ => "no_connection",
-    };
-    Some(finding.in_situation(situation))
 }

@@ -74,6 +74,13 @@ fn build_findings(context: &Context<'_>, reason: &'static str, mut slots: SlotSe
     for owner in context.view.owners() {
         let Some(owned) = owner.slots.intersection(&slots).non_empty() else { continue };
         let finding = match reason {
+            // The exporter has only lost its connection to a node that takes no new one.
+            "owner_unresponsive" | "owner_unreachable"
+                if context.pages_for_refused_connections && context.find_refusal(owner).is_some() =>
+            {
+                slots = slots.difference(&owned);
+                continue;
+            }
             "owner_gone" => owner_gone::build_finding(context, owner, &owned),
             "unassigned" if owner.is_up() && owner_forgotten::is_forgotten(context, owner) => {
                 owner_forgotten::build_finding(context, owner, &owned)

@@ -2,11 +2,15 @@
 
 /// Settings that are queried with a single CONFIG GET. They are listed by name, because `*` would also return
 /// passwords. Redis 6.2 replies to several names with an error, and gets one command for each.
-pub const QUERIED_SETTINGS: [&str; 32] = [
+pub const QUERIED_SETTINGS: [&str; 36] = [
     "appendonly",
     "client-output-buffer-limit",
     "cluster-allow-reads-when-down",
     "cluster-announce-bus-port",
+    "cluster-announce-client-ipv4",
+    "cluster-announce-client-ipv6",
+    "cluster-announce-client-port",
+    "cluster-announce-client-tls-port",
     "cluster-announce-ip",
     "cluster-link-sendbuf-limit",
     "cluster-migration-barrier",

@@ -83,6 +83,8 @@ pub(super) struct RawCluster {
     pub(super) latency_stats: bool,
     #[serde(deserialize_with = "units::switch")]
     pub(super) hot_keys: bool,
+    #[serde(deserialize_with = "units::switch")]
+    pub(super) connection_probes: Option<bool>,
 }
 
 #[derive(Default, serde::Deserialize)]

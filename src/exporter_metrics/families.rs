@@ -43,7 +43,9 @@ const CLUSTER_COUNTERS: [ClusterCounter; 6] = [
         "Polls that panicked because of a bug in the exporter; the poll loop was restarted",
         |counters| counters.panics.get(),
     ),
-    ("connects", "Connections opened to nodes of the cluster", |counters| counters.connects.get()),
+    ("connects", "Connections opened to nodes of the cluster, without those of probes", |counters| {
+        counters.connects.get()
+    }),
     ("state_saves", "Saves of the cluster's state file that succeeded; 0 without storage", |counters| {
         counters.saves.get()
     }),
@@ -76,7 +78,7 @@ pub(super) fn collect(metrics: &ExporterMetrics, cluster: Option<&str>, wall: Wa
     families.add("rediscluster_exporter_http_connections", "Open HTTP connections", Some(connections));
     families.add(
         "rediscluster_exporter_tasks",
-        "Tasks of the async runtime: one per HTTP connection and cluster, and a few more",
+        "Tasks of the async runtime: one per HTTP connection, two per cluster, and a few more",
         Handle::try_current().ok().map(|runtime| runtime.metrics().num_alive_tasks()),
     );
     families.add_process(metrics, wall);

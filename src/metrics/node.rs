@@ -3,6 +3,7 @@
 use super::SampleSource::{KnownNode, KnownNodeBy, Node, NodeBy};
 use super::{EmitSample, Metric, SampleValue, from_info};
 use crate::model::cluster_view::{self, FailedSeed};
+use crate::model::new_connections::ConnectionProbe;
 use crate::poll_result::PollResult;
 
 const UP: &str = "node_up";
@@ -41,6 +42,34 @@ pub(super) static METRICS: &[Metric] = &[
         "Response time: until the first byte of the first reply on an open connection; the first command is \
          PING, and an error reply counts",
         Node(|snapshot| Some(snapshot.response_time?.as_secs_f64().into())),
+    ),
+    Metric::gauge(
+        "node_connect_up",
+        "1 if the node took the newest connection of the exporter: TCP, TLS handshake, login and PING; absent \
+         while the node does not reply, and if connection_probes is off",
+        Node(|snapshot| match snapshot.connection_probe {
+            ConnectionProbe::Succeeded(_) => Some(true.into()),
+            ConnectionProbe::Failed { .. } => Some(false.into()),
+            _ => None,
+        }),
+    ),
+    Metric::gauge(
+        "node_connect_error",
+        "1 if the newest probe with a new connection failed, by kind of error; absent otherwise",
+        NodeBy(&["error"], |snapshot, emit| {
+            if let ConnectionProbe::Failed { error, .. } = &snapshot.connection_probe {
+                emit(&[("error", error.kind())], SampleValue::Uint(1));
+            }
+        }),
+    ),
+    Metric::gauge(
+        "node_connect_duration_seconds",
+        "Time that the newest probe took from opening a connection to the reply to PING; absent if it failed, \
+         and until the first probe",
+        Node(|snapshot| match snapshot.connection_probe {
+            ConnectionProbe::Succeeded(duration) => Some(duration?.as_secs_f64().into()),
+            _ => None,
+        }),
     ),
     Metric::gauge(
         "node_cluster_state_ok",

@@ -112,6 +112,10 @@ pub struct Limits {
     /// `clients_near_limit`: connected clients as a share of `maxclients`.
     #[serde(deserialize_with = "units::number")]
     pub clients_ratio: f64,
+    /// `connections_refused`: new connections to one node that health probes and other monitoring tools may open.
+    #[doc(hidden)]
+    #[serde(deserialize_with = "units::number")]
+    pub monitoring_connections_per_second: f64,
     /// `bus_links_saturated`: a link's send buffer as a share of its limit.
     #[serde(deserialize_with = "units::number")]
     pub bus_link_buffer_ratio: f64,
@@ -192,6 +196,7 @@ impl Default for Limits {
             orphaned_keys_confirmations: 2,
             redirects_per_second: 100.0,
             clients_ratio: 0.8,
+            monitoring_connections_per_second: 1.0,
             bus_link_buffer_ratio: 0.8,
             gossip_factor: 3.0,
             gossip_messages_per_second: 500.0,

@@ -15,6 +15,7 @@ use super::forecast::Forecast;
 use super::hot_slots::HotSlot;
 use super::key_loss::MovedLoss;
 use super::migration::{MigrationStatus, OpenMigration};
+use super::new_connections::NewConnections;
 use super::persistence::Persistence;
 use super::remembered::FactTimes;
 use super::service_gaps::ServiceRecord;
@@ -109,6 +110,9 @@ pub struct HistorySummary {
     pub hot_slots: BTreeMap<Target, Vec<HotSlot>>,
     /// Commands per second of each owner of slots when the cluster was last healthy; empty if that was not observed.
     pub healthy_rates: Arc<[OwnerRate]>,
+    /// What the counters of nodes show about new connections; only of nodes to which a probe or the query has failed.
+    #[doc(hidden)]
+    pub new_connections: BTreeMap<NodeId, NewConnections>,
     #[doc(hidden)]
     pub times: FactTimes,
 }

@@ -1,6 +1,7 @@
 //! [`NodeSnapshot`]: all parsed replies of one node in one poll. Where a result is missing, the reason is stored.
 
 mod alternative_sources;
+mod new_connections;
 mod values;
 
 use std::sync::Arc;
@@ -12,6 +13,7 @@ use super::cluster_nodes::{ClusterNodes, NodeId, Role};
 use super::errors::{CommandResult, ErrorCause, QueryError};
 use super::info::Info;
 use super::migration::MigrationLogEntry;
+use super::new_connections::ConnectionProbe;
 use super::slots::SlotSet;
 use super::time::{MonotonicTime, WallTime};
 
@@ -70,11 +72,20 @@ pub struct NodeSnapshot {
     pub slot_stats: CommandResult<Vec<SlotStat>>,
     /// `HOTKEYS GET` (opt-in; Redis 8.6, Valkey 9.2 and later)
     pub hot_keys: CommandResult<Vec<HotKey>>,
-    /// When the certificates of this connection expire.
+    /// When the certificates of the newest TLS handshake with the node expire.
     pub certificate_expiry: CertificateExpiry,
     /// Number of commands from this exporter that the node has replied to since the first connection, this poll
     /// included. They are part of the commands that the node has processed.
     pub exporter_commands: u64,
+    /// Number of connections that this exporter has opened to the node, those that it rejected included.
+    #[doc(hidden)]
+    pub exporter_connections: u64,
+    /// Number of connections of this exporter whose login the node has refused, or from which it demanded one.
+    #[doc(hidden)]
+    pub exporter_failed_logins: u64,
+    /// The result of the newest probe with a new connection.
+    #[doc(hidden)]
+    pub connection_probe: ConnectionProbe,
     /// Success and duration of each command that was sent.
     pub executed_commands: Vec<CommandExecution>,
     /// Commands that the exporter's ACL user may not run (`NOPERM`).

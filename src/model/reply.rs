@@ -126,7 +126,53 @@ pub(crate) mod tests {
         leaf.prop_recursive(4, 40, 6, |inner| proptest::collection::vec(inner, 0..6).prop_map(Reply::Array))
     }
 
+    /// The same reply as the `redis` crate has parsed it.
+    fn from_value(value: redis::Value) -> Reply {
+        match value {
+            redis::Value::Nil => Reply::Nil,
+            redis::Value::Okay => Reply::Status("OK".to_owned()),
+            redis::Value::SimpleString(text) => Reply::Status(text),
+            redis::Value::Int(number) => Reply::Int(number),
+            redis::Value::BulkString(bytes) => Reply::Bulk(bytes),
+            redis::Value::Array(items) => Reply::Array(items.into_iter().map(from_value).collect()),
+            redis::Value::ServerError(error) => Reply::Error {
+                code: error.code().to_owned(),
+                text: error.details().unwrap_or_default().to_owned(),
+            },
+            other => panic!("not in RESP2: {other:?}"),
+        }
+    }
+
     proptest! {
+        #[test]
+        fn agrees_with_the_parser_of_the_redis_crate(reply in reply(), piece in 1..20_usize, end: prop::sample::Index) {
+            let mut bytes = Vec::new();
+            reply.write_resp(&mut bytes);
+            for bytes in [&bytes[..], &bytes[..end.index(bytes.len())]] {
+                let mut decoder = ReplyDecoder::new(1 << 20);
+                let decoded = bytes.chunks(piece).find_map(|mut piece| decoder.decode(&mut piece).unwrap());
+                prop_assert_eq!(decoded, redis::parse_redis_value(bytes).ok().map(from_value));
+            }
+        }
+
+        /// The crate accepts more than servers send, such as a line feed within a line.
+        #[test]
+        fn accepts_only_what_the_redis_crate_reads_alike(
+            reply in reply(),
+            place: prop::sample::Index,
+            byte in proptest::sample::select(&b"*$:-+019a\r\n"[..]),
+        ) {
+            let mut bytes = Vec::new();
+            reply.write_resp(&mut bytes);
+            let place = place.index(bytes.len());
+            // Lines that are not UTF-8 differ on purpose: the decoder replaces such bytes, and the crate refuses them.
+            bytes.iter_mut().filter(|byte| !byte.is_ascii()).for_each(|byte| *byte = b'x');
+            bytes[place] = byte;
+            if let Some(decoded) = Reply::from_resp(&bytes) {
+                prop_assert_eq!(Some(decoded), redis::parse_redis_value(&bytes).ok().map(from_value));
+            }
+        }
+
         #[test]
         fn parses_what_it_writes_and_refuses_a_part_of_it(reply in reply()) {
             let mut bytes = Vec::new();

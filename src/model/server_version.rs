@@ -7,6 +7,12 @@ use std::str::FromStr;
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ServerVersion([u32; 3]);
 
+impl ServerVersion {
+    pub(crate) const fn new(major: u32, minor: u32) -> Self {
+        Self([major, minor, 0])
+    }
+}
+
 /// The text is not a version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("wanted one to three numbers with dots between them, such as 8.6.3")]

@@ -92,6 +92,9 @@ pub struct ServiceSettings {
     pub seed_hosts: Vec<String>,
     /// Whether connections to the nodes use TLS.
     pub uses_tls: bool,
+    /// Key `connection_probes` is `false`: some services limit new connections, or charge for them.
+    #[doc(hidden)]
+    pub skips_probes: bool,
 }
 
 /// Facts about the servers of a cluster. Keys of `service_facts:`; an absent key has the value that holds for the service.

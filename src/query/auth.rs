@@ -1,6 +1,7 @@
 //! Authentication: the AUTH command, and the errors that servers reply to it.
 
 use itertools::Itertools;
+use redis::RedisConnectionInfo;
 use secrecy::{ExposeSecret, SecretString};
 
 use crate::config::{Credentials, Secret, describe_path, find_secret_mistake, trim_line};
@@ -9,21 +10,40 @@ use crate::model::reply::Reply;
 
 /// The login of a new connection.
 pub(super) struct Login {
-    pub(super) command: redis::Cmd,
-    /// What is probably wrong with user name or password, if the server refuses them.
-    pub(super) mistake: Option<String>,
+    username: Option<SecretString>,
+    password: SecretString,
 }
 
 impl Login {
-    fn new(username: Option<&SecretString>, password: &SecretString) -> Self {
-        let (mut command, mut mistake) = (redis::cmd("AUTH"), None);
-        for (what, secret) in [("user name", username), ("password", Some(password))] {
-            let Some(secret) = secret else { continue };
-            command.arg(secret.expose_secret());
-            mistake =
-                find_secret_mistake(secret).map(|found| format!("the exporter's {what} {found}")).or(mistake);
+    /// The command AUTH.
+    pub(super) fn to_command(&self) -> redis::Cmd {
+        let mut command = redis::cmd("AUTH");
+        command
+            .arg(self.username.as_ref().map(ExposeSecret::expose_secret))
+            .arg(self.password.expose_secret());
+        command
+    }
+
+    /// Adds user name and password to the settings of a connection of the `redis` crate.
+    pub(super) fn add_to(&self, mut settings: RedisConnectionInfo) -> RedisConnectionInfo {
+        if let Some(username) = &self.username {
+            settings = settings.set_username(username.expose_secret());
         }
-        Self { command, mistake }
+        settings.set_password(self.password.expose_secret())
+    }
+
+    /// Whether the password has line ends behind it.
+    pub(super) fn has_line_ends(&self) -> bool {
+        trim_line(self.password.expose_secret()) != self.password.expose_secret()
+    }
+
+    /// What is probably wrong with user name or password, if the server refuses them.
+    pub(super) fn find_mistake(&self) -> Option<String> {
+        let secrets = [("password", Some(&self.password)), ("user name", self.username.as_ref())];
+        let mut secrets = secrets.into_iter();
+        secrets.find_map(|(what, secret)| {
+            Some(format!("the exporter's {what} {}", find_secret_mistake(secret?)?))
+        })
     }
 }
 
@@ -37,9 +57,13 @@ pub(super) fn list_logins(
     let configured = credentials.password.as_ref().map(|password| read(password, "password")).transpose()?;
     let Some(password) = configured.or(printed) else { return Ok(Vec::new()) };
     let username = credentials.username.as_ref().map(|name| read(name, "user name")).transpose()?;
-    let username = username.map(|name| trim_line(name.expose_secret()).into());
+    let username: Option<SecretString> = username.map(|name| trim_line(name.expose_secret()).into());
     let passwords = [trim_line(password.expose_secret()), password.expose_secret()];
-    Ok(passwords.into_iter().dedup().map(|text| Login::new(username.as_ref(), &text.into())).collect())
+    Ok(passwords
+        .into_iter()
+        .dedup()
+        .map(|text| Login { username: username.clone(), password: text.into() })
+        .collect())
 }
 
 fn read(secret: &Secret, what: &str) -> Result<SecretString, QueryError> {

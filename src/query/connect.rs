@@ -7,17 +7,19 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::time::Duration;
 
+use secrecy::SecretString;
 use socket2::{SockRef, TcpKeepalive};
 use tokio::net::{TcpStream, UnixStream};
 
-use super::auth::Login;
+use super::auth::{Login, list_logins};
 use super::connection::Connection;
+use super::connection_totals::ConnectionTotals;
 use super::deadline::{Deadline, Step};
 use super::password_command::PasswordCommand;
 use super::protocol_detection::{plain_port_error, replies_to_ping, speaks_resp, speaks_tls, tls_port_error};
 use super::reply_reader::ByteStream;
 use super::request::Request;
-use super::tls::TlsClient;
+use super::tls::{HandshakeError, TlsClient};
 use super::tls_fallback::TlsFallback;
 use crate::config::Cluster;
 use crate::dns::Resolver;
@@ -46,7 +48,8 @@ pub struct Connector {
     /// Whether any node has replied so far.
     pub(super) has_reply: AtomicBool,
     /// Whether the servers take the line ends behind the password as a part of it.
-    pub(super) keeps_line_ends: AtomicBool,
+    keeps_line_ends: AtomicBool,
+    pub(crate) totals: ConnectionTotals,
 }
 
 impl Connector {
@@ -66,6 +69,42 @@ impl Connector {
             password_command,
             has_reply: AtomicBool::new(false),
             keeps_line_ends: AtomicBool::new(false),
+            totals: ConnectionTotals::default(),
+        }
+    }
+
+    /// Whether the nodes are probed with new connections.
+    pub(crate) fn has_probes(&self) -> bool {
+        !self.cluster.service.skips_probes
+    }
+
+    /// The logins to try, first that with the form of the password that was accepted last. `printed` is the output of the password
+    /// command.
+    pub(super) fn list_logins(&self, printed: Option<SecretString>) -> Result<Vec<Login>, ClassifiedError> {
+        let mut logins = list_logins(&self.cluster.credentials, printed)?;
+        if self.keeps_line_ends.load(Relaxed) {
+            logins.reverse();
+        }
+        Ok(logins)
+    }
+
+    /// Makes later connections begin with the form of the password in this login.
+    pub(super) fn prefer_login(&self, login: &Login) {
+        self.keeps_line_ends.store(login.has_line_ends(), Relaxed);
+    }
+
+    /// If a node has refused a login with this error, counts that and adds the probable mistake to the error.
+    pub(super) fn record_failed_login(
+        &self,
+        target: &Target,
+        login: Option<&Login>,
+        reason: &mut ClassifiedError,
+    ) {
+        let QueryError::Auth(text) = &mut reason.error else { return };
+        self.totals.update(target, |totals| totals.failed_logins += 1);
+        if let Some(mistake) = login.and_then(Login::find_mistake) {
+            *text = format!("{}; {mistake}", text.trim_end_matches('.'));
+            reason.cause = ErrorCause::MistypedSecret;
         }
     }
 
@@ -122,10 +161,7 @@ impl Connector {
         is_tls.then(tls_port_error)
     }
 
-    /// Opens a connection. TLS is used for TCP targets if the cluster has it, never for unix sockets. `addresses` are those
-    /// to which the target's host name resolved before; they are updated.
-    ///
-    /// Nothing is sent yet: AUTH is part of the first request, so that only one round trip is needed.
+    /// Opens a connection for queries. Nothing is sent yet: AUTH is part of the first request, so that only one round trip is needed.
     pub(super) async fn connect(
         &self,
         target: &Target,
@@ -133,7 +169,19 @@ impl Connector {
         addresses: &mut Vec<SocketAddr>,
         deadline: Deadline,
     ) -> Result<Connection, ClassifiedError> {
-        let greeting = Request::greeting(login);
+        let (stream, certificate_expiry) = self.open_stream(target, addresses, deadline).await?;
+        self.counters.connects.inc();
+        Ok(Connection::new(stream, Request::greeting(login), certificate_expiry))
+    }
+
+    /// Opens a stream. TLS is used for TCP targets if the cluster has it, never for unix sockets. `addresses` are those
+    /// to which the target's host name resolved before; they are updated.
+    pub(super) async fn open_stream(
+        &self,
+        target: &Target,
+        addresses: &mut Vec<SocketAddr>,
+        deadline: Deadline,
+    ) -> Result<(Box<dyn ByteStream>, CertificateExpiry), ClassifiedError> {
         let mut certificate_expiry = CertificateExpiry::default();
         let stream: Box<dyn ByteStream> = match (target, self.current_tls()) {
             // What a node announces to clients with TLS if it has no port for it, and to others likewise.
@@ -145,9 +193,11 @@ impl Connector {
             }
             (Target::Unix(path), _) => {
                 let stream = deadline.run(Step::Connect, UnixStream::connect(path)).await?;
-                Box::new(stream.map_err(|error| {
+                let stream = stream.map_err(|error| {
                     QueryError::Connect(error.to_string()).with_cause(ErrorCause::from_io_error(&error))
-                })?)
+                })?;
+                self.totals.update(target, |totals| totals.connections += 1);
+                Box::new(stream)
             }
             (Target::Tcp(address), None) => Box::new(self.connect_tcp(address, addresses, deadline).await?),
             (Target::Tcp(address), Some(tls)) => {
@@ -156,8 +206,8 @@ impl Connector {
                 stream
             }
         };
-        self.counters.connects.inc();
-        Ok(Connection::new(stream, greeting, certificate_expiry))
+        self.totals.update(target, |totals| totals.certificate_expiry = certificate_expiry);
+        Ok((stream, certificate_expiry))
     }
 
     /// Connects with TLS; or without, if `tls` has no value and the server speaks none.
@@ -170,7 +220,8 @@ impl Connector {
     ) -> Result<(Box<dyn ByteStream>, CertificateExpiry), ClassifiedError> {
         let stream = self.connect_tcp(address, addresses, deadline).await?;
         let is_ambiguous = self.cluster.tls.as_ref().is_some_and(|tls| tls.is_ambiguous);
-        let may_be_plain = is_ambiguous || self.may_be_wrong_seed(&Target::Tcp(address.clone()));
+        let target = Target::Tcp(address.clone());
+        let may_be_plain = is_ambiguous || self.may_be_wrong_seed(&target);
         // On a plain port a server waits for the end of a line, and cannot be told from one that hangs.
         let test_late = async {
             tokio::time::sleep(deadline.remaining() / 2).await;
@@ -179,12 +230,17 @@ impl Connector {
         let handshake = async {
             tokio::select! {
                 result = tls.handshake(stream, &address.host) => result,
-                true = test_late, if may_be_plain => Err(plain_port_error()),
+                true = test_late, if may_be_plain => Err(plain_port_error().into()),
             }
         };
         let error = match deadline.run(Step::Handshake, handshake).await? {
             Ok((stream, certificate_expiry)) => return Ok((Box::new(stream), certificate_expiry)),
-            Err(error) => error,
+            Err(HandshakeError { reason, expired_at }) => {
+                if expired_at.is_some() {
+                    self.totals.update(&target, |totals| totals.certificate_expiry.server = expired_at);
+                }
+                reason
+            }
         };
         // With any other cause, such as a certificate, the server has shown that it speaks TLS.
         let may_lack_tls =
@@ -211,7 +267,9 @@ impl Connector {
             Ok(Err(error)) => return Err(error.into()),
             Err(_) => return Err(deadline.missed(Step::Resolve)),
         }
-        connect_any(known, deadline).await
+        let stream = connect_any(known, deadline).await?;
+        self.totals.update(&Target::Tcp(address.clone()), |totals| totals.connections += 1);
+        Ok(stream)
     }
 }
 

@@ -19,7 +19,7 @@ use crate::model::time::WallTime;
 use crate::schedule::QueryOptions;
 use crate::system_clock;
 
-/// A connection whose certificate expires soon is replaced after this long.
+/// Without probes, a connection whose certificate expires soon is replaced after this long.
 const CERTIFICATE_CHECK: Duration = Duration::from_secs(3600);
 
 /// An open connection. It is only read while a request waits for its replies, so what a node sends without a request fills
@@ -179,7 +179,7 @@ impl Connection {
                 self.has_excess_replies = replies.len() > request.len();
                 return Ok((replies, Timing { sent_at, response_time, duration: sent.elapsed() }));
             }
-            Ok(None) => disconnect_reason(&reader, request.has_password()),
+            Ok(None) => disconnect_reason(&reader.received, request.has_password()),
             Err(_) if response_time.is_some() => deadline.missed(Step::FurtherReplies),
             Err(error) => error,
         };

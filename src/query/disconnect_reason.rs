@@ -4,28 +4,28 @@ use std::io;
 
 use super::excerpt::excerpt;
 use super::protocol_detection::{is_tls_record, tls_port_error};
-use super::reply_reader::{MEMORY_LIMIT, ReplyReader};
+use super::reply_reader::Received;
 use super::tls::classify_tls_error;
 use crate::model::errors::{ClassifiedError, ErrorCause, QueryError};
 use crate::model::reply::Reply;
 
 /// The reason. With `has_password` the request held a password, which must not get into a log by way of a server that
 /// repeats its input.
-pub(super) fn disconnect_reason(reader: &ReplyReader<'_>, has_password: bool) -> ClassifiedError {
-    if reader.is_too_large {
-        return QueryError::TooLarge { limit_bytes: MEMORY_LIMIT as u64 }.into();
+pub(super) fn disconnect_reason(received: &Received, has_password: bool) -> ClassifiedError {
+    if let Some(limit) = received.exceeded_limit {
+        return QueryError::TooLarge { limit_bytes: limit as u64 }.into();
     }
-    let error = reader.error.as_ref();
+    let error = received.error.as_ref();
     let tls_error = error.and_then(|error| error.get_ref()?.downcast_ref::<rustls::Error>());
     if let Some(error) = tls_error {
         return classify_tls_error(error);
     }
-    if let Some(reason) = reason_by_first_bytes(&reader.first_bytes, has_password) {
+    if let Some(reason) = reason_by_first_bytes(&received.first_bytes, has_password) {
         return reason;
     }
-    let size = reader.size;
+    let size = received.size;
     let Some(error) = error else {
-        let start = shown(&reader.first_bytes, has_password);
+        let start = shown(&received.first_bytes, has_password);
         let text = format!("unreadable within the first {size} bytes, which begin with {start}");
         return QueryError::Protocol(text).into();
     };
@@ -77,6 +77,7 @@ mod tests {
     use tokio::io::AsyncWriteExt;
 
     use super::*;
+    use crate::query::reply_reader::ReplyReader;
 
     /// The reason after the server has sent these bytes and closed.
     async fn reason(bytes: &[u8]) -> QueryError {
@@ -85,7 +86,7 @@ mod tests {
         drop(server);
         let mut reader = ReplyReader::new(&mut client);
         assert_eq!(reader.exchange(b"PING\r\nPING\r\n", 2).await, None);
-        disconnect_reason(&reader, true).error
+        disconnect_reason(&reader.received, true).error
     }
 
     #[tokio::test]

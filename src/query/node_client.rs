@@ -7,7 +7,7 @@ use std::time::Instant;
 
 use secrecy::SecretString;
 
-use super::auth::{Login, list_logins};
+use super::auth::Login;
 use super::backoff::Backoff;
 use super::connect::Connector;
 use super::connection::{Commands, Connection, QueryFailure};
@@ -17,7 +17,7 @@ use super::refused_pings;
 use super::request::Responses;
 use crate::commands::{ClassifiedReplies, CommandId, Replies};
 use crate::model::address::Target;
-use crate::model::errors::{ClassifiedError, ErrorCause, QueryError};
+use crate::model::errors::{ClassifiedError, QueryError};
 use crate::model::node_snapshot::{KeyCount, SlotStat};
 use crate::model::reply::Reply;
 use crate::model::slots::SLOT_COUNT;
@@ -175,8 +175,13 @@ impl NodeClient {
     async fn send(&mut self, commands: Commands<'_>) -> QueryResult {
         let started = Instant::now();
         let deadline = Deadline::after(started, self.connector.timeout);
+        // Probes see a new certificate without giving up the old connection.
+        let certificate_seconds = match self.connector.has_probes() {
+            true => 0.0,
+            false => self.connector.cluster.limits.certificate_remaining_seconds,
+        };
         if let Some(mut connection) = self.connection.take()
-            && connection.is_reusable(self.connector.cluster.limits.certificate_remaining_seconds)
+            && connection.is_reusable(certificate_seconds)
         {
             match self.send_over(connection, commands, deadline).await {
                 // Closed since the last poll: the server was restarted, has a `timeout` setting, or somebody sent CLIENT
@@ -216,19 +221,12 @@ impl NodeClient {
         commands: Commands<'_>,
         deadline: Deadline,
     ) -> QueryResult {
-        let mut logins = list_logins(&self.connector.cluster.credentials, printed_password)
-            .map_err(ClassifiedError::from)?;
-        let keeps_line_ends = self.connector.keeps_line_ends.load(Relaxed);
-        if keeps_line_ends {
-            logins.reverse();
-        }
+        let logins = self.connector.list_logins(printed_password)?;
         let first = self.log_in_and_send(logins.first(), commands, deadline).await;
-        if logins.len() < 2 || !is_login_refused(&first) {
-            return first;
-        }
-        let second = self.log_in_and_send(logins.last(), commands, deadline).await;
+        let Some(other) = logins.get(1).filter(|_| is_login_refused(&first)) else { return first };
+        let second = self.log_in_and_send(Some(other), commands, deadline).await;
         if second.is_ok() {
-            self.connector.keeps_line_ends.store(!keeps_line_ends, Relaxed);
+            self.connector.prefer_login(other);
         }
         if is_login_refused(&second) { first } else { second }
     }
@@ -244,12 +242,6 @@ impl NodeClient {
         let mut result = self.send_over(connection, commands, deadline).await;
         match result.as_mut().map_err(|failure| &mut failure.reason) {
             Ok(_) => self.connector.has_reply.store(true, Relaxed),
-            Err(ClassifiedError { error: QueryError::Auth(text), cause }) => {
-                if let Some(mistake) = login.and_then(|login| login.mistake.as_ref()) {
-                    *text = format!("{}; {mistake}", text.trim_end_matches('.'));
-                    *cause = ErrorCause::MistypedSecret;
-                }
-            }
             Err(reason @ ClassifiedError { error: QueryError::Connect(_), .. })
                 if self.connector.may_be_wrong_seed(&self.target) =>
             {
@@ -258,7 +250,7 @@ impl NodeClient {
                     *reason = found;
                 }
             }
-            Err(_) => {}
+            Err(reason) => self.connector.record_failed_login(&self.target, login, reason),
         }
         if let Err(failure) = &result {
             self.connector.review_fallback(failure.reason.cause, &self.addresses, deadline).await;

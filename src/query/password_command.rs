@@ -12,7 +12,7 @@ use futures_util::future::{BoxFuture, Shared, try_join};
 use secrecy::{ExposeSecret, SecretString};
 use tokio::io::{AsyncRead, AsyncReadExt};
 use tokio::process::Command;
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 
 use super::deadline::{Deadline, Step};
 use crate::config::{PasswordProgram, decode_secret};
@@ -67,9 +67,21 @@ impl PasswordCommand {
         &self,
         deadline: Deadline,
     ) -> Result<(SecretString, Instant), ClassifiedError> {
+        deadline.run(Step::PasswordCommand, self.await_password()).await?
+    }
+
+    /// The same without a deadline. The program has a timeout of its own.
+    pub(super) async fn await_password(&self) -> Result<(SecretString, Instant), ClassifiedError> {
         let Run { started, output, .. } = self.current_run();
-        let password = deadline.run(Step::PasswordCommand, output).await?;
-        Ok((password.map_err(QueryError::Auth)?, started))
+        Ok((output.await.map_err(QueryError::Auth)?, started))
+    }
+
+    /// Returns the password of a later run than the one that began at `refused`, as soon as the pause between runs allows.
+    pub(super) async fn renew(&self, refused: Instant) -> Result<SecretString, ClassifiedError> {
+        if !self.refuse(refused) {
+            sleep(PAUSE.saturating_sub(refused.elapsed())).await;
+        }
+        Ok(self.await_password().await?.0)
     }
 
     fn current_run(&self) -> Run {

@@ -11,7 +11,7 @@ use crate::model::reply::{DecodeError, Reply, ReplyDecoder};
 const BUFFER: usize = 8 << 10;
 
 /// Memory that the replies to one request may need, in bytes: more than CLUSTER NODES and CLUSTER LINKS of 5000 nodes.
-pub(super) const MEMORY_LIMIT: usize = 16 << 20;
+const MEMORY_LIMIT: usize = 16 << 20;
 
 /// Number of first bytes that are kept.
 const FIRST_BYTES: usize = 128;
@@ -21,25 +21,39 @@ pub(crate) trait ByteStream: AsyncRead + AsyncWrite + Send + Sync + Unpin {}
 
 impl<T: AsyncRead + AsyncWrite + Send + Sync + Unpin> ByteStream for T {}
 
-/// Reads the replies to one request from the stream of a connection.
-pub(super) struct ReplyReader<'a> {
-    stream: &'a mut dyn ByteStream,
+/// What has come from a node, as far as it explains a lost connection.
+#[derive(Default)]
+pub(super) struct Received {
     /// Bytes that were read.
     pub(super) size: u64,
     /// The first of them.
     pub(super) first_bytes: Vec<u8>,
-    /// When the first of them was read.
-    pub(super) first_byte_at: Option<Instant>,
     /// Why nothing more can be read; `UnexpectedEof` if the server closed the connection.
     pub(super) error: Option<io::Error>,
-    /// The replies need more than [`MEMORY_LIMIT`].
-    pub(super) is_too_large: bool,
+    /// The limit in bytes, if the replies need more.
+    pub(super) exceeded_limit: Option<usize>,
+}
+
+impl Received {
+    /// Adds bytes that were read.
+    pub(super) fn add(&mut self, bytes: &[u8]) {
+        self.size += bytes.len() as u64;
+        let missing = FIRST_BYTES.saturating_sub(self.first_bytes.len()).min(bytes.len());
+        self.first_bytes.extend_from_slice(&bytes[..missing]);
+    }
+}
+
+/// Reads the replies to one request from the stream of a connection.
+pub(super) struct ReplyReader<'a> {
+    stream: &'a mut dyn ByteStream,
+    pub(super) received: Received,
+    /// When the first byte was read.
+    pub(super) first_byte_at: Option<Instant>,
 }
 
 impl<'a> ReplyReader<'a> {
     pub(super) fn new(stream: &'a mut dyn ByteStream) -> Self {
-        let first_bytes = Vec::new();
-        Self { stream, size: 0, first_bytes, first_byte_at: None, error: None, is_too_large: false }
+        Self { stream, received: Received::default(), first_byte_at: None }
     }
 
     /// Sends a request and reads a reply to each of its commands, and further replies if they came with the last one. `None`
@@ -58,7 +72,8 @@ impl<'a> ReplyReader<'a> {
                     Ok(Some(reply)) => replies.push(reply),
                     Ok(None) => break,
                     Err(error) => {
-                        self.is_too_large = error == DecodeError::TooLarge;
+                        self.received.exceeded_limit =
+                            (error == DecodeError::TooLarge).then_some(MEMORY_LIMIT);
                         return None;
                     }
                 }
@@ -78,11 +93,9 @@ impl<'a> ReplyReader<'a> {
             Ok(0) => Err(io::ErrorKind::UnexpectedEof.into()),
             result => result.map(|size| &buffer[..size]),
         };
-        let bytes = bytes.map_err(|error| self.error = Some(error)).ok()?;
+        let bytes = bytes.map_err(|error| self.received.error = Some(error)).ok()?;
         self.first_byte_at.get_or_insert_with(Instant::now);
-        self.size += bytes.len() as u64;
-        let missing = FIRST_BYTES.saturating_sub(self.first_bytes.len()).min(bytes.len());
-        self.first_bytes.extend_from_slice(&bytes[..missing]);
+        self.received.add(bytes);
         Some(bytes)
     }
 }

@@ -67,7 +67,7 @@ impl Request {
     pub(super) fn greeting(login: Option<&Login>) -> Self {
         let mut request = Self::default();
         if let Some(login) = login {
-            request.push(&login.command, ExpectedReply::Auth);
+            request.push(&login.to_command(), ExpectedReply::Auth);
         }
         request.push(&command(&["CLIENT", "SETNAME", CLIENT_NAME]), ExpectedReply::ClientName);
         request
@@ -153,7 +153,7 @@ impl Request {
     }
 }
 
-fn command(words: &[&str]) -> redis::Cmd {
+pub(super) fn command(words: &[&str]) -> redis::Cmd {
     let mut command = redis::Cmd::new();
     command.arg(words);
     command
@@ -196,7 +196,7 @@ fn check_marker(marker: &str, reply: &Reply) -> Result<(), ClassifiedError> {
         .into())
 }
 
-fn shorten_error(mut reply: Reply) -> Reply {
+pub(super) fn shorten_error(mut reply: Reply) -> Reply {
     if let Reply::Error { code, text } = &mut reply {
         for part in [code, text] {
             if let Some((end, _)) = part.char_indices().nth(LONGEST_ERROR) {

@@ -6,7 +6,7 @@ mod verifier;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
 
-use rustls::client::WebPkiServerVerifier;
+use rustls::client::{Resumption, WebPkiServerVerifier};
 use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::sign::SingleCertAndKey;
 use rustls::{ClientConfig, RootCertStore};
@@ -20,8 +20,8 @@ use crate::model::address::Target;
 use crate::model::errors::{ClassifiedError, ErrorCause, QueryError};
 use crate::model::node_snapshot::CertificateExpiry;
 use crate::model::time::WallTime;
-use errors::classify_handshake_error;
 pub(super) use errors::classify_tls_error;
+use errors::{classify_handshake_error, find_expiry};
 use verifier::NodeVerifier;
 
 /// Performs TLS handshakes with the settings of one cluster. Its files are read again when they have changed.
@@ -31,6 +31,20 @@ pub(crate) struct TlsClient {
     /// Host names of the seeds, one of which the certificate of a node may have if the node is connected to by address.
     seed_names: Vec<ServerName<'static>>,
     loaded: Mutex<Option<(WatchedFiles, Loaded)>>,
+}
+
+/// Why a handshake failed.
+#[derive(Debug)]
+pub(crate) struct HandshakeError {
+    pub(crate) reason: ClassifiedError,
+    /// When the server's certificate expired, if that is the reason.
+    pub(super) expired_at: Option<WallTime>,
+}
+
+impl From<ClassifiedError> for HandshakeError {
+    fn from(reason: ClassifiedError) -> Self {
+        Self { reason, expired_at: None }
+    }
 }
 
 /// What was made of the files.
@@ -55,13 +69,19 @@ impl TlsClient {
         &self,
         stream: TcpStream,
         host: &str,
-    ) -> Result<(TlsStream<TcpStream>, CertificateExpiry), ClassifiedError> {
+    ) -> Result<(TlsStream<TcpStream>, CertificateExpiry), HandshakeError> {
         let name = self.settings.server_name.as_deref().unwrap_or(host);
-        let name = ServerName::try_from(name.to_owned())
-            .map_err(|_| QueryError::Tls(format!("{name:?} is neither a DNS name nor an IP address")))?;
+        let name = ServerName::try_from(name.to_owned()).map_err(|_| {
+            ClassifiedError::from(QueryError::Tls(format!(
+                "{name:?} is neither a DNS name nor an IP address"
+            )))
+        })?;
         let Loaded { config, exporter_end } = self.load()?;
         let stream = TlsConnector::from(config).connect(name, stream).await;
-        let stream = stream.map_err(|error| classify_handshake_error(&error))?;
+        let stream = stream.map_err(|error| HandshakeError {
+            reason: classify_handshake_error(&error),
+            expired_at: find_expiry(&error),
+        })?;
         let certificate = stream.get_ref().1.peer_certificates().and_then(|chain| chain.first());
         let server = certificate.and_then(|certificate| not_after(certificate));
         Ok((stream, CertificateExpiry { server, exporter: exporter_end }))
@@ -121,11 +141,16 @@ fn client_config(settings: &Tls, seed_names: &[ServerName<'static>]) -> Result<C
     };
     let verifier = NodeVerifier { by_authority, seed_names: seed_names.to_vec(), algorithms };
     let builder = builder.dangerous().with_custom_certificate_verifier(Arc::new(verifier));
-    let (Some(cert_file), Some(key_file)) = (&settings.cert_file, &settings.key_file) else {
-        return Ok(builder.with_no_client_auth());
+    let mut config = match (&settings.cert_file, &settings.key_file) {
+        (Some(cert_file), Some(key_file)) => {
+            let identity = SingleCertAndKey::from(tls_files::read_identity(cert_file, key_file)?);
+            builder.with_client_cert_resolver(Arc::new(identity))
+        }
+        _ => builder.with_no_client_auth(),
     };
-    let identity = SingleCertAndKey::from(tls_files::read_identity(cert_file, key_file)?);
-    Ok(builder.with_client_cert_resolver(Arc::new(identity)))
+    // In a resumed session the server presents no certificate, so one that has expired since would go unnoticed.
+    config.resumption = Resumption::disabled();
+    Ok(config)
 }
 
 fn authorities(ca_file: Option<&PathBuf>) -> Result<Arc<RootCertStore>, String> {

@@ -57,7 +57,7 @@ async fn send(base: &Url, path: &str, accept: &str) -> Result<String, String> {
         "http" => exchange(stream, &request, MAX_RESPONSE_BYTES).await,
         "https" => {
             let handshake = TlsClient::new(Tls::default(), &[]).handshake(stream, address).await;
-            let (stream, _) = handshake.map_err(|failure| failure.error.to_string())?;
+            let (stream, _) = handshake.map_err(|failure| failure.reason.error.to_string())?;
             exchange(stream, &request, MAX_RESPONSE_BYTES).await
         }
         other => return Err(format!("unknown scheme {other:?}, wanted http or https")),

@@ -11,6 +11,7 @@ mod lost_keys;
 mod membership;
 mod memory;
 mod migrations;
+mod new_connections;
 mod nodes;
 mod replicas;
 mod stage;
@@ -45,7 +46,10 @@ type Outcome = Result<String, &'static str>;
 
 fn all_scenes() -> impl Iterator<Item = &'static Scene> {
     let topology = [uncovered_slots::SCENES, lost_keys::SCENES, membership::SCENES, migrations::SCENES];
-    topology.into_iter().chain([replicas::SCENES, memory::SCENES, nodes::SCENES]).flatten()
+    topology
+        .into_iter()
+        .chain([replicas::SCENES, memory::SCENES, nodes::SCENES, new_connections::SCENES])
+        .flatten()
 }
 
 #[test]

@@ -3,6 +3,7 @@
 mod alerts;
 mod atomic_migrations;
 mod calculated_settings;
+mod client_addresses;
 mod cluster_state;
 mod commands_refused;
 mod denied_settings;
@@ -19,6 +20,7 @@ mod maintenance;
 mod membership;
 mod migrations_and_settings;
 mod missing_permissions;
+mod new_connections;
 mod node_identity;
 mod nodes;
 mod recorded_findings;

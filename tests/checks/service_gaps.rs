@@ -45,6 +45,8 @@ enum Delay {
     OnTheWayBack,
     /// It serves its clients as usual, and gets the commands late.
     OnTheWayThere,
+    /// The same without clients. It is probed between all polls, and the delay holds up the probe, too.
+    WithProbes,
     Sleeps,
     Computes,
     /// It has no clients, and runs a slow command.
@@ -65,7 +67,15 @@ fn poll_with_delays(delay: Delay, count: u64) -> CheckedPoll {
             5
         };
         let blocked = if is_late && matches!(delay, Delay::Sleeps | Delay::Computes) { 2 } else { 0 };
-        cycles += if delay == Delay::Computes { seconds } else { seconds - blocked } * 200;
+        cycles += match delay {
+            Delay::WithProbes => 1 + 4 * u64::from(!is_late),
+            Delay::Computes => seconds * 200,
+            _ => (seconds - blocked) * 200,
+        };
+        if delay == Delay::WithProbes {
+            timeline.analyzer.add_to_snapshot =
+                Some(Box::new(move |node| node.exporter_connections = poll - poll / 5));
+        }
         busy += seconds * 100_000 + if delay == Delay::Computes { blocked * 1_000_000 } else { 0 };
         let mut cluster = timeline.advance(&Cluster::healthy(3, 1));
         cluster = cluster.info("m1", "eventloop_cycles", &cycles.to_string());
@@ -100,6 +110,7 @@ fn late_replies_page_only_if_the_server_shows_that_it_was_blocked() {
     let unproven = poll_with_delays(Delay::OnTheWayThere, 5);
     assert!(unproven.is_clear("slots_flapping"));
     assert!(unproven.finding("slots_interrupted").summary.ends_with("replied late to the exporter."));
+    assert!(poll_with_delays(Delay::WithProbes, 5).is_clear("slots_flapping"));
     let disproven = poll_with_delays(Delay::OnTheWayBack, 5);
     assert_eq!((disproven.firing(), disproven.0.history.service.unserved), (vec![], [0.0; 4]));
 }

@@ -1,11 +1,15 @@
 //! Settings of a healthy server.
 
 /// Every setting that the exporter reads, with a harmless value.
-pub(super) const HEALTHY_SETTINGS: [(&str, &str); 32] = [
+pub(super) const HEALTHY_SETTINGS: [(&str, &str); 36] = [
     ("appendonly", "no"),
     ("client-output-buffer-limit", "normal 0 0 0 slave 268435456 67108864 60 pubsub 33554432 8388608 60"),
     ("cluster-allow-reads-when-down", "no"),
     ("cluster-announce-bus-port", "0"),
+    ("cluster-announce-client-ipv4", ""),
+    ("cluster-announce-client-ipv6", ""),
+    ("cluster-announce-client-port", "0"),
+    ("cluster-announce-client-tls-port", "0"),
     ("cluster-announce-ip", ""),
     ("cluster-link-sendbuf-limit", "0"),
     ("cluster-migration-barrier", "1"),

@@ -14,6 +14,7 @@ use redis_cluster_exporter::history::History;
 use redis_cluster_exporter::model::cluster_nodes::NodeId;
 use redis_cluster_exporter::model::cluster_view::SeedAddress;
 use redis_cluster_exporter::model::finding::{CheckState, EvidenceValue, Finding};
+use redis_cluster_exporter::model::node_snapshot::NodeSnapshot;
 use redis_cluster_exporter::model::time::MonotonicTime;
 use redis_cluster_exporter::poll_result::{self, AnalysisSettings, PollResult};
 
@@ -28,11 +29,15 @@ pub(crate) struct Analyzer {
     /// Addresses of the configured seeds; `None` for recorded replies, where every node that replies belongs to the
     /// cluster.
     pub(crate) seeds: Option<Vec<SeedAddress>>,
+    /// Adds to each snapshot what a live poll knows without a reply, such as the result of its probe.
+    pub(crate) add_to_snapshot: Option<SnapshotChange>,
     pub(crate) history: History,
     replay: replay::Replay,
     /// The history of the same cluster with hostile names, and its number of polls.
     hostile: (History, usize),
 }
+
+type SnapshotChange = Box<dyn Fn(&mut NodeSnapshot)>;
 
 /// Number of polls of each scenario that are repeated with hostile names.
 const HOSTILE_POLLS: usize = 6;
@@ -48,6 +53,7 @@ impl Analyzer {
             setup,
             others: Vec::new(),
             seeds: None,
+            add_to_snapshot: None,
             history: History::default(),
             replay: Default::default(),
             hostile: Default::default(),
@@ -83,8 +89,12 @@ impl Analyzer {
     fn analyze(&self, replies: &[Replies], history: &mut History) -> PollResult {
         let at = replies.iter().map(|replies| replies.queried_at).max().unwrap_or(START);
         let History { parse_cache, last_view, .. } = history;
+        let mut nodes = poll_result::parse_all_nodes(replies, parse_cache, last_view.as_deref());
+        if let Some(add) = &self.add_to_snapshot {
+            nodes.iter_mut().for_each(|node| add(Arc::make_mut(node)));
+        }
         let snapshots = poll_result::Snapshots {
-            nodes: poll_result::parse_all_nodes(replies, parse_cache, last_view.as_deref()),
+            nodes,
             seeds: self.seeds.clone(),
             other_clusters: self.others.clone(),
             polled_at: at,

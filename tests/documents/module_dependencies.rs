@@ -250,7 +250,7 @@ fn circle_through_three_files_is_found() {
 }
 
 /// Fields of the history that checks may read directly.
-const DIRECT_FIELDS: [&str; 21] = [
+const DIRECT_FIELDS: [&str; 22] = [
     // Measured up to the current poll.
     "clock_offsets",
     "counter_rates",
@@ -275,6 +275,8 @@ const DIRECT_FIELDS: [&str; 21] = [
     "state_failures",
     // Without it, a failed node is reported.
     "removed",
+    // Measured up to the last reply of each node. Without it, nothing is confirmed.
+    "new_connections",
 ];
 
 #[test]

@@ -72,7 +72,10 @@ impl FaultTest {
     pub(super) fn start(cluster: Cluster, seed: &str) -> Self {
         let mut this = Self::start_without_waiting(Served::start(cluster), seed);
         let nodes = this.served.names().len();
-        let samples = this.exporter.until("all nodes reply", |s| reachable(s) == nodes as f64);
+        let samples = this.exporter.until("all nodes reply and were probed", |s| {
+            reachable(s) == nodes as f64
+                && s.all("rediscluster_node_connect_duration_seconds", &[]).count() == nodes
+        });
         this.whole = this.series(&samples);
         this
     }

@@ -1,5 +1,6 @@
 //! Tests of connections to nodes, queries and seeds.
 
+mod connection_probes;
 mod connections;
 mod dns;
 mod error_causes;

@@ -10,6 +10,7 @@ mod credential_rotation;
 mod denied_settings;
 mod harness;
 mod membership;
+mod new_connections;
 mod node_failures;
 mod prometheus;
 mod reload;

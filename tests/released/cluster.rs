@@ -7,8 +7,11 @@ use redis_cluster_exporter::commands::{CommandId, CommandReply, Replies};
 use redis_cluster_exporter::metrics::{SampleSource, all_metrics};
 use redis_cluster_exporter::model::address::Address;
 use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
+use redis_cluster_exporter::model::errors::{ErrorCause, QueryError};
 use redis_cluster_exporter::model::failover_traffic::FailoverTraffic;
 use redis_cluster_exporter::model::forecast::{Forecast, Resource, Usage, UsageDetail};
+use redis_cluster_exporter::model::new_connections::ConnectionProbe;
+use redis_cluster_exporter::model::node_snapshot::NodeSnapshot;
 use redis_cluster_exporter::model::reply::Reply;
 use redis_cluster_exporter::model::service::Service;
 use redis_cluster_exporter::poll_result::PollResult;
@@ -47,6 +50,7 @@ pub(super) fn broken_cluster() -> Arc<PollResult> {
     let mut analyzer = Analyzer::new();
     analyzer.setup.cluster = NAME.into();
     analyzer.setup.service.service = Service::find("elasticache");
+    analyzer.add_to_snapshot = Some(Box::new(add_probe));
     let mut results = Vec::new();
     for (number, cluster) in (0..).zip(polls) {
         let commands = (5000 * (number + 1)).to_string();
@@ -63,6 +67,19 @@ pub(super) fn broken_cluster() -> Arc<PollResult> {
     let mut result = PollResult { redundancy, alerts, ..results.pop().unwrap() };
     add_long_history(&mut result);
     Arc::new(result)
+}
+
+/// Lets the probe of one replica fail.
+fn add_probe(snapshot: &mut NodeSnapshot) {
+    snapshot.connection_probe = match snapshot.target.host() {
+        _ if snapshot.info.is_err() => ConnectionProbe::NoReply,
+        Some("10.0.0.5") => ConnectionProbe::Failed {
+            error: QueryError::Connect("reset".to_owned()),
+            cause: ErrorCause::ConnectionClosed,
+            failures: 1,
+        },
+        _ => ConnectionProbe::Succeeded(Some(Duration::from_millis(2))),
+    };
 }
 
 /// Adds what takes many more polls.

@@ -27,7 +27,8 @@ impl<'a> Context<'a> {
         }
         let current = member.current_address()?;
         let (mut peers, mut outdated) = (Vec::new(), None);
-        let differs = |row: &NodeRow| row.address.as_ref().is_some_and(|address| address != current);
+        // Port 0 is no old address: the node announces it now.
+        let differs = |row: &NodeRow| row.address.as_ref().is_some_and(|at| at != current && at.port != 0);
         for (peer, row) in self.view.matching_peer_rows(member.id, differs) {
             if row.is_flagged() || peer.is_disconnected_from(member.id) {
                 peers.push(peer);

@@ -2,7 +2,14 @@
 
 use crate::checks::prelude::*;
 use crate::model::address::{Address, Target, is_loopback};
+use crate::model::cluster_view::ENDPOINT_TYPE;
 use crate::model::errors::{ErrorCause, QueryError};
+
+/// Valkey's settings for an address that only clients are sent to.
+const CLIENT_IPV4: &str = "cluster-announce-client-ipv4";
+const CLIENT_IPV6: &str = "cluster-announce-client-ipv6";
+const CLIENT_PORT: &str = "cluster-announce-client-port";
+const CLIENT_TLS_PORT: &str = "cluster-announce-client-tls-port";
 
 /// An address that a live node announces, and where clients do not reach it.
 pub(in crate::checks) struct WrongAddress<'a> {
@@ -14,36 +21,86 @@ pub(in crate::checks) struct WrongAddress<'a> {
     pub(in crate::checks) error: Option<&'a QueryError>,
     /// The setting for the announced port.
     port_setting: &'static str,
+    /// The setting for the announced host.
+    host_setting: &'static str,
 }
 
 impl Context<'_> {
     /// Whether a live node announces a wrong address because of its settings. If its replicas are connected to it, the address
-    /// is right, and the fault is between the exporter and the node.
+    /// is right, and the fault is between the exporter and the node. That does not hold for an address that only clients use.
     pub(in crate::checks) fn find_wrong_address<'a>(&self, member: &'a Member) -> Option<WrongAddress<'a>> {
         let error = member.query_error().or(member.announced_address_error.as_ref());
         let is_refused =
             member.error_cause().or(member.announced_address_cause) == Some(ErrorCause::ConnectionRefused);
         let is_wrong = error.is_none()
+            || self.has_wrong_client_address(member)
             || match self.has_connected_replica(member) {
                 Some(is_connected) => !is_connected,
                 None => is_refused && member.is_up(),
             };
-        let port_setting =
-            if self.view.facts.uses_tls { "cluster-announce-tls-port" } else { "cluster-announce-port" };
         if !is_wrong {
             return None;
         }
+        let usual_port_setting =
+            if self.view.facts.uses_tls { "cluster-announce-tls-port" } else { "cluster-announce-port" };
+        let (host_setting, port_setting) = self.find_client_settings(member);
+        let host_setting = host_setting.unwrap_or("cluster-announce-ip");
+        let port_setting = port_setting.unwrap_or(usual_port_setting);
         if !member.is_up() {
             let announced = member.announced_address.as_ref()?;
             let runs = is_refused && self.is_connected_to_peers(member);
-            return runs.then_some(WrongAddress { announced, replies_at: None, error, port_setting });
+            return runs.then_some(WrongAddress {
+                announced,
+                replies_at: None,
+                error,
+                port_setting,
+                host_setting,
+            });
         }
         let announced = member.own_row()?.address.as_ref().filter(|own| !own.host.is_empty())?;
         let (reached, replies_at) = (member.current_address()?, member.replies_at());
-        let is_set =
-            member.setting("cluster-announce-ip") == Some(&announced.host) || reached.host == announced.host;
+        let is_set = member.setting(host_setting) == Some(&announced.host) || reached.host == announced.host;
         let is_elsewhere = reached != announced || member.target.as_ref() != replies_at;
-        (is_set && is_elsewhere).then_some(WrongAddress { announced, replies_at, error, port_setting })
+        (is_set && is_elsewhere).then_some(WrongAddress {
+            announced,
+            replies_at,
+            error,
+            port_setting,
+            host_setting,
+        })
+    }
+
+    /// The settings that give a node another host and another port for clients than for its peers, as far as they are in effect.
+    fn find_client_settings(&self, member: &Member) -> (Option<&'static str>, Option<&'static str>) {
+        let host = member.announced_address.as_ref().map(|address| &*address.host);
+        let port_setting = if self.view.facts.uses_tls { CLIENT_TLS_PORT } else { CLIENT_PORT };
+        (
+            [CLIENT_IPV4, CLIENT_IPV6]
+                .into_iter()
+                .find(|name| host.is_some() && member.setting(name) == host),
+            member.setting(port_setting).filter(|port| *port != "0").map(|_| port_setting),
+        )
+    }
+
+    /// Whether the address for clients of a node is wrong, and not only meant for another network than the exporter's. It is if
+    /// the node's own host refuses connections at that port. It is also if the exporter reaches other owners where they announce,
+    /// unless these have such addresses, too, and a firewall may drop the connections.
+    pub(in crate::checks) fn has_wrong_client_address(&self, member: &Member) -> bool {
+        if member.announced_address_error.is_none() || self.find_client_settings(member) == (None, None) {
+            return false;
+        }
+        // Clients that are sent to a host name, or to none, may use the port at another host than the exporter does.
+        let host = member.target.as_ref().and_then(Target::host);
+        if member.setting(ENDPOINT_TYPE) != Some("ip")
+            && self.view.hostname_of(member).map(|name| &**name) != host
+        {
+            return false;
+        }
+        let is_refused = member.announced_address_cause == Some(ErrorCause::ConnectionRefused);
+        let mut others =
+            self.view.owners().filter(|owner| owner.is_up() && owner.replies_at() == owner.target.as_ref());
+        (is_refused && host == member.replies_at().and_then(Target::host))
+            || others.any(|owner| is_refused || self.find_client_settings(owner) == (None, None))
     }
 
     /// Whether any replica of a primary is connected to it; `None` if none of them replies, and it lists none.
@@ -62,7 +119,20 @@ impl Context<'_> {
     }
 }
 
-impl WrongAddress<'_> {
+impl<'a> WrongAddress<'a> {
+    /// The address with port 0 that peers list for a node.
+    pub(in crate::checks) fn from_port_zero(announced: &'a Address, member: &'a Member) -> Self {
+        let replies_at = member.replies_at().filter(|_| member.is_up());
+        // The servers that announce it have one port for all clients.
+        Self {
+            announced,
+            replies_at,
+            error: None,
+            port_setting: "cluster-announce-port",
+            host_setting: "cluster-announce-ip",
+        }
+    }
+
     /// Adds evidence, and what the steps for the situation `wrong_announced_address` name.
     pub(in crate::checks) fn describe(&self, finding: Finding) -> Finding {
         let (port, setting, value) = self.find_setting();
@@ -84,7 +154,7 @@ impl WrongAddress<'_> {
         let is_usable = !is_loopback(host) || is_loopback(&self.announced.host);
         let (setting, value) = match (*host == self.announced.host, *port == self.announced.port) {
             (true, _) => (self.port_setting, port.to_string()),
-            (false, true) if is_usable => ("cluster-announce-ip", quote_for_shell(host).into_owned()),
+            (false, true) if is_usable => (self.host_setting, quote_for_shell(host).into_owned()),
             _ => (self.port_setting, "NEW_PORT".to_owned()),
         };
         (port.to_string(), setting, value)

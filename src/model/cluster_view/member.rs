@@ -77,6 +77,12 @@ impl Member {
         self.snapshot.as_ref()?.error_cause
     }
 
+    /// Whether its query failed because no connection was made.
+    pub(crate) fn has_connect_failure(&self) -> bool {
+        matches!(self.query_error(), Some(QueryError::Connect(_) | QueryError::Resolve { .. }))
+            || self.error_cause() == Some(ErrorCause::ConnectTimeout)
+    }
+
     /// Where it replied, else where the exporter connects. Some nodes do not reply at the address that they announce.
     pub fn replies_at(&self) -> Option<&Target> {
         let snapshot = self.snapshot.as_ref().filter(|_| self.is_up());

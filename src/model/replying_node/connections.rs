@@ -22,6 +22,11 @@ impl Node<'_> {
         limit.filter(|limit| *limit > 0)
     }
 
+    /// Whether all connections that the node allows are in use.
+    pub(crate) fn is_full(&self) -> bool {
+        self.count_connections().is_some_and(|connections| connections.in_use >= connections.limit)
+    }
+
     /// Counts the connections of the node; `None` if it does not report them.
     pub(crate) fn count_connections(&self) -> Option<Connections> {
         let (clients, maxclients) = (self.unsigned("connected_clients")?, self.maxclients()?);

@@ -5,6 +5,7 @@ use std::io;
 use rustls::{AlertDescription, CertificateError, Error, OtherError};
 
 use crate::model::errors::{ClassifiedError, ErrorCause, QueryError};
+use crate::model::time::WallTime;
 use crate::query::protocol_detection::plain_port_error;
 
 /// Classifies the error that ended a handshake.
@@ -16,6 +17,16 @@ pub(super) fn classify_handshake_error(error: &io::Error) -> ClassifiedError {
             QueryError::Tls("closed by the server within the handshake".to_owned()).into()
         }
         None => QueryError::Tls(error.to_string()).into(),
+    }
+}
+
+/// When the server's certificate expired, if that ended a handshake.
+pub(super) fn find_expiry(error: &io::Error) -> Option<WallTime> {
+    match error.get_ref()?.downcast_ref()? {
+        Error::InvalidCertificate(CertificateError::ExpiredContext { not_after, .. }) => {
+            Some(WallTime(not_after.as_secs().saturating_mul(1_000_000)))
+        }
+        _ => None,
     }
 }
 

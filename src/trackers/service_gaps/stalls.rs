@@ -18,6 +18,8 @@ const MIN_USUAL: usize = 2;
 const MAX_USUAL: usize = 6;
 /// Wake-ups that must be missing. One or two are a matter of timing.
 const MIN_MISSING_WAKE_UPS: f64 = 3.0;
+/// Wake-ups that a probe causes: its connection, its login, its PING and its end.
+const WAKE_UPS_PER_CONNECTION: f64 = 4.0;
 /// Time in which a new entry of the slow log was written: its length is read only by slow polls.
 const SLOW_LOG_DELAY: Duration = Duration::from_secs(60);
 
@@ -50,6 +52,7 @@ struct OwnerActivity {
     has_missed_reply: bool,
     usual: VecDeque<Activity>,
     slow_log_length: Option<u64>,
+    exporter_connections: u64,
 }
 
 /// The activity of the owners of slots.
@@ -84,6 +87,8 @@ impl OwnerActivity {
         let response = snapshot.response_time.unwrap_or_default();
         let is_late = std::mem::take(&mut self.has_missed_reply) || response.as_secs_f64() > max_response;
         let replied_at = snapshot.queried_at.plus(response);
+        let earlier_connections =
+            std::mem::replace(&mut self.exporter_connections, snapshot.exporter_connections);
         let (before, before_at) = self.last.replace((now, replied_at))?;
         let seconds = replied_at.seconds_since(before_at);
         let growth = Activity { busy: now.busy - before.busy, wake_ups: now.wake_ups - before.wake_ups };
@@ -93,8 +98,10 @@ impl OwnerActivity {
             return (growth.wake_ups < 0.0 || self.is_stall(growth, seconds, delay)).then_some(before_at);
         }
         if seconds > 0.0 && growth.wake_ups >= 0.0 {
-            self.usual
-                .push_back(Activity { busy: growth.busy / seconds, wake_ups: growth.wake_ups / seconds });
+            // A delay on the exporter's path holds up its probes, too, so their wake-ups must not be missed then.
+            let connections = snapshot.exporter_connections.saturating_sub(earlier_connections);
+            let wake_ups = (growth.wake_ups - connections as f64 * WAKE_UPS_PER_CONNECTION).max(0.0);
+            self.usual.push_back(Activity { busy: growth.busy / seconds, wake_ups: wake_ups / seconds });
             self.usual.drain(..self.usual.len().saturating_sub(MAX_USUAL));
         }
         None

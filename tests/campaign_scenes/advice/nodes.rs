@@ -101,7 +101,7 @@ pub(super) static SCENES: &[Scene] = &[
     Scene("cert_expiring certificate_of_a_node", renew_certificate),
 ];
 
-fn open_connections(stage: &Stage, count: usize) -> Vec<TcpStream> {
+pub(super) fn open_connections(stage: &Stage, count: usize) -> Vec<TcpStream> {
     (0..count).map(|_| TcpStream::connect(&stage.primary).expect("a connection")).collect()
 }
 
@@ -117,9 +117,8 @@ fn fail_to_save(name: &'static str, repair: &str) -> Outcome {
     stage.finish()
 }
 
-/// The nodes have a plain port for the scene, and one with TLS for the exporter and the steps.
-fn renew_certificate(name: &'static str) -> Outcome {
-    let authority = Authority::new();
+/// The nodes have a plain port for the scene, and one with TLS for the exporter and the steps. `limits` are those of the exporter.
+pub(super) fn start_with_tls(name: &'static str, authority: &Authority, limits: &str) -> Stage {
     let (certificate, key) = authority.issue("node", "127.0.0.1");
     let ca = authority.path("ca.pem").display().to_string();
     let shape = primaries()
@@ -127,16 +126,18 @@ fn renew_certificate(name: &'static str) -> Outcome {
         .conf(&format!("tls-ca-cert-file {ca}"))
         .conf(&format!("tls-cert-file {}\ntls-key-file {}", certificate.display(), key.display()));
     let mut stage = Stage::new(name, shape);
-    authority.issue_until("node", "127.0.0.1", 2100);
-    stage.change(&stage.primary, &format!("CONFIG SET tls-cert-file {}", certificate.display()));
     let seed = format!("127.0.0.1:{}", stage.setting(&stage.primary, "tls-port"));
-    let config = format!("tls: {{ca_file: {ca}}}, limits: {{certificate_remaining_seconds: 36500d}}");
-    stage.exporter = watch(&[seed], &config, "");
+    stage.exporter = watch(&[seed], &format!("tls: {{ca_file: {ca}}}, limits: {{{limits}}}"), "");
     stage.fill_in("--tls", &format!("--tls --cacert {ca}"));
+    stage
+}
+
+fn renew_certificate(name: &'static str) -> Outcome {
+    let authority = Authority::new();
+    let mut stage = start_with_tls(name, &authority, "certificate_remaining_seconds: 36500d");
+    let (certificate, _) = authority.issue_until("node", "127.0.0.1", 2100);
+    stage.change(&stage.primary, &format!("CONFIG SET tls-cert-file {}", certificate.display()));
     stage.follow_until("Replace");
     authority.issue("node", "127.0.0.1");
-    stage.follow_all();
-    // Saves the time until the exporter connects again to see the certificate.
-    stage.send(&stage.primary, "CLIENT KILL TYPE normal");
     stage.finish()
 }

@@ -55,6 +55,8 @@ pub(super) struct Stage {
     pub(super) exporter: Exporter,
     /// The check under which `check` reports the first finding, if only the history shows that of the scene.
     pub(super) check_without_history: Option<&'static str>,
+    /// Whether a node that takes no connection is up all the same. `check` cannot tell, so the scene is not played with it.
+    pub(super) serves_old_connections: bool,
     config: String,
     name: &'static str,
     settings: Vec<String>,
@@ -101,6 +103,7 @@ impl Stage {
             remaining_checks: &[],
             exporter: watch(cluster.nodes(), config, ""),
             check_without_history: None,
+            serves_old_connections: false,
             config: write_config(cluster.nodes(), config, "interval: 2s, timeout: 1s"),
             name,
             settings: read_settings(&cluster),
@@ -234,7 +237,8 @@ impl Stage {
             polls == 3
         });
         found.dedup_by_key(|(cluster, _)| *cluster);
-        if self.cluster.nodes().iter().any(|node| fresh_check::is_down(node)) {
+        if !self.serves_old_connections && self.cluster.nodes().iter().any(|node| fresh_check::is_down(node))
+        {
             HAD_NODE_DOWN.set(true);
             if IS_FRESH.get() {
                 found = vec![(0, self.read_fresh_finding(name))];

@@ -1,0 +1,115 @@
+//! Nodes that take no new connection of the exporter, and whether the server confirms that other clients fare no better.
+
+use crate::checks::prelude::*;
+use crate::model::errors::{ErrorCause, QueryError};
+use crate::model::new_connections::{ConnectionProbe, NewConnections, OTHER_EXPORTERS, Standstill};
+
+/// Number of probes in a row that must have failed. A single one may have met a lost packet or a restart.
+const MIN_FAILURES: u32 = 2;
+
+/// Why a new connection to a node failed.
+#[derive(Clone, Copy)]
+pub(in crate::checks) struct ConnectFailure<'a> {
+    pub(in crate::checks) error: &'a QueryError,
+    pub(in crate::checks) cause: ErrorCause,
+}
+
+/// How a server confirms that it takes no new clients. Neither the exporter's path nor its password can cause any of these.
+#[derive(Clone, Copy)]
+pub(in crate::checks) enum Refusal {
+    /// Its certificate has expired, by the clock of the servers, too.
+    CertificateExpired,
+    /// It can open no more files.
+    NoDescriptors,
+    /// It is at `maxclients`, and rejects so many connections of other clients per second.
+    LimitReached(f64),
+    /// It is in protected mode, and rejects so many connections of other clients per second.
+    ProtectedMode(f64),
+    /// Clients used to connect all the time, and no connection arrives any more.
+    NothingArrives(Standstill),
+}
+
+/// The error of the newest probe of a node, if it was not the first to fail.
+pub(in crate::checks) fn find_failed_probes(member: &Member) -> Option<ConnectFailure<'_>> {
+    match &member.snapshot.as_ref()?.connection_probe {
+        ConnectionProbe::Failed { error, cause, failures: MIN_FAILURES.. } => {
+            Some(ConnectFailure { error, cause: *cause })
+        }
+        _ => None,
+    }
+}
+
+impl ConnectFailure<'_> {
+    /// Whether the connection got no reply at all, as it does from a server without file descriptors.
+    pub(in crate::checks) fn is_unanswered(self) -> bool {
+        self.cause.is_missing_reply() || self.cause == ErrorCause::ConnectTimeout
+    }
+}
+
+impl<'a> Context<'a> {
+    /// The owners of slots to which the newest probes have failed, whatever the cause. If the exporter has no old connection to an
+    /// owner, it is among them only if the error shows that the server runs and refuses.
+    pub(crate) fn owners_refusing_new_clients(&self) -> Vec<&'a Member> {
+        self.view.owners().filter(|owner| self.find_connect_failure(owner).is_some()).collect()
+    }
+
+    /// Why a node that runs takes no new connection: the error of its probes, or of the poll if that had to connect.
+    pub(in crate::checks) fn find_connect_failure<'m>(
+        &self,
+        member: &'m Member,
+    ) -> Option<ConnectFailure<'m>> {
+        let Some((error, cause)) = member.query_error().zip(member.error_cause()) else {
+            return find_failed_probes(member);
+        };
+        let failure = ConnectFailure { error, cause };
+        let is_refusal = matches!(error, QueryError::Rejected(_))
+            || cause == ErrorCause::CertificateExpired
+            || (failure.is_unanswered() && self.new_connections(member).lacks_descriptors);
+        (is_refusal && member.flagged_by == 0).then_some(failure)
+    }
+
+    /// What the counters of a node show about the connections of other clients.
+    pub(in crate::checks) fn new_connections(&self, member: &Member) -> NewConnections {
+        self.history.new_connections.get(&member.id).copied().unwrap_or_default()
+    }
+
+    /// Whether a node has reached `maxclients`. With TLS it closes new connections without naming the reason.
+    pub(in crate::checks) fn is_at_connection_limit(&self, member: &Member) -> bool {
+        let cause = member.error_cause().or(find_failed_probes(member).map(|failure| failure.cause));
+        cause == Some(ErrorCause::ConnectionLimit)
+            || self.replying_node(member.id).is_some_and(|node| node.is_full())
+    }
+
+    /// How a node confirms that it takes no new clients; `None` if it takes them, or does not confirm it.
+    pub(in crate::checks) fn find_refusal(&self, member: &Member) -> Option<Refusal> {
+        let failure =
+            self.find_connect_failure(member).filter(|failure| !failure.cause.is_login_failure())?;
+        let (counters, of_monitoring) =
+            (self.new_connections(member), self.limits.monitoring_connections_per_second);
+        if failure.cause == ErrorCause::CertificateExpired {
+            return self.has_expired_for_servers(member).then_some(Refusal::CertificateExpired);
+        }
+        if counters.lacks_descriptors {
+            return Some(Refusal::NoDescriptors);
+        }
+        let is_full = self.is_at_connection_limit(member);
+        if is_full || matches!(failure.error, QueryError::Rejected(_)) {
+            // Other exporters try with every poll, too.
+            let expected = of_monitoring + OTHER_EXPORTERS as f64 / self.interval.as_secs_f64();
+            let rate = counters.rejected_per_second.filter(|rate| *rate > expected)?;
+            return Some(if is_full { Refusal::LimitReached(rate) } else { Refusal::ProtectedMode(rate) });
+        }
+        let standstill =
+            counters.standstill.filter(|standstill| standstill.usual_per_second > of_monitoring)?;
+        Some(Refusal::NothingArrives(standstill))
+    }
+
+    /// Whether the certificate of a node has expired by the clock of a server. That of the exporter may be ahead.
+    fn has_expired_for_servers(&self, member: &Member) -> bool {
+        let Some(end) = member.snapshot.as_ref().and_then(|node| node.certificate_expiry.server) else {
+            return true;
+        };
+        self.replying_nodes()
+            .any(|node| node.snapshot.server_time(self.view.wall_clock).seconds_since(end) > 0.0)
+    }
+}

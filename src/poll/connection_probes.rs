@@ -1,0 +1,220 @@
+//! Probes each node with a new connection, in the background between polls: a node can serve the exporter's old connection and
+//! take no new one. The next poll includes the result.
+//!
+//! Each node is probed once per slow interval, at a random offset of its own. It is probed after every poll while its probes fail,
+//! and once when its replies show a sign of trouble. A node that does not reply is not probed, because polls connect to it anyway.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use tokio::sync::oneshot::Receiver;
+use tokio::sync::oneshot::error::TryRecvError;
+
+use super::concurrency_limit::ConcurrencyLimit;
+use super::nodes::PolledNodes;
+use super::probe_runner::ProbeRunner;
+use crate::commands::CommandId;
+use crate::config::Poll;
+use crate::model::address::Target;
+use crate::model::cluster_view::ClusterView;
+use crate::model::errors::{ClassifiedError, QueryError};
+use crate::model::new_connections::ConnectionProbe;
+use crate::model::node_snapshot::NodeSnapshot;
+use crate::model::replying_node::Node;
+use crate::model::time::WallTime;
+use crate::query::{Connector, Probe, ProbeResult};
+
+/// Runs the probes of one cluster, and keeps their results.
+pub(super) struct Prober {
+    settings: Poll,
+    connector: Arc<Connector>,
+    runner: ProbeRunner,
+    /// The nodes that replied to the last poll.
+    nodes: BTreeMap<Target, ProbedNode>,
+}
+
+struct ProbedNode {
+    newest: ConnectionProbe,
+    /// Where within an interval its probes start, from 0 to 1.
+    offset: f64,
+    /// When its next regular probe is due.
+    due_at: Instant,
+    /// The result of [`hash_signs`] in the last poll.
+    signs: Option<u64>,
+    /// The result of the probe that waits or runs.
+    running: Option<Receiver<ProbeResult>>,
+}
+
+impl Prober {
+    pub(super) fn new(settings: Poll, connector: Arc<Connector>) -> Self {
+        let limit = ConcurrencyLimit::new(settings.concurrency, settings.timeout);
+        Self { settings, connector, runner: ProbeRunner::new(limit), nodes: BTreeMap::new() }
+    }
+
+    /// Removes all other nodes.
+    pub(super) fn retain(&mut self, targets: &BTreeSet<Target>) {
+        self.nodes.retain(|target, _| targets.contains(target));
+        self.connector.totals.retain(targets);
+    }
+
+    /// Adds to each snapshot the result of the newest probe, and the totals of all connections to its node.
+    pub(super) fn add_to_snapshots(&mut self, polled: &mut PolledNodes) {
+        for (node, snapshot) in polled.replies.iter().zip(&mut polled.snapshots) {
+            let snapshot = Arc::make_mut(snapshot);
+            let probe = self.collect_result(&snapshot.target, node.replies.error.is_none());
+            // A node that refuses INFO is not probed, so its last result gets old.
+            let is_current = snapshot.info.is_ok() || probe == ConnectionProbe::Off;
+            snapshot.connection_probe = if is_current { probe } else { ConnectionProbe::NoReply };
+            let totals = self.connector.totals.get(&snapshot.target);
+            snapshot.exporter_connections = totals.connections;
+            snapshot.exporter_failed_logins = totals.failed_logins;
+            snapshot.exporter_commands += totals.probe_commands;
+            snapshot.certificate_expiry = totals.certificate_expiry;
+        }
+    }
+
+    fn collect_result(&mut self, target: &Target, is_connected: bool) -> ConnectionProbe {
+        if !self.connector.has_probes() {
+            return ConnectionProbe::Off;
+        }
+        if !is_connected {
+            self.nodes.remove(target);
+            return ConnectionProbe::NoReply;
+        }
+        let Some(node) = self.nodes.get_mut(target) else {
+            let node = ProbedNode::new(Instant::now(), rand::random(), self.settings.slow_interval);
+            return self.nodes.entry(target.clone()).or_insert(node).newest.clone();
+        };
+        if let Some(mut running) = node.running.take() {
+            match running.try_recv() {
+                Ok(result) => node.add_result(result),
+                Err(TryRecvError::Empty) => node.running = Some(running),
+                Err(TryRecvError::Closed) => {}
+            }
+        }
+        node.newest.clone()
+    }
+
+    /// Starts the probes that are due before the next poll. Each waits for its own time.
+    pub(super) fn start_due(&mut self, view: &ClusterView) {
+        let now = Instant::now();
+        for replying in view.replying_nodes() {
+            let target = &replying.snapshot.target;
+            let Some(node) = self.nodes.get_mut(target).filter(|node| node.running.is_none()) else {
+                continue;
+            };
+            let signs = hash_signs(replying, view.wall_time());
+            let Some(delay) = node.schedule(now, signs, self.settings) else { continue };
+            // A password that stays refused must not run `password_command` with every poll.
+            let is_refused =
+                matches!(node.newest, ConnectionProbe::Failed { error: QueryError::Auth(_), .. });
+            let probe = Probe {
+                target: target.clone(),
+                connector: Arc::clone(&self.connector),
+                command: choose_command(replying.snapshot),
+                renewal_age: is_refused.then_some(self.settings.slow_interval),
+            };
+            node.running = Some(self.runner.start(probe, delay));
+        }
+    }
+}
+
+impl ProbedNode {
+    /// A node to which a poll has just connected.
+    fn new(now: Instant, offset: f64, slow_interval: Duration) -> Self {
+        let due_at = now + slow_interval.mul_f64(offset);
+        Self { newest: ConnectionProbe::Succeeded(None), offset, due_at, signs: None, running: None }
+    }
+
+    fn add_result(&mut self, result: ProbeResult) {
+        let earlier = match self.newest {
+            ConnectionProbe::Failed { failures, .. } => failures,
+            _ => 0,
+        };
+        self.newest = match result {
+            Ok(duration) => ConnectionProbe::Succeeded(Some(duration)),
+            Err(ClassifiedError { error, cause }) => {
+                ConnectionProbe::Failed { error, cause, failures: earlier.saturating_add(1) }
+            }
+        };
+    }
+
+    /// Returns the time until the next probe, if one is due before the next poll.
+    fn schedule(&mut self, now: Instant, signs: u64, settings: Poll) -> Option<Duration> {
+        let has_new_sign = self.signs.replace(signs).is_some_and(|before| before != signs);
+        let (due_at, next_poll) = (self.due_at, now + settings.interval);
+        while self.due_at < next_poll {
+            self.due_at += settings.slow_interval.max(settings.interval);
+        }
+        if has_new_sign || matches!(self.newest, ConnectionProbe::Failed { .. }) {
+            // So early that the next poll has the result, even after a timeout.
+            return Some(settings.interval.saturating_sub(settings.timeout).mul_f64(self.offset));
+        }
+        (due_at < next_poll).then(|| due_at.saturating_duration_since(now))
+    }
+}
+
+/// Hashes the values whose change suggests that a node has begun to refuse connections, or has a new certificate.
+fn hash_signs(node: Node<'_>, now: WallTime) -> u64 {
+    let (snapshot, mut hasher) = (node.snapshot, DefaultHasher::new());
+    let has_expired = snapshot.certificate_expiry.server.is_some_and(|end| now.seconds_since(end) > 0.0);
+    (node.is_full(), snapshot.lacks_resident_memory(), has_expired).hash(&mut hasher);
+    for field in ["rejected_connections", "tcp_port", "tls_server_cert_serial"] {
+        snapshot.text(field).hash(&mut hasher);
+    }
+    snapshot.listeners().for_each(|listener| listener.hash(&mut hasher));
+    hasher.finish()
+}
+
+/// Chooses PING, unless the node denies or lacks it: it would log or count an error for every probe.
+fn choose_command(snapshot: &NodeSnapshot) -> CommandId {
+    let ping = CommandId::Ping.definition().name;
+    let is_refused = snapshot.denied_commands.iter().any(|denied| denied.command == ping)
+        || snapshot.executed_commands.iter().any(|sent| sent.command == ping && sent.succeeded.is_none());
+    if is_refused { CommandId::ClusterInfo } else { CommandId::Ping }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The seconds at which a node is probed during twelve polls with the default settings.
+    fn list_probes(offset: f64, mut before_poll: impl FnMut(u32, &mut ProbedNode) -> u64) -> Vec<f64> {
+        let (start, settings) = (Instant::now(), Poll::default());
+        let mut node = ProbedNode::new(start, offset, settings.slow_interval);
+        let mut probes = Vec::new();
+        for poll in 0..12 {
+            let (signs, since_start) = (before_poll(poll, &mut node), settings.interval * poll);
+            let delay = node.schedule(start + since_start, signs, settings);
+            probes.extend(delay.map(|delay| (since_start + delay).as_secs_f64()));
+        }
+        probes
+    }
+
+    #[test]
+    fn probes_once_per_slow_interval_at_the_offset_of_the_node() {
+        assert_eq!(list_probes(0.0, |_, _| 0), [0.0, 30.0]);
+        assert_eq!(list_probes(0.25, |_, _| 0), [7.5, 37.5]);
+        assert_eq!(list_probes(0.75, |_, _| 0), [22.5, 52.5]);
+    }
+
+    #[test]
+    fn probes_after_every_poll_until_one_succeeds() {
+        let probes = list_probes(0.25, |poll, node| {
+            match poll {
+                2 => node.add_result(Err(QueryError::Connect("refused".to_owned()).into())),
+                5 => node.add_result(Ok(Duration::ZERO)),
+                _ => {}
+            }
+            0
+        });
+        assert_eq!(probes, [7.5, 10.75, 15.75, 20.75, 37.5]);
+    }
+
+    #[test]
+    fn probes_once_when_a_sign_changes() {
+        assert_eq!(list_probes(0.25, |poll, _| u64::from(poll >= 3)), [7.5, 15.75, 37.5]);
+    }
+}

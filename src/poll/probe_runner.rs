@@ -1,0 +1,68 @@
+//! Runs the probes of one cluster on a single task, each at its own time.
+
+use std::time::Duration;
+
+use futures_util::StreamExt;
+use futures_util::stream::FuturesUnordered;
+use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
+use tokio::sync::oneshot;
+use tokio::task::JoinSet;
+use tokio::time::sleep;
+
+use super::concurrency_limit::ConcurrencyLimit;
+use crate::query::{Probe, ProbeResult};
+
+struct Job {
+    probe: Probe,
+    delay: Duration,
+    result: oneshot::Sender<ProbeResult>,
+}
+
+/// Starts its task with the first probe, and aborts it when it is dropped.
+pub(super) struct ProbeRunner {
+    limit: ConcurrencyLimit,
+    jobs: Option<UnboundedSender<Job>>,
+    task: JoinSet<()>,
+}
+
+impl ProbeRunner {
+    pub(super) fn new(limit: ConcurrencyLimit) -> Self {
+        Self { limit, jobs: None, task: JoinSet::new() }
+    }
+
+    /// Runs a probe after a delay. It is cancelled when the returned receiver is dropped.
+    pub(super) fn start(&mut self, probe: Probe, delay: Duration) -> oneshot::Receiver<ProbeResult> {
+        // The task has ended only if it panicked.
+        let jobs = self.jobs.take().filter(|jobs| !jobs.is_closed()).unwrap_or_else(|| {
+            let (sender, receiver) = unbounded_channel();
+            self.task = JoinSet::new();
+            self.task.spawn(run_jobs(receiver, self.limit.clone()));
+            sender
+        });
+        let (result, receiver) = oneshot::channel();
+        drop(self.jobs.insert(jobs).send(Job { probe, delay, result }));
+        receiver
+    }
+}
+
+async fn run_jobs(mut jobs: UnboundedReceiver<Job>, limit: ConcurrencyLimit) {
+    let mut running = FuturesUnordered::new();
+    loop {
+        tokio::select! {
+            Some(job) = jobs.recv() => running.push(run_job(job, limit.clone())),
+            Some(()) = running.next() => {}
+            else => return,
+        }
+    }
+}
+
+async fn run_job(Job { probe, delay, mut result }: Job, limit: ConcurrencyLimit) {
+    let run = async {
+        sleep(delay).await;
+        limit.run(Box::pin(probe.run())).await
+    };
+    tokio::select! {
+        outcome = run => drop(result.send(outcome)),
+        () = result.closed() => {}
+    }
+}

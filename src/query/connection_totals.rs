@@ -1,0 +1,46 @@
+//! Counts what the exporter's own connections have added to the counters of each node, and keeps the dates of the newest TLS
+//! handshake. Polls, probes and key counts all have connections of their own.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use crate::model::address::Target;
+use crate::model::node_snapshot::CertificateExpiry;
+
+/// The totals of one node.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct NodeTotals {
+    /// Connections that were opened, whatever became of them.
+    pub(crate) connections: u64,
+    /// Logins that the node has refused.
+    pub(crate) failed_logins: u64,
+    /// Commands of probes that the node has replied to.
+    pub(crate) probe_commands: u64,
+    /// When the certificates of the newest handshake expire.
+    pub(crate) certificate_expiry: CertificateExpiry,
+}
+
+/// The totals of all nodes of a cluster.
+#[derive(Debug, Default)]
+pub(crate) struct ConnectionTotals(Mutex<BTreeMap<Target, NodeTotals>>);
+
+impl ConnectionTotals {
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<Target, NodeTotals>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// The totals of one node.
+    pub(crate) fn get(&self, target: &Target) -> NodeTotals {
+        self.lock().get(target).copied().unwrap_or_default()
+    }
+
+    /// Changes the totals of one node.
+    pub(super) fn update(&self, target: &Target, change: impl FnOnce(&mut NodeTotals)) {
+        change(self.lock().entry(target.clone()).or_default());
+    }
+
+    /// Removes all other nodes.
+    pub(crate) fn retain(&self, targets: &BTreeSet<Target>) {
+        self.lock().retain(|target, _| targets.contains(target));
+    }
+}

@@ -1,0 +1,177 @@
+//! A probe: connects to a node as a new client does, with TCP, a full TLS handshake, login and PING. It uses the connection of
+//! the `redis` crate, so that it behaves like an application, and closes it at once.
+
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::{Duration, Instant};
+
+use redis::aio::MultiplexedConnection;
+use redis::{AsyncConnectionConfig, RedisConnectionInfo};
+use secrecy::SecretString;
+
+use super::auth::{Login, check_auth};
+use super::connect::Connector;
+use super::deadline::{Deadline, Step};
+use super::disconnect_reason::disconnect_reason;
+use super::limited_stream::{LimitedStream, Recording};
+use super::request::{command, shorten_error};
+use crate::commands::CommandId;
+use crate::model::address::Target;
+use crate::model::errors::{ClassifiedError, QueryError};
+use crate::model::reply::Reply;
+
+/// The time from the start of the connection to the last reply, or why the node did not take it.
+pub(crate) type ProbeResult = Result<Duration, ClassifiedError>;
+
+/// One probe of one node.
+pub(crate) struct Probe {
+    pub(crate) target: Target,
+    pub(crate) connector: Arc<Connector>,
+    /// What is sent after the login.
+    pub(crate) command: CommandId,
+    /// The age from which a refused output of `password_command` is renewed; `None` for any age.
+    pub(crate) renewal_age: Option<Duration>,
+}
+
+impl Probe {
+    /// Connects; a second time if the password is refused and a newer one can be had. The time that `password_command` takes is
+    /// not part of the timeout: no poll waits for a probe.
+    pub(crate) async fn run(self) -> ProbeResult {
+        let Some(password_command) = &self.connector.password_command else {
+            return self.try_logins(None).await;
+        };
+        let (password, printed_at) = password_command.await_password().await?;
+        let result = self.try_logins(Some(password)).await;
+        if !is_login_refused(&result) || self.renewal_age.is_some_and(|age| printed_at.elapsed() < age) {
+            return result;
+        }
+        self.try_logins(Some(password_command.renew(printed_at).await?)).await
+    }
+
+    /// Connects with the form of the password that was accepted last, else with the other.
+    async fn try_logins(&self, printed_password: Option<SecretString>) -> ProbeResult {
+        let logins = self.connector.list_logins(printed_password)?;
+        let first = self.connect(logins.first()).await;
+        let Some(other) = logins.get(1).filter(|_| is_login_refused(&first)) else { return first };
+        let second = self.connect(Some(other)).await;
+        if second.is_ok() {
+            self.connector.prefer_login(other);
+        }
+        if is_login_refused(&second) { first } else { second }
+    }
+
+    async fn connect(&self, login: Option<&Login>) -> ProbeResult {
+        let started = Instant::now();
+        let deadline = Deadline::after(started, self.connector.timeout);
+        let (stream, _) = self.connector.open_stream(&self.target, &mut Vec::new(), deadline).await?;
+        let recording = Arc::new(Mutex::default());
+        let stream = LimitedStream::new(stream, Arc::clone(&recording));
+        let has_reply = deadline.run(Step::FirstReply, log_in_and_send(stream, login, self.command)).await;
+        let duration = started.elapsed();
+
+        let recording = std::mem::take(&mut *recording.lock().unwrap_or_else(PoisonError::into_inner));
+        let commands = recording.replies.len().min(1 + usize::from(login.is_some())) as u64;
+        let mut result = check_replies(recording, has_reply, login.is_some());
+        if let Err(reason) = &mut result {
+            self.connector.record_failed_login(&self.target, login, reason);
+        }
+        if !matches!(result, Err(ClassifiedError { error: QueryError::Rejected(_), .. })) {
+            self.connector.totals.update(&self.target, |totals| totals.probe_commands += commands);
+        }
+        result.map(|()| duration)
+    }
+}
+
+/// Returns whether the login succeeded and the command got any reply.
+async fn log_in_and_send(stream: LimitedStream, login: Option<&Login>, id: CommandId) -> bool {
+    // The exporter's user may not run CLIENT SETINFO, and the server would log each attempt.
+    let mut settings = RedisConnectionInfo::default().set_skip_set_lib_name();
+    if let Some(login) = login {
+        settings = login.add_to(settings);
+    }
+    let config = AsyncConnectionConfig::new().set_response_timeout(None);
+    let Ok((mut connection, driver)) =
+        MultiplexedConnection::new_with_config(&settings, stream, config).await
+    else {
+        return false;
+    };
+    let command = command(id.definition().args);
+    let mut reply = std::pin::pin!(connection.send_packed_command(&command));
+    // The driver ends when the connection does, and may have delivered the reply before.
+    tokio::select! {
+        reply = &mut reply => reply.is_ok(),
+        () = driver => reply.await.is_ok(),
+    }
+}
+
+/// Decides whether the node took the connection. An error such as LOADING counts as a reply. One that refuses the connection or
+/// demands a password does not.
+fn check_replies(
+    Recording { received, replies }: Recording,
+    has_reply: Result<bool, ClassifiedError>,
+    has_login: bool,
+) -> Result<(), ClassifiedError> {
+    let mut replies = replies.into_iter().map(shorten_error);
+    if has_login && let Some(reply) = replies.next() {
+        match check_auth(&reply) {
+            Err(ClassifiedError { error: QueryError::Loading(_) | QueryError::Busy(_), .. }) => return Ok(()),
+            result => result?,
+        }
+    }
+    if let Some(Reply::Error { code, text }) = replies.next() {
+        let reason = ClassifiedError::from_error_reply(&code, &text);
+        if matches!(reason.error, QueryError::Rejected(_) | QueryError::Auth(_)) {
+            return Err(reason);
+        }
+    }
+    if has_reply? { Ok(()) } else { Err(disconnect_reason(&received, has_login)) }
+}
+
+fn is_login_refused(result: &ProbeResult) -> bool {
+    matches!(result, Err(ClassifiedError { error: QueryError::Auth(_), .. }))
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::io::AsyncWriteExt;
+
+    use super::*;
+
+    /// The kind of error of a probe without login, to which a server sends these bytes before it closes.
+    async fn probe(bytes: Vec<u8>) -> Option<&'static str> {
+        let (client, mut server) = tokio::io::duplex(1024);
+        let recording = Arc::new(Mutex::default());
+        let stream = LimitedStream::new(Box::new(client), Arc::clone(&recording));
+        tokio::spawn(async move {
+            tokio::io::AsyncReadExt::read_u8(&mut server).await?;
+            server.write_all(&bytes).await
+        });
+        let has_reply = log_in_and_send(stream, None, CommandId::Ping).await;
+        let recording = std::mem::take(&mut *recording.lock().unwrap());
+        check_replies(recording, Ok(has_reply), false).err().map(|reason| reason.error.kind())
+    }
+
+    #[tokio::test]
+    async fn any_reply_counts_unless_it_refuses_the_connection() {
+        for (reply, kind) in [
+            ("+PONG\r\n", None),
+            ("-LOADING Redis is loading the dataset in memory\r\n", None),
+            ("-MISCONF Errors writing to the AOF file\r\n", None),
+            ("-NOPERM no permissions to run the 'ping' command\r\n", None),
+            ("-NOAUTH Authentication required.\r\n", Some("auth")),
+            ("-ERR max number of clients reached\r\n", Some("rejected")),
+            ("HTTP/1.1 400 Bad Request\r\n", Some("protocol")),
+            ("", Some("connect")),
+        ] {
+            assert_eq!(probe(reply.into()).await, kind, "{reply}");
+        }
+    }
+
+    #[tokio::test]
+    async fn limits_what_reaches_the_parser_of_the_crate() {
+        let endless = |start: &str, part: &str| (start.to_owned() + &part.repeat(100_000)).into_bytes();
+        assert_eq!(probe(endless("+", "x")).await, Some("too_large"));
+        assert_eq!(probe(endless("$250000000\r\n", "x")).await, Some("too_large"));
+        assert_eq!(probe(endless("*1000000\r\n", ":1\r\n")).await, Some("too_large"));
+        assert_eq!(probe(endless("", "*1\r\n")).await, Some("protocol"));
+    }
+}
