@@ -97,6 +97,13 @@ groups:
             unless on (redis_cluster) last_over_time(max by (redis_cluster) (rediscluster_alert{check="address_lost"})[10m:15s]) == 0) == 1
         labels: { check: address_lost }
         annotations: { summary: "Address lost: peers have no address or a wrong one of a live primary, so commands on its slots fail.", <<: *shared }
+      - alert: RedisClusterConnectionsRefused
+        expr: |
+          max by (redis_cluster, redis_shard, redis_node, check, priority, severity) (last_over_time(rediscluster_alert{check="connections_refused"}[40s])
+            or last_over_time(rediscluster_alert{check="connections_refused"}[10m])
+            unless on (redis_cluster) last_over_time(max by (redis_cluster) (rediscluster_alert{check="connections_refused"})[10m:15s]) == 0) == 1
+        labels: { check: connections_refused }
+        annotations: { summary: "New clients refused: a primary takes no new connections, and serves only those that are open.", <<: *shared }
       - alert: RedisClusterDataLost
         expr: |
           max by (redis_cluster, redis_shard, redis_node, check, priority, severity) (last_over_time(rediscluster_alert{check="data_lost"}[40s])
@@ -182,7 +189,7 @@ groups:
             or last_over_time(rediscluster_alert{check="node_unreachable"}[10m])
             unless on (redis_cluster) last_over_time(max by (redis_cluster) (rediscluster_alert{check="node_unreachable"})[10m:1m]) == 0) == 1
         labels: { check: node_unreachable }
-        annotations: { summary: "Unreachable node: it does not reply to the exporter, but no majority flags it as FAIL.", <<: *shared }
+        annotations: { summary: "Unreachable node: the exporter gets no reply or no new connection, but no majority flags it as FAIL.", <<: *shared }
       - alert: RedisClusterNodeSuspected
         expr: |
           max by (redis_cluster, redis_shard, redis_node, check, priority, severity) (last_over_time(rediscluster_alert{check="node_suspected"}[40s])

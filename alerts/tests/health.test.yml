@@ -22,6 +22,8 @@ tests:
       - { series: 'rediscluster_alert_text{instance="rce:19121",redis_cluster="orders",check="clusters_merged",text="About clusters_merged."}', values: 1 stale }
       - { series: 'rediscluster_alert{instance="rce:19121",redis_cluster="orders",check="address_lost",priority="P1",severity="critical"}', values: 1 0 }
       - { series: 'rediscluster_alert_text{instance="rce:19121",redis_cluster="orders",check="address_lost",text="About address_lost."}', values: 1 stale }
+      - { series: 'rediscluster_alert{instance="rce:19121",redis_cluster="orders",check="connections_refused",priority="P1",severity="critical"}', values: 1 0 }
+      - { series: 'rediscluster_alert_text{instance="rce:19121",redis_cluster="orders",check="connections_refused",text="About connections_refused."}', values: 1 stale }
       - { series: 'rediscluster_alert{instance="rce:19121",redis_cluster="orders",check="data_lost",priority="P1",severity="critical"}', values: 1 0 }
       - { series: 'rediscluster_alert_text{instance="rce:19121",redis_cluster="orders",check="data_lost",text="About data_lost."}', values: 1 stale }
       - { series: 'rediscluster_alert{instance="rce:19121",redis_cluster="orders",check="slots_flapping",priority="P1",severity="critical"}', values: 1 0 }
@@ -176,6 +178,11 @@ tests:
           exp_labels: { redis_cluster: orders, check: address_lost, priority: P1, severity: critical },
           exp_annotations: { summary: "Address lost: peers have no address or a wrong one of a live primary, so commands on its slots fail.", description: "orders: About address_lost.",
             runbook_url: "http://rce:19121/runbooks/address_lost", status_url: "http://rce:19121/clusters/orders" } }] }
+      - { eval_time: 1m, alertname: RedisClusterConnectionsRefused, exp_alerts: [] }
+      - { eval_time: 0m, alertname: RedisClusterConnectionsRefused, exp_alerts: [{
+          exp_labels: { redis_cluster: orders, check: connections_refused, priority: P1, severity: critical },
+          exp_annotations: { summary: "New clients refused: a primary takes no new connections, and serves only those that are open.", description: "orders: About connections_refused.",
+            runbook_url: "http://rce:19121/runbooks/connections_refused", status_url: "http://rce:19121/clusters/orders" } }] }
       - { eval_time: 1m, alertname: RedisClusterDataLost, exp_alerts: [] }
       - { eval_time: 0m, alertname: RedisClusterDataLost, exp_alerts: [{
           exp_labels: { redis_cluster: orders, check: data_lost, priority: P1, severity: critical },
@@ -234,7 +241,7 @@ tests:
       - { eval_time: 1m, alertname: RedisClusterNodeUnreachable, exp_alerts: [] }
       - { eval_time: 0m, alertname: RedisClusterNodeUnreachable, exp_alerts: [{
           exp_labels: { redis_cluster: orders, check: node_unreachable, priority: P2, severity: warning },
-          exp_annotations: { summary: "Unreachable node: it does not reply to the exporter, but no majority flags it as FAIL.", description: "orders: About node_unreachable.",
+          exp_annotations: { summary: "Unreachable node: the exporter gets no reply or no new connection, but no majority flags it as FAIL.", description: "orders: About node_unreachable.",
             runbook_url: "http://rce:19121/runbooks/node_unreachable", status_url: "http://rce:19121/clusters/orders" } }] }
       - { eval_time: 1m, alertname: RedisClusterNodeSuspected, exp_alerts: [] }
       - { eval_time: 0m, alertname: RedisClusterNodeSuspected, exp_alerts: [{
