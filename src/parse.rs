@@ -33,6 +33,7 @@ use crate::model::errors::{
 };
 use crate::model::info::Info;
 use crate::model::migration::MigrationLogEntry;
+use crate::model::new_connections::ConnectionProbe;
 use crate::model::node_snapshot::{CommandExecution, DeniedCommand, NodeSnapshot};
 use crate::model::reply::Reply;
 use crate::model::time::MonotonicTime;
@@ -106,6 +107,9 @@ pub(crate) fn parse_replies_with_cause(
             .parse(CommandId::AclUsers, |reply| acl_users::parse_user_names(reply, &mut cache.user_names)),
         certificate_expiry: replies.certificate_expiry,
         exporter_commands: replies.exporter_commands,
+        exporter_connections: 0,
+        exporter_failed_logins: 0,
+        connection_probe: ConnectionProbe::NotRecorded,
         executed_commands: parser.list_executed_commands(),
         denied_commands: list_denied_commands(replies),
         info,

@@ -2,7 +2,7 @@
 
 /// Settings that are queried with a single CONFIG GET. They are listed by name, because `*` would also return
 /// passwords. Redis 6.2 replies to several names with an error, and gets one command for each.
-pub const QUERIED_SETTINGS: [&str; 41] = [
+pub const QUERIED_SETTINGS: [&str; 45] = [
     "appendonly",
     "auto-aof-rewrite-percentage",
     "client-output-buffer-limit",
@@ -10,6 +10,10 @@ pub const QUERIED_SETTINGS: [&str; 41] = [
     "cluster-allow-pubsubshard-when-down",
     "cluster-allow-reads-when-down",
     "cluster-announce-bus-port",
+    "cluster-announce-client-ipv4",
+    "cluster-announce-client-ipv6",
+    "cluster-announce-client-port",
+    "cluster-announce-client-tls-port",
     "cluster-announce-ip",
     "cluster-databases",
     "cluster-link-sendbuf-limit",

@@ -16,6 +16,7 @@ use super::forecast::Forecast;
 use super::hot_slots::HotSlot;
 use super::key_loss::MovedLoss;
 use super::migration::{MigrationStatus, OpenMigration};
+use super::new_connections::NewConnections;
 use super::persistence::Persistence;
 use super::remembered::FactTimes;
 use super::requests::NodeRequests;
@@ -119,6 +120,9 @@ pub struct HistorySummary {
     pub flushes: Flushes,
     #[doc(hidden)]
     pub write_pauses: WritePauses,
+    /// What the counters of nodes show about new connections; only of nodes to which a probe or the query has failed.
+    #[doc(hidden)]
+    pub new_connections: BTreeMap<NodeId, NewConnections>,
     #[doc(hidden)]
     pub times: FactTimes,
 }

@@ -13,6 +13,7 @@ mod lost_keys;
 mod membership;
 mod memory;
 mod migrations;
+mod new_connections;
 mod nodes;
 mod replicas;
 mod requests;
@@ -48,8 +49,9 @@ type Outcome = Result<String, &'static str>;
 
 fn all_scenes() -> impl Iterator<Item = &'static Scene> {
     let topology = [uncovered_slots::SCENES, lost_keys::SCENES, membership::SCENES, migrations::SCENES];
-    let others = [replicas::SCENES, memory::SCENES, nodes::SCENES, differences::SCENES, flushes::SCENES];
-    topology.into_iter().chain(others).chain([requests::SCENES]).flatten()
+    let of_nodes = [replicas::SCENES, memory::SCENES, nodes::SCENES, differences::SCENES];
+    let of_clients = [requests::SCENES, new_connections::SCENES, flushes::SCENES];
+    topology.into_iter().chain(of_nodes).chain(of_clients).flatten()
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! Settings of a healthy server.
 
 /// Every setting that the exporter reads, with a harmless value.
-pub(super) const HEALTHY_SETTINGS: [(&str, &str); 41] = [
+pub(super) const HEALTHY_SETTINGS: [(&str, &str); 45] = [
     ("appendonly", "no"),
     ("auto-aof-rewrite-percentage", "100"),
     ("client-output-buffer-limit", "normal 0 0 0 slave 268435456 67108864 60 pubsub 33554432 8388608 60"),
@@ -9,6 +9,10 @@ pub(super) const HEALTHY_SETTINGS: [(&str, &str); 41] = [
     ("cluster-allow-pubsubshard-when-down", "yes"),
     ("cluster-allow-reads-when-down", "no"),
     ("cluster-announce-bus-port", "0"),
+    ("cluster-announce-client-ipv4", ""),
+    ("cluster-announce-client-ipv6", ""),
+    ("cluster-announce-client-port", "0"),
+    ("cluster-announce-client-tls-port", "0"),
     ("cluster-announce-ip", ""),
     ("cluster-databases", "1"),
     ("cluster-link-sendbuf-limit", "0"),

@@ -12,6 +12,7 @@ mod failing_requests;
 mod harness;
 mod keys_flushed;
 mod membership;
+mod new_connections;
 mod node_failures;
 mod nodes_differ;
 mod paused_writes;

@@ -109,7 +109,9 @@ impl Context<'_> {
     /// get no error, so on an impaired owner those count that are missing.
     fn measure_failed_requests(&self, owner: &Member, requests: &NodeRequests) -> Option<f64> {
         owner.info()?;
-        let is_impaired = requests.is_impaired || self.find_wrong_address(owner).is_some();
+        let is_impaired = requests.is_impaired
+            || self.find_wrong_address(owner).is_some()
+            || !self.view.find_port_zero(owner).is_empty();
         let Some(rates) = &requests.recent else { return (!is_impaired).then_some(0.0) };
         let counted = if requests.trouble.is_some() { rates.failed() } else { rates.refused_by_state() };
         if !is_impaired && !requests.is_locked_out() {

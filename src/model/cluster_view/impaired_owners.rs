@@ -17,5 +17,6 @@ impl ClusterView {
             || owner.cluster_info().is_some_and(|info| !info.state_ok)
             || owner.pause_reason() == Some("client_pause")
             || owner.announced_address_error.is_some()
+            || owner.snapshot.as_ref().is_some_and(|snapshot| snapshot.has_failed_probe())
     }
 }

@@ -80,7 +80,7 @@ impl Reading {
             errors: read_errors(snapshot, ignored_codes),
             processed: snapshot.unsigned("total_commands_processed")?,
             exporter_commands: snapshot.exporter_commands,
-            exporter_failed_logins: 0,
+            exporter_failed_logins: snapshot.exporter_failed_logins,
             refuses_pings: sent.any(|sent| sent.command == "ping" && sent.succeeded == Some(false)),
             replicas: member.replication().map_or(0, |replication| replication.replicas.len()),
             lookups: count("keyspace_hits").saturating_add(count("keyspace_misses")),
