@@ -374,6 +374,13 @@ groups:
             unless on (redis_cluster) last_over_time(max by (redis_cluster) (rediscluster_alert{check="requests_failing"})[10m:1m]) == 0) == 1
         labels: { check: requests_failing }
         annotations: { summary: "Failing requests: applications get errors, or fewer requests succeed than expected.", <<: *shared }
+      - alert: RedisClusterKeysFlushed
+        expr: |
+          max by (redis_cluster, redis_shard, redis_node, check, priority, severity) (last_over_time(rediscluster_alert{check="keys_flushed"}[40s])
+            or last_over_time(rediscluster_alert{check="keys_flushed"}[10m])
+            unless on (redis_cluster) last_over_time(max by (redis_cluster) (rediscluster_alert{check="keys_flushed"})[10m:1m]) == 0) == 1
+        labels: { check: keys_flushed }
+        annotations: { summary: "Keys flushed: FLUSHALL or FLUSHDB has emptied a primary that is no cache.", <<: *shared }
   - name: redis-cluster-p3
     rules:
       - alert: RedisClusterFragmentationElevated
@@ -418,6 +425,13 @@ groups:
             unless on (redis_cluster) last_over_time(max by (redis_cluster) (rediscluster_alert{check="config_risky"})[20m:1m]) == 0) == 1
         labels: { check: config_risky }
         annotations: { summary: "Risky settings: a failure will cost more time or data than necessary.", <<: *shared }
+      - alert: RedisClusterNodesDiffer
+        expr: |
+          max by (redis_cluster, redis_shard, redis_node, check, priority, severity) (last_over_time(rediscluster_alert{check="nodes_differ"}[40s])
+            or last_over_time(rediscluster_alert{check="nodes_differ"}[25m])
+            unless on (redis_cluster) last_over_time(max by (redis_cluster) (rediscluster_alert{check="nodes_differ"})[25m:1m]) == 0) == 1
+        labels: { check: nodes_differ }
+        annotations: { summary: "Nodes differ in functions, modules, users or client settings: requests may fail after a failover.", <<: *shared }
       - alert: RedisClusterFailureDomainRisk
         expr: |
           max by (redis_cluster, redis_shard, redis_node, check, priority, severity) (last_over_time(rediscluster_alert{check="failure_domain_risk"}[40s])

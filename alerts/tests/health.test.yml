@@ -100,6 +100,8 @@ tests:
       - { series: 'rediscluster_alert_text{instance="rce:19121",redis_cluster="orders",check="full_within_hours",text="About full_within_hours."}', values: 1 stale }
       - { series: 'rediscluster_alert{instance="rce:19121",redis_cluster="orders",check="requests_failing",priority="P2",severity="warning"}', values: 1 0 }
       - { series: 'rediscluster_alert_text{instance="rce:19121",redis_cluster="orders",check="requests_failing",text="About requests_failing."}', values: 1 stale }
+      - { series: 'rediscluster_alert{instance="rce:19121",redis_cluster="orders",check="keys_flushed",priority="P2",severity="warning"}', values: 1 0 }
+      - { series: 'rediscluster_alert_text{instance="rce:19121",redis_cluster="orders",check="keys_flushed",text="About keys_flushed."}', values: 1 stale }
       - { series: 'rediscluster_alert{instance="rce:19121",redis_cluster="orders",check="fragmentation_elevated",priority="P3",severity="info"}', values: 1 0 }
       - { series: 'rediscluster_alert_text{instance="rce:19121",redis_cluster="orders",check="fragmentation_elevated",text="About fragmentation_elevated."}', values: 1 stale }
       - { series: 'rediscluster_alert{instance="rce:19121",redis_cluster="orders",check="gossip_rate_high",priority="P3",severity="info"}', values: 1 0 }
@@ -112,6 +114,8 @@ tests:
       - { series: 'rediscluster_alert_text{instance="rce:19121",redis_cluster="orders",check="load_imbalanced",text="About load_imbalanced."}', values: 1 stale }
       - { series: 'rediscluster_alert{instance="rce:19121",redis_cluster="orders",check="config_risky",priority="P3",severity="info"}', values: 1 0 }
       - { series: 'rediscluster_alert_text{instance="rce:19121",redis_cluster="orders",check="config_risky",text="About config_risky."}', values: 1 stale }
+      - { series: 'rediscluster_alert{instance="rce:19121",redis_cluster="orders",check="nodes_differ",priority="P3",severity="info"}', values: 1 0 }
+      - { series: 'rediscluster_alert_text{instance="rce:19121",redis_cluster="orders",check="nodes_differ",text="About nodes_differ."}', values: 1 stale }
       - { series: 'rediscluster_alert{instance="rce:19121",redis_cluster="orders",check="failure_domain_risk",priority="P3",severity="info"}', values: 1 0 }
       - { series: 'rediscluster_alert_text{instance="rce:19121",redis_cluster="orders",check="failure_domain_risk",text="About failure_domain_risk."}', values: 1 stale }
       - { series: 'rediscluster_alert{instance="rce:19121",redis_cluster="orders",check="too_few_primaries",priority="P3",severity="info"}', values: 1 0 }
@@ -377,6 +381,11 @@ tests:
           exp_labels: { redis_cluster: orders, check: requests_failing, priority: P2, severity: warning },
           exp_annotations: { summary: "Failing requests: applications get errors, or fewer requests succeed than expected.", description: "orders: About requests_failing.",
             runbook_url: "http://rce:19121/runbooks/requests_failing", status_url: "http://rce:19121/clusters/orders" } }] }
+      - { eval_time: 1m, alertname: RedisClusterKeysFlushed, exp_alerts: [] }
+      - { eval_time: 0m, alertname: RedisClusterKeysFlushed, exp_alerts: [{
+          exp_labels: { redis_cluster: orders, check: keys_flushed, priority: P2, severity: warning },
+          exp_annotations: { summary: "Keys flushed: FLUSHALL or FLUSHDB has emptied a primary that is no cache.", description: "orders: About keys_flushed.",
+            runbook_url: "http://rce:19121/runbooks/keys_flushed", status_url: "http://rce:19121/clusters/orders" } }] }
       - { eval_time: 1m, alertname: RedisClusterFragmentationElevated, exp_alerts: [] }
       - { eval_time: 0m, alertname: RedisClusterFragmentationElevated, exp_alerts: [{
           exp_labels: { redis_cluster: orders, check: fragmentation_elevated, priority: P3, severity: info },
@@ -407,6 +416,11 @@ tests:
           exp_labels: { redis_cluster: orders, check: config_risky, priority: P3, severity: info },
           exp_annotations: { summary: "Risky settings: a failure will cost more time or data than necessary.", description: "orders: About config_risky.",
             runbook_url: "http://rce:19121/runbooks/config_risky", status_url: "http://rce:19121/clusters/orders" } }] }
+      - { eval_time: 1m, alertname: RedisClusterNodesDiffer, exp_alerts: [] }
+      - { eval_time: 0m, alertname: RedisClusterNodesDiffer, exp_alerts: [{
+          exp_labels: { redis_cluster: orders, check: nodes_differ, priority: P3, severity: info },
+          exp_annotations: { summary: "Nodes differ in functions, modules, users or client settings: requests may fail after a failover.", description: "orders: About nodes_differ.",
+            runbook_url: "http://rce:19121/runbooks/nodes_differ", status_url: "http://rce:19121/clusters/orders" } }] }
       - { eval_time: 1m, alertname: RedisClusterFailureDomainRisk, exp_alerts: [] }
       - { eval_time: 0m, alertname: RedisClusterFailureDomainRisk, exp_alerts: [{
           exp_labels: { redis_cluster: orders, check: failure_domain_risk, priority: P3, severity: info },

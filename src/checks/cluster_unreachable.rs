@@ -2,12 +2,12 @@
 //! keeps what it knew about the cluster, and every result about it is unknown.
 //!
 //! Nodes that reply but form no cluster are reported by `cluster_not_formed`. A node that replies to some commands and
-//! refuses others (ACL, renamed command, no cluster mode) is reachable: `view_incomplete` reports it and does not page. So
+//! refuses others (ACL, renamed command, no cluster mode, output buffer) is reachable: `view_incomplete` reports it and does not page. So
 //! are nodes that reject the exporter's login or whose certificate it does not trust, and seeds where something else replies,
 //! unless most do not reply at all: then the cluster is down for its clients, too.
 
 use crate::checks::prelude::*;
-use crate::model::errors::QueryError;
+use crate::model::errors::{ErrorCause, QueryError};
 
 pub(super) static CHECK: Check = check! {
     code: "cluster_unreachable",
@@ -28,6 +28,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
         || seeds.any(|seed| matches!(seed.error, QueryError::Denied(_) | QueryError::Unsupported(_)))
         || context.is_locked_out()
         || context.has_wrong_seeds()
+        || context.query_errors().any(|(.., cause)| cause == ErrorCause::RepliesCutOff)
     {
         return Clear;
     }

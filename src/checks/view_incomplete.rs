@@ -68,6 +68,21 @@ fn build_minority_finding(context: &Context<'_>, why: &str) -> Finding {
     let summary = format!("Incomplete view: {why}, so the state of the cluster is unknown.");
     let finding =
         Finding::new(Subject::cluster(), summary).with_evidence("silent_voters", list_silent_voters(context));
+    let limited = context
+        .view
+        .members
+        .iter()
+        .filter(|node| node.error_cause() == Some(ErrorCause::RepliesCutOff))
+        .collect_vec();
+    if !limited.is_empty() {
+        let summary = format!(
+            "{} Nodes reply to a single PING, and close the connection for longer replies.",
+            finding.summary
+        );
+        return Finding { summary, ..finding }
+            .in_situation("replies_are_cut_off")
+            .with_nodes("LIMITED", limited);
+    }
     match InternalAddresses::find(context) {
         Some(internal) if internal.concerns_all => internal.describe(finding),
         _ => finding.in_situation(if is_denied { "seeds_deny_commands" } else { "too_few_replies" }),

@@ -17,7 +17,7 @@ use super::refused_users::RefusedUsers;
 use super::request::Responses;
 use crate::commands::{ClassifiedReplies, CommandId, Replies};
 use crate::model::address::Target;
-use crate::model::errors::{ClassifiedError, QueryError};
+use crate::model::errors::{ClassifiedError, ErrorCause, QueryError};
 use crate::model::node_snapshot::{KeyCount, SlotStat};
 use crate::model::reply::Reply;
 use crate::model::slots::SLOT_COUNT;
@@ -233,6 +233,14 @@ impl NodeClient {
             self.connector.connect(&self.target, login, &mut self.addresses, deadline).await?;
         self.refused_users.copy_to(&mut connection.last_replies, system_clock::now());
         let mut result = self.send_over(connection, commands, deadline).await;
+        if let (Commands::Due(..), Err(QueryFailure { reason, .. })) = (commands, &mut result)
+            && matches!(reason.error, QueryError::Connect(_))
+            && self.replies_to_single_ping(login, deadline).await
+        {
+            let text = "the server replies to a single PING, and closes the connection for longer replies";
+            *reason = QueryError::Connect(text.to_owned()).with_cause(ErrorCause::RepliesCutOff);
+            return result;
+        }
         match result.as_mut().map_err(|failure| &mut failure.reason) {
             Ok(_) => self.connector.has_reply.store(true, Relaxed),
             Err(reason @ ClassifiedError { error: QueryError::Connect(_), .. })
@@ -249,6 +257,18 @@ impl NodeClient {
             self.connector.review_fallback(failure.reason.cause, &self.addresses, deadline).await;
         }
         result
+    }
+
+    /// Whether a server that has closed a new connection runs: it does so when replies exceed `client-output-buffer-limit`.
+    async fn replies_to_single_ping(&mut self, login: Option<&Login>, deadline: Deadline) -> bool {
+        let Ok(connection) = self.connector.connect(&self.target, login, &mut self.addresses, deadline).await
+        else {
+            return false;
+        };
+        let has_replied =
+            self.send_over(connection, Commands::Only(&[CommandId::Ping]), deadline).await.is_ok();
+        self.connection = None;
+        has_replied
     }
 
     /// Sends a request, and keeps the connection if all replies came. If this future is dropped, so is the connection, and no late

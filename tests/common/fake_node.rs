@@ -34,6 +34,8 @@ pub enum Fault {
     Hang,
     /// Never replies to a request with a command that begins with this.
     HangAt(&'static str),
+    /// Closes the connection for such a request.
+    CloseAt(&'static str),
     /// Replies to each request after this delay.
     Slow(Duration),
     /// The kernel accepts connections and nothing reads them, as with a stopped process.

@@ -45,6 +45,7 @@ fn list_plain_cases() -> Vec<Case> {
     vec![
         (cluster(), faulty(Fault::Refuse), ErrorCause::ConnectionRefused),
         (cluster(), faulty(Fault::SilentClose), ErrorCause::ConnectionClosed),
+        (cluster(), faulty(Fault::CloseAt("CONFIG GET")), ErrorCause::RepliesCutOff),
         (cluster(), faulty(Fault::Hang), ErrorCause::ReplyTimeout),
         (cluster(), faulty(Fault::CutMidReply), ErrorCause::Other),
         (cluster(), faulty(Fault::TlsAlert), ErrorCause::TlsPort),

@@ -61,7 +61,11 @@ impl Context<'_> {
         if self.view.count_reachable() == 0 {
             return None;
         }
-        let uncovered = SlotSet::union_of(self.confirmed_uncovered_slots().map(|(_, slots)| slots));
+        let mut uncovered = SlotSet::union_of(self.confirmed_uncovered_slots().map(|(_, slots)| slots));
+        // An owner that takes no new connection of the exporter still serves the open ones.
+        for owner in self.view.owners().filter(|owner| !owner.is_up() && self.find_refusal(owner).is_some()) {
+            uncovered = uncovered.difference(&owner.slots);
+        }
         let failing = uncovered.union(&self.refused_slots(!uncovered.is_empty()));
         let conflicts = self.history.slot_conflicts.lasting_for(self.limits.split_brain_polls as usize);
         let conflicting = SlotSet::union_of(conflicts.map(|(_, slots, _)| slots));

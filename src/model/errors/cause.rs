@@ -17,6 +17,8 @@ pub enum ErrorCause {
     ConnectionRefused,
     /// The server reset the connection, or closed it before it replied.
     ConnectionClosed,
+    /// The server closes the connection instead of sending the replies of a poll, and replies to a single PING.
+    RepliesCutOff,
     /// The connection was neither accepted nor refused before the timeout.
     ConnectTimeout,
     /// The server accepted the connection, and did not finish the TLS handshake before the timeout.
@@ -157,6 +159,7 @@ impl ErrorCause {
                 "check the port: it may be the cluster bus (client port + 10000), another program, or a load balancer without \
                  servers; if it speaks TLS, write rediss://host:port"
             }
+            Self::RepliesCutOff => "raise client-output-buffer-limit normal on the server",
             Self::ConnectTimeout => "check host and port: a firewall may drop what is sent there",
             Self::HandshakeTimeout => {
                 "if this port does not speak TLS, write redis://host:port: it does not reply to a TLS handshake"

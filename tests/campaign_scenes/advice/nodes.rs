@@ -46,6 +46,16 @@ pub(super) static SCENES: &[Scene] = &[
         let _client = stage.keep_sending("SET {06S} 1");
         stage.finish()
     }),
+    Scene("view_incomplete replies_are_cut_off", |name| {
+        let mut stage = Stage::new(name, primaries());
+        stage.cluster.all(&["CONFIG", "SET", "client-output-buffer-limit", "normal 16kb 0 0"]);
+        if stage.send(&stage.primary, "CONFIG GET port").contains("port") {
+            return Err("Valkey 9");
+        }
+        // It counts the closed connections for a minute.
+        stage.remaining_checks = &["clients_rejected"];
+        stage.finish()
+    }),
     Scene("clock_skew", |name| {
         let mut stage = Stage::new(name, without_failover().conf("appendonly yes"));
         let clock = stage.restart_with_own_clock();

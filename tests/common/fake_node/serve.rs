@@ -129,17 +129,23 @@ fn take_and_answer(buffer: &mut Vec<u8>, admitted: &mut bool, state: &Shared) ->
     let mut state = state.lock().unwrap();
     state.reads += 1;
     let mut out = Vec::new();
-    let (mut answered, mut hangs) = (0, false);
+    let (mut answered, mut fault) = (0, state.fault);
     while let Some(words) = take_request(buffer) {
         state.commands.push(words.join(" "));
-        hangs |= matches!(state.fault, Some(Fault::HangAt(start)) if words.join(" ").starts_with(start));
+        match state.fault {
+            Some(Fault::HangAt(start)) if words.join(" ").starts_with(start) => fault = Some(Fault::Hang),
+            Some(Fault::CloseAt(start)) if words.join(" ").starts_with(start) => {
+                fault = Some(Fault::SilentClose)
+            }
+            _ => {}
+        }
         if state.fault == Some(Fault::ExtraReply(answered)) {
             Reply::Array(Vec::new()).write_resp(&mut out);
         }
         reply_to(&words, admitted, &state).write_resp(&mut out);
         answered += 1;
     }
-    (out, if hangs { Some(Fault::Hang) } else { state.fault })
+    (out, fault)
 }
 
 fn reply_to(words: &[String], admitted: &mut bool, state: &State) -> Reply {
