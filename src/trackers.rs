@@ -187,6 +187,9 @@ impl Trackers {
         let mut impaired = view.find_impaired_owners();
         impaired.extend(summary.write_pauses.paused.keys());
         impaired.extend(self.gaps.find_interrupted_owners(view));
+        let closing =
+            view.members.iter().zip(&summary.counter_rates).filter(|(_, rates)| rates.closes_clients());
+        impaired.extend(closing.filter(|(member, _)| member.owns_slots()).map(|(owner, _)| owner.id));
         summary.requests = self.requests.update(view, &summary.changes, &impaired, limits);
         self.healthy_rates.update(view, &summary.requests);
         summary.healthy_rates = Arc::clone(&self.healthy_rates.owners);

@@ -224,6 +224,11 @@ impl CounterRates {
         self.0[counter as usize]
     }
 
+    /// Whether the node closes connections for their buffers. It counts no error for the requests that are lost with them.
+    pub(crate) fn closes_clients(&self) -> bool {
+        [Counter::EvictedClients, Counter::BufferDisconnections].iter().any(|it| self.get(*it) > Some(0.0))
+    }
+
     /// Commands per second, without those of this exporter.
     pub fn commands_of_others(&self) -> Option<f64> {
         Some((self.get(Counter::Commands)? - self.get(Counter::ExporterCommands)?).max(0.0))

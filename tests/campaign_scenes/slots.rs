@@ -7,9 +7,9 @@ use super::watched_clusters::{LIMITS, STALLED_AFTER, WatchedClusters, exporter_c
 use crate::common::real_servers::Cluster;
 use crate::common::real_servers::id;
 
-/// Polls until orphaned keys are reported. One of three primaries is counted after each poll; the first count may have
-/// begun too early, two counts in a row must find the keys, and the next poll reports them.
-const POLLS_TO_COUNT: usize = 3 * 3 + 1;
+/// Polls until orphaned keys are reported. The three primaries are counted in turn. The first count may have begun too early, and
+/// two counts in a row must find the keys. Each of them is followed by one of all slots, and takes several polls on a busy machine.
+const POLLS_TO_COUNT: usize = 80;
 
 /// `{06S}` hashes to slot 0, which the first primary owns.
 pub(crate) fn scene(table: &Results) {

@@ -36,8 +36,7 @@ fn wait_until_reachable(exporter: &Exporter, cluster: &str) -> Samples {
     exporter.until("all nodes reply", |s| cluster_metric(s, REACHABLE, cluster) == Some(3.0))
 }
 
-/// Waits until every node of the cluster has replied and its keys are counted: then each node has been connected to
-/// twice since the cluster was first polled.
+/// Waits until every node of the cluster has replied and its keys are counted: then no further connection is opened.
 fn wait_until_keys_counted(exporter: &Exporter, cluster: &str) -> Samples {
     connected(exporter, cluster, 1)
 }
@@ -45,9 +44,9 @@ fn wait_until_keys_counted(exporter: &Exporter, cluster: &str) -> Samples {
 /// The same, after so many poll loops of the cluster.
 fn connected(exporter: &Exporter, cluster: &str, loops: u32) -> Samples {
     wait_until_reachable(exporter, cluster);
-    let connects = f64::from(2 * loops) * NODES as f64;
-    exporter
-        .until("all nodes are connected to twice", |s| cluster_metric(s, CONNECTS, cluster) >= Some(connects))
+    // The recorded statistics have a call of CLIENT PAUSE, so the first poll also leads to a CLIENT LIST.
+    let connects = f64::from(2 * loops + 1) * NODES as f64;
+    exporter.until("all connections were opened", |s| cluster_metric(s, CONNECTS, cluster) >= Some(connects))
 }
 
 /// Waits for two more polls of a cluster.

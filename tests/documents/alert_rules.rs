@@ -83,7 +83,7 @@ fn run(program: &str, words: &[&str], files: &[PathBuf]) -> String {
 #[test]
 fn health_rules_are_short_enough_to_read() {
     let text = generated::health_rules();
-    assert!(text.lines().count() <= 500);
+    assert!(text.lines().count() <= 50 + 7 * CHECKS.len());
     assert_eq!(text.lines().find(|line| line.len() > 160), None);
     for alert in alerts().iter().filter(|alert| alert["labels"]["check"].is_string()) {
         assert!(alert["expr"].as_str().unwrap().lines().count() <= 3, "{alert}");

@@ -143,9 +143,9 @@ async fn pauses_after_repeated_failures_to_connect() {
     let mut client = TestClient::new(node.target());
     client.query().await;
     client.query().await;
-    assert_eq!(node.connections(), 2);
+    assert_eq!(node.connections(), 4, "each attempt also tries a single PING");
     let replies = client.query().await;
-    assert_eq!((node.connections(), kind(&replies), replies.duration), (2, "connect", Duration::ZERO));
+    assert_eq!((node.connections(), kind(&replies), replies.duration), (4, "connect", Duration::ZERO));
     node.clear_fault();
     tokio::time::sleep(Duration::from_millis(1050)).await;
     assert_eq!(kind(&client.query().await), "none");

@@ -59,7 +59,9 @@ pub(super) fn broken_cluster() -> Arc<PollResult> {
         let cluster = cluster.names().iter().fold(cluster, busy);
         let start = now().duration_since(START).saturating_sub(Duration::from_secs(40));
         let mut replies = cluster.later(start + Duration::from_secs(5) * number).replies();
-        replies.iter_mut().filter(|replies| replies.error.is_none()).for_each(add_optional_replies);
+        for node in replies.iter_mut().filter(|replies| replies.error.is_none()) {
+            add_optional_replies(node, &commands);
+        }
         results.push(analyzer.replies(&replies).0);
     }
     // Slot maps that differ and keys at risk hide these for now.
@@ -103,7 +105,7 @@ fn add_long_history(result: &mut PollResult) {
 }
 
 /// Adds what only some servers report, and what is queried only on request.
-fn add_optional_replies(replies: &mut Replies) {
+fn add_optional_replies(replies: &mut Replies, calls: &str) {
     for reply in &mut replies.command_replies {
         if let (CommandId::Info | CommandId::ClusterInfo, Reply::Bulk(text)) = (reply.command, &*reply.reply)
         {
@@ -121,9 +123,11 @@ fn add_optional_replies(replies: &mut Replies) {
     for (command, text) in [
         (
             CommandId::CommandStats,
-            "cmdstat_get:calls=5,usec=10,usec_per_call=2,rejected_calls=1,failed_calls=1",
+            format!(
+                "cmdstat_get:calls={calls},usec={calls}0,usec_per_call=10,rejected_calls=1,failed_calls=1"
+            ),
         ),
-        (CommandId::LatencyStats, "latency_percentiles_usec_get:p50=1.003,p99=4.015,p99.9=9.023"),
+        (CommandId::LatencyStats, "latency_percentiles_usec_get:p50=1.003,p99=4.015,p99.9=9.023".to_owned()),
     ] {
         let (sent_at, duration) = (replies.queried_at, replies.duration);
         let reply = Arc::new(Reply::Bulk(text.into()));

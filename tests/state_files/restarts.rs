@@ -105,6 +105,8 @@ fn stores_no_password_and_no_name_of_a_key_or_client() {
     let (cluster, directory) = (Cluster::of(3, 1).password(PASSWORD).boot(), StateDirectory::new());
     write_keys(&cluster);
     let mut client = TcpStream::connect(cluster.primary(0)).unwrap();
+    // Otherwise the parts of a command wait for each other, and the shard has too few requests.
+    client.set_nodelay(true).unwrap();
     write!(client, "AUTH {PASSWORD}\r\nCLIENT SETNAME {CLIENT}\r\n").unwrap();
     // It ignores redirects, and ends with the server.
     std::thread::spawn(move || {

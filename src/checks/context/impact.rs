@@ -12,6 +12,9 @@ const MIN_COMMANDS_PER_SECOND: f64 = 10.0;
 /// Seconds after which the commands before a fault no longer show what clients want.
 const MAX_RATE_AGE: f64 = 86_400.0;
 
+/// Share of the requests whose fate may be unknown, while the failed share of the others is stated.
+const MAX_UNKNOWN_SHARE: f64 = 0.1;
+
 impl Context<'_> {
     /// The impact of a fault that affects these slots. The share of commands is known if they are all slots of the nodes that
     /// owned them before the fault: how many of a node's commands concern a part of its slots was not measured.
@@ -81,7 +84,7 @@ impl Context<'_> {
     /// All commands on the `failing` slots fail. Of the others, those fail that their owners show as failed or missing.
     fn impact_with_failed_requests(&self, failing: &SlotSet) -> Impact {
         let mut impact = self.impact(Effect::CommandsFail, failing);
-        let (mut wanted, mut failed, mut is_known) = (0.0, 0.0, true);
+        let (mut wanted, mut failed, mut unknown, mut is_known) = (0.0, 0.0, 0.0, true);
         for (owner, requests) in self.view.members.iter().zip(&self.history.requests) {
             if !owner.owns_slots() || !owner.slots.is_disjoint(failing) {
                 continue;
@@ -91,13 +94,15 @@ impl Context<'_> {
             wanted +=
                 own.zip(requests.recent.as_ref()).map_or(usual, |(failed, rates)| failed + rates.successful);
             failed += own.unwrap_or(0.0);
+            unknown += if own.is_none() { usual } else { 0.0 };
             is_known &= own.is_some();
         }
         if let Some(commands) = &mut impact.commands {
             commands.ratio += (1.0 - commands.ratio) * divide(failed, wanted);
             commands.per_second += failed;
         }
-        impact.commands = impact.commands.filter(|commands| is_known || commands.ratio > 0.0);
+        let is_close = !failing.is_empty() || divide(unknown, wanted) <= MAX_UNKNOWN_SHARE;
+        impact.commands = impact.commands.filter(|commands| is_known || (is_close && commands.ratio > 0.0));
         impact
     }
 

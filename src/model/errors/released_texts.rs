@@ -52,6 +52,7 @@ fn read_cause(error: &QueryError) -> ErrorCause {
         Connect(text) if has_any(text, &["reset by peer", "closed by the server before"]) => {
             ErrorCause::ConnectionClosed
         }
+        Connect(text) if text.contains("replies to a single PING") => ErrorCause::RepliesCutOff,
         Timeout { during: "connecting", .. } => ErrorCause::ConnectTimeout,
         Timeout { during: "resolving the host name" | "reading replies", .. } => ErrorCause::Other,
         Timeout { during, .. } if during.contains("TLS") => ErrorCause::HandshakeTimeout,

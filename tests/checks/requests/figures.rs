@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use redis_cluster_exporter::model::impact::{Effect, Impact};
 
-use super::traffic::Each::{Failed, Ok, Rejected};
+use super::traffic::Each::{Counter, Failed, Ok, Rejected};
 use super::{Traffic, USUAL, change, describe, priority, usual_and};
 use crate::common::analyzed_replies::samples;
 use crate::common::scenario::CheckedPoll;
@@ -70,6 +70,22 @@ fn share_is_unknown_where_only_redirected_clients_fail() {
     );
     // The applications start again, and find no node.
     assert_eq!(find_impact(&traffic.poll(&[], 100)).commands.unwrap().ratio, 1.0);
+}
+
+#[test]
+fn share_is_unknown_while_a_node_closes_connections() {
+    let calm = usual_and(&[Counter("evicted_clients", 0.0)]);
+    assert_eq!(find_impact(&change(&calm, &usual_and(&[Counter("evicted_clients", 2.0)]))).commands, None);
+}
+
+#[test]
+fn share_is_unknown_if_a_busy_primary_is_not_measured() {
+    let mut traffic = Traffic::after(&USUAL, 5);
+    traffic.node = "m2";
+    traffic.poll(&USUAL, 200);
+    traffic.node = "m1";
+    let refused = [Ok("get", 70.0), Rejected("set", "NOPERM", 30.0)];
+    assert_eq!(find_impact(&traffic.poll(&refused, 6)).commands, None, "the requests to m2 have stopped");
 }
 
 #[test]
