@@ -84,7 +84,8 @@ fn measure_without_commands(growth: &Growth<'_>, wrong_logins: f64, errors: &mut
     errors.take_all(&[NOAUTH]);
     let expected = errors.take_all(&["BUSYGROUP", "EXECABORT", IGNORED]);
     let is_doubtful = |code: &&str| !REPORTED_ELSEWHERE.contains(code) && !PERMANENT_REFUSALS.contains(code);
-    let doubtful: f64 = errors.0.extract_if(.., |code, _| is_doubtful(code)).map(|(_, count)| count).sum();
+    let doubtful: f64 = errors.0.iter().filter(|(code, _)| is_doubtful(code)).map(|(_, count)| count).sum();
+    errors.0.retain(|code, _| !is_doubtful(code));
     // A refused command is not counted as processed.
     let successful = (growth.estimated_requests - wrong_logins - expected - doubtful).max(0.0);
     RequestRates {

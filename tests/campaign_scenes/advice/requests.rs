@@ -29,12 +29,14 @@ fn flush_functions(name: &'static str, primaries_with_library: usize) -> Outcome
 
 /// Lets a command work, then removes the code that it runs. The reader has that code in a file.
 fn break_command(mut stage: Stage, command: &[&str], removal: &str, code: &str) -> Outcome {
-    let _application = Application::start(&stage.primary, &[command]);
+    let other: &[&str] = &["GET", "{06S}"];
+    let _application = Application::start(&stage.primary, &[command, other, other, other]);
     let file = tempfile::NamedTempFile::new().expect("a file");
     std::fs::write(&file, code).expect("written");
     stage.fill_in("FILE", &file.path().display().to_string());
+    // Errors of the first ten seconds count as old.
     stage.exporter.fresh();
-    stage.exporter.fresh();
+    std::thread::sleep(std::time::Duration::from_secs(11));
     stage.change(&stage.primary, removal);
     stage.finish()
 }

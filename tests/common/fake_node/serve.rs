@@ -135,7 +135,7 @@ fn take_and_answer(buffer: &mut Vec<u8>, admitted: &mut bool, state: &Shared) ->
         match state.fault {
             Some(Fault::HangAt(start)) if words.join(" ").starts_with(start) => fault = Some(Fault::Hang),
             Some(Fault::CloseAt(start)) if words.join(" ").starts_with(start) => {
-                fault = Some(Fault::SilentClose)
+                fault = Some(Fault::SilentClose);
             }
             _ => {}
         }
