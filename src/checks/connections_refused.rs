@@ -24,8 +24,7 @@ pub(super) static CHECK: Check = check! {
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {
-    let owners = context.owners_refusing_new_clients();
-    let findings = owners.into_iter().filter_map(|owner| evaluate_owner(context, owner)).collect_vec();
+    let findings = context.view.owners().filter_map(|owner| evaluate_owner(context, owner)).collect_vec();
     if !findings.is_empty() {
         return CheckState::Firing(findings);
     }

@@ -66,7 +66,7 @@ impl Impact {
         }
     }
 
-    /// Whether it says nothing: no slot is affected for certain, and the share of commands is not known.
+    /// Whether the impact is unknown: no slot is affected for certain, and the share of commands was not measured.
     pub(crate) fn is_unknown(&self) -> bool {
         self.slots_ratio <= 0.0 && self.commands.is_none()
     }

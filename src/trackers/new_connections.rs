@@ -8,6 +8,7 @@ use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::ClusterView;
 use crate::model::new_connections::{NewConnections, OTHER_EXPORTERS, Standstill};
 use crate::model::node_snapshot::NodeSnapshot;
+use crate::model::statistics::lower_median;
 use crate::model::time::MonotonicTime;
 
 /// Shortest time between two samples that are kept, in seconds: a little less than five, because polls start early or late.
@@ -152,13 +153,11 @@ impl Series {
             return None;
         }
         let spans = self.growing.iter().zip(self.growing.iter().skip(1));
-        let mut rates =
-            Vec::from_iter(spans.map(|(from, to)| to.rate_of_accepted(*from, 1 + OTHER_EXPORTERS)));
+        let rates = Vec::from_iter(spans.map(|(from, to)| to.rate_of_accepted(*from, 1 + OTHER_EXPORTERS)));
         if rates.len() < MIN_SPANS || rates.last() == Some(&0.0) {
             return None;
         }
-        rates.sort_by(f64::total_cmp);
-        Some(Standstill { seconds, usual_per_second: rates[(rates.len() - 1) / 2] })
+        Some(Standstill { seconds, usual_per_second: lower_median(rates)? })
     }
 }
 

@@ -2,7 +2,7 @@
 //! three checks that report them differ only in how much harm they need.
 
 use crate::checks::prelude::*;
-use crate::model::error_codes::OTHER;
+use crate::model::error_codes::{NOAUTH, OTHER};
 use crate::model::impact::format_percent;
 use crate::model::requests::{CommandRates, Failure, Harm, NodeRequests, RequestRates, Trouble};
 
@@ -165,10 +165,10 @@ fn describe_logins(
             format_number(rates.wrong_logins)
         ));
     }
-    if rates.failed_with("NOAUTH") > 0.0 {
+    if rates.failed_with(NOAUTH) > 0.0 {
         refused.push(format!(
             "{} requests/s without a login (NOAUTH)",
-            format_number(rates.failed_with("NOAUTH"))
+            format_number(rates.failed_with(NOAUTH))
         ));
     }
     let (start, end) = match harm {

@@ -46,14 +46,9 @@ impl ConnectFailure<'_> {
     }
 }
 
-impl<'a> Context<'a> {
-    /// The owners of slots to which the newest probes have failed, whatever the cause. If the exporter has no old connection to an
-    /// owner, it is among them only if the error shows that the server runs and refuses.
-    pub(crate) fn owners_refusing_new_clients(&self) -> Vec<&'a Member> {
-        self.view.owners().filter(|owner| self.find_connect_failure(owner).is_some()).collect()
-    }
-
-    /// Why a node that runs takes no new connection: the error of its probes, or of the poll if that had to connect.
+impl Context<'_> {
+    /// Why a node that runs takes no new connection: the error of its probes, or of the poll if that had to connect. The
+    /// error of a poll counts only if it shows that the server runs and refuses.
     pub(in crate::checks) fn find_connect_failure<'m>(
         &self,
         member: &'m Member,

@@ -14,7 +14,7 @@ use crate::model::time::MonotonicTime;
 /// Stands for the codes that the configuration ignores.
 pub(super) const IGNORED: &str = "ignored";
 
-/// Bytes in a full TCP segment. A server may read each segment by itself.
+/// Bytes in a full TCP segment. A server may need a separate read for each segment.
 const SEGMENT_BYTES: f64 = 1400.0;
 
 /// The counters in one reply.
