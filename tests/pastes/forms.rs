@@ -101,6 +101,25 @@ fn rows_may_be_wrapped_annotated_or_masked() {
 }
 
 #[test]
+fn rows_may_be_wrapped_at_any_column_of_a_terminal() {
+    for (text, wanted) in [(dead_shard(), "P1 slots_uncovered node_failed"), (table('a', &[]), "ok")] {
+        let original = judge(&text);
+        for width in 60..140 {
+            let pieces = text.lines().flat_map(|row| row.as_bytes().chunks(width));
+            let wrapped: String =
+                pieces.map(|piece| format!("{}\n", str::from_utf8(piece).unwrap())).collect();
+            let without_spaces = wrapped.replace(" \n", "\n");
+            for form in [format!("{wrapped}127.0.0.1:6379>\n"), with_prefix(&wrapped, "> "), without_spaces] {
+                let report = judge(&form);
+                assert_eq!(report.outline(), wanted, "{form}\n{}", report.text);
+                assert_eq!(report.findings(), original.findings(), "{form}");
+                assert!(!report.text.contains("skipped"), "{form}\n{}", report.text);
+            }
+        }
+    }
+}
+
+#[test]
 fn skipped_lines_are_named_by_number_and_never_repeated() {
     let text =
         format!("Hello,\nI get cluster_state:fail with hunter2:\n\n{}requirepass hunter2\n", table('a', &[]));
