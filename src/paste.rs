@@ -24,7 +24,6 @@ use itertools::Itertools;
 use crate::history::History;
 use crate::model::cluster_view::{ClusterView, build_pasted_view};
 use crate::model::errors::CommandError;
-use crate::model::finding::CheckState;
 use crate::model::node_snapshot::NodeSnapshot;
 use crate::poll_result::{AnalysisSettings, PollResult, Snapshots, analyze_snapshots};
 use completeness::Completeness;
@@ -140,24 +139,12 @@ fn judge_nodes(settings: &AnalysisSettings, nodes: &[PastedNode], skipped: Vec<S
     }
     (result.impact, result.notes) = (None, Vec::new());
     PasteResult {
-        is_inconclusive: is_inconclusive(settings, &result, &whole_tables.completeness),
+        is_inconclusive: decidable::is_inconclusive(&result, &whole_tables.completeness, &settings.limits),
         limits: limits::describe_limits(&result, nodes, &all_tables.completeness),
         replies: nodes.iter().flat_map(PastedNode::list_replies).collect(),
         result,
         skipped,
     }
-}
-
-fn is_inconclusive(settings: &AnalysisSettings, result: &PollResult, completeness: &Completeness) -> bool {
-    let unknown = result.check_results.iter().filter(|it| matches!(it.state, CheckState::Unknown(_)));
-    let unknown = unknown.map(|it| it.check.code).collect_vec();
-    let is_almost_full = result.view.replying_nodes().any(|node| {
-        let (used, limit) = (node.amount("used_memory"), node.maxmemory().unwrap_or(u64::MAX));
-        used as f64 > limit as f64 * settings.limits.memory_used_ratio
-    });
-    unknown.len() == result.check_results.len()
-        || (completeness.slots.is_incomplete() && unknown.contains(&"slots_uncovered"))
-        || (is_almost_full && unknown.contains(&"memory_exhaustion"))
 }
 
 /// Runs the checks on the nodes that are in a node table, with the wanted tables. Any other node would look like a member that its peers

@@ -3,6 +3,7 @@
 use super::completeness::{Certainty, Completeness};
 use super::nodes::PastedNode;
 use crate::checks::CheckResult;
+use crate::model::check_limits::Limits;
 use crate::model::cluster_nodes::FailureFlag;
 use crate::model::cluster_view::ClusterView;
 use crate::model::finding::{CheckState, EvidenceValue, Finding, NO_SITUATION, Subject};
@@ -108,6 +109,20 @@ pub(super) fn restrict(
         findings.iter_mut().for_each(|finding| finding.impact = None);
     }
     state
+}
+
+/// Whether the texts decide no check, or show a sign of a P1 that they cannot decide.
+pub(super) fn is_inconclusive(result: &PollResult, completeness: &Completeness, limits: &Limits) -> bool {
+    let is_unknown = |result: &&CheckResult| matches!(result.state, CheckState::Unknown(_));
+    let has_sign = |unknown: &CheckResult| match unknown.check.code {
+        "slots_uncovered" => completeness.slots.is_incomplete(),
+        "memory_exhaustion" => {
+            result.view.replying_nodes().any(|node| node.used_memory_share() > Some(limits.memory_used_ratio))
+        }
+        _ => false,
+    };
+    let results = result.check_results.iter();
+    results.clone().all(|it| is_unknown(&it)) || results.filter(is_unknown).any(has_sign)
 }
 
 fn unknown(reason: &str) -> CheckState {

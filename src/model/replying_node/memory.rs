@@ -15,6 +15,11 @@ impl Node<'_> {
         Some(self.unsigned("used_memory")?.saturating_sub(not_counted))
     }
 
+    /// The share of its `maxmemory` that the node uses; `None` if it has no limit.
+    pub(crate) fn used_memory_share(&self) -> Option<f64> {
+        Some(self.counted_memory()? as f64 / self.maxmemory()? as f64)
+    }
+
     /// Memory of the engines that run scripts, in bytes: all of it, and the part that `used_memory` does not contain. That part
     /// is outside of what the server allocated itself. It is everything on Valkey and before Redis 7.4, else nothing.
     pub(crate) fn script_engine_memory(&self) -> (u64, u64) {
