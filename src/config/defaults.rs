@@ -2,6 +2,7 @@
 
 use config::{ConfigError, Map, Value, ValueKind};
 
+use super::seed::{Seed, resolve_lone_words};
 use super::tls_key::{EmptyTls, prepare_merge};
 
 /// The key under which values are merged. The `config` crate would take `poll.interval: 5s` at the top of a file for `interval`
@@ -48,17 +49,26 @@ fn add_defaults(cluster: &mut Value, defaults: &Value, empty_tls: EmptyTls) -> R
 
 /// Which of user name and password the seeds of a cluster replace. The word of `redis://word@host` is only one of the two.
 fn find_logins_in_seeds(own: &Map<String, Value>, defaults: &Map<String, Value>) -> &'static [&'static str] {
-    let seeds = own.get("seeds").map(Value::to_string).unwrap_or_default();
-    let mut logins = seeds.split("://").filter_map(|rest| Some(rest.rsplit_once('@')?.0)).peekable();
-    let has_lone_words =
-        seeds.contains("://") && logins.peek().is_some() && logins.all(|login| !login.contains(':'));
+    let mut seeds = own.get("seeds").map(parse_seeds).unwrap_or_default();
+    seeds.retain(|seed| seed.username.is_some() || seed.password.is_some());
+    if seeds.is_empty() {
+        return &[];
+    }
+    if !seeds.iter().all(|seed| seed.has_lone_word) {
+        return &["username", "password"];
+    }
     let deciding = if own.keys().any(|key| key.starts_with("password")) { own } else { defaults };
     let has_password =
         deciding.iter().any(|(key, value)| key.starts_with("password") && value.kind != ValueKind::Nil);
-    match (has_lone_words, has_password) {
-        (true, true) => &["username"],
-        (true, false) => &["password"],
-        _ if seeds.contains('@') => &["username", "password"],
-        _ => &[],
-    }
+    resolve_lone_words(&mut seeds, has_password);
+    if seeds[0].password.is_some() { &["password"] } else { &["username"] }
+}
+
+/// The valid seeds in a list, or in one text with commas.
+fn parse_seeds(seeds: &Value) -> Vec<Seed> {
+    let texts: Vec<String> = match &seeds.kind {
+        ValueKind::Array(items) => items.iter().map(Value::to_string).collect(),
+        _ => seeds.to_string().split(',').map(str::to_owned).collect(),
+    };
+    texts.iter().filter_map(|text| text.parse().ok()).collect()
 }

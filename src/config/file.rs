@@ -11,7 +11,7 @@ use super::yaml::parse_yaml;
 use crate::bounded_read::{MIB, read_file};
 use crate::model::text_encoding::{NO_UTF8, convert_to_utf8};
 
-/// Maximum size of a configuration file. 1000 clusters with 50 keys each take about 2 MiB.
+/// Maximum size of a configuration file.
 pub(super) const MAX_BYTES: u64 = 16 * MIB;
 
 /// A configuration file that has been read, but not parsed. It may hold passwords, and so has no `Debug`.

@@ -11,7 +11,7 @@ use secrecy::{ExposeSecret, SecretString};
 use super::credentials::is_same_secret;
 use super::errors::suggest;
 use super::paths::{NO_PATH, can_be_path};
-use super::seed::Seed;
+use super::seed::{Seed, resolve_lone_words};
 use crate::model::text_encoding::trim_pasted;
 use flags::{Counterpart, FLAGS, Flag};
 use password_file::PasswordFile;
@@ -178,8 +178,9 @@ impl GivenSettings {
     fn username(&self, seed: &Seed, file: Option<&PasswordFile>) -> String {
         let has_file = file.is_some_and(|file| !file.lists_without_password(seed));
         let given = self.0.get("redis.password").map(|given| &given.value);
-        let is_word_password = seed.has_lone_word && !has_file && given.is_none() && seed.password.is_none();
-        let in_seed = seed.username.as_ref().filter(|_| !is_word_password).map(ExposeSecret::expose_secret);
+        let mut resolved = [seed.clone()];
+        resolve_lone_words(&mut resolved, has_file || given.is_some());
+        let in_seed = resolved[0].username.as_ref().map(ExposeSecret::expose_secret);
         let Some(user) = self.text("redis.user").or(in_seed) else { return String::new() };
         let is_doubtful = seed.has_lone_word && Some(user) == in_seed;
         let in_file = file.map(PasswordFile::list_passwords).unwrap_or_default();

@@ -17,6 +17,7 @@ const DEFAULT_PORT: u16 = 6379;
 const SCHEMES: [(&str, bool); 4] = [("redis", false), ("rediss", true), ("valkey", false), ("valkeys", true)];
 
 /// One seed.
+#[derive(Clone)]
 pub(super) struct Seed {
     /// The address to connect to.
     pub(super) target: Target,
@@ -34,14 +35,18 @@ pub(super) struct Seed {
 pub(super) const LONE_WORD: &str = "the word before the @ is used as the user name, because another password is given. redis-cli would \
                                     use it as the password: remove it from the address, and set username if it is one";
 
-impl Seed {
-    /// Takes the word of `redis://word@host` for the password. It is the user name only if another password is given.
-    pub(super) fn use_lone_word_as_password(&mut self) {
-        if self.has_lone_word {
-            (self.password, self.has_lone_word) = (self.username.take(), false);
-        }
+/// Decides what the word of `redis://word@host` is. It is the password, unless a seed has a password or `has_other_password`. Then
+/// it stays the user name, and `has_lone_word` stays set.
+pub(super) fn resolve_lone_words(seeds: &mut [Seed], has_other_password: bool) {
+    if has_other_password || seeds.iter().any(|seed| seed.password.is_some()) {
+        return;
     }
+    for seed in seeds.iter_mut().filter(|seed| seed.has_lone_word) {
+        (seed.password, seed.has_lone_word) = (seed.username.take(), false);
+    }
+}
 
+impl Seed {
     /// The seed as text, without user name and password.
     pub(super) fn without_login(&self) -> String {
         format!("{}{}", if self.tls == Some(true) { "rediss://" } else { "" }, self.target)

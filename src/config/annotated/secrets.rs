@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::Keys;
 use crate::config::credentials::{Secret, is_command_line, is_same_secret};
-use crate::config::seed::Seed;
+use crate::config::seed::{Seed, resolve_lone_words};
 
 const PASSWORD_KEYS: [&str; 3] = ["password", "password_file", "password_command"];
 
@@ -48,11 +48,7 @@ fn take_logins_from_seeds(cluster: &mut Keys) -> Vec<Seed> {
         *text = seed.without_login().into();
         seeds.push(seed);
     }
-    if !PASSWORD_KEYS.iter().any(|key| cluster.contains_key(*key))
-        && seeds.iter().all(|seed| seed.password.is_none())
-    {
-        seeds.iter_mut().for_each(Seed::use_lone_word_as_password);
-    }
+    resolve_lone_words(&mut seeds, PASSWORD_KEYS.iter().any(|key| cluster.contains_key(*key)));
     seeds
 }
 

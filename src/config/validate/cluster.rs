@@ -75,9 +75,8 @@ fn name(section: &mut Section<'_>, name: Option<String>) -> Arc<str> {
 
 fn credentials(section: &mut Section<'_>, raw: &RawCluster, seeds: &mut [Seed]) -> Credentials {
     let has_key = raw.password.is_some() || raw.password_file.is_some() || raw.password_command.is_some();
-    if !has_key && seeds.iter().all(|seed| seed.password.is_none()) {
-        seeds.iter_mut().for_each(Seed::use_lone_word_as_password);
-    } else if seeds.iter().any(|seed| seed.has_lone_word) {
+    seed::resolve_lone_words(seeds, has_key);
+    if seeds.iter().any(|seed| seed.has_lone_word) {
         section.warn("seeds", seed::LONE_WORD);
     }
     let usernames: Vec<_> = seeds.iter().flat_map(|seed| &seed.username).collect();
