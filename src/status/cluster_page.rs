@@ -8,6 +8,7 @@ use super::html::{
     Page, encode_path_segment, render_badge, render_name, render_time_ago, truncate, verdict_class,
 };
 use super::shards::{self, group_by_shard};
+use super::text::format_covered_slots;
 use super::{
     ClusterStatus, check_report, events, impact, open_migrations, reachability_matrix, shard_load, slot_map,
 };
@@ -15,7 +16,6 @@ use crate::advice::{Causes, RootCause};
 use crate::model::finding::format_seconds;
 use crate::model::plural::format_count;
 use crate::model::service::SELF_HOSTED;
-use crate::model::slots::SLOT_COUNT;
 use crate::poll_result::PollResult;
 
 /// Renders the page of a cluster.
@@ -121,7 +121,7 @@ fn render_key_figures(result: &PollResult) -> Markup {
     html! {
         dl.facts {
             (render_key_figure("nodes reachable", &format!("{reachable} of {known}"), reachable < known || known == 0))
-            (render_key_figure("slots covered", &format!("{} of {SLOT_COUNT}", coverage.covered.len()), coverage.count_uncovered() > 0))
+            (render_key_figure("slots covered", format_covered_slots(view).as_deref().unwrap_or("unknown"), coverage.count_uncovered() > 0))
             (render_key_figure("slot conflicts", &coverage.conflicting.len().to_string(), !coverage.conflicting.is_empty()))
             (render_key_figure("slots migrating", &migrating.to_string(), false))
             (render_key_figure("network partitions", &partitions, view.partitions.len() != 1))

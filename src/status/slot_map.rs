@@ -8,6 +8,7 @@ use maud::{Markup, html};
 use super::html::truncate;
 use super::node_facts::node_label;
 use super::shards::Shard;
+use super::text::format_covered_slots;
 use crate::model::cluster_view::ClusterView;
 use crate::model::migration::OpenMigration;
 use crate::model::plural::format_count;
@@ -46,12 +47,14 @@ impl Highlight {
 /// Renders the section: the highlighted slots as a list, then the map.
 pub(super) fn render_section(result: &PollResult, shards: &[Shard]) -> Markup {
     let marks = find_highlights(result);
-    let covered = result.view.coverage.covered.len();
     html! {
         section #slots aria-labelledby="slots-title" {
             h2 #slots-title { "Slots" }
-            p.bad[covered < u32::from(SLOT_COUNT)] {
-                (covered) " of " (SLOT_COUNT) " slots covered."
+            p.bad[result.view.coverage.count_uncovered() > 0] {
+                @match format_covered_slots(&result.view) {
+                    Some(covered) => { (covered) " slots covered." }
+                    None => "No node replies, so it is unknown which slots are covered.",
+                }
                 @if marks.is_empty() { " No slot conflicts, no open migrations." }
             }
             ul.marks {

@@ -11,10 +11,10 @@ use super::html::{
     Page, encode_path_segment, render_badge, render_name, render_table_head, render_time_ago, verdict_class,
 };
 use super::impact::format_impact;
+use super::text::format_covered_slots;
 use crate::advice::Causes;
 use crate::model::finding::Severity;
 use crate::model::plural::{choose_form, format_count};
-use crate::model::slots::SLOT_COUNT;
 use crate::poll_result::PollResult;
 
 /// Seconds between two refreshes until a cluster has a result with its own interval.
@@ -82,11 +82,10 @@ fn render_row(verdict: Verdict, status: &ClusterStatus<'_>) -> Markup {
 fn render_state(result: &PollResult, status: &ClusterStatus<'_>) -> Markup {
     let view = &result.view;
     let (reachable, known) = (view.count_reachable(), view.members.len().max(view.failed_seeds.len()));
-    let covered = view.coverage.covered.len();
     html! {
         td { @if status.is_stale() { b { "Stale data, as of the last poll: " } } (render_headline(result)) }
         td.bad[reachable < known || known == 0] { (reachable) " of " (known) }
-        td.bad[covered < u32::from(SLOT_COUNT)] { (covered) " of " (SLOT_COUNT) }
+        td.bad[view.coverage.count_uncovered() > 0] { (format_covered_slots(view).as_deref().unwrap_or("unknown")) }
         td.bad[status.is_stale()] { (render_time_ago(view.polled_at, status.now)) @if status.is_stale() { ", stale" } }
     }
 }

@@ -1,8 +1,11 @@
-//! What the reports in plain text have in common.
+//! Plain text that reports and pages have in common.
 
 use std::fmt::{Display, Result, Write};
 
 use itertools::Itertools;
+
+use crate::model::cluster_view::ClusterView;
+use crate::model::slots::SLOT_COUNT;
 
 /// Returns what `write` writes.
 pub(super) fn write_to_string(write: impl FnOnce(&mut String) -> Result) -> String {
@@ -10,6 +13,11 @@ pub(super) fn write_to_string(write: impl FnOnce(&mut String) -> Result) -> Stri
     // Writing to a string does not fail.
     write(&mut text).unwrap_or_default();
     text
+}
+
+/// How many slots are covered, as in `10923 of 16384`; `None` if no node replies: the slots may then be served or not.
+pub(super) fn format_covered_slots(view: &ClusterView) -> Option<String> {
+    (view.count_reachable() > 0).then(|| format!("{} of {SLOT_COUNT}", view.coverage.covered.len()))
 }
 
 /// Writes a heading and indented lines; nothing if there are no lines.

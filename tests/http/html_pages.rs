@@ -314,6 +314,17 @@ fn start_page_lists_the_worst_cluster_first() {
     );
 }
 
+#[test]
+fn slot_coverage_is_unknown_while_no_node_replies() {
+    let healthy = Cluster::healthy(3, 0);
+    let unreachable = analyze_second(&healthy, &healthy.clone().hide("m1").hide("m2").hide("m3")).0;
+    let start_page = Page::read(&status::render_start_page(&[polled(&unreachable)], false));
+    let report = status::check_report::render_text([&unreachable].into_iter());
+    for text in [&start_page.one("main").text, &page(&unreachable).one("main").text, &report] {
+        assert!(text.contains("unknown") && !text.contains("0 of 16384"), "{text}");
+    }
+}
+
 /// A cluster with `cut_off` shards isolated from the others, and a finding about every replica.
 fn large_partitioned_cluster(primaries: u16, cut_off: u16) -> Cluster {
     let cluster = Cluster::healthy(primaries, 1);

@@ -13,7 +13,7 @@ use crate::model::note::Note;
 use crate::model::plural::format_count;
 use crate::poll_result::PollResult;
 use crate::status::grouping::group_by_key;
-use crate::status::text::{join_first, write_list, write_to_string};
+use crate::status::text::{format_covered_slots, join_first, write_list, write_to_string};
 use crate::status::{impact, open_migrations};
 
 /// Parameters of the ANSI sequences for summaries and for commands.
@@ -69,13 +69,14 @@ fn write_cluster(out: &mut String, result: &PollResult, options: &TextOptions) -
     let (view, verdict) = (&result.view, compute_verdict(result));
     writeln!(
         out,
-        "{}: {}   {}{} of {} reachable, {} of 16384 slots covered",
+        "{}: {}   {}{} of {} reachable, {}",
         result.cluster,
         options.paint_verdict(verdict),
         impact::format_impact(result).map_or_else(String::new, |impact| impact + ".   "),
         view.count_reachable(),
         format_count(view.members.len().max(view.failed_seeds.len()), "node"),
-        view.coverage.covered.len()
+        format_covered_slots(view)
+            .map_or("slot coverage unknown".to_owned(), |slots| slots + " slots covered")
     )?;
     if let Some(reshard) = open_migrations::format_running_reshard(result) {
         writeln!(out, "\n{}", options.paint(BOLD, &reshard))?;
