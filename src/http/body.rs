@@ -27,26 +27,32 @@ pub struct Body {
 pub struct BodyError;
 
 impl Body {
-    /// Makes a body about so many nodes of what `write` writes.
+    /// Makes a body about so many nodes of what `write` writes. `expected_bytes` is the size of the same body last time, or 0: a
+    /// buffer that grows step by step leaves holes in the heap.
     ///
     /// # Errors
     /// `write` failed or panicked.
     pub(super) async fn new(
         nodes: usize,
         gzip: bool,
+        expected_bytes: usize,
         write: impl FnOnce(&mut dyn Write) -> fmt::Result + Send + 'static,
     ) -> Result<Self, BodyError> {
         let made = if nodes > MANY_NODES {
-            spawn_blocking(move || Self::write(gzip, write)).await
+            spawn_blocking(move || Self::write(gzip, expected_bytes, write)).await
         } else {
-            Ok(Self::write(gzip, write))
+            Ok(Self::write(gzip, expected_bytes, write))
         };
         made.map_err(|_| BodyError)?.map_err(|_| BodyError)
     }
 
-    fn write(gzip: bool, write: impl FnOnce(&mut dyn Write) -> fmt::Result) -> Result<Self, fmt::Error> {
+    fn write(
+        gzip: bool,
+        expected_bytes: usize,
+        write: impl FnOnce(&mut dyn Write) -> fmt::Result,
+    ) -> Result<Self, fmt::Error> {
         if !gzip {
-            let mut text = String::new();
+            let mut text = String::with_capacity(expected_bytes.next_power_of_two());
             write(&mut text)?;
             return Ok(Self { bytes: text.into(), is_gzip: false });
         }

@@ -83,8 +83,11 @@ impl MetricsCache {
         let is_young = cached.made.is_some_and(|made| now.saturating_duration_since(made) < MAX_AGE);
         if !is_young || cached.contents != contents {
             let nodes = source.results.iter().map(|result| result.view.members.len()).sum();
+            // The old body is dropped first, so that the new one can take its memory.
+            let old_bytes = std::mem::take(&mut *cached).body.bytes.len();
             let body =
-                Body::new(nodes, gzip, move |mut out| format.encode(&mut out, &source.registry())).await?;
+                Body::new(nodes, gzip, old_bytes, move |mut out| format.encode(&mut out, &source.registry()))
+                    .await?;
             *cached = CachedBody { made: Some(now), contents, body };
         }
         Ok(cached.body.clone())

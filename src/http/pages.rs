@@ -73,7 +73,7 @@ async fn send(
     nodes: usize,
     make: impl FnOnce() -> String + Send + 'static,
 ) -> Response {
-    let body = Body::new(nodes, accepts_gzip(headers), |out| out.write_str(&make())).await;
+    let body = Body::new(nodes, accepts_gzip(headers), 0, |out| out.write_str(&make())).await;
     body.map(|body| body.into_response(content_type)).into_response()
 }
 

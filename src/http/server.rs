@@ -132,6 +132,19 @@ async fn serve_client(
     if let Err(error) = stream.set_nodelay(true) {
         tracing::debug!(%error, "cannot set TCP_NODELAY");
     }
+    // A client that sends nothing gets no buffers, and its task stays small.
+    stream.peek(&mut [0]).await?;
+    Box::pin(serve_requests(stream, client, app, router, requests)).await
+}
+
+/// Does the TLS handshake, if there is one, and answers the requests of a connection.
+async fn serve_requests(
+    stream: TcpStream,
+    client: SocketAddr,
+    app: &AppState,
+    router: Router,
+    requests: Arc<Requests>,
+) -> Result<(), BoxError> {
     let addresses = Addresses { client: client.ip(), server: stream.local_addr().ok() };
     let (socket, is_http2): (Box<dyn ByteStream>, bool) =
         match app.access_control.as_ref().and_then(AccessControl::tls) {
