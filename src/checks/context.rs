@@ -90,6 +90,8 @@ pub struct Context<'a> {
     node_timeout: f64,
     /// The replying nodes by host; computed on first use.
     hosts: OnceCell<Hosts<'a>>,
+    /// The replying nodes by shard, replicas first; computed on first use.
+    shards: OnceCell<BTreeMap<&'a str, Vec<Node<'a>>>>,
 }
 
 /// Counts the voting primaries with a node table in this poll, and all. If no primary owns slots, all primaries count as
@@ -129,6 +131,7 @@ impl<'a> Context<'a> {
             voter_counts: count_voters(view),
             node_timeout: view.node_timeout(),
             hosts: OnceCell::new(),
+            shards: OnceCell::new(),
         }
     }
 

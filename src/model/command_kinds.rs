@@ -4,8 +4,10 @@
 //! command of this exporter, of another one or of a health probe is a request. Servers count the commands inside scripts like
 //! all others, so these cannot be left out.
 
-use std::collections::BTreeMap;
 use std::sync::LazyLock;
+
+use foldhash::fast::FixedState;
+use hashbrown::HashMap;
 
 /// What a command is for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -58,21 +60,43 @@ const MODULE_WRITES: &str =
 const NOT_IN_SCRIPTS: &str = "discard exec function multi psubscribe punsubscribe script ssubscribe subscribe sunsubscribe \
     unsubscribe unwatch watch";
 
-static KINDS: LazyLock<BTreeMap<&str, CommandKind>> = LazyLock::new(|| {
-    let lists = [
-        (SCRIPTS, CommandKind::Script),
-        ("auth hello", CommandKind::Login),
-        (OVERHEAD, CommandKind::Overhead),
-        (OVERHEAD_SUBCOMMANDS, CommandKind::Overhead),
-        (REQUEST_SUBCOMMANDS, CommandKind::Request),
-    ];
-    lists.into_iter().flat_map(|(names, kind)| names.split(' ').map(move |name| (name, kind))).collect()
+/// What the lists say about a command.
+#[derive(Clone, Copy)]
+struct Properties {
+    kind: CommandKind,
+    is_replicated: bool,
+    is_write: bool,
+    is_allowed_in_scripts: bool,
+}
+
+const UNLISTED: Properties = Properties {
+    kind: CommandKind::Request,
+    is_replicated: true,
+    is_write: false,
+    is_allowed_in_scripts: true,
+};
+
+/// The lists by command. Every poll looks up each command that a node has run.
+static PROPERTIES: LazyLock<HashMap<&str, Properties, FixedState>> = LazyLock::new(|| {
+    let mut all = HashMap::default();
+    let mut mark = |names: &'static str, change: fn(&mut Properties)| {
+        names.split(' ').for_each(|name| change(all.entry(name).or_insert(UNLISTED)));
+    };
+    mark(SCRIPTS, |it| it.kind = CommandKind::Script);
+    mark("auth hello", |it| it.kind = CommandKind::Login);
+    mark(OVERHEAD, |it| it.kind = CommandKind::Overhead);
+    mark(OVERHEAD_SUBCOMMANDS, |it| it.kind = CommandKind::Overhead);
+    mark(REQUEST_SUBCOMMANDS, |it| it.kind = CommandKind::Request);
+    mark(NOT_REPLICATED, |it| it.is_replicated = false);
+    mark(WRITES, |it| it.is_write = true);
+    mark(NOT_IN_SCRIPTS, |it| it.is_allowed_in_scripts = false);
+    all
 });
 
 impl CommandKind {
     /// The kind of a command by its name in INFO commandstats, such as `get` or `client|setinfo`.
     pub(crate) fn from_name(name: &str) -> Self {
-        KINDS.get(name).or_else(|| KINDS.get(strip_subcommand(name))).copied().unwrap_or(Self::Request)
+        PROPERTIES.get(name).copied().unwrap_or_else(|| find_properties(name)).kind
     }
 
     pub(crate) fn is_request(self) -> bool {
@@ -82,20 +106,22 @@ impl CommandKind {
 
 /// Whether the calls of a request on a replica come from clients. The others may be the writes of its primary.
 pub(crate) fn is_sent_to_replicas_by_clients(name: &str) -> bool {
-    is_listed(NOT_REPLICATED, name) || is_listed(SCRIPTS, name)
+    let properties = find_properties(name);
+    !properties.is_replicated || properties.kind == CommandKind::Script
 }
 
 /// Whether a command is known to write to keys. A replica redirects it even after `READONLY`.
 pub(crate) fn is_write(name: &str) -> bool {
     match name.split_once('.') {
         Some((_, verb)) => MODULE_WRITES.split(' ').any(|ending| verb.to_ascii_lowercase().ends_with(ending)),
-        None => is_listed(WRITES, name),
+        None => find_properties(name).is_write,
     }
 }
 
 /// Whether a script can call a request.
 pub(crate) fn is_callable_in_scripts(name: &str) -> bool {
-    !is_listed(NOT_IN_SCRIPTS, name) && !is_listed(SCRIPTS, name)
+    let properties = find_properties(name);
+    properties.is_allowed_in_scripts && properties.kind != CommandKind::Script
 }
 
 /// Writes the name of a command in INFO commandstats as people write it: `CLUSTER NODES`.
@@ -103,13 +129,10 @@ pub(crate) fn format_command(name: &str) -> String {
     name.chars().take(40).collect::<String>().replace('|', " ").to_uppercase()
 }
 
-fn is_listed(names: &str, name: &str) -> bool {
-    let command = strip_subcommand(name);
-    names.split(' ').any(|listed| listed == command)
-}
-
-fn strip_subcommand(name: &str) -> &str {
-    name.split_once('|').map_or(name, |(command, _)| command)
+/// The properties of a command, whatever its subcommand is.
+fn find_properties(name: &str) -> Properties {
+    let command = name.split_once('|').map_or(name, |(command, _)| command);
+    PROPERTIES.get(command).copied().unwrap_or(UNLISTED)
 }
 
 #[cfg(test)]

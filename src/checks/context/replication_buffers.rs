@@ -18,10 +18,11 @@ impl<'a> Context<'a> {
 
     /// The nodes of the same shard that reply, replicas first.
     pub(in crate::checks) fn nodes_of_shard(&self, member: &Member) -> Vec<Node<'a>> {
-        let mut nodes: Vec<Node<'a>> =
-            self.replying_nodes().filter(|node| node.member.shard == member.shard).collect();
-        nodes.sort_by_key(|node| node.member.is_primary());
-        nodes
+        let shards = self.shards.get_or_init(|| {
+            let nodes = self.replying_nodes().sorted_by_key(|node| node.member.is_primary());
+            group_by(nodes, |node| &*node.member.shard)
+        });
+        shards.get(&*member.shard).cloned().unwrap_or_default()
     }
 
     /// Enlarges the backlog and the output buffers of a shard so that they hold twice these bytes. The backlog counts towards
