@@ -69,6 +69,20 @@ impl Stage {
         self.cluster.start(node);
     }
 
+    /// Starts the first replica, and waits until the other primaries have a link to it. Votes that they send before that are lost.
+    pub(super) fn start_replica_before_election(&self) {
+        self.cluster.start(&self.replica);
+        let id = self.id(&self.replica);
+        for voter in [self.node(1), self.node(2)] {
+            self.wait_for("a voter has a link to the replica", || {
+                let table = self.send(&voter, "CLUSTER NODES");
+                table
+                    .lines()
+                    .any(|row| row.starts_with(&id) && !row.contains("fail") && row.ends_with(" connected"))
+            });
+        }
+    }
+
     /// Starts the first primary when its replica has taken over.
     pub(super) fn start_as_replica(&self) {
         self.await_reply(&self.replica, "ROLE", "master");

@@ -113,7 +113,7 @@ fn empty_primary_of_stopped_replica(name: &'static str) -> Stage {
 
 fn restore_from_stopped_replica(mut stage: Stage) -> Outcome {
     stage.follow_until("Copy");
-    stage.cluster.start(&stage.replica);
+    stage.start_replica_before_election();
     stage.await_reply(&stage.primary, "INFO replication", "wait_bgsave");
     stage.exporter.fresh();
     stage.exporter.fresh();

@@ -188,7 +188,7 @@ pub(super) static SCENES: &[Scene] = &[
         stage.await_reply(&stage.node(1), "CLUSTER INFO", "cluster_state:fail");
         stage.expected_errors = &["Connection refused"];
         stage.follow_until("Start");
-        stage.cluster.start(&stage.replica);
+        stage.start_replica_before_election();
         stage.follow_until("Start");
         stage.start_as_replica();
         stage.await_reply(&stage.node(1), "CLUSTER INFO", "cluster_slots_ok:16384");
