@@ -9,10 +9,12 @@ use super::watch::{Poll, Sample};
 pub(crate) const INTERVAL: f64 = 1.0;
 /// Seconds for which polls may miss a node after all is well: they query it again by the second poll.
 const BACK: f64 = 2.0 * INTERVAL;
-/// Highest deviation of resident memory from its mean in the second half of the run.
-const FLAT: f64 = 0.02;
-/// The same for a run that is too short for the allocator to settle.
-const ROUGHLY_FLAT: f64 = 0.15;
+/// Highest growth of the median of allocated memory, from the third quarter of a long run to the last. Single samples vary more:
+/// the allocator returns the memory of a response to the kernel, and takes it again.
+const MAX_GROWTH: f64 = 0.02;
+/// Highest deviation of resident memory from its mean in the second half. It includes the pages of the program file, which the
+/// kernel drops and loads as it likes.
+const MAX_DEVIATION: f64 = 0.15;
 /// Allowed difference between the median counts of file descriptors or tasks in both halves: one of each may be in use at
 /// the moment of a scrape.
 const ON_ITS_WAY: f64 = 2.0;
@@ -107,24 +109,18 @@ impl Seen {
         let failed: usize = self.tallies().map(|tally| tally.failures.len()).sum();
         let queries: usize = failed + self.tallies().map(|tally| tally.took.len()).sum::<usize>();
         let rss = spread(self.second_half().iter().map(|sample| sample.usage.rss_mb));
-        let flat = if self.full { FLAT } else { ROUGHLY_FLAT };
         let [before, after] = &self.quiet;
         let same = |of: fn(&Sample) -> f64| of(before) == of(after);
         let unmoved = |of: fn(&Sample) -> f64| {
             // A busy machine may read the two counters of a sample at different times: one sample proves nothing.
-            let median = |half: &[Sample]| {
-                let mut values: Vec<f64> = half.iter().map(of).collect();
-                values.sort_by(f64::total_cmp);
-                values.get(values.len() / 2).copied().unwrap_or_default()
-            };
-            let (first, second) = (median(self.first_half()), median(self.second_half()));
+            let (first, second) = (median(self.first_half(), of), median(self.second_half(), of));
             (
                 format!("median {first} in the first half, {second} in the second"),
                 second <= first + ON_ITS_WAY,
             )
         };
         let bar = |what, (found, holds)| Bar { what, found, holds };
-        vec![
+        let mut bars = vec![
             bar(
                 "every missed node and every missing poll is explained by a fault",
                 (
@@ -140,11 +136,7 @@ impl Seen {
                 ),
             ),
             bar(
-                if self.full {
-                    "resident memory within 2 % of its mean in the second half"
-                } else {
-                    "resident memory within 15 % of its mean in the second half"
-                },
+                "resident memory within 15 % of its mean in the second half",
                 (
                     format!(
                         "{:.2} MB, from −{:.2} % to +{:.2} %",
@@ -152,7 +144,7 @@ impl Seen {
                         rss.below * 100.0,
                         rss.above * 100.0
                     ),
-                    rss.below <= flat && rss.above <= flat,
+                    rss.below <= MAX_DEVIATION && rss.above <= MAX_DEVIATION,
                 ),
             ),
             bar("file descriptors without HTTP connections do not grow", unmoved(|sample| sample.other_fds)),
@@ -172,7 +164,20 @@ impl Seen {
                     same(|it| it.connections) && same(|it| it.usage.fds) && same(Sample::tasks),
                 ),
             ),
-        ]
+        ];
+        // In a short run, the allocator has not settled yet.
+        bars.extend(self.full.then(|| self.check_memory_growth()));
+        bars
+    }
+
+    fn check_memory_growth(&self) -> Bar {
+        let (third, last) = self.second_half().split_at(self.second_half().len() / 2);
+        let [third, last] = [third, last].map(|quarter| median(quarter, |it| it.usage.anonymous_mb));
+        Bar {
+            what: "allocated memory grows by at most 2 % from the third quarter to the last",
+            found: format!("median {third:.2} MB, then {last:.2} MB"),
+            holds: last <= third * (1.0 + MAX_GROWTH),
+        }
     }
 
     pub(crate) fn first_half(&self) -> &[Sample] {
@@ -193,6 +198,12 @@ impl Sample {
     pub(crate) fn tasks(&self) -> f64 {
         self.other_tasks + self.connections
     }
+}
+
+fn median(samples: &[Sample], of: fn(&Sample) -> f64) -> f64 {
+    let mut values: Vec<f64> = samples.iter().map(of).collect();
+    values.sort_by(f64::total_cmp);
+    values.get(values.len() / 2).copied().unwrap_or_default()
 }
 
 /// Explains a miss in this time span: by a fault that affects it, or by a stall of the machine.
