@@ -6,6 +6,8 @@ mod fields;
 mod origins;
 mod wrapped_rows;
 
+use std::borrow::Cow;
+
 use super::words::{clean_line, split_words};
 use crate::model::cluster_nodes::NodeId;
 use crate::parse;
@@ -49,14 +51,14 @@ pub(super) enum Item {
 
 /// Finds the items of a text, and passes each to `add` with the number of its line.
 pub(super) fn find_items(text: &str, add: impl FnMut(usize, Item)) {
-    scan_lines(&wrapped_rows::split_lines(text), add);
+    scan_lines(wrapped_rows::join_lines(text, wrapped_rows::find_width(text)), add);
 }
 
-fn scan_lines(lines: &wrapped_rows::NumberedLines<'_>, add: impl FnMut(usize, Item)) {
+fn scan_lines<'t>(lines: impl Iterator<Item = (usize, Cow<'t, str>)>, add: impl FnMut(usize, Item)) {
     let mut scanner = Scanner { add, row: Vec::new(), row_line: 0 };
     for (number, line) in lines {
-        for line in clean_line(line).split('\n') {
-            scanner.scan_line(*number, &split_words(line));
+        for line in clean_line(&line).split('\n') {
+            scanner.scan_line(number, &split_words(line));
         }
     }
     scanner.end_row();
