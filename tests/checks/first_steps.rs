@@ -63,6 +63,21 @@ fn unassigned_slots_are_given_back_to_the_node_that_has_their_keys() {
 }
 
 #[test]
+fn unassigned_slots_are_not_given_to_the_smallest_primary_if_servers_hide_keys() {
+    let servers =
+        healthy().server(Server::Redis84).cluster_info("m1", "cluster_slot_migration_active_tasks", "0");
+    let lost = servers.unassign(400..=401);
+    let commands = ["DBSIZE", "--scan | wc -l", "CLUSTER ADDSLOTS $(seq 400 401)"]
+        .map(|command| format!("-h FORMER_HOST -p FORMER_PORT {command}"));
+    assert_situation(
+        &analyze(&lost),
+        "slots_uncovered",
+        "servers_hide_their_keys",
+        &commands.each_ref().map(String::as_str),
+    );
+}
+
+#[test]
 fn replica_with_the_keys_is_promoted_before_a_failed_owner_is_started() {
     let promote = "-h 10.0.0.4 -p 6379 CLUSTER FAILOVER FORCE";
     let before = with_keys(with_keys(healthy(), "m1", 1000), "r1", 1000);

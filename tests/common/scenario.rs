@@ -265,8 +265,19 @@ fn assert_no_plural_in_evidence(value: &EvidenceValue) {
 }
 
 /// Placeholders that only the reader can fill in: a server that does not exist yet, a backup, a choice.
-const FILLED_IN_BY_READER: [&str; 9] =
-    ["USER", "NEW_HOST", "NEW_PORT", "BACKUP_HOST", "BACKUP_PORT", "KEY", "FILE", "CLIENT_ID", "VALUE"];
+const FILLED_IN_BY_READER: [&str; 11] = [
+    "USER",
+    "NEW_HOST",
+    "NEW_PORT",
+    "BACKUP_HOST",
+    "BACKUP_PORT",
+    "FORMER_HOST",
+    "FORMER_PORT",
+    "KEY",
+    "FILE",
+    "CLIENT_ID",
+    "VALUE",
+];
 
 /// Fails if there are no steps for a finding, or a command in them lacks a host, a port or another value.
 fn assert_steps_are_complete(code: &str, finding: &Finding, steps: &[Step]) {

@@ -37,12 +37,21 @@ pub(super) fn build_finding(context: &Context<'_>, slots: &SlotSet) -> Finding {
             .with_nodes("REPLICA", [replica])
             .guarding_last_copy()
             .in_situation("replica_of_a_replica_has_the_keys"),
+        None if context.replying_primaries().any(may_hide_keys) => {
+            finding.in_situation("servers_hide_their_keys")
+        }
         None => {
             let primaries = context.view.primaries().filter(|member| member.is_up());
             let smallest = primaries.min_by_key(|member| (member.slots.is_empty(), member.slots.len()));
             finding.with_nodes("PRIMARY", smallest).in_situation("no_node_has_keys")
         }
     }
+}
+
+/// Whether a node may have keys that no count shows. The servers with `CLUSTER MIGRATION` count no keys in slots that they do not own.
+fn may_hide_keys(node: Node<'_>) -> bool {
+    let hides_keys = node.member.cluster_info().is_some_and(|info| info.active_migrations.is_some());
+    hides_keys && node.member.keys() != Some(0)
 }
 
 /// Adds the evidence about owners and their replicas. Here the owners are the nodes that still claim some of the slots, and

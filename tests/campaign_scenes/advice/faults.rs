@@ -191,6 +191,27 @@ impl Stage {
         }
     }
 
+    /// Follows the step that introduces a forgotten node, again and again until all nodes know it.
+    pub(super) fn introduce_again(&mut self, id: &str) {
+        self.repeat_next_step(|stage| {
+            stage.cluster.nodes().iter().all(|node| stage.send(node, "CLUSTER NODES").contains(id))
+        });
+    }
+
+    /// Whether the servers hide the keys of slots that they do not own, as Redis does from 8.4 on.
+    pub(super) fn hides_keys(&self) -> bool {
+        !self.send(&self.primary, "TRIMSLOTS").starts_with("ERR unknown")
+    }
+
+    /// Takes a slot away from its owner, which keeps the keys. As error, the server that the scene needs.
+    pub(super) fn unassign_slot(&self, slot: &str, needs_hidden_keys: bool) -> Result<(), &'static str> {
+        if self.hides_keys() != needs_hidden_keys {
+            return Err(if needs_hidden_keys { "Redis 8.4" } else { "a server that shows such keys" });
+        }
+        self.cluster.all(&["CLUSTER", "DELSLOTS", slot]);
+        Ok(())
+    }
+
     /// Restarts the first primary with a clock that the scene can set.
     pub(super) fn restart_with_own_clock(&self) -> Clock {
         let dir = TempDir::new().expect("a directory");

@@ -97,8 +97,10 @@ pub(super) static SCENES: &[Scene] = &[
         stage.finish()
     }),
     Scene("membership_disagrees forgotten_nodes", |name| {
-        let stage = Stage::new(name, in_memory());
-        stage.forget(&stage.id(&stage.replica));
+        let mut stage = Stage::new(name, in_memory());
+        let id = stage.id(&stage.replica);
+        stage.forget(&id);
+        stage.introduce_again(&id);
         stage.finish()
     }),
     Scene("node_suspected wrong_bus_port", |name| {

@@ -68,7 +68,7 @@ pub(super) static SCENES: &[Scene] = &[
     }),
     Scene("orphaned_keys no_node_owns_the_slots", |name| {
         let stage = Stage::new(name, primaries());
-        stage.cluster.all(&["CLUSTER", "DELSLOTS", "0"]);
+        stage.unassign_slot("0", false)?;
         stage.finish()
     }),
     Scene("orphaned_keys another_node_owns_the_slots", move_slot_without_keys),
@@ -96,13 +96,10 @@ fn start_atomic_migration(stage: &Stage) -> Result<(), &'static str> {
 /// Slot 0 gets another owner, where a client then writes one of its keys again.
 fn move_slot_without_keys(name: &'static str) -> Outcome {
     let mut stage = Stage::new(name, primaries());
-    let hides_keys = !stage.send(&stage.primary, "TRIMSLOTS").starts_with("ERR unknown");
-    if hides_keys != name.ends_with("server_hides_the_keys") {
-        return Err(if hides_keys { "a server that shows such keys" } else { "Redis 8.4" });
-    }
+    let hides_keys = name.ends_with("server_hides_the_keys");
     let owner = stage.node(1);
     stage.change(&stage.primary, "SET {06S} old");
-    stage.cluster.all(&["CLUSTER", "DELSLOTS", "0"]);
+    stage.unassign_slot("0", hides_keys)?;
     stage.change(&owner, "CLUSTER ADDSLOTS 0");
     stage.await_reply(&owner, "SET {06S} new", "OK");
     stage.exporter = watch(stage.cluster.nodes(), "", "sweep_interval: 3s");

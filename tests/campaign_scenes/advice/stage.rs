@@ -168,6 +168,19 @@ impl Stage {
         }
     }
 
+    /// Follows the next step until it has had its effect.
+    pub(super) fn repeat_next_step(&mut self, is_done: impl Fn(&Self) -> bool) {
+        self.read_finding();
+        let step = self.steps.pop_front().unwrap_or_else(|| self.fail("a step"));
+        let until = Instant::now() + HANGS;
+        while !is_done(self) {
+            if Instant::now() > until {
+                self.fail("the repeated step has an effect");
+            }
+            self.follow(&step);
+        }
+    }
+
     pub(super) fn follow_all(&mut self) {
         self.read_finding();
         while let Some(step) = self.steps.pop_front() {

@@ -112,8 +112,10 @@ pub(super) static SCENES: &[Scene] = &[
         stage.finish()
     }),
     Scene("slots_uncovered owner_was_forgotten", |name| {
-        let stage = Stage::new(name, primaries());
-        stage.forget(&stage.id(&stage.primary));
+        let mut stage = Stage::new(name, primaries());
+        let id = stage.id(&stage.primary);
+        stage.forget(&id);
+        stage.introduce_again(&id);
         stage.finish()
     }),
     Scene("slots_uncovered owner_is_gone_replica_has_the_keys", |name| {
@@ -149,16 +151,29 @@ pub(super) static SCENES: &[Scene] = &[
     }),
     Scene("slots_uncovered former_owner_has_the_keys", |name| {
         let stage = Stage::new(name, primaries());
-        stage.cluster.all(&["CLUSTER", "DELSLOTS", "0"]);
+        stage.unassign_slot("0", false)?;
+        stage.finish()
+    }),
+    Scene("slots_uncovered servers_hide_their_keys", |name| {
+        let mut stage = Stage::new(name, primaries());
+        stage.unassign_slot("0", true)?;
+        stage.fill_in_servers("FORMER", &[stage.primary.clone()]);
+        stage.follow_until("Look");
+        let listed = stage.send(&stage.primary, "KEYS *").lines().count();
+        assert!(stage.send(&stage.primary, "DBSIZE").parse::<usize>().expect("a number") > listed);
         stage.finish()
     }),
     Scene("slots_uncovered no_node_has_keys", |name| {
         let stage = Stage::new(name, in_memory());
-        stage.cluster.all(&["CLUSTER", "DELSLOTS", "1"]);
+        stage.unassign_slot("1", false)?;
         stage.finish()
     }),
     Scene("slots_uncovered replica_of_a_replica_has_the_keys", |name| {
         let mut stage = Stage::new(name, in_memory().conf("appendonly yes"));
+        // Redis 8.6.3 hangs in an endless loop when two nodes are replicas of each other.
+        if stage.hides_keys() {
+            return Err("a server that survives such a cycle");
+        }
         stage.expected_errors = &["is already busy"];
         let (own, other) = (stage.id(&stage.primary), stage.id(&stage.replica));
         stage.cluster.kill(&stage.primary);
