@@ -213,6 +213,10 @@ pub(super) static SCENES: &[Scene] = &[
         let mut stage = Stage::new(name, in_memory().conf("cluster-replica-validity-factor 0"));
         stage.change(&stage.replica, "SAVE");
         stage.cluster.kill(&stage.replica);
+        // A node that has the highest epoch takes no new one.
+        let other = stage.send(&stage.node(1), "CLUSTER BUMPEPOCH");
+        let highest = other.split(' ').next_back().expect("an epoch");
+        stage.await_reply(&stage.primary, "CLUSTER NODES", &format!(" {highest} connected 5461-"));
         let bumped = stage.send(&stage.primary, "CLUSTER BUMPEPOCH");
         let epoch = bumped.strip_prefix("BUMPED ").expect("a new epoch");
         for voter in [stage.node(1), stage.node(2)] {
