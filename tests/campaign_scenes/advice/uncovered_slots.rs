@@ -48,6 +48,7 @@ pub(super) static SCENES: &[Scene] = &[
         stage.cluster.kill(&stage.primary);
         stage.await_reply(&added, "CLUSTER INFO", "cluster_state:fail");
         // Valkey 9 elects it for a replica without slots, and then deletes its keys.
+        std::thread::sleep(std::time::Duration::from_secs(10));
         if stage.send(&added, "DBSIZE") == "0" {
             return Err("a server that does not elect it");
         }
