@@ -49,8 +49,7 @@ fn add_defaults(cluster: &mut Value, defaults: &Value, empty_tls: EmptyTls) -> R
 
 /// Which of user name and password the seeds of a cluster replace. The word of `redis://word@host` is only one of the two.
 fn find_logins_in_seeds(own: &Map<String, Value>, defaults: &Map<String, Value>) -> &'static [&'static str] {
-    let mut seeds = own.get("seeds").map(parse_seeds).unwrap_or_default();
-    seeds.retain(|seed| seed.username.is_some() || seed.password.is_some());
+    let mut seeds = own.get("seeds").map(parse_seeds_with_login).unwrap_or_default();
     if seeds.is_empty() {
         return &[];
     }
@@ -64,11 +63,15 @@ fn find_logins_in_seeds(own: &Map<String, Value>, defaults: &Map<String, Value>)
     if seeds[0].password.is_some() { &["password"] } else { &["username"] }
 }
 
-/// The valid seeds in a list, or in one text with commas.
-fn parse_seeds(seeds: &Value) -> Vec<Seed> {
+/// The valid seeds that have a login, in a list or in one text with commas. The empty login of `redis://:@host` counts.
+fn parse_seeds_with_login(seeds: &Value) -> Vec<Seed> {
     let texts: Vec<String> = match &seeds.kind {
         ValueKind::Array(items) => items.iter().map(Value::to_string).collect(),
         _ => seeds.to_string().split(',').map(str::to_owned).collect(),
     };
-    texts.iter().filter_map(|text| text.parse().ok()).collect()
+    texts
+        .iter()
+        .filter(|text| text.contains("://") && text.contains('@'))
+        .filter_map(|text| text.parse().ok())
+        .collect()
 }

@@ -34,6 +34,15 @@ fn word_is_the_password_unless_another_one_is_given() {
     }
 }
 
+#[test]
+fn empty_login_takes_back_the_default_password_and_a_bus_port_does_not() {
+    for (seed, has_password) in [("redis://:@127.0.0.1:1", false), ("127.0.0.1:1@2", true)] {
+        let config =
+            load_yaml(&format!("defaults: {{password: other}}\nclusters: [{{name: a, seeds: ['{seed}']}}]"));
+        assert_eq!(config.clusters[0].credentials.password.is_some(), has_password, "{seed}");
+    }
+}
+
 /// Exports the configuration of one cluster. Returns its config.yaml and what was printed.
 fn export(keys: &str) -> String {
     let dir = tempdir().unwrap();
