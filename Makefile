@@ -45,7 +45,7 @@ bench-scale: ## benchmark with simulated clusters: up to 1000 nodes, and up to 3
 
 bench-peer: ## compare with redis_exporter on the same real clusters of 6, 30 and 100 nodes
 	@scripts/setup
-	$(CARGO) bench --locked --bench peer
+	CLUSTER_FORM_SECONDS=180 $(CARGO) bench --locked --bench peer
 
 fmt: ## format the code
 	$(CARGO) fmt --all
