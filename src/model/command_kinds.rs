@@ -60,7 +60,7 @@ const MODULE_WRITES: &str =
 const NOT_IN_SCRIPTS: &str = "discard exec function multi psubscribe punsubscribe script ssubscribe subscribe sunsubscribe \
     unsubscribe unwatch watch";
 
-/// What the lists say about a command.
+/// The properties of a command, from the lists above.
 #[derive(Clone, Copy)]
 struct Properties {
     kind: CommandKind,
