@@ -7,13 +7,10 @@
 //!
 //! A refused optional command is no finding but a note (`checks/notes.rs`).
 
-use std::net::IpAddr;
-
 use super::internal_addresses::InternalAddresses;
 use super::missing_rights::MissingRights;
 use crate::checks::prelude::*;
 use crate::commands::Need;
-use crate::model::address::Target;
 use crate::model::errors::{ErrorCause, QueryError};
 
 pub(super) static CHECK: Check = check! {
@@ -153,7 +150,7 @@ fn build_lockout_finding(context: &Context<'_>) -> Option<Finding> {
     let reason = reason.trim_end_matches('.');
     let (situation, action) = match context.view.count_reachable() {
         _ if matches!(error, QueryError::Tls(_)) => (
-            "login_rejected",
+            "client_certificate_rejected",
             choose_form(
                 rejecting.len(),
                 "Give the exporter a client certificate that this node accepts",
@@ -194,12 +191,9 @@ fn build_lockout_finding(context: &Context<'_>) -> Option<Finding> {
         }
         _ => (situation, summary),
     };
-    let members = context.view.members.iter().filter_map(|member| member.target.as_ref());
-    let servers = members.chain(context.view.failed_seeds.iter().map(|seed| &seed.target));
     let errors = rejecting.iter().map(|(node, error, _)| (node, error.to_string()));
     let finding = Finding::new(Subject::cluster(), summary)
         .in_situation(situation)
-        .with_word("ALTERNATIVE_NAMES", list_alternative_names(servers))
         .with_map("errors", errors)
         .with_optional_evidence("advice", cause.advice())
         .with_optional_evidence(
@@ -207,15 +201,6 @@ fn build_lockout_finding(context: &Context<'_>) -> Option<Finding> {
             cause.is_tls_setup_failure().then(|| list_silent_voters(context)),
         );
     Some(finding)
-}
-
-/// The addresses of these servers as subject alternative names of a certificate.
-fn list_alternative_names<'a>(servers: impl Iterator<Item = &'a Target>) -> String {
-    let names = servers.filter_map(Target::host).map(|host| {
-        let kind = if host.parse::<IpAddr>().is_ok() { "IP" } else { "DNS" };
-        format!("{kind}:{host}")
-    });
-    quote_for_shell(&names.sorted().dedup().join(",")).into_owned()
 }
 
 fn build_missing_rights_finding(missing: &MissingRights<'_>) -> Finding {

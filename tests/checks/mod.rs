@@ -8,6 +8,7 @@ mod cluster_state;
 mod commands_refused;
 mod denied_settings;
 mod everyday_operation;
+mod exporter_certificates;
 mod failover_traffic;
 mod first_steps;
 mod forecasts;

@@ -160,8 +160,10 @@ fn steps_that_can_delete_a_copy_or_reconnect_nodes_are_marked() {
 }
 
 /// Situations that are repaired in a configuration file, whose place only the reader knows.
-const IN_CONFIGURATION: [&str; 7] = [
+const IN_CONFIGURATION: [&str; 9] = [
+    "authority_as_certificate",
     "certificate_not_trusted",
+    "client_certificate_rejected",
     "internal_addresses",
     "missing_command",
     "no_cluster_node",

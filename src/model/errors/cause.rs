@@ -173,8 +173,8 @@ impl ErrorCause {
                 "set a client certificate: --cluster.tls.cert-file and --cluster.tls.key-file, or tls of the cluster"
             }
             Self::AuthorityAsCertificate => {
-                "give the servers a certificate of their own: theirs is that of a certificate authority (CA:TRUE), as \
-                 `openssl req -x509` creates it"
+                "set --cluster.tls.insecure-skip-verify, or tls.insecure_skip_verify of the cluster: the server's certificate \
+                 is that of a certificate authority (CA:TRUE), which the exporter cannot verify"
             }
             Self::WrongCertificateName => {
                 "set tls.server_name of the cluster to a name in the server's certificate"

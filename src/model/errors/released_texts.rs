@@ -119,7 +119,7 @@ mod tests {
             (QueryError::Tls("invalid peer certificate: UnknownIssuer".into()), Some("tls.ca_file")),
             (
                 QueryError::Tls("invalid peer certificate: Other(OtherError(CaUsedAsEndEntity))".into()),
-                Some("of their own"),
+                Some("insecure_skip_verify"),
             ),
             (timeout("performing the TLS handshake"), Some("redis://")),
             (timeout("connecting"), Some("firewall")),
