@@ -270,7 +270,14 @@ fn clusters_merged() {
     let mut analyzer = Analyzer::new();
     let ids: BTreeSet<_> = cluster.names().iter().map(|name| cluster.id(name)).collect();
     analyzer.others = vec![(Arc::from("other"), ids.into())];
-    assert_eq!(analyzer.poll(&cluster).finding("clusters_merged").situation, "same_nodes_since_the_start");
+    let checked = analyzer.poll(&cluster);
+    assert_eq!(checked.finding("clusters_merged").situation, "same_nodes_since_the_start");
+    // They may have been merged before it started.
+    let first = &checked.shown_steps("clusters_merged")[0];
+    assert!(
+        first.starts_with("Copy the data directory") && first.contains("may have been merged"),
+        "{first}"
+    );
 }
 
 #[test]
