@@ -124,8 +124,11 @@ fn build_finding(context: &Context<'_>, ends: SourceAndTarget, stalled: &[Stalle
     let open = SlotSet::union_of(open.map(|part| &part.slots));
     match open.is_empty() {
         true => atomic::add_remedy(context, ends, stalled, finding),
-        false => setslot::add_remedy(context, ends, stalled, finding)
-            .with_impact(context.impact(Effect::Redirected, &open)),
+        false => {
+            let finding = setslot::add_failed_calls(context, ends, finding);
+            setslot::add_remedy(context, ends, stalled, &open, finding)
+                .with_impact(context.impact(Effect::Redirected, &open))
+        }
     }
 }
 

@@ -138,12 +138,17 @@ fn slot_that_waits_for_a_failed_node_is_reported_after_its_failover() {
     // The new owner and the target go on where the failed node stopped.
     let commands = commands(&checked, "migration_stalled");
     assert!(
-        commands[1].contains(&format!("10.0.0.2 -p 6379 CLUSTER SETSLOT $slot IMPORTING {}", after.id("r1")))
+        commands[0].contains(&format!("10.0.0.2 -p 6379 -e CLUSTER SETSLOT $slot NODE {}", after.id("r1")))
     );
     assert!(
-        commands[2].contains(&format!("10.0.0.4 -p 6379 CLUSTER SETSLOT $slot MIGRATING {}", after.id("m2")))
+        commands[1]
+            .contains(&format!("10.0.0.2 -p 6379 -e CLUSTER SETSLOT $slot IMPORTING {}", after.id("r1")))
     );
-    assert!(steps(&checked, "migration_stalled")[2].text.starts_with("Start `10.0.0.1:6379`"));
+    assert!(
+        commands[1]
+            .contains(&format!("10.0.0.4 -p 6379 -e CLUSTER SETSLOT $slot MIGRATING {}", after.id("m2")))
+    );
+    assert!(!commands.concat().contains("10.0.0.1"), "no command waits for the failed node");
 }
 
 #[test]

@@ -31,6 +31,7 @@ mod new_connections;
 mod node_identity;
 mod nodes;
 mod nodes_differ;
+mod open_slots;
 mod paused_writes;
 mod plurals;
 mod recorded_findings;

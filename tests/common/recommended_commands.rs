@@ -27,9 +27,9 @@ pub(crate) const HARMLESS: &[&str] = &[
     "MODULE LIST",
     " TIME",
     " DBSIZE",
+    " SELECT",
     " LASTSAVE",
     " --memkeys",
-    " MONITOR | head",
     // It runs the MEMORY USAGE commands of a pipeline.
     " --csv",
     " --latency",

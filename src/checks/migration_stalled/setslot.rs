@@ -1,9 +1,16 @@
 //! Slots that `CLUSTER SETSLOT` opened: whether both nodes show them as open, and for how long they have been open.
 
+use std::iter::once;
+
 use super::{SourceAndTarget, StalledSlots, find_confirmed, find_owner, find_successor};
 use crate::checks::prelude::*;
 use crate::model::cluster_nodes::{OpenSlot, SlotDirection};
+use crate::model::info::read_count;
 use crate::model::migration::MigrationMechanism;
+
+/// The range of the timeout of `MIGRATE` in the steps.
+const MIN_MIGRATE_SECONDS: f64 = 5.0;
+const MAX_MIGRATE_SECONDS: f64 = 60.0;
 
 /// A slot that only one node shows as open: source and target, reason, slot.
 type InconsistentSlot = (SourceAndTarget, &'static str, u16);
@@ -99,25 +106,76 @@ pub(super) fn find_unknown_progress(context: &Context<'_>) -> Option<String> {
     None
 }
 
-/// Adds the steps that close the slots. Where only one node shows them as open, both do so again first: clients then find all
-/// keys at once, and so does `--cluster fix`.
+/// Adds the roles of the steps that close the slots. They finish the migration from the present owner, because clients use its
+/// keys. If the slots have several owners, the steps are for the owner of the first slot, and a new finding reports the rest.
 pub(super) fn add_remedy(
     context: &Context<'_>,
     ends: SourceAndTarget,
     stalled: &[StalledSlots],
+    open: &SlotSet,
     finding: Finding,
 ) -> Finding {
-    let on_one_node = stalled
-        .iter()
-        .filter(|part| part.mechanism() == MigrationMechanism::SetSlot && part.reason != "no_progress");
-    let slots = SlotSet::union_of(on_one_node.map(|part| &part.slots));
-    let target = ends.1.and_then(|id| find_successor(context, id)).filter(|target| target.is_up());
-    let nodes = find_owner(context.view, &slots).zip(target).filter(|(owner, target)| owner.id != target.id);
-    let failed = [ends.0, ends.1].into_iter().flatten().filter_map(|id| context.view.member(id));
-    finding
-        .with_nodes("FAILED", failed.filter(|member| member.is_failed && !member.is_up()))
-        .with_nodes("OWNER", nodes.map(|(owner, _)| owner))
-        .with_nodes("TARGET", nodes.map(|(_, target)| target))
+    let owner = find_owner(context.view, &SlotSet::from_slots(open.iter().take(1)));
+    let slots = owner.map_or_else(SlotSet::new, |owner| open.intersection(&owner.slots));
+    let successor = ends.1.and_then(|id| find_successor(context, id));
+    let failed = ends
+        .1
+        .and_then(|id| context.view.member(id))
+        .filter(|target| successor.is_none() && target.is_failed && !target.is_up());
+    let other = successor.filter(|target| owner.is_some_and(|owner| owner.id != target.id));
+    let stranded = owner.filter(|_| other.is_none() && failed.is_none());
+    let (owner, target) = owner.zip(other.filter(|target| target.is_up())).unzip();
+    let has_new_owner = owner.is_some_and(|owner| Some(owner.id) != ends.0);
+    let is_waiting = has_new_owner || stalled.iter().any(|part| part.reason == "failed_over");
+    with_key_moves(context, finding, owner)
+        .with_nodes("FAILED", failed)
+        .with_nodes("STRANDED", stranded)
+        .with_nodes("WAITING", target.filter(|_| is_waiting))
+        .with_nodes("OWNER", owner)
+        .with_nodes("TARGET", target)
         .with_word("SLOTS", slots.to_shell_arguments())
         .in_situation("slots_left_open")
+}
+
+/// Sets the databases whose keys must leave the owner, the command that counts them, and the timeout of `MIGRATE`.
+fn with_key_moves(context: &Context<'_>, finding: Finding, owner: Option<&Member>) -> Finding {
+    let snapshots = owner.and_then(|owner| owner.snapshot.as_ref()).into_iter();
+    let others = snapshots.flat_map(|snapshot| &snapshot.databases).filter(|database| database.number != 0);
+    let databases = once(0).chain(others.map(|database| database.number)).collect_vec();
+    // COUNTKEYSINSLOT counts in one database only.
+    let has_several = databases.len() > 1
+        || owner.and_then(|owner| owner.setting("cluster-databases")).is_some_and(|count| count != "1");
+    // The owner is blocked while it waits for the target, and must not be flagged as failed for that.
+    let timeout = (context.node_timeout() * 2.0 / 3.0).clamp(MIN_MIGRATE_SECONDS, MAX_MIGRATE_SECONDS);
+    finding
+        .with_nodes("COUNTED", owner.filter(|_| !has_several))
+        .with_nodes("NUMBERED", owner.filter(|_| has_several))
+        .with_words("DATABASE", databases.iter().map(ToString::to_string).collect())
+        .with_word("MIGRATE_MS", timeout.round() as u64 * 1000)
+}
+
+/// Adds on which of the two nodes `MIGRATE` has failed. A call that times out can leave its key on both nodes.
+pub(super) fn add_failed_calls(
+    context: &Context<'_>,
+    ends: SourceAndTarget,
+    mut finding: Finding,
+) -> Finding {
+    let mut failed = Vec::new();
+    for node in [ends.0, ends.1].into_iter().flatten().filter_map(|id| context.replying_node(id)) {
+        let stats = node.snapshot.command_stats.as_ref().ok().and_then(|stats| stats.text("cmdstat_migrate"));
+        // The errors are in every poll, and only MIGRATE replies with IOERR.
+        let timeouts = node.snapshot.count_errors("IOERR").unwrap_or(0);
+        let calls = stats.map_or(0, |stats| read_count(stats, "failed_calls")).max(timeouts);
+        if calls > 0 {
+            failed.push((node.member, Count(calls)));
+        }
+    }
+    if failed.is_empty() {
+        return finding;
+    }
+    finding.summary += &format!(
+        " MIGRATE has failed on {}. If it timed out, both nodes have the key, and each retry fails with BUSYKEY.",
+        failed.iter().map(|(node, _)| node).join(" and ")
+    );
+    finding.with_map("failed_migrate_calls", failed)
 }

@@ -1,0 +1,59 @@
+//! The steps for slots that were left open keep the keys that clients use, and need no node that does not reply.
+
+use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
+
+use crate::common::scenario::{analyze, commands, evidence, steps};
+use crate::common::simulated_cluster::Cluster;
+
+const STALLED: &str = "migration_stalled";
+
+fn half_open() -> Cluster {
+    Cluster::healthy(3, 1).importing("m2", 300, "m1")
+}
+
+#[test]
+fn failed_migrate_is_named_with_its_consequence() {
+    let checked = analyze(&half_open().info("m1", "errorstat_IOERR", "count=2"));
+    let finding = checked.finding(STALLED);
+    assert!(finding.summary.contains("MIGRATE has failed on 10.0.0.1:6379"), "{}", finding.summary);
+    assert!(finding.summary.contains("both nodes have the key"));
+    assert_eq!(evidence(finding, "failed_migrate_calls"), "10.0.0.1:6379: 2");
+    assert!(!analyze(&half_open()).finding(STALLED).summary.contains("MIGRATE"));
+}
+
+#[test]
+fn keys_of_the_owner_replace_those_of_the_other_node() {
+    let reversed = Cluster::healthy(3, 1).importing("m1", 6000, "m2");
+    for (cluster, owner, other) in [(half_open(), "10.0.0.1", "10.0.0.2"), (reversed, "10.0.0.2", "10.0.0.1")]
+    {
+        let commands = commands(&analyze(&cluster), STALLED);
+        let moves: Vec<_> = commands.iter().filter(|line| line.contains("MIGRATE ")).collect();
+        let [line] = moves[..] else { panic!("{commands:#?}") };
+        assert!(line.contains(&format!(" {other} 6379 \"$key\" 0 10000")), "{line}");
+        assert!(line.contains(&format!("timeout 120 redis-cli -h {owner} ")), "{line}");
+        assert!(!commands.concat().contains("--cluster fix"));
+    }
+}
+
+#[test]
+fn keys_of_all_databases_move_before_the_slot_is_closed() {
+    let cluster = half_open().info("m1", "db2", "keys=5,expires=0,avg_ttl=0");
+    let commands = commands(&analyze(&cluster), STALLED).join("\n");
+    assert!(commands.contains("SELECT 0") && commands.contains("SELECT 2"), "{commands}");
+    assert!(commands.contains("SLOT-STATS") && !commands.contains("COUNTKEYSINSLOT"), "{commands}");
+}
+
+#[test]
+fn slots_stay_with_their_owner_if_the_target_is_its_replica() {
+    let commands = commands(&analyze(&Cluster::healthy(3, 1).migrating("m1", 300, "r1")), STALLED);
+    assert!(commands[0].contains("10.0.0.1 -p 6379 -e CLUSTER SETSLOT $slot STABLE"), "{commands:#?}");
+    assert!(!commands.concat().contains("MIGRATE"));
+}
+
+#[test]
+fn slots_are_not_closed_while_a_failed_target_may_have_their_keys() {
+    let cluster = Cluster::healthy(3, 1).join("new").migrating("m1", 300, "new");
+    let checked = analyze(&cluster.kill("new").seen_by_all("new", FailureFlag::Fail));
+    assert!(steps(&checked, STALLED).iter().any(|step| step.text.starts_with("Start ")));
+    assert!(!commands(&checked, STALLED).concat().contains("SETSLOT"));
+}
