@@ -144,6 +144,7 @@ impl Trackers {
         summary.separate_clusters = Arc::clone(&self.separate_clusters.ids);
         summary.times.separate_clusters = Arc::clone(&self.separate_clusters.seen_at);
         self.settings.update(view);
+        summary.times.enlarged_buffers.clone_from(&self.settings.enlarged_buffers);
         summary.shard_series = self.shard_series.update(view, previous.view.as_deref(), &summary, interval);
         summary
     }

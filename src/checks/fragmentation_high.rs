@@ -8,6 +8,7 @@
 //!
 //! The engines of scripts are no fragmentation where the used memory does not contain them: `lua_memory_high` reports them.
 
+use super::context::setting_change::{SettingChange, change_on_all, with_changes};
 use crate::checks::prelude::*;
 
 pub(super) static CHECK: Check = check! {
@@ -76,7 +77,65 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>, limit: f64) -> CheckStat
         .with_evidence("kept_by_allocator", Bytes(split.kept_by_allocator))
         .with_evidence("outside_allocator", Bytes(split.outside_allocator))
         .with_evidence("remedy", split.remedy());
-    finding.in_situation(split.situation()).with_word("SEED", context.format_seed(node.member)).into()
+    let is_off = split.defragmentation == Defragmentation::Off;
+    let is_running = split.defragmentation == Defragmentation::Running;
+    let changes = if split.defragmentation == Defragmentation::BelowThreshold {
+        lower_thresholds(node)
+    } else {
+        Vec::new()
+    };
+    with_changes(finding, &changes)
+        .with_nodes("OFF", is_off.then_some(node.member))
+        .with_nodes("RUNNING", is_running.then_some(node.member))
+        .with_word("SEED", context.format_seed(node.member))
+        .in_situation(split.situation())
+        .into()
+}
+
+/// Lowers the thresholds of active defragmentation that the waste of a node does not reach: to their defaults, or to about a
+/// tenth of the waste if that is less. Defragmentation stops at these thresholds, too.
+fn lower_thresholds(node: Node<'_>) -> Vec<SettingChange<'_>> {
+    let bytes = node.amount("allocator_frag_bytes");
+    let percent = bytes.saturating_mul(100) / node.amount("allocator_allocated").max(1);
+    let mut changes = Vec::new();
+    for (setting, waste, default) in
+        [("active-defrag-ignore-bytes", bytes, 100 << 20), ("active-defrag-threshold-lower", percent, 10)]
+    {
+        if node.snapshot.unsigned_setting(setting).is_some_and(|threshold| threshold > waste) {
+            changes.extend(change_on_all(
+                &[node],
+                setting,
+                (waste / 10).min(default).next_power_of_two().min(default),
+            ));
+        }
+    }
+    changes
+}
+
+/// The state of active defragmentation on a node.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Defragmentation {
+    /// It is turned off, or the setting is not known.
+    Off,
+    Running,
+    /// It is turned on, and starts only at more waste.
+    BelowThreshold,
+    /// It is turned on, and does not run although the waste is above its thresholds.
+    Idle,
+}
+
+impl Defragmentation {
+    fn from_node(node: Node<'_>) -> Self {
+        if node.amount("active_defrag_running") > 0 {
+            Self::Running
+        } else if node.setting("activedefrag") != Some("yes") {
+            Self::Off
+        } else if lower_thresholds(node).is_empty() {
+            Self::Idle
+        } else {
+            Self::BelowThreshold
+        }
+    }
 }
 
 /// Where the memory is lost, in bytes.
@@ -86,7 +145,7 @@ struct LostMemory {
     outside_allocator: u64,
     /// Whether the server can move objects together: only with the jemalloc of Redis, which reports the bytes between them.
     can_defragment: bool,
-    is_defragmenting: bool,
+    defragmentation: Defragmentation,
 }
 
 impl LostMemory {
@@ -101,13 +160,16 @@ impl LostMemory {
             kept_by_allocator: node.amount("allocator_rss_bytes"),
             outside_allocator: node.amount("rss_overhead_bytes").saturating_sub(scripts),
             can_defragment: reported > 0 && uses_jemalloc,
-            is_defragmenting: node.amount("active_defrag_running") > 0,
+            defragmentation: Defragmentation::from_node(node),
         }
     }
 
     fn situation(&self) -> &'static str {
         let others = self.kept_by_allocator.max(self.outside_allocator);
-        if self.between_objects >= others && self.can_defragment {
+        if self.between_objects >= others
+            && self.can_defragment
+            && self.defragmentation != Defragmentation::Idle
+        {
             "gaps_between_objects"
         } else if self.between_objects < others && self.kept_by_allocator == others {
             "free_pages"
@@ -118,11 +180,19 @@ impl LostMemory {
 
     fn remedy(&self) -> &'static str {
         match self.situation() {
-            "gaps_between_objects" if self.is_defragmenting => {
+            "gaps_between_objects" if self.defragmentation == Defragmentation::BelowThreshold => {
+                "between objects: active defragmentation is on, but does not run below its threshold"
+            }
+            "gaps_between_objects" if self.defragmentation == Defragmentation::Running => {
                 "between objects: active defragmentation is reducing it"
             }
             "gaps_between_objects" => "between objects: active defragmentation helps",
             "free_pages" => "in pages that the allocator keeps: MEMORY PURGE helps",
+            _ if self.between_objects > self.outside_allocator
+                && self.defragmentation == Defragmentation::Idle =>
+            {
+                "between objects; active defragmentation is on, but does not run: fail over, then restart it"
+            }
             _ if self.between_objects > self.outside_allocator => {
                 "between objects; this build cannot defragment: fail over, then restart it"
             }

@@ -166,7 +166,12 @@ fn with_steps_for_commands(context: &Context<'_>, finding: Finding, busy: Option
     let slots = hot_slots.iter().take(SLOTS_IN_SUMMARY).map(|slot| slot.slot.to_string()).collect_vec();
     let mut unmeasured = Vec::new();
     for node in context.replying_nodes().filter(|node| busy.is_some() && node.member.owns_slots()) {
-        if node.snapshot.slot_stats.as_ref().is_ok_and(|stats| !stats.iter().any(has_cpu_time)) {
+        if node
+            .snapshot
+            .slot_stats
+            .as_ref()
+            .is_ok_and(|stats| !stats.is_empty() && !stats.iter().any(has_cpu_time))
+        {
             unmeasured.push(node.member);
         }
     }

@@ -44,6 +44,7 @@ fn build_finding(context: &Context<'_>, node: Node<'_>, load: &NodeLoad, busy: f
         .in_situation(cause.map_or("cause_is_unknown", |cause| cause.situation))
         .with_word("SEED", context.format_seed(node.member))
         .with_evidence("limit", Ratio(context.limits.busy_ratio));
+    let finding = context.with_roles_for_load(finding, node);
     context.with_slow_clients(context.with_load_evidence(finding, node), node, RECENT_ENTRIES)
 }
 

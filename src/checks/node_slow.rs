@@ -84,7 +84,8 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>, slow: usize) -> CheckSta
         None if slow_replies.is_some() && find_time_use(context, node).is_some() => "thread_is_idle",
         None => "node_is_slow",
     };
-    let finding = Finding::new(Subject::node(node.member), summary)
+    let finding = context
+        .with_roles_for_load(Finding::new(Subject::node(node.member), summary), node)
         .in_situation(situation)
         .with_evidence("response", Seconds(took))
         .with_evidence("limit", Seconds(limit))

@@ -1,6 +1,7 @@
 //! A node was blocked for more than `node_response_seconds` within the last `stall_recent_seconds`: see `trackers::load`. The
 //! finding names the longest stall that has a known cause.
 
+use super::context::setting_change::with_expiry_roles;
 use crate::checks::prelude::*;
 use crate::commands::CommandId;
 use crate::model::stall::{Stall, StallCause};
@@ -40,6 +41,7 @@ fn build_finding(context: &Context<'_>, stalls: &[&Stall]) -> Option<Finding> {
         .with_optional_evidence("command", stall.command())
         .with_evidence("blocked", Seconds(stall.seconds))
         .with_evidence("at", context.time(stall.before));
+    let finding = with_expiry_roles(finding, member);
     Some(match context.replying_node(stall.node) {
         Some(node) => context.with_slow_clients(finding, node, context.limits.stall_recent_seconds),
         None => finding,

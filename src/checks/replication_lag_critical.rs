@@ -72,10 +72,14 @@ fn evaluate_replica(context: &Context<'_>, replica: &Member, lag: Option<Replica
         .with_optional_evidence("output_buffer", buffer.map(|(size, _)| Bytes(size)))
         .with_optional_evidence("output_buffer_limit", buffer.map(|(_, limit)| Bytes(limit)))
         .with_optional_evidence("primary", primary.map(|primary| &primary.member.label));
-    let changes = match primary.filter(|_| is_buffer_short) {
-        Some(primary) => context.enlarge_replication_buffers(primary.member, lag.bytes),
-        None => Vec::new(),
-    };
+    let Some(primary) = primary.filter(|_| is_buffer_short) else { return finding.into() };
+    let is_large_enough = context.has_enlarged_buffers(primary)
+        || (context.has_sufficient_backlog(primary)
+            && context.enlarge_replication_buffers(primary.member, 0).is_empty());
+    if is_large_enough {
+        return finding.in_situation("buffers_were_enlarged").into();
+    }
+    let changes = context.enlarge_replication_buffers(primary.member, lag.bytes);
     if changes.is_empty() {
         return finding.into();
     }

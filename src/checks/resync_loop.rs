@@ -128,6 +128,9 @@ fn add_reason(
         Some(_) => None,
         None => backlog.filter(|backlog| *backlog < written),
     };
+    if short.is_some() && context.has_enlarged_buffers(primary) {
+        return finding.in_situation("buffers_were_enlarged");
+    }
     let larger = short.map(|short| context.enlarge_replication_buffers(primary.member, short.max(written)));
     match larger.filter(|changes| !changes.is_empty()) {
         Some(changes) => with_changes(finding, &changes).in_situation("buffers_too_small"),

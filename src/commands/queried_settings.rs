@@ -2,7 +2,10 @@
 
 /// Settings that are queried with a single CONFIG GET. They are listed by name, because `*` would also return
 /// passwords. Redis 6.2 replies to several names with an error, and gets one command for each.
-pub const QUERIED_SETTINGS: [&str; 49] = [
+pub const QUERIED_SETTINGS: [&str; 53] = [
+    "active-defrag-ignore-bytes",
+    "active-defrag-threshold-lower",
+    "activedefrag",
     "appendonly",
     "auto-aof-rewrite-percentage",
     "client-output-buffer-limit",
@@ -26,6 +29,7 @@ pub const QUERIED_SETTINGS: [&str; 49] = [
     "cluster-replica-validity-factor",
     "cluster-require-full-coverage",
     "dual-channel-replication-enabled",
+    "lazyfree-lazy-expire",
     "lua-time-limit",
     "maxclients",
     "maxclients-reserved",

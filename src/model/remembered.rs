@@ -51,6 +51,8 @@ pub struct FactTimes {
     pub(crate) followed_directions: BTreeMap<NodeId, MonotonicTime>,
     /// The last poll in which another cluster shared no node with this one.
     pub(crate) separate_clusters: Arc<BTreeMap<Arc<str>, MonotonicTime>>,
+    /// The last poll that showed a larger replication backlog or output buffer for replicas than the poll before, by node.
+    pub(crate) enlarged_buffers: BTreeMap<NodeId, MonotonicTime>,
     /// The last poll in which the cluster was healthy.
     pub(crate) healthy_rates: Option<MonotonicTime>,
     /// The last change of the settings that steps change for a while, by node and name.

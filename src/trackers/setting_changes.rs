@@ -8,7 +8,9 @@ use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::ClusterView;
 use crate::model::event_log::Event;
 use crate::model::node_snapshot::{NodeSnapshot, Settings};
+use crate::model::risky_settings::{BACKLOG_SIZE, OUTPUT_BUFFER_LIMIT};
 use crate::model::setting_event::SettingEvent;
+use crate::model::time::MonotonicTime;
 
 /// Number of characters of a value that are kept.
 const MAX_VALUE_LENGTH: usize = 120;
@@ -18,6 +20,8 @@ const MAX_VALUE_LENGTH: usize = 120;
 pub(super) struct SettingTracker {
     known: BTreeMap<NodeId, Arc<Settings>>,
     pub(super) events: Vec<Event>,
+    /// When the replication buffers of a node were last seen to be enlarged.
+    pub(super) enlarged_buffers: BTreeMap<NodeId, MonotonicTime>,
 }
 
 impl SettingTracker {
@@ -29,17 +33,34 @@ impl SettingTracker {
             let before = self.known.get(&member.id);
             let Some(now) = find_new_settings(snapshot, before) else { continue };
             for change in before.iter().flat_map(|before| list_changes(before, &now)) {
+                if is_larger_buffer(&change) {
+                    self.enlarged_buffers.insert(member.id, view.polled_at);
+                }
                 changes.entry(change).or_default().push(Arc::clone(&member.label));
             }
             self.known.insert(member.id, now);
         }
         if self.known.len() > view.members.len() {
             self.known.retain(|id, _| view.member(*id).is_some());
+            self.enlarged_buffers.retain(|id, _| view.member(*id).is_some());
         }
         for ([setting, before, now], nodes) in changes {
             self.events.push(Event::SettingChanged(SettingEvent { setting, before, now, nodes }));
         }
     }
+}
+
+/// Whether a change enlarges the replication backlog, or the hard limit of the output buffer for replicas.
+fn is_larger_buffer([setting, before, now]: &[String; 3]) -> bool {
+    let [before, now] = [before, now].map(|value| match &**setting {
+        BACKLOG_SIZE => value.parse::<u64>().ok(),
+        OUTPUT_BUFFER_LIMIT => {
+            let mut words = value.split(' ').skip_while(|word| !matches!(*word, "slave" | "replica"));
+            words.nth(1)?.parse().ok()
+        }
+        _ => None,
+    });
+    before.zip(now).is_some_and(|(before, now)| 0 < before && before < now)
 }
 
 /// The settings of a node, unless they are the `known` ones. Without CONFIG GET, they are those that INFO shows.

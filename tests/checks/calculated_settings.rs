@@ -72,6 +72,7 @@ fn backlog_that_fills_the_memory_is_lowered() {
         healthy().info("m1", "used_memory", "950000000").info("m1", "mem_replication_backlog", "400000000");
     let full =
         full.setting("m1", "repl-backlog-size", "400000000").setting("r1", "repl-backlog-size", "400000000");
+    let full = full.info("m1", "repl_backlog_size", "400000000").info("r1", "repl_backlog_size", "400000000");
     let lowered = ["4 CONFIG SET repl-backlog-size 1048576", "1 CONFIG SET repl-backlog-size 1048576"];
     assert_eq!(commands(&analyze(&full), "memory_exhaustion")[..2], lowered);
 }
@@ -95,6 +96,7 @@ fn maxmemory_is_raised_as_far_as_the_host_allows() {
 fn differing_settings_get_the_value_of_the_primary_or_of_most_nodes() {
     let drift =
         healthy().setting("m2", "maxmemory-policy", "allkeys-lru").setting("m1", "maxmemory", "2000000000");
+    let drift = drift.info("m2", "maxmemory_policy", "allkeys-lru");
     assert_eq!(
         commands(&analyze(&drift), "config_drift")[..2],
         ["4 CONFIG SET maxmemory 2000000000", "2 CONFIG SET maxmemory-policy noeviction"]

@@ -56,7 +56,8 @@ fn each_kind_of_buffer_is_named_under_every_policy() {
     ];
     for (field, words, command) in kinds {
         for policy in ["noeviction", "volatile-lru", "allkeys-lru"] {
-            let checked = analyze(&full(&[(field, 850)]).info("m1", "maxmemory_policy", policy));
+            let cluster = full(&[(field, 850)]).info("m1", "repl_backlog_size", "850000000");
+            let checked = analyze(&cluster.info("m1", "maxmemory_policy", policy));
             assert_summary_ends(&checked, &format!(" MB are {words}."));
             let commands = commands(&checked, FULL).join("\n");
             assert!(commands.contains(command) && !commands.contains("SET maxmemory"), "{commands}");

@@ -1,6 +1,7 @@
 //! Tests of the checks with simulated and recorded clusters.
 
 mod alerts;
+mod already_so;
 mod atomic_migrations;
 mod calculated_settings;
 mod client_addresses;

@@ -1,7 +1,10 @@
 //! Settings of a healthy server.
 
 /// Every setting that the exporter reads, with a harmless value.
-pub(super) const HEALTHY_SETTINGS: [(&str, &str); 49] = [
+pub(super) const HEALTHY_SETTINGS: [(&str, &str); 53] = [
+    ("active-defrag-ignore-bytes", "104857600"),
+    ("active-defrag-threshold-lower", "10"),
+    ("activedefrag", "no"),
     ("appendonly", "no"),
     ("auto-aof-rewrite-percentage", "100"),
     ("client-output-buffer-limit", "normal 0 0 0 slave 268435456 67108864 60 pubsub 33554432 8388608 60"),
@@ -25,6 +28,7 @@ pub(super) const HEALTHY_SETTINGS: [(&str, &str); 49] = [
     ("cluster-replica-validity-factor", "10"),
     ("cluster-require-full-coverage", "yes"),
     ("dual-channel-replication-enabled", "no"),
+    ("lazyfree-lazy-expire", "no"),
     ("lua-time-limit", "5000"),
     ("maxclients", "10000"),
     ("maxclients-reserved", "0"),

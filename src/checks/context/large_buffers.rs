@@ -1,8 +1,11 @@
 //! Which kinds of buffers fill memory, and the steps for each kind.
 
-use super::setting_change::{SettingChange, change_on_all, with_changes};
+use super::setting_change::{SettingChange, change_on_all, read_size, with_changes};
 use crate::checks::prelude::*;
 use crate::model::memory_contents::BufferKind;
+use crate::model::risky_settings::BACKLOG_SIZE;
+
+const LINK_LIMIT: &str = "cluster-link-sendbuf-limit";
 
 /// Share of the memory above which one kind of buffer is the reason why it is full. Several kinds need twice as much.
 pub(in crate::checks) const LARGE_SHARE: f64 = 0.2;
@@ -102,7 +105,10 @@ impl<'a> Context<'a> {
         let finding = finding.with_nodes("NODE", [node.member]);
         match kind {
             BufferKind::Clients => finding.in_situation("client_buffers"),
-            BufferKind::Backlog => with_changes(finding, &self.lower_backlog(node)).in_situation("settings"),
+            BufferKind::Backlog => match self.lower_backlog(node) {
+                changes if changes.is_empty() => finding.in_situation("replica_buffers"),
+                changes => with_changes(finding, &changes).in_situation("settings"),
+            },
             BufferKind::ClusterBus => with_changes(finding, &self.limit_bus_links(node))
                 .with_nodes("PEER", self.find_slow_peer(node))
                 .in_situation("bus_buffers"),
@@ -120,18 +126,28 @@ impl<'a> Context<'a> {
     }
 
     /// Lowers the backlog of a shard to what is written to it in some time, or to a small share of `maxmemory` if that is less.
+    /// Empty if the setting is that low already: the backlog is then larger because a replica has not read it.
     fn lower_backlog(&self, node: Node<'_>) -> Vec<SettingChange<'a>> {
         let largest = (node.maxmemory().unwrap_or(0) as f64 * MAX_BACKLOG_SHARE) as u64;
         let written = self.bytes_written(node).unwrap_or(0);
         let backlog = written.min(largest).max(DEFAULT_BACKLOG);
-        change_on_all(&self.nodes_of_shard(node.member), "repl-backlog-size", backlog)
+        if read_size(node, BACKLOG_SIZE).is_some_and(|size| size <= backlog) {
+            return Vec::new();
+        }
+        change_on_all(&self.nodes_of_shard(node.member), BACKLOG_SIZE, backlog)
     }
 
-    /// Limits each link of the nodes of a shard, so that the links to all peers take a small share of the memory.
+    /// Limits each link of the nodes of a shard, so that the links to all peers take a small share of the memory. A node
+    /// that has a lower limit keeps it.
     fn limit_bus_links(&self, node: Node<'_>) -> Vec<SettingChange<'a>> {
         let memory = node.maxmemory().or_else(|| self.hosts().memory_size(&[node])).unwrap_or(0);
         let peers = self.view.members.len().saturating_sub(1).max(1) as u64;
         let limit = ((memory as f64 * BUS_SHARE) as u64 / peers).clamp(MIN_LINK_LIMIT, MAX_LINK_LIMIT);
-        change_on_all(&self.nodes_of_shard(node.member), "cluster-link-sendbuf-limit", limit)
+        let mut changes = Vec::new();
+        for node in self.nodes_of_shard(node.member) {
+            let own = read_size(node, LINK_LIMIT).filter(|own| (1..limit).contains(own));
+            changes.extend(change_on_all(&[node], LINK_LIMIT, own.unwrap_or(limit)));
+        }
+        changes
     }
 }

@@ -1,6 +1,7 @@
 //! Names what keeps the main thread of a node busy. The situations are those of the runbook of `node_saturated`.
 
 use super::format_rate;
+use super::setting_change::with_expiry_roles;
 use crate::checks::prelude::*;
 use crate::model::command_kinds::format_command;
 use crate::model::impact::format_percent;
@@ -81,6 +82,16 @@ impl<'a> Context<'a> {
             (Activity::Waiting, _) => (describe_waiting(node, time), "thread_waits"),
         };
         Some(LoadCause { text, situation })
+    }
+
+    /// Sets the roles in the steps against the causes of load.
+    pub(in crate::checks) fn with_roles_for_load(&self, finding: Finding, node: Node<'_>) -> Finding {
+        let time = self.load(node).and_then(|load| load.time_use.as_deref());
+        let slot =
+            time.and_then(|time| self.find_hottest_slot(node, time)).filter(|(_, share)| *share >= ONE_SLOT);
+        with_expiry_roles(finding, node.member)
+            .with_nodes("HOT", slot.map(|_| node.member))
+            .with_words("BUSIEST", Vec::from_iter(slot.map(|(slot, _)| slot.to_string())))
     }
 
     fn describe_command(

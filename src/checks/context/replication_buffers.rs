@@ -1,6 +1,6 @@
 //! The replication backlog, and the output buffers of replicas: their limits, and larger ones that fit into memory.
 
-use super::setting_change::SettingChange;
+use super::setting_change::{SettingChange, read_size};
 use crate::checks::prelude::*;
 
 const BACKLOG: &str = "repl-backlog-size";
@@ -8,6 +8,12 @@ const OUTPUT_BUFFER: &str = "client-output-buffer-limit";
 
 /// Sizes that the exporter recommends are multiples of this.
 const MIB: u64 = 1 << 20;
+
+/// The default sizes of the backlog: that of Redis, and that of Valkey from 8.0 on.
+const DEFAULT_BACKLOGS: [u64; 2] = [MIB, 10 * MIB];
+
+/// Seconds after an enlargement of the buffers in which the steps do not ask for another one.
+const ENLARGED_SECONDS: f64 = 3600.0;
 
 impl<'a> Context<'a> {
     /// Bytes written to the shard of a primary within `backlog_write_seconds`; `None` for replicas.
@@ -59,6 +65,21 @@ impl<'a> Context<'a> {
             }
         }
         changes
+    }
+
+    /// Whether the backlog or the output buffer of a primary has been enlarged within the last hour.
+    pub(in crate::checks) fn has_enlarged_buffers(&self, primary: Node<'_>) -> bool {
+        let sizes = primary.snapshot.unsigned_setting(BACKLOG).zip(read_size(primary, BACKLOG));
+        let enlarged_at = self.history.times.enlarged_buffers.get(&primary.member.id);
+        sizes.is_some_and(|(queried, newest)| queried < newest)
+            || enlarged_at.is_some_and(|at| self.view.polled_at.seconds_since(*at) < ENLARGED_SECONDS)
+    }
+
+    /// Whether somebody has sized the backlog of a primary so that it holds the writes of `backlog_write_seconds`. A replica
+    /// that falls behind by a large part of it is too slow for any buffer.
+    pub(in crate::checks) fn has_sufficient_backlog(&self, primary: Node<'_>) -> bool {
+        let size = read_size(primary, BACKLOG).filter(|size| *size > MIB && !DEFAULT_BACKLOGS.contains(size));
+        size.zip(self.bytes_written(primary)).is_some_and(|(size, written)| size >= written)
     }
 
     /// Bytes by which `maxmemory` must be raised before buffers that count towards it grow; `None` if there is room.
