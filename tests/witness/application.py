@@ -1,0 +1,182 @@
+"""The judge: an application that notes how each of its requests went."""
+
+import collections
+import contextlib
+import itertools
+import random
+import re
+import time
+from typing import Any, NamedTuple
+
+import redis
+from redis.backoff import NoBackoff
+from redis.cluster import ClusterNode, RedisCluster
+from redis.retry import Retry
+
+from lab import PASSWORD, PORT, TAGS, Json, ask, background, slot
+
+TIMEOUT, SLOW = 1.0, 0.25
+RATES = dict(read=8, write=4, large=1, script=1.5, function=1.5, multi=1.5, pubsub=1.5, fresh=1.5)  # a second and shard
+LOGIN: dict[str, Any] = dict(
+    username="app",
+    password=PASSWORD,
+    socket_timeout=TIMEOUT,
+    socket_connect_timeout=TIMEOUT,
+    decode_responses=True,
+    lib_version="1",
+)
+SCRIPT = "return redis.call('INCR', KEYS[1])"
+
+
+class Request(NamedTuple):
+    at: float
+    kind: str
+    seconds: float
+    weight: float
+    error: str | None
+
+
+class WrongReply(Exception):
+    pass
+
+
+class Application:
+    """Uses the keys of one shard. Each kind of request has its own thread, so one that hangs hides no other."""
+
+    def __init__(self, shard: int, ips: list[str]) -> None:
+        self.shard, self.running = shard, True
+        self.requests: list[Request] = []
+        self.subscriber: redis.Connection | None = None
+        self.numbers = itertools.count()
+        # Any: the types of redis-py do not distinguish a reply from an awaitable, and two methods are replaced below.
+        client: Any = RedisCluster(
+            startup_nodes=[ClusterNode(ip, PORT) for ip in ips],
+            dynamic_startup_nodes=False,
+            require_full_coverage=False,
+            retry=Retry(NoBackoff(), 1),
+            **LOGIN,
+        )
+        self.client = client
+        self.ips, self.refreshed, self.initialize = ips, 0.0, self.client.nodes_manager.initialize
+        self.client.nodes_manager.initialize = self.refresh
+        # it would ask one fixed node for the keys of every FCALL, and so spread that node's trouble to all shards
+        self.client._get_command_keys = lambda *words: [words[3 if words[0] == "FCALL" else 1]]
+        self.sha = self.client.script_load(SCRIPT)
+        self.acknowledged = {tag: [f"{{{tag}}}old{n}" for n in range(100)] for tag in TAGS[shard]}
+        for keys in self.acknowledged.values():
+            self.client.mset({key: key * 8 for key in keys})
+
+    def refresh(self) -> None:
+        """redis-py forgets seeds that failed once, and rebuilds its slot table after every error, which takes a core."""
+        if time.monotonic() - self.refreshed > 1:
+            self.refreshed = time.monotonic()
+            for node in (ClusterNode(ip, PORT) for ip in self.ips):
+                self.client.nodes_manager.startup_nodes.setdefault(node.name, node)
+            self.initialize()
+
+    def read(self, tag: str) -> None:
+        self.client.get(f"{{{tag}}}old0")
+
+    def write(self, tag: str) -> None:
+        key = f"{{{tag}}}new{next(self.numbers)}"
+        self.client.set(key, key)
+        self.acknowledged[tag].append(key)
+        if self.client.get(key) != key:
+            raise WrongReply("the write is not read back")
+
+    def large(self, tag: str) -> None:
+        key = f"{{{TAGS[self.shard][-1]}}}large"
+        self.client.set(key, "x" * 50_000, ex=600)
+        self.client.get(key)
+
+    def script(self, tag: str) -> None:
+        try:
+            self.client.evalsha(self.sha, 1, f"{{{tag}}}count")
+        except redis.exceptions.NoScriptError:
+            self.client.eval(SCRIPT, 1, f"{{{tag}}}count")
+
+    def function(self, tag: str) -> None:
+        self.client.fcall("bump", 1, f"{{{tag}}}count")
+
+    def multi(self, tag: str) -> None:
+        """Not with RedisCluster.pipeline: in redis-py 6.4 one error in such a transaction breaks the client for good."""
+        key = f"{{{tag}}}hash"
+        owner = self.client.get_redis_connection(self.client.get_node_from_key(key))
+        try:
+            owner.pipeline().hincrby(key, "n").expire(key, 600).execute()
+        except redis.exceptions.AskError:  # MOVED, too
+            self.client.hincrby(key, "n")
+
+    def pubsub(self, tag: str, retry: bool = True) -> None:
+        channel, text = TAGS[self.shard][-1], str(next(self.numbers))
+        try:
+            if not self.subscriber:
+                self.subscriber = self.connect(channel)
+                ask(self.subscriber, "SUBSCRIBE", channel)
+            self.client.publish(channel, text, target_nodes=self.client.get_node_from_key(channel))
+            while self.subscriber.read_response()[2] != text:
+                pass
+        except redis.RedisError as error:
+            self.subscriber = None
+            if not (retry and isinstance(error, redis.ConnectionError)):
+                raise
+            self.pubsub(tag, retry=False)
+
+    def fresh(self, tag: str) -> None:
+        """What a process does that has just started: log in, ask who owns the slot, read there."""
+        connection = self.connect(tag)
+        try:
+            for first, last, (host, port, *_), *_ in ask(connection, "CLUSTER", "SLOTS"):
+                if first <= slot(tag) <= last and (host or connection.host, port) != (connection.host, connection.port):
+                    connection = redis.Connection(host or connection.host, port, **LOGIN)
+            ask(connection, "GET", f"{{{tag}}}old0")
+        except redis.exceptions.AskError:  # MOVED, too
+            self.read(tag)
+        finally:
+            connection.disconnect()
+
+    def connect(self, key: str) -> redis.Connection:
+        node = self.client.get_node_from_key(key)
+        return redis.Connection(node.host, node.port, **LOGIN)
+
+    def start(self, seed: str, pace: list[float]) -> None:
+        for kind in RATES:
+            background(self.work, kind, random.Random(f"{seed} {self.shard} {kind}"), pace)
+
+    def work(self, kind: str, dice: random.Random, pace: list[float]) -> None:
+        while self.running:
+            start, error, rate = time.monotonic(), None, RATES[kind] * pace[self.shard]
+            try:
+                getattr(self, kind)(dice.choice(TAGS[self.shard]))
+            except Exception as problem:  # whatever the library raises is a failed request for its user
+                error = f"{type(problem).__name__}: {re.sub(r'[{].*', '', str(problem))[:70]}"
+            seconds = time.monotonic() - start
+            if seconds > TIMEOUT and not error:
+                error = "too late"
+            # a request that hangs also stands for those that were due meanwhile
+            self.requests.append(Request(start + seconds, kind, seconds, max(1, seconds * rate), error))
+            time.sleep(max(0, dice.uniform(0.5, 1.5) / rate - seconds))
+
+    def lost(self) -> int:
+        """Acknowledged writes that are gone, among those that can be read within 3 s."""
+        count, end = 0, time.monotonic() + 3
+        for keys in self.acknowledged.values():
+            if time.monotonic() < end:
+                with contextlib.suppress(Exception):
+                    count += self.client.mget(list(keys)).count(None)
+        return count
+
+    def experience(self, start: float, end: float) -> Json:
+        requests = [r for r in self.requests if start <= r.at < end]
+        failed = [r for r in requests if r.error]
+        total = sum(r.weight for r in requests)
+        if not total:
+            return dict(requests=0, failed=1, slow=0, bad_seconds=end - start, median=None, errors={"all hang": 1})
+        return dict(
+            requests=round(total),
+            failed=round(sum(r.weight for r in failed) / total, 3),
+            slow=round(sum(r.weight for r in requests if r.seconds > SLOW) / total, 3),
+            bad_seconds=len({int(r.at) for r in failed}),
+            median=round(sorted(r.seconds for r in requests)[len(requests) // 2], 4),
+            errors=dict(collections.Counter(f"{r.kind} {r.error}" for r in failed).most_common(8)),
+        )

@@ -1,0 +1,127 @@
+"""Compares what the application experienced with what the exporter said."""
+
+import collections
+import statistics
+from collections.abc import Callable
+
+import signals
+from lab import SLOTS, Json
+
+
+def harm(shard: Json) -> str | None:
+    if shard["failed"] >= 0.02 and shard["bad_seconds"] >= 4:
+        return "failed"
+    if shard.get("lost", 0) >= 10:
+        return "lost"
+    return "slow" if shard["slow"] >= 0.25 else None
+
+
+def hurt_shards(phase: Json) -> set[int]:
+    return {number for number, shard in enumerate(phase["shards"]) if harm(shard)}
+
+
+def names_the_place(subject: Json, record: Json) -> bool:
+    """The label, a node or slots of a shard that suffers or was operated on. A finding about the whole cluster counts, too."""
+    shards = hurt_shards(record["after"]) | {t % 3 for operation in record["operations"] for t in operation["targets"]}
+    labels = {
+        name for shard, *names in record["before"]["labels"] + record["after"]["labels"] if shard in shards for name in names
+    }
+    spans = [[int(n) for n in span.split("-")] for span in subject.get("slots", "").split()]
+    return (
+        not subject
+        or not labels.isdisjoint([subject.get("shard"), *subject.get("nodes", [])])
+        or any(span[0] <= SLOTS[s][-1] and span[-1] >= SLOTS[s][0] for span in spans for s in shards)
+    )
+
+
+def open_share(record: Json, test: Callable[[Json], bool]) -> float:
+    polls = record["after"]["polls"]
+    return sum(any(map(test, poll["findings"])) for poll in polls) / len(polls)
+
+
+def is_open(record: Json, test: Callable[[Json], bool]) -> bool:
+    """In half of the polls of the window, or in its last five."""
+    return open_share(record, test) >= 0.5 or all(any(map(test, poll["findings"])) for poll in record["after"]["polls"][-5:])
+
+
+def outcome(record: Json) -> str:
+    def tells(finding: Json) -> bool:
+        return finding["severity"] != "P3" and names_the_place(finding["subject"], record)
+
+    if "broken" in record or hurt_shards(record["before"]) or record["after"]["stalled"] > 0.1:
+        return "void"
+    if hurt_shards(record["after"]):
+        return "told" if is_open(record, tells) else "MISSED"
+    return "FALSE-P1" if is_open(record, lambda finding: finding["severity"] == "P1") else "harmless"
+
+
+def shares(record: Json) -> tuple[float, float | None]:
+    """The share of failing requests as measured, and of failing commands as stated (None: not stated)."""
+
+    def stated(impacts: list[Json]) -> float:
+        failing = [i for i in impacts if i["effect"] == "commands_fail"]
+        return sum(i["slots_ratio"] if i["commands_ratio"] is None else i["commands_ratio"] for i in failing)
+
+    said = [stated(poll["impact"]) for poll in record["after"]["polls"] if poll["impact"] is not None]
+    return statistics.mean(shard["failed"] for shard in record["after"]["shards"]), statistics.mean(said) if said else None
+
+
+def describe(record: Json) -> str:
+    result = outcome(record)
+    lines = [
+        f"{result:8} {record['id']} {record['server']} {record['persistence']}: "
+        + " + ".join(f"{o['name']} on {o['scope']} {o['targets'][0]} ({'; '.join(o['steps'])})" for o in record["operations"])
+    ]
+    if result == "void":
+        return f"{lines[0]}\n    {record.get('broken', 'hurt before the operation, or the machine was too busy')}"
+    shards, polls = record["after"]["shards"], record["after"]["polls"]
+    seen = collections.Counter(name for p in polls for name in sorted({f"{f['severity']} {f['check']}" for f in p["findings"]}))
+    if result != "harmless":
+        measured, stated = shares(record)
+        lines.append(
+            ", ".join(f"{key} {[shard[key] for shard in shards]}" for key in ("failed", "slow", "lost"))
+            + f"; failing {measured:.0%}, stated {'nothing' if stated is None else format(stated, '.0%')}"
+        )
+    lines.append(
+        f"exporter: {polls[-1]['verdict']}"
+        + "".join(f", {name} ({n}/{len(polls)})" for name, n in seen.items())
+        + f"; signals: {', '.join(signals.raised(record)) or 'none'}"
+    )
+    if result == "MISSED":
+        lines += list(max(shards, key=lambda shard: shard["failed"])["errors"])[:1]
+        lines.append("began to move: " + (" ".join(signals.moved(record)) or "nothing"))
+    if result == "FALSE-P1":
+        lines += [f["summary"] for f in polls[-1]["findings"] if f["severity"] == "P1"][:2]
+    return "\n    ".join(lines)
+
+
+def summarize(records: list[Json]) -> None:
+    by = collections.defaultdict(list)
+    for record in records:
+        by[outcome(record)].append(record)
+    hurt, unhurt = by["told"] + by["MISSED"], by["harmless"] + by["FALSE-P1"]
+    missed, told, quiet = ([signals.raised(r) for r in group] for group in (by["MISSED"], by["told"], unhurt))
+    print(f"\n{'signal':24}{'missed':>8}{'told':>8}{'not hurt':>10}")
+    for name in signals.SIGNALS:
+        print("{:24}{:8}{:8}{:10}".format(name, *(sum(name in raised for raised in group) for group in (missed, told, quiet))))
+    print("\nfewest signals, chosen greedily by misses caught for each new alarm without harm:")
+    while any(missed):
+        best = max(signals.SIGNALS, key=lambda name: sum(name in r for r in missed) / (1 + sum(name in r for r in quiet)))
+        print(f"  {best}: {sum(best in r for r in missed)} more misses, {sum(best in r for r in quiet)} more not hurt")
+        missed, quiet = ([raised for raised in group if best not in raised] for group in (missed, quiet))
+    print(f"  no signal: {len(missed)}")
+    pairs = [(measured, stated) for measured, stated in map(shares, hurt + unhurt) if measured >= 0.1 or (stated or 0) >= 0.1]
+    kinds = collections.Counter(
+        "not stated"
+        if stated is None
+        else "stated as none"
+        if stated == 0
+        else "within 10 points"
+        if abs(stated - measured) <= 0.1
+        else "too high"
+        if stated > measured
+        else "too low"
+        for measured, stated in pairs
+    )
+    print(f"\nfailing share, where either side has 10 % or more: {dict(kinds)}\nvoid trials: {len(by['void'])}")
+    print(f"hurt {len(hurt)}, told {len(by['told'])}, false P1 {len(by['FALSE-P1'])} of {len(unhurt)}")

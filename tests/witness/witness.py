@@ -1,0 +1,120 @@
+#!/usr/bin/env python3
+"""Does the exporter speak up when an application suffers, and only then? See docs/development/witness.md."""
+
+import argparse
+import concurrent.futures
+import json
+import os
+import pathlib
+import random
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Iterator
+
+import judge
+from lab import PERSISTENCE, UNSHARE, Json
+
+HERE = pathlib.Path(__file__).resolve().parent
+SERVERS = ["redis-7.0", "redis-8.6", "valkey-9"]
+
+
+def rows(name: str, separator: str | None = None) -> list[list[str]]:
+    lines = (HERE / name).read_text().splitlines()
+    return [[cell.strip() for cell in line.split(separator, 3)] for line in lines if line and not line.startswith("#")]
+
+
+def draw(dice: random.Random, server: str, name: str, _cards: str, scopes: str, steps: str) -> Json:
+    def setting(match: re.Match[str]) -> str:
+        values: dict[str, list[str]] = {}
+        for its_server, kind, key, value in rows("settings.txt"):
+            if (its_server, kind) == (server, match[1]):
+                values.setdefault(key, []).append(value)
+        key = dice.choice(list(values))
+        return f"{key} {dice.choice(values[key])}"
+
+    scope, shard = dice.choice(scopes.split()), dice.randrange(3)
+    targets = dict(primary=[shard], replica=[shard + 3], shard=[shard, shard + 3], primaries=[0, 1, 2], all=list(range(6)))
+    steps = re.sub(r"\[(.*?)\]", lambda match: dice.choice(match[1].split(",")), steps)
+    steps = re.sub(r"\$(setting|biting)", setting, steps)
+    return dict(name=name, scope=scope, targets=targets[scope], steps=steps.split(" ; "))
+
+
+def plan(number: int, deck: list[list[str]], args: argparse.Namespace) -> Json:
+    """The first operation is the next card of the shuffled deck; one trial in five gets a second one."""
+    dice = random.Random(f"{args.seed}/{number}")
+    server, cards = SERVERS[(number + number // len(deck) * (len(deck) % 3 == 0)) % 3], [deck[number % len(deck)]]
+    if dice.random() < 0.2 and not args.only:
+        cards.append(dice.choice(deck))
+    return dict(
+        id=f"{args.seed}/{number}",
+        server=server,
+        persistence=dice.choice(list(PERSISTENCE)),
+        healthy=args.healthy,
+        watch=args.watch,
+        operations=[draw(dice, server, *card) for card in cards],
+    )
+
+
+def run(binary: str, plan: Json, delay: float) -> Json:
+    time.sleep(delay)
+    with tempfile.TemporaryDirectory() as folder:
+        try:
+            done = subprocess.run(
+                [*UNSHARE, sys.executable, HERE / "trial.py", binary, folder],
+                input=json.dumps(plan),
+                capture_output=True,
+                text=True,
+                timeout=plan["healthy"] + plan["watch"] + 150,
+            )
+        except subprocess.TimeoutExpired:
+            return dict(plan, broken="did not end")
+    return dict(plan, broken=done.stderr[-600:]) if done.returncode else dict(plan, **json.loads(done.stdout))
+
+
+def trials(deck: list[list[str]], args: argparse.Namespace) -> Iterator[Json]:
+    random.Random(args.seed).shuffle(deck)
+    numbers = args.again or range(args.trials or len(deck))
+    pool = concurrent.futures.ThreadPoolExecutor(args.jobs)
+    futures = [pool.submit(run, args.binary, plan(n, deck, args), 3 * i if i < args.jobs else 0) for i, n in enumerate(numbers)]
+    try:
+        with open(args.out, "a") as out:
+            for future in concurrent.futures.as_completed(futures):
+                print(json.dumps(future.result()), file=out, flush=True)
+                yield future.result()
+    finally:
+        pool.shutdown(cancel_futures=True)
+
+
+def main() -> bool:
+    catalogue = rows("catalogue.txt", "|")
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("binary", metavar="BINARY", nargs="?")
+    parser.add_argument("--seed", type=int, default=1)
+    parser.add_argument("--trials", type=int, help="default: once through the deck")
+    parser.add_argument("--only", metavar="OPERATION", action="append", choices=[row[0] for row in catalogue])
+    parser.add_argument("--again", metavar="N", type=int, nargs="+", help="only these trials of the seed")
+    parser.add_argument("--jobs", type=int, default=4, help="trials side by side (4)")
+    parser.add_argument("--healthy", type=int, default=20, help="seconds before the operations (20)")
+    parser.add_argument("--watch", type=int, default=35, help="seconds after them (35)")
+    parser.add_argument("--out", default=os.devnull, help="append the records to this file, one JSON line each")
+    parser.add_argument("--read", type=argparse.FileType(), help="judge such a file instead of running trials")
+    args = parser.parse_args()
+    if not args.read and not (args.binary and shutil.which(args.binary) and shutil.which("nft")):
+        parser.error("needs BINARY and the program nft; `make witness` provides both")
+    if min(args.healthy, args.watch) < 20:
+        parser.error("each phase needs at least 20 seconds")
+    deck = [row for row in catalogue if not args.only or row[0] in args.only for _ in range(int(row[1]))]
+    records = []
+    for record in map(json.loads, args.read) if args.read else trials(deck, args):
+        records.append(record)
+        print(judge.describe(record), flush=True)
+    judge.summarize(records)
+    return any("broken" in record for record in records)
+
+
+if __name__ == "__main__":
+    sys.exit(main())
