@@ -1,7 +1,7 @@
 # The two main commands are `make demo` and `make test`.
 CARGO ?= cargo
 .DEFAULT_GOAL := help
-.PHONY: help demo demo-fault demo-heal test test-core test-release build deb bench bench-scale bench-peer fmt docs e2e maintenance campaign soak chaos kills managed fuzz screenshots release
+.PHONY: help demo demo-fault demo-heal test test-core test-release build deb bench bench-scale bench-peer fmt docs e2e maintenance campaign soak chaos kills managed witness follower fuzz screenshots release
 
 help: ## list the commands
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-12s %s\n", $$1, $$2 }' Makefile
@@ -73,6 +73,14 @@ kills: ## kill the exporter KILLS=200 times, mostly during a save; it must start
 managed: ## watch real clusters through proxies that answer like ElastiCache, Memorystore, Redis Enterprise and others
 	@scripts/setup
 	MANAGED=$${MANAGED:-full} $(CARGO) test --locked --test release managed_services
+
+trial_arguments = $(if $(SEED),--seed $(SEED)) $(if $(TRIALS),--trials $(TRIALS)) $(if $(JOBS),--jobs $(JOBS)) $(ARGS)
+
+witness: ## test whether the exporter reports what hurts a real application: SEED, TRIALS, JOBS, ARGS; needs root or sudo
+	@CARGO="$(CARGO)" scripts/witness witness $(trial_arguments)
+
+follower: ## test whether the printed steps repair real clusters without harm: SEED, TRIALS, JOBS, ARGS; needs root or sudo
+	@CARGO="$(CARGO)" scripts/witness follower $(trial_arguments)
 
 fuzz: ## fuzz the parsers of replies and configuration files, each target for FUZZ_SECONDS=600
 	@scripts/setup
