@@ -145,7 +145,7 @@ components:
         views: { anyOf: [{ $ref: "#/components/schemas/Views" }, { type: "null" }], description: Null before the first poll. }
     Finding:
       type: object
-      required: [check, severity, since, subject, summary, impact, evidence, situation, cause, steps, commands, runbook]
+      required: [check, severity, since, subject, summary, impact, evidence, situation, cause, steps, commands, last_resort, runbook]
       properties:
         check: { $ref: "#/components/schemas/Code" }
         severity: { $ref: "#/components/schemas/Severity" }
@@ -158,14 +158,25 @@ components:
         cause: { type: [string, "null"], description: "The check whose steps come first. This finding has none then." }
         steps: { type: array, items: { $ref: "#/components/schemas/Step" }, description: "What to do, in this order." }
         commands: { type: array, items: { type: string }, description: The commands of all steps. }
+        last_resort: { anyOf: [{ $ref: "#/components/schemas/LastResort" }, { type: "null" }], description: "The way out if a node or volume is gone permanently. It is no part of steps and commands." }
         runbook: { type: string, pattern: "^/runbooks/[a-z_]+$" }
+    LastResort:
+      type: object
+      required: [text, steps]
+      properties:
+        text: { type: string, description: "When to choose it, and what is lost by it." }
+        steps: { type: array, items: { $ref: "#/components/schemas/Step" } }
     Step:
       type: object
-      required: [text, commands, on_host]
+      required: [text, commands, comments, on_host, action, nodes, must_succeed]
       properties:
         text: { type: string }
         commands: { type: array, items: { type: string }, description: "Ready to copy." }
         on_host: { type: [string, "null"], description: "Where to do it, if that is no command of the server." }
+        comments: { type: array, items: { type: string }, description: "The comment of each command, in the same order; empty if it has none. A warning begins with `Caution:`." }
+        action: { type: [string, "null"], description: "What is done by hand before the commands. The end of /runbooks/procedures lists the names." }
+        nodes: { type: array, items: { $ref: "#/components/schemas/Label" }, description: "The nodes that the action is done to; empty if the exporter does not know them." }
+        must_succeed: { type: boolean, description: "Whether the later steps may be followed only if each command of this step has exited with 0." }
     Transfer:
       type: object
       required: [source, target, moved_slots, keys_per_second, bytes_per_second, done_ratio, seconds_left]

@@ -7,6 +7,8 @@
 
 mod causes;
 mod placeholders;
+mod procedures;
+mod replacements;
 mod runbook_section;
 mod step;
 mod steps;
@@ -18,10 +20,15 @@ use crate::model::cluster_view::ClusterView;
 use crate::model::finding::Finding;
 
 pub use causes::{Causes, RootCause};
+pub(crate) use procedures::to_anchor;
 pub(crate) use step::is_caution;
 pub use step::{ShellCommand, Step};
 #[doc(hidden)]
-pub use steps::{MarkedStep, find_marked_steps};
+pub use {
+    procedures::PROCEDURES_PAGE,
+    step::{LastResort, MarkedStep},
+    steps::{find_last_resort, find_marked_steps},
+};
 
 /// Returns the steps for a finding, whether another one explains it or not.
 pub fn find_steps(check_result: &CheckResult, finding: &Finding, view: &ClusterView) -> Vec<Step> {

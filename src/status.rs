@@ -26,6 +26,7 @@ mod text;
 
 pub use cluster_page::render_cluster_page;
 pub use html::{FAVICON, SCRIPT, STYLESHEET};
+pub(crate) use runbook_pages::render_procedures;
 pub use runbook_pages::{render_runbook, render_runbook_index};
 pub use start_page::render_start_page;
 

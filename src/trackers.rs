@@ -153,7 +153,7 @@ impl Trackers {
         self.observed_since = self.observed_since.or(view.has_reply().then_some(view.polled_at));
         summary.times.observed_since = self.observed_since;
         summary.changes = self.topology.update(view);
-        self.topology.fill_summary(summary);
+        self.topology.fill_summary(view, summary);
         if !summary.had_slots {
             self.unformed_at = view.has_reply().then_some(view.polled_at);
         } else if let Some(last) = last {

@@ -1,10 +1,10 @@
 //! Finds out which findings are consequences of others: by the same rule by which Alertmanager inhibits their alerts, and by
 //! the cause that a finding names itself. Withholds the steps that can delete a copy which another finding guards.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use super::step::Step;
-use super::steps::{MarkedStep, find_marked_steps};
+use super::step::{LastResort, MarkedStep, Step};
+use super::steps::{find_last_resort, find_marked_steps};
 use crate::checks::CheckResult;
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::ClusterView;
@@ -84,7 +84,8 @@ impl<'a> Causes<'a> {
         self.find_explanation(check_result, finding).or_else(|| {
             let guard = self.find_withholding(check_result, finding)?;
             let steps = find_marked_steps(check_result, finding, self.view);
-            steps.iter().all(|step| self.find_guard_of(step, check_result).is_some()).then_some(guard)
+            let withheld = self.find_withheld_operations(&steps, check_result);
+            steps.iter().all(|step| withheld.contains_key(&step.operation)).then_some(guard)
         })
     }
 
@@ -94,7 +95,9 @@ impl<'a> Causes<'a> {
         check_result: &CheckResult,
         finding: &Finding,
     ) -> Option<&'a CheckResult> {
-        if finding.guards_last_copy || self.firing.iter().all(|check| check.guarded_nodes.is_empty()) {
+        if is_never_withheld(check_result, finding)
+            || self.firing.iter().all(|check| check.guarded_nodes.is_empty())
+        {
             return None;
         }
         let steps = find_marked_steps(check_result, finding, self.view);
@@ -104,26 +107,46 @@ impl<'a> Causes<'a> {
     /// Returns the steps for a finding. A warning stands in place of those that can delete a copy which another check guards.
     #[doc(hidden)]
     pub fn find_safe_steps(&self, check_result: &CheckResult, finding: &Finding) -> Vec<MarkedStep> {
-        let mut steps = find_marked_steps(check_result, finding, self.view);
-        if finding.guards_last_copy {
+        let steps = find_marked_steps(check_result, finding, self.view);
+        if is_never_withheld(check_result, finding) {
             return steps;
         }
-        for marked in &mut steps {
-            let Some(guard) = self.find_guard_of(marked, check_result) else { continue };
-            let code = guard.check.code;
+        let (withheld, mut safe) = (self.find_withheld_operations(&steps, check_result), Vec::new());
+        for marked in steps {
+            let Some(code) = withheld.get(&marked.operation) else {
+                safe.push(marked);
+                continue;
+            };
             let text = format!(
                 "Follow [{code}]({code}.md) first. A step is left out here, because it can delete the last copy of some keys. \
                  The runbook has that step."
             );
-            *marked = MarkedStep { step: Step { text, commands: Vec::new() }, endangered: Vec::new() };
+            if safe.iter().all(|shown| shown.step.text != text) {
+                safe.push(MarkedStep::new(Step { text, commands: Vec::new() }, marked.operation));
+            }
         }
-        steps.dedup_by(|one, other| one.step == other.step);
-        steps
+        safe
     }
 
-    /// Returns the steps that are shown for a finding which no other one replaces.
-    pub(crate) fn find_shown_steps(&self, check_result: &CheckResult, finding: &Finding) -> Vec<Step> {
-        self.find_safe_steps(check_result, finding).into_iter().map(|marked| marked.step).collect()
+    /// The positions of the runbook's steps that can delete a guarded copy, each with the check that guards it.
+    fn find_withheld_operations(
+        &self,
+        steps: &[MarkedStep],
+        own: &CheckResult,
+    ) -> BTreeMap<usize, &'static str> {
+        steps
+            .iter()
+            .filter_map(|step| Some((step.operation, self.find_guard_of(step, own)?.check.code)))
+            .collect()
+    }
+
+    /// Returns the way out if the steps of a finding cannot be followed.
+    pub(crate) fn find_last_resort(
+        &self,
+        check_result: &CheckResult,
+        finding: &Finding,
+    ) -> Option<LastResort> {
+        find_last_resort(check_result, finding, self.view)
     }
 
     fn find_explanation(&self, check_result: &CheckResult, finding: &Finding) -> Option<&'a CheckResult> {
@@ -187,6 +210,12 @@ impl<'a> Causes<'a> {
         }
         root
     }
+}
+
+/// Whether the steps of a finding are shown whatever others guard. The steps that protect a copy need votes, so they wait for
+/// those of `quorum_lost`, which save each copy that they endanger.
+fn is_never_withheld(check_result: &CheckResult, finding: &Finding) -> bool {
+    finding.guards_last_copy || check_result.check.code == "quorum_lost"
 }
 
 fn shard_of<'a>(finding: &'a Finding, view: &'a ClusterView) -> &'a str {

@@ -4,7 +4,8 @@
 //! `REPLICA_HOST`, `REPLICA_PORT` and `REPLICA_ID`. The node that the finding is about is `NODE` with `HOST`, `PORT` and
 //! `NODE_ID`; `ADDRESS` is both, with an IPv6 address in brackets. `ANY_HOST` and `ANY_PORT` lead to any node that replies. For
 //! `CLUSTER MEET`, which takes no host names, nodes have `REPLICA_IP`, `REPLICA_ANNOUNCED_PORT` and `REPLICA_BUS_PORT`. Servers
-//! that are not in the cluster have only a host and a port. Other placeholders are words that the check sets.
+//! that are not in the cluster have only a host and a port. `REPLICA_LIST` is the `host:port` of all nodes with the role, for a
+//! loop. Other placeholders are words that the check sets.
 //!
 //! A command is repeated if a placeholder in it stands for several values, and left out if no node has the role. A step is left
 //! out if its text names such a role, or none of its commands remains.
@@ -43,7 +44,22 @@ fn ends_word(c: char) -> bool {
 }
 
 fn is_empty(placeholder: &Placeholder) -> bool {
-    matches!(placeholder, Placeholder::Nodes(ids) if ids.is_empty())
+    match placeholder {
+        Placeholder::Nodes(ids) => ids.is_empty(),
+        Placeholder::Servers(targets) => targets.is_empty(),
+        Placeholder::Words(_) => false,
+    }
+}
+
+/// The nodes of all roles that a text names.
+pub(super) fn find_named_nodes<'a>(text: &str, finding: &Finding, view: &'a ClusterView) -> Vec<&'a Member> {
+    let mut nodes: Vec<&Member> = Vec::new();
+    for node in text.split(ends_word).flat_map(|word| find_nodes(word, finding, view)) {
+        if !nodes.iter().any(|known| known.id == node.id) {
+            nodes.push(node);
+        }
+    }
+    nodes
 }
 
 /// Fills in a text, except for what it contains as code. Whatever a name contains, it becomes code and no markup.
@@ -129,11 +145,15 @@ fn replace_words(text: &str, mut find_value: impl FnMut(&str) -> Option<String>)
 }
 
 /// What a placeholder stands for; empty if the word is none, or the value is not known.
-fn find_values(word: &str, finding: &Finding, view: &ClusterView) -> Vec<String> {
+pub(super) fn find_values(word: &str, finding: &Finding, view: &ClusterView) -> Vec<String> {
     for (name, placeholder) in &finding.placeholders {
         if let (true, Placeholder::Words(words)) = (*name == word, placeholder) {
             return words.clone();
         }
+    }
+    if let Some(role) = word.strip_suffix("_LIST") {
+        let addresses = find_nodes(role, finding, view).into_iter().filter_map(format_for_loop);
+        return vec![Vec::from_iter(addresses).join(" ")];
     }
     let Some(field) = NODE_FIELDS.into_iter().find(|field| word.ends_with(field)) else { return Vec::new() };
     let role = match word.strip_suffix(field).unwrap_or_default() {
@@ -164,7 +184,7 @@ fn has_no_node(word: &str, finding: &Finding) -> bool {
 }
 
 /// The servers outside of the cluster that have a role in a finding.
-fn find_servers<'a>(role: &str, finding: &'a Finding) -> &'a [Target] {
+pub(super) fn find_servers<'a>(role: &str, finding: &'a Finding) -> &'a [Target] {
     match finding.placeholders.iter().find(|(name, _)| *name == role) {
         Some((_, Placeholder::Servers(targets))) => targets,
         _ => &[],
@@ -183,6 +203,15 @@ pub(super) fn find_nodes<'a>(role: &str, finding: &Finding, view: &'a ClusterVie
         None if role == ANY => view.any_replying_member().into_iter().collect(),
         None => Vec::new(),
     }
+}
+
+/// Host and port of a node as one word. An IPv6 address has no brackets, so that the shell can split the word at its last colon.
+fn format_for_loop(member: &Member) -> Option<String> {
+    let address = match member.replies_at()? {
+        Target::Tcp(address) => address,
+        Target::Unix(_) => member.announced_address.as_ref()?,
+    };
+    Some(quote_for_shell(&format!("{}:{}", address.host, address.port)).into_owned())
 }
 
 fn read_field(member: &Member, field: &str, view: &ClusterView) -> Option<String> {

@@ -10,23 +10,66 @@
 //! | `*[can delete a copy in the shard of ROLE]*` | can delete those of any node in their shards |
 //! | `*[can delete a copy]*` | can delete those of any node in the shard of the finding |
 //! | `*[reconnects nodes]*` | can end a partition, and thereby a split brain |
+//! | `*[action: NAME]*` | is done by hand, and programs know it by this name |
+//! | `*[must succeed]*` | proves something without which the later steps can do harm |
+//! | `*[ends the list]*` | is the last one, because the later steps cannot work yet |
+//!
+//! A paragraph that begins with `**Last resort:**` ends the steps of a situation. A second list follows it.
+
+/// Begins the paragraph before the steps of a last resort.
+const LAST_RESORT: &str = "**Last resort:** ";
+
+/// The steps for one situation.
+pub(super) struct Section<'a> {
+    pub(super) steps: Vec<StepTemplate<'a>>,
+    /// When to choose the last resort, and its steps.
+    pub(super) last_resort: Option<(String, Vec<StepTemplate<'a>>)>,
+}
 
 /// A step as in the runbook, with placeholders.
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct StepTemplate<'a> {
-    /// Its text without the number.
+    /// Its text without the number. Of the call of a procedure, the sentences after the first one.
     pub(super) text: &'a str,
+    pub(super) call: Option<CallTemplate<'a>>,
+    /// Whether the word `REASON` ended its text.
+    pub(super) takes_reason: bool,
     /// Where it is done, if that needs access to a host.
     pub(super) host: Option<&'a str>,
     /// The lines of its console block, without `$`.
     pub(super) commands: Vec<&'a str>,
     pub(super) endangers: Endangered<'a>,
     pub(super) reconnects_nodes: bool,
+    pub(super) action: Option<&'a str>,
+    pub(super) must_succeed: bool,
+    pub(super) ends_list: bool,
+}
+
+/// The first sentence of a step that begins with a link to a procedure.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct CallTemplate<'a> {
+    pub(super) name: &'a str,
+    /// Its placeholders, and its code with the backquotes.
+    pub(super) arguments: Vec<&'a str>,
+}
+
+impl<'a> CallTemplate<'a> {
+    /// Returns the call and the remaining sentences; `None` if the text is no call.
+    fn parse(text: &'a str) -> Option<(Self, &'a str)> {
+        let (_, link) = text.strip_prefix('[')?.split_once("](")?;
+        let (name, rest) = link.trim_start_matches("procedures.md").strip_prefix('#')?.split_once(')')?;
+        let (sentence, reason) = rest.split_once(". ").unwrap_or((rest, ""));
+        let is_placeholder = |word: &str| word.len() > 1 && !word.contains(char::is_lowercase);
+        let words = sentence.split(' ').map(|word| word.trim_end_matches(['.', ',']));
+        let arguments = words.filter(|word| word.starts_with('`') || is_placeholder(word)).collect();
+        Some((Self { name, arguments }, reason))
+    }
 }
 
 /// Whose copy of the keys a step can delete.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum Endangered<'a> {
+    #[default]
     Nothing,
     Nodes(&'a str),
     ShardsOf(&'a str),
@@ -36,13 +79,7 @@ pub(super) enum Endangered<'a> {
 impl<'a> StepTemplate<'a> {
     /// Parses the line of a step without its number. An unknown mark stays a part of the text.
     fn parse(line: &'a str) -> Self {
-        let mut step = Self {
-            text: line,
-            host: None,
-            commands: Vec::new(),
-            endangers: Endangered::Nothing,
-            reconnects_nodes: false,
-        };
+        let mut step = Self { text: line, ..Self::default() };
         while let Some((before, mark)) = step.text.strip_suffix("]*").and_then(|text| text.rsplit_once(" *["))
         {
             if let Some(role) = mark.strip_prefix("can delete a copy on ") {
@@ -53,6 +90,12 @@ impl<'a> StepTemplate<'a> {
                 step.endangers = Endangered::OwnShard;
             } else if mark == "reconnects nodes" {
                 step.reconnects_nodes = true;
+            } else if let Some(name) = mark.strip_prefix("action: ") {
+                step.action = Some(name);
+            } else if mark == "must succeed" {
+                step.must_succeed = true;
+            } else if mark == "ends the list" {
+                step.ends_list = true;
             } else {
                 break;
             }
@@ -61,14 +104,33 @@ impl<'a> StepTemplate<'a> {
         if let Some((before, host)) = step.text.strip_suffix(")*").and_then(|text| text.rsplit_once(" *(")) {
             (step.text, step.host) = (before, Some(host));
         }
+        if let Some((call, reason)) = CallTemplate::parse(step.text) {
+            (step.call, step.text) = (Some(call), reason);
+        }
+        if let Some(before) = step.text.strip_suffix("REASON") {
+            (step.text, step.takes_reason) = (before.trim_end(), true);
+        }
         step
     }
 }
 
 /// Returns the steps for a situation; those of the whole section *Fix* if the name is empty.
-pub(super) fn find_steps<'a>(runbook: &'a str, situation: &str) -> Vec<StepTemplate<'a>> {
+pub(super) fn find_section<'a>(runbook: &'a str, situation: &str) -> Section<'a> {
+    let lines = Vec::from_iter(section_lines(runbook, situation));
+    let end = lines.iter().position(|line| line.starts_with(LAST_RESORT)).unwrap_or(lines.len());
+    let (steps, last_resort) = lines.split_at(end);
+    let paragraph = Vec::from_iter(last_resort.iter().copied().take_while(|line| !line.is_empty())).join(" ");
+    let condition = paragraph.strip_prefix(LAST_RESORT).map(str::to_owned);
+    Section {
+        steps: parse_steps(steps.iter().copied()),
+        last_resort: condition.map(|condition| (condition, parse_steps(last_resort.iter().copied()))),
+    }
+}
+
+/// Returns the numbered steps in these lines.
+pub(super) fn parse_steps<'a>(lines: impl Iterator<Item = &'a str>) -> Vec<StepTemplate<'a>> {
     let mut steps: Vec<StepTemplate<'a>> = Vec::new();
-    for line in section_lines(runbook, situation) {
+    for line in lines {
         let numbered = line.split_once(". ").filter(|(number, _)| number.parse::<u8>().is_ok());
         if let Some((_, text)) = numbered {
             steps.push(StepTemplate::parse(text));
@@ -96,6 +158,28 @@ mod tests {
     const RUNBOOK: &str = "# x\n\n## Diagnose\n1. Look.\n\n## Fix\n\n### a\nWhen a happens.\n\n1. Start it. *(on its host)*\n   ```console\n   \
         $ x  # Caution: y\n   ```\n2. Wait.\n\n### b\n1. Stop it.\n\n## Common mistakes\n1. None.\n";
 
+    fn find_steps<'a>(runbook: &'a str, situation: &str) -> Vec<StepTemplate<'a>> {
+        find_section(runbook, situation).steps
+    }
+
+    #[test]
+    fn last_resort_is_no_part_of_the_steps() {
+        let section =
+            find_section("## Fix\n1. Wait.\n\n**Last resort:** If it is\ngone.\n\n1. Give up.\n", "");
+        let (condition, steps) = section.last_resort.unwrap();
+        assert_eq!((section.steps.len(), &*condition, steps[0].text), (1, "If it is gone.", "Give up."));
+    }
+
+    #[test]
+    fn call_has_the_placeholders_and_the_code_of_its_first_sentence() {
+        let step =
+            StepTemplate::parse("[Set](procedures.md#a-b) `save` to OLD_VALUE on NODE. Why, ANY. REASON");
+        let call = step.call.unwrap();
+        assert_eq!((call.name, call.arguments), ("a-b", vec!["`save`", "OLD_VALUE", "NODE"]));
+        assert_eq!((step.text, step.takes_reason), ("Why, ANY.", true));
+        assert_eq!(StepTemplate::parse("[quorum_lost](quorum_lost.md) has the steps.").call, None);
+    }
+
     fn texts(runbook: &str, situation: &str) -> Vec<String> {
         find_steps(runbook, situation).iter().map(|step| step.text.to_owned()).collect()
     }
@@ -116,7 +200,8 @@ mod tests {
 
     #[test]
     fn all_marks_in_the_runbooks_are_known() {
-        let lines = crate::checks::CHECKS.iter().flat_map(|check| check.runbook.lines());
+        let runbooks = crate::checks::CHECKS.iter().map(|check| check.runbook);
+        let lines = runbooks.chain([crate::advice::PROCEDURES_PAGE]).flat_map(str::lines);
         for line in lines.filter(|line| !line.starts_with("   $ ")) {
             assert!(!StepTemplate::parse(line).text.contains("*["), "{line}");
         }

@@ -1,4 +1,8 @@
-//! A step as people see it.
+//! A step as people see it, and what programs need to know about it.
+
+use std::sync::Arc;
+
+use crate::model::cluster_nodes::NodeId;
 
 /// One step, which can be followed without the others in view.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -16,6 +20,45 @@ pub struct ShellCommand {
     pub line: String,
     /// What to know before it is run; can be empty.
     pub comment: String,
+}
+
+/// A step, with what the marks in its runbook mean for a finding.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct MarkedStep {
+    /// The step.
+    pub step: Step,
+    /// The nodes whose keys or files it can delete.
+    pub endangered: Vec<NodeId>,
+    /// What is done by hand before its commands.
+    pub(crate) action: Option<HostAction>,
+    /// Whether the later steps may be followed only if all its commands have succeeded.
+    pub(crate) must_succeed: bool,
+    /// The position of the step in the runbook that it comes from. The steps of a procedure are shown or withheld together.
+    pub(super) operation: usize,
+}
+
+impl MarkedStep {
+    pub(super) fn new(step: Step, operation: usize) -> Self {
+        Self { step, endangered: Vec::new(), action: None, must_succeed: false, operation }
+    }
+}
+
+/// What is done by hand in a step.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct HostAction {
+    /// A name from the table at the end of the page of procedures.
+    pub(crate) name: &'static str,
+    /// Labels of the nodes that it is done to.
+    pub(crate) nodes: Vec<Arc<str>>,
+}
+
+/// The way out of an outage if a node or volume is gone permanently. It loses keys, so it is a decision and not a step.
+#[derive(Clone, Debug)]
+pub struct LastResort {
+    /// When to choose it and what it loses, in Markdown.
+    pub text: String,
+    /// Its steps.
+    pub steps: Vec<MarkedStep>,
 }
 
 /// Whether the comment of a command begins with the mark `Caution:`.

@@ -34,6 +34,9 @@ pub(crate) const NEXT_STEP: &str = " Step ";
 /// Ends a label that has no room for all steps.
 pub(crate) const MORE_STEPS: &str = " The status page has the remaining steps.";
 
+/// Ends the part before the steps if the finding has a last resort. Its commands are in no notification: it is a decision.
+const LAST_RESORT: &str = " If a node is gone permanently, see the last resort on the status page.";
+
 /// Replaces the steps once the problem has not been seen for half of [`MIN_TIME`].
 const NOT_SEEN: &str = " The latest polls no longer show this problem.";
 
@@ -77,7 +80,11 @@ impl<'a> Description<'a> {
         if result.check.code != self.problem.0.check.code {
             summary += &format!(" The steps are those of {}: {}", result.check.code, finding.summary);
         }
-        Parts::new(&summary, &self.causes.find_shown_steps(result, finding))
+        if self.causes.find_last_resort(result, finding).is_some() {
+            summary += LAST_RESORT;
+        }
+        let steps = self.causes.find_safe_steps(result, finding).into_iter();
+        Parts::new(&summary, &Vec::from_iter(steps.map(|marked| marked.step)))
     }
 }
 

@@ -34,8 +34,10 @@ fn evaluate(context: &Context<'_>) -> CheckState {
 
 /// Why it is unknown whether an empty primary has lost keys: only its replica could show that, and that is down.
 fn find_unseen_restart(context: &Context<'_>) -> Option<String> {
-    let primary = context.view.members.iter().find_map(|replica| context.find_emptied_primary(replica))?;
-    Some(format!("{primary} has no keys, and the exporter has not seen those of its replica, which is down"))
+    let mut silent = context.view.members.iter().filter(|replica| !replica.is_up());
+    let primary = silent.find_map(|replica| context.find_emptied_primary(replica))?;
+    let state = if primary.keys() == Some(0) { "has no keys" } else { "may have lost keys in a restart" };
+    Some(format!("{primary} {state}, and the exporter has not seen those of its replica, which is down"))
 }
 
 fn build_finding(context: &Context<'_>, owner: &Member, loss: &DataLoss) -> Finding {
@@ -81,6 +83,8 @@ fn build_finding(context: &Context<'_>, owner: &Member, loss: &DataLoss) -> Find
         .with_nodes("REPLICA", copies.iter().copied().find(|member| member.keys().is_some()))
         .with_nodes("SILENT", copies.iter().copied().filter(|member| member.keys().is_none()))
         .with_nodes(WITHOUT_COPY, emptied)
+        .with_nodes("SHARD", [owner].into_iter().chain(context.view.followers(owner.id)))
+        .with_nodes("HOLDING", owner.is_set_to_hold_back_syncs().then_some(owner))
         .with_nodes("SAVING", saves.then_some(owner))
         .with_word("SAVE_POINTS", save_points.map_or("VALUE".into(), quote_for_shell))
 }

@@ -6,7 +6,7 @@
 //! reported: it is cut off from its peers.
 
 use crate::checks::prelude::*;
-use crate::model::finding::UNSAVED;
+use crate::model::finding::LOST_KEYS;
 
 pub(super) static CHECK: Check = check! {
     code: "node_failed",
@@ -45,14 +45,21 @@ fn build_finding(context: &Context<'_>, member: &Member) -> Finding {
         (false, false) => "owns_slots",
     };
     let mut finding = Finding::new(Subject::node(member), summary + &context.describe_bus_difference(member))
-        .in_situation(situation)
-        .with_nodes(UNSAVED, []);
+        .in_situation(situation);
     if let Some(primary) = context.find_emptied_primary(member) {
-        finding.summary +=
-            &format!(" Its primary {primary} has no keys, and may have lost them in a restart.");
+        finding.summary += &match (primary.keys(), member.keys()) {
+            (Some(0), _) => {
+                format!(" Its primary {primary} has no keys, and may have lost them in a restart.")
+            }
+            (_, Some(_)) => format!(
+                " Its primary {primary} has less than half as many keys, and may have lost them in a restart."
+            ),
+            (_, None) => format!(" Its primary {primary} was restarted since, and may have lost keys."),
+        };
         finding = finding
             .in_situation("primary_may_have_lost_its_keys")
             .with_nodes("PRIMARY", [primary])
+            .with_nodes(LOST_KEYS, [primary])
             .guarding_last_copy();
     }
     finding

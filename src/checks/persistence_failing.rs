@@ -57,14 +57,15 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     );
     let saved = node.snapshot.last_saved_at();
     // A new AOF replaces one that a failed write may have damaged.
-    let saves = failed.iter().map(|what| if *what == "RDB save" { "BGSAVE" } else { "BGREWRITEAOF" });
+    let has_failed = |is_rdb: bool| failed.iter().any(|what| (*what == "RDB save") == is_rdb);
     let finding = Finding::new(Subject::node(node.member), summary)
         .with_list("failed", &failed)
         .with_optional_evidence("refuses_writes", refuses)
         .with_optional_evidence("last_save", saved.map(|saved| EvidenceValue::Time(saved.as_seconds())))
         .with_optional_evidence("changes_since", node.unsigned("rdb_changes_since_last_save").map(Count))
         .with_evidence("aof", aof)
-        .with_words("SAVE_COMMAND", saves.dedup().map(str::to_owned).collect());
+        .with_nodes("SAVING", has_failed(true).then_some(node.member))
+        .with_nodes("REWRITING", has_failed(false).then_some(node.member));
     finding.into()
 }
 

@@ -7,6 +7,7 @@
 //! the voters only have an old address of each other: `address_lost` reports that, with the way back.
 
 use crate::checks::prelude::*;
+use crate::model::cluster_view::Presence;
 use crate::model::finding::UNSAVED;
 use crate::model::persistence::Persistence;
 
@@ -108,36 +109,37 @@ fn build_finding(context: &Context<'_>, reachable: &[NodeId], voters: usize, quo
     add_recovery(context, finding, &down)
 }
 
-/// Adds how the primaries that are `down` come back. Only one that is known to write an AOF has all of its keys on disk. Any other
-/// may come back empty or with old keys, and its replicas would copy that: so a replica with keys takes over first.
+/// Adds how the primaries that are `down` come back. A silent one may still run, and is resumed. Of the stopped ones, only one that
+/// is known to write an AOF has all of its keys on disk. Any other may come back empty or with old keys, and its replicas would
+/// copy that: so a replica with keys takes over first.
 fn add_recovery(context: &Context<'_>, finding: Finding, down: &[&Member]) -> Finding {
-    let (mut to_start, mut to_promote, mut silent, mut unsaved) =
-        (Vec::new(), Vec::new(), Vec::new(), Vec::new());
-    for primary in down.iter().copied() {
-        let persistence = context.persistence_at_failure(primary);
-        if persistence == Some(Persistence::EveryWrite) {
+    let (stopped, silent): (Vec<&Member>, Vec<&Member>) =
+        down.iter().partition(|primary| context.view.find_presence(primary) == Presence::Stopped);
+    let (mut to_start, mut to_promote, mut to_bring_back) = (Vec::new(), Vec::new(), Vec::new());
+    for primary in stopped {
+        // Another server has its address, so its files are probably gone.
+        let has_files = primary.owns_label && primary.target.is_some();
+        if has_files && context.persistence_at_failure(primary) == Some(Persistence::EveryWrite) {
             to_start.push(primary);
             continue;
         }
         let replicas = context.group_candidates(primary);
         let cut_off = replicas.without_votes.iter().filter(|replica| replica.keys() > Some(0));
-        let Some(replica) = replicas.with_keys.iter().chain(cut_off).chain(&replicas.with_old_keys).next()
-        else {
-            to_start.push(primary);
-            silent.extend(context.find_silent_copies(primary));
-            unsaved.extend(&replicas.indirect);
-            continue;
-        };
-        to_promote.push(*replica);
-        // Its files may be newer than the keys of the replica.
-        if replicas.with_keys.is_empty() && persistence != Some(Persistence::Nothing) {
-            unsaved.push(primary);
+        let best = replicas.with_keys.iter().chain(cut_off).chain(&replicas.with_old_keys).next();
+        match (best, context.find_silent_copies(primary).first()) {
+            (Some(replica), _) => to_promote.push(*replica),
+            (None, Some(replica)) if has_files => to_bring_back.push(*replica),
+            (None, _) => to_start.extend(has_files.then_some(primary)),
         }
     }
+    let replaced = to_promote.iter().filter_map(|replica| context.view.primary_of(replica));
+    let indirect = to_start.iter().flat_map(|primary| context.group_candidates(primary).indirect);
     finding
+        .with_nodes("DOWN", down.iter().copied())
+        .with_nodes("UNRESPONSIVE", silent)
+        .with_nodes(UNSAVED, indirect)
         .with_nodes("MISSING", to_start)
-        .with_nodes("REPLACED", to_promote.iter().filter_map(|replica| context.view.primary_of(replica)))
+        .with_nodes("REPLACED", replaced.filter(|primary| primary.owns_label && primary.target.is_some()))
         .with_nodes("REPLICA", to_promote)
-        .with_nodes(UNSAVED, unsaved)
-        .with_nodes("SILENT", silent)
+        .with_nodes("SILENT", to_bring_back)
 }

@@ -11,6 +11,7 @@
 use super::context::describe_incompatible_versions;
 use crate::checks::prelude::*;
 use crate::model::errors::ErrorCause;
+use crate::model::finding::LOST_KEYS;
 use crate::model::node_snapshot::PrimaryLink;
 
 pub(super) static CHECK: Check = check! {
@@ -83,8 +84,11 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         .with_optional_evidence("primary_keys", primary_keys.map(Count))
         .with_optional_evidence("different_versions", versions);
     finding = match primary {
-        Some(primary) if primary_keys == Some(0) && keys > Some(0) && !primary.slots.is_empty() => {
-            finding.in_situation("primary_is_empty").guarding_last_copy()
+        Some(primary) if context.find_emptied_primary(node.member).is_some() => {
+            finding.in_situation("primary_is_empty").with_nodes(LOST_KEYS, [primary]).guarding_last_copy()
+        }
+        Some(primary) if primary.is_set_to_hold_back_syncs() && primary.has_replica_waiting_for_sync() => {
+            finding.in_situation("primary_holds_back_syncs")
         }
         Some(primary) if is_login_refused(context, primary) => finding.in_situation("login_refused"),
         _ => finding.in_situation("no_connection"),

@@ -7,6 +7,7 @@
 //! An owner that is gone does not come back without help, and Redis promotes no replica for it: see the module `owner_gone`.
 
 mod cluster_dissolved;
+mod full_coverage;
 mod left_behind;
 mod owner_forgotten;
 mod owner_gone;
@@ -14,7 +15,7 @@ mod remedy;
 mod unassigned;
 
 use crate::checks::prelude::*;
-use crate::model::errors::{ErrorCause, QueryError};
+use crate::model::errors::ErrorCause;
 use crate::model::impact::{Effect, format_percent};
 
 pub(super) static CHECK: Check = check! {
@@ -57,7 +58,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
 /// Why the first poll cannot tell: an owner counts as unresponsive only when it has not replied to two.
 fn find_unconfirmed_silence(context: &Context<'_>) -> Option<String> {
     let waits = |owner: &&Member| {
-        is_busy(owner)
+        owner.is_busy()
             || owner.error_cause().is_some_and(ErrorCause::is_missing_reply)
             || (!context.view.facts.has_gossip
                 && owner.info().is_none()
@@ -111,21 +112,21 @@ fn start_finding(
     let shard = owner.filter(|owner| !owner.owns_label).map(|owner| owner.shard.clone());
     let subject = Subject { shard, ..Subject::slots(slots.clone(), owner) };
     let failing = context.slots_failing_with(slots);
-    // With full coverage, nodes that work refuse their slots, too.
-    let refusing = context.view.members.iter().find(|member| {
-        member.is_up() && !member.slots.is_disjoint(&failing) && member.slots.is_disjoint(slots)
-    });
     let mut summary = format!("{count} {noun} uncovered ({:.1} %), {slots}: {why}.", share * 100.0);
     if is_all_refused(context, slots) {
         summary += &format!(" {ALL_REFUSED}.");
     }
-    Finding::new(subject, summary)
-        .with_impact(context.impact(Effect::CommandsFail, &failing))
-        .with_nodes("REFUSING", refusing)
-        .with_evidence("reason", reason)
-        .with_evidence("slots", slots.clone())
-        .with_evidence("count", Count(count.into()))
-        .with_evidence("share", Ratio(share))
+    full_coverage::add_roles(
+        context,
+        Finding::new(subject, summary),
+        owner,
+        !failing.difference(slots).is_empty(),
+    )
+    .with_impact(context.impact(Effect::CommandsFail, &failing))
+    .with_evidence("reason", reason)
+    .with_evidence("slots", slots.clone())
+    .with_evidence("count", Count(count.into()))
+    .with_evidence("share", Ratio(share))
 }
 
 fn build_finding(context: &Context<'_>, reason: &'static str, slots: &SlotSet, owner: &Member) -> Finding {
@@ -137,7 +138,7 @@ fn build_finding(context: &Context<'_>, reason: &'static str, slots: &SlotSet, o
     let mut finding = start_finding(context, reason, slots, Some(owner), &why)
         .with_list("replicas_that_could_take_over", candidates)
         .with_list("owners_that_reply", replying)
-        .with_optional_evidence("owners_with_a_script", is_busy(owner).then(|| EvidenceValue::list([owner])))
+        .with_optional_evidence("owners_with_a_script", owner.is_busy().then(|| EvidenceValue::list([owner])))
         .with_optional_evidence("keys_held_by", unassigned::list_key_holders(context, slots));
     let effect = match finding.impact.and_then(|impact| impact.commands) {
         _ if is_all_refused(context, slots) => ALL_REFUSED.to_owned(),
@@ -160,7 +161,7 @@ fn is_all_refused(context: &Context<'_>, uncovered: &SlotSet) -> bool {
 fn describe_owner(context: &Context<'_>, reason: &str, owner: &Member) -> String {
     let state = match reason {
         "owner_loading" => return "is still loading its dataset".to_owned(),
-        _ if is_busy(owner) => return "runs a script and refuses all other commands (BUSY)".to_owned(),
+        _ if owner.is_busy() => return "runs a script and refuses all other commands (BUSY)".to_owned(),
         "owner_unresponsive" => {
             return "accepts connections and does not reply, although no peer flags it".to_owned();
         }
@@ -190,9 +191,4 @@ fn describe_owner(context: &Context<'_>, reason: &str, owner: &Member) -> String
         _ if is_shard_down => format!("{state}, and its {} replicas too", replicas.len()),
         _ => format!("{state}, and no replica has taken over"),
     }
-}
-
-/// Whether a node runs a script that blocks all other commands.
-fn is_busy(member: &Member) -> bool {
-    matches!(member.query_error(), Some(QueryError::Busy(_)))
 }

@@ -9,7 +9,10 @@
 
 use super::duplicate_ids::find_duplicates;
 use crate::checks::prelude::*;
+use crate::model::finding::LOST_KEYS;
 use crate::model::impact::Effect;
+use crate::model::key_loss::is_most_lost;
+use crate::model::server_version::ServerVersion;
 
 pub(super) static CHECK: Check = check! {
     code: "split_brain",
@@ -56,10 +59,11 @@ fn build_finding(context: &Context<'_>, pair: (&Member, &Member), slots: &SlotSe
     let is_empty = loser_keys == Some(0);
     // What it writes after the save would be lost all the same.
     let takes_writes = is_writable(loser);
-    let first_action = match (is_empty, takes_writes) {
+    let pauses = takes_writes == Some(true) && survives_pause(context, winner, loser);
+    let first_action = match (is_empty, pauses) {
         (true, _) => "copy its files to a safe place: it has no keys in memory",
-        (false, Some(true)) => "pause its writes and save its RDB file",
-        (false, _) => "save its RDB file",
+        (false, true) => "pause its writes and save its RDB file",
+        (false, false) => "save its RDB file",
     };
     let noun = if slots.len() == 1 { "slot has" } else { "slots have" };
     let summary = format!(
@@ -82,13 +86,43 @@ fn build_finding(context: &Context<'_>, pair: (&Member, &Member), slots: &SlotSe
         .with_optional_evidence("loser_keys", loser_keys.map(Count))
         .with_optional_evidence("loser_takes_writes", takes_writes)
         .with_map("claimants", [winner, loser].map(|node| (node, describe_claimant(context, node))));
-    let writing = Some(loser).filter(|_| takes_writes == Some(true));
+    let is_demoted = is_demoted(context, loser);
+    // It was restarted without its keys, and has taken some writes since.
+    let is_emptied = lost.is_none()
+        && is_demoted
+        && winner.keys().zip(loser_keys).is_some_and(|(had, has)| is_most_lost(had, has));
+    // With equal epochs, the ids decide which of them takes a higher one.
+    let endangered = [loser].into_iter().chain((winner.config_epoch == loser.config_epoch).then_some(winner));
     finding
         .in_situation(if is_empty { "losing_side_has_no_keys" } else { "losing_side_has_keys" })
         .with_nodes("LOSER", [loser])
-        .with_nodes("WRITING", writing)
+        .with_nodes("WRITING", pauses.then_some(loser))
+        .with_nodes("UNPAUSED", (takes_writes == Some(true) && !pauses).then_some(loser))
+        .with_nodes("ENDANGERED", endangered)
+        .with_nodes("DEMOTED", is_demoted.then_some(loser))
+        .with_nodes("KEEPING", (!is_demoted).then_some(loser))
+        .with_nodes(LOST_KEYS, is_emptied.then_some(loser))
         .with_nodes("WINNER", [winner])
         .guarding_last_copy()
+}
+
+/// Whether a loser becomes a replica, which it does only if it loses all its slots.
+fn is_demoted(context: &Context<'_>, loser: &Member) -> bool {
+    loser.slots.difference(&context.view.coverage.conflicting).is_empty()
+}
+
+/// Whether a loser may be paused. Redis 8 aborts if it deletes the keys of lost slots during a pause, and only Redis 7.0 and older
+/// are known not to. A loser deletes no keys if its own replica has taken all its slots, and it then follows that replica.
+fn survives_pause(context: &Context<'_>, winner: &Member, loser: &Member) -> bool {
+    let version = loser.snapshot.as_ref().and_then(|it| it.server_version()?.parse::<ServerVersion>().ok());
+    if version.is_some_and(|version| version < ServerVersion::new(7, 2)) {
+        return true;
+    }
+    let mut claimants = context.view.owners().filter(|owner| !owner.slots.is_disjoint(&loser.slots));
+    winner.shard == loser.shard
+        && loser.slots.difference(&winner.slots).is_empty()
+        && claimants.all(|owner| owner.id == winner.id || owner.id == loser.id)
+        && loser.setting("cluster-allow-replica-migration") == Some("yes")
 }
 
 /// Whether clients can write to a claimant; `None` if it does not reply.

@@ -2,13 +2,14 @@
 
 /// Settings that are queried with a single CONFIG GET. They are listed by name, because `*` would also return
 /// passwords. Redis 6.2 replies to several names with an error, and gets one command for each.
-pub const QUERIED_SETTINGS: [&str; 49] = [
+pub const QUERIED_SETTINGS: [&str; 52] = [
     "appendonly",
     "auto-aof-rewrite-percentage",
     "client-output-buffer-limit",
     "client-query-buffer-limit",
     "cluster-allow-pubsubshard-when-down",
     "cluster-allow-reads-when-down",
+    "cluster-allow-replica-migration",
     "cluster-announce-bus-port",
     "cluster-announce-client-ipv4",
     "cluster-announce-client-ipv6",
@@ -41,6 +42,8 @@ pub const QUERIED_SETTINGS: [&str; 49] = [
     "replica-serve-stale-data",
     "repl-backlog-size",
     "repl-diskless-sync",
+    "repl-diskless-sync-delay",
+    "repl-diskless-sync-max-replicas",
     "repl-ping-replica-period",
     "repl-rdb-channel",
     "repl-throttling-enabled",

@@ -12,6 +12,7 @@ use serde_json::Value as Json;
 use super::body::Body;
 use super::content_negotiation::{accepts_gzip, prefers_html, prefers_text};
 use super::{AppState, ServedCluster};
+use crate::advice::PROCEDURES_PAGE;
 use crate::checks::CHECKS;
 use crate::maintenance::node_selection::NodeNames;
 use crate::maintenance::ok_to_stop::{self, Answer};
@@ -104,11 +105,18 @@ pub(super) async fn cluster(cluster: LatestResult, headers: HeaderMap) -> Respon
 
 /// The runbooks are compiled in, so that they can be read during an outage without the internet.
 pub(super) async fn runbook(Path(code): Path<String>, headers: HeaderMap) -> Response {
-    let Some(check) = CHECKS.into_iter().find(|check| check.code == code) else { return not_found("check") };
-    if prefers_html(&headers) {
-        return page(&headers, 0, || status::render_runbook(check)).await;
+    let check = CHECKS.into_iter().find(|check| check.code == code);
+    if check.is_none() && code != "procedures" {
+        return not_found("check");
     }
-    send(&headers, "text/markdown; charset=utf-8", 0, || check.runbook.to_owned()).await
+    if prefers_html(&headers) {
+        return page(&headers, 0, move || {
+            check.map_or_else(status::render_procedures, status::render_runbook)
+        })
+        .await;
+    }
+    let markdown = check.map_or(PROCEDURES_PAGE, |check| check.runbook);
+    send(&headers, "text/markdown; charset=utf-8", 0, || markdown.to_owned()).await
 }
 
 pub(super) async fn runbooks(headers: HeaderMap) -> Response {

@@ -10,6 +10,7 @@ mod membership;
 mod migrations;
 mod partitions;
 mod pasted;
+mod presence;
 mod service_facts;
 mod shard_names;
 mod slot_coverage;
@@ -35,6 +36,7 @@ pub use endpoints::{DeadEnd, ENDPOINT_TYPE};
 pub use member::Member;
 pub(crate) use membership::is_same_cluster;
 pub use membership::{ClusterSeeds, NonMember, SeedAddress};
+pub(crate) use presence::Presence;
 pub use slot_coverage::Coverage;
 
 /// Default of `cluster-node-timeout`, in seconds.

@@ -106,6 +106,12 @@ pub struct Finding {
 /// The role of nodes that may have keys which no other node has. A step that saves them precedes one that can delete them.
 pub(crate) const UNSAVED: &str = "UNSAVED";
 
+/// The role of nodes that have lost most of their keys. They are never saved, because their old file may still have the keys.
+pub(crate) const LOST_KEYS: &str = "LOST_KEYS";
+
+/// The role of replicas for which the primaries do not vote, although they reach them.
+pub(crate) const UNELECTABLE: &str = "UNELECTABLE";
+
 /// The role of the nodes of a guarded shard that are known not to have its last copy.
 pub(crate) const WITHOUT_COPY: &str = "WITHOUT_COPY";
 

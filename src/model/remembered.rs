@@ -7,6 +7,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::cluster_nodes::NodeId;
+use super::slots::SlotSet;
 use super::time::MonotonicTime;
 
 /// A fact that the current replies do not show. It has no default and no conversion to `Option`: a check handles both cases.
@@ -45,6 +46,8 @@ pub struct FactTimes {
     pub(crate) observed_since: Option<MonotonicTime>,
     /// The last poll in which a node served slots.
     pub(crate) slots_served: Option<MonotonicTime>,
+    /// The last known owners with their slots and the last poll in which they served, while some slots are unassigned.
+    pub(crate) owned_slots: BTreeMap<NodeId, (SlotSet, MonotonicTime)>,
     /// The last poll that showed what a member saves to disk.
     pub(crate) persistence: BTreeMap<NodeId, MonotonicTime>,
     /// The first poll in which the directions to a member could be followed.

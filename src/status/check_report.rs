@@ -7,7 +7,7 @@ mod terminal;
 use serde_json::{Map, Value as Json, json};
 
 use super::{impact, open_migrations};
-use crate::advice::{self, Causes, Step};
+use crate::advice::{self, Causes, LastResort, MarkedStep, ShellCommand, Step};
 use crate::checks::{CheckResult, RequiredReplies};
 use crate::model::finding::{CheckState, EvidenceValue, Finding, Severity, Subject};
 use crate::model::note::Note;
@@ -87,7 +87,8 @@ struct ReportedFinding<'a> {
     since: MonotonicTime,
     /// The check whose steps come first: those of this finding are left out then.
     cause: Option<&'static str>,
-    steps: Vec<Step>,
+    steps: Vec<MarkedStep>,
+    last_resort: Option<LastResort>,
 }
 
 /// Returns all findings, worst first.
@@ -98,11 +99,14 @@ fn findings_by_severity(result: &PollResult) -> Vec<ReportedFinding<'_>> {
         for (index, finding) in check_result.state.findings().iter().enumerate() {
             let since = check_result.since.get(index).copied().unwrap_or(result.view.polled_at);
             let cause = causes.find_replacement(check_result, finding).map(|cause| cause.check.code);
-            let steps = match cause {
-                Some(_) => Vec::new(),
-                None => causes.find_shown_steps(check_result, finding),
+            let (steps, last_resort) = match cause {
+                Some(_) => (Vec::new(), None),
+                None => (
+                    causes.find_safe_steps(check_result, finding),
+                    advice::find_last_resort(check_result, finding, &result.view),
+                ),
             };
-            findings.push(ReportedFinding { check_result, finding, since, cause, steps });
+            findings.push(ReportedFinding { check_result, finding, since, cause, steps, last_resort });
         }
     }
     findings.sort_by_key(|reported| reported.check_result.severity);
@@ -167,8 +171,9 @@ pub(super) fn evidence_to_json(finding: &Finding) -> Map<String, Json> {
 }
 
 fn finding_to_json(reported: &ReportedFinding<'_>, wall: WallClock) -> Json {
-    let ReportedFinding { check_result, finding, since, cause, steps } = reported;
-    let commands: Vec<&str> = steps.iter().flat_map(list_commands).collect();
+    let ReportedFinding { check_result, finding, since, cause, steps, last_resort } = reported;
+    let commands: Vec<&str> =
+        steps.iter().flat_map(|it| list_commands(&it.step)).map(|it| &*it.line).collect();
     let steps: Vec<Json> = steps.iter().map(step_to_json).collect();
     json!({
         "check": check_result.check.code,
@@ -182,22 +187,34 @@ fn finding_to_json(reported: &ReportedFinding<'_>, wall: WallClock) -> Json {
         "cause": cause,
         "steps": steps,
         "commands": commands,
+        "last_resort": last_resort.as_ref().map(last_resort_to_json),
         "runbook": format!("/runbooks/{}", check_result.check.code),
     })
 }
 
-fn step_to_json(step: &Step) -> Json {
+fn last_resort_to_json(last_resort: &LastResort) -> Json {
+    let steps: Json = last_resort.steps.iter().map(step_to_json).collect();
+    json!({ "text": advice::to_plain_text(&last_resort.text), "steps": steps })
+}
+
+fn step_to_json(marked: &MarkedStep) -> Json {
+    let MarkedStep { step, action, must_succeed, .. } = marked;
     let on_host = step.commands.iter().find(|command| command.line.is_empty());
+    let nodes = action.iter().flat_map(|action| &action.nodes);
     json!({
         "text": advice::to_plain_text(&step.text),
-        "commands": list_commands(step).collect::<Vec<_>>(),
+        "commands": list_commands(step).map(|command| &*command.line).collect::<Vec<_>>(),
+        "comments": list_commands(step).map(|command| &*command.comment).collect::<Vec<_>>(),
         "on_host": on_host.map(|command| command.comment.as_str()),
+        "action": action.as_ref().map(|action| action.name),
+        "nodes": nodes.map(|node| &**node).collect::<Vec<_>>(),
+        "must_succeed": must_succeed,
     })
 }
 
-/// The command lines of a step. What is done on a host has none.
-fn list_commands(step: &Step) -> impl Iterator<Item = &str> {
-    step.commands.iter().map(|command| command.line.as_str()).filter(|line| !line.is_empty())
+/// The commands of a step that have a line. What is done on a host has none.
+fn list_commands(step: &Step) -> impl Iterator<Item = &ShellCommand> {
+    step.commands.iter().filter(|command| !command.line.is_empty())
 }
 
 /// Returns a subject as JSON, without the keys that do not apply.

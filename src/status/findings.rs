@@ -9,7 +9,7 @@ use super::headline::Headline;
 use super::html::{render_badge, render_command, render_comment, render_duration, truncate, verdict_class};
 use super::impact::{find_own_impact, format_impact};
 use super::runbook_pages;
-use crate::advice::{Causes, RootCause, ShellCommand};
+use crate::advice::{Causes, MarkedStep, RootCause, ShellCommand};
 use crate::checks::CheckResult;
 use crate::model::failover_traffic::RedirectedClients;
 use crate::model::finding::{EvidenceValue, Finding, Severity};
@@ -164,11 +164,13 @@ impl Section<'_> {
             let code = cause.check.code;
             return html! { p.quiet { "First follow the steps of " a href={ "#check-" (code) } { (code) } "." } };
         }
-        let steps = self.causes.find_shown_steps(check_result, finding);
+        let steps = self.causes.find_safe_steps(check_result, finding);
         let list = html! {
-            ol {
-                @for step in &steps {
-                    li { (runbook_pages::render_step(&step.text)) @for command in &step.commands { (render_shell_command(command)) } }
+            ol { (render_step_items(&steps)) }
+            @if let Some(last_resort) = self.causes.find_last_resort(check_result, finding) {
+                details.last-resort #{ "last-resort-" (check_result.check.code) "-" (n) } {
+                    summary { b { "Last resort:" } " " (runbook_pages::render_step(&last_resort.text)) }
+                    ol type="a" { (render_step_items(&last_resort.steps)) }
                 }
             }
         };
@@ -182,6 +184,14 @@ impl Section<'_> {
             } @else if !steps.is_empty() {
                 div.steps { h4 { "Steps" } (list) }
             }
+        }
+    }
+}
+
+fn render_step_items(steps: &[MarkedStep]) -> Markup {
+    html! {
+        @for MarkedStep { step, .. } in steps {
+            li { (runbook_pages::render_step(&step.text)) @for command in &step.commands { (render_shell_command(command)) } }
         }
     }
 }

@@ -2,10 +2,11 @@
 //! escaped.
 
 use maud::{Markup, PreEscaped, html};
-use pulldown_cmark::{CodeBlockKind, CowStr, Event, Options, Parser, Tag, TagEnd};
+use pulldown_cmark::{CodeBlockKind, CowStr, Event, HeadingLevel, Options, Parser, Tag, TagEnd};
 
 use super::check_report::Verdict;
 use super::html::{Page, render_badge, render_command, render_comment};
+use crate::advice::{PROCEDURES_PAGE, to_anchor};
 use crate::checks::{CHECKS, Check};
 
 /// Renders the page of a check's runbook.
@@ -15,10 +16,24 @@ pub fn render_runbook(check: &Check) -> String {
         .render()
 }
 
+/// Renders the page of the procedures that runbooks refer to.
+pub(crate) fn render_procedures() -> String {
+    let content = html! { article.runbook { (PreEscaped(render_markdown(PROCEDURES_PAGE))) } };
+    Page {
+        title: "Procedures",
+        verdict: None,
+        breadcrumb: Some("Procedures"),
+        refresh_seconds: None,
+        content,
+    }
+    .render()
+}
+
 /// Renders the page that lists all runbooks.
 pub fn render_runbook_index() -> String {
     let content = html! {
         h1 { "Runbooks" }
+        p { "The " a href="/runbooks/procedures" { "procedures" } " are the dangerous operations that several runbooks need." }
         ul.index {
             @for check in CHECKS {
                 li {
@@ -42,7 +57,12 @@ pub(super) fn render_step(step: &str) -> Markup {
 /// Converts Markdown to HTML. Blocks marked `console` get copy buttons, links between runbooks lead to their pages.
 fn render_markdown(markdown: &str) -> String {
     let mut console_block: Option<String> = None;
-    let events = Parser::new_ext(markdown, Options::ENABLE_TABLES).filter_map(|event| match event {
+    let parser = Parser::new_ext(markdown, Options::ENABLE_TABLES).into_offset_iter();
+    let events = parser.filter_map(|(event, range)| match event {
+        Event::Start(Tag::Heading { level: level @ HeadingLevel::H2, classes, attrs, .. }) => {
+            let id = markdown.get(range).map(|line| to_anchor(line.trim_matches(['#', ' ', '\n'])).into());
+            Some(Event::Start(Tag::Heading { level, id, classes, attrs }))
+        }
         Event::Start(Tag::CodeBlock(CodeBlockKind::Fenced(kind))) if &*kind == "console" => {
             console_block = Some(String::new());
             None
@@ -68,7 +88,11 @@ fn render_markdown(markdown: &str) -> String {
 /// Returns the URL of a link: `<check>.md` becomes the path of that runbook's page. Links other than to runbooks and to
 /// `https://` are disabled.
 fn resolve_link(link: &str) -> CowStr<'static> {
+    if let Some(anchor) = link.trim_start_matches("procedures.md").strip_prefix('#') {
+        return format!("/runbooks/procedures#{anchor}").into();
+    }
     match link.strip_suffix(".md") {
+        Some("procedures") => "/runbooks/procedures".into(),
         Some(code) if CHECKS.iter().any(|check| check.code == code) => format!("/runbooks/{code}").into(),
         _ if link.starts_with("https://") => link.to_owned().into(),
         _ => "#".into(),

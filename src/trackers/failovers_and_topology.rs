@@ -57,9 +57,12 @@ const MAX_UNSEEN_FAILOVERS: usize = 8;
 
 impl TopologyTracker {
     /// Copies totals, failovers and times into `summary`.
-    pub(super) fn fill_summary(&self, summary: &mut HistorySummary) {
+    pub(super) fn fill_summary(&self, view: &ClusterView, summary: &mut HistorySummary) {
         summary.change_totals = self.totals;
         summary.topology_changed_at = self.changed_at;
+        if !view.coverage.unassigned.is_empty() {
+            summary.times.owned_slots = self.slot_owners.list_owned_slots();
+        }
         summary.times.slots_served = self.slot_owners.last_served_at();
         summary.had_slots = summary.times.slots_served.is_some();
         summary.failovers.clone_from(&self.failovers);

@@ -63,6 +63,11 @@ impl SlotOwnerTracker {
         self.owners.values().map(|owner| owner.served_at).max()
     }
 
+    /// The slots of each last known owner, and the last poll in which it served clients.
+    pub(super) fn list_owned_slots(&self) -> BTreeMap<NodeId, (SlotSet, MonotonicTime)> {
+        self.owners.iter().map(|(id, owner)| (*id, (owner.slots.clone(), owner.served_at))).collect()
+    }
+
     /// Adds a view and returns the slots that have changed their owner. Slots that nobody owns keep their last owner.
     pub(super) fn update(&mut self, view: &ClusterView) -> Vec<Takeover> {
         let mut takeovers = Vec::new();

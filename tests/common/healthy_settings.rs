@@ -1,13 +1,14 @@
 //! Settings of a healthy server.
 
 /// Every setting that the exporter reads, with a harmless value.
-pub(super) const HEALTHY_SETTINGS: [(&str, &str); 49] = [
+pub(super) const HEALTHY_SETTINGS: [(&str, &str); 52] = [
     ("appendonly", "no"),
     ("auto-aof-rewrite-percentage", "100"),
     ("client-output-buffer-limit", "normal 0 0 0 slave 268435456 67108864 60 pubsub 33554432 8388608 60"),
     ("client-query-buffer-limit", "1073741824"),
     ("cluster-allow-pubsubshard-when-down", "yes"),
     ("cluster-allow-reads-when-down", "no"),
+    ("cluster-allow-replica-migration", "yes"),
     ("cluster-announce-bus-port", "0"),
     ("cluster-announce-client-ipv4", ""),
     ("cluster-announce-client-ipv6", ""),
@@ -40,6 +41,8 @@ pub(super) const HEALTHY_SETTINGS: [(&str, &str); 49] = [
     ("replica-serve-stale-data", "yes"),
     ("repl-backlog-size", "1048576"),
     ("repl-diskless-sync", "yes"),
+    ("repl-diskless-sync-delay", "5"),
+    ("repl-diskless-sync-max-replicas", "0"),
     ("repl-ping-replica-period", "10"),
     ("repl-rdb-channel", "no"),
     ("repl-throttling-enabled", "no"),

@@ -16,41 +16,35 @@ from scene import Scene, markers_in, within
 
 LIMIT = 20  # seconds for a command
 BACKUP_IP = "127.0.0.50"
-RESTORE = (
-    "redis-cli -h BACKUP_HOST -p BACKUP_PORT --no-raw --scan | while read -r key; do "
-    "printf 'MIGRATE %s %s %s 0 5000 COPY\\n' {ip} 6379 \"$key\"; done | redis-cli -h BACKUP_HOST -p BACKUP_PORT"
-)
 PLACEHOLDER = re.compile(r"\b(?:[A-Z]+_[A-Z_]+|HOST|PORT|FILE|SETTING|VALUE|FOREIGN|(?<!CLUSTER )SLOTS)\b")
 CHANGES = re.compile(
     r"FAILOVER|CONFIG SET|SETSLOT|ADDSLOTS|MEET|FORGET|REPLICATE|BGSAVE|BGREWRITE|PAUSE|MIGRATE|BUMPEPOCH|add-node"
 )
+PROVED = re.compile("CLUSTER FAILOVER|BGSAVE")
 FAILURE = re.compile(r"^.*(?:\bERR\b|Could not connect|CLUSTERDOWN|NOAUTH|MISCONF|not found|syntax error).*", re.M)
-NAMES = r"((?:`[^`]+`(?:, | and )?)+)"
+SETS_BACK = r"^Set .* when all slots are covered"
 
-# What is done by hand: a pattern in the text, and a method. The groups of a pattern name the nodes.
-# All that match apply, in this order.
-BEFORE_COMMANDS = [
+# What is done by hand: the action of a step, and a method that gets its nodes. Other actions are not understood.
+ACTIONS = {
+    "copy_data_directory": "copy_all",
+    "copy_rdb_file": "copy_rdb",
+    "find_volume": "read",
+    "inspect": "read",
+    "keep_stopped": "stop",
+    "reconnect": "reconnect",
+    "repair_disk": "free_disk",
+    "resume": "resume",
+    "resume_or_start": "start",
+    "save_on_host": "save_on_host",
+    "start": "start",
+    "start_if_aof": "start_if_aof",
+    "start_temporary_server": "read",  # the commands of the step start it
+}
+# The same for steps without an action: a pattern in the text, whose groups name the nodes.
+PATTERNS = [
     (r"^Follow (\w+)", "follow_other"),
-    (rf"^Make sure that {NAMES} (?:does not run|is stopped)", "stop"),
-    (rf"^Do not start {NAMES} yet.*? and {NAMES} would.*Copy the data directories", "copy_all"),
-    (rf"^Do not start {NAMES}.*Copy its data directory", "copy_all"),
-    (rf"[Cc]opy the data directory (?:and `nodes.conf` )?of {NAMES}", "copy_all"),
-    (rf"^Copy the RDB file .* of {NAMES} and of its replicas", "copy_shard"),
-    (rf"^Look for an AOF in the data directory of {NAMES}", "look_for_aof"),
-    (rf"(?:^|Then )[Ss]tart {NAMES}(?! with the repaired)", "start"),
-    (rf"directory of {NAMES}.*(?:Then start this replica|Start or reconnect the replica)", "start"),
-    (rf"^Look for what blocks {NAMES}", "start"),
-    (r"^Start the missing server again()", "start_subject"),
-    (r"^((?:Open (?:the cluster bus|TCP port|the network path)|Restore the network).*)", "reconnect"),
-    (rf"^Look on the host of {NAMES} whether the server runs", "reconnect"),
-    (rf"^(?:Free space on the disk that has|Repair) the data directory of {NAMES}", "free_disk"),
-    (r"^Wait |^Promote \S+ when", "wait"),
-    (r"^(?:Read|Look|Check|Find|Confirm|Test|Leave|Keep|Promote no)\b", "read"),
-]
-AFTER_COMMANDS = [
-    (rf"^Save (?:the keys of )?{NAMES}(?:.*[Cc]opy its RDB file| to disk)", "copy_rdb"),
-    (r"Restoring keys|^Load the saved RDB file|^Restore keys if", "restore"),
-    (rf"^Allow full syncs (?:again )?on {NAMES}", "set_back"),
+    (r"^Wait ", "wait"),
+    (r"^(?:Read|Look|Check|Find|Confirm|Test|Leave|Keep)\b", "read"),
 ]
 
 
@@ -63,7 +57,8 @@ class Operator:
         self.followed: list[Json] = []
         self.put_off: list[Json] = []
         self.copies: list[Path] = []
-        self.steps_read, self.skip, self.began = 0, 0, time.monotonic()
+        self.steps_read, self.began = 0, time.monotonic()
+        self.ends_list = False
         cli = lab.find_program(server, "cli")
         (folder / "bin").mkdir()
         for name, line in {
@@ -98,23 +93,18 @@ class Operator:
     def follow(self, finding: Json) -> None:
         self.followed.append(finding)
         self.note(f"{finding['severity']} {finding['check']}/{finding['situation']}: {finding['summary']}")
+        has_ended = False
         for step in finding["steps"]:
+            if has_ended:
+                self.put_off += [step] * bool(re.search(SETS_BACK, step["text"]))
+                continue
             self.steps_read += 1
             self.note(f"  - {step['text']}")
-            if self.skip:
-                self.skip -= 1
-                self.note("    skipped, as told")
-            elif within(15, functools.partial(self.is_allowed, step["text"])):
-                self.take(step)
+            if within(15, functools.partial(self.is_allowed, step["text"])):
+                has_ended = not self.take(step)
             else:
                 self.note("    put off: its condition is not met")
                 self.put_off.append(step)
-            if "read this alert again" in step["text"] and self.has_changed(finding):
-                self.note("    the steps have changed")
-                return self.follow_other(finding["check"])
-
-    def has_changed(self, finding: Json) -> bool:
-        return within(6, lambda: finding["steps"] not in [other["steps"] for other in self.findings()])
 
     def catch_up(self) -> None:
         for step in [step for step in self.put_off if self.is_allowed(step["text"])]:
@@ -124,38 +114,38 @@ class Operator:
 
     def is_allowed(self, text: str) -> bool:
         scene = self.scene
-        if match := re.search(rf"when {NAMES} serves the slots", text):
-            return all(scene.own_slots(node) for node in self.named(match[1]))
-        if match := re.search(rf"not while {NAMES} (?:runs as|is still) a replica and has keys", text):
-            return not any(
-                scene.replies(node) and scene.ask(node, "DBSIZE") and not scene.is_primary(node) for node in self.named(match[1])
-            )
-        if re.search(r"^Set .* when all slots are covered", text):
+        if re.search(SETS_BACK, text):
             return len(scene.service()[0]) == 3
         if "only if they never had keys" in text:
             return not any(lab.slot(tag) in slots for node, slots in scene.unassigned for tag in lab.TAGS[node.shard])
         return True
 
-    def take(self, step: Json) -> None:
-        lines = [line for line in step["commands"] if line.strip() and not line.lstrip().startswith("#")]
-        understood = self.by_hand(BEFORE_COMMANDS, step["text"])
-        for line in lines:
+    def take(self, step: Json) -> bool:
+        """Follows a step, and returns whether it lets the operator go on with the next one."""
+        understood = self.by_hand(step)
+        results = []
+        for line in step["commands"]:
             if "BACKUP_HOST" in line:
                 self.from_copies([line])
             else:
-                self.command(line, step["text"])
-        understood |= self.by_hand(AFTER_COMMANDS, step["text"])
-        if not understood and (step["on_host"] or not lines):
+                results.append(self.command(line, step))
+        if not understood and (step["on_host"] or not step["commands"]):
             self.not_understood.append(step["text"])
             self.note("    not understood")
         time.sleep(2)
+        ends_list, self.ends_list = self.ends_list, False
+        return not ends_list and (all(results) or not step["must_succeed"])
 
-    def by_hand(self, table: list[tuple[str, str]], text: str) -> bool:
-        matches = [(match, verb) for pattern, verb in table if (match := re.search(pattern, text))]
-        for match, verb in matches:
-            self.note(f"    by hand: {verb} {[node.index for node in self.named(' '.join(match.groups()))]}")
-            getattr(self, verb)(" ".join(match.groups()))
-        return bool(matches)
+    def by_hand(self, step: Json) -> bool:
+        if step["action"]:
+            verbs = [(" ".join(step["nodes"]), verb) for action, verb in ACTIONS.items() if action == step["action"]]
+        else:
+            matches = [(re.search(pattern, step["text"]), verb) for pattern, verb in PATTERNS]
+            verbs = [(" ".join(match.groups()), verb) for match, verb in matches if match and not step["commands"]]
+        for names, verb in verbs:
+            self.note(f"    by hand: {verb} {[node.index for node in self.named(names)]}")
+            getattr(self, verb)(names)
+        return bool(verbs)
 
     # Commands
 
@@ -184,30 +174,31 @@ class Operator:
         self.note(f"      exit {status}: {' | '.join(dict.fromkeys(filter(None, output.splitlines())))[:240]}")
         return status, output
 
-    def command(self, printed: str, text: str) -> None:
-        line = self.fill_in(printed.split("  # ")[0])
+    def command(self, printed: str, step: Json) -> bool:
+        """Runs a command line, and returns whether it has succeeded."""
+        line, text = self.fill_in(printed), step["text"]
         if PLACEHOLDER.search(line):
             if "NEW_HOST" in line:
                 self.not_understood.append(text)  # there is no seventh host
             else:
                 self.stuck.append(f"placeholder: {line}")
-            return
+            return False
         status, output = self.shell(line)
         failure = FAILURE.search(output)
+        is_held_back = "Not promoted" in output and not self.was_needed(line)
         if status is None:
             self.stuck.append(f"hangs: {line}")
-        elif (
-            failure
-            and CHANGES.search(line)
-            and "--cluster call" not in line
-            and not re.search("is harmless|Ignore the reply", text)
-        ):
-            self.stuck.append(f"fails: {line[:200]} -> {failure[0]}")
-        elif (status == 0 or self.was_needed(line)) and not self.has_effect(line):
-            if "command again if" in text:
-                self.shell(line)
-            if "command again if" not in text or not self.has_effect(line):
-                self.stuck.append(f"no effect: {line[:300]}")
+        elif failure and CHANGES.search(line) and not re.search("is harmless|Ignore the reply", text):
+            self.stuck.append(f"fails: {line[-200:]} -> {failure[0]}")
+        elif status != 0 and step["must_succeed"] and not is_held_back:
+            self.stuck.append(f"proof fails: {line[-300:]}")
+        elif (status == 0 or (not is_held_back and PROVED.search(line))) and not self.has_effect(line):
+            self.stuck.append(f"no effect: {line[-300:]}")
+        if status == 0 and (download := re.search(r"--rdb (\S+)", line)):
+            self.copies.append(self.folder / "copies" / f"copy-{len(self.copies)}-downloaded")
+            self.copies[-1].mkdir(parents=True)
+            (self.folder / download[1]).rename(self.copies[-1] / "dump.rdb")
+        return status == 0
 
     def fill_in(self, line: str) -> str:
         """The placeholders that the steps leave to the operator."""
@@ -216,7 +207,7 @@ class Operator:
                 self.stuck.append(f"placeholder: {line[:200]}")
             for node, _ in self.scene.unassigned[:1]:
                 line = line.replace("FORMER_HOST", node.ip).replace("FORMER_PORT", str(lab.PORT))
-        return line.replace("SAVE_POINTS", repr(self.scene.usual[self.scene.nodes[0]]["save"]))
+        return line
 
     def was_needed(self, line: str) -> bool:
         """Whether a promotion that its guard has held back concerns a replica with keys whose primary does not run."""
@@ -224,19 +215,13 @@ class Operator:
         return any(self.scene.in_memory(node) and not self.scene.runs(self.scene.mate(node)) for node in nodes)
 
     def has_effect(self, line: str) -> bool:
-        scene, last = self.scene, line.split("&&")[-1]
-        nodes = self.named(" ".join(re.findall(r"-h (\S+)", last)))
-        if "CLUSTER FAILOVER" in last:
+        scene, nodes = self.scene, self.named(" ".join(re.findall(r"-h (\S+)", line)[-1:]))
+        if "CLUSTER FAILOVER" in line:
             return within(12, lambda: all(map(scene.is_primary, nodes)))
-        if "BGSAVE" in last:
-            saved = "rdb_bgsave_in_progress:0.*rdb_last_bgsave_status:ok"
-            return within(5, lambda: all(re.search(saved, scene.ask(node, "INFO", "persistence"), re.S) for node in nodes))
-        if setting := re.search(r"--cluster call .* CONFIG SET (\S+) (\S+)", last):
-            return all(
-                scene.settings(node).get(setting[1]) == setting[2]
-                for node in scene.nodes
-                if scene.replies(node) and scene.own_slots(node)
-            )
+        if "BGSAVE" in line:
+            return within(5, lambda: all(map(scene.has_saved, nodes)))
+        if setting := re.search(r"CONFIG SET (\S+) '?([^']*)'?$", line):
+            return all(scene.settings(node).get(setting[1]) == setting[2] for node in nodes)
         return True
 
     def from_copies(self, lines: list[str]) -> None:
@@ -267,7 +252,7 @@ class Operator:
                 )
                 time.sleep(1)
                 for line in lines:
-                    line = line.split("  # ")[0].replace("BACKUP_HOST", BACKUP_IP).replace("BACKUP_PORT", str(lab.PORT))
+                    line = line.replace("BACKUP_HOST", BACKUP_IP).replace("BACKUP_PORT", str(lab.PORT))
                     if self.shell(line.replace(" COPY", f" COPY AUTH2 admin {lab.PASSWORD}"))[0] is None:
                         self.stuck.append(f"hangs: {line}")
                 server.kill()
@@ -287,16 +272,29 @@ class Operator:
             self.scene.stop(node)
 
     def start(self, names: str) -> None:
-        for node in self.named(names):
+        """Without names, the step means all stopped servers."""
+        for node in self.named(names) or [node for node in self.scene.nodes if not self.scene.runs(node)]:
             self.scene.revive(node)
         time.sleep(3)
 
-    def start_subject(self, _: str) -> None:
-        self.start(str(self.followed[-1]["subject"]["nodes"]))
+    def resume(self, names: str) -> None:
+        for node in self.named(names):
+            self.scene.resume(node)
+        time.sleep(3)
+
+    def start_if_aof(self, names: str) -> None:
+        if any((node.dir / "appendonlydir").exists() for node in self.named(names)):
+            self.start(names)
+            self.ends_list = True
+
+    def save_on_host(self, names: str) -> None:
+        for node in self.named(names):
+            if self.scene.ask(node, "DBSIZE") and self.scene.ask(node, "BGSAVE"):
+                self.copy_rdb(node.ip)
 
     def reconnect(self, names: str) -> None:
         """The nodes that the step names, or else that the finding is about, or else all that reply."""
-        blocked = {node for node, _ in self.scene.blocked if "the other primaries" not in names or self.scene.is_primary(node)}
+        blocked = {node for node, _ in self.scene.blocked}
         choices = self.named(names), self.named(str(self.followed[-1]["subject"])), filter(self.scene.replies, blocked)
         for node in next(filter(None, map(blocked.intersection, choices)), set[Node]()):
             self.scene.reconnect(node)
@@ -307,28 +305,13 @@ class Operator:
             self.scene.free_disk(node)
 
     def copy_all(self, names: str, pattern: str = "*") -> None:
-        for node in self.named(names):
+        """Without names, the step means all stopped servers."""
+        for node in self.named(names) or [node for node in self.scene.nodes if not self.scene.runs(node)]:
             self.copies.append(self.folder / "copies" / f"copy-{len(self.copies)}-of-node-{node.index}")
             self.scene.copy(node, self.copies[-1], pattern)
 
     def copy_rdb(self, names: str) -> None:
         self.copy_all(names, "dump.rdb")
-
-    def copy_shard(self, names: str) -> None:
-        self.copy_all(" ".join(f"{node.ip} {self.scene.mate(node).ip}" for node in self.named(names)))
-
-    def look_for_aof(self, names: str) -> None:
-        self.skip = 2 * any((node.dir / "appendonlydir").exists() for node in self.named(names))
-
-    def restore(self, _: str) -> None:
-        self.from_copies(
-            [RESTORE.format(ip=node.ip) for node in self.scene.nodes if self.scene.replies(node) and self.scene.own_slots(node)]
-        )
-
-    def set_back(self, names: str) -> None:
-        for node in self.named(names):
-            for name in "repl-diskless-sync", "repl-diskless-sync-max-replicas":
-                self.scene.ask(node, "CONFIG", "SET", name, self.scene.usual[node][name])
 
     def wait(self, _: str) -> None:
         time.sleep(5)

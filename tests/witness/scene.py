@@ -142,11 +142,14 @@ class Scene(lab.Lab):
             lab.run("nft", f"delete element ip lab {how} {{ {node.ip} }}")
             self.blocked.remove((node, how))
 
-    def revive(self, node: Node) -> None:
-        """Brings a node back in the gentlest way: one that still runs is not restarted."""
+    def resume(self, node: Node) -> None:
         self.reconnect(node)
         self.frozen.discard(node)
         node.process.send_signal(signal.SIGCONT)
+
+    def revive(self, node: Node) -> None:
+        """Brings a node back in the gentlest way: one that still runs is not restarted."""
+        self.resume(node)
         if not self.runs(node):
             self.note_crashes()
             try:
@@ -191,6 +194,9 @@ class Scene(lab.Lab):
 
     def is_primary(self, node: Node) -> bool:
         return "role:master" in self.ask(node, "INFO", "replication")
+
+    def has_saved(self, node: Node) -> bool:
+        return bool(re.search("rdb_bgsave_in_progress:0.*rdb_last_bgsave_status:ok", self.ask(node, "INFO", "persistence"), re.S))
 
     def settings(self, node: Node) -> dict[str, str]:
         words = self.ask(node, "CONFIG", "GET", "*")

@@ -1,9 +1,10 @@
 //! Which nodes may have keys that no other node has. What the exporter has not seen counts as possible.
 
 use crate::checks::prelude::*;
-use crate::model::finding::{Placeholder, UNSAVED};
+use crate::model::cluster_view::Presence;
+use crate::model::finding::{LOST_KEYS, Placeholder, UNSAVED};
 use crate::model::info::sub_value;
-use crate::model::key_loss::is_loss;
+use crate::model::key_loss::is_most_lost;
 use crate::model::persistence::Persistence;
 
 /// Seconds by which one event must precede another, for their order to be certain.
@@ -30,10 +31,7 @@ impl<'a> Context<'a> {
             return Vec::new();
         }
         let mut silent = Vec::new();
-        for replica in self
-            .replicas_of(primary)
-            .filter(|replica| !replica.is_up() || replica.keys().is_none() || replica.is_loading())
-        {
+        for replica in self.replicas_of(primary).filter(|replica| self.hides_its_keys(replica)) {
             let since =
                 self.seconds_since_last_reply(replica.id).zip(self.seconds_since_last_reply(primary.id));
             let is_behind = since.is_some_and(|(replica, primary)| replica - primary > CERTAIN_SECONDS);
@@ -45,58 +43,124 @@ impl<'a> Context<'a> {
         silent
     }
 
-    /// Gives the role [`UNSAVED`] to the nodes of a finding that may have the last copy of some keys. The steps of a finding that
-    /// guards such a copy protect it themselves.
+    /// Whether a node may have keys that the exporter cannot count. A pasted node table shows no keys, but that a node runs.
+    fn hides_its_keys(&self, node: &Member) -> bool {
+        !self.view.is_running(node) || node.is_loading() || (node.keys().is_none() && !self.view.is_pasted)
+    }
+
+    /// Gives the role [`UNSAVED`] to those nodes of a finding, and to those of their replicas, whose keys are not known to exist
+    /// elsewhere. Gives the role [`LOST_KEYS`] to those that were seen to lose their keys.
     pub(in crate::checks) fn with_unsaved_nodes(&self, finding: Finding) -> Finding {
-        if finding.guards_last_copy {
-            return finding;
-        }
+        let view = self.view;
         let mut nodes =
-            finding.subject.nodes.iter().filter_map(|label| self.view.member_by_label(label)).collect_vec();
+            finding.subject.nodes.iter().filter_map(|label| view.member_by_label(label)).collect_vec();
         for (_, placeholder) in &finding.placeholders {
             if let Placeholder::Nodes(ids) = placeholder {
-                nodes.extend(ids.iter().filter_map(|id| self.view.member(*id)));
+                nodes.extend(ids.iter().filter_map(|id| view.member(*id)));
             }
         }
-        nodes.retain(|node| {
-            finding.nodes_with_role(UNSAVED).contains(&node.id) || self.may_have_last_copy(node)
-        });
+        let replicas = nodes.iter().flat_map(|node| view.followers(node.id)).filter(|node| node.is_up());
+        nodes.extend(replicas.collect_vec());
         nodes.sort_by_key(|node| (&node.label, node.id));
         nodes.dedup_by_key(|node| node.id);
-        if nodes.is_empty() { finding } else { finding.with_nodes(UNSAVED, nodes) }
+        let (mut unsaved, mut emptied) = (Vec::new(), Vec::new());
+        for node in nodes {
+            if finding.nodes_with_role(UNSAVED).contains(&node.id) || self.may_have_last_copy(node) {
+                unsaved.push(node);
+            }
+            if finding.nodes_with_role(LOST_KEYS).contains(&node.id) || self.has_lost_keys(node) {
+                emptied.push(node);
+            }
+        }
+        let finding = if unsaved.is_empty() { finding } else { finding.with_nodes(UNSAVED, unsaved) };
+        if emptied.is_empty() { finding } else { finding.with_nodes(LOST_KEYS, emptied) }
     }
 
-    /// Whether a node may have keys that its shard has lost, although `data_lost` could not tell.
+    fn has_lost_keys(&self, node: &Member) -> bool {
+        self.history.data_losses.contains_key(&node.id) || self.last_key_loss(node.id) != NeverSeen
+    }
+
+    /// Whether a node may have keys that it loses when it has to copy another node.
     fn may_have_last_copy(&self, node: &Member) -> bool {
-        let primary = self.view.primary_of(node).filter(|primary| primary.owns_slots());
-        if let Some(keys) = node.keys() {
-            return !node.is_link_up()
-                && primary.and_then(Member::keys).is_some_and(|own| is_loss(keys, own));
-        }
-        // The keys that the exporter has seen are compared with those of their next holder.
-        let is_reported = primary.is_some_and(|primary| self.history.data_losses.contains_key(&primary.id));
-        if is_reported || self.last_keys(node.id) != NeverSeen || self.view.count_connected_peers(node.id) > 0
-        {
+        let view = self.view;
+        if view.is_pasted {
             return false;
         }
-        // A flush may be younger than the failure of the replica, which has not run it then.
-        if primary.is_some_and(has_run_flush) {
-            return true;
+        if node.is_up() {
+            return match view.primary_of(node) {
+                _ if node.keys() == Some(0) => false,
+                Some(primary) => !has_keys_of(primary, node),
+                // Its replica can be elected at any moment.
+                None => {
+                    node.flagged_by > 0
+                        && view.followers(node.id).next().is_some()
+                        && view.find_presence(node) == Presence::CutOff
+                }
+            };
         }
-        // A primary that was there before its replica failed has not changed its keys by a restart.
-        let uptime = primary.and_then(Member::snapshot_with_info).and_then(NodeSnapshot::uptime_seconds);
-        let silent = self.seconds_since_last_reply(node.id).map(|silent| silent + CERTAIN_SECONDS);
-        uptime.zip(silent).is_none_or(|(uptime, silent)| uptime as f64 <= silent)
+        if self.was_empty_at_failure(node) || view.count_connected_peers(node.id) > 0 {
+            return false;
+        }
+        match view.primary_of(node) {
+            // Nothing shows that its last writes have reached a replica.
+            None => {
+                view.find_presence(node) == Presence::Silent
+                    || self.persistence_at_failure(node) != Some(Persistence::Nothing)
+            }
+            Some(primary) if primary.is_up() => {
+                self.last_keys(node.id) == NeverSeen
+                    || self.has_started_since(primary, node, CERTAIN_SECONDS)
+                    || self.has_lost_keys(primary)
+            }
+            Some(primary) => self.persistence_at_failure(primary) != Some(Persistence::EveryWrite),
+        }
     }
 
-    /// The primary of a replica that is down, if that primary is empty and may have lost its keys before the first poll.
-    pub(in crate::checks) fn find_emptied_primary(&self, replica: &Member) -> Option<&'a Member> {
-        let primary = self
-            .view
-            .primary_of(replica)
-            .filter(|primary| primary.owns_slots() && primary.keys() == Some(0))?;
-        (replica.keys().is_none() && self.may_have_last_copy(replica)).then_some(primary)
+    /// Whether a primary may have been started after its replica stopped replying, or at most so many seconds before.
+    fn has_started_since(&self, primary: &Member, replica: &Member, margin: f64) -> bool {
+        let uptime = primary.snapshot_with_info().and_then(NodeSnapshot::uptime_seconds);
+        let silent = self.seconds_since_last_reply(replica.id);
+        uptime.zip(silent).is_none_or(|(uptime, silent)| uptime as f64 <= silent + margin)
     }
+
+    /// The primary of a replica, if it has lost most of the keys that the replica has. If the replica is down and was never seen,
+    /// a restart of the primary is enough, because the keys that it has now may all be new.
+    pub(in crate::checks) fn find_emptied_primary(&self, replica: &Member) -> Option<&'a Member> {
+        let primary = self.view.primary_of(replica).filter(|primary| primary.owns_slots())?;
+        let own_keys = primary.keys()?;
+        let is_emptied = match replica.keys() {
+            Some(keys) => {
+                is_most_lost(keys, own_keys)
+                    && (!follows_history_of(primary, replica) || (own_keys == 0 && !replica.is_link_up()))
+            }
+            None if self.last_keys(replica.id) != NeverSeen || !self.may_have_last_copy(replica) => false,
+            None if self.history.data_losses.contains_key(&primary.id) => false,
+            None if own_keys == 0 => {
+                has_run_flush(primary) || self.has_started_since(primary, replica, CERTAIN_SECONDS)
+            }
+            None => {
+                self.seconds_since_last_reply(replica.id).is_some()
+                    && self.has_started_since(primary, replica, 1.0)
+            }
+        };
+        is_emptied.then_some(primary)
+    }
+}
+
+/// Whether a primary is known to have all keys of a replica that replies. Equal numbers of keys do not show that. A replica
+/// whose link is broken may have keys that were deleted since, perhaps by mistake.
+fn has_keys_of(primary: &Member, replica: &Member) -> bool {
+    let is_in_sync = replica.is_link_up() && replica.flagged_by == 0;
+    primary.is_up()
+        && follows_history_of(primary, replica)
+        && (is_in_sync || replica.keys() <= primary.keys())
+}
+
+/// Whether all writes that a replica has applied are a part of the replication history of a primary.
+fn follows_history_of(primary: &Member, replica: &Member) -> bool {
+    let (Some(primary), Some(replica)) = (primary.replication(), replica.replication()) else { return false };
+    replica.replid == primary.replid
+        || (replica.replid == primary.replid2 && replica.offset < primary.second_offset)
 }
 
 /// Whether a node has run FLUSHALL or FLUSHDB since it was started.

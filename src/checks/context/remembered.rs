@@ -76,6 +76,11 @@ impl<'a> Context<'a> {
         self.remember(self.history.times.slots_served.map(|at| ((), at)))
     }
 
+    /// The slots of which a node is the last known owner. It is kept only while some slots are unassigned.
+    pub(in crate::checks) fn last_owned_slots(&self, id: NodeId) -> Remembered<&'a SlotSet> {
+        self.remember(self.history.times.owned_slots.get(&id).map(|(slots, at)| (slots, *at)))
+    }
+
     /// The last poll in which the nodes replied and had never owned slots.
     pub(in crate::checks) fn last_unformed(&self) -> Remembered<()> {
         self.remember(self.history.unformed_at.map(|at| ((), at)))

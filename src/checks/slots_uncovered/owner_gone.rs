@@ -11,7 +11,9 @@
 
 use super::start_finding;
 use crate::checks::prelude::*;
+use crate::model::cluster_view::Presence;
 use crate::model::key_loss::KeyLoss;
+use crate::model::persistence::Persistence;
 
 /// A replica of the lost primary that replies.
 struct Replica<'a> {
@@ -54,6 +56,9 @@ pub(super) fn build_finding(context: &Context<'_>, owner: &Member, slots: &SlotS
         Seen { value, .. } if value > 0 || context.was_empty_at_failure(owner) => Some(value),
         Seen { .. } | NeverSeen => None,
     };
+    let mut silent = context.replicas_of(owner).filter(|replica| !replica.is_up());
+    let silent = silent.find(|replica| held != Some(0) && !context.was_empty_at_failure(replica));
+    let has_no_files = context.persistence_at_failure(owner) == Some(Persistence::Nothing);
     let advice = match (best.or(copied.first().copied()), &replicas[..]) {
         (Some(copy), _) if copy.link_up => format!(
             "replica {} has {}, copied from the node at the old address. If these are the keys of the primary, it has \
@@ -69,6 +74,10 @@ pub(super) fn build_finding(context: &Context<'_>, owner: &Member, slots: &SlotS
         (None, [first, ..]) if held == Some(0) => {
             format!("it had no keys, so nothing is lost: promote replica {}", first.member.label)
         }
+        (None, _) if silent.is_some() => {
+            "a replica that does not reply may have its keys: do not let it sync".to_owned()
+        }
+        (None, _) if has_no_files => "no replica has its keys, and it saved nothing to disk".to_owned(),
         (None, []) => "no replica replies, and only its old volume or a backup has its keys".to_owned(),
         (None, _) => {
             let emptied = replicas.iter().filter_map(|replica| Some((replica, replica.loss?)));
@@ -93,6 +102,7 @@ pub(super) fn build_finding(context: &Context<'_>, owner: &Member, slots: &SlotS
         (Some(_), ..) => "owner_is_gone_replica_has_the_keys",
         (None, Some(_), _) => "owner_is_gone_replica_copied_keys",
         (None, None, Some(0)) if !replicas.is_empty() => "owner_is_gone_and_had_no_keys",
+        (None, None, _) if silent.is_some() => "owner_is_gone_silent_replica_may_have_the_keys",
         (None, None, _) => "owner_is_gone_with_the_keys",
     };
     let replica = best.or(copied.first().copied()).or(replicas.first());
@@ -104,7 +114,14 @@ pub(super) fn build_finding(context: &Context<'_>, owner: &Member, slots: &SlotS
         .with_map("replicas", replicas.iter().map(|replica| (replica.member, replica.describe_keys(context))))
         .with_list("replicas_with_keys", with_keys.map(|replica| replica.member))
         .with_list("replicas_with_copied_keys", copied.iter().map(|replica| replica.member));
+    // Only a server that is in no cluster may be changed.
+    let alone = context.view.non_members.iter().filter(|node| node.node_count == 1);
+    let newcomers = alone.filter(|node| owner.replaced_by.is_none_or(|id| id == node.id));
     let finding = finding
+        .with_servers("NEWCOMER", newcomers.map(|node| node.target.clone()).collect())
+        .with_nodes("SILENT", silent)
+        .with_nodes("PERSISTENT", (!has_no_files).then_some(owner))
+        .with_nodes("VOLATILE", has_no_files.then_some(owner))
         .with_nodes("OWNER", [owner])
         .with_nodes("REPLICA", replica.map(|replica| replica.member))
         .in_situation(situation);
@@ -117,7 +134,9 @@ fn read_replica<'a>(context: &Context<'_>, owner: &Member, member: &'a Member) -
         (Seen { value, .. }, _) => Some(value),
         (NeverSeen, _) => None,
     };
-    Some(Replica { member, keys: member.keys()?, link_up: member.is_link_up(), loss })
+    // A replica that is cut off reports its old link as up until `repl-timeout` has passed.
+    let link_up = member.is_link_up() && context.view.find_presence(member) != Presence::CutOff;
+    Some(Replica { member, keys: member.keys()?, link_up, loss })
 }
 
 /// The address from which a replica copies. The node tables no longer contain it.

@@ -1,13 +1,15 @@
 //! How the slots of an owner can be served again: selects the situation of the runbook and the nodes in its steps.
 //!
-//! The best copy of the keys decides. A replica that followed the owner until it failed has them; one whose link was down before
+//! An owner that is silent may still run, and has the newest keys then. If it is stopped, the best copy of the keys decides.
+//! A replica that followed the owner until it failed has them; one whose link was down before
 //! has old keys, and what the owner has on disk is newer. Only an owner that is known to write an AOF may be started while a
 //! replica may have keys: any other can come back empty, and the replica copies that.
 
 use super::super::context::Candidates;
-use super::{is_busy, left_behind};
+use super::left_behind;
 use crate::checks::prelude::*;
-use crate::model::finding::UNSAVED;
+use crate::model::cluster_view::Presence;
+use crate::model::finding::UNELECTABLE;
 use crate::model::key_loss::is_most_lost;
 use crate::model::persistence::Persistence;
 
@@ -21,18 +23,26 @@ pub(super) fn add_remedy(
 ) -> Finding {
     let electable = replicas.with_keys.iter().chain(&replicas.with_old_keys).copied();
     let best = electable.clone().find(|replica| context.describe_outdated_epoch(replica).is_none());
-    let finding = finding.with_nodes("OWNER", [owner]).with_nodes("REPLICA", best);
+    let persistence = context.persistence_at_failure(owner);
+    let outdated = context
+        .failover_candidates(owner)
+        .filter(|replica| context.describe_outdated_epoch(replica).is_some());
+    let finding = finding
+        .with_nodes("OWNER", [owner])
+        .with_nodes("REPLICA", best)
+        .with_nodes("UNSEEN", persistence.is_none().then_some(owner))
+        .with_nodes(UNELECTABLE, outdated);
     if reason == "owner_loading" {
         return finding.in_situation("owner_is_loading");
     }
-    if is_busy(owner) {
+    if owner.is_busy() {
         return finding.in_situation("owner_runs_a_script");
     }
     if owner.is_up() {
         return finding.in_situation("owner_is_cut_off");
     }
-    if reason == "owner_unresponsive" {
-        return finding.in_situation("owner_does_not_reply");
+    if !context.view.is_pasted && context.view.find_presence(owner) == Presence::Silent {
+        return finding.in_situation("owner_does_not_reply").guarding_last_copy();
     }
     let is_current = |replica: &Member| replicas.with_keys.iter().any(|current| current.id == replica.id);
     if best.is_some_and(is_current) {
@@ -41,7 +51,8 @@ pub(super) fn add_remedy(
     if let Some(replica) = replicas.with_keys.first() {
         return add_takeover(finding, owner, replica);
     }
-    if let Some(replica) = replicas.without_votes.first() {
+    let cut_off = replicas.without_votes.iter().find(|replica| replica.keys() != Some(0));
+    if let Some(replica) = cut_off.filter(|_| persistence != Some(Persistence::EveryWrite)) {
         return finding.with_nodes("REPLICA", [*replica]).in_situation("replica_gets_no_votes");
     }
     if let Some(replica) = replicas.indirect.first() {
@@ -63,10 +74,6 @@ fn add_recovery_from_files(
     finding: Finding,
 ) -> Finding {
     let persistence = context.persistence_at_failure(owner);
-    let refusing = finding.nodes_with_role("REFUSING").first().and_then(|id| context.view.member(*id));
-    let relaxed = refusing.or_else(|| find_relaxed_node(context, owner));
-    let finding =
-        finding.with_nodes("UNSEEN", persistence.is_none().then_some(owner)).with_nodes("RELAXED", relaxed);
     if persistence == Some(Persistence::EveryWrite) {
         return finding.in_situation("owner_has_the_keys");
     }
@@ -80,7 +87,7 @@ fn add_recovery_from_files(
         if !lacks_keys || persistence == Some(Persistence::Nothing) {
             return add_takeover(finding, owner, replica);
         }
-        return finding.with_nodes(UNSAVED, [replica]).in_situation("owner_has_the_keys");
+        return finding.in_situation("owner_has_the_keys");
     }
     let silent = context.find_silent_copies(owner);
     if let Some(first) = silent.first() {
@@ -102,19 +109,5 @@ fn add_takeover(finding: Finding, owner: &Member, replica: &Member) -> Finding {
         .with_nodes("SUSPECTED", (!owner.is_failed).then_some(owner))
         .with_nodes("FAILED", failed)
         .with_nodes("REPLICA", failed.map(|_| replica))
-        .with_nodes(UNSAVED, failed)
         .in_situation("replica_has_an_outdated_epoch")
-}
-
-/// A node on which `cluster-require-full-coverage` was switched off since the owner failed. A later step sets that back.
-fn find_relaxed_node<'a>(context: &Context<'a>, owner: &Member) -> Option<&'a Member> {
-    const SETTING: &str = "cluster-require-full-coverage";
-    let silent = match context.last_keys(owner.id) {
-        Seen { age, .. } => age,
-        NeverSeen => f64::INFINITY,
-    };
-    context.view.owners().find(|node| match context.setting_before_change(node.id, SETTING) {
-        Seen { value: "yes", age } => node.is_up() && age <= silent,
-        Seen { .. } | NeverSeen => false,
-    })
 }

@@ -32,20 +32,44 @@ pub(super) fn build_finding(context: &Context<'_>, slots: &SlotSet) -> Finding {
     if has_holders {
         return finding.in_situation("several_nodes_have_keys");
     }
+    let former = find_former_owners(context, slots);
     match replica {
         Some(replica) => finding
             .with_nodes("REPLICA", [replica])
             .guarding_last_copy()
             .in_situation("replica_of_a_replica_has_the_keys"),
         None if context.replying_primaries().any(may_hide_keys) => {
-            finding.in_situation("servers_hide_their_keys")
+            let searched =
+                context.replying_primaries().filter(|node| former.is_empty() && may_hide_keys(*node));
+            let finding = finding.with_nodes("SEARCHED", searched.map(|node| node.member));
+            let arguments = former.iter().map(|(_, slots)| slots.to_shell_arguments()).collect();
+            let finding = finding.with_nodes("OWNER", former.iter().map(|(owner, _)| *owner));
+            finding.with_words("OWNED", arguments).in_situation("servers_hide_their_keys")
         }
         None => {
             let primaries = context.view.primaries().filter(|member| member.is_up());
             let smallest = primaries.min_by_key(|member| (member.slots.is_empty(), member.slots.len()));
-            finding.with_nodes("PRIMARY", smallest).in_situation("no_node_has_keys")
+            let primary = former.first().map(|(owner, _)| *owner).or(smallest);
+            finding.with_nodes("PRIMARY", primary).in_situation("no_node_has_keys")
         }
     }
+}
+
+/// The primaries that owned unassigned slots before, each with these slots: as an earlier poll showed, or as some node table
+/// still shows.
+fn find_former_owners<'a>(context: &Context<'a>, slots: &SlotSet) -> Vec<(&'a Member, SlotSet)> {
+    let (view, mut remaining, mut owners) = (context.view, slots.clone(), Vec::new());
+    for node in context.replying_primaries() {
+        let mut former = SlotSet::union_of(view.peer_rows(node.member.id).map(|(_, row)| &row.slots));
+        if let Seen { value, .. } = context.last_owned_slots(node.member.id) {
+            former = former.union(value);
+        }
+        if let Some(former) = former.intersection(&remaining).non_empty() {
+            remaining = remaining.difference(&former);
+            owners.push((node.member, former));
+        }
+    }
+    owners
 }
 
 /// Whether a node may have keys that no count shows. The servers with `CLUSTER MIGRATION` count no keys in slots that they do not own.

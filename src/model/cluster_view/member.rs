@@ -152,6 +152,18 @@ impl Member {
         self.snapshot.as_ref()?.setting(name)
     }
 
+    /// Whether its settings delay full syncs for an hour or more, as those of the procedure that holds them back do.
+    pub(crate) fn is_set_to_hold_back_syncs(&self) -> bool {
+        self.setting("repl-diskless-sync-delay").and_then(|delay| delay.parse::<u64>().ok()) >= Some(3600)
+    }
+
+    /// Whether one of its replicas waits for a full sync that has not begun.
+    pub(crate) fn has_replica_waiting_for_sync(&self) -> bool {
+        let is_idle = self.info().and_then(|info| info.text("rdb_bgsave_in_progress")) != Some("1");
+        let mut replicas = self.replication().into_iter().flat_map(|replication| &replication.replicas);
+        is_idle && replicas.any(|replica| replica.state == "wait_bgsave")
+    }
+
     /// Number of its keys in all databases.
     pub fn keys(&self) -> Option<u64> {
         Some(self.snapshot.as_ref()?.count_keys()?.0)
@@ -167,6 +179,11 @@ impl Member {
         let info = self.info()?;
         info.text("paused_actions").filter(|actions| *actions != "none")?;
         Some(info.text("paused_reason").unwrap_or_default())
+    }
+
+    /// Whether it runs a script that blocks all other commands.
+    pub(crate) fn is_busy(&self) -> bool {
+        matches!(self.query_error(), Some(QueryError::Busy(_)))
     }
 
     /// Whether it is loading its dataset.

@@ -5,7 +5,7 @@ use std::fmt::Write;
 use super::{
     ReportedFinding, Verdict, compute_verdict, findings_by_severity, not_applicable_checks, unknown_checks,
 };
-use crate::advice::{self, ShellCommand, Step};
+use crate::advice::{self, MarkedStep, ShellCommand};
 use crate::model::cluster_view::ClusterView;
 use crate::model::control_characters::replace_control_characters;
 use crate::model::finding::{EvidenceValue, Finding, Severity, format_seconds};
@@ -156,7 +156,7 @@ fn write_findings(
     result: &PollResult,
     options: &TextOptions,
 ) -> std::fmt::Result {
-    let ReportedFinding { check_result, finding, since, cause, steps } = &group[0];
+    let ReportedFinding { check_result, finding, since, cause, steps, last_resort } = &group[0];
     let (severity, code) = (check_result.severity, check_result.check.code);
     let duration = match result.view.polled_at.seconds_since(*since) {
         age if age <= 0.0 => String::new(),
@@ -182,7 +182,13 @@ fn write_findings(
     }
     match cause {
         Some(cause) => writeln!(out, "  First follow the steps of {cause}.")?,
-        None => write_steps(out, steps, options)?,
+        None => write_steps(out, steps, 1.., options)?,
+    }
+    if let Some(last_resort) = last_resort {
+        let title = options.paint(BOLD, "Last resort, not a next step:");
+        writeln!(out, "\n  {title} {}", advice::to_plain_text(&last_resort.text))?;
+        write_steps(out, &last_resort.steps, ('a'..='z').cycle(), options)?;
+        writeln!(out)?;
     }
     if group.iter().any(|other| other.steps != *steps) {
         writeln!(out, "  These steps are for the first node; --format json has those for each.")?;
@@ -198,8 +204,13 @@ fn write_findings(
     }
 }
 
-fn write_steps(out: &mut String, steps: &[Step], options: &TextOptions) -> std::fmt::Result {
-    for (step, number) in steps.iter().zip(1..) {
+fn write_steps(
+    out: &mut String,
+    steps: &[MarkedStep],
+    numbers: impl Iterator<Item: std::fmt::Display>,
+    options: &TextOptions,
+) -> std::fmt::Result {
+    for (MarkedStep { step, .. }, number) in steps.iter().zip(numbers) {
         writeln!(out, "  {number}. {}", advice::to_plain_text(&step.text))?;
         for ShellCommand { line, comment } in &step.commands {
             let gap = if line.is_empty() || comment.is_empty() { "" } else { "  " };

@@ -1,0 +1,154 @@
+//! The table of procedures: dangerous operations that several runbooks need. Their steps are in `docs/runbooks/procedures.md`.
+//! A row decides which nodes get which role in these steps.
+//!
+//! A step calls a procedure if it begins with a link to it: `[Promote](procedures.md#promote-a-replica) REPLICA. Reason.` The
+//! placeholders and the code in the rest of that sentence are the arguments. Nothing is done if the first role has no node.
+
+mod copies;
+mod promotions;
+mod settings;
+
+use std::collections::BTreeSet;
+
+use super::placeholders;
+use super::runbook_section::{self, StepTemplate};
+use crate::model::address::Target;
+use crate::model::cluster_nodes::NodeId;
+use crate::model::cluster_view::{ClusterView, Member, Presence};
+use crate::model::finding::Finding;
+
+pub(super) use copies::find_next_primaries;
+
+/// The page with the steps of all procedures, in Markdown.
+#[doc(hidden)]
+pub const PROCEDURES_PAGE: &str =
+    include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/runbooks/procedures.md"));
+
+/// The procedures on which later steps depend.
+pub(super) const SAVE_A_COPY: &str = "save-a-copy";
+pub(super) const PROMOTE: &str = "promote-a-replica";
+pub(super) const TAKE_OVER: &str = "promote-without-an-election";
+pub(super) const RESTORE_KEYS: &str = "restore-keys";
+
+/// A dangerous operation.
+pub(super) struct Procedure {
+    /// The anchor of its heading.
+    pub(super) name: &'static str,
+    /// Returns the roles and words for its steps. The steps are repeated for each element.
+    pub(super) assign_roles: fn(&Call<'_>) -> Vec<Finding>,
+}
+
+static PROCEDURES: &[Procedure] = &[
+    Procedure { name: "save-to-disk", assign_roles: copies::save_to_disk },
+    Procedure { name: SAVE_A_COPY, assign_roles: copies::save_copy },
+    Procedure { name: "save-a-silent-node-on-its-host", assign_roles: copies::save_on_host },
+    Procedure { name: "hold-back-full-syncs", assign_roles: settings::hold_back_syncs },
+    Procedure { name: "allow-full-syncs", assign_roles: settings::allow_syncs },
+    Procedure { name: "change-a-setting", assign_roles: settings::change_setting },
+    Procedure { name: "resume-a-primary", assign_roles: copies::resume_primary },
+    Procedure { name: "start-a-primary", assign_roles: copies::start_primary },
+    Procedure { name: "bring-back-a-node", assign_roles: copies::bring_back },
+    Procedure { name: "let-a-node-rejoin", assign_roles: copies::rejoin },
+    Procedure { name: PROMOTE, assign_roles: promotions::promote },
+    Procedure { name: TAKE_OVER, assign_roles: promotions::take_over },
+    Procedure { name: "hand-over", assign_roles: promotions::hand_over },
+    Procedure { name: "take-the-keys-back-from-a-replica", assign_roles: promotions::take_keys_back },
+    Procedure { name: RESTORE_KEYS, assign_roles: copies::restore },
+    Procedure { name: "give-up-a-shard", assign_roles: promotions::give_up_shard },
+];
+
+impl Procedure {
+    pub(super) fn find(name: &str) -> Option<&'static Self> {
+        PROCEDURES.iter().find(|procedure| procedure.name == name)
+    }
+
+    pub(super) fn steps(&self) -> Vec<StepTemplate<'static>> {
+        let is_heading = |line: &str| line.strip_prefix("## ").is_some_and(|it| to_anchor(it) == self.name);
+        let lines = PROCEDURES_PAGE.lines().skip_while(|line| !is_heading(line)).skip(1);
+        runbook_section::parse_steps(lines.take_while(|line| !line.starts_with("## ")))
+    }
+}
+
+/// Returns the anchor that links use for a heading.
+pub(crate) fn to_anchor(heading: &str) -> String {
+    heading.to_lowercase().replace(' ', "-")
+}
+
+/// What the earlier steps of a list have done.
+#[derive(Default)]
+pub(super) struct Progress {
+    /// The nodes of which there is a copy, as they were before any step.
+    pub(super) saved: BTreeSet<NodeId>,
+    /// The nodes that were resumed, started or reconnected.
+    pub(super) returned: BTreeSet<NodeId>,
+}
+
+/// The call of a procedure.
+pub(super) struct Call<'a> {
+    /// Placeholders of the caller, and code between backquotes.
+    pub(super) arguments: &'a [&'a str],
+    /// The roles of the caller, which is a runbook or another procedure.
+    pub(super) caller: &'a Finding,
+    /// The finding that the steps are for.
+    pub(super) finding: &'a Finding,
+    pub(super) view: &'a ClusterView,
+    pub(super) progress: &'a Progress,
+}
+
+impl<'a> Call<'a> {
+    /// The nodes of an argument; none if it is missing.
+    fn nodes(&self, position: usize) -> Vec<&'a Member> {
+        let role = self.arguments.get(position);
+        role.map(|role| placeholders::find_nodes(role, self.caller, self.view)).unwrap_or_default()
+    }
+
+    /// The nodes of the first argument that can be reached this far.
+    fn nodes_that_are(&self, presence: &[Presence]) -> Vec<&'a Member> {
+        let mut nodes = self.nodes(0);
+        nodes.retain(|node| presence.contains(&self.view.find_presence(node)));
+        nodes
+    }
+
+    /// The servers of an argument that are not in the cluster.
+    fn servers(&self, position: usize) -> &'a [Target] {
+        self.arguments.get(position).map_or(&[], |role| placeholders::find_servers(role, self.caller))
+    }
+
+    /// The values of an argument that is code, or a word of the caller.
+    fn words(&self, position: usize) -> Vec<String> {
+        let Some(argument) = self.arguments.get(position) else { return Vec::new() };
+        match argument.strip_prefix('`').and_then(|code| code.strip_suffix('`')) {
+            Some(code) => vec![code.to_owned()],
+            None => placeholders::find_values(argument, self.caller, self.view),
+        }
+    }
+
+    /// Whether the finding gives a node this role.
+    fn has_role(&self, node: &Member, role: &str) -> bool {
+        self.finding.nodes_with_role(role).contains(&node.id)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::checks::CHECKS;
+
+    #[test]
+    fn table_and_page_have_the_same_procedures() {
+        let sections = PROCEDURES_PAGE.split("\n## ").skip(1).filter(|section| section.contains("\n1. "));
+        let headings = Vec::from_iter(sections.filter_map(|section| section.lines().next()).map(to_anchor));
+        assert_eq!(headings, Vec::from_iter(PROCEDURES.iter().map(|procedure| procedure.name)));
+    }
+
+    #[test]
+    fn every_call_names_a_procedure_and_has_arguments() {
+        let pages = CHECKS.iter().map(|check| check.runbook).chain([PROCEDURES_PAGE]);
+        let steps = pages.flat_map(|page| runbook_section::parse_steps(page.lines()));
+        let calls = Vec::from_iter(steps.filter_map(|step| step.call));
+        assert!(calls.len() > 50);
+        for call in calls {
+            assert!(Procedure::find(call.name).is_some() && !call.arguments.is_empty(), "{call:?}");
+        }
+    }
+}

@@ -1,0 +1,26 @@
+//! The nodes on which the steps turn `cluster-require-full-coverage` off, and on again.
+
+use crate::checks::prelude::*;
+
+const SETTING: &str = "cluster-require-full-coverage";
+
+/// Adds the roles `REFUSING` and `RELAXED`. `is_refusing`: whether nodes that work refuse their slots because of the setting.
+pub(super) fn add_roles(
+    context: &Context<'_>,
+    finding: Finding,
+    owner: Option<&Member>,
+    is_refusing: bool,
+) -> Finding {
+    let silent = match owner.map(|owner| context.last_keys(owner.id)) {
+        Some(Seen { age, .. }) => age,
+        Some(NeverSeen) | None => f64::INFINITY,
+    };
+    let (mut refusing, mut relaxed) = (Vec::new(), Vec::new());
+    for node in context.view.members.iter().filter(|node| node.is_up()) {
+        let is_on = node.setting(SETTING) != Some("no");
+        let was_on = matches!(context.setting_before_change(node.id, SETTING), Seen { value: "yes", age } if age <= silent);
+        refusing.extend((is_refusing && is_on).then_some(node));
+        relaxed.extend(((is_refusing && is_on) || (was_on && !is_on)).then_some(node));
+    }
+    finding.with_nodes("REFUSING", refusing).with_nodes("RELAXED", relaxed)
+}
