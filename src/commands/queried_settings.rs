@@ -2,7 +2,7 @@
 
 /// Settings that are queried with a single CONFIG GET. They are listed by name, because `*` would also return
 /// passwords. Redis 6.2 replies to several names with an error, and gets one command for each.
-pub const QUERIED_SETTINGS: [&str; 53] = [
+pub const QUERIED_SETTINGS: [&str; 56] = [
     "active-defrag-ignore-bytes",
     "active-defrag-threshold-lower",
     "activedefrag",
@@ -12,6 +12,7 @@ pub const QUERIED_SETTINGS: [&str; 53] = [
     "client-query-buffer-limit",
     "cluster-allow-pubsubshard-when-down",
     "cluster-allow-reads-when-down",
+    "cluster-allow-replica-migration",
     "cluster-announce-bus-port",
     "cluster-announce-client-ipv4",
     "cluster-announce-client-ipv6",
@@ -45,6 +46,8 @@ pub const QUERIED_SETTINGS: [&str; 53] = [
     "replica-serve-stale-data",
     "repl-backlog-size",
     "repl-diskless-sync",
+    "repl-diskless-sync-delay",
+    "repl-diskless-sync-max-replicas",
     "repl-ping-replica-period",
     "repl-rdb-channel",
     "repl-throttling-enabled",

@@ -1,7 +1,7 @@
 //! Settings of a healthy server.
 
 /// Every setting that the exporter reads, with a harmless value.
-pub(super) const HEALTHY_SETTINGS: [(&str, &str); 53] = [
+pub(super) const HEALTHY_SETTINGS: [(&str, &str); 56] = [
     ("active-defrag-ignore-bytes", "104857600"),
     ("active-defrag-threshold-lower", "10"),
     ("activedefrag", "no"),
@@ -11,6 +11,7 @@ pub(super) const HEALTHY_SETTINGS: [(&str, &str); 53] = [
     ("client-query-buffer-limit", "1073741824"),
     ("cluster-allow-pubsubshard-when-down", "yes"),
     ("cluster-allow-reads-when-down", "no"),
+    ("cluster-allow-replica-migration", "yes"),
     ("cluster-announce-bus-port", "0"),
     ("cluster-announce-client-ipv4", ""),
     ("cluster-announce-client-ipv6", ""),
@@ -44,6 +45,8 @@ pub(super) const HEALTHY_SETTINGS: [(&str, &str); 53] = [
     ("replica-serve-stale-data", "yes"),
     ("repl-backlog-size", "1048576"),
     ("repl-diskless-sync", "yes"),
+    ("repl-diskless-sync-delay", "5"),
+    ("repl-diskless-sync-max-replicas", "0"),
     ("repl-ping-replica-period", "10"),
     ("repl-rdb-channel", "no"),
     ("repl-throttling-enabled", "no"),
