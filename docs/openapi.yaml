@@ -232,7 +232,7 @@ components:
               from: { $ref: "#/components/schemas/Label" }
               to: { $ref: "#/components/schemas/Label" }
               command: { type: string, description: The shell command that starts the failover. }
-              wait_for: { type: string, description: "The shell command that waits for its end, before the next handover." }
+              wait_for: { type: string, description: "The shell command that waits for its end, before the next handover. It fails if the handover does not happen." }
         risks: { type: array, items: { $ref: "#/components/schemas/StopReason" }, description: What could go wrong while the nodes are stopped. }
     StopReason:
       type: object

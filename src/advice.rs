@@ -7,6 +7,7 @@
 
 mod causes;
 mod placeholders;
+mod procedure_commands;
 mod procedures;
 mod replacements;
 mod runbook_section;
@@ -20,6 +21,7 @@ use crate::model::cluster_view::ClusterView;
 use crate::model::finding::Finding;
 
 pub use causes::{Causes, RootCause};
+pub(crate) use procedure_commands::{write_handover, write_wait_for_demotion};
 pub(crate) use procedures::to_anchor;
 pub(crate) use step::is_caution;
 pub use step::{ShellCommand, Step};

@@ -9,3 +9,4 @@ pub mod ok_to_stop;
 pub mod restart_plan;
 mod shards;
 pub mod slot_moves;
+mod waits;

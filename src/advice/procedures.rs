@@ -7,6 +7,7 @@
 mod copies;
 mod promotions;
 mod settings;
+mod slots;
 
 use std::collections::BTreeSet;
 
@@ -54,6 +55,7 @@ static PROCEDURES: &[Procedure] = &[
     Procedure { name: "hand-over", assign_roles: promotions::hand_over },
     Procedure { name: "take-the-keys-back-from-a-replica", assign_roles: promotions::take_keys_back },
     Procedure { name: RESTORE_KEYS, assign_roles: copies::restore },
+    Procedure { name: "close-an-open-slot", assign_roles: slots::close_slots },
     Procedure { name: "give-up-a-shard", assign_roles: promotions::give_up_shard },
 ];
 

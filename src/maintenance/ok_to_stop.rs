@@ -63,8 +63,8 @@ pub struct Handover {
     pub to: Arc<str>,
     /// The shell command that starts it.
     pub command: String,
-    /// The shell command that waits until the primary is a replica. One handover must end before the next begins: their
-    /// elections would disturb each other.
+    /// The shell command that waits until the primary is a replica, and fails if it does not become one. One handover must
+    /// end before the next begins: their elections would disturb each other.
     pub wait_command: String,
     /// Index of the replica in the members of the view.
     pub(super) replica: usize,
@@ -200,10 +200,9 @@ impl<'a> StopSimulation<'a> {
         self.shards.of_member(member).map(|shard| shard.primary)
     }
 
-    /// A shell command that waits until a line of the member's reply to `command` is `line`.
-    pub(super) fn wait_command(&self, member: &Member, command: &str, line: &str) -> String {
-        let command = self.context.redis_cli(member, command);
-        format!("until {command} | grep -q {line}; do sleep 1; done")
+    /// The poll that the simulation begins with.
+    pub(super) fn context(&self) -> &Context<'a> {
+        &self.context
     }
 
     fn evaluate(&self, shards: &[ShardRoles], stopped: &BTreeSet<usize>) -> StopAnswer {

@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::ok_to_stop::{Answer, Handover, StopAnswer, StopSimulation};
+use super::waits::{scale_by_memory, write_wait};
 use crate::model::cluster_view::Member;
 use crate::model::server_version::ServerVersion;
 use crate::poll_result::PollResult;
@@ -27,7 +28,7 @@ pub struct RestartedNode {
     pub node: Arc<str>,
     /// Whether it replies now. If not, it may just be starting.
     pub is_up: bool,
-    /// The shell command that waits until it has started and has all data.
+    /// The shell command that waits until it has started and has all data. It fails at a time limit.
     pub wait_command: String,
 }
 
@@ -82,11 +83,14 @@ pub fn plan_restart(result: &PollResult, members: &[usize]) -> RestartPlan {
     plan
 }
 
-/// Line of `INFO replication` of a replica that has all data of its primary.
-const LINK_UP: &str = "master_link_status:up";
+/// Succeeds on a replica that has all data of its primary.
+const LINK_UP: &str = r#""$@" INFO replication | grep master_link_status:up"#;
 
-/// Line of `CLUSTER INFO` of a node that serves clients.
-const STATE_OK: &str = "cluster_state:ok";
+/// Succeeds on a node that serves clients.
+const STATE_OK: &str = r#""$@" CLUSTER INFO | grep cluster_state:ok"#;
+
+/// Time in which a node without data must be back.
+const RESTART_SECONDS: u64 = 600;
 
 /// The nodes that can be restarted at the same time now: at most one per shard.
 fn choose_restarts(simulation: &StopSimulation<'_>, remaining: &BTreeSet<usize>) -> Vec<usize> {
@@ -107,10 +111,17 @@ fn choose_restarts(simulation: &StopSimulation<'_>, remaining: &BTreeSet<usize>)
 
 fn describe_restart(simulation: &StopSimulation<'_>, index: usize) -> RestartedNode {
     let member = simulation.member(index);
-    let wait_command = match simulation.primary_of(index) == Some(index) {
-        true => simulation.wait_command(member, "CLUSTER INFO", STATE_OK),
-        false => simulation.wait_command(member, "INFO replication", LINK_UP),
-    };
+    let primary = simulation.primary_of(index);
+    let mut test = if primary == Some(index) { STATE_OK } else { LINK_UP }.to_owned();
+    // The process that runs now would pass the test, too.
+    let run_id = member.snapshot.as_ref().and_then(|snapshot| snapshot.run_id());
+    if let Some(run_id) =
+        run_id.filter(|id| !id.is_empty() && id.bytes().all(|byte| byte.is_ascii_alphanumeric()))
+    {
+        test = format!(r#""$@" INFO server | grep ^run_id | grep -qv {run_id} && {test}"#);
+    }
+    let seconds = scale_by_memory(RESTART_SECONDS, simulation.member(primary.unwrap_or(index)));
+    let wait_command = write_wait(simulation.context(), member, seconds, &test);
     RestartedNode { node: Arc::clone(&member.label), is_up: member.is_up(), wait_command }
 }
 

@@ -204,6 +204,6 @@ pub fn plan_moves(
     let mut plan = choose::plan_batches(nodes, goal, command.takes_any_slots(), context.limits)?;
     plan.unmeasured = measure::find_unmeasured(context.view, statistics, &plan);
     plan.past_speed = measure_past_speed(context.view, &plan.before);
-    plan.commands = plan.batches.iter().map(|batch| command.write_commands(context, &plan, batch)).collect();
+    plan.commands = command.write_commands(context, &plan);
     Ok(plan)
 }

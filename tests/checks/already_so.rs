@@ -14,7 +14,11 @@ fn healthy() -> Cluster {
 /// The commands that change a setting, without the port.
 fn list_changes(checked: &CheckedPoll, code: &str) -> Vec<String> {
     let changes = commands(checked, code).into_iter().filter(|line| line.contains("CONFIG SET"));
-    changes.map(|line| line.replace("redis-cli -h ", "").replace(" -p 6379 CONFIG SET", "")).collect()
+    changes
+        .map(|line| {
+            line.replace("timeout 10 ", "").replace("redis-cli -h ", "").replace(" -p 6379 CONFIG SET", "")
+        })
+        .collect()
 }
 
 fn has_step(checked: &CheckedPoll, code: &str, words: &str) -> bool {

@@ -160,13 +160,13 @@ fn replica_that_never_loads_the_data_is_repaired_on_its_host() {
         cannot_write(cluster, n).info("m1", "client_output_buffer_limit_disconnections", &n.to_string())
     };
     let command = &commands(&with_full_syncs(20_000_000, cut_off), "resync_loop")[0];
-    assert!(command.starts_with("4 CONFIG SET repl-backlog-size"), "{command}");
+    assert!(command.starts_with("timeout 10 4 CONFIG SET repl-backlog-size"), "{command}");
 }
 
 #[test]
 fn link_that_breaks_for_longer_than_the_backlog_needs_a_larger_one() {
     let commands = commands(&with_full_syncs(500_000, |cluster, _| cluster), "resync_loop");
-    assert_eq!(commands[0], "4 CONFIG SET repl-backlog-size 12582912");
+    assert_eq!(commands[0], "timeout 10 4 CONFIG SET repl-backlog-size 12582912");
     let idle = with_full_syncs(0, |cluster, _| cluster);
     assert!(steps(&idle, "resync_loop")[0].text.contains("why the links break"));
 }

@@ -371,7 +371,7 @@ fn commands_for_the_whole_cluster_have_ipv6_addresses_without_brackets() {
     assert_eq!(rebalance, ["redis-cluster-exporter plan rebalance '[2001:db8::1]:6379'"]);
     let alone = analyze(&Cluster::healthy(1, 0).at("m1", &Address::new("2001:db8::1", 6379)));
     let add = commands(&alone, "too_few_primaries");
-    assert_eq!(add[0], "redis-cli --cluster add-node NEW_HOST:NEW_PORT 2001:db8::1:6379");
+    assert_eq!(add[0], "timeout 300 redis-cli --cluster add-node NEW_HOST:NEW_PORT 2001:db8::1:6379");
 }
 
 // Settings.

@@ -55,7 +55,13 @@ fn primary_may_be_stopped_after_a_handover() {
     let answer = ask(&healthy(), &["m1"]);
     assert_eq!((answer.verdict(), codes(&answer)), (Answer::No, vec!["failover_needed"]));
     let [handover] = &answer.handovers[..] else { panic!("{answer:#?}") };
-    assert_eq!(handover.command, "redis-cli -h 10.0.0.4 -p 6379 CLUSTER FAILOVER");
+    // Installed copies of `wait-ok-to-stop` match the words from `redis-cli` on.
+    assert_eq!(handover.command, "timeout 5 redis-cli -h 10.0.0.4 -p 6379 CLUSTER FAILOVER");
+    let wait = &handover.wait_command;
+    assert!(
+        wait.starts_with("timeout ") && wait.contains("role:slave") && wait.ends_with("-h 10.0.0.1 -p 6379"),
+        "{wait}"
+    );
     assert_eq!(ask(&healthy().promote("r1"), &["m1"]).verdict(), Answer::Yes);
 }
 
@@ -233,8 +239,10 @@ fn restart_plan_begins_with_replicas_and_hands_primaries_over() {
             "5. Restart 10.0.0.1:6379, 10.0.0.2:6379, 10.0.0.3:6379, also at the same time",
         ]
     );
-    let wait = "until redis-cli -h 10.0.0.4 -p 6379 INFO replication | grep -q master_link_status:up; do sleep 1; done";
-    assert!(text.contains(wait), "{text}");
+    let wait = "grep master_link_status:up; do sleep 1; done' - redis-cli -h 10.0.0.4 -p 6379";
+    assert!(text.contains(wait) && text.contains("grep ^run_id | grep -qv "), "{text}");
+    let mut commands = text.lines().filter_map(|line| line.strip_prefix("   $ "));
+    assert!(commands.all(|line| line.starts_with("timeout ")), "{text}");
     assert_eq!(restart_plan::render_json("orders", &plan)["steps"][1]["action"], "hand_over");
 }
 

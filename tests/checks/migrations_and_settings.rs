@@ -191,10 +191,9 @@ fn open_slot_on_a_former_owner_is_reported() {
     let finding = left.finding("migration_stalled");
     assert_eq!(evidence(finding, "reasons"), "left_on_former_owner: 6000");
     assert_eq!(finding.impact, None);
-    let close = |port: &str| {
-        vec![format!("for slot in 6000; do redis-cli -h {port} -p 6379 CLUSTER SETSLOT $slot STABLE; done")]
-    };
-    assert_eq!(commands(&left, "migration_stalled"), close("10.0.0.1"));
+    let close =
+        "for slot in 6000; do timeout 10 redis-cli -h 10.0.0.1 -p 6379 -e CLUSTER SETSLOT $slot STABLE; done";
+    assert_eq!(commands(&left, "migration_stalled")[0], close);
     let arrived = poll_once(&healthy().importing("m2", 6000, "m1"));
     assert_eq!(evidence(arrived.finding("migration_stalled"), "reasons"), "left_on_owner: 6000");
 }
@@ -208,12 +207,12 @@ fn slot_that_only_a_replica_shows_as_open_is_closed_on_its_primary() {
     assert_eq!(checked.firing_of(&CODES), ["migration_stalled"]);
     let finding = checked.finding("migration_stalled");
     assert_eq!((&*finding.subject.nodes[0], finding.impact), ("10.0.0.5:6379", None));
-    let [close] = &commands(&checked, "migration_stalled")[..] else { panic!("{finding:#?}") };
-    assert!(close.contains("in $(seq 6000 6001); do redis-cli -h 10.0.0.2 -p 6379"), "{close}");
+    let [close, _] = &commands(&checked, "migration_stalled")[..] else { panic!("{finding:#?}") };
+    assert!(close.contains("in $(seq 6000 6001); do timeout 10 redis-cli -h 10.0.0.2 -p 6379"), "{close}");
 
     let redis = commands(&poll_once(&open(healthy())), "migration_stalled");
-    assert_eq!(redis[0], "redis-cli -h 10.0.0.5 -p 6379 CLUSTER FAILOVER");
-    assert!(redis[1].contains("-h 10.0.0.5 -p 6379 CLUSTER SETSLOT $slot STABLE"), "{redis:?}");
+    assert!(redis[0].ends_with("-h 10.0.0.5 -p 6379 -e CLUSTER FAILOVER"), "{redis:?}");
+    assert!(redis[2].contains("-h 10.0.0.5 -p 6379 -e CLUSTER SETSLOT $slot STABLE"), "{redis:?}");
     // Its primary may know of the migration.
     assert!(poll_once(&open(healthy()).hang("m2")).findings("migration_stalled").is_empty());
 }
@@ -331,7 +330,7 @@ fn user_without_permission_for_atomic_migrations_is_given_it() {
     let in_log =
         check(&failed, "-NOPERM User repl has no permissions to run the 'cluster|syncslots' command\r\n");
     assert_eq!(in_log[0], "redis-cli -h 10.0.0.2 -p 6379 ACL LOG");
-    assert!(in_log[1].ends_with("ACL SETUSER repl '~*' +@write +select '+cluster|syncslots'"), "{in_log:#?}");
+    assert!(in_log[1].contains("ACL SETUSER repl '~*' +@write +select '+cluster|syncslots'"), "{in_log:#?}");
     let elsewhere = "Failed to process command during slot migration. Check logs for more information";
     assert_eq!(check(&failed.clone().info("m2", "errorstat_NOPERM", "count=3"), elsewhere).len(), 3);
     assert_eq!(check(&failed, elsewhere).len(), 1, "another error");
@@ -717,7 +716,10 @@ fn clock_difference_beyond_the_round_trip_time_is_reported() {
     assert_eq!(skewed.firing_of(&CODES), ["clock_skew"]);
     let finding = skewed.finding("clock_skew");
     assert_eq!(evidence(finding, "ahead"), "10.0.0.2:6379");
-    assert_eq!(commands(&skewed, "clock_skew"), ["redis-cli -h 10.0.0.5 -p 6379 CLUSTER FAILOVER", ""]);
+    assert_eq!(
+        commands(&skewed, "clock_skew")[0],
+        "timeout 5 redis-cli -h 10.0.0.5 -p 6379 -e CLUSTER FAILOVER"
+    );
     assert!(steps(&skewed, "clock_skew")[1].text.contains("of `10.0.0.2:6379`"), "the others agree");
     assert!(poll_once(&with_clock_ahead(900)).is_clear("clock_skew"));
     // The reply took a second, in which the clock may have been read at any time.
@@ -774,7 +776,9 @@ fn expiring_certificate_is_reported() {
     });
     assert_eq!(soon.firing_of(&CODES), ["cert_expiring"]);
     assert_eq!(evidence(soon.finding("cert_expiring"), "remaining"), "3.0 d");
-    assert!(commands(&soon, "cert_expiring")[2].starts_with("openssl s_client -connect 10.0.0.1:6379"));
+    assert!(
+        commands(&soon, "cert_expiring")[2].starts_with("timeout 10 openssl s_client -connect 10.0.0.1:6379")
+    );
     assert!(PollSequence::default().poll_with(&healthy(), ends(15)).is_clear("cert_expiring"));
     let own = PollSequence::default().poll_with(&healthy(), |_, snapshot| {
         snapshot.certificate_expiry.exporter = Some(WallTime(START.0 + DAY));
@@ -890,15 +894,17 @@ fn host_or_zone_whose_loss_costs_slots_or_quorum_is_reported() {
         ("10.0.0.1".into(), "0-5460".into())
     );
     let replica = |primary: &str| {
-        let add = "redis-cli --cluster add-node NEW_HOST:NEW_PORT 10.0.0.1:6379 --cluster-slave --cluster-master-id";
+        let add = "timeout 300 redis-cli --cluster add-node NEW_HOST:NEW_PORT 10.0.0.1:6379 --cluster-slave --cluster-master-id";
         format!("{add} {}", healthy().id(primary))
     };
     assert_eq!(commands(&shared, "failure_domain_risk"), [replica("m1")]);
     let quorum = port(at(healthy(), "m2", "10.0.0.1"), "m2");
     let checked = poll_once(&quorum);
     assert_eq!(evidence(checked.finding("failure_domain_risk"), "quorum_lost"), "yes");
-    let failover = "redis-cli -h 10.0.0.4 -p 6379 CLUSTER FAILOVER";
-    assert_eq!(commands(&checked, "failure_domain_risk"), [failover], "one of the two is enough");
+    let [failover, _proof] = &commands(&checked, "failure_domain_risk")[..] else {
+        panic!("one of the two is enough")
+    };
+    assert_eq!(failover, "timeout 5 redis-cli -h 10.0.0.4 -p 6379 -e CLUSTER FAILOVER");
     // With two hosts only, a failover would move the problem to the other one.
     let two = ["r1", "r2"].into_iter().zip(7001..).fold(quorum, |cluster, (name, port)| {
         let cluster = at(cluster, name, "10.0.0.3");

@@ -54,6 +54,16 @@ fn plan_with_readings(by: Measure, commands: u64, read: impl Fn(u16, u64) -> Slo
 }
 
 #[test]
+fn commands_of_a_plan_end_and_prove_their_move() {
+    let plan = plan(Measure::Commands, 50_000, |_| None);
+    assert!(!plan.commands.is_empty());
+    for commands in &plan.commands {
+        assert!(commands.iter().all(|line| line.starts_with("timeout ")), "{commands:#?}");
+        assert!(commands.last().unwrap().contains("CLUSTER NODES"), "{commands:#?}");
+    }
+}
+
+#[test]
 fn plan_without_measurements_states_its_assumption_and_promises_nothing() {
     for by in [Measure::Commands, Measure::Memory] {
         let plan = plan(by, 50_000, |_| None);

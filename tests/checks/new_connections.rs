@@ -271,7 +271,7 @@ fn primary_at_which_no_connection_arrives_any_more_pages() {
     let checked = cut_off(&[50; 8], 0);
     assert_eq!(checked.firing(), [CHECK, "node_unreachable"]);
     assert_eq!(evidence(checked.finding(CHECK), "usual"), "10.0/s");
-    checked.assert_steps(CHECK, &["Fail over to `10.0.0.4:6379`", "Compare where", "Test a new"]);
+    checked.assert_steps(CHECK, &["Hand the shard over to `10.0.0.4:6379`", "Compare where", "Test a new"]);
 }
 
 #[test]

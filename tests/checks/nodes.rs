@@ -437,7 +437,7 @@ fn slow_node_is_reported() {
     assert_eq!(*evidence(finding, "critical"), EvidenceValue::Flag(false));
     assert_eq!(*evidence(finding, "nodes_slow"), EvidenceValue::Count(1));
     assert_eq!(finding.situation, "node_is_slow");
-    assert_eq!(commands(&checked, "node_slow"), ["redis-cli -h 10.0.0.3 -p 6379 SLOWLOG GET 10"]);
+    assert_eq!(commands(&checked, "node_slow"), ["timeout 10 redis-cli -h 10.0.0.3 -p 6379 SLOWLOG GET 10"]);
     let all_late = poll_all_with(&setup(), &[healthy()], &|_, replies| {
         replies.iter_mut().for_each(|replies| replies.response_time = Some(Duration::from_secs(2)));
     });

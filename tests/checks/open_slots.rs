@@ -32,6 +32,9 @@ fn keys_of_the_owner_replace_those_of_the_other_node() {
         assert!(line.contains(&format!(" {other} 6379 \"$key\" 0 10000")), "{line}");
         assert!(line.contains(&format!("timeout 120 redis-cli -h {owner} ")), "{line}");
         assert!(!commands.concat().contains("--cluster fix"));
+        let position =
+            |words: &str| commands.iter().position(|line| line.contains(words) && line.contains(other));
+        assert!(position("BGSAVE").is_some_and(|save| Some(save) < position("MIGRATE ")), "{commands:#?}");
     }
 }
 
@@ -54,6 +57,6 @@ fn slots_stay_with_their_owner_if_the_target_is_its_replica() {
 fn slots_are_not_closed_while_a_failed_target_may_have_their_keys() {
     let cluster = Cluster::healthy(3, 1).join("new").migrating("m1", 300, "new");
     let checked = analyze(&cluster.kill("new").seen_by_all("new", FailureFlag::Fail));
-    assert!(steps(&checked, STALLED).iter().any(|step| step.text.starts_with("Start ")));
+    assert!(steps(&checked, STALLED).iter().any(|step| step.text.contains("may have keys of the slots")));
     assert!(!commands(&checked, STALLED).concat().contains("SETSLOT"));
 }

@@ -298,7 +298,10 @@ fn merged_clusters_are_separated_by_the_steps() {
     let commands = commands(&checked, "clusters_merged");
     let count = |words: &str| commands.iter().filter(|command| command.contains(words)).count();
     assert_eq!((count("CLUSTER RESET"), count("CLUSTER FORGET"), count("CLUSTER MEET")), (2, 4, 2));
-    assert!(commands.contains(&"redis-cli -h 10.0.0.1 -p 6379 CLUSTER ADDSLOTSRANGE 0 5460".to_owned()));
+    assert!(
+        commands
+            .contains(&"timeout 10 redis-cli -h 10.0.0.1 -p 6379 CLUSTER ADDSLOTSRANGE 0 5460".to_owned())
+    );
     let forget = commands.iter().find(|command| command.contains("CLUSTER FORGET")).unwrap();
     assert!(ids.iter().all(|id| forget.contains(&id.to_string())), "{forget}");
 }
@@ -695,7 +698,7 @@ fn too_few_primaries() {
         "2 voting primaries, fewer than 3: a failover takes a majority of 2, so none may be lost."
     );
     let plan = "redis-cluster-exporter plan rebalance 10.0.0.1:6379";
-    let add = "redis-cli --cluster add-node NEW_HOST:NEW_PORT 10.0.0.1:6379";
+    let add = "timeout 300 redis-cli --cluster add-node NEW_HOST:NEW_PORT 10.0.0.1:6379";
     assert_eq!(commands(&checked, "too_few_primaries"), [add, plan]);
     let spare = analyze(&Cluster::healthy(2, 1).join("m3"));
     assert_eq!(commands(&spare, "too_few_primaries"), [plan], "a primary has no slots yet");

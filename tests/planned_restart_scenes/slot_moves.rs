@@ -28,6 +28,13 @@ fn plan(cluster: &Cluster, words: &[&str]) -> Json {
 /// Runs all commands of a plan, as printed.
 fn carry_out(plan: &Json) {
     let batches = plan["batches"].as_array().expect("batches");
+    let mut first = batches.iter().take(1).flat_map(|batch| batch["commands"].as_array().expect("commands"));
+    let proof = first.find_map(|line| line.as_str()?.strip_prefix("timeout 30 ")).expect("a proof");
+    let proof = format!("timeout 1 {}", proof.replace("redis-cli", &cli_program()));
+    assert!(
+        !Command::new("sh").args(["-c", &proof]).status().expect("sh").success(),
+        "nothing has moved: {proof}"
+    );
     for command in batches.iter().flat_map(|batch| batch["commands"].as_array().expect("commands")) {
         let command = command.as_str().expect("text").replace("redis-cli", &cli_program());
         let output = Command::new("timeout").args(["60", "sh", "-c", &command]).output().expect("sh");

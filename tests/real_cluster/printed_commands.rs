@@ -52,7 +52,7 @@ impl Setup {
     /// Runs a line in a shell that refuses unquoted patterns, as zsh does. Returns whether it succeeded, and its output.
     fn run(&self, line: &str) -> (bool, String) {
         let programs = Path::new(env!("CARGO_BIN_EXE_redis-cluster-exporter")).parent().unwrap();
-        let script = format!("redis-cli() {{ command {} \"$@\"; }}\n{line}", cli_program());
+        let script = line.replace("redis-cli ", &format!("{} ", cli_program()));
         let mut shell = Command::new("timeout");
         shell.args(["90", "bash", "-O", "failglob", "-c", &script]).current_dir(self.authority.path(""));
         shell.env("PATH", format!("{}:{}", programs.display(), std::env::var("PATH").unwrap()));
@@ -91,7 +91,24 @@ fn handover_of_ok_to_stop_and_plan_of_a_restart_work() {
     await_that("the previous primary is in sync", || {
         setup.cluster.cli(primary, &["INFO"]).contains("link_status:up")
     });
-    setup.follow(&setup.print("plan restart"), "");
+    let plan: serde_json::Value = serde_json::from_str(&setup.print("plan restart --format json")).unwrap();
+    let list = |step: &serde_json::Value, key: &str| -> Vec<String> {
+        serde_json::from_value(step[key].clone()).unwrap()
+    };
+    for step in plan["steps"].as_array().unwrap() {
+        let waits = list(step, "wait_for");
+        let (_, wait) = waits[0].split_once(" sh -c ").unwrap();
+        assert!(!setup.run(&format!("timeout 1 sh -c {wait}")).0, "succeeds before its step: {wait}");
+        if step["action"] == "restart" {
+            for node in list(step, "nodes") {
+                setup.cluster.kill(&node);
+                setup.cluster.start(&node);
+            }
+        }
+        for line in list(step, "commands").iter().chain(&waits) {
+            setup.follow(&format!("$ {line}"), "");
+        }
+    }
     assert_eq!(role(primary), "myself,master");
 }
 

@@ -56,6 +56,11 @@ impl<'a> Context<'a> {
         self.remember(change.map(|change| (&*change.before, change.seen_at)))
     }
 
+    /// The moment at which the replication buffers of a node were last enlarged.
+    pub(in crate::checks) fn enlarged_buffers(&self, id: NodeId) -> Remembered<()> {
+        self.remember(self.history.times.enlarged_buffers.get(&id).map(|at| ((), *at)))
+    }
+
     /// The moment at which an RDB save of a node failed after a successful one.
     pub(in crate::checks) fn failed_save(&self, id: NodeId) -> Remembered<()> {
         self.remember(self.history.failed_saves.get(&id).copied().flatten().map(|at| ((), at)))

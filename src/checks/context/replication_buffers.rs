@@ -70,9 +70,8 @@ impl<'a> Context<'a> {
     /// Whether the backlog or the output buffer of a primary has been enlarged within the last hour.
     pub(in crate::checks) fn has_enlarged_buffers(&self, primary: Node<'_>) -> bool {
         let sizes = primary.snapshot.unsigned_setting(BACKLOG).zip(read_size(primary, BACKLOG));
-        let enlarged_at = self.history.times.enlarged_buffers.get(&primary.member.id);
         sizes.is_some_and(|(queried, newest)| queried < newest)
-            || enlarged_at.is_some_and(|at| self.view.polled_at.seconds_since(*at) < ENLARGED_SECONDS)
+            || matches!(self.enlarged_buffers(primary.member.id), Seen { age, .. } if age < ENLARGED_SECONDS)
     }
 
     /// Whether somebody has sized the backlog of a primary so that it holds the writes of `backlog_write_seconds`. A replica

@@ -1,16 +1,10 @@
 //! Slots that `CLUSTER SETSLOT` opened: whether both nodes show them as open, and for how long they have been open.
 
-use std::iter::once;
-
 use super::{SourceAndTarget, StalledSlots, find_confirmed, find_owner, find_successor};
 use crate::checks::prelude::*;
 use crate::model::cluster_nodes::{OpenSlot, SlotDirection};
 use crate::model::info::read_count;
 use crate::model::migration::MigrationMechanism;
-
-/// The range of the timeout of `MIGRATE` in the steps.
-const MIN_MIGRATE_SECONDS: f64 = 5.0;
-const MAX_MIGRATE_SECONDS: f64 = 60.0;
 
 /// A slot that only one node shows as open: source and target, reason, slot.
 type InconsistentSlot = (SourceAndTarget, &'static str, u16);
@@ -127,7 +121,7 @@ pub(super) fn add_remedy(
     let (owner, target) = owner.zip(other.filter(|target| target.is_up())).unzip();
     let has_new_owner = owner.is_some_and(|owner| Some(owner.id) != ends.0);
     let is_waiting = has_new_owner || stalled.iter().any(|part| part.reason == "failed_over");
-    with_key_moves(context, finding, owner)
+    finding
         .with_nodes("FAILED", failed)
         .with_nodes("STRANDED", stranded)
         .with_nodes("WAITING", target.filter(|_| is_waiting))
@@ -135,23 +129,6 @@ pub(super) fn add_remedy(
         .with_nodes("TARGET", target)
         .with_word("SLOTS", slots.to_shell_arguments())
         .in_situation("slots_left_open")
-}
-
-/// Sets the databases whose keys must leave the owner, the command that counts them, and the timeout of `MIGRATE`.
-fn with_key_moves(context: &Context<'_>, finding: Finding, owner: Option<&Member>) -> Finding {
-    let snapshots = owner.and_then(|owner| owner.snapshot.as_ref()).into_iter();
-    let others = snapshots.flat_map(|snapshot| &snapshot.databases).filter(|database| database.number != 0);
-    let databases = once(0).chain(others.map(|database| database.number)).collect_vec();
-    // COUNTKEYSINSLOT counts in one database only.
-    let has_several = databases.len() > 1
-        || owner.and_then(|owner| owner.setting("cluster-databases")).is_some_and(|count| count != "1");
-    // The owner is blocked while it waits for the target, and must not be flagged as failed for that.
-    let timeout = (context.node_timeout() * 2.0 / 3.0).clamp(MIN_MIGRATE_SECONDS, MAX_MIGRATE_SECONDS);
-    finding
-        .with_nodes("COUNTED", owner.filter(|_| !has_several))
-        .with_nodes("NUMBERED", owner.filter(|_| has_several))
-        .with_words("DATABASE", databases.iter().map(ToString::to_string).collect())
-        .with_word("MIGRATE_MS", timeout.round() as u64 * 1000)
 }
 
 /// Adds on which of the two nodes `MIGRATE` has failed. A call that times out can leave its key on both nodes.

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::{Handover, MAX_HANDOVER_LAG, Reason, ShardRoles, StopAnswer, StopSimulation};
+use crate::advice::{write_handover, write_wait_for_demotion};
 use crate::checks::{Promotion, link_down_reason};
 use crate::model::cluster_view::Member;
 use crate::model::finding::{EvidenceValue, Finding, Subject, format_seconds};
@@ -220,8 +221,8 @@ impl StopSimulation<'_> {
         Some(Handover {
             from: Arc::clone(&primary.label),
             to: Arc::clone(&member.label),
-            command: self.context.redis_cli(member, "CLUSTER FAILOVER"),
-            wait_command: self.wait_command(primary, "INFO replication", "role:slave"),
+            command: write_handover(member, view),
+            wait_command: write_wait_for_demotion(primary, view),
             replica,
         })
     }

@@ -2,8 +2,21 @@
 
 use super::{Move, MovePlan};
 use crate::checks::Context;
+use crate::maintenance::waits::{scale_by_memory, write_wait};
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::slots::SlotSet;
+
+/// Time in which the slots of a source without data must have moved.
+const MOVE_SECONDS: u64 = 3600;
+
+/// Time in which the source must show the new owner when a move has ended.
+const PROOF_SECONDS: u64 = 30;
+
+/// Succeeds on a Valkey source if no migration runs. It also does without a reply; the proof then fails.
+const MIGRATIONS_ENDED: &str = r#"! "$@" CLUSTER GETSLOTMIGRATIONS | grep -A1 -x state | grep -qvxE "state|--|success|failed|cancelled""#;
+
+/// Succeeds on a Redis target if no migration runs.
+const IMPORTS_ENDED: &str = r#""$@" CLUSTER INFO | grep -q cluster_slot_migration_active_tasks:0"#;
 
 /// How the servers move slots.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -34,20 +47,24 @@ impl MoveCommand {
         self != Self::Reshard
     }
 
-    /// The commands of one batch. They run one after the other; each ends when its slots have moved.
-    pub(super) fn write_commands(
-        self,
-        context: &Context<'_>,
-        plan: &MovePlan,
-        batch: &[Move],
-    ) -> Vec<String> {
-        let mut commands = Vec::new();
-        for slot_move in batch {
-            let Some(source) = context.view.member(plan.before[slot_move.source].id) else { continue };
-            let Some(target) = context.view.member(plan.before[slot_move.target].id) else { continue };
-            commands.extend(self.write_move(context, source, target, &slot_move.slots));
+    /// The commands of each batch. They run one after the other, and the last one of each move fails unless its slots have moved.
+    pub(super) fn write_commands(self, context: &Context<'_>, plan: &MovePlan) -> Vec<Vec<String>> {
+        let nodes = Vec::from_iter(plan.before.iter().map(|node| context.view.member(node.id)));
+        let mut owned =
+            Vec::from_iter(nodes.iter().map(|node| node.map_or_else(SlotSet::new, |it| it.slots.clone())));
+        let mut batches = Vec::new();
+        for batch in &plan.batches {
+            let mut commands = Vec::new();
+            for Move { source, target, slots, .. } in batch {
+                owned[*source] = owned[*source].difference(slots);
+                owned[*target] = owned[*target].union(slots);
+                let (Some(from), Some(to)) = (nodes[*source], nodes[*target]) else { continue };
+                commands.extend(self.write_move(context, from, to, slots));
+                commands.extend(write_proof(context, from, to, slots, &owned[*target]));
+            }
+            batches.push(commands);
         }
-        commands
+        batches
     }
 
     fn write_move(
@@ -58,27 +75,14 @@ impl MoveCommand {
         slots: &SlotSet,
     ) -> Vec<String> {
         let ranges = slots.to_range_arguments();
-        match self {
-            Self::MigrateSlots => {
-                let start = format!("CLUSTER MIGRATESLOTS SLOTSRANGE {ranges} NODE {}", target.id);
-                let log = context.redis_cli(source, "CLUSTER GETSLOTMIGRATIONS");
-                vec![
-                    context.redis_cli(source, &start),
-                    format!(
-                        "while {log} | grep -A1 '^state$' | grep -qvE '^(state|--|success|failed|cancelled)$'; do sleep 1; done"
-                    ),
-                ]
-            }
-            Self::MigrationImport => {
-                let start = format!("CLUSTER MIGRATION IMPORT {ranges}");
-                let tasks = context.redis_cli(target, "CLUSTER INFO");
-                vec![
-                    context.redis_cli(target, &start),
-                    format!(
-                        "until {tasks} | grep -q cluster_slot_migration_active_tasks:0; do sleep 1; done"
-                    ),
-                ]
-            }
+        let seconds = scale_by_memory(MOVE_SECONDS, source);
+        let (node, start, has_ended) = match self {
+            Self::MigrateSlots => (
+                source,
+                format!("-e CLUSTER MIGRATESLOTS SLOTSRANGE {ranges} NODE {}", target.id),
+                MIGRATIONS_ENDED,
+            ),
+            Self::MigrationImport => (target, format!("-e CLUSTER MIGRATION IMPORT {ranges}"), IMPORTS_ENDED),
             Self::Reshard => {
                 let arguments = format!(
                     "--cluster-from {} --cluster-to {} --cluster-slots {} --cluster-yes",
@@ -86,10 +90,33 @@ impl MoveCommand {
                     target.id,
                     slots.len()
                 );
-                vec![context.redis_cli_cluster("reshard", source, &arguments)]
+                return vec![format!(
+                    "timeout {seconds} {}",
+                    context.redis_cli_cluster("reshard", source, &arguments)
+                )];
             }
-        }
+        };
+        vec![
+            format!("timeout 10 {}", context.redis_cli(node, &start)),
+            write_wait(context, node, seconds, has_ended),
+        ]
     }
+}
+
+/// The command that succeeds only if the source lists the last of the moved slots as one of the target, which then owns `owned`.
+/// A move is either atomic or in ascending order, so that slot stands for all.
+fn write_proof(
+    context: &Context<'_>,
+    source: &Member,
+    target: &Member,
+    moved: &SlotSet,
+    owned: &SlotSet,
+) -> Option<String> {
+    let (_, slot) = moved.ranges().pop()?;
+    let (first, last) = owned.ranges().into_iter().find(|(first, last)| (*first..=*last).contains(&slot))?;
+    let range = if first == last { first.to_string() } else { format!("{first}-{last}") };
+    let test = format!(r#""$@" CLUSTER NODES | grep -E "^{} .*connected.* {range}( |$)""#, target.id);
+    Some(write_wait(context, source, PROOF_SECONDS, &test))
 }
 
 fn has_migrateslots(member: &Member) -> bool {

@@ -1,6 +1,5 @@
 //! Scenes in which nodes do not know or find each other.
 
-use super::client_view::KEYS_OF_OTHER_SHARDS;
 use super::faults::{in_memory, primaries};
 use super::fresh_check::IS_FRESH;
 use super::stage::{Stage, watch};
@@ -171,10 +170,12 @@ fn merge_clusters(name: &'static str) -> Outcome {
     ));
     stage.exporter.fresh();
     stage.exporter.fresh();
+    stage.change(&own[0], "SAVE");
+    let _backup = stage.start_backup(&own[0]);
     stage.cluster.meet(&other[0]);
     let bus = BusRelays::start(&stage.cluster);
-    stage.keys = KEYS_OF_OTHER_SHARDS;
-    stage.expected_errors = &["Unknown node"];
+    // The steps of the other cluster are run with the same backup.
+    stage.expected_errors = &["Unknown node", "MOVED", "BUSYKEY"];
     stage.follow_until("Copy");
     bus.isolate(&[&other[0], &other[1]]);
     stage.finish()

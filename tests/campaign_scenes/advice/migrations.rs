@@ -17,6 +17,7 @@ pub(super) static SCENES: &[Scene] = &[
         stage.change(&stage.primary, &format!("CLUSTER SETSLOT 0 MIGRATING {}", stage.id(&stage.node(1))));
         stage.finish()
     }),
+    Scene("migration_stalled slots_left_open", close_slot_with_doubled_key),
     Scene("migration_stalled nothing_moves_the_slots", |name| {
         let stage = Stage::new(name, in_memory());
         let source = stage.id(&stage.node(1));
@@ -74,6 +75,32 @@ pub(super) static SCENES: &[Scene] = &[
     Scene("orphaned_keys another_node_owns_the_slots", move_slot_without_keys),
     Scene("orphaned_keys server_hides_the_keys", move_slot_without_keys),
 ];
+
+/// A key is on both nodes, as after a `MIGRATE` that has timed out. The target has more keys of the slot, and an outdated value.
+fn close_slot_with_doubled_key(name: &'static str) -> Outcome {
+    let has_databases = super::super::version().starts_with("Valkey 9");
+    let shape = if has_databases { in_memory().conf("cluster-databases 4") } else { in_memory() };
+    let mut stage = Stage::new(name, shape);
+    let (owner, target) = (stage.node(0), stage.node(1));
+    let address = target.replace(':', " ");
+    stage.change(&target, &format!("CLUSTER SETSLOT 0 IMPORTING {}", stage.id(&owner)));
+    for key in ["doubled", "a", "b", "c"] {
+        stage.change(&owner, &format!("SET {{06S}}{key} old"));
+        let copy = if key == "doubled" { " COPY" } else { "" };
+        stage.change(&owner, &format!("MIGRATE {address} {{06S}}{key} 0 5000{copy}"));
+    }
+    stage.change(&owner, "SET {06S}doubled new");
+    let odd_key = "{06S} \"it's\"\n$(x) \\ ü";
+    stage.cluster.cli(&owner, &["SET", odd_key, "odd"]);
+    if has_databases {
+        stage.change(&owner, "-n 2 SET {06S}doubled second");
+    }
+    stage.follow_all();
+    assert_eq!(stage.send(&target, "MGET {06S}doubled {06S}a"), "new\nold");
+    assert_eq!(stage.cluster.cli(&target, &["GET", odd_key]), "odd");
+    assert!(!has_databases || stage.send(&target, "-n 2 GET {06S}doubled") == "second");
+    stage.finish()
+}
 
 fn is_valkey_9(stage: &Stage) -> bool {
     !stage.send(&stage.primary, "CLUSTER GETSLOTMIGRATIONS").starts_with("ERR")

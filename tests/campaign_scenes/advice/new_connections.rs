@@ -56,7 +56,7 @@ fn listen_elsewhere(name: &'static str) -> Outcome {
         stage.cluster.number(&stage.primary, &["INFO"], "total_connections_received") > 500.0
     });
     bind("127.0.0.2");
-    stage.follow_until("Fail over");
+    stage.follow_until("Hand the shard");
     stage.await_reply(&stage.replica, "ROLE", "master");
     stage.follow_until("Compare");
     bind("127.0.0.1");

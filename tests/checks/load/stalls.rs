@@ -93,6 +93,7 @@ fn expiry_of_a_large_key_is_a_stall_and_that_of_many_small_ones_is_not() {
         Workload::new().poll(&work, 1)
     };
     assert_eq!(describe(&expire(0.2), "node_stalled").0, "expiry_blocked");
+    expire(0.2).assert_steps("node_stalled", &["Set `lazyfree-lazy-expire yes`"]);
     assert_eq!(firing(&expire(200_000.0)), [""; 0]);
 }
 
@@ -163,4 +164,12 @@ fn slow_log_shows_a_stall_that_no_poll_has_met() {
             .1
             .ends_with("EVALSHA blocked 10.0.0.1:6379 for 3 s.")
     );
+}
+
+#[test]
+fn lazy_freeing_is_not_asked_for_where_it_is_on() {
+    let mut workload = Workload::new();
+    workload.cluster = workload.cluster.clone().setting("m1", "lazyfree-lazy-expire", "yes");
+    let work = [Counter("expire_cycle_cpu_milliseconds", 250.0), Counter("expired_keys", 0.2), Cpu(0.3)];
+    workload.poll(&work, 1).assert_steps("node_stalled", &["Split the large values"]);
 }
