@@ -125,6 +125,14 @@ fn buffers_are_enlarged_once_for_repeated_full_syncs() {
 }
 
 #[test]
+fn larger_soft_limit_does_not_lower_the_hard_limit() {
+    let lagging = healthy().offset("m1", 41_000_000).offset("r1", 1_000_000);
+    let changes = list_changes(&analyze(&lagging), "replication_lag_critical");
+    let limit = changes.iter().find(|line| line.contains("client-output-buffer-limit")).unwrap();
+    assert!(limit.contains("'replica 268435456 1"), "{limit}");
+}
+
+#[test]
 fn no_step_runs_monitor() {
     for check in redis_cluster_exporter::checks::CHECKS {
         let mut commands = check.runbook.lines().filter(|line| line.starts_with("   $ "));

@@ -61,7 +61,12 @@ impl<'a> Context<'a> {
                 change(BACKLOG, backlog.to_string());
             }
             if node.replica_buffer_limit().is_some_and(|limit| limit < buffer) {
-                change(OUTPUT_BUFFER, format!("'replica {buffer} {buffer} 60'"));
+                // A hard limit that is higher already stays, and 0 means that there is none.
+                let hard = node
+                    .replica_buffer_limits()
+                    .and_then(|limits| limits.hard)
+                    .map_or(0, |hard| hard.max(buffer));
+                change(OUTPUT_BUFFER, format!("'replica {hard} {buffer} 60'"));
             }
         }
         changes
