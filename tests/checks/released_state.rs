@@ -1,7 +1,10 @@
 //! State files of every released format open, whole. `tests/released/state-VERSION.json` is a sample of each, which never changes.
 
+mod format;
+mod samples;
+mod versions;
+
 use std::collections::BTreeSet;
-use std::sync::Arc;
 use std::time::Duration;
 
 use redis_cluster_exporter::history::{History, SavedState};
@@ -102,21 +105,38 @@ fn list_values(path: &str, json: &Json, values: &mut BTreeSet<String>) {
     }
 }
 
-#[test]
-fn every_value_of_format_1_is_read() {
-    let (file, state) = read_sample(1);
-    let [released, now] = [file, state.to_bytes().unwrap()].map(|file| {
+/// Fails unless a file still has all its values after it was read and written again.
+fn assert_every_value_is_read(file: &[u8]) {
+    let state = SavedState::from_bytes(file, WallClock::default()).unwrap();
+    let [released, now] = [file.to_vec(), state.to_bytes().unwrap()].map(|file| {
         let mut values = BTreeSet::new();
         list_values("", &serde_json::from_slice::<Json>(&file).unwrap()["state"], &mut values);
         values
     });
-    assert!(released.len() > 1000);
+    assert!(released.len() > 100);
     assert_eq!(Vec::from_iter(released.difference(&now).take(10)), [""; 0]);
 }
 
 #[test]
+fn every_value_of_format_1_is_read() {
+    assert_every_value_is_read(&read_sample(1).0);
+}
+
+#[test]
 fn exporter_goes_on_with_a_file_of_format_1() {
-    let (mut timeline, (_, state)) = (Timeline::new(), read_sample(1));
+    assert_goes_on_after_incidents(read_sample(1).1);
+}
+
+#[test]
+fn exporter_goes_on_with_a_file_of_version_0_4_0() {
+    let file = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/0.4.0/state/incidents.json");
+    assert_goes_on_after_incidents(
+        SavedState::from_bytes(&std::fs::read(file).unwrap(), WallClock::default()).unwrap(),
+    );
+}
+
+fn assert_goes_on_after_incidents(state: SavedState) {
+    let mut timeline = Timeline::new();
     timeline.analyzer.history =
         History::from_state(state, &seeds(), START.plus(Duration::from_secs(60 * LAST_MINUTE)));
     poll_minute(&mut timeline, LAST_MINUTE + 1);
@@ -136,9 +156,7 @@ fn exporter_goes_on_with_a_file_of_format_1() {
 #[test]
 #[ignore = "writes tests/released/state-VERSION.json, once for each version of the format"]
 fn write_sample_of_this_format() {
-    let mut timeline = Timeline::new();
-    timeline.analyzer.others = vec![("other".into(), Arc::new([cluster_at(0).renamed(1).id("m1")].into()))];
-    (0..=LAST_MINUTE).for_each(|minute| drop(poll_minute(&mut timeline, minute)));
+    let timeline = samples::watch_incidents();
     let file = timeline.analyzer.history.to_state(&seeds()).unwrap().to_bytes().unwrap();
     let path = sample_path(&serde_json::from_slice::<Json>(&file).unwrap()["version"]);
     assert!(!std::fs::exists(&path).unwrap(), "{path} exists: a released format never changes");

@@ -18,7 +18,9 @@
 //! | `http.json`, `metrics.txt` | responses of all routes; one series of each kind |
 //! | `library/` | Rust code that uses its public items; `tests/released_library.rs` compiles it |
 //! | `log_messages.txt` | names of all log messages, since 0.3.0 |
+//! | `public_items.txt` | its public Rust items, since 0.4.0; `tests/public_items/` writes and reads it |
 //! | `settings.json` | the configurations of `tests/released/settings.yaml` that it accepted, and what they mean |
+//! | `state/` | state files and their format, since 0.4.0; `tests/checks/released_state/` writes and reads them |
 //! | `values.yaml` | all values of the Helm chart |
 //! | `web.yml` | a web configuration with all keys |
 //!

@@ -1,0 +1,121 @@
+//! State files work in both directions: this program reads those of released versions, and released versions read its files after
+//! a rollback.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use redis_cluster_exporter::history::{History, SavedState};
+use redis_cluster_exporter::model::event_log::TopologyChange;
+use redis_cluster_exporter::model::time::{MonotonicTime, WallClock};
+use serde_json::Value as Json;
+
+use super::format::list_format;
+use super::samples::save_samples;
+use super::{assert_every_value_is_read, seeds};
+use crate::checks::timeline::Timeline;
+use crate::common::simulated_cluster::Cluster;
+
+const FORMAT: &str = "format.txt";
+
+fn home() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released")
+}
+
+/// The directory `state` of each released version that writes state files.
+fn list_directories() -> Vec<PathBuf> {
+    let directories = fs::read_dir(home()).unwrap().map(|entry| entry.unwrap().path().join("state"));
+    let directories = Vec::from_iter(directories.filter(|directory| directory.exists()));
+    assert!(!directories.is_empty());
+    directories
+}
+
+fn read_samples(directory: &Path) -> Vec<Vec<u8>> {
+    let paths = fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path());
+    paths.filter(|path| !path.ends_with(FORMAT)).map(|path| fs::read(path).unwrap()).collect()
+}
+
+fn parse(file: &[u8]) -> Json {
+    serde_json::from_slice(file).unwrap()
+}
+
+/// Whether a value contains anything but empty lists, empty objects and `null`.
+fn is_filled(value: &Json) -> bool {
+    match value {
+        Json::Null => false,
+        Json::Array(items) => items.iter().any(is_filled),
+        Json::Object(fields) => fields.values().any(is_filled),
+        _ => true,
+    }
+}
+
+/// The history that an exporter has if it starts with a file at the time of its last poll.
+fn restore(file: &[u8]) -> (History, MonotonicTime) {
+    let polled_at = MonotonicTime(parse(file)["state"]["polled_at"]["micros"].as_u64().unwrap());
+    let state = SavedState::from_bytes(file, WallClock::default()).unwrap();
+    (History::from_state(state, &seeds(), polled_at), polled_at)
+}
+
+#[test]
+fn every_value_of_released_files_is_read() {
+    for file in list_directories().iter().flat_map(|directory| read_samples(directory)) {
+        assert_every_value_is_read(&file);
+    }
+}
+
+#[test]
+fn released_files_fill_every_tracker_and_have_every_kind_of_event() {
+    for directory in list_directories() {
+        let (mut trackers, mut filled, mut kinds) = (BTreeSet::new(), BTreeSet::new(), BTreeSet::new());
+        for file in read_samples(&directory) {
+            for (name, tracker) in parse(&file)["state"]["trackers"].as_object().unwrap() {
+                trackers.insert(name.clone());
+                filled.extend(is_filled(tracker).then(|| name.clone()));
+            }
+            let (mut history, polled_at) = restore(&file);
+            let log = history.record_findings(&mut [], &Default::default(), polled_at);
+            kinds.extend(log.newest_first().iter().map(|logged| logged.event.kind()));
+        }
+        assert_eq!(filled, trackers);
+        let others = ["failover", "traffic_returned", "keys_flushed", "node_stalled", "setting_changed"];
+        for kind in
+            TopologyChange::KINDS.into_iter().chain(others).chain(["finding_opened", "finding_closed"])
+        {
+            assert!(kinds.contains(kind), "{}: {kind}", directory.display());
+        }
+    }
+}
+
+/// A released version ignores unknown fields. But it discards the whole file for a missing field, for another type, and for an
+/// unknown variant, such as a new kind of event.
+#[test]
+fn released_versions_can_read_new_files() {
+    let mut timeline = Timeline::new();
+    timeline.poll(&Cluster::healthy(3, 1), 1);
+    let new_file = timeline.analyzer.history.to_state(&seeds()).unwrap().to_bytes().unwrap();
+    for directory in list_directories() {
+        assert_eq!(parse(&new_file)["version"], parse(&read_samples(&directory)[0])["version"]);
+        let released =
+            fs::read_to_string(directory.join(FORMAT)).unwrap().lines().map(str::to_owned).collect();
+        let now = list_format(Some(&released));
+        let [was, is] = [released.difference(&now), now.difference(&released)].map(Vec::from_iter);
+        assert!(
+            was.is_empty() && is.is_empty(),
+            "{}: put what is new into a new field with `#[serde(default)]`. Released: {was:#?}, now: {is:#?}",
+            directory.display()
+        );
+    }
+}
+
+/// Adds the samples and the format to the directory of this version. `scripts/release` runs it.
+#[test]
+#[ignore = "writes tests/released/VERSION/state, once for each version"]
+fn write_states_of_this_version() {
+    let directory = home().join(env!("CARGO_PKG_VERSION")).join("state");
+    let (samples, format) = (save_samples(), list_format(None));
+    fs::create_dir(&directory).expect("the directory is new: released versions never change");
+    for (name, file) in samples {
+        fs::write(directory.join(format!("{name}.json")), file).unwrap();
+    }
+    fs::write(directory.join(FORMAT), String::from_iter(format.into_iter().map(|line| line + "\n"))).unwrap();
+}
