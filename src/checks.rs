@@ -41,6 +41,7 @@ mod full_within_hours;
 mod ghost_nodes;
 mod gossip_rate_high;
 mod hostname_unresolved;
+mod inhibition;
 mod internal_addresses;
 mod keys_flushed;
 mod load_imbalanced;
@@ -95,6 +96,7 @@ pub(crate) use context::{DOMAINS, MigrationMemory, Promotion, link_down_reason};
 #[doc(hidden)]
 pub use denied_settings::{SETTINGS_USES, SettingsUse};
 pub use evaluation::{CheckResult, CheckSettings, evaluate_all};
+pub(crate) use inhibition::find_older_consequences;
 pub(crate) use nodes_differ::find_handover_risks;
 pub use notes::notes;
 pub use source::Source;

@@ -18,7 +18,7 @@ use super::carried_findings::CarriedFindings;
 use super::lasting::ProblemTimes;
 use super::text::{AlertText, Description};
 use crate::advice::Causes;
-use crate::checks::{CHECKS, Check, CheckResult, find_check};
+use crate::checks::{CHECKS, Check, CheckResult, find_check, find_older_consequences};
 use crate::model::alert::{Alert, AlertPlace};
 use crate::model::cluster_view::ClusterView;
 use crate::model::finding::{CheckState, Finding, Severity};
@@ -291,9 +291,10 @@ fn group_by_place<'a>(result: &'a CheckResult, carried: &CarriedFindings, view: 
 }
 
 /// Whether the check that a finding names as its cause has an alert in the same shard. Alertmanager cannot inhibit by a cause
-/// that only some findings of a check have.
+/// that only some findings of a check have. A cause does not count if alert rules of older versions lack its alert.
 fn is_cause_due(finding: &Finding, place: &AlertPlace, alerts: &[Alert]) -> bool {
-    let mut of_cause = alerts.iter().filter(|alert| alert.is_due && Some(alert.check) == finding.caused_by);
+    let cause = finding.caused_by.filter(|cause| find_older_consequences(cause).is_none());
+    let mut of_cause = alerts.iter().filter(|alert| alert.is_due && Some(alert.check) == cause);
     of_cause.any(|alert| alert.place.shard == place.shard)
 }
 

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use super::alert_rules::alert_name;
 use super::receivers::Receivers;
-use crate::checks::{CHECKS, Check};
+use crate::checks::{CHECKS, Check, find_check, find_older_consequences};
 use crate::model::finding::Severity;
 
 /// The beginning of the example.
@@ -78,6 +78,10 @@ const RECEIVERS: [(&str, &str, &str); 3] = [
     ),
 ];
 
+/// The labels that a cause and an inhibited alert have in common.
+const SAME_CLUSTER: &str = "redis_cluster";
+const SAME_SHARD: &str = "redis_cluster, redis_shard";
+
 /// Explains the inhibition rules of the checks.
 const INHIBIT_RULES_COMMENT: &str = "\
 # Alerts whose cause is known are not sent. A cause inhibits alerts about its own shard and alerts without a shard, which are
@@ -126,12 +130,17 @@ fn format_receivers(configs: [String; 3]) -> String {
 }
 
 fn format_inhibit_rules() -> String {
+    const NO_TICKET: &str = "priority!=\"P3\"";
+    const NO_PAGE: &str = ", priority!=\"P1\"";
     let mut text = format!("\n{INHIBIT_RULES_COMMENT}inhibit_rules:\n");
-    for check in CHECKS.into_iter().filter(|check| !check.explains.is_empty()) {
+    for check in CHECKS {
         let explained = CHECKS.into_iter().filter(|other| check.explains.contains(&other.code));
         let (pages, others): (Vec<_>, Vec<_>) = explained.partition(|other| other.severity == Severity::P1);
         text += &inhibit_rules(check, "priority=\"P1\"", &pages, "");
-        text += &inhibit_rules(check, "priority!=\"P3\"", &others, ", priority!=\"P1\"");
+        text += &inhibit_rules(check, NO_TICKET, &others, NO_PAGE);
+        let older = find_older_consequences(check.code).unwrap_or_default();
+        let older = Vec::from_iter(older.iter().filter_map(|code| find_check(code)));
+        text += &inhibit_rule(check, NO_TICKET, &older, NO_PAGE, SAME_SHARD);
     }
     text + EXPORTER_INHIBIT_RULES
 }
@@ -140,19 +149,28 @@ fn format_inhibit_rules() -> String {
 fn inhibit_rules(source: &Check, of_source: &str, targets: &[&Check], of_targets: &str) -> String {
     let (everywhere, in_shard): (Vec<&Check>, Vec<&Check>) =
         targets.iter().partition(|target| source.explains_in_every_shard(target));
-    let rule = |targets: &[&Check], without_shard: &str, equal: &str| {
-        if targets.is_empty() {
-            return String::new();
-        }
-        let names: Vec<_> = targets.iter().map(|check| alert_name(check)).collect();
-        format!(
-            "  - source_matchers: [alertname=\"{}\", {of_source}]\n    target_matchers: \
-             [alertname=~\"{}\"{without_shard}{of_targets}]\n    equal: [{equal}]\n",
-            alert_name(source),
-            names.join("|")
-        )
-    };
-    rule(&everywhere, "", "redis_cluster")
-        + &rule(&in_shard, "", "redis_cluster, redis_shard")
-        + &rule(&in_shard, ", redis_shard=\"\"", "redis_cluster")
+    let without_shard = format!(", redis_shard=\"\"{of_targets}");
+    inhibit_rule(source, of_source, &everywhere, of_targets, SAME_CLUSTER)
+        + &inhibit_rule(source, of_source, &in_shard, of_targets, SAME_SHARD)
+        + &inhibit_rule(source, of_source, &in_shard, &without_shard, SAME_CLUSTER)
+}
+
+/// One rule, for alerts that have the `equal` labels of the cause; nothing without targets.
+fn inhibit_rule(
+    source: &Check,
+    of_source: &str,
+    targets: &[&Check],
+    of_targets: &str,
+    equal: &str,
+) -> String {
+    if targets.is_empty() {
+        return String::new();
+    }
+    let names: Vec<_> = targets.iter().map(|check| alert_name(check)).collect();
+    format!(
+        "  - source_matchers: [alertname=\"{}\", {of_source}]\n    target_matchers: \
+         [alertname=~\"{}\"{of_targets}]\n    equal: [{equal}]\n",
+        alert_name(source),
+        names.join("|")
+    )
 }

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use redis_cluster_exporter::checks::CheckSettings;
+use redis_cluster_exporter::generated::alertmanager_example;
 use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
 use redis_cluster_exporter::model::errors::{ErrorCause, QueryError};
 use redis_cluster_exporter::model::new_connections::ConnectionProbe;
@@ -164,15 +165,51 @@ fn full_primary_that_rejects_applications_pages_once() {
     for consequence in ["node_unreachable", "clients_near_limit"] {
         assert_eq!(checked.shown_steps(consequence), ["See connections_refused"]);
     }
-    // Alertmanager inhibits the second.
+    // Alertmanager inhibits the others. The rules of 0.3.0 have no alert for the first.
     let later = probed.poll(70, 0, 100);
-    assert_eq!(due(&later), [CHECK, "node_unreachable"]);
+    assert_eq!(due(&later), [CHECK, "node_unreachable", "clients_near_limit"]);
     assert_eq!(evidence(later.finding(CHECK), "rejected"), "20.0/s", "without the exporter's own");
 
     probed.change(|cluster| cluster.silent("m1", full().0));
     let disconnected = probed.poll(50, 0, 0);
-    assert_eq!(due(&disconnected), [CHECK, "node_unreachable"]);
+    assert_eq!(due(&disconnected), [CHECK, "node_unreachable", "clients_near_limit"]);
     assert_eq!(disconnected.finding(CHECK).situation, "limit_reached");
+}
+
+#[test]
+fn page_does_not_wait_for_the_end_of_the_alert_about_the_limit() {
+    let mut probed = at_limit("m1");
+    assert_eq!(probed.poll(70, 0, 100).is_due("clients_near_limit"), Some(true));
+    probed.change(|cluster| cluster.info("m1", "connected_clients", "1"));
+    probed.failure = None;
+    let later = probed.poll(22, 50, 0);
+    assert_eq!([CHECK, "clients_near_limit"].map(|code| later.is_due(code)), [Some(false), Some(true)]);
+}
+
+#[test]
+fn alerts_about_an_expired_certificate_become_due_during_the_page() {
+    let mut probed = Probed::new(&["m1"]);
+    (probed.failure, probed.certificate_end) = (Some(expired()), Some(WallTime(START.0)));
+    probed.analyzer.setup.interval = Duration::from_secs(300);
+    for _ in 0..13 {
+        probed.change(|cluster| cluster.later(Duration::from_secs(300 - INTERVAL)));
+        probed.poll(1, 0, 0);
+    }
+    assert_eq!(due(&probed.poll(1, 0, 0)), [CHECK, "node_unreachable", "full_within_hours", "cert_expiring"]);
+}
+
+#[test]
+fn page_inhibits_the_alerts_about_limit_and_certificate_only_in_its_shard() {
+    let config: serde_json::Value = serde_saphyr::from_str(&alertmanager_example()).unwrap();
+    let rules = config["inhibit_rules"].as_array().unwrap().iter();
+    let rules = Vec::from_iter(
+        rules.filter(|rule| rule["source_matchers"].to_string().contains("ConnectionsRefused")),
+    );
+    for alert in ["RedisClusterClientsNearLimit", "RedisClusterCertExpiring"] {
+        let matching = rules.iter().filter(|rule| rule["target_matchers"].to_string().contains(alert));
+        let equal = Vec::from_iter(matching.map(|rule| rule["equal"].to_string()));
+        assert_eq!(equal, [r#"["redis_cluster","redis_shard"]"#], "{alert}");
+    }
 }
 
 #[test]
