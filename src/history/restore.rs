@@ -3,6 +3,9 @@
 //! A state belongs to the cluster with its node ids, whatever that is called. It is used when nodes with most of these ids reply,
 //! and dropped when others do. After a short absence with the same seeds it is used at once, because the nodes may all be down,
 //! or may have lost their ids.
+//!
+//! A state is from the future if the wall clock is behind, as on another host. Its times are then moved back, as if its last poll had
+//! just ended. Its real age is not known, so it loses what a state loses that is as old as the clock is behind.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -30,6 +33,8 @@ pub(super) struct Progress {
     unconfirmed_ids: Option<Vec<NodeId>>,
     /// The state, if it is not used before that.
     waiting: Option<Box<SavedState>>,
+    /// How far the last poll of the state was in the future.
+    clock_error: Duration,
 }
 
 impl History {
@@ -53,20 +58,23 @@ impl History {
     #[doc(hidden)]
     pub fn from_state(mut state: SavedState, seeds: &[Target], now: MonotonicTime) -> Self {
         let mut history = Self::default();
-        // After the wall clock was set back, the age of the state is not known.
-        if state.polled_at > now {
-            return history;
+        let (absence, clock_error) =
+            (now.duration_since(state.polled_at), state.polled_at.duration_since(now));
+        if !clock_error.is_zero() {
+            let Ok(moved) = state.move_back(clock_error) else { return history };
+            state = moved;
         }
-        let absence = now.duration_since(state.polled_at);
+        history.restore.clock_error = clock_error;
+        let age = absence.max(clock_error);
         let members = std::mem::take(&mut state.members);
         history.restore.unconfirmed_ids = Some(members.iter().map(|member| member.id).sorted().collect());
         // Otherwise the old addresses may lead to a cluster that is no longer meant.
         let has_same_seeds = seeds.iter().any(|seed| state.seeds.contains(seed));
-        if has_same_seeds && absence <= MAX_AGE {
+        if has_same_seeds && age <= MAX_AGE {
             history.last_view = Some(Arc::new(ClusterView::from_members(members, state.polled_at)));
             history.restore.is_view_stored = true;
         }
-        if has_same_seeds && absence <= SHORT_ABSENCE {
+        if has_same_seeds && age <= SHORT_ABSENCE {
             history.resume(state, absence);
         } else {
             history.restore.waiting = Some(Box::new(state));
@@ -101,9 +109,10 @@ impl History {
 
     fn resume(&mut self, state: SavedState, absence: Duration) {
         self.event_log = Arc::new(state.events.into_log(&self.event_log));
-        if absence <= MAX_AGE {
+        let age = absence.max(self.restore.clock_error);
+        if age <= MAX_AGE {
             (self.trackers, self.alerts) = (state.trackers, state.alerts);
-            self.trackers.resume(absence);
+            self.trackers.resume(age);
             self.alerts.resume(absence);
         }
     }

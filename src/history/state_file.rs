@@ -3,6 +3,8 @@
 //! Version 1 is frozen in `tests/released`. A field may be added with `#[serde(default)]`. Any other change needs a new version,
 //! and a migration in [`SavedState::from_bytes`].
 
+use std::time::Duration;
+
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 use serde_json::value::RawValue;
@@ -97,6 +99,13 @@ impl SavedState {
         let mut json: Json = serde_json::from_str(file.state.get())?;
         shift_times(&mut json, shift);
         Ok(Self { wall_clock_ahead: wall_clock.micros_ahead(), ..serde_json::from_value(json)? })
+    }
+
+    /// The same state with all times earlier by this duration.
+    pub(super) fn move_back(&self, by: Duration) -> serde_json::Result<Self> {
+        let mut json = serde_json::to_value(self)?;
+        shift_times(&mut json, -i64::try_from(by.as_micros()).unwrap_or(i64::MAX));
+        serde_json::from_value(json)
     }
 }
 

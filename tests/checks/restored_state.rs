@@ -174,11 +174,41 @@ fn times_follow_the_wall_clock_from_one_process_to_the_next() {
     let mut timeline = watching(&emptied(), 3);
     // In the new process the same wall time is a monotonic time that is 10 s earlier.
     let state = SavedState::from_bytes(&save(&timeline), WallClock::ahead_by(10_000_000)).unwrap();
-    timeline.analyzer.history = History::from_state(state.clone(), &[], START.plus(Duration::from_secs(30)));
+    timeline.analyzer.history = History::from_state(state, &[], START.plus(Duration::from_secs(30)));
     assert_eq!(since(&timeline.poll(&emptied(), 1), LOST), [5]);
-    // The state is from the future.
-    timeline.analyzer.history = History::from_state(state, &[], START);
-    assert!(timeline.poll(&emptied(), 1).findings(LOST).is_empty());
+}
+
+/// Restarts the exporter at once, with a wall clock that is behind by so many seconds.
+fn restart_with_clock_behind(timeline: &mut Timeline, seconds: u64, seeds: &[Target]) {
+    let file = timeline.analyzer.history.to_state(seeds).unwrap().to_bytes().unwrap();
+    let state = SavedState::from_bytes(&file, WallClock::ahead_by(seconds as i64 * -1_000_000)).unwrap();
+    timeline.analyzer.history =
+        History::from_state(state, seeds, START.plus(Duration::from_secs(timeline.seconds)));
+}
+
+#[test]
+fn open_loss_survives_a_restart_with_a_clock_that_is_behind() {
+    for behind in [1, 5, 300, 1800, 7 * HOUR] {
+        for seeds in [&[Target::Unix("/seed".into())][..], &[]] {
+            let mut timeline = watching(&emptied(), 3);
+            let before = timeline.poll(&emptied(), 1);
+            restart_with_clock_behind(&mut timeline, behind, seeds);
+            for _ in 0..3 {
+                let after = timeline.poll(&emptied(), 1);
+                assert_eq!((after.is_due(LOST), since(&after, LOST)), (Some(true), vec![15]), "{behind}");
+                assert_eq!(list_events(&after), list_events(&before), "{behind}");
+            }
+        }
+    }
+}
+
+#[test]
+fn stored_numbers_of_keys_are_compared_unless_the_clock_is_hours_behind() {
+    for (behind, is_found) in [(5, true), (1800, true), (7 * HOUR, false), (48 * HOUR, false)] {
+        let mut timeline = watching(&healthy(), 1);
+        restart_with_clock_behind(&mut timeline, behind, &[Target::Unix("/seed".into())]);
+        assert_eq!(timeline.poll(&emptied(), 1).findings(LOST).len(), usize::from(is_found), "{behind}");
+    }
 }
 
 #[test]
