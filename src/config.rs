@@ -168,6 +168,13 @@ pub struct Cluster {
     pub hot_keys: bool,
 }
 
+impl Cluster {
+    /// Whether one of these addresses is a seed of the cluster.
+    pub(crate) fn has_any_seed(&self, addresses: &[Target]) -> bool {
+        self.seeds.iter().any(|seed| addresses.contains(seed))
+    }
+}
+
 /// TLS towards the nodes. Key `tls:` of a cluster. Files are read again when they change.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields, default)]

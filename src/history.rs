@@ -28,6 +28,7 @@ use crate::model::write_pause::{BlockedClients, ListFailure};
 use crate::parse::ParseCache;
 use crate::trackers::{IdsByCluster, Trackers, find_previous_poll};
 
+pub(crate) use state_file::StateIdentity;
 #[doc(hidden)]
 pub use state_file::{SavedState, StateError};
 

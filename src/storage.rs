@@ -5,6 +5,7 @@
 
 mod file;
 mod file_name;
+mod other_names;
 mod saver;
 mod schedule;
 mod status;
@@ -25,7 +26,7 @@ use crate::history::History;
 use crate::model::log_message;
 pub use file::{FileError, StateFile};
 pub(crate) use saver::Saver;
-use worker::Job;
+use worker::{Job, Loaded};
 
 /// How long the start, a reload and the shutdown wait for the disk.
 const TIMEOUT: Duration = Duration::from_secs(5);
@@ -49,8 +50,15 @@ impl Storage {
         &self.directory
     }
 
-    /// The histories of those clusters whose files can be used, and are read in time.
-    pub(crate) async fn load(&self, clusters: &[&Arc<Cluster>]) -> BTreeMap<Arc<str>, History> {
+    /// The histories of those clusters whose files can be used, and are read in time. `configured` are all clusters.
+    pub(crate) async fn load(
+        &self,
+        clusters: &[&Arc<Cluster>],
+        configured: &[Arc<Cluster>],
+    ) -> BTreeMap<Arc<str>, History> {
+        if !clusters.is_empty() {
+            drop(self.jobs.send(Job::ListFiles(configured.to_vec())));
+        }
         let limit = TIMEOUT + TIME_PER_FILE * clusters.len() as u32;
         let loaded = join_all(clusters.iter().map(|cluster| self.load_one(cluster, limit))).await;
         loaded.into_iter().flatten().collect()
@@ -65,9 +73,10 @@ impl Storage {
             tracing::warn!(event = log_message::STATE_NOT_READ, cluster = name, %error, "state file not read");
             return None;
         };
-        let (history, saved_at) = *loaded.ok()?;
+        let Loaded { history, saved_at, former_file, .. } = *loaded.ok()?;
+        let file = former_file.map(|path| path.display().to_string());
         let saved_at = saved_at.to_rfc3339();
-        tracing::info!(event = log_message::STATE_READ, cluster = name, saved_at, "state file read");
+        tracing::info!(event = log_message::STATE_READ, cluster = name, saved_at, file, "state file read");
         Some((Arc::clone(&cluster.name), history))
     }
 

@@ -10,8 +10,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use itertools::Itertools;
-
 use super::History;
 use super::state_file::SavedState;
 use super::stored_events::StoredEvents;
@@ -66,8 +64,8 @@ impl History {
         }
         history.restore.clock_error = clock_error;
         let age = absence.max(clock_error);
+        history.restore.unconfirmed_ids = Some(state.list_node_ids());
         let members = std::mem::take(&mut state.members);
-        history.restore.unconfirmed_ids = Some(members.iter().map(|member| member.id).sorted().collect());
         // Otherwise the old addresses may lead to a cluster that is no longer meant.
         let has_same_seeds = seeds.iter().any(|seed| state.seeds.contains(seed));
         if has_same_seeds && age <= MAX_AGE {

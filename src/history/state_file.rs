@@ -5,6 +5,7 @@
 
 use std::time::Duration;
 
+use itertools::Itertools;
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 use serde_json::value::RawValue;
@@ -12,9 +13,10 @@ use serde_json::value::RawValue;
 use super::stored_events::StoredEvents;
 use crate::alerts::Alerts;
 use crate::model::address::Target;
+use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::Member;
 use crate::model::stored::shift_times;
-use crate::model::time::{MonotonicTime, WallClock};
+use crate::model::time::{MonotonicTime, WallClock, WallTime};
 use crate::trackers::Trackers;
 
 /// The version of the format that this program writes.
@@ -68,7 +70,47 @@ struct File<'a> {
     state: &'a RawValue,
 }
 
+/// Which cluster a state file is about, and how new it is.
+pub(crate) struct StateIdentity {
+    pub(crate) seeds: Vec<Target>,
+    /// The ids of the members, ascending.
+    pub(crate) node_ids: Vec<NodeId>,
+    pub(crate) polled_at: WallTime,
+}
+
+impl StateIdentity {
+    /// Reads these few values of a file, and does not test the others; `None` if it is no state file.
+    pub(crate) fn from_bytes(bytes: &[u8]) -> Option<Self> {
+        #[derive(Deserialize)]
+        struct PartialFile {
+            state: PartialState,
+        }
+        #[derive(Deserialize)]
+        struct PartialState {
+            polled_at: MonotonicTime,
+            wall_clock_ahead: i64,
+            seeds: Vec<Target>,
+            members: Vec<PartialMember>,
+        }
+        #[derive(Deserialize)]
+        struct PartialMember {
+            id: NodeId,
+        }
+        let PartialFile { state } = serde_json::from_slice(bytes).ok()?;
+        Some(Self {
+            seeds: state.seeds,
+            node_ids: state.members.iter().map(|member| member.id).sorted().collect(),
+            polled_at: WallClock::ahead_by(state.wall_clock_ahead).to_wall_time(state.polled_at),
+        })
+    }
+}
+
 impl SavedState {
+    /// The ids of the members, ascending.
+    pub(crate) fn list_node_ids(&self) -> Vec<NodeId> {
+        self.members.iter().map(|member| member.id).sorted().collect()
+    }
+
     /// Writes the content of the file.
     ///
     /// # Errors

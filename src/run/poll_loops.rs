@@ -54,7 +54,7 @@ impl PollLoops {
 
     /// Starts, stops and replaces poll loops so that they match `config`, and returns the published clusters in its order. A
     /// cluster whose settings have changed gets a new poll loop with the same history. So do all clusters if the storage path has
-    /// changed. Only a new cluster begins with its state file.
+    /// changed. A renamed cluster keeps its history, too. Only a new cluster begins with its state file.
     pub(super) async fn apply(&mut self, config: &Config) -> Vec<ServedCluster> {
         let has_same_storage =
             self.storage.as_ref().map(Storage::directory) == config.storage_path.as_deref();
@@ -62,7 +62,8 @@ impl PollLoops {
             self.storage = config.storage_path.as_deref().map(Storage::start);
         }
         // First, so that no cluster that is polled already waits for the disk.
-        let mut restored = self.restore_new_clusters(config).await;
+        let former_names = self.find_former_names(config);
+        let mut restored = self.restore_new_clusters(config, &former_names).await;
         let (unchanged, old) = std::mem::take(&mut self.running).into_iter().partition(|(_, running)| {
             has_same_storage
                 && running.supervisor.poll == config.poll
@@ -70,6 +71,12 @@ impl PollLoops {
         });
         self.running = unchanged;
         let mut stopped = self.stop_all(old).await;
+        // All are taken out first, because two clusters may have swapped their names. The last result has the former name.
+        let renamed =
+            Vec::from_iter(former_names.into_iter().filter_map(|(name, former)| {
+                Some((name, (Publisher::default(), stopped.remove(&former)?.1)))
+            }));
+        stopped.extend(renamed);
         self.exporter_metrics.set_clusters(config.clusters.iter().map(|cluster| Arc::clone(&cluster.name)));
         let first_polls = ConcurrencyLimit::new(FIRST_POLLS_AT_ONCE, config.poll.timeout);
         for cluster in &config.clusters {
@@ -93,12 +100,38 @@ impl PollLoops {
         }
     }
 
-    /// Reads the state files of the clusters that are not polled yet.
-    async fn restore_new_clusters(&self, config: &Config) -> BTreeMap<Arc<str>, StoppedLoop> {
+    /// The name under which each renamed cluster is polled now, by its new name. A cluster counts as renamed if it has a seed of a
+    /// running cluster that does not continue under its own name.
+    fn find_former_names(&self, config: &Config) -> BTreeMap<Arc<str>, Arc<str>> {
+        let mut ended = Vec::from_iter(self.running.values().map(|running| &running.supervisor.cluster));
+        let mut begun = Vec::new();
+        for cluster in &config.clusters {
+            match ended.iter().position(|old| old.name == cluster.name && cluster.has_any_seed(&old.seeds)) {
+                Some(index) => _ = ended.remove(index),
+                None => begun.push(cluster),
+            }
+        }
+        let mut names = BTreeMap::new();
+        for cluster in begun {
+            if let Some(index) = ended.iter().position(|old| cluster.has_any_seed(&old.seeds)) {
+                names.insert(Arc::clone(&cluster.name), Arc::clone(&ended.remove(index).name));
+            }
+        }
+        names
+    }
+
+    /// Reads the state files of the clusters that are not polled yet, under any name.
+    async fn restore_new_clusters(
+        &self,
+        config: &Config,
+        former_names: &BTreeMap<Arc<str>, Arc<str>>,
+    ) -> BTreeMap<Arc<str>, StoppedLoop> {
         let Some(storage) = &self.storage else { return BTreeMap::new() };
-        let new = config.clusters.iter().filter(|cluster| !self.running.contains_key(&cluster.name));
+        let new = config.clusters.iter().filter(|cluster| {
+            !self.running.contains_key(&cluster.name) && !former_names.contains_key(&cluster.name)
+        });
         let mut restored = BTreeMap::new();
-        for (name, history) in storage.load(&Vec::from_iter(new)).await {
+        for (name, history) in storage.load(&Vec::from_iter(new), &config.clusters).await {
             restored.insert(name, (Publisher::default(), Start { history, is_restored: true }));
         }
         restored

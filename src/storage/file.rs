@@ -155,25 +155,7 @@ impl StateFile {
 
     /// `None` if there is no file.
     fn read(&self) -> Result<Option<(SavedState, WallTime)>, FileError> {
-        let path = self.path("json");
-        let metadata = match fs::symlink_metadata(&path) {
-            Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) => {
-                return Ok(None);
-            }
-            found => found.map_err(cannot("read", &path))?,
-        };
-        if !metadata.is_file() {
-            return Err(FileError::NotRegular);
-        }
-        if metadata.len() > MAX_SIZE {
-            return Err(FileError::TooLarge);
-        }
-        let mut bytes = Vec::with_capacity(metadata.len() as usize);
-        let read = File::open(&path).and_then(|file| file.take(MAX_SIZE).read_to_end(&mut bytes));
-        read.map_err(cannot("read", &path))?;
-        let saved_at = metadata.modified().ok().and_then(|time| time.duration_since(UNIX_EPOCH).ok());
-        let saved_at = WallTime(saved_at.unwrap_or_default().as_micros() as u64);
-        Ok(Some((SavedState::from_bytes(&bytes, system_clock::wall_clock())?, saved_at)))
+        read_state(&self.path("json"))
     }
 
     /// Renames the file. A newer one has a name of its own, so that no damaged one replaces it.
@@ -190,6 +172,34 @@ impl StateFile {
         tracing::warn!(event = log_message::STATE_SET_ASIDE, cluster, file = %aside.display(), %error, "state file set aside");
         Ok(())
     }
+}
+
+/// Reads the state in a file, and when it was saved; `None` if there is no file.
+pub(super) fn read_state(path: &Path) -> Result<Option<(SavedState, WallTime)>, FileError> {
+    let Some((bytes, saved_at)) = read_bytes(path)? else { return Ok(None) };
+    Ok(Some((SavedState::from_bytes(&bytes, system_clock::wall_clock())?, saved_at)))
+}
+
+/// Reads the content of a file, and when it was saved; `None` if there is no file.
+pub(super) fn read_bytes(path: &Path) -> Result<Option<(Vec<u8>, WallTime)>, FileError> {
+    let metadata = match fs::symlink_metadata(path) {
+        Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) => {
+            return Ok(None);
+        }
+        found => found.map_err(cannot("read", path))?,
+    };
+    if !metadata.is_file() {
+        return Err(FileError::NotRegular);
+    }
+    if metadata.len() > MAX_SIZE {
+        return Err(FileError::TooLarge);
+    }
+    let mut bytes = Vec::with_capacity(metadata.len() as usize);
+    let read = File::open(path).and_then(|file| file.take(MAX_SIZE).read_to_end(&mut bytes));
+    read.map_err(cannot("read", path))?;
+    let saved_at = metadata.modified().ok().and_then(|time| time.duration_since(UNIX_EPOCH).ok());
+    let saved_at = WallTime(saved_at.unwrap_or_default().as_micros() as u64);
+    Ok(Some((bytes, saved_at)))
 }
 
 fn is_same_file(file: &File, path: &Path) -> bool {

@@ -8,18 +8,22 @@ use std::thread;
 
 use tokio::sync::oneshot;
 
-use super::file::{FileError, StateFile};
+use super::file::{FileError, StateFile, read_state};
+use super::other_names::{KnownFiles, has_same_nodes};
 use super::status::SaveStatus;
 use crate::config::Cluster;
 use crate::history::{History, SavedState};
+use crate::model::cluster_nodes::NodeId;
 use crate::model::log_message;
 use crate::model::time::WallTime;
 use crate::system_clock::now;
 
 /// What the thread is to do. The queue stays short, because a poll loop hands over no state while its last one waits.
 pub(super) enum Job {
-    /// Reads a file. Replies with the history and the time of its save, if there is one.
-    Load(Arc<Cluster>, oneshot::Sender<Box<(History, WallTime)>>),
+    /// Reads which cluster each file is about, for the loads that follow. It gets all configured clusters.
+    ListFiles(Vec<Arc<Cluster>>),
+    /// Reads the state of a cluster, and replies with it if there is one.
+    Load(Arc<Cluster>, oneshot::Sender<Box<Loaded>>),
     Save(Arc<SaveStatus>, Box<SavedState>),
     /// Sets aside the file of a cluster whose state makes polls panic.
     Reject(Arc<str>),
@@ -29,15 +33,43 @@ pub(super) enum Job {
     Flush(oneshot::Sender<()>),
 }
 
+/// The history that a state file has.
+pub(super) struct Loaded {
+    pub(super) history: History,
+    pub(super) saved_at: WallTime,
+    /// The file, if it has an earlier name of the cluster.
+    pub(super) former_file: Option<PathBuf>,
+    node_ids: Vec<NodeId>,
+}
+
+impl Loaded {
+    fn new(
+        cluster: &Cluster,
+        (state, saved_at): (SavedState, WallTime),
+        former_file: Option<PathBuf>,
+    ) -> Self {
+        let node_ids = state.list_node_ids();
+        Self { history: History::from_state(state, &cluster.seeds, now()), saved_at, former_file, node_ids }
+    }
+}
+
 struct Worker {
     directory: PathBuf,
     files: BTreeMap<Arc<str>, StateFile>,
+    known_files: KnownFiles,
+    /// The node ids in the state with which each cluster has begun, until it saves other ones. They are empty without a state.
+    loaded_ids: BTreeMap<Arc<str>, Vec<NodeId>>,
 }
 
 /// Starts the thread. If the system refuses, no job can be sent.
 pub(super) fn start(directory: PathBuf) -> mpsc::Sender<Job> {
     let (sender, jobs) = mpsc::channel();
-    let mut worker = Worker { directory, files: BTreeMap::new() };
+    let mut worker = Worker {
+        directory,
+        files: BTreeMap::new(),
+        known_files: KnownFiles::default(),
+        loaded_ids: BTreeMap::new(),
+    };
     let run = move || jobs.into_iter().for_each(|job| worker.run(job));
     if let Err(error) = thread::Builder::new().name("storage".to_owned()).spawn(run) {
         tracing::warn!(event = log_message::STATE_NOT_READ, %error, "cannot start the thread for state files");
@@ -48,13 +80,22 @@ pub(super) fn start(directory: PathBuf) -> mpsc::Sender<Job> {
 impl Worker {
     fn run(&mut self, job: Job) {
         match job {
+            Job::ListFiles(configured) => {
+                self.known_files =
+                    catch_panic(|| KnownFiles::read(&self.directory, &configured)).unwrap_or_default();
+            }
             Job::Load(cluster, reply) => {
-                if let Some(loaded) = self.load(&cluster) {
+                let own = self.load(&cluster);
+                let loaded = self.load_from_former_name(&cluster).or(own);
+                let ids = loaded.as_ref().map(|loaded| loaded.node_ids.clone()).unwrap_or_default();
+                self.loaded_ids.insert(Arc::clone(&cluster.name), ids);
+                if let Some(loaded) = loaded {
                     // The start may have gone on without it.
                     drop(reply.send(Box::new(loaded)));
                 }
             }
             Job::Save(status, state) => {
+                self.report_unused_file(&status.cluster, &state);
                 let file = self.file(&status.cluster);
                 match catch_panic(|| file.save(&state)).flatten() {
                     Ok(_) => status.succeed(),
@@ -67,13 +108,29 @@ impl Worker {
         }
     }
 
-    fn load(&mut self, cluster: &Cluster) -> Option<(History, WallTime)> {
+    fn load(&mut self, cluster: &Cluster) -> Option<Loaded> {
         let file = self.file(&cluster.name);
-        let loaded = catch_panic(|| {
-            let (state, saved_at) = file.load()?;
-            Some((History::from_state(state, &cluster.seeds, now()), saved_at))
-        });
+        let loaded = catch_panic(|| Some(Loaded::new(cluster, file.load()?, None)));
         loaded.inspect_err(|error| file.reject(error)).ok()?
+    }
+
+    fn load_from_former_name(&self, cluster: &Cluster) -> Option<Loaded> {
+        let path = self.known_files.find_by_seeds(&cluster.name)?;
+        catch_panic(|| Some(Loaded::new(cluster, read_state(path).ok()??, Some(path.to_owned())))).ok()?
+    }
+
+    /// Warns once if a cluster has begun without a state of its nodes, although a file of another name has one.
+    fn report_unused_file(&mut self, cluster: &str, state: &SavedState) {
+        let Some(loaded) = self.loaded_ids.get(cluster) else { return };
+        let ids = state.list_node_ids();
+        if ids.is_empty() || has_same_nodes(loaded, &ids) {
+            return;
+        }
+        self.loaded_ids.remove(cluster);
+        if let Some(file) = self.known_files.find_by_nodes(cluster, &ids) {
+            let error = "it has the node ids of this cluster, and was saved under another name";
+            tracing::warn!(event = log_message::STATE_NOT_READ, cluster, file = %file.display(), error, "state file not read");
+        }
     }
 
     fn file(&mut self, cluster: &Arc<str>) -> &mut StateFile {

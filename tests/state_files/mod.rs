@@ -3,6 +3,7 @@
 mod bad_disks;
 mod bad_files;
 mod reloads;
+mod renamed_clusters;
 mod restarts;
 mod settings;
 

@@ -8,7 +8,7 @@ use crate::common::real_servers::await_that;
 use crate::common::simulated_servers::{Deviation, Fleet, Shape};
 use crate::common::state_directory::{SAVES, StateDirectory, await_count, count_messages, read_events, stop};
 
-fn config(path: &str, clusters: &[(&str, String)]) -> String {
+pub(super) fn config(path: &str, clusters: &[(&str, String)]) -> String {
     let entries = clusters.iter().map(|(name, seed)| format!("- {{name: '{name}', seeds: ['{seed}']}}\n"));
     format!("storage: {{path: '{path}'}}\nclusters:\n{}", String::from_iter(entries))
 }
@@ -18,11 +18,11 @@ fn is_locked(directory: &StateDirectory, cluster: &str) -> bool {
 }
 
 /// Whether the events tell of a node that did not reply.
-fn knows_outage(exporter: &Exporter, cluster: &str) -> bool {
+pub(super) fn knows_outage(exporter: &Exporter, cluster: &str) -> bool {
     read_events(exporter, cluster).iter().any(|event| event["check"] == "node_unreachable")
 }
 
-fn cause_outage(fleet: &Fleet, node: usize, exporter: &Exporter, cluster: &str) {
+pub(super) fn cause_outage(fleet: &Fleet, node: usize, exporter: &Exporter, cluster: &str) {
     fleet.deviate(node, Deviation::Silent);
     await_that("the outage is an event", || knows_outage(exporter, cluster));
     fleet.deviate(node, Deviation::None);
