@@ -131,7 +131,13 @@ fn build_finding(context: &Context<'_>, node: Node<'_>, found: &[HighLoad<'_>]) 
         if busiest.is_empty() { String::new() } else { format!(" Its busiest slots: {busiest}.") }
     );
     let loads = found.iter().map(|hot| (hot.name, hot.all.clone()));
-    let stats: Vec<_> = hot_slots.iter().map(describe_hot_slot).collect();
+    let mut stats: Vec<_> = hot_slots.iter().map(describe_hot_slot).collect();
+    // Released versions list the slots by their keys if no load was measured.
+    if stats.is_empty() {
+        for stat in node.snapshot.slot_stats.iter().flatten() {
+            stats.push((stat.slot.to_string(), EvidenceValue::map([("keys", Count(stat.keys))])));
+        }
+    }
     let data = found.iter().any(|load| load.name != COMMANDS).then_some(node);
     let fullest = data.iter().flat_map(|node| node.snapshot.slot_stats.iter().flatten());
     let fullest = fullest.map(|stat| (stat.slot.to_string(), Count(stat.keys))).collect_vec();

@@ -82,8 +82,8 @@ pub(super) static METRICS: &[Metric] = &[
          errors and the requests that the affected slots got before the fault; absent if it is not known",
         ClusterBy(&["effect"], |result, emit| {
             for impact in result.impact.iter().flatten() {
-                if let Some(commands) = impact.commands {
-                    emit(&[("effect", impact.effect.as_str())], commands.ratio.into());
+                if let Some(ratio) = impact.commands_ratio() {
+                    emit(&[("effect", impact.effect.as_str())], ratio.into());
                 }
             }
         }),

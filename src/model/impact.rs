@@ -62,6 +62,12 @@ impl Impact {
         Self { effect: Effect::NewClientsFail, slots_ratio: slots.share(), commands: None }
     }
 
+    /// The affected share of all commands; `None` if it is not known. If all slots are affected, it needs no measured commands.
+    pub(crate) fn commands_ratio(&self) -> Option<f64> {
+        let affects_all = self.slots_ratio >= 1.0 && Effect::EXPORTED.contains(&self.effect);
+        self.commands.map(|commands| commands.ratio).or(affects_all.then_some(1.0))
+    }
+
     /// Whether the impact is unknown: no slot is affected for certain, and the share of commands was not measured.
     pub(crate) fn is_unknown(&self) -> bool {
         self.slots_ratio <= 0.0 && self.commands.is_none()

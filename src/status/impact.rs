@@ -35,7 +35,7 @@ pub(super) fn impact_to_json(impact: &Impact) -> Json {
     json!({
         "effect": impact.effect.as_str(),
         "slots_ratio": impact.slots_ratio,
-        "commands_ratio": impact.commands.map(|commands| commands.ratio),
+        "commands_ratio": impact.commands_ratio(),
         "commands_per_second": impact.commands.map(|commands| commands.per_second),
     })
 }

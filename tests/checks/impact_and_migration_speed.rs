@@ -82,6 +82,26 @@ fn all_commands_fail_if_the_nodes_require_full_coverage() {
 }
 
 #[test]
+fn share_of_commands_is_1_if_no_slot_is_served_however_idle_the_cluster_was() {
+    let idle = |seconds| Cluster::healthy(3, 1).later(Duration::from_secs(seconds));
+    let mut analyzer = Analyzer::new();
+    for seconds in [0, 5, 10] {
+        analyzer.poll(&idle(seconds));
+    }
+    let (watched, unwatched) =
+        (analyzer.poll(&lose_first_shard(idle(15))), analyze(&lose_first_shard(idle(15))));
+    for checked in [watched, unwatched] {
+        let report = check_report::render_json([&checked.0].into_iter());
+        let findings = report["clusters"][0]["findings"].as_array().unwrap();
+        assert_eq!(findings[0]["impact"]["commands_ratio"], 1.0);
+        let now = checked.0.view.polled_at;
+        let text = metrics::encode(&[checked.0.into()], now, ExpositionFormat::PrometheusText);
+        let series = "rediscluster_impact_commands_ratio{redis_cluster=\"c\",effect=\"commands_fail\"} 1";
+        assert!(text.contains(series), "{text}");
+    }
+}
+
+#[test]
 fn without_earlier_rates_only_the_share_of_slots_is_known() {
     let lost = without_full_coverage(lose_first_shard(under_load(15)));
     let checked = analyze(&lost);

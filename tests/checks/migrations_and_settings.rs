@@ -825,7 +825,7 @@ fn overloaded_shard_is_reported_with_its_load() {
     assert!(
         finding.summary.contains("memory 400.0 MB (50 % above") && finding.summary.contains("keys 600000")
     );
-    assert_eq!(evidence(finding, "hottest_slots"), "", "many keys do not make a slot hot");
+    assert_eq!(evidence(finding, "hottest_slots"), "6000: keys: 90000", "as in 0.3.0");
     assert_eq!(evidence(finding, "slots_with_most_keys"), "6000: 90000");
     let plan = "redis-cluster-exporter plan rebalance --by keys 10.0.0.2:6379";
     assert_eq!(commands(&hot, "load_imbalanced").last().unwrap(), plan);
