@@ -1,20 +1,23 @@
 //! The command `export`: writes the files for Prometheus, Alertmanager, Grafana, the servers and the exporter itself.
 
 mod directory;
+mod earlier_options;
 mod options;
 mod report;
 
 use anyhow::Context;
+use itertools::Itertools;
 use serde_json::json;
 
 use crate::cli::Export;
 use crate::commands::{CONFIG_GET_WARNING, CommandId};
-use crate::config::{self, Config, Poll, Sources};
+use crate::config::{self, Config, Poll, Sources, Web};
 use crate::generated::{
     ACL_SERVERS, TEMPLATES_FILE, acl_line, acl_line_without_settings, configure_alertmanager,
     notification_templates,
 };
 use directory::{ExportedFile, Record};
+use earlier_options::{DEFAULT_TARGET, EarlierFiles};
 use options::Options;
 
 /// The configuration of Prometheus, which gets the address of the exporter.
@@ -29,9 +32,6 @@ const ALERTMANAGER: &str = "alertmanager.yml";
 /// The configuration of the exporter. It is never replaced, because it may be the only list of the user's clusters.
 const CONFIG: &str = "config.yaml";
 
-/// Where the example lets Prometheus scrape the exporter.
-const DEFAULT_TARGET: &str = "localhost:19121";
-
 /// Writes the `shipped` files, given as name and content, and those made from the configuration. It renews the files of an earlier
 /// export, and keeps those that the user has edited. Returns the text to print.
 ///
@@ -45,7 +45,9 @@ pub fn export(
 ) -> anyhow::Result<String> {
     let directory = &command.directory;
     let record = Record::read(directory)?;
-    let options = record.options.with_changes(command, config);
+    let earlier =
+        EarlierFiles::read(&directory.join(PROMETHEUS), &directory.join(MIGRATION), &directory.join(CONFIG));
+    let options = earlier.complete(record.options.clone()).with_changes(command, config);
     let secrets = std::path::absolute(directory).context("cannot read the working directory")?;
     let (receivers, target) = (&options.receivers, options.target.as_deref().unwrap_or(DEFAULT_TARGET));
     let mut texts = vec![
@@ -66,7 +68,7 @@ pub fn export(
     let is_example = sources.seeds == [Export::EXAMPLE_SEED] && command.seeds.seeds.is_empty();
     if !is_example || !directory.join(CONFIG).exists() {
         let settings;
-        (settings, tasks) = config::render_annotated(sources)?;
+        (settings, tasks) = config::render_annotated(&keep_listen_address(sources, config, &earlier))?;
         texts.push((CONFIG, settings));
     }
     if config.web.config_file.is_some() {
@@ -80,6 +82,19 @@ pub fn export(
         texts.into_iter().map(|(name, text)| ExportedFile { name, text, may_replace: name != CONFIG });
     let changes = record.write_files(directory, &Vec::from_iter(files), options)?;
     Ok(report::format_report(directory, &changes, tasks) + &test_page)
+}
+
+/// Adds the listen address of the exported configuration, unless another one is given: Prometheus goes on scraping that address.
+fn keep_listen_address(sources: &Sources, config: &Config, earlier: &EarlierFiles) -> Sources {
+    let (mut sources, default) = (sources.clone(), Web::default().listen);
+    if let Some(Config { web, .. }) = &earlier.config
+        && web.listen != default
+        && config.web.listen == default
+    {
+        let addresses = web.listen.iter().map(|address| address.to_string().replace("[::]:", ":")).join(",");
+        sources.flags.entry("--web.listen-address".to_owned()).or_insert(addresses);
+    }
+    sources
 }
 
 fn render_acl() -> String {

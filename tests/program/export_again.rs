@@ -5,7 +5,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use tempfile::tempdir;
+use redis_cluster_exporter::run::export::{MIGRATION, PROMETHEUS};
+use tempfile::{TempDir, tempdir};
 
 use super::export::export;
 
@@ -85,6 +86,59 @@ fn needs_no_flags_again_and_loses_no_cluster() {
     assert!(
         read(dir.path(), "config.yaml").contains(":1") && read(dir.path(), "config.yaml.new").contains(":2")
     );
+}
+
+/// A directory as 0.3.0 wrote it: with options, and without a record of them.
+fn export_without_record(listen_address: &str) -> TempDir {
+    let dir = tempdir().unwrap();
+    fs::write(dir.path().join("own.yaml"), "poll: { slow_interval: 20s }").unwrap();
+    let flags = "--job j --label env=pr\"od --node-label pod --node-label host --config.file own.yaml";
+    assert_eq!(
+        export(dir.path(), &format!(". 127.0.0.1:1 {flags} --web.listen-address {listen_address}")).0,
+        0
+    );
+    fs::remove_file(dir.path().join(".export.json")).unwrap();
+    dir
+}
+
+#[test]
+fn options_are_read_from_the_files_if_no_record_has_them() {
+    // Version 0.4.0 wrote this record into a directory of 0.3.0.
+    let empty_record = r#"{"version": 1, "hashes": {}, "options": {"labels": {}, "node_labels": [], "receivers": {"choices": []}}}"#;
+    for (address, record) in [(":19200", None), ("[::1]:7", None), ("10.1.2.3:8", Some(empty_record))] {
+        let dir = export_without_record(address);
+        let dir = dir.path();
+        let first = [PROMETHEUS, MIGRATION].map(|name| read(dir, name));
+        for (name, text) in [PROMETHEUS, MIGRATION].iter().zip(&first) {
+            fs::write(dir.join(name), format!("# Edited.\n{text}")).unwrap();
+        }
+        record.iter().for_each(|record| fs::write(dir.join(".export.json"), record).unwrap());
+        let (code, output) = export(dir, ".");
+        assert_eq!(code, 0, "{output}");
+        assert!([PROMETHEUS, MIGRATION].map(|name| read(dir, &format!("{name}.new"))) == first, "{address}");
+    }
+}
+
+#[test]
+fn unedited_files_without_a_record_need_no_merge_and_flags_still_win() {
+    let dir = export_without_record(":19200");
+    assert!(!export(dir.path(), ".").1.contains(".new"));
+    let dir = export_without_record(":19200");
+    export(dir.path(), ". 127.0.0.1:2 --label env=test");
+    let migration = read(dir.path(), &format!("{MIGRATION}.new"));
+    assert!(migration.contains(r#"{"env":"test"}"#) && migration.contains("interval: 20s"));
+    assert!(read(dir.path(), "config.yaml.new").contains(":19200"));
+}
+
+#[test]
+fn deleted_files_get_the_options_of_the_configuration() {
+    let dir = export_without_record(":19200");
+    for name in [PROMETHEUS, MIGRATION] {
+        fs::remove_file(dir.path().join(name)).unwrap();
+    }
+    export(dir.path(), ".");
+    assert!(read(dir.path(), PROMETHEUS).contains("localhost:19200"));
+    assert!(read(dir.path(), MIGRATION).contains("interval: 20s"));
 }
 
 #[test]

@@ -116,7 +116,7 @@ fn hash_content(bytes: &[u8]) -> String {
 }
 
 /// The first [`MAX_SIZE`] bytes of a file; `None` if it does not exist.
-fn read_file(path: &Path) -> anyhow::Result<Option<Vec<u8>>> {
+pub(super) fn read_file(path: &Path) -> anyhow::Result<Option<Vec<u8>>> {
     if !path.exists() {
         return Ok(None);
     }

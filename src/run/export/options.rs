@@ -21,9 +21,9 @@ pub(super) struct Options {
 }
 
 impl Options {
-    /// Replaces those options that the command line or the configuration sets.
-    pub(super) fn with_changes(&self, command: &Export, config: &Config) -> Self {
-        let mut options = self.clone();
+    /// The options that a configuration of the exporter sets.
+    pub(super) fn from_config(config: &Config) -> Self {
+        let mut options = Self::default();
         if config.web.listen != Web::default().listen {
             options.target = config.web.listen.first().map(|address| match address.ip().is_unspecified() {
                 true => format!("localhost:{}", address.port()),
@@ -33,6 +33,14 @@ impl Options {
         if config.poll.slow_interval != Poll::default().slow_interval {
             options.slow_interval_seconds = Some(config.poll.slow_interval.as_secs().max(1));
         }
+        options
+    }
+
+    /// Replaces those options that the command line or the configuration sets.
+    pub(super) fn with_changes(&self, command: &Export, config: &Config) -> Self {
+        let (mut options, configured) = (self.clone(), Self::from_config(config));
+        options.target = configured.target.or(options.target);
+        options.slow_interval_seconds = configured.slow_interval_seconds.or(options.slow_interval_seconds);
         if command.job.is_some() || !command.label.is_empty() || !command.node_label.is_empty() {
             let job = command.job.clone().map(|job| ("job".to_owned(), job));
             options.labels = command.label.iter().cloned().chain(job).collect();
