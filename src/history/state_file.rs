@@ -3,6 +3,9 @@
 //! Version 1 is frozen in `tests/released`. A field may be added with `#[serde(default)]`. Any other change needs a new version,
 //! and a migration in [`SavedState::from_bytes`].
 
+use std::time::Duration;
+
+use itertools::Itertools;
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 use serde_json::value::RawValue;
@@ -10,9 +13,10 @@ use serde_json::value::RawValue;
 use super::stored_events::StoredEvents;
 use crate::alerts::Alerts;
 use crate::model::address::Target;
+use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::Member;
 use crate::model::stored::shift_times;
-use crate::model::time::{MonotonicTime, WallClock};
+use crate::model::time::{MonotonicTime, WallClock, WallTime};
 use crate::trackers::Trackers;
 
 /// The version of the format that this program writes.
@@ -66,7 +70,47 @@ struct File<'a> {
     state: &'a RawValue,
 }
 
+/// Which cluster a state file is about, and how new it is.
+pub(crate) struct StateIdentity {
+    pub(crate) seeds: Vec<Target>,
+    /// The ids of the members, ascending.
+    pub(crate) node_ids: Vec<NodeId>,
+    pub(crate) polled_at: WallTime,
+}
+
+impl StateIdentity {
+    /// Reads these few values of a file, and does not test the others; `None` if it is no state file.
+    pub(crate) fn from_bytes(bytes: &[u8]) -> Option<Self> {
+        #[derive(Deserialize)]
+        struct PartialFile {
+            state: PartialState,
+        }
+        #[derive(Deserialize)]
+        struct PartialState {
+            polled_at: MonotonicTime,
+            wall_clock_ahead: i64,
+            seeds: Vec<Target>,
+            members: Vec<PartialMember>,
+        }
+        #[derive(Deserialize)]
+        struct PartialMember {
+            id: NodeId,
+        }
+        let PartialFile { state } = serde_json::from_slice(bytes).ok()?;
+        Some(Self {
+            seeds: state.seeds,
+            node_ids: state.members.iter().map(|member| member.id).sorted().collect(),
+            polled_at: WallClock::ahead_by(state.wall_clock_ahead).to_wall_time(state.polled_at),
+        })
+    }
+}
+
 impl SavedState {
+    /// The ids of the members, ascending.
+    pub(crate) fn list_node_ids(&self) -> Vec<NodeId> {
+        self.members.iter().map(|member| member.id).sorted().collect()
+    }
+
     /// Writes the content of the file.
     ///
     /// # Errors
@@ -97,6 +141,13 @@ impl SavedState {
         let mut json: Json = serde_json::from_str(file.state.get())?;
         shift_times(&mut json, shift);
         Ok(Self { wall_clock_ahead: wall_clock.micros_ahead(), ..serde_json::from_value(json)? })
+    }
+
+    /// The same state with all times earlier by this duration.
+    pub(super) fn move_back(&self, by: Duration) -> serde_json::Result<Self> {
+        let mut json = serde_json::to_value(self)?;
+        shift_times(&mut json, -i64::try_from(by.as_micros()).unwrap_or(i64::MAX));
+        serde_json::from_value(json)
     }
 }
 
