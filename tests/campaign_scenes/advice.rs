@@ -1,5 +1,6 @@
-//! Follows the steps of findings on real clusters, with their commands exactly as printed. No command may fail. Afterwards clients
-//! must read and write all keys, replicas must follow, temporary settings must be taken back, and no P1 or P2 may be open.
+//! Follows the steps of findings on real clusters, with their commands exactly as printed. No command or proof may fail unless the
+//! scene expects it. Afterwards clients must read and write all keys, replicas must follow, temporary settings must be taken back,
+//! and no P1 or P2 may be open.
 //!
 //! Every situation whose steps change something has a scene. One in which a node is down is played again with the steps of `check`.
 //! `CAMPAIGN=full` plays all, `CAMPAIGN_ONLY=WORD,WORD` some.
@@ -10,6 +11,7 @@ mod faults;
 mod flushes;
 mod fresh_check;
 mod lost_keys;
+mod lost_volumes;
 mod membership;
 mod memory;
 mod migrations;
@@ -17,6 +19,7 @@ mod new_connections;
 mod nodes;
 mod replicas;
 mod requests;
+mod shell;
 mod stage;
 mod uncovered_slots;
 
@@ -24,6 +27,7 @@ use std::collections::BTreeSet;
 use std::panic::catch_unwind;
 use std::sync::Mutex;
 
+use redis_cluster_exporter::advice::PROCEDURES_PAGE;
 use redis_cluster_exporter::checks::CHECKS;
 
 use super::planned_operations::is_full_run;
@@ -48,10 +52,33 @@ struct Scene(&'static str, fn(&'static str) -> Outcome);
 type Outcome = Result<String, &'static str>;
 
 fn all_scenes() -> impl Iterator<Item = &'static Scene> {
-    let topology = [uncovered_slots::SCENES, lost_keys::SCENES, membership::SCENES, migrations::SCENES];
+    let topology = [
+        uncovered_slots::SCENES,
+        lost_volumes::SCENES,
+        lost_keys::SCENES,
+        membership::SCENES,
+        migrations::SCENES,
+    ];
     let of_nodes = [replicas::SCENES, memory::SCENES, nodes::SCENES, differences::SCENES];
     let of_clients = [requests::SCENES, new_connections::SCENES, flushes::SCENES];
     topology.into_iter().chain(of_nodes).chain(of_clients).flatten()
+}
+
+/// Whether a line of a runbook is a changing command, or a step that calls a procedure with one.
+fn is_changing(line: &str) -> bool {
+    if line.starts_with("   $ ") {
+        return CHANGING.iter().any(|words| line.contains(words));
+    }
+    let Some(anchor) = find_called_procedure(line) else { return false };
+    let has_anchor = |section: &&str| section.to_lowercase().replace(' ', "-").lines().next() == Some(anchor);
+    PROCEDURES_PAGE.split("\n## ").find(has_anchor).expect("a procedure").lines().any(is_changing)
+}
+
+/// The anchor of the procedure with whose link a step begins.
+fn find_called_procedure(line: &str) -> Option<&str> {
+    let (number, link) = line.split_once(". [")?;
+    let (page, anchor) = link.split_once("](")?.1.split_once(')')?.0.split_once('#')?;
+    (number.parse::<u8>().is_ok() && ["", "procedures.md"].contains(&page)).then_some(anchor)
 }
 
 #[test]
@@ -64,8 +91,7 @@ fn every_situation_with_a_changing_command_has_a_scene() {
             if let Some(situation) = line.strip_prefix("### ") {
                 name = format!("{} {situation}", check.code);
             }
-            let is_changing = line.starts_with("   $ ") && CHANGING.iter().any(|words| line.contains(words));
-            if is_changing && !played.contains(&*name) {
+            if is_changing(line) && !played.contains(&*name) {
                 missing.insert(name.clone());
             }
         }

@@ -1,6 +1,7 @@
 //! Clusters, faults and actions that several scenes share.
 
 use std::fs::Permissions;
+use std::net::TcpStream;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
@@ -8,6 +9,7 @@ use std::time::Duration;
 
 use tempfile::TempDir;
 
+use super::Outcome;
 use super::client_view::connect;
 use super::stage::Stage;
 use crate::common::real_servers::{Cluster, Shape, Standalone, id, server};
@@ -69,24 +71,46 @@ impl Stage {
         self.cluster.start(node);
     }
 
-    /// Starts the first replica, and waits until the other primaries have a link to it. Votes that they send before that are lost.
-    pub(super) fn start_replica_before_election(&self) {
-        self.cluster.start(&self.replica);
-        let id = self.id(&self.replica);
-        for voter in [self.node(1), self.node(2)] {
-            self.wait_for("a voter has a link to the replica", || {
-                let table = self.send(&voter, "CLUSTER NODES");
-                table
-                    .lines()
-                    .any(|row| row.starts_with(&id) && !row.contains("fail") && row.ends_with(" connected"))
-            });
+    pub(super) fn is_running(&self, node: &str) -> bool {
+        TcpStream::connect(node).is_ok()
+    }
+
+    /// Does the actions that start, resume or stop the node that a step names. The other actions are left to the scene.
+    pub(super) fn control_process(&self, action: &str, node: &str) {
+        // A node that has lost its address to another server is named by its id, and does not run.
+        let is_replaced = action == "keep_stopped" && !node.contains(':');
+        if is_replaced || !["start", "resume", "resume_or_start", "keep_stopped"].contains(&action) {
+            return;
+        }
+        if !self.cluster.nodes().iter().any(|own| own == node) {
+            self.fail(&format!("{node} is a node of the cluster"));
+        }
+        match (action, self.is_running(node)) {
+            ("start" | "resume_or_start", false) => self.cluster.start(node),
+            ("resume" | "resume_or_start", true) => self.cluster.resume(node),
+            ("keep_stopped", true) => self.cluster.kill(node),
+            _ => {}
         }
     }
 
-    /// Starts the first primary when its replica has taken over.
-    pub(super) fn start_as_replica(&self) {
-        self.await_reply(&self.replica, "ROLE", "master");
-        self.cluster.start(&self.primary);
+    /// Follows the remaining steps, after which the first replica must be a primary, and the first primary must run.
+    pub(super) fn finish_with_takeover(mut self) -> Outcome {
+        self.follow_all();
+        if !self.send(&self.replica, "ROLE").starts_with("master") || !self.is_running(&self.primary) {
+            self.fail("the replica has taken over, and the old primary runs");
+        }
+        self.finish()
+    }
+
+    /// Follows the remaining steps, and then those of each node that still does not run.
+    pub(super) fn let_failed_nodes_rejoin(&mut self) {
+        self.follow_all();
+        for node in self.cluster.nodes().to_vec() {
+            if !self.is_running(&node) {
+                self.continue_with("node_failed replaced_or_replica");
+                self.follow_all();
+            }
+        }
     }
 
     /// Keeps the first replica from being elected.
@@ -122,18 +146,6 @@ impl Stage {
         let backup = Standalone::with_copy_of(Path::new(&self.cluster.file(node, "")));
         self.fill_in_servers("BACKUP", std::slice::from_ref(&backup.address));
         backup
-    }
-
-    /// Copies the keys of a backup to a node, with the command in the runbook of `data_lost`.
-    pub(super) fn restore_keys(&mut self, backup: &str, node: &str) {
-        let runbook = include_str!("../../../docs/runbooks/data_lost.md");
-        let line = runbook
-            .lines()
-            .find(|line| line.contains("MIGRATE") && line.contains(" HOST PORT "))
-            .expect("the command");
-        let line = line.trim_start_matches([' ', '$']).split("  # ").next().expect("a command");
-        let line = line.replace("BACKUP_HOST -p BACKUP_PORT", &backup.replace(':', " -p "));
-        self.run(&line.replace("HOST PORT", &node.replace(':', " ")));
     }
 
     /// Starts an empty server: `NEW` in the steps.

@@ -15,7 +15,7 @@ pub(super) static SCENES: &[Scene] = &[
         let mut stage = Stage::new(name, without_failover());
         stage.break_link();
         flush(&mut stage, "FLUSHALL");
-        stage.follow_until("Copy");
+        stage.follow_up_to("copy_rdb_file");
         let _backup = stage.start_backup(&stage.node(3));
         stage.follow_all();
         stage.cluster.cli(&stage.replica, &["CONFIG", "SET", "masterauth", ""]);
@@ -28,21 +28,19 @@ pub(super) static SCENES: &[Scene] = &[
         stage.cluster.kill(&stage.replica);
         flush(&mut stage, "FLUSHALL");
         stage.check_without_history = Some("node_failed");
-        stage.follow_until("Copy");
-        let backup = stage.start_backup(&stage.node(3));
-        match IS_FRESH.get() {
-            // Without the history, the steps only keep the copy.
-            true => stage.restore_keys(&backup.address, &stage.node(0)),
-            false => stage.follow_all(),
-        }
-        stage.cluster.start(&stage.replica);
+        stage.follow_up_to("copy_data_directory");
+        let _backup = stage.start_backup(&stage.node(3));
+        // Without the history, the steps start the replica. It gets the flush by a partial sync, so only its copy has the keys.
+        stage.failing_step = IS_FRESH.get().then_some("if it has the keys");
+        stage.follow_all();
+        stage.control_process("start", &stage.replica);
         stage.finish()
     }),
     Scene("keys_flushed rdb_file_may_have_the_keys", |name| {
         let mut stage = Stage::new(name, without_failover().conf("save 3600 1"));
         stage.change(&stage.primary, "SAVE");
         flush(&mut stage, "FLUSHDB");
-        stage.follow_until("Copy");
+        stage.follow_up_to("copy_rdb_file");
         let _backup = stage.start_backup(&stage.node(0));
         stage.follow_all();
         assert_eq!(stage.setting(&stage.primary, "save"), "3600 1");
@@ -69,7 +67,7 @@ fn cut_aof(name: &'static str) -> Outcome {
     flush(&mut stage, "FLUSHALL");
     stage.change(&stage.primary, "SET {06S} 1");
     stage.change(&stage.primary, "flushdb async");
-    stage.follow_until("Copy");
+    stage.follow_up_to("copy_data_directory");
     let copy = TempDir::new().expect("a directory");
     let (from, to) = (stage.cluster.file(&stage.primary, ""), copy.path().display());
     stage.run(&format!("cp -r {from}/appendonly* {to}"));

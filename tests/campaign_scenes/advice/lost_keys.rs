@@ -1,9 +1,8 @@
 //! Scenes in which keys exist in one place only.
 
+use super::client_view::KEYS_OF_OTHER_SHARDS;
 use super::faults::{in_memory, without_failover};
-use super::fresh_check::IS_FRESH;
-use super::stage::Stage;
-use super::stage::watch;
+use super::stage::{Stage, watch};
 use super::{Outcome, Scene};
 use crate::campaign_scenes::bus::BusRelays;
 use crate::campaign_scenes::load::write_bytes;
@@ -15,7 +14,7 @@ pub(super) static SCENES: &[Scene] = &[
         add_keys(&stage);
         stage.break_link();
         stage.restart(&stage.primary);
-        stage.finish()
+        stage.finish_with_takeover()
     }),
     Scene("data_lost silent_replica_may_have_the_keys", |name| {
         let mut stage = empty_primary_of_stopped_replica(name);
@@ -36,7 +35,7 @@ pub(super) static SCENES: &[Scene] = &[
         let text = std::fs::read_to_string(&conf).expect("conf") + "appendonly yes\n";
         std::fs::write(&conf, text).expect("conf");
         stage.restart(&stage.primary);
-        stage.follow_until("Copy");
+        stage.follow_up_to("copy_data_directory");
         let _backup = stage.start_backup(&stage.node(0));
         stage.continue_with("config_drift");
         assert_eq!(stage.setting(&stage.primary, "save"), "3600 1");
@@ -53,17 +52,8 @@ pub(super) static SCENES: &[Scene] = &[
         stage.change(&heir, "CLUSTER DELSLOTSRANGE 0 5460");
         stage.change(&heir, "CLUSTER ADDSLOTSRANGE 0 5460");
         stage.check_without_history = Some("node_failed");
-        stage.follow_until(if IS_FRESH.get() { "Copy" } else { "Do not start" });
-        let backup = stage.start_backup(&stage.node(0));
-        if !IS_FRESH.get() {
-            stage.continue_with("node_failed replaced_or_replica");
-        }
-        stage.follow_until("Start");
-        stage.cluster.start(&stage.primary);
-        if IS_FRESH.get() {
-            stage.follow_until("Restore");
-            stage.restore_keys(&backup.address, &heir);
-        }
+        stage.follow_up_to("copy_data_directory");
+        let _backup = stage.start_backup(&stage.node(0));
         // It is the first replica of a cluster without any.
         stage.remaining_checks = &["replicas_missing"];
         stage.finish()
@@ -75,9 +65,8 @@ pub(super) static SCENES: &[Scene] = &[
         await_key_counts(&stage);
         let heir = stage.node(2);
         stage.change(&heir, &format!("CLUSTER SETSLOT 0 NODE {}", stage.id(&heir)));
-        stage.follow_until("Stop");
+        stage.follow_up_to("copy_data_directory");
         let _backup = stage.start_backup(&stage.node(0));
-        stage.expected_errors = &["MOVED"];
         stage.finish()
     }),
     Scene("replica_link_down primary_is_empty", |name| {
@@ -89,16 +78,41 @@ pub(super) static SCENES: &[Scene] = &[
     }),
     Scene("split_brain losing_side_has_keys", |name| {
         let mut stage = Stage::new(name, in_memory());
-        let bus = BusRelays::start(&stage.cluster);
-        stage.change(&stage.primary, "CONFIG SET cluster-node-timeout 60000");
-        bus.isolate(&[&stage.primary]);
-        stage.follow_until("Restore");
-        bus.reconnect();
-        stage.await_reply(&stage.primary, "ROLE", "slave");
-        stage.change(&stage.primary, "CONFIG SET cluster-node-timeout 3000");
+        let bus = split_first_shard(&stage);
+        stage.change(&stage.primary, "SET {06S}late 1");
+        stage.follow_up_to("copy_rdb_file");
+        let _backup = stage.start_backup(&stage.node(0));
+        reconnect_loser(&mut stage, &bus);
+        assert_eq!(stage.send(&stage.replica, "GET {06S}late"), "1");
+        stage.finish()
+    }),
+    Scene("split_brain losing_side_has_no_keys", |name| {
+        let mut stage = Stage::new(name, in_memory());
+        stage.change(&stage.primary, "FLUSHALL");
+        stage.remaining_checks = &["keys_flushed"];
+        stage.keys = KEYS_OF_OTHER_SHARDS;
+        let bus = split_first_shard(&stage);
+        reconnect_loser(&mut stage, &bus);
         stage.finish()
     }),
 ];
+
+/// Cuts off the first primary, which still takes writes when its replica has taken over.
+fn split_first_shard(stage: &Stage) -> BusRelays {
+    let bus = BusRelays::start(&stage.cluster);
+    stage.change(&stage.primary, "CONFIG SET cluster-node-timeout 60000");
+    bus.isolate(&[&stage.primary]);
+    stage.await_reply(&stage.replica, "ROLE", "master");
+    bus
+}
+
+fn reconnect_loser(stage: &mut Stage, bus: &BusRelays) {
+    stage.follow_up_to("reconnect");
+    bus.reconnect();
+    stage.follow_all();
+    stage.await_reply(&stage.primary, "ROLE", "slave");
+    stage.change(&stage.primary, "CONFIG SET cluster-node-timeout 3000");
+}
 
 /// The replica has saved the keys and has stopped. Then its primary was restarted without them.
 fn empty_primary_of_stopped_replica(name: &'static str) -> Stage {
@@ -112,12 +126,12 @@ fn empty_primary_of_stopped_replica(name: &'static str) -> Stage {
 }
 
 fn restore_from_stopped_replica(mut stage: Stage) -> Outcome {
-    stage.follow_until("Copy");
-    stage.start_replica_before_election();
+    stage.follow_up_to("start");
+    stage.follow_until("Wait until");
     stage.await_reply(&stage.primary, "INFO replication", "wait_bgsave");
     stage.exporter.fresh();
     stage.exporter.fresh();
-    stage.finish()
+    stage.finish_with_takeover()
 }
 
 /// Writes so many keys to slot 0 that their loss is reported.

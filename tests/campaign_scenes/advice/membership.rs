@@ -86,12 +86,12 @@ pub(super) static SCENES: &[Scene] = &[
         stage.exporter.fresh();
         stage.exporter.fresh();
         stage.cluster.kill(&ghost);
-        stage.expected_errors = &["Unknown node", "Connection refused"];
+        stage.expected_errors = &["Unknown node"];
         if IS_FRESH.get() {
             // Without history it may be a primary that was failed over, which should come back.
             stage.check_without_history = Some("node_failed");
-            stage.follow_until("Start");
-            stage.cluster.start(&ghost);
+            // It is in no shard, so it comes back as a primary without slots.
+            stage.failing_step = Some("has copied the keys of its primary");
         }
         stage.finish()
     }),
@@ -130,7 +130,7 @@ pub(super) static SCENES: &[Scene] = &[
         for node in [stage.node(2), stage.node(0)] {
             stage.change(&node, &format!("CLUSTER SETSLOT 1 NODE {}", stage.id(&stage.node(2))));
         }
-        stage.follow_until("Open");
+        stage.follow_up_to("reconnect");
         bus.reconnect();
         stage.finish()
     }),
@@ -174,9 +174,11 @@ fn merge_clusters(name: &'static str) -> Outcome {
     let _backup = stage.start_backup(&own[0]);
     stage.cluster.meet(&other[0]);
     let bus = BusRelays::start(&stage.cluster);
-    // The steps of the other cluster are run with the same backup.
-    stage.expected_errors = &["Unknown node", "MOVED", "BUSYKEY"];
-    stage.follow_until("Copy");
+    stage.expected_errors = &["Unknown node"];
+    stage.follow_up_to("copy_data_directory");
     bus.isolate(&[&other[0], &other[1]]);
+    stage.follow_until("Prove");
+    // The other cluster had no keys.
+    stage.fill_in_servers("BACKUP", &[]);
     stage.finish()
 }

@@ -25,6 +25,7 @@ pub(super) static SCENES: &[Scene] = &[
         }
         let peer = stop_reading(&mut stage, 5);
         send_large_values(&stage, &["PUBLISH", "news"], || stage.is_firing());
+        let _publisher = stage.keep_sending("PUBLISH news x");
         stage.follow_until("Limit");
         stage.wait_for("the finding disappears", || !stage.is_firing());
         stage.cluster.resume(&peer);
@@ -150,7 +151,7 @@ pub(super) static SCENES: &[Scene] = &[
         // Like swapped memory, the buffer for a value that has not arrived is used and not resident.
         let mut client = send_part_of_a_value(&mut stage, 300_000_000, 1);
         let _client = repeat(200, move || drop(client.write_all(b"x")));
-        stage.follow_until("Restart");
+        stage.follow_up_to("restart");
         stage.restart(&stage.primary);
         stage.finish()
     }),

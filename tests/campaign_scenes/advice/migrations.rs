@@ -132,7 +132,7 @@ fn move_slot_without_keys(name: &'static str) -> Outcome {
     stage.exporter = watch(stage.cluster.nodes(), "", "sweep_interval: 3s");
     stage.expected_errors = &["BUSYKEY", "MOVED"];
     let _backup = hides_keys.then(|| {
-        stage.follow_until("Save");
+        stage.follow_up_to("copy_rdb_file");
         stage.start_backup(&stage.node(0))
     });
     stage.follow_all();

@@ -33,7 +33,7 @@ pub(super) static SCENES: &[Scene] = &[
         let mut stage = start_with_tls(name, &authority, "");
         let (certificate, _) = authority.issue_until("node", "127.0.0.1", 2020);
         stage.change(&stage.primary, &format!("CONFIG SET tls-cert-file {}", certificate.display()));
-        stage.follow_until("Replace");
+        stage.follow_up_to("configure");
         authority.issue("node", "127.0.0.1");
         stage.finish()
     }),
@@ -56,9 +56,8 @@ fn listen_elsewhere(name: &'static str) -> Outcome {
         stage.cluster.number(&stage.primary, &["INFO"], "total_connections_received") > 500.0
     });
     bind("127.0.0.2");
-    stage.follow_until("Hand the shard");
+    stage.follow_up_to("configure");
     stage.await_reply(&stage.replica, "ROLE", "master");
-    stage.follow_until("Compare");
     bind("127.0.0.1");
     stage.finish()
 }

@@ -29,17 +29,17 @@ pub(super) static SCENES: &[Scene] = &[
         let _clients = open_connections(&stage, 100);
         stage.finish()
     }),
-    Scene("commands_refused saving_fails", |name| fail_to_save(name, "Free")),
-    Scene("persistence_failing", |name| fail_to_save(name, "Repair")),
+    Scene("commands_refused saving_fails", fail_to_save),
+    Scene("persistence_failing", fail_to_save),
     Scene("commands_refused primaries_wait", |name| {
         let mut stage = Stage::new(name, without_failover().conf("appendonly yes").node_timeout_ms(5000));
         // A primary waits for two seconds by its clock after its start.
         let clock = stage.restart_with_own_clock();
         clock.set("-3600");
-        stage.follow_until("Correct");
+        stage.follow_up_to("configure");
         stage.await_reply(&stage.replica, "SET {06S} 1", "OK");
         clock.set("+0");
-        stage.follow_until("Restart");
+        stage.follow_up_to("restart");
         stage.restart(&stage.primary);
         stage.finish()
     }),
@@ -69,7 +69,7 @@ pub(super) static SCENES: &[Scene] = &[
         stage.await_reply(&stage.replica, "INFO replication", "master_link_status:up");
         stage.await_reply(&stage.primary, "SET {06S} 1", "OK");
         clock.set("+5");
-        stage.follow_until("Repair");
+        stage.follow_up_to("configure");
         stage.await_reply(&stage.replica, "ROLE", "master");
         clock.set("+0");
         stage.finish()
@@ -119,14 +119,14 @@ pub(super) fn open_connections(stage: &Stage, count: usize) -> Vec<TcpStream> {
     (0..count).map(|_| TcpStream::connect(&stage.primary).expect("a connection")).collect()
 }
 
-/// A directory at the path of the RDB file makes saves fail, until the step that begins with `repair`.
-fn fail_to_save(name: &'static str, repair: &str) -> Outcome {
+/// A directory at the path of the RDB file makes saves fail, until a step repairs the disk.
+fn fail_to_save(name: &'static str) -> Outcome {
     let mut stage = Stage::new(name, without_failover().conf("save 3600 1"));
     let file = stage.cluster.file(&stage.primary, "dump.rdb");
     std::fs::create_dir(&file).expect("a directory");
     stage.send(&stage.primary, "BGSAVE");
     let _client = stage.keep_sending("SET {06S} 1");
-    stage.follow_until(repair);
+    stage.follow_up_to("repair_disk");
     std::fs::remove_dir(file).expect("removed");
     stage.finish()
 }
@@ -151,7 +151,7 @@ fn renew_certificate(name: &'static str) -> Outcome {
     let mut stage = start_with_tls(name, &authority, "certificate_remaining_seconds: 36500d");
     let (certificate, _) = authority.issue_until("node", "127.0.0.1", 2100);
     stage.change(&stage.primary, &format!("CONFIG SET tls-cert-file {}", certificate.display()));
-    stage.follow_until("Replace");
+    stage.follow_up_to("configure");
     authority.issue("node", "127.0.0.1");
     stage.finish()
 }

@@ -1,8 +1,9 @@
 //! Scenes in which a shard lacks a replica that could take over.
 
-use super::Scene;
 use super::faults::{in_memory, repeat, without_failover};
 use super::stage::Stage;
+use super::{Outcome, Scene};
+use crate::campaign_scenes::bus::BusRelays;
 use crate::campaign_scenes::load::write_bytes;
 use crate::common::real_servers::set;
 
@@ -25,6 +26,52 @@ pub(super) static SCENES: &[Scene] = &[
         stage.break_link();
         stage.finish()
     }),
+    Scene("replica_link_down primary_holds_back_syncs", |name| {
+        let stage = Stage::new(name, without_failover());
+        stage.change(&stage.primary, "CONFIG SET repl-diskless-sync-delay 86400");
+        stage.cluster.kill(&stage.replica);
+        // With the file of its first sync, it would need no full one.
+        drop(std::fs::remove_file(stage.cluster.file(&stage.replica, "dump.rdb")));
+        stage.cluster.start(&stage.replica);
+        stage.finish()
+    }),
+    Scene("node_failed replaced_or_replica", |name| {
+        let stage = Stage::new(name, in_memory());
+        stage.cluster.kill(&stage.primary);
+        stage.finish_with_takeover()
+    }),
+    Scene("node_failed cut_off_from_its_peers", |name| {
+        let mut stage = Stage::new(name, in_memory());
+        let bus = BusRelays::start(&stage.cluster);
+        bus.isolate(&[&stage.replica]);
+        stage.follow_up_to("reconnect");
+        bus.reconnect();
+        stage.finish()
+    }),
+    Scene("failover_happened", |name| {
+        let mut stage = Stage::new(name, in_memory());
+        stage.cluster.kill(&stage.primary);
+        stage.check_without_history = Some("node_failed");
+        stage.remaining_checks = &["failover_happened"];
+        stage.finish_with_takeover()
+    }),
+    Scene("replicas_missing replica_does_not_run", |name| {
+        let mut stage = Stage::new(name, without_failover().node_timeout_ms(600_000));
+        // Only its primary suspects the replica. If it had failed, `node_failed` would have the steps.
+        stage.change(&stage.primary, "CONFIG SET cluster-node-timeout 3000");
+        stage.cluster.kill(&stage.replica);
+        stage.read_finding();
+        stage
+            .cluster
+            .nodes()
+            .iter()
+            .for_each(|node| _ = stage.send(node, "CONFIG SET cluster-node-timeout 15000"));
+        stage.follow_all();
+        stage.change(&stage.replica, "CONFIG SET cluster-node-timeout 15000");
+        stage.finish()
+    }),
+    Scene("replication_lag replica_does_not_reply", |name| freeze_replica(name, 15_000_000)),
+    Scene("replication_lag_critical replica_does_not_reply", |name| freeze_replica(name, 60_000_000)),
     Scene("replicas_missing server_in_no_cluster", |name| {
         let stage = Stage::new(name, in_memory());
         stage.cluster.lose_volume(&stage.replica);
@@ -100,3 +147,13 @@ pub(super) static SCENES: &[Scene] = &[
         stage.finish()
     }),
 ];
+
+/// The first replica is frozen while its primary takes so many bytes of writes.
+fn freeze_replica(name: &'static str, bytes: usize) -> Outcome {
+    let mut stage = Stage::new(name, without_failover().conf("repl-backlog-size 256mb"));
+    // Only the history shows the offset of a replica that does not reply.
+    stage.serves_old_connections = true;
+    stage.cluster.stop(&stage.replica);
+    write_bytes(&stage.primary, bytes, 500);
+    stage.finish()
+}

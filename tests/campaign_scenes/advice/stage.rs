@@ -1,44 +1,35 @@
 //! A cluster with its exporter, and a person who follows the steps of a finding.
 
 use std::collections::VecDeque;
-use std::path::Path;
-use std::process::Command;
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use serde_json::Value as Json;
+use tempfile::TempDir;
 
 use super::Outcome;
 use super::client_view::{ClientView, KEYS, write_keys};
 use super::fresh_check::{self, HAD_NODE_DOWN, IS_FRESH};
+use super::shell::Ran;
 use crate::common::exporter::{CLUSTER, Exporter};
-use crate::common::real_servers::{Cluster, HANGS, Shape, cli_program};
+use crate::common::real_servers::{Cluster, HANGS, Shape};
 
 /// Time that a person takes from one step to the next.
 const READING_TIME: Duration = Duration::from_secs(2);
 
-/// Parts of the output of a command that has failed.
-const ERRORS: [&str; 10] = [
-    "ERR",
-    "Error: ",
-    "MOVED ",
-    "BUSY",
-    "UNKILLABLE",
-    "CLUSTERDOWN ",
-    "Could not",
-    "Invalid",
-    "sh: ",
-    "redis-cluster-exporter: ",
-];
+/// The errors that a restore announces: the target has the key already, or another node owns it. The next step proves the result.
+const ERRORS_OF_RESTORE: [&str; 2] = ["BUSYKEY", "MOVED"];
 
 /// Settings that steps change for a while only.
-const TEMPORARY_SETTINGS: [&str; 6] = [
+const TEMPORARY_SETTINGS: [&str; 8] = [
     "auto-aof-rewrite-percentage",
     "cluster-require-full-coverage",
     "min-replicas-to-write",
     "activedefrag",
     "stop-writes-on-bgsave-error",
+    "repl-diskless-sync",
     "repl-diskless-sync-delay",
+    "repl-diskless-sync-max-replicas",
 ];
 
 pub(super) struct Stage {
@@ -51,6 +42,10 @@ pub(super) struct Stage {
     pub(super) keys: usize,
     /// Errors that the steps announce.
     pub(super) expected_errors: &'static [&'static str],
+    /// A part of the text of the step whose proof must fail. If that step must succeed, the list ends there.
+    pub(super) failing_step: Option<&'static str>,
+    /// Whether the person decides for the last resort of the next finding, in place of its steps.
+    pub(super) takes_last_resort: bool,
     /// Checks that may still fire in the end.
     pub(super) remaining_checks: &'static [&'static str],
     pub(super) exporter: Exporter,
@@ -70,6 +65,8 @@ pub(super) struct Stage {
     transcript: String,
     /// All that the commands have printed.
     output: String,
+    /// The current directory of the commands.
+    directory: TempDir,
 }
 
 /// Starts an exporter, and waits until it knows the cluster.
@@ -103,6 +100,8 @@ impl Stage {
             replica: cluster.nodes().get(3).cloned().unwrap_or_default(),
             keys: KEYS,
             expected_errors: &[],
+            failing_step: None,
+            takes_last_resort: false,
             remaining_checks: &[],
             exporter: watch(cluster.nodes(), config, ""),
             check_without_history: None,
@@ -115,6 +114,7 @@ impl Stage {
             before: None,
             transcript: String::new(),
             output: String::new(),
+            directory: TempDir::new().expect("a directory"),
             cluster,
         }
     }
@@ -139,8 +139,9 @@ impl Stage {
         self.words.push((word.to_owned(), vec![value.to_owned()]));
     }
 
-    /// Fills in the servers with a role that only a person knows. A command is run for each of them.
+    /// Fills in the servers with a role that only a person knows. A command is run for each of them, or not at all.
     pub(super) fn fill_in_servers(&mut self, role: &str, addresses: &[String]) {
+        self.words.retain(|(word, _)| !word.starts_with(&format!("{role}_HOST")));
         for separator in [" -p ", ":", " "] {
             let values = addresses.iter().map(|address| address.replace(':', separator));
             self.words.push((format!("{role}_HOST{separator}{role}_PORT"), values.collect()));
@@ -165,6 +166,15 @@ impl Stage {
             if step["text"].as_str().expect("a text").starts_with(words) {
                 return;
             }
+        }
+    }
+
+    /// Follows the steps before the next one with this action. The scene then does it, before the commands of that step run.
+    pub(super) fn follow_up_to(&mut self, action: &str) {
+        self.read_finding();
+        while self.steps.front().is_none_or(|step| step["action"] != action) {
+            let step = self.steps.pop_front().unwrap_or_else(|| self.fail(&format!("a step `{action}`")));
+            self.follow(&step);
         }
     }
 
@@ -197,7 +207,9 @@ impl Stage {
     /// Follows the remaining steps, and waits until the cluster is well.
     pub(super) fn finish(mut self) -> Outcome {
         self.follow_all();
-
+        if let Some(text) = self.failing_step {
+            self.fail(&format!("the step with `{text}` fails"));
+        }
         self.wait_for("all keys can be written and are replicated", || {
             let after = ClientView::read(&self.cluster);
             after.writable.len() == self.keys && after.replicas_in_sync == after.replicas
@@ -271,8 +283,10 @@ impl Stage {
                 found = vec![(0, self.read_fresh_finding(name))];
             }
         }
+        let takes_last_resort = std::mem::take(&mut self.takes_last_resort);
         for (_, finding) in found {
-            self.steps.extend(finding["steps"].as_array().expect("steps").iter().cloned());
+            let list = if takes_last_resort { &finding["last_resort"] } else { &finding };
+            self.steps.extend(list["steps"].as_array().expect("steps").iter().cloned());
         }
     }
 
@@ -287,48 +301,62 @@ impl Stage {
         finding.expect("waited for")
     }
 
+    /// Does the action of a step, and runs its commands. A restore is left out unless the scene has started a backup.
     fn follow(&mut self, step: &Json) {
-        self.transcript += &format!("{}\n", step["text"]);
-        for line in step["commands"].as_array().expect("commands") {
-            let mut lines = vec![line.as_str().expect("a command line").to_owned()];
-            for (word, values) in &self.words {
-                if lines[0].contains(word) {
-                    lines = lines
-                        .iter()
-                        .flat_map(|line| values.iter().map(|value| line.replace(word, value)))
-                        .collect();
-                }
+        let (text, action) = (step["text"].as_str().expect("a text"), step["action"].as_str());
+        let lines = list_strings(&step["commands"]).flat_map(|line| self.fill_in_words(line));
+        let lines = Vec::from_iter(lines);
+        if lines.iter().any(|line| line.contains("BACKUP_HOST")) {
+            return;
+        }
+        self.transcript += &format!("{text}\n");
+        for node in list_strings(&step["nodes"]) {
+            self.control_process(action.expect("nodes belong to an action"), node);
+        }
+        let announced = if action == Some("start_temporary_server") { &ERRORS_OF_RESTORE[..] } else { &[] };
+        let must_succeed = step["must_succeed"] == true;
+        for line in lines {
+            let ran = self.execute(&line, announced);
+            if !ran.has_failed(must_succeed) {
+                continue;
             }
-            for line in lines {
-                self.run(&line);
+            if self.failing_step.take_if(|part| text.contains(*part)).is_none() {
+                self.fail("the command succeeds");
+            }
+            if must_succeed {
+                return self.steps.clear();
             }
         }
         sleep(READING_TIME);
     }
 
-    /// Runs a command line in a shell, and agrees if it asks.
+    fn fill_in_words(&self, line: &str) -> Vec<String> {
+        let mut lines = vec![line.to_owned()];
+        for (word, values) in self.words.iter().filter(|(word, _)| line.contains(word)) {
+            let filled = lines.iter().flat_map(|line| values.iter().map(|value| line.replace(word, value)));
+            lines = filled.collect();
+        }
+        lines
+    }
+
+    /// Runs a command line of the scene, which must succeed.
     pub(super) fn run(&mut self, line: &str) {
+        if self.execute(line, &[]).has_failed(true) {
+            self.fail("the command succeeds");
+        }
+    }
+
+    /// Runs a command line, which may print only the errors that are `announced` or expected by the scene.
+    fn execute(&mut self, line: &str, announced: &[&str]) -> Ran {
         assert!(!line.contains("HOST") && !line.contains("_PORT"), "{}: not filled in: {line}", self.name);
-        let script =
-            format!("echo yes | ({}) 2>&1", line.replace("redis-cli ", &format!("{} ", cli_program())));
-        let programs = Path::new(env!("CARGO_BIN_EXE_redis-cluster-exporter")).parent().expect("a directory");
-        let mut shell = Command::new("timeout");
-        shell.args(["60", "sh", "-c", &script]).env_clear();
-        shell.env("PATH", format!("{}:{}", programs.display(), std::env::var("PATH").expect("PATH")));
-        shell.envs(self.cluster.password().map(|password| ("REDISCLI_AUTH", password)));
-        let output = shell.output().expect("a shell");
-        let text = String::from_utf8_lossy(&output.stdout);
-        self.transcript += &format!("  $ {line}\n    {:.200}\n", text.replace(['\r', '\n'], " "));
-        self.output += &text;
-        let mut errors = text.lines().filter(|line| ERRORS.iter().any(|error| line.contains(error)));
-        if let Some(error) =
-            errors.find(|line| !self.expected_errors.iter().any(|error| line.contains(error)))
-        {
+        let ran = Ran::run(line, self.directory.path(), self.cluster.password());
+        let output = ran.output.replace(['\r', '\n'], " ");
+        self.transcript += &format!("  $ {line}\n    exit {}: {output:.200}\n", ran.code.unwrap_or(-1));
+        self.output += &ran.output;
+        if let Some(error) = ran.find_error(&[announced, self.expected_errors].concat()) {
             self.fail(&format!("no error: {error}"));
         }
-        if output.status.code() == Some(124) {
-            self.fail("the command ends");
-        }
+        ran
     }
 
     pub(super) fn wait_for(&self, what: &str, mut holds: impl FnMut() -> bool) {
@@ -341,7 +369,7 @@ impl Stage {
         }
     }
 
-    fn fail(&self, expected: &str) -> ! {
+    pub(super) fn fail(&self, expected: &str) -> ! {
         let mut text = format!("{}: expected: {expected}\n{}", self.name, self.transcript);
         for (_, finding) in self.findings() {
             text += &format!(
@@ -354,6 +382,10 @@ impl Stage {
         let view = ClientView::read(&self.cluster);
         panic!("{text}{} keys readable, {} writable", view.readable.len(), view.writable.len());
     }
+}
+
+fn list_strings(array: &Json) -> impl Iterator<Item = &str> {
+    array.as_array().expect("an array").iter().map(|item| item.as_str().expect("a string"))
 }
 
 fn name_of(finding: &Json) -> String {

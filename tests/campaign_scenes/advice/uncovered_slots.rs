@@ -1,45 +1,36 @@
 //! Scenes in which slots have no live owner.
 
 use super::Scene;
-use super::client_view::{KEYS_OF_OTHER_SHARDS, write_keys};
 use super::faults::{in_memory, primaries, without_failover};
-use super::stage::Stage;
+use super::stage::{Stage, watch};
 use crate::campaign_scenes::bus::BusRelays;
+use crate::common::real_servers::Standalone;
 
 pub(super) static SCENES: &[Scene] = &[
     Scene("slots_uncovered replica_has_the_keys", |name| {
-        let mut stage = Stage::new(name, in_memory());
+        let stage = Stage::new(name, in_memory());
         stage.disable_election();
         stage.cluster.kill(&stage.primary);
-        stage.follow_until("Start");
-        stage.start_as_replica();
-        stage.finish()
+        stage.finish_with_takeover()
     }),
     Scene("slots_uncovered replica_gets_no_votes", |name| {
         let mut stage = Stage::new(name, in_memory());
         let bus = BusRelays::start(&stage.cluster);
         bus.isolate(&[&stage.replica]);
         stage.cluster.kill(&stage.primary);
-        stage.follow_until("Open");
+        stage.follow_up_to("reconnect");
         bus.reconnect();
-        stage.await_reply(&stage.replica, "CLUSTER INFO", "cluster_slots_pfail:0");
-        stage.continue_with("node_failed replaced_or_replica");
-        stage.follow_until("Start");
-        stage.start_as_replica();
-        stage.finish()
+        stage.finish_with_takeover()
     }),
     Scene("slots_uncovered replica_has_old_keys", |name| {
-        let mut stage = Stage::new(
+        let stage = Stage::new(
             name,
             in_memory().conf("cluster-replica-validity-factor 1").conf("repl-ping-replica-period 1"),
         );
         stage.break_link();
         std::thread::sleep(std::time::Duration::from_secs(65));
         stage.cluster.kill(&stage.primary);
-        stage.continue_with("node_failed replaced_or_replica");
-        stage.follow_until("Start");
-        stage.start_as_replica();
-        stage.finish()
+        stage.finish_with_takeover()
     }),
     Scene("slots_uncovered indirect_replica_has_the_keys", |name| {
         let mut stage = Stage::new(name, in_memory());
@@ -52,21 +43,16 @@ pub(super) static SCENES: &[Scene] = &[
         if stage.send(&added, "DBSIZE") == "0" {
             return Err("a server that does not elect it");
         }
-        stage.continue_with("node_failed replaced_or_replica");
-        stage.follow_until("Start");
-        stage.cluster.start(&stage.primary);
-        stage.cluster.start(&stage.replica);
+        stage.let_failed_nodes_rejoin();
         stage.finish()
     }),
     Scene("slots_uncovered owner_has_the_keys", |name| {
         let mut stage = Stage::new(name, primaries());
         stage.cluster.kill(&stage.primary);
         stage.await_reply(&stage.node(1), "CLUSTER INFO", "cluster_state:fail");
-        stage.expected_errors = &["Connection refused"];
-        stage.follow_until("Let");
+        stage.follow_up_to("start");
         stage.await_reply(&stage.node(1), "CLUSTER INFO", "cluster_state:ok");
-        stage.follow_until("Start");
-        stage.cluster.start(&stage.primary);
+        stage.follow_until("Wait until");
         stage.await_reply(&stage.node(1), "CLUSTER INFO", "cluster_slots_ok:16384");
         stage.follow_all();
         assert_eq!(stage.setting(&stage.node(1), "cluster-require-full-coverage"), "yes");
@@ -74,32 +60,43 @@ pub(super) static SCENES: &[Scene] = &[
     }),
     Scene("slots_uncovered only_a_backup_has_the_keys", |name| {
         let mut stage = Stage::new(name, primaries().conf("appendonly no"));
+        let copy = tempfile::tempdir().expect("a directory");
+        let file = copy.path().join("dump.rdb");
+        stage.cluster.cli(&stage.primary, &["--rdb", file.to_str().expect("UTF-8")]);
+        let backup = Standalone::with_copy_of(copy.path());
+        stage.fill_in_servers("BACKUP", std::slice::from_ref(&backup.address));
         stage.cluster.kill(&stage.primary);
         stage.await_reply(&stage.node(1), "CLUSTER INFO", "cluster_state:fail");
-        stage.expected_errors = &["Connection refused"];
-        stage.follow_until("Start");
+        stage.follow_up_to("start");
         stage.await_reply(&stage.node(1), "CLUSTER INFO", "cluster_state:ok");
-        stage.cluster.start(&stage.primary);
+        stage.follow_until("Wait until");
         for node in stage.cluster.nodes() {
             stage.await_reply(node, "CLUSTER INFO", "cluster_slots_ok:16384");
         }
-        stage.follow_until("Copy");
         stage.await_reply(&stage.primary, "CLUSTER INFO", "cluster_state:ok");
-        write_keys(&stage.cluster);
+        stage.follow_all();
         assert_eq!(stage.setting(&stage.node(1), "cluster-require-full-coverage"), "yes");
         stage.finish()
     }),
     Scene("slots_uncovered owner_does_not_reply", |name| {
         let mut stage = Stage::new(name, without_failover());
         stage.cluster.stop(&stage.primary);
-        stage.follow_until("Look");
-        stage.await_reply(&stage.replica, "ROLE", "master");
-        stage.cluster.resume(&stage.primary);
+        stage.follow_all();
+        assert!(stage.send(&stage.primary, "ROLE").starts_with("master"), "a failover without need");
+        stage.finish()
+    }),
+    Scene("slots_uncovered owner_is_cut_off", |name| {
+        let mut stage = Stage::new(name, primaries());
+        let bus = BusRelays::start(&stage.cluster);
+        bus.isolate(&[&stage.primary]);
+        stage.follow_up_to("reconnect");
+        bus.reconnect();
         stage.finish()
     }),
     Scene("slots_uncovered owner_runs_a_script", |name| {
         let mut stage = Stage::new(name, without_failover());
         stage.block_by_script(&stage.primary, "");
+        stage.failing_step = Some("if the script still blocks its primary");
         stage.follow_all();
         assert!(stage.send(&stage.primary, "ROLE").starts_with("master"), "a failover without need");
         stage.finish()
@@ -108,46 +105,13 @@ pub(super) static SCENES: &[Scene] = &[
         let mut stage = Stage::new(name, without_failover());
         stage.block_by_script(&stage.primary, "redis.call('SET', KEYS[1], 1)");
         stage.expected_errors = &["UNKILLABLE"];
-        stage.follow_all();
-        stage.start_as_replica();
-        stage.finish()
+        stage.finish_with_takeover()
     }),
     Scene("slots_uncovered owner_was_forgotten", |name| {
         let mut stage = Stage::new(name, primaries());
         let id = stage.id(&stage.primary);
         stage.forget(&id);
         stage.introduce_again(&id);
-        stage.finish()
-    }),
-    Scene("slots_uncovered owner_is_gone_replica_has_the_keys", |name| {
-        let mut stage = Stage::new(name, in_memory());
-        stage.disable_election();
-        stage.break_link();
-        stage.cluster.lose_volume(&stage.primary);
-        stage.continue_with("replicas_missing server_in_no_cluster");
-        stage.finish()
-    }),
-    Scene("slots_uncovered owner_is_gone_and_had_no_keys", |name| {
-        let mut stage = Stage::new(name, in_memory());
-        stage.disable_election();
-        stage.change(&stage.primary, "FLUSHALL");
-        stage.remaining_checks = &["keys_flushed"];
-        stage.keys = KEYS_OF_OTHER_SHARDS;
-        stage.exporter.fresh();
-        stage.cluster.lose_volume(&stage.primary);
-        stage.continue_with("replicas_missing server_in_no_cluster");
-        stage.finish()
-    }),
-    Scene("slots_uncovered owner_is_gone_replica_copied_keys", |name| {
-        let mut stage = Stage::new(name, in_memory().conf("appendonly yes"));
-        stage.disable_election();
-        stage.cluster.kill(&stage.primary);
-        std::fs::remove_file(stage.cluster.file(&stage.primary, "nodes.conf")).expect("nodes.conf");
-        stage.cluster.start(&stage.primary);
-        stage.follow_all();
-        // The server with the new id has keys, which only a person may delete.
-        stage.cluster.lose_volume(&stage.primary);
-        stage.continue_with("replicas_missing server_in_no_cluster");
         stage.finish()
     }),
     Scene("slots_uncovered former_owner_has_the_keys", |name| {
@@ -158,10 +122,18 @@ pub(super) static SCENES: &[Scene] = &[
     Scene("slots_uncovered servers_hide_their_keys", |name| {
         let mut stage = Stage::new(name, primaries());
         stage.unassign_slot("0", true)?;
-        stage.fill_in_servers("FORMER", &[stage.primary.clone()]);
-        stage.follow_until("Look");
+        stage.read_finding();
         let listed = stage.send(&stage.primary, "KEYS *").lines().count();
         assert!(stage.send(&stage.primary, "DBSIZE").parse::<usize>().expect("a number") > listed);
+        stage.finish()
+    }),
+    Scene("slots_uncovered servers_hide_their_keys", |name| {
+        let mut stage = Stage::new(name, primaries());
+        stage.unassign_slot("0", true)?;
+        // This exporter has not seen the former owner.
+        stage.exporter = watch(stage.cluster.nodes(), "", "");
+        stage.fill_in_servers("FORMER", &[stage.primary.clone()]);
+        stage.follow_until("Look");
         stage.finish()
     }),
     Scene("slots_uncovered no_node_has_keys", |name| {
@@ -188,30 +160,21 @@ pub(super) static SCENES: &[Scene] = &[
         stage.finish()
     }),
     Scene("quorum_lost", |name| {
-        let mut stage = Stage::new(name, in_memory());
+        let stage = Stage::new(name, in_memory());
         stage.cluster.kill(&stage.primary);
         stage.cluster.kill(&stage.node(1));
-        stage.follow_until("Start");
-        stage.start_as_replica();
-        stage.cluster.start(&stage.node(1));
-        stage.finish()
+        stage.finish_with_takeover()
     }),
     Scene("slots_uncovered silent_replica_may_have_the_keys", |name| {
-        let mut stage = Stage::new(name, in_memory());
+        let stage = Stage::new(name, in_memory());
         stage.change(&stage.replica, "SAVE");
         stage.cluster.kill(&stage.replica);
         stage.cluster.kill(&stage.primary);
         stage.await_reply(&stage.node(1), "CLUSTER INFO", "cluster_state:fail");
-        stage.expected_errors = &["Connection refused"];
-        stage.follow_until("Start");
-        stage.start_replica_before_election();
-        stage.follow_until("Start");
-        stage.start_as_replica();
-        stage.await_reply(&stage.node(1), "CLUSTER INFO", "cluster_slots_ok:16384");
-        stage.finish()
+        stage.finish_with_takeover()
     }),
     Scene("slots_uncovered replica_has_an_outdated_epoch", |name| {
-        let mut stage = Stage::new(name, in_memory().conf("cluster-replica-validity-factor 0"));
+        let stage = Stage::new(name, in_memory().conf("cluster-replica-validity-factor 0"));
         stage.change(&stage.replica, "SAVE");
         stage.cluster.kill(&stage.replica);
         // A node that has the highest epoch takes no new one.
@@ -232,9 +195,7 @@ pub(super) static SCENES: &[Scene] = &[
         if stage.send(&stage.replica, "ROLE").starts_with("master") {
             return Err("a server that does not correct the epoch");
         }
-        stage.follow_until("Start");
-        stage.start_as_replica();
-        stage.finish()
+        stage.finish_with_takeover()
     }),
     Scene("slots_uncovered slots_were_left_behind", |name| {
         let mut stage = Stage::new(name, in_memory());
@@ -247,9 +208,8 @@ pub(super) static SCENES: &[Scene] = &[
         for node in [stage.replica.clone(), stage.node(1), stage.node(2)] {
             stage.change(&node, &format!("CLUSTER SETSLOT 1 NODE {dead}"));
         }
-        stage.follow_until("Start");
+        stage.follow_up_to("start");
         stage.await_reply(&stage.node(1), "CLUSTER INFO", "cluster_slots_ok:16384");
-        stage.cluster.start(&stage.primary);
         stage.finish()
     }),
 ];
