@@ -168,7 +168,7 @@ components:
         steps: { type: array, items: { $ref: "#/components/schemas/Step" } }
     Step:
       type: object
-      required: [text, commands, comments, on_host, action, nodes, must_succeed]
+      required: [text, commands, comments, on_host, action, nodes, must_succeed, procedures]
       properties:
         text: { type: string }
         commands: { type: array, items: { type: string }, description: "Ready to copy." }
@@ -177,6 +177,7 @@ components:
         action: { type: [string, "null"], description: "What is done by hand before the commands. The end of /runbooks/procedures lists the names." }
         nodes: { type: array, items: { $ref: "#/components/schemas/Label" }, description: "The nodes that the action is done to; empty if the exporter does not know them." }
         must_succeed: { type: boolean, description: "Whether the later steps may be followed only if each command of this step has exited with 0." }
+        procedures: { type: array, items: { type: string }, description: "The procedures that the step belongs to, the outermost first. Each name is an anchor in /runbooks/procedures." }
     Transfer:
       type: object
       required: [source, target, moved_slots, keys_per_second, bytes_per_second, done_ratio, seconds_left]

@@ -27,6 +27,7 @@ pub const PROCEDURES_PAGE: &str =
 
 /// The procedures on which later steps depend.
 pub(super) const SAVE_A_COPY: &str = "save-a-copy";
+pub(super) const HOLD_BACK_SYNCS: &str = "hold-back-full-syncs";
 pub(super) const PROMOTE: &str = "promote-a-replica";
 pub(super) const TAKE_OVER: &str = "promote-without-an-election";
 pub(super) const RESTORE_KEYS: &str = "restore-keys";
@@ -43,7 +44,7 @@ static PROCEDURES: &[Procedure] = &[
     Procedure { name: "save-to-disk", assign_roles: copies::save_to_disk },
     Procedure { name: SAVE_A_COPY, assign_roles: copies::save_copy },
     Procedure { name: "save-a-silent-node-on-its-host", assign_roles: copies::save_on_host },
-    Procedure { name: "hold-back-full-syncs", assign_roles: settings::hold_back_syncs },
+    Procedure { name: HOLD_BACK_SYNCS, assign_roles: settings::hold_back_syncs },
     Procedure { name: "allow-full-syncs", assign_roles: settings::allow_syncs },
     Procedure { name: "change-a-setting", assign_roles: settings::change_setting },
     Procedure { name: "resume-a-primary", assign_roles: copies::resume_primary },
@@ -81,6 +82,8 @@ pub(crate) fn to_anchor(heading: &str) -> String {
 pub(super) struct Progress {
     /// The nodes of which there is a copy, as they were before any step.
     pub(super) saved: BTreeSet<NodeId>,
+    /// The primaries that hold back full syncs.
+    pub(super) holding: BTreeSet<NodeId>,
     /// The nodes that were resumed, started or reconnected.
     pub(super) returned: BTreeSet<NodeId>,
 }

@@ -33,13 +33,22 @@ pub struct MarkedStep {
     pub(crate) action: Option<HostAction>,
     /// Whether the later steps may be followed only if all its commands have succeeded.
     pub(crate) must_succeed: bool,
+    /// The procedures that it belongs to, the outermost first.
+    pub(crate) procedures: Vec<&'static str>,
     /// The position of the step in the runbook that it comes from. The steps of a procedure are shown or withheld together.
     pub(super) operation: usize,
 }
 
 impl MarkedStep {
     pub(super) fn new(step: Step, operation: usize) -> Self {
-        Self { step, endangered: Vec::new(), action: None, must_succeed: false, operation }
+        Self {
+            step,
+            endangered: Vec::new(),
+            action: None,
+            must_succeed: false,
+            procedures: Vec::new(),
+            operation,
+        }
     }
 }
 

@@ -2,7 +2,8 @@
 //! dangerous one.
 
 use super::procedures::{
-    Call, PROMOTE, Procedure, Progress, RESTORE_KEYS, SAVE_A_COPY, TAKE_OVER, find_next_primaries,
+    Call, HOLD_BACK_SYNCS, PROMOTE, Procedure, Progress, RESTORE_KEYS, SAVE_A_COPY, TAKE_OVER,
+    find_next_primaries,
 };
 use super::runbook_section::{self, Endangered, Section, StepTemplate};
 use super::step::{HostAction, LastResort, MarkedStep, ShellCommand, Step, is_caution};
@@ -21,6 +22,9 @@ const SAVE_LOSER_FIRST: &str = "Follow [split_brain](split_brain.md) before the 
 
 /// The reason for saving a node with the role [`UNSAVED`].
 const MAY_HAVE_LAST_COPY: &str = "It may have keys that no other node has, and a later step can delete them.";
+
+/// Ends the step that restores keys from copies which were saved as a precaution.
+const IF_KEYS_ARE_MISSING: &str = "Leave out this step and the next one if applications miss no keys.";
 
 /// Stands in place of the first dangerous step, and of all after it, if the finding is from pasted text.
 const CHECK_LIVE: &str = "Check the running cluster to get the next steps. They depend on facts that pasted text does not show, such \
@@ -147,18 +151,20 @@ impl<'a> StepList<'a> {
         let Some(procedure) = Procedure::find(name) else { return };
         let call =
             Call { arguments, caller, finding: self.finding, view: self.view, progress: &self.progress };
-        let templates = procedure.steps();
+        let (templates, first) = (procedure.steps(), self.steps.len());
         for roles in (procedure.assign_roles)(&call) {
             for template in &templates {
                 self.add(template, &roles, reason);
             }
         }
+        self.steps[first..].iter_mut().for_each(|step| step.procedures.insert(0, procedure.name));
         let nodes = arguments.first().map(|role| placeholders::find_nodes(role, caller, self.view));
         match (name, nodes.unwrap_or_default()) {
             (SAVE_A_COPY, nodes) => {
                 self.progress.saved.extend(nodes.iter().map(|node| node.id));
                 self.to_restore.extend(nodes.into_iter().map(|node| (node, self.operation)));
             }
+            (HOLD_BACK_SYNCS, nodes) => self.progress.holding.extend(nodes.iter().map(|node| node.id)),
             (PROMOTE | TAKE_OVER, nodes) => self.promoted.extend(nodes),
             (RESTORE_KEYS, nodes) if !nodes.is_empty() => self.to_restore.clear(),
             _ => {}
@@ -244,7 +250,12 @@ impl<'a> StepList<'a> {
             targets.extend(successor.is_none_or(|replica| !replica.is_up()).then_some(primary));
             targets.extend(successor);
         }
-        self.call(RESTORE_KEYS, &["TARGET"], &Finding::default().with_nodes("TARGET", targets), "");
+        self.call(
+            RESTORE_KEYS,
+            &["TARGET"],
+            &Finding::default().with_nodes("TARGET", targets),
+            IF_KEYS_ARE_MISSING,
+        );
     }
 }
 

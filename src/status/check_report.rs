@@ -198,7 +198,7 @@ fn last_resort_to_json(last_resort: &LastResort) -> Json {
 }
 
 fn step_to_json(marked: &MarkedStep) -> Json {
-    let MarkedStep { step, action, must_succeed, .. } = marked;
+    let MarkedStep { step, action, must_succeed, procedures, .. } = marked;
     let on_host = step.commands.iter().find(|command| command.line.is_empty());
     let nodes = action.iter().flat_map(|action| &action.nodes);
     json!({
@@ -209,6 +209,7 @@ fn step_to_json(marked: &MarkedStep) -> Json {
         "action": action.as_ref().map(|action| action.name),
         "nodes": nodes.map(|node| &**node).collect::<Vec<_>>(),
         "must_succeed": must_succeed,
+        "procedures": procedures,
     })
 }
 

@@ -38,9 +38,17 @@ pub(super) fn save_copy(call: &Call<'_>) -> Vec<Finding> {
     }
     let refilled = emptied.iter().copied().filter(|node| node.keys() > Some(0) && can_send_keys(node));
     let refilled = refilled.collect_vec();
-    let roles = Finding::default().with_nodes("RUNNING", running).with_nodes("AWAY", away);
+    let failing = running.iter().copied().filter(|node| has_failed_to_save(node)).collect_vec();
+    let primaries = failing.iter().filter_map(|node| call.view.primary_of(node));
+    let holding = primaries.filter(|node| !call.progress.holding.contains(&node.id));
+    let roles = Finding::default().with_nodes("HOLDING", holding).with_nodes("FAILING", failing);
+    let roles = roles.with_nodes("RUNNING", running).with_nodes("AWAY", away);
     let roles = roles.with_nodes("EMPTIED", emptied).with_words("LIMIT", list_save_limits(&refilled));
     vec![roles.with_nodes("REFILLED", refilled)]
+}
+
+fn has_failed_to_save(node: &Member) -> bool {
+    node.info().and_then(|info| info.text("rdb_last_bgsave_status")) == Some("err")
 }
 
 pub(super) fn save_on_host(call: &Call<'_>) -> Vec<Finding> {

@@ -3,12 +3,14 @@
 use super::start_finding;
 use crate::checks::context::Candidates;
 use crate::checks::prelude::*;
+use crate::model::cluster_view::Presence;
 
 /// The finding for all unassigned slots.
 pub(super) fn build_finding(context: &Context<'_>, slots: &SlotSet) -> Finding {
     let holders = list_key_holders(context, slots);
     let has_holders = holders.is_some();
-    let replica = find_replica_of_nobody(context);
+    let former = find_former_owners(context, slots);
+    let replica = find_replica_of_nobody(context, former.is_empty());
     let why = match replica.zip(replica.and_then(Member::keys)) {
         Some((replica, keys)) if !has_holders => {
             format!("assigned to no node, and {replica} has {} without a primary", format_count(keys, "key"))
@@ -32,7 +34,9 @@ pub(super) fn build_finding(context: &Context<'_>, slots: &SlotSet) -> Finding {
     if has_holders {
         return finding.in_situation("several_nodes_have_keys");
     }
-    let former = find_former_owners(context, slots);
+    let finding = finding
+        .with_nodes("OWNER", former.iter().map(|(owner, _)| *owner))
+        .with_words("OWNED", former.iter().map(|(_, slots)| slots.to_shell_arguments()).collect());
     match replica {
         Some(replica) => finding
             .with_nodes("REPLICA", [replica])
@@ -42,15 +46,12 @@ pub(super) fn build_finding(context: &Context<'_>, slots: &SlotSet) -> Finding {
             let searched =
                 context.replying_primaries().filter(|node| former.is_empty() && may_hide_keys(*node));
             let finding = finding.with_nodes("SEARCHED", searched.map(|node| node.member));
-            let arguments = former.iter().map(|(_, slots)| slots.to_shell_arguments()).collect();
-            let finding = finding.with_nodes("OWNER", former.iter().map(|(owner, _)| *owner));
-            finding.with_words("OWNED", arguments).in_situation("servers_hide_their_keys")
+            finding.in_situation("servers_hide_their_keys")
         }
         None => {
-            let primaries = context.view.primaries().filter(|member| member.is_up());
+            let primaries = context.view.primaries().filter(|member| member.is_up() && former.is_empty());
             let smallest = primaries.min_by_key(|member| (member.slots.is_empty(), member.slots.len()));
-            let primary = former.first().map(|(owner, _)| *owner).or(smallest);
-            finding.with_nodes("PRIMARY", primary).in_situation("no_node_has_keys")
+            finding.with_nodes("PRIMARY", smallest).in_situation("no_node_has_keys")
         }
     }
 }
@@ -97,11 +98,17 @@ fn add_claimants(context: &Context<'_>, slots: &SlotSet, finding: Finding) -> Fi
 }
 
 /// The live replica with most keys that no owner of slots leads to: it follows a node that is a replica, too, so that nobody
-/// in its shard owns the slots. After a failover two nodes can follow each other.
-fn find_replica_of_nobody<'a>(context: &Context<'a>) -> Option<&'a Member> {
+/// in its shard owns the slots. After a failover two nodes can follow each other. If no primary that replies is known to have
+/// owned the slots, a stopped primary without slots may have, so its replica counts, too.
+fn find_replica_of_nobody<'a>(context: &Context<'a>, is_owner_unknown: bool) -> Option<&'a Member> {
     let view = context.view;
     let live = view.members.iter().filter(|member| !member.is_primary() && member.is_up());
-    let replicas = live.filter(|member| view.primary_of(member).is_some_and(|primary| !primary.is_primary()));
+    let replicas = live.filter(|member| {
+        view.primary_of(member).is_some_and(|primary| {
+            let is_stopped = view.find_presence(primary) == Presence::Stopped;
+            !primary.is_primary() || (is_owner_unknown && is_stopped && primary.slots.is_empty())
+        })
+    });
     replicas.filter(|member| member.keys() > Some(0)).max_by_key(|member| member.keys())
 }
 
