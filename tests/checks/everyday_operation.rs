@@ -360,7 +360,7 @@ fn commands_for_servers_with_tls_use_tls() {
     analyzer.setup.service.uses_tls = true;
     let checked = analyzer.poll(&healthy().link("r1", Link::Down { seconds: 60 }));
     let command = &commands(&checked, "replica_link_down")[1];
-    assert!(command.starts_with("redis-cli --tls -h 10.0.0."), "{command}");
+    assert!(command.starts_with("timeout 5 redis-cli --tls -h 10.0.0."), "{command}");
 }
 
 #[test]

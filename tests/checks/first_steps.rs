@@ -1,6 +1,7 @@
 //! The steps for a finding fit what happened: a wrong one can delete the last copy of the data.
 
 use crate::common::captures;
+use crate::common::recommended_commands::CHANGING;
 use crate::common::scenario::{self, Analyzer, CheckedPoll, analyze, analyze_second};
 use crate::common::simulated_cluster::{Cluster, Link, Server};
 use redis_cluster_exporter::advice::{Causes, find_steps};
@@ -28,11 +29,14 @@ fn fail_primary(cluster: Cluster) -> Cluster {
 fn assert_situation(checked: &CheckedPoll, code: &str, situation: &str, commands: &[&str]) {
     let finding = checked.finding(code);
     assert_eq!(finding.situation, situation, "{finding:#?}");
-    let is_changing =
-        |line: &String| !["INFO", "CLUSTER NODES", "CONFIG GET"].iter().any(|words| line.ends_with(words));
-    let printed: Vec<String> = scenario::commands(checked, code).into_iter().filter(is_changing).collect();
-    let printed: Vec<&str> = printed.iter().map(|line| line.trim_start_matches("redis-cli ")).collect();
-    assert_eq!(printed, commands);
+    let mut printed = scenario::commands(checked, code);
+    printed.retain(|line| CHANGING.iter().any(|words| line.contains(words)));
+    assert_eq!(printed.len(), commands.len(), "{printed:#?}");
+    for (line, expected) in printed.iter().zip(commands) {
+        let (node, words) =
+            expected.split_at(expected.find(char::is_uppercase).filter(|at| *at > 9).unwrap_or(0));
+        assert!(line.contains(node) && line.contains(words), "{expected} is not {line}");
+    }
 }
 
 /// `firing` fails for a finding without steps.
@@ -66,15 +70,12 @@ fn unassigned_slots_are_given_back_to_the_node_that_has_their_keys() {
 fn unassigned_slots_are_not_given_to_the_smallest_primary_if_servers_hide_keys() {
     let servers =
         healthy().server(Server::Redis84).cluster_info("m1", "cluster_slot_migration_active_tasks", "0");
-    let lost = servers.unassign(400..=401);
-    let commands = ["DBSIZE", "--scan | wc -l", "CLUSTER ADDSLOTS $(seq 400 401)"]
-        .map(|command| format!("-h FORMER_HOST -p FORMER_PORT {command}"));
-    assert_situation(
-        &analyze(&lost),
-        "slots_uncovered",
-        "servers_hide_their_keys",
-        &commands.each_ref().map(String::as_str),
-    );
+    let lost = servers.clone().unassign(400..=401);
+    let add = "FORMER_PORT -e CLUSTER ADDSLOTS $(seq 400 401)";
+    assert_situation(&analyze(&lost), "slots_uncovered", "servers_hide_their_keys", &[add]);
+    // The exporter has seen the former owner.
+    let add = "-h 10.0.0.1 -p 6379 CLUSTER ADDSLOTS $(seq 400 401)";
+    assert_situation(&analyze_second(&servers, &lost), "slots_uncovered", "servers_hide_their_keys", &[add]);
 }
 
 #[test]
@@ -82,9 +83,10 @@ fn replica_with_the_keys_is_promoted_before_a_failed_owner_is_started() {
     let promote = "-h 10.0.0.4 -p 6379 CLUSTER FAILOVER FORCE";
     let before = with_keys(with_keys(healthy(), "m1", 1000), "r1", 1000);
     let checked = analyze(&fail_primary(before.clone()));
-    assert_situation(&checked, "slots_uncovered", "replica_has_the_keys", &[promote, "", ""]);
+    let restore = "-h 10.0.0.4 -p 6379 MIGRATE";
+    assert_situation(&checked, "slots_uncovered", "replica_has_the_keys", &[promote, restore]);
     assert!(steps(&checked, "slots_uncovered")[1].starts_with("Copy the data directory of `10.0.0.1:6379`"));
-    assert!(steps(&checked, "slots_uncovered")[2].starts_with("Start `10.0.0.1:6379` when"));
+    assert!(steps(&checked, "slots_uncovered")[2].starts_with("Start `10.0.0.1:6379`"));
 
     let emptied = analyze(&fail_primary(with_keys(before.clone(), "r1", 0)));
     assert_eq!(emptied.finding("slots_uncovered").situation, "owner_has_the_keys");
@@ -147,7 +149,7 @@ fn no_finding_heals_a_split_brain_before_its_losing_side_is_saved() {
         let finding = result.state.findings().iter().find(|it| it.situation == "owner_is_cut_off").unwrap();
         let steps = find_steps(result, finding, &checked.0.view);
         assert_eq!(steps[0].text.starts_with("Follow [split_brain]"), is_warned, "{steps:#?}");
-        assert!(steps[usize::from(is_warned)].text.starts_with("Open the cluster bus port"), "{steps:#?}");
+        assert!(steps.iter().any(|step| step.text.starts_with("Open the cluster bus port")), "{steps:#?}");
     }
 }
 
@@ -174,18 +176,18 @@ fn writes_to_the_losing_side_are_paused_before_it_is_saved() {
         "r1",
         FailureFlag::Pfail,
     );
-    let save = [
-        "-h 10.0.0.4 -p 6379 BGSAVE",
-        "-h 10.0.0.4 -p 6379 INFO persistence",
-        "-h 10.0.0.4 -p 6379 CONFIG GET dir",
-    ];
+    let (save, restore) = ("-h 10.0.0.4 -p 6379 BGSAVE", "-h 10.0.0.1 -p 6379 MIGRATE");
     let pause = "-h 10.0.0.4 -p 6379 CLIENT PAUSE 300000 WRITE";
     let resume = "-h 10.0.0.4 -p 6379 CLIENT UNPAUSE";
-    let all = [&[pause][..], &save, &["", resume]].concat();
-    assert_situation(&analyze(&split), "split_brain", "losing_side_has_keys", &all);
+    assert_situation(
+        &analyze(&split),
+        "split_brain",
+        "losing_side_has_keys",
+        &[pause, save, resume, restore],
+    );
     // The losing side refuses writes: there is nothing to pause.
     let refusing = analyze(&split.cluster_info("r1", "cluster_state", "fail"));
-    assert_situation(&refusing, "split_brain", "losing_side_has_keys", &[&save[..], &[""]].concat());
+    assert_situation(&refusing, "split_brain", "losing_side_has_keys", &[save, restore]);
 }
 
 #[test]
@@ -205,9 +207,9 @@ fn failed_atomic_migration_is_started_again() {
 fn link_to_an_empty_primary_is_not_repaired() {
     let down = healthy().link("r1", Link::Down { seconds: 30 });
     let empty = analyze(&down.clone().info("m1", "db0", "keys=0,expires=0,avg_ttl=0"));
-    assert!(steps(&empty, "replica_link_down")[0].contains("before anybody repairs the link"));
-    let commands = scenario::commands(&empty, "replica_link_down");
-    assert_eq!(commands, ["redis-cli -h 10.0.0.4 -p 6379 CLUSTER FAILOVER FORCE"]);
+    let beginnings =
+        ["Let `10.0.0.1:6379` hold", "Save `10.0.0.4:6379`", "Copy the RDB", "Promote `10.0.0.4:6379`"];
+    empty.assert_steps("replica_link_down", &[&beginnings[..], &["Allow", "Restore", "Prove"]].concat());
     assert!(empty.finding("replica_link_down").guards_last_copy);
     let commands = scenario::commands(&analyze(&down), "replica_link_down");
     assert!(commands.iter().all(|command| !command.contains("FAILOVER")), "{commands:?}");

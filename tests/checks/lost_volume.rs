@@ -96,11 +96,10 @@ fn replica_with_the_keys_is_to_be_promoted() {
     let r1 = cluster.address("r1");
     assert!(finding.summary.contains(&format!("{r1} still holds 1008 keys: promote it now")), "{finding:#?}");
     let commands = scenario::commands(&checked, "slots_uncovered");
-    let promote = commands.last().unwrap();
-    assert!(promote.ends_with(&format!("redis-cli -h {} -p {} CLUSTER FAILOVER FORCE", r1.host, r1.port)));
+    let promote = commands.iter().find(|line| line.contains("CLUSTER FAILOVER FORCE")).unwrap();
+    assert!(promote.ends_with(&format!("redis-cli -h {} -p {} -e", r1.host, r1.port)));
     // The command checks first whether the replica has copied the empty node in the meantime.
-    assert!(promote.contains("grep -q master_link_status:down && "), "{promote}");
-    assert!(promote.contains("grep -q keys= && "), "{promote}");
+    assert!(promote.contains("DBSIZE)\" -ge 1 || "), "{promote}");
 }
 
 #[test]

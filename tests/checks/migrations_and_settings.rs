@@ -465,7 +465,7 @@ fn keys_in_foreign_slots_are_reported_after_a_second_count() {
     }
     let hidden = PollSequence::default().poll_with(&cluster, counted_up_to(5460));
     assert_eq!(hidden.firing_of(&CODES), ["orphaned_keys"]);
-    let trim = "redis-cli -h 10.0.0.1 -p 6379 TRIMSLOTS RANGES 1 5461 16383";
+    let trim = "timeout 5 redis-cli -h 10.0.0.1 -p 6379 -e TRIMSLOTS RANGES 1 5461 16383";
     assert_eq!(commands(&hidden, "orphaned_keys").last().unwrap(), trim);
 
     // Keys in a slot without an owner are reported after one count, and `slots_uncovered` shows which node has them.

@@ -35,6 +35,7 @@ mod nodes_differ;
 mod open_slots;
 mod paused_writes;
 mod plurals;
+mod procedures;
 mod recorded_findings;
 mod released_state;
 mod remembered_facts;

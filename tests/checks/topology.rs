@@ -152,7 +152,7 @@ fn split_brain() {
     assert_eq!(evidence(finding, "winner"), label(&promoted, "r1"));
     assert_eq!(evidence(finding, "loser"), label(&promoted, "m1"));
     assert_eq!(evidence(finding, "slots"), "0-5460");
-    assert!(commands(&checked, "split_brain").iter().any(|line| line.ends_with("BGSAVE")));
+    assert!(commands(&checked, "split_brain").iter().any(|line| line.contains("BGSAVE")));
     let claimants = evidence(finding, "claimants");
     assert!(claimants.contains("on_quorum_side: no"), "{claimants}");
     // Without keys on the losing side no BGSAVE is recommended: it would overwrite a dump that may still have them.
@@ -617,11 +617,10 @@ fn ghost_nodes() {
     let commands = commands(&checked, "ghost_nodes");
     // The command checks first whether the node has returned or owns slots in the meantime.
     let id = cluster.id("r3");
-    let expected = format!(
-        "redis-cli -h 10.0.0.1 -p 6379 CLUSTER NODES | grep -qE '^{id} .*(fail[?]?|noaddr)[, ].*connected$' && redis-cli --cluster call 10.0.0.1:6379 \
-         CLUSTER FORGET {id}"
+    let guard = format!(
+        "CLUSTER NODES | grep -qE '^{id} .*(fail[?]?|noaddr)[, ].*connected$' && for node in 10.0.0.1:6379 "
     );
-    assert_eq!(commands, [expected]);
+    assert!(commands[0].contains(&guard) && commands[0].ends_with(&format!("CLUSTER FORGET {id}; done")));
     // The old primary after a failover.
     let taken = healthy().kill("m1").promote("r1");
     let checked = assert_fires_only(&taken, &["node_failed", "ghost_nodes"]);

@@ -23,6 +23,8 @@ pub(crate) const HARMLESS: &[&str] = &[
     " RANDOMKEY",
     " --scan",
     " EXISTS",
+    " SELECT",
+    " --rdb",
     " ACL LOG",
     "MODULE LIST",
     " TIME",

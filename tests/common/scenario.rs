@@ -155,10 +155,12 @@ impl CheckedPoll {
                 lines.extend(steps.into_iter().flat_map(|step| step.commands).map(|command| command.line));
             }
         }
-        for command in lines.iter().flat_map(|line| line.split(['|', '&', ')'])).map(str::trim_start) {
+        self.assert_no_command_can_hang(&lines);
+        for command in lines.iter().flat_map(|line| line.split(['|', '&', ')'])).map(remove_time_limit) {
             let is_known = HARMLESS.iter().chain(CHANGING).any(|words| command.contains(words));
             // At the end of a pipeline it reads its commands from the part before.
-            let reads_commands = command.starts_with("redis-cli -h") && command.split(' ').count() <= 6;
+            let reads_commands = command.starts_with("redis-cli -h") && command.split(' ').count() <= 6
+                || command.contains(" -n $db");
             assert!(
                 is_known || reads_commands || !command.starts_with("redis-cli"),
                 "not in the lists of commands.rs: {command}"
@@ -166,6 +168,21 @@ impl CheckedPoll {
         }
         let firing = self.0.check_results.iter().filter(|j| !j.state.findings().is_empty());
         firing.map(|check_result| check_result.check.code).collect()
+    }
+
+    /// Fails if a command without a time limit goes to a node that does not reply, or to all nodes.
+    fn assert_no_command_can_hang(&self, lines: &[String]) {
+        let unlimited = Vec::from_iter(lines.iter().filter(|line| !line.contains("timeout ")));
+        assert!(
+            unlimited.iter().all(|line| !line.contains(" --cluster ") && !line.contains("until ")),
+            "{unlimited:#?}"
+        );
+        let silent =
+            self.0.view.members.iter().filter(|node| node.snapshot.is_some() && node.info().is_none());
+        for node in silent.filter(|node| node.query_error().is_some_and(|error| error.kind() == "timeout")) {
+            let target = format!("-h {} ", node.label.replace(':', " -p "));
+            assert!(unlimited.iter().all(|line| !line.contains(&target)), "{node}: {unlimited:#?}");
+        }
     }
 
     /// Those of these codes that fire.
@@ -262,6 +279,12 @@ fn assert_no_plural_in_evidence(value: &EvidenceValue) {
         }
         _ => {}
     }
+}
+
+/// A command without the `timeout SECONDS` before it.
+fn remove_time_limit(command: &str) -> &str {
+    let limited = command.trim_start().strip_prefix("timeout ").and_then(|rest| rest.split_once(' '));
+    limited.map_or(command.trim_start(), |(_, command)| command)
 }
 
 /// Placeholders that only the reader can fill in: a server that does not exist yet, a backup, a choice.

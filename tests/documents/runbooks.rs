@@ -13,6 +13,7 @@ use std::time::Duration;
 use crate::common::golden::golden;
 use crate::common::real_servers::{Cluster, available, cli_program, server};
 use crate::common::recommended_commands::CHANGING;
+use redis_cluster_exporter::advice::PROCEDURES_PAGE;
 use redis_cluster_exporter::checks::{CHECKS, Check};
 use redis_cluster_exporter::model::finding::Severity;
 
@@ -73,7 +74,8 @@ fn with_header(text: &str, check: &Check) -> String {
 fn there_is_exactly_one_runbook_for_each_check() {
     let files = fs::read_dir(absolute("docs/runbooks")).unwrap().map(|entry| entry.unwrap().file_name());
     let files: BTreeSet<String> = files.map(|name| name.into_string().unwrap()).collect();
-    let codes: BTreeSet<String> = CHECKS.iter().map(|check| format!("{}.md", check.code)).collect();
+    let names = CHECKS.iter().map(|check| check.code).chain(["procedures"]);
+    let codes: BTreeSet<String> = names.map(|name| format!("{name}.md")).collect();
     assert_eq!(files, codes);
 }
 
@@ -110,7 +112,7 @@ fn checks_and_runbooks_name_the_same_situations() {
 
 #[test]
 fn dangerous_commands_have_a_caution_and_none_shows_a_password() {
-    for line in CHECKS.iter().flat_map(|check| check.runbook.lines()) {
+    for line in CHECKS.iter().map(|check| check.runbook).chain([PROCEDURES_PAGE]).flat_map(str::lines) {
         let Some(command) = line.trim_start().strip_prefix("$ ") else { continue };
         let is_dangerous = DANGEROUS.iter().any(|words| command.contains(words));
         assert!(!is_dangerous || command.contains("  # Caution: "), "{command}");
@@ -121,8 +123,9 @@ fn dangerous_commands_have_a_caution_and_none_shows_a_password() {
 /// The steps of all runbooks, each with its commands.
 fn steps() -> Vec<String> {
     let mut steps: Vec<String> = Vec::new();
-    for check in CHECKS {
-        let fix = check.runbook.split("\n## ").find_map(|section| section.strip_prefix("Fix")).unwrap();
+    let fixes =
+        CHECKS.iter().flat_map(|check| check.runbook.split("\n## ").filter_map(|it| it.strip_prefix("Fix")));
+    for fix in fixes.chain([PROCEDURES_PAGE]) {
         for line in fix.lines() {
             match line.split_once(". ") {
                 Some((number, text)) if number.parse::<u8>().is_ok() => steps.push(text.to_owned()),
@@ -159,6 +162,42 @@ fn steps_that_can_delete_a_copy_or_reconnect_nodes_are_marked() {
     }
 }
 
+#[test]
+fn dangerous_operations_are_written_only_in_the_procedures() {
+    const OPERATIONS: [&str; 6] = [
+        "CLUSTER FAILOVER",
+        "BGSAVE",
+        "5000 COPY",
+        "SET repl-diskless-sync-delay",
+        "--cluster call",
+        " MONITOR",
+    ];
+    let lines = CHECKS.iter().flat_map(|check| check.runbook.lines());
+    for command in lines.filter(|line| line.starts_with("   $ ")) {
+        assert!(OPERATIONS.iter().all(|words| !command.contains(words)), "{command}");
+    }
+}
+
+#[test]
+fn every_command_of_a_procedure_has_a_time_limit() {
+    let commands = Vec::from_iter(PROCEDURES_PAGE.lines().filter_map(|line| line.strip_prefix("   $ ")));
+    assert!(commands.len() > 30);
+    for command in commands {
+        // A script runs under the limit of the whole shell.
+        let limited = command.matches("timeout ").count();
+        assert!(limited >= command.matches("redis-cli -h").count().max(1), "{command}");
+    }
+}
+
+#[test]
+fn every_step_on_a_host_has_an_action_of_the_table() {
+    for step in steps() {
+        let action = step.split("*[action: ").nth(1).and_then(|rest| rest.split(']').next());
+        assert!(action.is_some() || !step.contains(" *("), "{step}");
+        assert!(action.is_none_or(|name| PROCEDURES_PAGE.contains(&format!("\n| `{name}` | "))), "{step}");
+    }
+}
+
 /// Situations that are repaired in a configuration file, whose place only the reader knows.
 const IN_CONFIGURATION: [&str; 9] = [
     "authority_as_certificate",
@@ -179,7 +218,11 @@ fn every_urgent_situation_has_a_command_or_leads_to_another_finding() {
         for steps in fix.split("\n### ").filter(|part| part.contains("\n1. ")) {
             let is_exempt =
                 IN_CONFIGURATION.contains(&steps.lines().next().unwrap()) || steps.contains(". Follow ");
-            assert!(is_exempt || steps.contains("\n   $ "), "{} {steps}", check.code);
+            assert!(
+                is_exempt || steps.contains("\n   $ ") || steps.contains("](procedures.md#"),
+                "{} {steps}",
+                check.code
+            );
         }
     }
 }
@@ -188,7 +231,9 @@ fn every_urgent_situation_has_a_command_or_leads_to_another_finding() {
 fn reading_commands() -> BTreeSet<&'static str> {
     let mut commands = BTreeSet::new();
     for part in CHECKS.iter().flat_map(|check| check.runbook.split(['\n', '`'])) {
-        let command = part.trim_start_matches([' ', '$']).split(['|', '#']).next().unwrap();
+        let command = part.trim_start_matches([' ', '$']).split(['|', '#', ';']).next().unwrap();
+        let command =
+            command.strip_prefix("timeout ").and_then(|it| it.split_once(' ')).map_or(command, |it| it.1);
         let is_left_out = CHANGING.iter().chain(&NEWER_COMMANDS).any(|words| part.contains(words));
         // Without an address it would reach whatever server runs on this machine.
         if command.starts_with("redis-cli ") && command.contains("PORT") && !is_left_out {

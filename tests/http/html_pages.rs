@@ -163,7 +163,10 @@ fn split_brain_is_shown_first_with_its_consequences() {
     }
     assert!(first.text.contains("Steps") && first.text.contains("BGSAVE"));
     let copied: Vec<&str> = page.all("button").map(|button| button.attribute("data-copy")).collect();
-    assert!(copied.contains(&"redis-cli -h 10.0.0.4 -p 6379 BGSAVE"), "{copied:?}");
+    assert!(
+        copied.iter().any(|line| line.contains("BGSAVE") && line.ends_with("-h 10.0.0.4 -p 6379 -e")),
+        "{copied:?}"
+    );
     assert!(page.paths().contains("/runbooks/split_brain"));
     let contested: Vec<_> = page.all("path").filter(|path| path.text.contains("claimed by")).collect();
     assert_eq!(contested.len(), 1);

@@ -208,7 +208,7 @@ fn split_brain(stage: &BrowserTest, cluster: &Cluster, bus: &BusRelays) {
         &format!("document.querySelector({button:?}).innerText.startsWith('Copied')"),
     );
     let port = cut.rsplit_once(':').expect("a port").1;
-    assert_eq!(command, format!("redis-cli -h 127.0.0.1 -p {port} CLIENT PAUSE 300000 WRITE"));
+    assert_eq!(command, format!("timeout 5 redis-cli -h 127.0.0.1 -p {port} -e CLIENT PAUSE 300000 WRITE"));
     assert_eq!(browser.clipboard(), command);
 
     browser.until(

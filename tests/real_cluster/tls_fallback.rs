@@ -54,7 +54,7 @@ fn plain_cluster_is_checked_in_plain_text_with_a_warning() {
     // A finding with commands.
     assert_eq!(cluster.cli(seed, &["CONFIG", "SET", "maxmemory-policy", "allkeys-lru"]), "OK");
     let (_, printed) = check(&yaml(seed, "tls: null"), &[]);
-    assert!(printed.contains("$ redis-cli -h") && !printed.contains("--tls"), "{printed}");
+    assert!(printed.contains(" redis-cli -h") && !printed.contains("--tls"), "{printed}");
 }
 
 #[test]
@@ -99,7 +99,7 @@ fn tls_cluster_is_checked_with_tls_and_its_certificate_must_be_trusted() {
     assert_eq!(cluster.cli(seed, &["CONFIG", "SET", "maxmemory-policy", "allkeys-lru"]), "OK");
     for keys in ["tls: null", "tls: true"] {
         let (_, printed) = check(&yaml(seed, keys), &[("SSL_CERT_FILE", &ca)]);
-        assert!(printed.contains("3 of 3") && printed.contains("$ redis-cli --tls -h"), "{printed}");
+        assert!(printed.contains("3 of 3") && printed.contains(" redis-cli --tls -h"), "{printed}");
     }
     let (code, printed) = check(&yaml(seed, "tls: null"), &[("SSL_CERT_FILE", &other.path("ca.pem"))]);
     assert!(code == 3 && printed.contains("UnknownIssuer"), "{printed}");

@@ -89,6 +89,8 @@ impl<'a> Context<'a> {
         if node.is_up() {
             return match view.primary_of(node) {
                 _ if node.keys() == Some(0) => false,
+                // Only the exporter does not reach the primary.
+                Some(primary) if !primary.is_up() && view.is_reported_healthy(primary) => !node.is_link_up(),
                 Some(primary) => !has_keys_of(primary, node),
                 // Its replica can be elected at any moment.
                 None => {
