@@ -44,6 +44,10 @@ pub(super) static SCENES: &[Scene] = &[
             return Err("a server that does not elect it");
         }
         stage.let_failed_nodes_rejoin();
+        // The old replica can go on following the old primary, which is a replica itself now.
+        if stage.cluster.myself(&stage.replica)[3] == stage.id(&stage.primary) {
+            stage.continue_with("replica_orphaned another_node_owns_the_slots");
+        }
         stage.finish()
     }),
     Scene("slots_uncovered owner_has_the_keys", |name| {
