@@ -53,10 +53,11 @@ fmt: ## format the code
 docs: ## regenerate documents and golden files; check the diff before you commit it
 	UPDATE=1 $(CARGO) test --locked --tests -- --skip real_cluster
 
-campaign: ## test every fault, and its notifications, on real clusters; ten minutes without a fault
+campaign: ## test every fault, its notifications and every procedure on real clusters; ten minutes without a fault; needs root or sudo
 	@scripts/setup
 	CAMPAIGN=full $(CARGO) test --locked --test release campaign_scenes
 	CAMPAIGN=full $(CARGO) test --locked --test release paging_chain
+	CARGO="$(CARGO)" scripts/witness procedures $(if $(JOBS),--jobs $(JOBS))
 
 soak: ## run for SOAK_MINUTES=60 with a real cluster, faults, scrapers and slow clients; look for leaks
 	@scripts/setup
