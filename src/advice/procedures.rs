@@ -9,7 +9,8 @@ mod promotions;
 mod settings;
 mod slots;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::LazyLock;
 
 use super::placeholders;
 use super::runbook_section::{self, StepTemplate};
@@ -60,15 +61,19 @@ static PROCEDURES: &[Procedure] = &[
     Procedure { name: "give-up-a-shard", assign_roles: promotions::give_up_shard },
 ];
 
+/// The steps of each section of the page, by its anchor.
+static STEPS: LazyLock<BTreeMap<String, Vec<StepTemplate<'static>>>> = LazyLock::new(|| {
+    let sections = PROCEDURES_PAGE.split("\n## ").filter_map(|section| section.split_once('\n'));
+    sections.map(|(heading, text)| (to_anchor(heading), runbook_section::parse_steps(text.lines()))).collect()
+});
+
 impl Procedure {
     pub(super) fn find(name: &str) -> Option<&'static Self> {
         PROCEDURES.iter().find(|procedure| procedure.name == name)
     }
 
-    pub(super) fn steps(&self) -> Vec<StepTemplate<'static>> {
-        let is_heading = |line: &str| line.strip_prefix("## ").is_some_and(|it| to_anchor(it) == self.name);
-        let lines = PROCEDURES_PAGE.lines().skip_while(|line| !is_heading(line)).skip(1);
-        runbook_section::parse_steps(lines.take_while(|line| !line.starts_with("## ")))
+    pub(super) fn steps(&self) -> &'static [StepTemplate<'static>] {
+        STEPS.get(self.name).map_or(&[], Vec::as_slice)
     }
 }
 

@@ -153,7 +153,7 @@ impl<'a> StepList<'a> {
             Call { arguments, caller, finding: self.finding, view: self.view, progress: &self.progress };
         let (templates, first) = (procedure.steps(), self.steps.len());
         for roles in (procedure.assign_roles)(&call) {
-            for template in &templates {
+            for template in templates {
                 self.add(template, &roles, reason);
             }
         }

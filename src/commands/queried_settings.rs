@@ -3,10 +3,11 @@
 /// Settings that are queried with a single CONFIG GET. They are listed by name, because `*` would also return
 /// passwords. Redis 6.2 replies to several names with an error, and gets one command for each.
 pub const QUERIED_SETTINGS: [&str; 56] = [
+    // It must stay the first one: captures name the file of the reply after it.
+    "appendonly",
     "active-defrag-ignore-bytes",
     "active-defrag-threshold-lower",
     "activedefrag",
-    "appendonly",
     "auto-aof-rewrite-percentage",
     "client-output-buffer-limit",
     "client-query-buffer-limit",

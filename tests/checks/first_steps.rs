@@ -1,5 +1,6 @@
 //! The steps for a finding fit what happened: a wrong one can delete the last copy of the data.
 
+use super::timeline::Timeline;
 use crate::common::captures;
 use crate::common::recommended_commands::CHANGING;
 use crate::common::scenario::{self, Analyzer, CheckedPoll, analyze, analyze_second};
@@ -75,7 +76,9 @@ fn unassigned_slots_are_not_given_to_the_smallest_primary_if_servers_hide_keys()
     assert_situation(&analyze(&lost), "slots_uncovered", "servers_hide_their_keys", &[add]);
     // The exporter has seen the former owner.
     let add = "-h 10.0.0.1 -p 6379 CLUSTER ADDSLOTS $(seq 400 401)";
-    assert_situation(&analyze_second(&servers, &lost), "slots_uncovered", "servers_hide_their_keys", &[add]);
+    let mut timeline = Timeline::new();
+    timeline.poll(&servers, 1);
+    assert_situation(&timeline.poll(&lost, 2), "slots_uncovered", "servers_hide_their_keys", &[add]);
 }
 
 #[test]

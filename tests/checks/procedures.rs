@@ -119,7 +119,7 @@ fn loser_is_paused_only_if_it_will_follow_its_own_replica() {
         ["m1", "r1"].iter().fold(split, |it, name| it.setting(name, "cluster-allow-replica-migration", "no"));
     assert!(!has_command(&analyze(&stays), "split_brain", "CLIENT PAUSE"));
 
-    let one_slot = analyze(&healthy().server(Server::Redis84).epoch("m2", 9).claims("m2", 5460..=10922));
+    let one_slot = analyze(&healthy().server(Server::Redis84).epoch("m2", 9).claims("m2", 5460..=10921));
     assert!(!has_command(&one_slot, "split_brain", "CLIENT PAUSE"));
     let steps = one_slot.shown_steps("split_brain").concat();
     assert!(steps.contains("stays a primary") && !steps.contains("becomes a replica"), "{steps}");

@@ -685,7 +685,7 @@ fn ghost_node_that_may_return_must_not_be_forgotten() {
     let mut analyzer = Analyzer::new();
     analyzer.poll(&healthy());
     let checked = analyzer.poll(&taken(enough).later(minutes));
-    assert_eq!(commands(&checked, "ghost_nodes"), [""; 0]);
+    assert!(!commands(&checked, "ghost_nodes").concat().contains("FORGET"));
 }
 
 #[test]

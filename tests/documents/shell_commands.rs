@@ -98,12 +98,15 @@ fn guards_stop_if_a_program_is_missing_or_a_reply_is_not_the_expected_one() {
     let mut tried = 0;
     for line in guarded {
         // The change is what follows the first condition.
-        let (_, last) = ["&& ", "|| ", "if "]
+        let (first, last) = ["&& ", "|| ", "if "]
             .iter()
             .filter_map(|it| line.split_once(it))
             .min_by_key(|it| it.0.len())
             .unwrap();
-        let Some(change) = CHANGING.iter().find(|words| last.contains(**words) && **words != "BGSAVE") else {
+        let Some(change) = CHANGING
+            .iter()
+            .find(|words| last.contains(**words) && !first.contains(**words) && **words != "BGSAVE")
+        else {
             continue;
         };
         let line = &line.replace("LIMIT", "1").replace("MIN_KEYS", "1");

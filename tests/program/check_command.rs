@@ -95,6 +95,7 @@ fn assert_documented_form(report: &Json, what: &str) {
                 "commands",
                 "evidence",
                 "impact",
+                "last_resort",
                 "runbook",
                 "severity",
                 "since",

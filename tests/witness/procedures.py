@@ -39,8 +39,11 @@ PLAYS = {
         "at mate down HOW ; down HOW", "slots_uncovered/owner_does_not_reply", "resume-a-primary", "freeze lose"
     ),
     "replica-down": Play("at mate down HOW", "node_failed/replaced_or_replica", "let-a-node-rejoin bring-back-a-node"),
+    # A frozen replica applies the deletions as soon as it continues, so only the keys in its file can be saved.
     "given-away": Play(
-        "at mate down HOW ; give 4000", "data_lost/slots_were_given_away", "save-a-silent-node-on-its-host restore-keys"
+        "mate SAVE ; at mate down HOW ; give 4000",
+        "data_lost/slots_were_given_away",
+        "save-a-silent-node-on-its-host restore-keys",
     ),
     # The exporter needs 15 s to learn the usual rate of new connections.
     "no-new-clients": Play(

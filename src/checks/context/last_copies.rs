@@ -31,7 +31,10 @@ impl<'a> Context<'a> {
             return Vec::new();
         }
         let mut silent = Vec::new();
-        for replica in self.replicas_of(primary).filter(|replica| self.hides_its_keys(replica)) {
+        for replica in self
+            .replicas_of(primary)
+            .filter(|replica| !replica.is_up() || replica.keys().is_none() || replica.is_loading())
+        {
             let since =
                 self.seconds_since_last_reply(replica.id).zip(self.seconds_since_last_reply(primary.id));
             let is_behind = since.is_some_and(|(replica, primary)| replica - primary > CERTAIN_SECONDS);
@@ -41,11 +44,6 @@ impl<'a> Context<'a> {
             }
         }
         silent
-    }
-
-    /// Whether a node may have keys that the exporter cannot count. A pasted node table shows no keys, but that a node runs.
-    fn hides_its_keys(&self, node: &Member) -> bool {
-        !self.view.is_running(node) || node.is_loading() || (node.keys().is_none() && !self.view.is_pasted)
     }
 
     /// Gives the role [`UNSAVED`] to those nodes of a finding, and to those of their replicas, whose keys are not known to exist

@@ -93,7 +93,11 @@ fn add_recovery_from_files(
     if let Some(first) = silent.first() {
         return finding
             .with_nodes("REPLICA", [*first])
-            .with_nodes("SILENT", silent)
+            // A pasted node table shows no keys, but it shows that a replica runs.
+            .with_nodes(
+                "SILENT",
+                silent.iter().copied().filter(|it| !context.view.is_pasted || !context.view.is_running(it)),
+            )
             .in_situation("silent_replica_may_have_the_keys");
     }
     match persistence {
