@@ -250,6 +250,10 @@ impl<'a> StepList<'a> {
             targets.extend(successor.is_none_or(|replica| !replica.is_up()).then_some(primary));
             targets.extend(successor);
         }
+        // The slots of a primary that stays away have another owner, or will get one.
+        if targets.iter().all(|node| !node.is_up() && !self.progress.returned.contains(&node.id)) {
+            targets = self.view.owners().filter(|owner| owner.is_up()).collect();
+        }
         self.call(
             RESTORE_KEYS,
             &["TARGET"],

@@ -70,6 +70,7 @@ fn evaluate_node<'a>(context: &Context<'a>, node: Node<'a>) -> CheckState {
     Finding { caused_by, ..Finding::new(subject, summary) }
         .in_situation(situation)
         .with_nodes("NODE", [node.member])
+        .with_nodes("FAILING", context.find_replicas_that_cannot_save(node.member))
         .with_nodes("STOPPING", stops_writes.then_some(node.member))
         .with_word("MIN_REPLICAS", node.snapshot.required_replicas().unwrap_or(1))
         .with_map("refused", rates)

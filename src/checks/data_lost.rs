@@ -9,6 +9,7 @@
 
 use super::context::link_down_reason;
 use crate::checks::prelude::*;
+use crate::model::cluster_view::Presence;
 use crate::model::finding::WITHOUT_COPY;
 use crate::model::key_loss::{DataLoss, LossCause, MovedLoss, is_most_lost};
 
@@ -116,13 +117,18 @@ fn build_move_finding(context: &Context<'_>, loss: &MovedLoss) -> Finding {
     let MovedLoss { slots, old_owner, old_label, old_shard, keys_before, keys_after, .. } = loss;
     let (mut copies, mut emptied) = (Vec::new(), Vec::new());
     for member in &context.view.members {
-        if member.id != *old_owner && (member.shard != *old_shard || member.is_primary()) {
+        // Without shard ids, the shard has another name now.
+        let was_replica =
+            member.primary == Some(*old_owner) || (member.shard == *old_shard && !member.is_primary());
+        if member.id != *old_owner && !was_replica {
             continue;
         }
         let is_orphaned = context.history.orphaned_keys.get(&member.id).is_some_and(|found| found.keys > 0);
-        // While its link is down, a replica has not copied anything else.
+        // While its link is down, a replica has not copied anything else. One that is cut off still reports its link as up.
+        let has_no_link =
+            link_down_reason(member).is_some() || context.view.find_presence(member) == Presence::CutOff;
         let may_have_them = match (member.keys(), context.last_key_loss(member.id)) {
-            (Some(keys), _) => keys > 0 && (is_orphaned || link_down_reason(member).is_some()),
+            (Some(keys), _) => keys > 0 && (is_orphaned || has_no_link),
             (None, Seen { value, .. }) => value.seen_at <= loss.held_until,
             (None, NeverSeen) => true,
         };

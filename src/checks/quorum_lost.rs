@@ -103,7 +103,18 @@ fn build_finding(context: &Context<'_>, reachable: &[NodeId], voters: usize, quo
         .with_list("present", present)
         .with_map("missing", missing.iter().map(|voter| (voter, describe_state(context.view, voter))))
         .with_list("missing_that_reply", &cut_off)
-        .with_nodes("CUTOFF", cut_off)
+        .with_nodes(
+            "CUTOFF",
+            context
+                .view
+                .voting_members()
+                .filter(|voter| {
+                    // With as many votes on both sides, the one that counts as reachable may be the one that is cut off.
+                    cut_off.iter().any(|it| it.id == voter.id)
+                        || context.view.find_presence(voter) == Presence::CutOff
+                })
+                .sorted_by_key(|voter| &voter.label),
+        )
         .with_nodes("WRONG", wrong)
         .with_words("LISTENING_PORT", ports);
     add_recovery(context, finding, &down)

@@ -109,6 +109,9 @@ pub(crate) const UNSAVED: &str = "UNSAVED";
 /// The role of nodes that have lost most of their keys. They are never saved, because their old file may still have the keys.
 pub(crate) const LOST_KEYS: &str = "LOST_KEYS";
 
+/// The role of nodes that do not reply, and whose last save was seen to fail. They may not start until their disk is repaired.
+pub(crate) const FAILED_SAVE: &str = "FAILED_SAVE";
+
 /// The role of replicas for which the primaries do not vote, although they reach them.
 pub(crate) const UNELECTABLE: &str = "UNELECTABLE";
 

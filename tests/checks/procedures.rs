@@ -4,7 +4,7 @@ use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
 use redis_cluster_exporter::status::check_report::render_json;
 use serde_json::{Value as Json, json};
 
-use super::timeline::{failed, restarted, with_keys};
+use super::timeline::{Timeline, failed, restarted, with_keys};
 use crate::common::scenario::{CheckedPoll, analyze, analyze_second, commands};
 use crate::common::simulated_cluster::{Cluster, Link, Server};
 
@@ -135,4 +135,21 @@ fn setting_is_changed_only_on_nodes_that_reply() {
         assert!(changes.iter().all(|line| !line.contains("10.0.0.1 ") && !line.contains("10.0.0.1:")));
         assert!(changes.concat().contains(&format!("10.0.0.{shards}")));
     }
+}
+
+#[test]
+fn replica_that_cannot_save_is_repaired_before_its_primary_accepts_writes_again() {
+    let full = ["m1", "r1"].iter().fold(healthy(), |it, name| it.info(name, "rdb_last_bgsave_status", "err"));
+    let checked = analyze_second(&full, &full.clone().info("m1", "errorstat_MISCONF", "count=50"));
+    let steps = ["Repair the data directory of `10.0.0.4:6379`", "Save `10.0.0.4:6379`", "Set `stop-writes"];
+    assert_order(&checked, "commands_refused", &steps);
+}
+
+#[test]
+fn disk_of_a_node_that_could_not_save_is_repaired_before_its_start() {
+    let mut timeline = Timeline::new();
+    timeline.poll(&healthy(), 1);
+    timeline.poll(&healthy().info("r1", "rdb_last_bgsave_status", "err"), 1);
+    let checked = timeline.poll(&failed(healthy(), "r1"), 2);
+    assert_order(&checked, "node_failed", &["Repair the data directory of `10.0.0.4:6379`", "Start"]);
 }

@@ -6,7 +6,7 @@ use super::Call;
 use super::settings::can_send_keys;
 use crate::model::cluster_view::Presence::{CutOff, Silent, Stopped};
 use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::finding::{Finding, LOST_KEYS, UNSAVED};
+use crate::model::finding::{FAILED_SAVE, Finding, LOST_KEYS, UNSAVED};
 
 /// The time limits for writing the datasets of these nodes, in seconds: a minute, and one more for each gigabyte.
 fn list_save_limits(nodes: &[&Member]) -> Vec<String> {
@@ -38,17 +38,13 @@ pub(super) fn save_copy(call: &Call<'_>) -> Vec<Finding> {
     }
     let refilled = emptied.iter().copied().filter(|node| node.keys() > Some(0) && can_send_keys(node));
     let refilled = refilled.collect_vec();
-    let failing = running.iter().copied().filter(|node| has_failed_to_save(node)).collect_vec();
+    let failing = running.iter().copied().filter(|node| node.has_failed_to_save()).collect_vec();
     let primaries = failing.iter().filter_map(|node| call.view.primary_of(node));
     let holding = primaries.filter(|node| !call.progress.holding.contains(&node.id));
     let roles = Finding::default().with_nodes("HOLDING", holding).with_nodes("FAILING", failing);
     let roles = roles.with_nodes("RUNNING", running).with_nodes("AWAY", away);
     let roles = roles.with_nodes("EMPTIED", emptied).with_words("LIMIT", list_save_limits(&refilled));
     vec![roles.with_nodes("REFILLED", refilled)]
-}
-
-fn has_failed_to_save(node: &Member) -> bool {
-    node.info().and_then(|info| info.text("rdb_last_bgsave_status")) == Some("err")
 }
 
 pub(super) fn save_on_host(call: &Call<'_>) -> Vec<Finding> {
@@ -67,17 +63,29 @@ pub(super) fn resume_primary(call: &Call<'_>) -> Vec<Finding> {
 }
 
 pub(super) fn start_primary(call: &Call<'_>) -> Vec<Finding> {
-    vec![Finding::default().with_nodes("STOPPED", call.nodes(0))]
+    vec![assign_stopped_roles(call, call.nodes(0))]
+}
+
+fn assign_stopped_roles(call: &Call<'_>, stopped: Vec<&Member>) -> Finding {
+    let failing = stopped.iter().copied().filter(|node| call.has_role(node, FAILED_SAVE));
+    Finding::default().with_nodes("FAILING", failing).with_nodes("STOPPED", stopped)
+}
+
+/// Whether a node can be started at its address. It cannot if the address is lost, or if another server has it.
+fn has_its_address(node: &Member) -> bool {
+    node.target.is_some() && node.replaced_by.is_none()
 }
 
 pub(super) fn bring_back(call: &Call<'_>) -> Vec<Finding> {
     let mut cut_off = call.nodes_that_are(&[CutOff]);
     cut_off.retain(|node| !call.progress.returned.contains(&node.id));
-    let roles = Finding::default()
-        .with_nodes("STOPPED", call.nodes_that_are(&[Stopped]))
+    let [mut stopped, mut away] = [call.nodes_that_are(&[Stopped]), call.nodes_that_are(&[Stopped, Silent])];
+    stopped.retain(|node| has_its_address(node));
+    away.retain(|node| has_its_address(node));
+    let roles = assign_stopped_roles(call, stopped)
         .with_nodes("SILENT", call.nodes_that_are(&[Silent]))
         .with_nodes("CUTOFF", cut_off)
-        .with_nodes("AWAY", call.nodes_that_are(&[Stopped, Silent]))
+        .with_nodes("AWAY", away)
         .with_nodes("UNSAVED", list_unsaved_silent_nodes(call));
     vec![roles]
 }
@@ -98,7 +106,8 @@ pub(super) fn rejoin(call: &Call<'_>) -> Vec<Finding> {
     }
     holding.retain(|node| node.is_up());
     let holding = holding.into_iter().sorted_by_key(|node| &node.label).dedup_by(|a, b| a.id == b.id);
-    vec![Finding::default().with_nodes("JOINING", call.nodes(0)).with_nodes("HOLDING", holding)]
+    let joining = call.nodes(0).into_iter().filter(|node| has_its_address(node));
+    vec![Finding::default().with_nodes("JOINING", joining).with_nodes("HOLDING", holding)]
 }
 
 /// Returns the primaries that serve the slots of these nodes when the nodes are back. If the shard of a former primary is not

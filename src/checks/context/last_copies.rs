@@ -2,7 +2,7 @@
 
 use crate::checks::prelude::*;
 use crate::model::cluster_view::Presence;
-use crate::model::finding::{LOST_KEYS, Placeholder, UNSAVED};
+use crate::model::finding::{FAILED_SAVE, LOST_KEYS, Placeholder, UNSAVED};
 use crate::model::info::sub_value;
 use crate::model::key_loss::is_most_lost;
 use crate::model::persistence::Persistence;
@@ -47,7 +47,8 @@ impl<'a> Context<'a> {
     }
 
     /// Gives the role [`UNSAVED`] to those nodes of a finding, and to those of their replicas, whose keys are not known to exist
-    /// elsewhere. Gives the role [`LOST_KEYS`] to those that were seen to lose their keys.
+    /// elsewhere. Gives the role [`LOST_KEYS`] to those that were seen to lose their keys, and [`FAILED_SAVE`] to those that
+    /// could not save before they went down.
     pub(in crate::checks) fn with_unsaved_nodes(&self, finding: Finding) -> Finding {
         let view = self.view;
         let mut nodes =
@@ -61,8 +62,9 @@ impl<'a> Context<'a> {
         nodes.extend(replicas.collect_vec());
         nodes.sort_by_key(|node| (&node.label, node.id));
         nodes.dedup_by_key(|node| node.id);
-        let (mut unsaved, mut emptied) = (Vec::new(), Vec::new());
+        let (mut unsaved, mut emptied, mut failing) = (Vec::new(), Vec::new(), Vec::new());
         for node in nodes {
+            failing.extend((!node.is_up() && self.failed_save(node.id) != NeverSeen).then_some(node));
             if finding.nodes_with_role(UNSAVED).contains(&node.id) || self.may_have_last_copy(node) {
                 unsaved.push(node);
             }
@@ -70,8 +72,14 @@ impl<'a> Context<'a> {
                 emptied.push(node);
             }
         }
+        let finding = if failing.is_empty() { finding } else { finding.with_nodes(FAILED_SAVE, failing) };
         let finding = if unsaved.is_empty() { finding } else { finding.with_nodes(UNSAVED, unsaved) };
         if emptied.is_empty() { finding } else { finding.with_nodes(LOST_KEYS, emptied) }
+    }
+
+    /// The replicas of a primary that cannot save. Such a replica crashes at the next write that it receives.
+    pub(in crate::checks) fn find_replicas_that_cannot_save(&self, primary: &Member) -> Vec<&'a Member> {
+        self.view.followers(primary.id).filter(|replica| replica.has_failed_to_save()).collect()
     }
 
     fn has_lost_keys(&self, node: &Member) -> bool {

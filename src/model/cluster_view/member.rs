@@ -181,6 +181,12 @@ impl Member {
         Some(info.text("paused_reason").unwrap_or_default())
     }
 
+    /// Whether it reports that its last RDB save or AOF write has failed.
+    pub(crate) fn has_failed_to_save(&self) -> bool {
+        let has_failed = |field| self.info().and_then(|info| info.text(field)) == Some("err");
+        has_failed("rdb_last_bgsave_status") || has_failed("aof_last_write_status")
+    }
+
     /// Whether it runs a script that blocks all other commands.
     pub(crate) fn is_busy(&self) -> bool {
         matches!(self.query_error(), Some(QueryError::Busy(_)))
