@@ -172,7 +172,8 @@ fn find_copies<'a>(context: &Context<'a>, owner: &Member, loss: &DataLoss) -> Ve
     let mut copies = Vec::new();
     for member in context.view.members.iter().filter(|member| member.id != owner.id) {
         let is_replica = member.shard == owner.shard || member.primary == Some(owner.id);
-        let was_owner = loss.cause == LossCause::Failover(member.id);
+        // An owner that has lost its address cannot come back and be promoted. Only its files may have the keys.
+        let was_owner = loss.cause == LossCause::Failover(member.id) && member.has_its_address();
         let may_have_them = match member.keys() {
             Some(keys) => is_most_lost(keys, owner.keys().unwrap_or(0)),
             None => !has_copied_loss(context, member, loss),

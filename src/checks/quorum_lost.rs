@@ -129,7 +129,7 @@ fn add_recovery(context: &Context<'_>, finding: Finding, down: &[&Member]) -> Fi
     let (mut to_start, mut to_promote, mut to_bring_back) = (Vec::new(), Vec::new(), Vec::new());
     for primary in stopped {
         // Another server has its address, so its files are probably gone.
-        let has_files = primary.owns_label && primary.target.is_some();
+        let has_files = primary.has_its_address();
         if has_files && context.persistence_at_failure(primary) == Some(Persistence::EveryWrite) {
             to_start.push(primary);
             continue;
@@ -150,7 +150,7 @@ fn add_recovery(context: &Context<'_>, finding: Finding, down: &[&Member]) -> Fi
         .with_nodes("UNRESPONSIVE", silent)
         .with_nodes(UNSAVED, indirect)
         .with_nodes("MISSING", to_start)
-        .with_nodes("REPLACED", replaced.filter(|primary| primary.owns_label && primary.target.is_some()))
+        .with_nodes("REPLACED", replaced.filter(|primary| primary.has_its_address()))
         .with_nodes("REPLICA", to_promote)
         .with_nodes("SILENT", to_bring_back)
 }

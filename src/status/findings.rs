@@ -165,12 +165,13 @@ impl Section<'_> {
             return html! { p.quiet { "First follow the steps of " a href={ "#check-" (code) } { (code) } "." } };
         }
         let steps = self.causes.find_safe_steps(check_result, finding);
+        let id = format!("{}-{n}", check_result.check.code);
         let list = html! {
-            ol { (render_step_items(&steps)) }
+            ol { (render_step_items(&steps, &id)) }
             @if let Some(last_resort) = self.causes.find_last_resort(check_result, finding) {
-                details.last-resort #{ "last-resort-" (check_result.check.code) "-" (n) } {
+                details.last-resort #{ "last-resort-" (id) } {
                     summary { b { "Last resort:" } " " (runbook_pages::render_step(&last_resort.text)) }
-                    ol type="a" { (render_step_items(&last_resort.steps)) }
+                    ol type="a" { (render_step_items(&last_resort.steps, &format!("last-resort-{id}"))) }
                 }
             }
         };
@@ -188,10 +189,19 @@ impl Section<'_> {
     }
 }
 
-fn render_step_items(steps: &[MarkedStep]) -> Markup {
+/// Renders steps as the items of a list. The commands of a restore are long and come last, so they are folded.
+fn render_step_items(steps: &[MarkedStep], id: &str) -> Markup {
     html! {
-        @for MarkedStep { step, .. } in steps {
-            li { (runbook_pages::render_step(&step.text)) @for command in &step.commands { (render_shell_command(command)) } }
+        @for (position, marked) in steps.iter().enumerate() {
+            @let commands = html! { @for command in &marked.step.commands { (render_shell_command(command)) } };
+            li {
+                (runbook_pages::render_step(&marked.step.text))
+                @if marked.restores_keys() {
+                    details #{ "commands-" (id) "-" (position) } { summary { "Commands" } (commands) }
+                } @else {
+                    (commands)
+                }
+            }
         }
     }
 }

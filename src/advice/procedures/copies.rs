@@ -71,17 +71,12 @@ fn assign_stopped_roles(call: &Call<'_>, stopped: Vec<&Member>) -> Finding {
     Finding::default().with_nodes("FAILING", failing).with_nodes("STOPPED", stopped)
 }
 
-/// Whether a node can be started at its address. It cannot if the address is lost, or if another server has it.
-fn has_its_address(node: &Member) -> bool {
-    node.target.is_some() && node.replaced_by.is_none()
-}
-
 pub(super) fn bring_back(call: &Call<'_>) -> Vec<Finding> {
     let mut cut_off = call.nodes_that_are(&[CutOff]);
     cut_off.retain(|node| !call.progress.returned.contains(&node.id));
     let [mut stopped, mut away] = [call.nodes_that_are(&[Stopped]), call.nodes_that_are(&[Stopped, Silent])];
-    stopped.retain(|node| has_its_address(node));
-    away.retain(|node| has_its_address(node));
+    stopped.retain(|node| node.has_its_address());
+    away.retain(|node| node.has_its_address());
     let roles = assign_stopped_roles(call, stopped)
         .with_nodes("SILENT", call.nodes_that_are(&[Silent]))
         .with_nodes("CUTOFF", cut_off)
@@ -106,7 +101,7 @@ pub(super) fn rejoin(call: &Call<'_>) -> Vec<Finding> {
     }
     holding.retain(|node| node.is_up());
     let holding = holding.into_iter().sorted_by_key(|node| &node.label).dedup_by(|a, b| a.id == b.id);
-    let joining = call.nodes(0).into_iter().filter(|node| has_its_address(node));
+    let joining = call.nodes(0).into_iter().filter(|node| node.has_its_address());
     vec![Finding::default().with_nodes("JOINING", joining).with_nodes("HOLDING", holding)]
 }
 

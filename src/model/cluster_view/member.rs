@@ -187,6 +187,11 @@ impl Member {
         has_failed("rdb_last_bgsave_status") || has_failed("aof_last_write_status")
     }
 
+    /// Whether it can be started at its address. It cannot if the address is lost, or if another server has it.
+    pub(crate) fn has_its_address(&self) -> bool {
+        self.target.is_some() && self.replaced_by.is_none()
+    }
+
     /// Whether it runs a script that blocks all other commands.
     pub(crate) fn is_busy(&self) -> bool {
         matches!(self.query_error(), Some(QueryError::Busy(_)))
