@@ -14,7 +14,6 @@ use std::sync::LazyLock;
 
 use super::placeholders;
 use super::runbook_section::{self, StepTemplate};
-use super::step::RESTORE_KEYS;
 use crate::model::address::Target;
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member, Presence};
@@ -32,6 +31,7 @@ pub(super) const SAVE_A_COPY: &str = "save-a-copy";
 pub(super) const HOLD_BACK_SYNCS: &str = "hold-back-full-syncs";
 pub(super) const PROMOTE: &str = "promote-a-replica";
 pub(super) const TAKE_OVER: &str = "promote-without-an-election";
+pub(super) const RESTORE_KEYS: &str = "restore-keys";
 
 /// A dangerous operation.
 pub(super) struct Procedure {

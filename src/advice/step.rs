@@ -4,9 +4,6 @@ use std::sync::Arc;
 
 use crate::model::cluster_nodes::NodeId;
 
-/// The name of the procedure that restores keys from a copy.
-pub(super) const RESTORE_KEYS: &str = "restore-keys";
-
 /// One step, which can be followed without the others in view.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Step {
@@ -43,11 +40,6 @@ pub struct MarkedStep {
 }
 
 impl MarkedStep {
-    /// Whether it belongs to the procedure that restores keys from a copy.
-    pub(crate) fn restores_keys(&self) -> bool {
-        self.procedures.contains(&RESTORE_KEYS)
-    }
-
     pub(super) fn new(step: Step, operation: usize) -> Self {
         Self {
             step,

@@ -2,10 +2,11 @@
 //! dangerous one.
 
 use super::procedures::{
-    Call, HOLD_BACK_SYNCS, PROMOTE, Procedure, Progress, SAVE_A_COPY, TAKE_OVER, find_next_primaries,
+    Call, HOLD_BACK_SYNCS, PROMOTE, Procedure, Progress, RESTORE_KEYS, SAVE_A_COPY, TAKE_OVER,
+    find_next_primaries,
 };
 use super::runbook_section::{self, Endangered, Section, StepTemplate};
-use super::step::{HostAction, LastResort, MarkedStep, RESTORE_KEYS, ShellCommand, Step, is_caution};
+use super::step::{HostAction, LastResort, MarkedStep, ShellCommand, Step, is_caution};
 use super::{placeholders, replacements};
 use crate::checks::{Check, CheckResult, find_check};
 use crate::model::cluster_view::{ClusterView, Member};

@@ -24,6 +24,9 @@ const EXPANDED_FINDINGS: usize = 3;
 /// Number of findings per check that are shown with evidence and commands.
 const DETAILED_FINDINGS: usize = 8;
 
+/// Length of a command in bytes, above which the commands of its step are folded.
+const MAX_UNFOLDED_COMMAND: usize = 400;
+
 /// Maximum number of findings per check on the page.
 const MAX_FINDINGS: usize = 40;
 
@@ -189,14 +192,14 @@ impl Section<'_> {
     }
 }
 
-/// Renders steps as the items of a list. The commands of a restore are long and come last, so they are folded.
+/// Renders steps as the items of a list. Very long commands are folded, such as a restore or a loop over many nodes.
 fn render_step_items(steps: &[MarkedStep], id: &str) -> Markup {
     html! {
         @for (position, marked) in steps.iter().enumerate() {
             @let commands = html! { @for command in &marked.step.commands { (render_shell_command(command)) } };
             li {
                 (runbook_pages::render_step(&marked.step.text))
-                @if marked.restores_keys() {
+                @if marked.step.commands.iter().any(|command| command.line.len() > MAX_UNFOLDED_COMMAND) {
                     details #{ "commands-" (id) "-" (position) } { summary { "Commands" } (commands) }
                 } @else {
                     (commands)

@@ -349,8 +349,9 @@ fn primary_that_announces_a_closed_port_is_reported_with_the_right_one() {
     let elsewhere = target(&ours, "m1");
     let others: Vec<Replies> = replies.into_iter().filter(|replies| replies.target != elsewhere).collect();
     let checked = Analyzer::new().replies(&others);
-    let command = &commands(&checked, "address_lost")[0];
-    assert_eq!(command, "redis-cli -h 10.0.0.1 -p NEW_PORT CONFIG SET cluster-announce-port NEW_PORT");
+    // Nothing shows that this primary has the keys of its replica, which is saved first.
+    let command = "redis-cli -h 10.0.0.1 -p NEW_PORT CONFIG SET cluster-announce-port NEW_PORT";
+    assert!(commands(&checked, "address_lost").contains(&command.to_owned()));
     // A killed server has no links to its peers.
     let killed = wrong.everywhere("m1", |row| row.link_up = false).hide("m1");
     assert!(Analyzer::new().poll(&killed).is_clear("address_lost"));

@@ -140,7 +140,9 @@ fn setting_is_changed_only_on_nodes_that_reply() {
 #[test]
 fn replica_that_cannot_save_is_repaired_before_its_primary_accepts_writes_again() {
     let full = ["m1", "r1"].iter().fold(healthy(), |it, name| it.info(name, "rdb_last_bgsave_status", "err"));
-    let checked = analyze_second(&full, &full.clone().info("m1", "errorstat_MISCONF", "count=50"));
+    let mut timeline = Timeline::new();
+    timeline.poll(&full, 1);
+    let checked = timeline.poll(&full.info("m1", "errorstat_MISCONF", "count=50"), 1);
     let steps = ["Repair the data directory of `10.0.0.4:6379`", "Save `10.0.0.4:6379`", "Set `stop-writes"];
     assert_order(&checked, "commands_refused", &steps);
 }

@@ -160,7 +160,7 @@ impl CheckedPoll {
             let is_known = HARMLESS.iter().chain(CHANGING).any(|words| command.contains(words));
             // At the end of a pipeline it reads its commands from the part before.
             let reads_commands = command.starts_with("redis-cli -h") && command.split(' ').count() <= 6
-                || command.contains(" -n $db");
+                || command.contains(" -n ");
             assert!(
                 is_known || reads_commands || !command.starts_with("redis-cli"),
                 "not in the lists of commands.rs: {command}"

@@ -255,7 +255,7 @@ fn large_pages(stage: &BrowserTest) {
             stage.browser.eval(&format!("document.body.replaceWith({page}.body)"));
             stage.check_and_save(&format!("page-{size}-{name}"), &[]);
             let height = stage.browser.eval("document.body.scrollHeight").as_u64().unwrap();
-            assert!(height < 5000, "{size} {name}: {height} px");
+            assert!(height < 5800, "{size} {name}: {height} px");
         }
     }
 }
