@@ -114,7 +114,7 @@ fn is_demoted(context: &Context<'_>, loser: &Member) -> bool {
 /// Whether a loser may be paused. Redis 8 aborts if it deletes the keys of lost slots during a pause, and only Redis 7.0 and older
 /// are known not to. A loser deletes no keys if its own replica has taken all its slots, and it then follows that replica.
 fn survives_pause(context: &Context<'_>, winner: &Member, loser: &Member) -> bool {
-    let version = loser.snapshot.as_ref().and_then(|it| it.server_version()?.parse::<ServerVersion>().ok());
+    let version = loser.server_version();
     if version.is_some_and(|version| version < ServerVersion::new(7, 2)) {
         return true;
     }

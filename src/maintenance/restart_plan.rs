@@ -8,7 +8,6 @@ use std::sync::Arc;
 
 use super::ok_to_stop::{Answer, Handover, StopAnswer, StopSimulation};
 use super::waits::{scale_by_memory, write_wait};
-use crate::model::cluster_view::Member;
 use crate::model::server_version::ServerVersion;
 use crate::poll_result::PollResult;
 
@@ -131,7 +130,7 @@ pub fn plan_restart_below(result: &PollResult, members: &[usize], version: &Serv
     let (mut older, mut unknown) = (Vec::new(), Vec::new());
     for index in members {
         let member = &result.view.members[*index];
-        match version_of(member) {
+        match member.server_version() {
             Some(own) if own < *version => older.push(*index),
             Some(_) => {}
             None => unknown.push(StopAnswer {
@@ -143,8 +142,4 @@ pub fn plan_restart_below(result: &PollResult, members: &[usize], version: &Serv
     let mut plan = plan_restart(result, &older);
     plan.blocked.extend(unknown);
     plan
-}
-
-fn version_of(member: &Member) -> Option<ServerVersion> {
-    member.snapshot.as_ref()?.server_version()?.parse().ok()
 }

@@ -84,6 +84,6 @@ fn find_unchanged_node<'a>(node: Option<&'a Member>, view: &'a ClusterView) -> O
 
 /// Whether a server has the setting [`MAX_REPLICAS`]. Only its version shows that if it does not report its settings.
 fn has_replica_limit(node: &Member) -> bool {
-    let version = node.snapshot.as_ref().and_then(|it| it.server_version()?.parse::<ServerVersion>().ok());
+    let version = node.server_version();
     node.setting(MAX_REPLICAS).is_some() || version.is_some_and(|version| version >= ServerVersion::new(7, 0))
 }

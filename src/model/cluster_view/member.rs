@@ -10,6 +10,7 @@ use crate::model::cluster_nodes::{ClusterNodes, NodeId, NodeRow, Role};
 use crate::model::errors::{ErrorCause, QueryError};
 use crate::model::info::Info;
 use crate::model::node_snapshot::{ClusterInfo, NodeSnapshot, PrimaryLink, Replication};
+use crate::model::server_version::ServerVersion;
 use crate::model::slots::SlotSet;
 
 /// A node of the cluster.
@@ -190,6 +191,11 @@ impl Member {
     /// Whether it can be started at its address. It cannot if the address is lost, or if another server has it.
     pub(crate) fn has_its_address(&self) -> bool {
         self.target.is_some() && self.replaced_by.is_none()
+    }
+
+    /// The version of its server; `None` if it has not reported one.
+    pub(crate) fn server_version(&self) -> Option<ServerVersion> {
+        self.snapshot.as_ref()?.server_version()?.parse().ok()
     }
 
     /// Whether it runs a script that blocks all other commands.

@@ -22,9 +22,8 @@ impl ClusterView {
         if self.is_running(member) {
             return if self.is_cut_off(member) { Presence::CutOff } else { Presence::Connected };
         }
-        let is_stopped = member.error_cause() == Some(ErrorCause::ConnectionRefused)
-            || member.replaced_by.is_some()
-            || member.target.is_none();
+        let is_stopped =
+            member.error_cause() == Some(ErrorCause::ConnectionRefused) || !member.has_its_address();
         if is_stopped { Presence::Stopped } else { Presence::Silent }
     }
 
