@@ -7,98 +7,45 @@
 //! majority of the voting primaries, results about the cluster are *unknown*, and so are results about nodes if no node
 //! replies.
 
-mod address_lost;
-mod big_keys;
-mod bus_links_saturated;
-mod cert_expiring;
-mod client_errors;
-mod clients_near_limit;
-mod clients_rejected;
-mod clock_skew;
-mod cluster_not_formed;
-mod cluster_unreachable;
-mod clusters_merged;
-mod commands_refused;
-mod config_drift;
-mod config_risky;
-mod connections_refused;
+mod addresses;
+mod connections;
 mod context;
-mod data_lost;
+mod data_loss;
 mod denied_settings;
-mod duplicate_ids;
-mod epoch_collision;
 mod evaluation;
-mod eviction_pressure;
-mod failover_happened;
-mod failover_not_ready;
-mod failover_stalled;
-mod failover_traffic_missing;
-mod failure_domain_risk;
-mod fragmentation_elevated;
-mod fragmentation_high;
-mod full_within_days;
-mod full_within_hours;
-mod ghost_nodes;
-mod gossip_rate_high;
-mod hostname_unresolved;
+mod failover;
+mod forecasts;
+mod impact;
 mod inhibition;
-mod internal_addresses;
-mod keys_flushed;
-mod load_imbalanced;
-mod lua_memory_high;
-mod membership_disagrees;
-mod memory_exhaustion;
-mod memory_swapping;
-mod migration_slow;
-mod migration_stalled;
-mod migration_unsafe;
-mod missing_rights;
-mod node_failed;
-mod node_saturated;
-mod node_slow;
-mod node_stalled;
-mod node_suspected;
-mod node_unreachable;
-mod nodes_differ;
-mod nodes_misplaced;
-mod nodes_unexpected;
+mod last_reply;
+mod load;
+mod membership;
+mod memory;
+mod migrations;
 mod notes;
-mod orphaned_keys;
-mod partitioned;
-mod persistence_failing;
 mod prelude;
-mod quorum_lost;
-mod redirect_storm;
-mod replica_link_down;
-mod replica_orphaned;
-mod replicas_missing;
-mod replication_lag;
-mod replication_lag_critical;
-mod requests_failing;
-mod resync_loop;
-mod seeds_disagree;
-mod shard_overloaded;
-mod slot_maps_disagree;
-mod slots_flapping;
-mod slots_imbalanced;
-mod slots_interrupted;
-mod slots_uncovered;
+mod reachability;
+mod redis_cli;
+mod remembered;
+mod replication;
+mod requests;
+mod setting_change;
+mod settings;
+mod slots;
 mod source;
-mod split_brain;
-mod too_few_primaries;
-mod versions_mixed;
-mod view_incomplete;
 
 use std::time::Duration;
 
-pub use context::{Context, Redundancy};
-pub(crate) use context::{DOMAINS, MigrationMemory, Promotion, link_down_reason};
+pub use context::Context;
 #[doc(hidden)]
 pub use denied_settings::{SETTINGS_USES, SettingsUse};
 pub use evaluation::{CheckResult, CheckSettings, evaluate_all};
+pub use failover::Redundancy;
+pub(crate) use failover::{DOMAINS, Promotion, link_down_reason};
 pub(crate) use inhibition::find_older_consequences;
-pub(crate) use nodes_differ::find_handover_risks;
+pub(crate) use migrations::MigrationMemory;
 pub use notes::notes;
+pub(crate) use settings::find_handover_risks;
 pub use source::Source;
 
 use crate::model::finding::{CheckState, Severity};
@@ -172,77 +119,77 @@ impl Check {
 
 /// All checks, by severity.
 pub static CHECKS: [&Check; 71] = [
-    &slots_uncovered::CHECK,
-    &split_brain::CHECK,
-    &quorum_lost::CHECK,
-    &failover_stalled::CHECK,
-    &commands_refused::CHECK,
-    &memory_exhaustion::CHECK,
-    &cluster_unreachable::CHECK,
-    &clusters_merged::CHECK,
-    &address_lost::CHECK,
-    &connections_refused::CHECK,
-    &data_lost::CHECK,
-    &slots_flapping::CHECK,
-    &shard_overloaded::CHECK,
-    &replication_lag::CHECK,
-    &replication_lag_critical::CHECK,
-    &replica_link_down::CHECK,
-    &resync_loop::CHECK,
-    &replicas_missing::CHECK,
-    &replica_orphaned::CHECK,
-    &failover_not_ready::CHECK,
-    &nodes_unexpected::CHECK,
-    &node_failed::CHECK,
-    &node_unreachable::CHECK,
-    &node_suspected::CHECK,
-    &partitioned::CHECK,
-    &slot_maps_disagree::CHECK,
-    &membership_disagrees::CHECK,
-    &epoch_collision::CHECK,
-    &node_slow::CHECK,
-    &fragmentation_high::CHECK,
-    &memory_swapping::CHECK,
-    &eviction_pressure::CHECK,
-    &migration_stalled::CHECK,
-    &migration_unsafe::CHECK,
-    &orphaned_keys::CHECK,
-    &redirect_storm::CHECK,
-    &persistence_failing::CHECK,
-    &clients_near_limit::CHECK,
-    &bus_links_saturated::CHECK,
-    &config_drift::CHECK,
-    &view_incomplete::CHECK,
-    &seeds_disagree::CHECK,
-    &cluster_not_formed::CHECK,
-    &slots_interrupted::CHECK,
-    &hostname_unresolved::CHECK,
-    &clients_rejected::CHECK,
-    &failover_traffic_missing::CHECK,
-    &full_within_hours::CHECK,
-    &requests_failing::CHECK,
-    &keys_flushed::CHECK,
-    &node_saturated::CHECK,
-    &fragmentation_elevated::CHECK,
-    &gossip_rate_high::CHECK,
-    &migration_slow::CHECK,
-    &slots_imbalanced::CHECK,
-    &load_imbalanced::CHECK,
-    &config_risky::CHECK,
-    &nodes_differ::CHECK,
-    &failure_domain_risk::CHECK,
-    &too_few_primaries::CHECK,
-    &ghost_nodes::CHECK,
-    &lua_memory_high::CHECK,
-    &big_keys::CHECK,
-    &versions_mixed::CHECK,
-    &failover_happened::CHECK,
-    &clock_skew::CHECK,
-    &cert_expiring::CHECK,
-    &nodes_misplaced::CHECK,
-    &full_within_days::CHECK,
-    &client_errors::CHECK,
-    &node_stalled::CHECK,
+    &slots::slots_uncovered::CHECK,
+    &slots::split_brain::CHECK,
+    &reachability::quorum_lost::CHECK,
+    &failover::failover_stalled::CHECK,
+    &requests::commands_refused::CHECK,
+    &memory::memory_exhaustion::CHECK,
+    &reachability::cluster_unreachable::CHECK,
+    &membership::clusters_merged::CHECK,
+    &addresses::address_lost::CHECK,
+    &connections::connections_refused::CHECK,
+    &data_loss::data_lost::CHECK,
+    &slots::slots_flapping::CHECK,
+    &load::shard_overloaded::CHECK,
+    &replication::replication_lag::CHECK,
+    &replication::replication_lag_critical::CHECK,
+    &replication::replica_link_down::CHECK,
+    &replication::resync_loop::CHECK,
+    &failover::replicas_missing::CHECK,
+    &replication::replica_orphaned::CHECK,
+    &failover::failover_not_ready::CHECK,
+    &membership::nodes_unexpected::CHECK,
+    &reachability::node_failed::CHECK,
+    &reachability::node_unreachable::CHECK,
+    &reachability::node_suspected::CHECK,
+    &reachability::partitioned::CHECK,
+    &slots::slot_maps_disagree::CHECK,
+    &membership::membership_disagrees::CHECK,
+    &slots::epoch_collision::CHECK,
+    &load::node_slow::CHECK,
+    &memory::fragmentation_high::CHECK,
+    &memory::memory_swapping::CHECK,
+    &memory::eviction_pressure::CHECK,
+    &migrations::migration_stalled::CHECK,
+    &migrations::migration_unsafe::CHECK,
+    &data_loss::orphaned_keys::CHECK,
+    &requests::redirect_storm::CHECK,
+    &data_loss::persistence_failing::CHECK,
+    &connections::clients_near_limit::CHECK,
+    &reachability::bus_links_saturated::CHECK,
+    &settings::config_drift::CHECK,
+    &reachability::view_incomplete::CHECK,
+    &membership::seeds_disagree::CHECK,
+    &membership::cluster_not_formed::CHECK,
+    &slots::slots_interrupted::CHECK,
+    &addresses::hostname_unresolved::CHECK,
+    &connections::clients_rejected::CHECK,
+    &failover::failover_traffic_missing::CHECK,
+    &forecasts::full_within_hours::CHECK,
+    &requests::requests_failing::CHECK,
+    &data_loss::keys_flushed::CHECK,
+    &load::node_saturated::CHECK,
+    &memory::fragmentation_elevated::CHECK,
+    &reachability::gossip_rate_high::CHECK,
+    &migrations::migration_slow::CHECK,
+    &slots::slots_imbalanced::CHECK,
+    &load::load_imbalanced::CHECK,
+    &settings::config_risky::CHECK,
+    &settings::nodes_differ::CHECK,
+    &failover::failure_domain_risk::CHECK,
+    &failover::too_few_primaries::CHECK,
+    &membership::ghost_nodes::CHECK,
+    &memory::lua_memory_high::CHECK,
+    &memory::big_keys::CHECK,
+    &settings::versions_mixed::CHECK,
+    &failover::failover_happened::CHECK,
+    &replication::clock_skew::CHECK,
+    &connections::cert_expiring::CHECK,
+    &membership::nodes_misplaced::CHECK,
+    &forecasts::full_within_days::CHECK,
+    &requests::client_errors::CHECK,
+    &load::node_stalled::CHECK,
 ];
 
 /// The check with this code.

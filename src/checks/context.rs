@@ -1,41 +1,13 @@
 //! The data that checks read, and the calculations that several checks share.
 
-mod bus_links;
-mod failing_requests;
-mod failover_progress;
-mod flagged_by;
-mod former_owner;
-mod full_memory;
 mod function_libraries;
-mod impact;
-mod large_buffers;
-mod large_data;
-mod last_copies;
-mod last_reply;
-mod load_causes;
-mod load_evidence;
-mod long_migrations;
-mod migration_memory;
-mod new_connections;
-mod outdated_addresses;
-mod outdated_epoch;
-mod paused_owners;
-mod promotion;
-mod redis_cli;
-mod redundancy;
-mod refused_commands;
-mod refusing_primaries;
-mod remembered;
-mod replication_buffers;
-pub(super) mod setting_change;
-mod wrong_address;
 
 use std::cell::OnceCell;
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
+use super::CheckSettings;
 use super::denied_settings::denies_settings;
-use crate::checks::CheckSettings;
 use crate::checks::prelude::*;
 use crate::commands::CommandId;
 use crate::model::check_limits::{Expect, Limits};
@@ -46,21 +18,6 @@ use crate::model::node_snapshot::ConnectedReplica;
 use crate::model::previous_poll::PreviousPoll;
 use crate::model::service::SELF_HOSTED;
 use crate::model::time::MonotonicTime;
-
-pub(super) use failing_requests::format_rate;
-pub(super) use large_buffers::LARGE_SHARE;
-pub(super) use load_causes::{LoadCause, compare_rates, format_byte_rate, format_short_time};
-pub(super) use load_evidence::{RECENT_ENTRIES, describe_slow_replies};
-pub(super) use long_migrations::LongMigrations;
-pub(crate) use migration_memory::MigrationMemory;
-pub(super) use new_connections::{ConnectFailure, Refusal, find_failed_probes};
-pub(in crate::checks) use promotion::{Candidates, describe_incompatible_versions};
-pub(crate) use promotion::{Promotion, PromotionBlocker, link_down_reason};
-pub(crate) use redundancy::DOMAINS;
-pub use redundancy::Redundancy;
-pub(super) use refused_commands::REFUSALS;
-pub(super) use refusing_primaries::{REJOIN_SECONDS, allows_reads, join_refused_slots, reports_fail};
-pub(super) use wrong_address::WrongAddress;
 
 /// The data of one evaluation: a cluster view, its history and the configuration.
 pub struct Context<'a> {
@@ -353,5 +310,24 @@ impl<'a> Context<'a> {
     /// Whether the cluster has dissolved: its nodes reply, but none knows another or owns slots any more.
     pub(super) fn has_dissolved(&self) -> bool {
         self.view.has_only_single_nodes() && self.last_owners() != NeverSeen
+    }
+
+    /// The nodes of the same shard that reply, replicas first.
+    pub(in crate::checks) fn nodes_of_shard(&self, member: &Member) -> Vec<Node<'a>> {
+        let shards = self.shards.get_or_init(|| {
+            let nodes = self.replying_nodes().sorted_by_key(|node| node.member.is_primary());
+            group_by(nodes, |node| &*node.member.shard)
+        });
+        shards.get(&*member.shard).cloned().unwrap_or_default()
+    }
+
+    /// Bytes by which a node may grow until the memory of its host is as full as allowed, if the other nodes there grow by as
+    /// much. `None` if that memory is not known.
+    pub(in crate::checks) fn free_memory(&self, member: &Member) -> Option<u64> {
+        let (used, size) = self.hosts().host_memory(member)?;
+        let nodes =
+            self.hosts().host(member).filter(|host| host.is_machine).map_or(1, |host| host.nodes.len());
+        let allowed = (size as f64 * self.limits.memory_used_ratio) as u64;
+        Some(allowed.saturating_sub(used) / nodes.max(1) as u64)
     }
 }

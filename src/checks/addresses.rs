@@ -1,0 +1,10 @@
+//! The addresses of nodes: whether peers and clients are directed to an address at which the node listens.
+
+pub(super) mod address_lost;
+pub(super) mod hostname_unresolved;
+mod internal_addresses;
+mod outdated_addresses;
+mod wrong_address;
+
+pub(super) use hostname_unresolved::note_unresolved;
+pub(super) use internal_addresses::{InternalAddresses, note_outside};

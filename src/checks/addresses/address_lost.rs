@@ -1,0 +1,149 @@
+//! Clients are redirected to an address where the primary of their slots does not reply. No node counts as failed then, and
+//! `cluster_state` can be `ok` on all of them:
+//!
+//! - Peers list a live primary without an address (`noaddr`) and redirect clients to port 0 (`MOVED 42 :0`). It happens when
+//!   nodes restart and exchange addresses.
+//! - A primary announces an address where clients cannot connect: a port mapping, `cluster-announce-ip` or Valkey's
+//!   `cluster-announce-client-*` is wrong.
+//! - A primary announces port 0: before 7.2, a server with only a TLS port does so unless `tls-cluster` is on.
+//! - `cluster-preferred-endpoint-type` selects an endpoint that leads nowhere.
+//! - All nodes were restarted at the same time and have new addresses. No node finds another, and the cluster stays down until
+//!   somebody introduces them again.
+
+use super::wrong_address::WrongAddress;
+use crate::checks::prelude::*;
+use crate::model::cluster_view::{DeadEnd, ENDPOINT_TYPE};
+use crate::model::impact::Impact;
+
+pub(in crate::checks) static CHECK: Check = check! {
+    code: "address_lost",
+    severity: Severity::P1,
+    hold: minutes(1),
+    summary: "Address lost: nodes redirect clients to a wrong address for a live primary, so commands fail.",
+    evaluate: evaluate,
+    explains: &[
+        "replica_link_down",
+        "replicas_missing",
+        "failover_not_ready",
+        "node_failed",
+        "node_unreachable",
+        "node_suspected",
+        "partitioned",
+        "ghost_nodes",
+        "commands_refused",
+    ],
+    sources: &[Source::Gossip],
+};
+
+fn evaluate(context: &Context<'_>) -> CheckState {
+    let owners = context.view.owners();
+    let lost = owners
+        .filter_map(|owner| evaluate_port_zero(context, owner).or_else(|| evaluate_owner(context, owner)));
+    let dead_ends = context.view.find_dead_ends().into_iter().map(describe_dead_end);
+    CheckState::from_findings(lost.chain(find_moved_nodes(context)).chain(dead_ends))
+}
+
+fn evaluate_port_zero(context: &Context<'_>, owner: &Member) -> Option<Finding> {
+    let (peers, rows): (Vec<_>, Vec<_>) = context.view.find_port_zero(owner).into_iter().unzip();
+    let announced = rows.first().filter(|_| !owner.is_failed)?.address.as_ref()?;
+    let summary = format!(
+        "Address lost: {} the clients of {} to {announced}. {} primary announces port 0, as it does with \
+         only a TLS port and tls-cluster no.",
+        format_count_with(peers.len(), "peer redirects", "peers redirect"),
+        format_count(owner.slots.len(), "slot"),
+        choose_form(owner.slots.len(), "Its", "Their")
+    );
+    Some(WrongAddress::from_port_zero(announced, owner).describe(start_finding(owner, &peers, summary)))
+}
+
+/// A finding about one owner. `peers` are those that direct its clients to the wrong place.
+fn start_finding(owner: &Member, peers: &[&Member], summary: String) -> Finding {
+    Finding::new(Subject::node(owner), summary)
+        // Two nodes can announce one address.
+        .with_nodes("NODE", [owner])
+        .with_impact(Impact::on_new_clients(&owner.slots))
+        .with_evidence("id", owner.id.to_string())
+        .with_evidence("slots", owner.slots.clone())
+        .with_list("peers", peers)
+}
+
+fn evaluate_owner(context: &Context<'_>, owner: &Member) -> Option<Finding> {
+    let peers = context.view.matching_peer_rows(owner.id, |row| owner.is_up() && row.address.is_none());
+    let peers: Vec<&Member> = peers.map(|(peer, _)| peer).collect();
+    let wrong = context.find_wrong_address(owner);
+    if peers.is_empty()
+        && wrong
+            .as_ref()
+            .is_none_or(|wrong| wrong.error.is_none() && context.has_connected_replica(owner) != Some(false))
+    {
+        return None;
+    }
+    let (label, slots) = (&owner.label, format_count(owner.slots.len(), "slot"));
+    let summary = match &wrong {
+        Some(WrongAddress { announced, replies_at: Some(target), .. }) => format!(
+            "Address lost: the primary of {slots} announces {announced}, where clients do not reach it. It replies at \
+             {target}."
+        ),
+        Some(WrongAddress { announced, .. }) => format!(
+            "Address lost: the primary of {slots} announces {announced}, where connections are refused. The server runs: \
+             its peers are connected to it."
+        ),
+        None => format!(
+            "Address lost: {} of {} {} no address of {label} and {} clients of its {slots} to port 0.",
+            peers.len(),
+            format_count(context.view.peer_rows(owner.id).count(), "peer"),
+            choose_form(peers.len(), "has", "have"),
+            choose_form(peers.len(), "redirects", "redirect"),
+        ),
+    };
+    let finding = start_finding(owner, &peers, summary);
+    if let Some(wrong) = wrong {
+        return Some(wrong.describe(finding));
+    }
+    // A loopback address, for example, that the node has learnt from a peer on its own machine.
+    let announced = owner.own_row().and_then(|row| row.address.as_ref());
+    let announced = announced.filter(|announced| Some(*announced) != owner.announced_address.as_ref());
+    // Gossip does not bring an address back, so every peer needs it.
+    let finding = finding.in_situation("peers_without_the_address").with_nodes("PEER", peers);
+    Some(finding.with_optional_evidence("announces", announced.map(ToString::to_string)))
+}
+
+/// The finding for all nodes with a new address that their peers do not know, if any of them votes.
+fn find_moved_nodes(context: &Context<'_>) -> Option<Finding> {
+    let moved = context.outdated_addresses();
+    let first = moved.iter().find(|node| context.view.is_voting_primary(node.member.id))?;
+    // One node that finds all others is enough: it tells them about each other.
+    let guide = first.peers.first()?;
+    let names = moved.iter().filter_map(|node| node.member.replies_at()).collect_vec();
+    let nodes = format_count_with(moved.len(), "live node at an old address", "live nodes at old addresses");
+    let summary = format!(
+        "Address lost: peers look for {nodes}, and the cluster cannot recover without help: {}.",
+        names.iter().join(", ")
+    );
+    let addresses =
+        moved.iter().map(|node| format!("{} at {}", node.outdated, format_count(node.peers.len(), "peer")));
+    let others = moved.iter().filter(|node| node.peers.iter().any(|peer| peer.id == guide.id));
+    let finding = Finding::new(Subject::cluster(), summary)
+        .in_situation("nodes_at_new_addresses")
+        .with_nodes("GUIDE", [*guide])
+        .with_nodes("MOVED", others.map(|node| node.member))
+        .with_map("old_addresses", names.iter().zip(addresses));
+    Some(finding)
+}
+
+fn describe_dead_end(DeadEnd { directing, owners, description }: DeadEnd<'_>) -> Finding {
+    let slots = SlotSet::union_of(owners.iter().map(|owner| &owner.slots));
+    let summary = format!(
+        "Redirects lead nowhere: by {} {ENDPOINT_TYPE}, {} the clients of {} to {description}.",
+        choose_form(directing.len(), "its", "their"),
+        format_count_with(directing.len(), "node sends", "nodes send"),
+        format_count(slots.len(), "slot")
+    );
+    Finding::new(Subject::cluster(), summary)
+        .in_situation("wrong_endpoint_type")
+        .with_impact(Impact::on_new_clients(&slots))
+        .with_evidence("slots", slots)
+        .with_list("owners", &owners)
+        .with_list("peers", &directing)
+        .with_nodes("DIRECTING", directing)
+}

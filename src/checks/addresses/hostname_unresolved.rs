@@ -1,0 +1,44 @@
+//! Clients are directed to a host name that the exporter cannot resolve, although it could follow the directions to the same
+//! node before: see `model::cluster_view::endpoints`. Otherwise it is a note, since names of pods do not resolve outside of
+//! Kubernetes.
+
+use crate::checks::prelude::*;
+use crate::model::note::Note;
+
+pub(in crate::checks) static CHECK: Check = check! {
+    code: "hostname_unresolved",
+    severity: Severity::P2,
+    hold: minutes(2),
+    summary: "Host name does not resolve: clients may be unable to follow redirects.",
+    evaluate: |context| CheckState::from_findings(find_unresolved(context, true)),
+};
+
+/// The note about names that the exporter has never resolved.
+pub(in crate::checks) fn note_unresolved(context: &Context<'_>) -> Option<Note> {
+    Some(Note {
+        code: "hostnames_unresolved",
+        content: find_unresolved(context, false)?,
+        shell_commands: Vec::new(),
+    })
+}
+
+fn find_unresolved(context: &Context<'_>, has_worked: bool) -> Option<Finding> {
+    let resolved_names = &context.history.resolved_names;
+    resolved_names.values().find(|resolves| !**resolves)?;
+    let mut endpoints = context.view.named_endpoints();
+    endpoints.retain(|(owner, name)| {
+        resolved_names.get(*name) == Some(&false)
+            && matches!(context.followed_directions(owner.id), Seen { .. }) == has_worked
+    });
+    let (_, name) = endpoints.first()?;
+    let slots = SlotSet::union_of(endpoints.iter().map(|(owner, _)| &owner.slots));
+    let summary = format!(
+        "Clients of {} are sent to host names that the exporter cannot resolve, such as {name}.",
+        format_count(slots.len(), "slot")
+    );
+    let finding = Finding::new(Subject::cluster(), summary)
+        .with_word("HOSTNAME", quote_for_shell(name))
+        .with_evidence("slots", slots)
+        .with_map("names", endpoints);
+    Some(finding)
+}

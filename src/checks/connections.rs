@@ -1,0 +1,10 @@
+//! Connections of clients: whether a node accepts new ones, and keeps the open ones.
+
+pub(super) mod cert_expiring;
+pub(super) mod clients_near_limit;
+pub(super) mod clients_rejected;
+pub(super) mod connections_refused;
+mod new_connections;
+
+pub(super) use cert_expiring::evaluate_certificates;
+pub(super) use new_connections::{ConnectFailure, find_failed_probes};

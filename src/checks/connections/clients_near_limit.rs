@@ -1,0 +1,110 @@
+//! More than the limit's share of a node's `maxclients` is in use, or the node rejected connections since the previous poll.
+//! Clients, replicas and links of the cluster bus share `maxclients`; when it is reached, the exporter cannot connect
+//! either. From Valkey 9.2 on, `maxclients-reserved` of them are for clients in `priority-subnets`: others are rejected
+//! earlier. The exporter's own probes do not count as rejected connections.
+
+use crate::checks::prelude::*;
+use crate::checks::setting_change::{SettingChange, with_changes};
+use crate::model::errors::ErrorCause;
+use crate::model::replying_node::Connections;
+
+pub(in crate::checks) static CHECK: Check = check! {
+    code: "clients_near_limit",
+    severity: Severity::P2,
+    hold: minutes(5),
+    summary: "Connection limit almost reached: a node will soon reject new clients.",
+    evaluate: evaluate,
+    required_replies: RequiredReplies::Nothing,
+    sources: &[Source::Info("connected_clients"), Source::Info("maxclients")],
+};
+
+/// `maxclients` of servers that do not set it.
+const DEFAULT_MAXCLIENTS: u64 = 10_000;
+
+fn evaluate(context: &Context<'_>) -> CheckState {
+    let replying = context.replying_nodes().map(|node| evaluate_node(context, node));
+    let rejecting = context.view.members.iter().filter_map(|member| build_rejection_finding(context, member));
+    CheckState::combine(replying.chain(rejecting.map(CheckState::from))).or_unknown(context.find_no_reply())
+}
+
+/// The finding for a node that rejected the exporter's own connection.
+fn build_rejection_finding(context: &Context<'_>, member: &Member) -> Option<Finding> {
+    let error = member.query_error().filter(|_| member.error_cause() == Some(ErrorCause::ConnectionLimit))?;
+    let summary =
+        format!("All connections of {member} are in use: it rejects new clients, and this exporter.");
+    let finding = Finding::new(Subject::node(member), summary).with_evidence("error", error.to_string());
+    Some(describe_full_node(context, finding, member))
+}
+
+fn describe_full_node(context: &Context<'_>, finding: Finding, member: &Member) -> Finding {
+    let finding = Finding { caused_by: Some("connections_refused"), ..finding };
+    with_higher_limit(context, finding, member).in_situation("full")
+}
+
+/// Adds the changes that double `maxclients` of a node. A failover brings its clients to a replica, so they concern its shard.
+pub(super) fn with_higher_limit(context: &Context<'_>, finding: Finding, member: &Member) -> Finding {
+    let (nodes, limit) = match context.replying_node(member.id).and_then(|node| node.maxclients()) {
+        Some(limit) => (context.nodes_of_shard(member).iter().map(|node| node.member).collect(), Some(limit)),
+        None => (vec![member], context.replying_nodes().filter_map(|node| node.maxclients()).max()),
+    };
+    let value = (limit.unwrap_or(DEFAULT_MAXCLIENTS) * 2).to_string();
+    let changes =
+        nodes.into_iter().map(|node| SettingChange { node, setting: "maxclients", value: value.clone() });
+    with_changes(finding, &changes.collect_vec())
+}
+
+/// Connections per second that a node has rejected since the previous poll, without the exporter's own.
+fn measure_rejections(context: &Context<'_>, node: Node<'_>) -> Option<f64> {
+    let rejected = context.rate_since_last_poll(node, "rejected_connections")?;
+    let own =
+        context.previous.rate(node.index, node.snapshot, |snapshot| Some(snapshot.exporter_connections));
+    Some((rejected - own.filter(|_| node.snapshot.has_failed_probe()).unwrap_or(0.0)).max(0.0))
+}
+
+fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
+    let Some(Connections { in_use, limit, maxclients, reserved, clients, replicas, bus }) =
+        node.count_connections()
+    else {
+        return Unknown(format!("{node} does not report its connections"));
+    };
+    let (share, allowed) = (in_use as f64 / limit as f64, context.limits.clients_ratio);
+    let rejected = measure_rejections(context, node);
+    let is_near = share > allowed;
+    match rejected {
+        Some(rejected) if !is_near && rejected <= 0.0 => return Clear,
+        None if !is_near => {
+            return Unknown(format!(
+                "rejected connections of {node} cannot be compared with an earlier poll"
+            ));
+        }
+        _ => {}
+    }
+    let mut summary =
+        format!("{in_use} of {limit} connections of {node} are in use ({:.0} %)", share * 100.0);
+    if is_near {
+        summary.push_str(&format!(", more than {:.0} %", allowed * 100.0));
+    }
+    if let Some(rejected) = rejected.filter(|rejected| *rejected > 0.0) {
+        summary.push_str(&format!(", and it rejects {rejected:.1}/s"));
+        if !is_near {
+            summary.push_str(": in short peaks, or in protected mode");
+        }
+    }
+    summary.push('.');
+    let finding = Finding::new(Subject::node(node.member), summary)
+        .with_evidence("connections", Count(in_use))
+        .with_evidence("maxclients", Count(maxclients))
+        .with_optional_evidence("reserved", reserved.map(Count))
+        .with_evidence("share", Ratio(share))
+        .with_evidence("limit", Ratio(allowed))
+        .with_evidence("clients", Count(clients))
+        .with_evidence("replicas", Count(replicas))
+        .with_evidence("bus_links", Count(bus))
+        .with_optional_evidence("rejected", rejected.map(PerSecond));
+    if context.is_at_connection_limit(node.member) {
+        return describe_full_node(context, finding, node.member).into();
+    }
+    // In protected mode, the rejections are those that the other check reports.
+    let finding = Finding { caused_by: (!is_near).then_some("connections_refused"), ..finding };
+    with_higher_limit(context, finding, node.member).in_situation("almost_full").into()
+}

@@ -1,0 +1,61 @@
+//! Clients arrive at a node and are not served: within the last minute it has closed connections for their memory
+//! (`evicted_clients`) or for the limit of one buffer, or has refused reads as a replica without a link (MASTERDOWN). `clients_near_limit` reports rejected
+//! connections.
+
+use crate::checks::prelude::*;
+use crate::model::history_summary::Counter;
+
+pub(in crate::checks) static CHECK: Check = check! {
+    code: "clients_rejected",
+    severity: Severity::P2,
+    hold: minutes(5),
+    summary: "Clients rejected: a node closes their connections or refuses their reads.",
+    evaluate: |context| context.evaluate_nodes(evaluate_node),
+};
+
+fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
+    let Some(evicted) = context.rate_of_last_minute(node, Counter::EvictedClients) else {
+        return Unknown(format!("the counters of {node} cannot be compared with an earlier poll"));
+    };
+    if evicted > 0.0 {
+        let summary = format!(
+            "{evicted:.2} connections/s closed by {node}: their buffers exceed its maxmemory-clients."
+        );
+        return Finding::new(Subject::node(node.member), summary)
+            .in_situation("buffers_exceed_the_limit")
+            .with_evidence("evicted", PerSecond(evicted))
+            .with_optional_evidence("limit", node.setting("maxmemory-clients"))
+            .into();
+    }
+    if let Some(closed) =
+        context.rate_of_last_minute(node, Counter::BufferDisconnections).filter(|closed| *closed > 0.0)
+    {
+        let summary = format!(
+            "{closed:.2} connections/s closed by {node}: their replies or requests exceed the limit of a buffer."
+        );
+        // Replicas are counted, too.
+        return Finding {
+            caused_by: Some("resync_loop"),
+            ..Finding::new(Subject::node(node.member), summary)
+        }
+        .in_situation("one_buffer_exceeds_its_limit")
+        .with_evidence("closed", PerSecond(closed))
+        .with_optional_evidence("limit", node.setting("client-output-buffer-limit"))
+        .into();
+    }
+    // Such a replica also refuses commands of this exporter, and PINGs of others.
+    let own = context.rate_of_last_minute(node, Counter::ExporterCommands).unwrap_or(0.0);
+    let Some(refused) = context
+        .rate_of_last_minute(node, Counter::MasterDownReplies)
+        .filter(|refused| *refused > own.max(1.0))
+    else {
+        return Clear;
+    };
+    let summary = format!(
+        "{refused:.1} commands/s refused by replica {node} with MASTERDOWN: it has no link to its primary."
+    );
+    Finding::new(Subject::node(node.member), summary)
+        .in_situation("replica_has_no_link")
+        .with_evidence("refused", PerSecond(refused))
+        .into()
+}

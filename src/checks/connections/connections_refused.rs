@@ -1,0 +1,121 @@
+//! A primary with slots takes no new connection of the exporter, and the server confirms that this holds for all clients:
+//!
+//! - Its certificate has expired.
+//! - It has no file descriptors left.
+//! - It rejects more connections than exporters and health probes open: at `maxclients`, or in protected mode.
+//! - Clients used to connect all the time, and no connection arrives any more: a firewall rule, or a changed `bind`.
+//!
+//! Without such a confirmation the exporter's own path or password may be the cause, and `node_unreachable` reports the node.
+//! Clients that are connected are served, so the finding states no share of failing commands.
+
+use super::clients_near_limit::with_higher_limit;
+use super::new_connections::{ConnectFailure, Refusal};
+use crate::checks::prelude::*;
+use crate::model::errors::QueryError;
+use crate::model::new_connections::{ConnectionProbe, Standstill};
+
+pub(in crate::checks) static CHECK: Check = check! {
+    code: "connections_refused",
+    severity: Severity::P1,
+    hold: seconds(30),
+    summary: "New clients refused: a primary takes no new connections, and serves only those that are open.",
+    evaluate: evaluate,
+    explains: &["node_unreachable"],
+};
+
+fn evaluate(context: &Context<'_>) -> CheckState {
+    let findings = context.view.owners().filter_map(|owner| evaluate_owner(context, owner)).collect_vec();
+    if !findings.is_empty() {
+        return CheckState::Firing(findings);
+    }
+    let reason = match context.view.snapshots().next().map(|snapshot| &snapshot.connection_probe) {
+        Some(ConnectionProbe::Off) => "connection_probes is turned off",
+        Some(ConnectionProbe::NotRecorded) => "recorded replies contain no probes",
+        _ => {
+            let undecided = context.view.owners().find(|owner| is_undecided(context, owner));
+            return Clear.or_unknown(undecided.map(|owner| {
+                format!("a new connection to {owner} has failed, and nothing shows whether those of other clients do")
+            }));
+        }
+    };
+    CheckState::NotApplicable(reason.to_owned())
+}
+
+/// Whether a new connection to an owner has failed, and its counters do not show that the exporter is alone with that.
+fn is_undecided(context: &Context<'_>, owner: &Member) -> bool {
+    let Some(snapshot) = &owner.snapshot else { return false };
+    if let Some((error, cause)) = owner.query_error().zip(owner.error_cause()) {
+        let may_run =
+            matches!(error, QueryError::Rejected(_)) || ConnectFailure { error, cause }.is_unanswered();
+        return may_run && owner.flagged_by == 0;
+    }
+    let ConnectionProbe::Failed { error, cause, .. } = &snapshot.connection_probe else { return false };
+    let counters = context.new_connections(owner);
+    if context.is_at_connection_limit(owner) || matches!(error, QueryError::Rejected(_)) {
+        return !counters.has_full_window;
+    }
+    !cause.is_login_failure() && !counters.accepts_others
+}
+
+fn evaluate_owner(context: &Context<'_>, owner: &Member) -> Option<Finding> {
+    let (failure, refusal) = (context.find_connect_failure(owner)?, context.find_refusal(owner)?);
+    let summary = format!(
+        "New clients refused by {owner}, the primary of {}: {}. Only new connections are affected.",
+        format_count(owner.slots.len(), "slot"),
+        describe(refusal)
+    );
+    let finding = Finding::new(Subject::node(owner), summary)
+        .with_evidence("error_kind", failure.error.kind())
+        .with_evidence("error", failure.error.to_string());
+    Some(match refusal {
+        Refusal::CertificateExpired => {
+            let end = owner.snapshot.as_ref()?.certificate_expiry.server;
+            finding
+                .in_situation("certificate_expired")
+                .with_optional_evidence("ends", end.map(|end| EvidenceValue::Time(end.as_seconds())))
+        }
+        Refusal::NoDescriptors => {
+            let id = context.new_connections(owner).process_id;
+            finding
+                .in_situation("no_descriptors")
+                .with_word("PID", id.map_or("PID".to_owned(), |id| id.to_string()))
+        }
+        Refusal::LimitReached(rate) => with_higher_limit(context, finding, owner)
+            .in_situation("limit_reached")
+            .with_evidence("rejected", PerSecond(rate)),
+        Refusal::ProtectedMode(rate) => {
+            finding.in_situation("protected_mode").with_evidence("rejected", PerSecond(rate))
+        }
+        Refusal::NothingArrives(Standstill { seconds, usual_per_second }) => finding
+            .in_situation("no_connection_arrives")
+            .with_nodes(
+                "REPLICA",
+                context.replicas_for_handover(owner).find(|replica| takes_connections(replica)),
+            )
+            .with_evidence("usual", PerSecond(usual_per_second))
+            .with_evidence("none_for", Seconds(seconds)),
+    })
+}
+
+fn describe(refusal: Refusal) -> String {
+    match refusal {
+        Refusal::CertificateExpired => "its certificate has expired".to_owned(),
+        Refusal::NoDescriptors => "it has no file descriptors left".to_owned(),
+        Refusal::LimitReached(rate) => {
+            format!("it has reached maxclients and rejects {rate:.1} connections/s")
+        }
+        Refusal::ProtectedMode(rate) => {
+            format!("it is in protected mode and rejects {rate:.1} connections/s")
+        }
+        Refusal::NothingArrives(Standstill { seconds, usual_per_second }) => {
+            format!(
+                "no connection has arrived for {}, after {usual_per_second:.1}/s before",
+                format_seconds(seconds)
+            )
+        }
+    }
+}
+
+fn takes_connections(member: &Member) -> bool {
+    member.snapshot.as_ref().is_some_and(|snapshot| !snapshot.has_failed_probe())
+}

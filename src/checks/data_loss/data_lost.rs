@@ -1,0 +1,202 @@
+//! A primary lost most of its keys: it was restarted without its data set, or a replica without the keys took over. Replicas
+//! copy what their primary has now, and so does an old primary that comes back, so within seconds the last copy may be gone.
+//!
+//! Or slots went to other shards without their keys: by a script, `--cluster fix`, or a merge with another cluster. The old
+//! owner deletes the keys as soon as it learns that.
+//!
+//! It is reported until half of the keys are back, for a day at most. The condition is in the module `trackers::data_loss`: a
+//! client that deletes keys, slots that moved with their keys and a cache that refills are no loss.
+
+use crate::checks::failover::link_down_reason;
+use crate::checks::prelude::*;
+use crate::model::cluster_view::Presence;
+use crate::model::finding::WITHOUT_COPY;
+use crate::model::key_loss::{DataLoss, LossCause, MovedLoss, is_most_lost};
+
+pub(in crate::checks) static CHECK: Check = check! {
+    code: "data_lost",
+    severity: Severity::P1,
+    hold: seconds(10),
+    summary: "Data lost: a primary has lost most of its keys, and its replicas lose these keys, too.",
+    evaluate: evaluate,
+    required_replies: RequiredReplies::Nothing,
+};
+
+fn evaluate(context: &Context<'_>) -> CheckState {
+    let losses = context.history.data_losses.iter();
+    let owners = losses.filter_map(|(id, loss)| Some((context.view.member(*id)?, loss)));
+    let first_poll = "the first poll does not show how many keys there were before";
+    let moved = context.history.moved_losses.iter().map(|loss| build_move_finding(context, loss));
+    CheckState::from_findings(owners.map(|(owner, loss)| build_finding(context, owner, loss)).chain(moved))
+        .or_unknown(find_unseen_restart(context))
+        .or_unknown(context.find_no_reply())
+        .or_unknown(context.is_first_poll().then_some(first_poll))
+}
+
+/// Why it is unknown whether an empty primary has lost keys: only its replica could show that, and that is down.
+fn find_unseen_restart(context: &Context<'_>) -> Option<String> {
+    let mut silent = context.view.members.iter().filter(|replica| !replica.is_up());
+    let primary = silent.find_map(|replica| context.find_emptied_primary(replica))?;
+    let state = if primary.keys() == Some(0) { "has no keys" } else { "may have lost keys in a restart" };
+    Some(format!("{primary} {state}, and the exporter has not seen those of its replica, which is down"))
+}
+
+fn build_finding(context: &Context<'_>, owner: &Member, loss: &DataLoss) -> Finding {
+    let keys = owner.keys();
+    let copies = find_copies(context, owner, loss);
+    let cause = match loss.cause {
+        LossCause::Failover(id) => {
+            format!("took over from {} without most of its keys", context.label(id))
+        }
+        LossCause::Restart => "restarted without most of its keys".to_owned(),
+    };
+    let now = keys.map_or_else(|| "does not reply now".to_owned(), |keys| format!("has {keys} now"));
+    let (situation, advice) = match copies.first().map(|member| (member, member.keys())) {
+        Some((member, Some(keys))) => (
+            "replica_has_the_keys",
+            format!("{member} still has {keys}: promote it, before it copies this node"),
+        ),
+        Some((member, None)) => (
+            "silent_replica_may_have_the_keys",
+            format!("{member} does not reply and may still have them: do not let it sync"),
+        ),
+        None => (
+            "only_files_have_the_keys",
+            "no other node of the shard has them, only files or a backup".to_owned(),
+        ),
+    };
+    let summary =
+        format!("Data lost: {owner} {cause}. It had {} keys and {now}; {advice}.", loss.keys_before);
+    let finding = Finding::new(Subject::node(owner), summary)
+        .with_evidence("keys_before", Count(loss.keys_before))
+        .with_evidence("slots", owner.slots.clone())
+        .with_optional_evidence("keys_now", keys.map(Count))
+        .with_optional_evidence("held_until", loss.held_until.map(|at| context.time(at)))
+        .with_evidence("seen_at", context.time(loss.seen_at))
+        .with_evidence("may_have_them", describe_copies(&copies))
+        .with_evidence("emptied", describe_emptied(context, owner, loss));
+    let save_points = find_save_points(context, owner, loss);
+    let saves = save_points != Some("");
+    let emptied = context.view.followers(owner.id).filter(|replica| has_copied_loss(context, replica, loss));
+    finding
+        .in_situation(situation)
+        .guarding_last_copy()
+        .with_nodes("REPLICA", copies.iter().copied().find(|member| member.keys().is_some()))
+        .with_nodes("SILENT", copies.iter().copied().filter(|member| member.keys().is_none()))
+        .with_nodes(WITHOUT_COPY, emptied)
+        .with_nodes("SHARD", [owner].into_iter().chain(context.view.followers(owner.id)))
+        .with_nodes("HOLDING", owner.is_set_to_hold_back_syncs().then_some(owner))
+        .with_nodes("SAVING", saves.then_some(owner))
+        .with_word("SAVE_POINTS", save_points.map_or("VALUE".into(), quote_for_shell))
+}
+
+/// The value of `save` on the owner before a step switched it off; `None` if the owner does not report it.
+fn find_save_points<'a, 'b: 'a>(
+    context: &Context<'b>,
+    owner: &'a Member,
+    loss: &DataLoss,
+) -> Option<&'a str> {
+    let since_loss = context.view.polled_at.seconds_since(loss.seen_at);
+    match (owner.setting("save"), context.setting_before_change(owner.id, "save")) {
+        (Some(""), Seen { value, age }) if age < since_loss => Some(value),
+        (now, _) => now,
+    }
+}
+
+/// Whether a replica was seen to replace its keys by those that were left after the loss. Its files are replaced then, too.
+fn has_copied_loss(context: &Context<'_>, replica: &Member, loss: &DataLoss) -> bool {
+    let since_keys = context.view.polled_at.seconds_since(loss.held_until.unwrap_or(loss.seen_at));
+    match (context.last_key_loss(replica.id), context.last_keys(replica.id)) {
+        (Seen { age, .. }, Seen { value, .. }) => age <= since_keys && is_most_lost(loss.keys_before, value),
+        (NeverSeen, _) | (_, NeverSeen) => false,
+    }
+}
+
+/// The finding for slots that went to other shards without their keys.
+fn build_move_finding(context: &Context<'_>, loss: &MovedLoss) -> Finding {
+    let MovedLoss { slots, old_owner, old_label, old_shard, keys_before, keys_after, .. } = loss;
+    let (mut copies, mut emptied) = (Vec::new(), Vec::new());
+    for member in &context.view.members {
+        // Without shard ids, the shard has another name now.
+        let was_replica =
+            member.primary == Some(*old_owner) || (member.shard == *old_shard && !member.is_primary());
+        if member.id != *old_owner && !was_replica {
+            continue;
+        }
+        let is_orphaned = context.history.orphaned_keys.get(&member.id).is_some_and(|found| found.keys > 0);
+        // While its link is down, a replica has not copied anything else. One that is cut off still reports its link as up.
+        let has_no_link =
+            link_down_reason(member).is_some() || context.view.find_presence(member) == Presence::CutOff;
+        let may_have_them = match (member.keys(), context.last_key_loss(member.id)) {
+            (Some(keys), _) => keys > 0 && (is_orphaned || has_no_link),
+            (None, Seen { value, .. }) => value.seen_at <= loss.held_until,
+            (None, NeverSeen) => true,
+        };
+        match may_have_them {
+            true => copies.push(member),
+            false => emptied.push(member),
+        }
+    }
+    let advice = match copies.first() {
+        None => format!("no node has them any more, only a backup or the last RDB file of {old_label}"),
+        Some(member) => {
+            format!("the files or memory of {member} may still have them: save them before it deletes them")
+        }
+    };
+    let owners = context.view.owners().filter(|owner| !owner.slots.is_disjoint(slots)).collect_vec();
+    let ago = format_seconds(context.view.polled_at.seconds_since(loss.held_until));
+    let range =
+        if slots.ranges().len() > 3 { format!("{} slots", slots.len()) } else { format!("slots {slots}") };
+    let summary = format!(
+        "Data lost: {range} went from {old_label} to {} without their keys. There were {keys_before} keys {ago} ago, and \
+         {keys_after} after the move; {advice}.",
+        owners.iter().join(", ")
+    );
+    Finding::new(Subject { shard: Some(old_shard.clone()), ..Subject::nodes([old_label]) }, summary)
+        .with_evidence("keys_before", Count(*keys_before))
+        .with_evidence("slots", slots.clone())
+        .with_evidence("held_until", context.time(loss.held_until))
+        .with_evidence("seen_at", context.time(loss.seen_at))
+        .with_evidence("not_moved_from", describe_copies(&copies))
+        .in_situation("slots_were_given_away")
+        .guarding_last_copy()
+        .with_nodes("REPLICA", copies.iter().copied().filter(|member| member.is_up()))
+        .with_nodes("SILENT", copies.iter().copied().filter(|member| !member.is_up()))
+        .with_nodes("EMPTIED", emptied)
+        .with_nodes("OWNER", owners)
+}
+
+/// The other nodes of the shard that may still have the keys, the most keys first. One that does not reply may have them in
+/// its memory or its files, unless it was seen to copy the loss.
+fn find_copies<'a>(context: &Context<'a>, owner: &Member, loss: &DataLoss) -> Vec<&'a Member> {
+    let mut copies = Vec::new();
+    for member in context.view.members.iter().filter(|member| member.id != owner.id) {
+        let is_replica = member.shard == owner.shard || member.primary == Some(owner.id);
+        // An owner that has lost its address cannot come back and be promoted. Only its files may have the keys.
+        let was_owner = loss.cause == LossCause::Failover(member.id) && member.has_its_address();
+        let may_have_them = match member.keys() {
+            Some(keys) => is_most_lost(keys, owner.keys().unwrap_or(0)),
+            None => !has_copied_loss(context, member, loss),
+        };
+        if may_have_them && (was_owner || (is_replica && member.announced_address.is_some())) {
+            copies.push(member);
+        }
+    }
+    copies.sort_by_key(|member| std::cmp::Reverse(member.keys()));
+    copies
+}
+
+fn describe_copies(copies: &[&Member]) -> EvidenceValue {
+    EvidenceValue::map(copies.iter().map(|member| match member.keys() {
+        Some(keys) => (member, format_count(keys, "key")),
+        None => (member, "does not reply".to_owned()),
+    }))
+}
+
+/// Replicas that have copied the loss, with the keys that they had.
+fn describe_emptied(context: &Context<'_>, owner: &Member, lost: &DataLoss) -> EvidenceValue {
+    EvidenceValue::map(context.view.followers(owner.id).filter_map(|replica| {
+        let Seen { value: loss, .. } = context.last_key_loss(replica.id) else { return None };
+        (Some(loss.seen_at) > lost.held_until).then(|| (replica, loss.describe(context.view.polled_at)))
+    }))
+}

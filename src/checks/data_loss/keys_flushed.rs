@@ -1,0 +1,142 @@
+//! FLUSHALL or FLUSHDB emptied a primary that is no cache within the last `flush_recent_seconds`: most of the removed keys had no
+//! time to live, and its policy is not `allkeys-*`. The condition is in the module `trackers::flushes`.
+//!
+//! Primaries that need the same steps share one finding, so that a flush of the whole cluster is one alert. The hold waits for
+//! those that the next poll shows. A shard for which `data_lost` fires is left to that check.
+
+mod copies;
+
+use crate::checks::prelude::*;
+use crate::commands::CommandId;
+use crate::model::finding::WITHOUT_COPY;
+use crate::model::flush::Flush;
+use copies::{Copies, Place};
+
+pub(in crate::checks) static CHECK: Check = check! {
+    code: "keys_flushed",
+    severity: Severity::P2,
+    hold: seconds(10),
+    summary: "Keys flushed: FLUSHALL or FLUSHDB has emptied a primary that is no cache.",
+    evaluate: evaluate,
+    required_replies: RequiredReplies::Nothing,
+    sources: &[Source::Command(CommandId::CommandStats), Source::Info("total_commands_processed")],
+};
+
+/// A shard with its largest flush.
+struct FlushedShard<'a> {
+    /// Its present primary.
+    owner: &'a Member,
+    flush: &'a Flush,
+    copies: Copies<'a>,
+}
+
+fn evaluate(context: &Context<'_>) -> CheckState {
+    let groups = group_by(find_shards(context), |shard| {
+        let place = shard.copies.place;
+        let calls = (place == Place::Aof).then_some(shard.flush.calls);
+        (place, place.is_replica().then_some(shard.owner.id), calls)
+    });
+    let has_counts = context
+        .replying_nodes()
+        .any(|node| node.snapshot.command_stats.is_ok() && node.text("total_commands_processed").is_some());
+    CheckState::from_findings(groups.values().filter_map(|shards| build_finding(context, shards)))
+        .or_unknown(context.find_no_reply())
+        .or_unknown((!has_counts).then_some("no node reports the calls of its commands"))
+        .or_unknown(context.is_first_poll().then_some("the first poll shows no change"))
+}
+
+fn find_shards<'a>(context: &Context<'a>) -> Vec<FlushedShard<'a>> {
+    let mut shards: Vec<FlushedShard<'a>> = Vec::new();
+    // The first flush of a shard is its largest.
+    for flush in context.history.flushes.recent.iter().filter(|flush| flush.is_loss) {
+        let flushed = context.view.member(flush.node);
+        let shard = flushed.map_or(&flush.shard, |member| &member.shard);
+        let Some(owner) = context.view.owners().find(|owner| owner.shard == *shard).or(flushed) else {
+            continue;
+        };
+        if !context.history.data_losses.contains_key(&owner.id)
+            && shards.iter().all(|known| known.owner.id != owner.id)
+        {
+            shards.push(FlushedShard { owner, flush, copies: Copies::find(context, owner, flush) });
+        }
+    }
+    shards.sort_by_key(|shard| &shard.owner.label);
+    shards
+}
+
+fn build_finding(context: &Context<'_>, shards: &[FlushedShard<'_>]) -> Option<Finding> {
+    let first = shards.iter().min_by_key(|shard| shard.flush.emptied_at)?;
+    let (place, owners) = (first.copies.place, shards.iter().map(|shard| shard.owner).collect_vec());
+    let holders = shards.iter().flat_map(|shard| shard.copies.holders.iter().copied()).collect_vec();
+    let (subject, emptied) = match owners[..] {
+        [owner] => (Subject::node(owner), owner.to_string()),
+        _ => (Subject::nodes(&owners), format!("{} primaries", owners.len())),
+    };
+    let keys = shards.iter().map(|shard| shard.flush.keys).fold(0, u64::saturating_add);
+    let summary = format!(
+        "Keys flushed: {} removed {} from {emptied}. {}",
+        shards.iter().map(|shard| shard.flush.command.describe()).sorted().dedup().join(" and "),
+        format_count(keys, "key"),
+        describe_place(place, &holders, keys)
+    );
+    let finding = Finding::new(subject, summary)
+        .in_situation(place.situation())
+        .with_map("keys_before", shards.iter().map(|shard| (shard.owner, Count(shard.flush.keys))))
+        .with_evidence("at", context.time(first.flush.emptied_at))
+        .with_list("may_have_them", &holders)
+        .with_nodes("OWNER", owners.iter().copied())
+        .with_nodes(if place == Place::SilentReplica { "SILENT" } else { "HOLDER" }, holders.iter().copied());
+    Some(match place {
+        Place::Replica | Place::SilentReplica => {
+            finding.guarding_last_copy().with_nodes(WITHOUT_COPY, owners)
+        }
+        Place::Aof => {
+            with_writers(context, finding, first.flush, &holders, ("auto-aof-rewrite-percentage", "0"))
+                .with_word("FLUSHES", first.flush.calls)
+        }
+        Place::Rdb => with_writers(context, finding, first.flush, &holders, ("save", "")),
+        Place::Backup => finding,
+    })
+}
+
+fn describe_place(place: Place, holders: &[&Member], keys: u64) -> String {
+    let holders = if let [one] = holders { one.to_string() } else { format!("{} nodes", holders.len()) };
+    let they_are = choose_form(keys, "The key is", "They are");
+    match place {
+        Place::Replica => format!("{they_are} still on {holders}, until the replication link is back."),
+        Place::Aof => format!("{they_are} still in the AOF of {holders}, until its next rewrite."),
+        Place::SilentReplica => {
+            let they = choose_form(keys, "The key", "They");
+            format!("{they} may still be on {holders}, without a reply now: do not start it.")
+        }
+        Place::Rdb => {
+            let saved = choose_form(keys, "The key", "Those of the last save");
+            format!("{saved} may still be in the RDB file of {holders}.")
+        }
+        Place::Backup => format!("Only a backup can bring {} back.", choose_form(keys, "it", "them")),
+    }
+}
+
+/// Gives the role `WRITING` to the holders that replace their file by themselves, with the value of the setting that lets them.
+/// The first step sets it to `off`, and the last one sets it back.
+fn with_writers(
+    context: &Context<'_>,
+    finding: Finding,
+    flush: &Flush,
+    holders: &[&Member],
+    (setting, off): (&str, &str),
+) -> Finding {
+    let since_flush = context.view.polled_at.seconds_since(flush.held_until);
+    let (mut writers, mut values) = (Vec::new(), Vec::new());
+    for holder in holders {
+        let value = match (holder.setting(setting), context.setting_before_change(holder.id, setting)) {
+            (Some(now), Seen { value, age }) if now == off && age < since_flush => Some(value),
+            (now, _) => now,
+        };
+        if value != Some(off) {
+            writers.push(*holder);
+            values.push(value.map_or("VALUE".into(), quote_for_shell).into_owned());
+        }
+    }
+    finding.with_nodes("WRITING", writers).with_words("OLD_VALUE", values)
+}

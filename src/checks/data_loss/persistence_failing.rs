@@ -1,0 +1,83 @@
+//! A node cannot save its data: the last RDB save failed or, if the AOF is on, its last write or rewrite did. Only what the
+//! node is configured to save counts: the AOF status while the AOF is on, the RDB status unless `save` is empty. Without save
+//! points somebody ran BGSAVE, perhaps for a backup: its failure is reported for a day, because no later save may correct the
+//! status.
+//!
+//! A primary then refuses writes (MISCONF): after a failed AOF write, and after a failed RDB save if it has save points and
+//! `stop-writes-on-bgsave-error yes`. `commands_refused` reports whether clients are affected.
+
+use crate::checks::prelude::*;
+
+pub(in crate::checks) static CHECK: Check = check! {
+    code: "persistence_failing",
+    severity: Severity::P2,
+    hold: minutes(5),
+    summary: "Persistence failing: a node cannot save its data and would lose it in a restart.",
+    evaluate: |context| context.evaluate_nodes(evaluate_node).or_unknown(find_save_of_unknown_age(context)),
+    sources: &[Source::Info("rdb_last_bgsave_status")],
+};
+
+/// What can fail, the INFO field with its status, and whether it belongs to the AOF.
+const STATUS: [(&str, &str, bool); 3] = [
+    ("RDB save", "rdb_last_bgsave_status", false),
+    ("AOF write", "aof_last_write_status", true),
+    ("AOF rewrite", "aof_last_bgrewrite_status", true),
+];
+
+/// How long a failed save is reported if the node has no save points, in seconds.
+const MANUAL_SAVE_AGE: f64 = 86_400.0;
+
+/// Why it is unknown whether a save that somebody started has failed lately: it had failed before the first poll.
+fn find_save_of_unknown_age(context: &Context<'_>) -> Option<String> {
+    let mut failed =
+        context.replying_nodes().filter(|node| node.text("rdb_last_bgsave_status") == Some("err"));
+    let node = failed.find(|node| context.failed_save(node.member.id) == NeverSeen)?;
+    (context.observed_seconds() < MANUAL_SAVE_AGE)
+        .then(|| format!("the last RDB save of {node} has failed, and the exporter has not seen when"))
+}
+
+fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
+    if STATUS.iter().all(|(_, field, _)| node.text(field).is_none()) {
+        return Unknown(format!("{node} does not report the status of its last save"));
+    }
+    let aof = node.text("aof_enabled") == Some("1");
+    let is_recent = matches!(context.failed_save(node.member.id), Seen { age, .. } if age < MANUAL_SAVE_AGE);
+    let saves_rdb = node.setting("save") != Some("") || is_recent;
+    let relevant = STATUS.iter().filter(|(_, _, of_aof)| if *of_aof { aof } else { saves_rdb });
+    let failed = relevant.filter(|(_, field, _)| node.text(field).is_some_and(|status| status == "err"));
+    let failed: Vec<&str> = failed.map(|(what, _, _)| *what).collect();
+    if failed.is_empty() {
+        return Clear;
+    }
+    let refuses = refuses_writes(node, &failed);
+    let summary = format!(
+        "Persistence failing on {node}: the last {} failed{}.",
+        failed.join(" and the last "),
+        if refuses == Some(true) { ", so it refuses writes (MISCONF)" } else { "" }
+    );
+    let saved = node.snapshot.last_saved_at();
+    // A new AOF replaces one that a failed write may have damaged.
+    let has_failed = |is_rdb: bool| failed.iter().any(|what| (*what == "RDB save") == is_rdb);
+    let finding = Finding::new(Subject::node(node.member), summary)
+        .with_list("failed", &failed)
+        .with_optional_evidence("refuses_writes", refuses)
+        .with_optional_evidence("last_save", saved.map(|saved| EvidenceValue::Time(saved.as_seconds())))
+        .with_optional_evidence("changes_since", node.unsigned("rdb_changes_since_last_save").map(Count))
+        .with_evidence("aof", aof)
+        .with_nodes("FAILING", context.find_replicas_that_cannot_save(node.member))
+        .with_nodes("SAVING", has_failed(true).then_some(node.member))
+        .with_nodes("REWRITING", has_failed(false).then_some(node.member));
+    finding.into()
+}
+
+/// Whether the node refuses writes because of the failure; `None` if it does not report its settings.
+fn refuses_writes(node: Node<'_>, failed: &[&str]) -> Option<bool> {
+    if !node.member.is_primary() {
+        return Some(false);
+    }
+    if failed.contains(&"AOF write") {
+        return Some(true);
+    }
+    let stops = node.setting("stop-writes-on-bgsave-error")? == "yes" && !node.setting("save")?.is_empty();
+    Some(stops && failed.contains(&"RDB save"))
+}

@@ -1,0 +1,52 @@
+//! A primary that owns slots is alive, but none of its replicas can be promoted now: the link is down, the data is older
+//! than the validity factor allows, the replica is loading or has never synced, or `cluster-replica-no-failover` is set. If
+//! the primary fails, its slots lose their owner.
+//!
+//! Other checks report a primary without any living replica (`replicas_missing`) and a failed primary (`failover_stalled`).
+//! A link that is down because the primary does not reply does not prevent a promotion. If a replica does not reply to this
+//! exporter and no peer flags it, the result is unknown.
+
+use super::promotion::Promotion;
+use crate::checks::prelude::*;
+
+pub(in crate::checks) static CHECK: Check = check! {
+    code: "failover_not_ready",
+    severity: Severity::P2,
+    hold: minutes(5),
+    summary: "No failover candidate: if the primary of a shard fails now, its slots go down.",
+    evaluate: evaluate,
+    required_replies: RequiredReplies::Majority,
+    sources: &[Source::ReplicaInfo("master_link_status")],
+};
+
+fn evaluate(context: &Context<'_>) -> CheckState {
+    let owners = context.view.voting_members();
+    CheckState::combine(owners.filter(|owner| !owner.is_failed).map(|owner| evaluate_primary(context, owner)))
+}
+
+fn evaluate_primary(context: &Context<'_>, primary: &Member) -> CheckState {
+    let mut reasons = Vec::new();
+    for replica in context.replicas_of(primary).filter(|replica| !replica.is_failed) {
+        match context.check_takeover(replica, primary) {
+            Promotion::Possible => return Clear,
+            Promotion::Blocked(blocker) => reasons.push((replica, blocker)),
+            Promotion::Unknown if replica.is_up() => {
+                return Unknown(format!("replica {replica} does not report its link"));
+            }
+            Promotion::Unknown => return Unknown(format!("replica {replica} does not reply")),
+        }
+    }
+    let Some((_, first)) = reasons.first() else { return Clear };
+    let situation = first.situation;
+    let blocked: Vec<String> =
+        reasons.iter().map(|(replica, blocker)| format!("{replica}: {}", blocker.why)).collect();
+    let summary = format!("No failover candidate for {primary}: {}.", blocked.join("; "));
+    let map = reasons.iter().map(|(replica, blocker)| (replica, blocker.why.as_str()));
+    let of_situation = reasons.iter().filter(|(_, blocker)| blocker.situation == situation);
+    let finding = Finding::new(Subject::node(primary), summary)
+        .in_situation(situation)
+        .with_nodes("REPLICA", of_situation.map(|(replica, _)| *replica))
+        .with_evidence("slots", primary.slots.clone())
+        .with_map("replicas", map);
+    finding.into()
+}

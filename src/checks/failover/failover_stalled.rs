@@ -1,0 +1,63 @@
+//! A majority flags a primary that owns slots as FAIL, at least one of its replicas is alive, and none was promoted within
+//! factor × node timeout + grace. It is reported at once if every replica is known to be unable to take over.
+//!
+//! The time counts from when this exporter first saw the primary failed, or from the last pong that a peer received from it,
+//! by that peer's clock, so that an exporter that starts later reports the failure too. If all replicas are dead, there is
+//! nothing to promote: `slots_uncovered` reports that.
+
+use crate::checks::prelude::*;
+use crate::model::impact::Effect;
+
+pub(in crate::checks) static CHECK: Check = check! {
+    code: "failover_stalled",
+    severity: Severity::P1,
+    hold: seconds(15),
+    summary: "Failover stalled: a primary has failed, and no replica took over its slots.",
+    evaluate: evaluate,
+    explains: &["node_failed", "failover_not_ready", "replica_orphaned", "replica_link_down"],
+    required_replies: RequiredReplies::Majority,
+    sources: &[Source::Gossip],
+};
+
+fn evaluate(context: &Context<'_>) -> CheckState {
+    let failed = context.view.voting_members().filter(|owner| owner.is_failed);
+    CheckState::from_findings(failed.filter_map(|owner| evaluate_primary(context, owner)))
+        .or_unknown(context.find_failure_of_unknown_age())
+}
+
+fn evaluate_primary(context: &Context<'_>, primary: &Member) -> Option<Finding> {
+    let replicas = context.replicas_of(primary).filter(|node| node.is_up() || !node.is_failed).collect_vec();
+    let reasons = replicas.iter().map(|replica| Some(context.promotion_blocker(replica)?.why)).collect_vec();
+    let is_blocked = reasons.iter().all(Option::is_some);
+    let allowed = context.failover_timeout();
+    let waited = context.seconds_since_failure(primary);
+    if replicas.is_empty() || (!is_blocked && waited.is_none_or(|waited| waited <= allowed)) {
+        return None;
+    }
+    let has_quorum = context.view.count_reachable_voting_primaries() >= context.view.quorum();
+    let why = match &*reasons {
+        _ if !has_quorum => "there is no majority of voting primaries to elect one".to_owned(),
+        [Some(why)] => why.clone(),
+        _ if is_blocked => "none of them can take over".to_owned(),
+        _ => "the reason is only in their logs".to_owned(),
+    };
+    let duration = waited.map(|waited| format!(" for {}", format_seconds(waited))).unwrap_or_default();
+    let slots = context.view.reference_row(primary.id).map_or(0, |row| row.slots.len());
+    let summary = format!(
+        "Failover stalled{duration}: {} of failed primary {primary} {} down, and {} was not promoted: {why}.",
+        format_count(slots, "slot"),
+        choose_form(slots, "is", "are"),
+        replicas.iter().join(", ")
+    );
+    let states =
+        reasons.iter().map(|why| why.as_deref().unwrap_or("could be promoted as far as can be seen"));
+    let failing = context.slots_failing_with(&primary.slots);
+    let finding = Finding::new(Subject::node(primary), summary)
+        .with_impact(context.impact(Effect::CommandsFail, &failing))
+        .with_optional_evidence("waited", waited.map(Seconds))
+        .with_evidence("patience", Seconds(allowed))
+        .with_evidence("quorum", has_quorum)
+        .with_evidence("primary_replies", primary.is_up())
+        .with_map("replicas", replicas.iter().zip(states));
+    Some(context.group_candidates(primary).add_evidence(finding))
+}

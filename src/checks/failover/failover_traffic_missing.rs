@@ -1,0 +1,51 @@
+//! Since its failover, a shard has had less than the limit's share of its usual commands. The check is clear for shards that had
+//! too few commands to tell, and for failovers that this exporter did not observe.
+
+use crate::checks::prelude::*;
+use crate::model::failover_traffic::{FailoverTraffic, RedirectedClients};
+
+pub(in crate::checks) static CHECK: Check = check! {
+    code: "failover_traffic_missing",
+    severity: Severity::P2,
+    hold: minutes(3),
+    summary: "Traffic missing after a failover: clients do not use the new primary.",
+    evaluate: evaluate,
+    explains: &["redirect_storm"],
+};
+
+fn evaluate(context: &Context<'_>) -> CheckState {
+    let missing = context.history.failover_traffic.iter().filter(|traffic| traffic.is_missing);
+    CheckState::from_findings(missing.filter_map(|traffic| build_finding(context, traffic)))
+}
+
+fn build_finding(context: &Context<'_>, traffic: &FailoverTraffic) -> Option<Finding> {
+    let (new, ratio) = (context.view.member(traffic.new_primary)?, traffic.ratio()?);
+    let mut summary = format!(
+        "{new} was promoted {} ago, and {:.0} % of the shard's commands are still missing.",
+        format_seconds(context.view.polled_at.seconds_since(traffic.promoted_at)),
+        (1.0 - ratio) * 100.0
+    );
+    let listed = traffic.clients.clone().filter(|_| traffic.is_redirected());
+    let clients = listed.clone().and_then(Result::ok).filter(|clients| clients.count > 0);
+    if traffic.is_redirected() {
+        let who = match clients.as_ref().map(|clients| clients.count) {
+            None => "Clients still send".to_owned(),
+            Some(1) => "1 client still sends".to_owned(),
+            Some(count) => format!("{count} clients still send"),
+        };
+        summary += &format!(" {who} commands to the old primary {}.", traffic.old_label);
+    }
+    let finding = Finding::new(Subject::shard(&new.shard), summary)
+        .with_optional_evidence(RedirectedClients::EVIDENCE, clients.map(|clients| clients.to_string()))
+        .with_optional_evidence("clients_not_listed", listed.and_then(Result::err))
+        .with_evidence("commands_before", PerSecond(traffic.before))
+        .with_evidence("commands_now", PerSecond(traffic.now?))
+        .with_evidence("share", Ratio(ratio))
+        .with_evidence("limit", Ratio(context.limits.failover_traffic_ratio))
+        .with_evidence("old_primary", &traffic.old_label)
+        .with_optional_evidence("moved", traffic.redirects.map(PerSecond))
+        .with_nodes("PRIMARY", [new])
+        .with_nodes("OLD", context.view.member(traffic.old_primary))
+        .in_situation(if traffic.is_redirected() { "clients_at_old_primary" } else { "clients_absent" });
+    Some(finding)
+}

@@ -1,0 +1,157 @@
+//! Losing one host or one availability zone would uncover slots, because a primary and all of its replicas are there, or
+//! lose the quorum, because half of the voting primaries or more are there: then no replica in the cluster could be
+//! promoted.
+//!
+//! Hosts are announced addresses; zones are what Valkey reports in INFO (`availability_zone`). Not evaluated are hosts and
+//! zones with one node (a primary without any replica is `replicas_missing`, fewer than three voters are
+//! `too_few_primaries`), hosts if all are loopback addresses (test setups), and zones if nodes report fewer than
+//! two. Nodes that announce one address may run on several machines behind it (NAT); then only zones are evaluated.
+
+use crate::checks::prelude::*;
+use crate::model::address::is_loopback;
+
+pub(in crate::checks) static CHECK: Check = check! {
+    code: "failure_domain_risk",
+    severity: Severity::P3,
+    hold: hours(1),
+    summary: "Single point of failure: losing one host or zone would uncover slots or lose the quorum.",
+    evaluate: evaluate,
+    required_replies: RequiredReplies::Majority,
+};
+
+/// Nodes by host or by availability zone.
+type MembersByDomain<'a> = BTreeMap<&'a str, Vec<&'a Member>>;
+
+fn evaluate(context: &Context<'_>) -> CheckState {
+    // Failed nodes can neither be lost nor take over.
+    let live = context.view.members.iter().filter(|member| !member.is_failed && member.role.is_some());
+    let facts = &context.view.facts;
+    let (mut hosts, mut zones) = (MembersByDomain::new(), MembersByDomain::new());
+    for member in live.clone() {
+        if let Some(address) = &member.announced_address {
+            hosts.entry(&address.host).or_default().push(member);
+        }
+        if let Some(zone) = member.availability_zone() {
+            zones.entry(zone).or_default().push(member);
+        }
+    }
+    if hosts.is_empty() {
+        return Unknown("no node announces an address".to_owned());
+    }
+    if zones.len() < 2 {
+        zones.clear();
+    }
+    if hosts.keys().all(|host| is_loopback(host)) {
+        hosts.clear();
+    } else if !facts.addresses_are_hosts {
+        if zones.is_empty() {
+            let server = facts.server_name();
+            return CheckState::NotApplicable(format!(
+                "{server} shows neither on which machine nor in which availability zone a node runs"
+            ));
+        }
+        hosts.clear();
+    }
+    let (hosts, unclear): (MembersByDomain<'_>, MembersByDomain<'_>) =
+        hosts.into_iter().partition(|(_, members)| members.len() == 1 || is_machine(context, members));
+    // Every machine is in one zone, so the loss of a machine costs no more than that of its zone.
+    let has_zones = !zones.is_empty() && live.clone().all(|member| member.availability_zone().is_some());
+    let mut seen = BTreeSet::new();
+    let mut findings = Vec::new();
+    for (kind, places) in [("host", hosts), ("zone", zones)] {
+        for (place, members) in places.into_iter().filter(|(_, members)| members.len() > 1) {
+            // A zone with a single host is already covered by that host.
+            let ids: Vec<NodeId> = members.iter().map(|member| member.id).collect();
+            if seen.insert(ids) {
+                findings.extend(evaluate_domain(context, kind, place, &members));
+            }
+        }
+    }
+    match unclear.keys().next() {
+        Some(address) if findings.is_empty() && !has_zones => Unknown(format!(
+            "whether the nodes at {address} share a machine is not known: cluster-announce-ip is set, or not readable"
+        )),
+        _ => CheckState::from_findings(findings),
+    }
+}
+
+fn is_machine(context: &Context<'_>, members: &[&Member]) -> bool {
+    members.iter().find_map(|member| context.hosts().host(member)).is_some_and(|host| host.is_machine)
+}
+
+/// Whether a node owns slots and has live replicas, and all of them are among these members.
+fn has_all_replicas_among(view: &ClusterView, node: &Member, members: &[&Member]) -> bool {
+    let mut replicas = view.followers(node.id).filter(|replica| !replica.is_failed).peekable();
+    node.owns_slots()
+        && replicas.peek().is_some()
+        && replicas.all(|replica| members.iter().any(|member| member.id == replica.id))
+}
+
+fn evaluate_domain(context: &Context<'_>, kind: &str, place: &str, members: &[&Member]) -> Option<Finding> {
+    let view = context.view;
+    let voters = view.voting_primaries().count();
+    let lost = members.iter().copied().filter(|member| view.is_voting_primary(member.id)).collect_vec();
+    let quorum_lost = view.facts.has_gossip && lost.len() > 1 && voters - lost.len() < view.quorum();
+    let uncovered = members.iter().filter(|node| has_all_replicas_among(view, node, members)).collect_vec();
+    if !quorum_lost && uncovered.is_empty() {
+        return None;
+    }
+    let mut slots = SlotSet::union_of(uncovered.iter().map(|primary| &primary.slots));
+    let mut losses = Vec::new();
+    if quorum_lost {
+        // Without a quorum, no replica can take over from any of the lost primaries.
+        slots =
+            members.iter().filter(|m| m.is_primary()).fold(slots, |all, primary| all.union(&primary.slots));
+        losses.push(format!("the quorum ({} of {} voting primaries)", lost.len(), voters));
+    }
+    losses.push(format!("slots {slots}"));
+    let preposition = if kind == "host" { "on" } else { "in" };
+    let summary = format!(
+        "Single point of failure: the {} nodes {preposition} {kind} {place} would take {} with them.",
+        members.len(),
+        losses.join(" and ")
+    );
+    // So many primaries have to leave this place.
+    let excess = if quorum_lost { lost.len() + context.view.quorum() - voters } else { 0 };
+    let (mut replicas, mut lacking) = (Vec::new(), Vec::new());
+    for primary in lost.iter().copied() {
+        match find_replica_elsewhere(context, kind, primary) {
+            Some(replica) => replicas.push(replica),
+            None => lacking.push(primary),
+        }
+    }
+    replicas.truncate(excess);
+    if replicas.len() == excess {
+        lacking.retain(|primary| uncovered.iter().any(|uncovered| uncovered.id == primary.id));
+    }
+    let finding = Finding::new(Subject::slots(slots.clone(), members), summary)
+        .with_evidence("kind", kind)
+        .with_evidence("place", place)
+        .with_evidence("voters_there", Count(lost.len() as u64))
+        .with_evidence("voters", Count(voters as u64))
+        .with_evidence("quorum_lost", quorum_lost)
+        .with_evidence("slots_lost", slots)
+        .with_list("shards_only_there", &uncovered)
+        .with_nodes("REPLICA", replicas)
+        .with_nodes("PRIMARY", lacking);
+    Some(finding)
+}
+
+/// A replica to which a primary can hand over without moving the problem to the place of the replica.
+fn find_replica_elsewhere<'a>(context: &Context<'a>, kind: &str, primary: &Member) -> Option<&'a Member> {
+    fn find_place<'b>(member: &'b Member, kind: &str) -> Option<&'b str> {
+        match kind {
+            "host" => member.announced_address.as_ref().map(|address| &*address.host),
+            _ => member.availability_zone(),
+        }
+    }
+    let view = context.view;
+    // A place with a single voter is never reported.
+    let allowed = view.voting_primaries().count().saturating_sub(view.quorum()).max(1);
+    context.replicas_for_handover(primary).find(|replica| {
+        let place = find_place(replica, kind);
+        let neighbours = view.members.iter().filter(|member| find_place(member, kind) == place);
+        let voters = neighbours.filter(|member| view.is_voting_primary(member.id)).count();
+        place != find_place(primary, kind) && voters < allowed
+    })
+}

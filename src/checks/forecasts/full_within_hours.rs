@@ -1,0 +1,27 @@
+//! Memory or connections of a node reach their limit within six hours, or a certificate expires by then. `full_within_days` and
+//! `cert_expiring` go on firing, so that their tickets stay open.
+
+use super::full_within_days;
+use crate::checks::connections::evaluate_certificates;
+use crate::checks::prelude::*;
+use crate::model::usage_series::WITHIN_HOURS;
+
+pub(in crate::checks) static CHECK: Check = check! {
+    code: "full_within_hours",
+    severity: Severity::P2,
+    hold: minutes(10),
+    summary: "Limit reached within hours: a node will refuse writes or connections.",
+    evaluate: evaluate,
+    shares_steps_of: Some("memory_exhaustion"),
+};
+
+fn evaluate(context: &Context<'_>) -> CheckState {
+    let urgent = context.history.forecasts.iter().filter(|forecast| forecast.is_urgent());
+    let mut findings =
+        urgent.filter_map(|forecast| full_within_days::build_finding(context, forecast)).collect_vec();
+    let limit = context.limits.certificate_remaining_seconds.min(WITHIN_HOURS);
+    for finding in evaluate_certificates(context, limit).findings() {
+        findings.push(finding.clone().in_situation("certificate_ends"));
+    }
+    CheckState::from_findings(findings)
+}

@@ -1,0 +1,6 @@
+//! What a fault costs clients: the slots on which commands fail, and their share of all commands. This subject has no check.
+
+mod failing_slots;
+mod refusing_primaries;
+
+pub(super) use refusing_primaries::{REJOIN_SECONDS, allows_reads, join_refused_slots, reports_fail};

@@ -1,0 +1,63 @@
+//! The main thread of a node is busy for `busy_ratio` of the time: see `trackers::load`. A thread that only waits for its disk is
+//! not saturated, unless replies are slow, too. `shard_overloaded` pages for a saturated primary with slow replies.
+
+use super::load_evidence::{RECENT_ENTRIES, describe_slow_replies};
+use crate::checks::prelude::*;
+use crate::model::load::{NodeLoad, format_busy};
+
+pub(in crate::checks) static CHECK: Check = check! {
+    code: "node_saturated",
+    severity: Severity::P2,
+    hold: minutes(5),
+    summary: "Saturated node: its main thread is almost always busy, so more load will make clients wait.",
+    evaluate: |context| evaluate_saturation(context, |_, _| true),
+    sources: SOURCES,
+};
+
+pub(super) const SOURCES: &[Source] = &[Source::Info("used_cpu_user_main_thread")];
+
+/// One finding for each saturated node that `is_reported`.
+pub(super) fn evaluate_saturation(
+    context: &Context<'_>,
+    is_reported: fn(Node<'_>, &NodeLoad) -> bool,
+) -> CheckState {
+    context.evaluate_nodes(|context, node| {
+        let Some((load, busy)) = context.load(node).and_then(|load| Some((load, load.busy?))) else {
+            return Unknown(format!("the busy time of {node} cannot be compared with an earlier poll"));
+        };
+        if load.is_saturated && is_reported(node, load) {
+            build_finding(context, node, load, busy.share).into()
+        } else {
+            Clear
+        }
+    })
+}
+
+fn build_finding(context: &Context<'_>, node: Node<'_>, load: &NodeLoad, busy: f64) -> Finding {
+    let cause = context.find_load_cause(node);
+    let mut summary = format!("{node} is {} busy", format_busy(busy));
+    summary.extend(cause.as_ref().map(|cause| format!(": {}", cause.text)));
+    summary.push('.');
+    summary.extend(describe_peers(context, node));
+    summary.extend(load.slow_replies.map(|slow| format!(" {}", describe_slow_replies(&slow))));
+    let finding = Finding::new(Subject::node(node.member), summary)
+        .in_situation(cause.map_or("cause_is_unknown", |cause| cause.situation))
+        .with_word("SEED", context.format_seed(node.member))
+        .with_evidence("limit", Ratio(context.limits.busy_ratio));
+    let finding = context.with_roles_for_load(finding, node);
+    context.with_slow_clients(context.with_load_evidence(finding, node), node, RECENT_ENTRIES)
+}
+
+fn describe_peers(context: &Context<'_>, node: Node<'_>) -> Option<String> {
+    let peers = context.list_busy_peers(node);
+    let (least, most) = peers.iter().copied().minmax().into_option()?;
+    let (least, most) = (format_busy(least), format_busy(most));
+    let share = if least == most { most } else { format!("between {least} and {most}") };
+    let who = match (node.member.is_primary(), peers.len()) {
+        (true, 1) => "primary is",
+        (true, _) => "primaries are",
+        (false, 1) => "replica is",
+        (false, _) => "replicas are",
+    };
+    Some(format!(" The other {who} {share} busy."))
+}

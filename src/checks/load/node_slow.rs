@@ -1,0 +1,180 @@
+//! A node is slow to reply. Either many of its replies are much slower than usual (see `trackers::load`), or the time from sending
+//! PING on an open connection to the first byte of the reply exceeds the limit. The same thread serves the cluster bus, so peers
+//! soon flag a node as PFAIL that is slower than half of `cluster-node-timeout`.
+//!
+//! If the main thread is not the cause, its host or the network is. If most nodes are slow at once, the exporter's own path may be.
+//!
+//! A node is also slow if its disk cannot keep up with the AOF: it then writes while the disk is still busy, and all clients
+//! wait for that. PING rarely meets such a pause. While a child process writes a file, a busy disk is normal.
+
+use super::load_causes::{LoadCause, compare_rates, format_byte_rate};
+use super::load_evidence::{RECENT_ENTRIES, describe_slow_replies};
+use super::shard_overloaded;
+use crate::checks::memory::is_loading_or_forking;
+use crate::checks::prelude::*;
+use crate::checks::requests::format_rate;
+use crate::model::load::{NodeLoad, SlowReplies, TimeUse, format_busy};
+
+pub(in crate::checks) static CHECK: Check = check! {
+    code: "node_slow",
+    severity: Severity::P2,
+    hold: minutes(1),
+    summary: "Slow node: clients wait for its replies.",
+    evaluate: evaluate,
+    shares_steps_of: Some("node_saturated"),
+};
+
+/// Counts the writes to the AOF that did not wait for the disk any longer, after 2 s.
+const DELAYED_FSYNCS: &str = "aof_delayed_fsync";
+
+/// Share of the time from which the work of a thread explains slow replies, whatever it was before.
+const BUSY: f64 = 0.8;
+
+/// Bytes and new connections per second that are too few to slow down a host or a network.
+const MIN_BYTES: f64 = 1e6;
+const MIN_CONNECTIONS: f64 = 50.0;
+
+/// How long a stall explains a late reply.
+const RECENT_STALL: std::time::Duration = minutes(1);
+
+fn evaluate(context: &Context<'_>) -> CheckState {
+    let is_slow = |node: &Node<'_>| is_late(context, *node) || find_slow_replies(context, *node).is_some();
+    let slow = context.replying_nodes().filter(is_slow).count();
+    context.evaluate_nodes(|context, node| evaluate_node(context, node, slow))
+}
+
+fn is_late(context: &Context<'_>, node: Node<'_>) -> bool {
+    node.snapshot.response_time.is_some_and(|time| time.as_secs_f64() > context.limits.node_response_seconds)
+}
+
+/// Those of an overloaded shard are at first left to the check that pages for it, which has a longer hold. Later they count here,
+/// too: a load near the limit may never complete that hold.
+fn find_slow_replies(context: &Context<'_>, node: Node<'_>) -> Option<SlowReplies> {
+    let load = context.load(node)?;
+    let slow = load.slow_replies?;
+    let is_new = context.view.polled_at.duration_since(slow.since) < shard_overloaded::CHECK.hold;
+    let will_page = is_new && context.pages_for_overload && shard_overloaded::is_overloaded(node, load);
+    (!will_page).then_some(slow)
+}
+
+fn evaluate_node(context: &Context<'_>, node: Node<'_>, slow: usize) -> CheckState {
+    if let Some(finding) = find_slow_disk(context, node) {
+        return finding.into();
+    }
+    let Some(response) = node.snapshot.response_time else {
+        return Unknown(format!("the response time of {node} is not known"));
+    };
+    let slow_replies = find_slow_replies(context, node);
+    if !is_late(context, node) && slow_replies.is_none() {
+        return Clear;
+    }
+    let (took, limit) = (response.as_secs_f64(), context.limits.node_response_seconds);
+    let cause = context.find_load_cause(node).filter(|_| context.load(node).is_some_and(is_thread_the_cause));
+    let mut summary = match slow_replies {
+        Some(slow) => describe_slow_node(context, node, &slow, cause.as_ref()),
+        None => describe_late_reply(context, node, took, cause.as_ref()),
+    };
+    let stall = context.find_stall_since(node.member.id, context.view.polled_at.minus(RECENT_STALL));
+    summary.extend(stall.map(|stall| format!(" {}.", stall.describe())));
+    let replying = context.replying_nodes().count();
+    let situation = match cause {
+        Some(cause) => cause.situation,
+        None if stall.is_some_and(|stall| stall.command().is_some()) => "calls_are_slow",
+        None if slow > 1 && 2 * slow > replying => "most_nodes_are_slow",
+        None if slow_replies.is_some() && find_time_use(context, node).is_some() => "thread_is_idle",
+        None => "node_is_slow",
+    };
+    let finding = context
+        .with_roles_for_load(Finding::new(Subject::node(node.member), summary), node)
+        .in_situation(situation)
+        .with_evidence("response", Seconds(took))
+        .with_evidence("limit", Seconds(limit))
+        .with_evidence("critical", took > context.limits.node_response_critical_seconds)
+        .with_evidence("node_timeout", Seconds(context.node_timeout()))
+        .with_evidence("nodes_slow", Count(slow as u64))
+        .with_evidence("nodes_answering", Count(replying as u64))
+        .with_word("SEED", context.format_seed(node.member))
+        .with_nodes("REPLICA", context.replicas_for_handover(node.member).next());
+    context.with_slow_clients(context.with_load_evidence(finding, node), node, RECENT_ENTRIES).into()
+}
+
+fn find_time_use<'a>(context: &Context<'a>, node: Node<'_>) -> Option<&'a TimeUse> {
+    context.load(node)?.time_use.as_deref()
+}
+
+/// Whether the work of the main thread explains its slow replies. To delay a share of them, it must take about that share of the time.
+fn is_thread_the_cause(load: &NodeLoad) -> bool {
+    let Some(time) = &load.time_use else { return false };
+    let (share, seconds) = load.slow_replies.map_or((0.5, 1.0), |slow| (slow.share, slow.seconds));
+    let has_long_calls = time
+        .commands
+        .first()
+        .is_some_and(|command| command.seconds_per_call() >= seconds / 10.0 && command.share >= share / 4.0);
+    let growth = load.usual_time_use.as_ref().map(|usual| time.total() - usual.total());
+    has_long_calls || time.total() >= BUSY || growth.is_some_and(|growth| growth >= share / 2.0)
+}
+
+fn describe_late_reply(
+    context: &Context<'_>,
+    node: Node<'_>,
+    took: f64,
+    cause: Option<&LoadCause>,
+) -> String {
+    let (limit, critical) =
+        (context.limits.node_response_seconds, context.limits.node_response_critical_seconds);
+    let mut summary =
+        format!("PING took {} on {node}, more than {}", format_seconds(took), format_seconds(limit));
+    if took > critical {
+        summary.push_str(&format!(" and more than the critical {}", format_seconds(critical)));
+    }
+    summary.extend(cause.map(|cause| format!(": {}", cause.text)));
+    summary + "."
+}
+
+fn describe_slow_node(
+    context: &Context<'_>,
+    node: Node<'_>,
+    slow: &SlowReplies,
+    cause: Option<&LoadCause>,
+) -> String {
+    let reason = match (cause, find_time_use(context, node)) {
+        (Some(cause), _) => format!(": {}", cause.text),
+        (None, Some(time)) => {
+            let usual = context.load(node).and_then(|load| load.usual_time_use.as_deref());
+            let unusual = describe_unusual_traffic(time, usual).unwrap_or_default();
+            let busy = format_busy(time.total());
+            format!(", probably because of its host or the network: its thread is only {busy} busy{unusual}")
+        }
+        (None, None) => String::new(),
+    };
+    format!("{node} replies slowly{reason}. {}", describe_slow_replies(slow))
+}
+
+/// The traffic that has doubled, as the end of a sentence.
+fn describe_unusual_traffic(time: &TimeUse, usual: Option<&TimeUse>) -> Option<String> {
+    type Kind = (&'static str, fn(&TimeUse) -> f64, f64, fn(f64) -> String);
+    let kinds: [Kind; 3] = [
+        ("sends more data", |it| it.traffic.bytes_sent, MIN_BYTES, format_byte_rate),
+        ("receives more data", |it| it.traffic.bytes_received, MIN_BYTES, format_byte_rate),
+        ("gets more new connections", |it| it.traffic.connections, MIN_CONNECTIONS, format_rate),
+    ];
+    let mut parts = Vec::new();
+    for (what, measure, floor, format) in kinds {
+        let (now, before) = (measure(time), measure(usual?));
+        if now >= floor && now >= 2.0 * before {
+            parts.push(format!("{what} ({})", compare_rates(now, Some(before), format)));
+        }
+    }
+    (!parts.is_empty()).then(|| format!(", but it {}", parts.join(" and ")))
+}
+
+fn find_slow_disk(context: &Context<'_>, node: Node<'_>) -> Option<Finding> {
+    let delayed = context.rate_since_last_poll(node, DELAYED_FSYNCS).filter(|delayed| *delayed > 0.0)?;
+    let summary =
+        format!("Slow disk of {node}: it takes more than 2 s to write the AOF, and clients wait for it.");
+    let finding = Finding::new(Subject::node(node.member), summary)
+        .with_evidence("delayed_fsyncs", PerSecond(delayed))
+        .with_nodes("REPLICA", context.replicas_for_handover(node.member).next())
+        .in_situation("disk_is_slow");
+    (!is_loading_or_forking(node)).then_some(finding)
+}

@@ -1,0 +1,49 @@
+//! A node was blocked for more than `node_response_seconds` within the last `stall_recent_seconds`: see `trackers::load`. The
+//! finding names the longest stall that has a known cause.
+
+use crate::checks::prelude::*;
+use crate::checks::setting_change::with_expiry_roles;
+use crate::commands::CommandId;
+use crate::model::stall::{Stall, StallCause};
+use crate::model::time::MonotonicTime;
+
+pub(in crate::checks) static CHECK: Check = check! {
+    code: "node_stalled",
+    severity: Severity::P3,
+    hold: seconds(0),
+    summary: "Stall: a node was blocked for seconds, and all its clients had to wait.",
+    evaluate: evaluate,
+    sources: &[Source::Command(CommandId::CommandStats)],
+};
+
+fn evaluate(context: &Context<'_>) -> CheckState {
+    let by_node = group_by(&context.history.stalls, |stall| &stall.label);
+    let findings = by_node.values().filter_map(|stalls| build_finding(context, stalls));
+    let is_measured = context.history.loads.iter().any(|load| load.time_use.is_some());
+    CheckState::from_findings(findings)
+        .or_unknown((!is_measured).then_some("the time of commands cannot be compared with an earlier poll"))
+}
+
+fn build_finding(context: &Context<'_>, stalls: &[&Stall]) -> Option<Finding> {
+    let last = stalls.last()?;
+    let stall = context.find_stall_since(last.node, MonotonicTime::default()).unwrap_or(last);
+    let member = context.view.member(stall.node)?;
+    let ago = context.view.polled_at.seconds_since(stall.before);
+    let when = if ago < 1.0 { "just now".to_owned() } else { format!("{} ago", format_seconds(ago)) };
+    let situation = match stall.cause {
+        StallCause::Command(_) => "command_blocked",
+        StallCause::Fork => "fork_blocked",
+        StallCause::Expiry => "expiry_blocked",
+        StallCause::Unknown => "host_blocked",
+    };
+    let finding = Finding::new(Subject::node(member), format!("Stall {when}: {}.", stall.describe()))
+        .in_situation(situation)
+        .with_optional_evidence("command", stall.command())
+        .with_evidence("blocked", Seconds(stall.seconds))
+        .with_evidence("at", context.time(stall.before));
+    let finding = with_expiry_roles(finding, member);
+    Some(match context.replying_node(stall.node) {
+        Some(node) => context.with_slow_clients(finding, node, context.limits.stall_recent_seconds),
+        None => finding,
+    })
+}

@@ -1,0 +1,25 @@
+//! An owner of slots is saturated, as in `node_saturated`, and at least half of its replies are slow.
+
+use super::node_saturated::{SOURCES, evaluate_saturation};
+use crate::checks::prelude::*;
+use crate::model::load::NodeLoad;
+
+pub(in crate::checks) static CHECK: Check = check! {
+    code: "shard_overloaded",
+    severity: Severity::P1,
+    hold: minutes(2),
+    summary: "Overloaded shard: its primary is almost always busy, and clients wait for replies.",
+    evaluate: |context| evaluate_saturation(context, is_overloaded),
+    sources: SOURCES,
+    explains: &["node_saturated", "node_slow", "node_stalled", "node_unreachable", "slots_flapping", "slots_interrupted"],
+    shares_steps_of: Some("node_saturated"),
+};
+
+/// Share of the replies that must be slow.
+const MIN_SLOW: f64 = 0.5;
+
+pub(super) fn is_overloaded(node: Node<'_>, load: &NodeLoad) -> bool {
+    load.is_saturated
+        && node.member.owns_slots()
+        && load.slow_replies.is_some_and(|slow| slow.share >= MIN_SLOW)
+}

@@ -1,0 +1,12 @@
+//! Which nodes belong to the cluster, and whether all nodes agree about that.
+
+pub(super) mod cluster_not_formed;
+pub(super) mod clusters_merged;
+mod duplicate_ids;
+pub(super) mod ghost_nodes;
+pub(super) mod membership_disagrees;
+pub(super) mod nodes_misplaced;
+pub(super) mod nodes_unexpected;
+pub(super) mod seeds_disagree;
+
+pub(super) use duplicate_ids::find_duplicates;

@@ -1,0 +1,146 @@
+//! Node tables contain entries of nodes that no longer exist: entries without an address (`noaddr`), failed primaries
+//! without slots, nodes that only some have forgotten, handshakes that never complete, and old ids at an address where
+//! another node replies now. They cost gossip traffic, confuse tools and clients, and a failed node may come back with old
+//! data.
+//!
+//! Only CLUSTER FORGET on every node within one minute removes them; handshakes time out. A node that replies is no ghost,
+//! and neither is a failed replica, unless another one has joined in its place: its primary waits for it (`node_failed`).
+//!
+//! Forgetting a node that owns slots removes the slots from the cluster, and forgetting a primary prevents the promotion of
+//! its replicas: no command is offered in these cases. Neither is one while the node may come back: Kubernetes gives up a
+//! lost host after 5 minutes, detaches its volume 6 minutes later, and the new pod has to load its data.
+
+use std::net::IpAddr;
+
+use crate::checks::prelude::*;
+
+pub(in crate::checks) static CHECK: Check = check! {
+    code: "ghost_nodes",
+    severity: Severity::P3,
+    hold: hours(1),
+    summary: "Ghost nodes: removed nodes are still in the node tables and may return with old data.",
+    evaluate: evaluate,
+    sources: &[Source::Gossip],
+};
+
+fn evaluate(context: &Context<'_>) -> CheckState {
+    let members = context.view.members.iter();
+    let ghosts = members
+        .filter_map(|member| Some(build_ghost_finding(context, member, ghost_reason(context, member)?)));
+    let handshakes = context.view.members.iter().filter_map(find_open_handshakes);
+    CheckState::from_findings(ghosts.chain(handshakes))
+}
+
+/// Why a member is a ghost; `None` if it is not.
+fn ghost_reason(context: &Context<'_>, member: &Member) -> Option<&'static str> {
+    let has_replied = member.snapshot.as_ref().is_some_and(|snapshot| snapshot.id() == Some(member.id));
+    if has_replied {
+        return None;
+    }
+    if member.announced_address.is_none() {
+        return Some("no address (noaddr)");
+    }
+    let mut others = context.view.members.iter().filter(|other| other.id != member.id);
+    if !has_masked_address(context.view, member)
+        && others.any(|other| other.label == member.label && other.is_up())
+    {
+        return Some("another node answers at its address");
+    }
+    if context.is_forgotten_by_most(member) {
+        return Some("most nodes have forgotten it");
+    }
+    if !member.is_primary() && context.history.removed.contains(&member.id) {
+        return Some("failed, and another replica has joined in its place");
+    }
+    (member.is_failed && member.is_primary() && member.slots.is_empty()).then_some("failed and without slots")
+}
+
+/// Whether the address of a member may stand for another one. People replace the addresses in a paste, often all by the same text.
+fn has_masked_address(view: &ClusterView, member: &Member) -> bool {
+    let is_ip =
+        member.announced_address.as_ref().is_some_and(|address| address.host.parse::<IpAddr>().is_ok());
+    view.is_pasted && (!is_ip || view.count_connected_peers(member.id) > 0)
+}
+
+fn build_ghost_finding(context: &Context<'_>, member: &Member, why: &'static str) -> Finding {
+    let id = member.id;
+    let peers = context.view.members.iter().filter(|peer| peer.is_up() && peer.id != id);
+    let viewers = peers.filter(|peer| peer.row_of(id).is_some()).collect_vec();
+    // Two ids may share a label. The node that replies has it, and the ghost is named by its id.
+    let name = if member.owns_label { member.label.to_string() } else { id.to_string() };
+    let summary =
+        format!("Ghost node {name} is still in {}: {why}", format_count(viewers.len(), "node table"));
+    let keep = reason_to_keep(context, member);
+    let (situation, keep) = keep.map_or(("can_be_removed", None), |(situation, why)| (situation, Some(why)));
+    let advice = keep.as_ref().map(|keep| format!("; do not run CLUSTER FORGET: {keep}")).unwrap_or_default();
+    let role = member.role.map(Role::as_str);
+    let subject = Subject { shard: Some(member.shard.clone()), ..Subject::nodes([name]) };
+    let finding = Finding::new(subject, format!("{summary}{advice}."))
+        .in_situation(situation)
+        .with_evidence("id", id.to_string())
+        .with_evidence("address", &member.label)
+        .with_evidence("why", why)
+        .with_optional_evidence("role", role)
+        .with_evidence("may_be_forgotten", keep.is_none())
+        .with_optional_evidence("keep_it", keep.as_deref())
+        .with_list("known_to", &viewers);
+    finding
+        .with_nodes("GHOST", [member])
+        .with_nodes("VIEWER", viewers.first().copied())
+        .with_nodes("LISTING", viewers)
+}
+
+/// Why CLUSTER FORGET must not be run for a ghost now: the situation, and the reason as part of a sentence.
+fn reason_to_keep(context: &Context<'_>, member: &Member) -> Option<(&'static str, String)> {
+    let view = context.view;
+    let rows = view.node_tables.iter().filter_map(|entry| entry.table.row(member.id));
+    let slots = rows.fold(member.slots.clone(), |slots, row| slots.union(&row.slots));
+    if !slots.is_empty() {
+        let why = match slots.difference(&view.coverage.covered).len() {
+            0 => format!(
+                "some nodes still assign {} to it: see slot_maps_disagree",
+                format_count(slots.len(), "slot")
+            ),
+            count => format!(
+                "it owns {}, which nobody would own then: see slots_uncovered",
+                format_count(count, "slot")
+            ),
+        };
+        return Some(("owns_slots", why));
+    }
+    let followers: Vec<&str> = view.followers(member.id).map(|follower| &*follower.label).collect();
+    if let [first, others @ ..] = &followers[..] {
+        let (who, verb, them) = match others.len() {
+            0 => ((*first).to_owned(), "follows", "it"),
+            more => (format!("{first} and {more} more"), "follow", "them"),
+        };
+        return Some(("has_replicas", format!("{who} {verb} it: first let {them} follow another primary")));
+    }
+    let expected = context.limits.failover_recent_seconds;
+    let why = match context.seconds_since_last_reply(member.id) {
+        Some(ago) if ago > expected => return None,
+        Some(ago) => format!(
+            "it replied {} ago and may come back: wait for {}",
+            format_seconds(ago),
+            format_seconds(expected)
+        ),
+        None if view.is_pasted => "the text does not show when it last replied".to_owned(),
+        None => "no node knows when it last replied: see whether its process still runs".to_owned(),
+    };
+    Some(("may_return", why))
+}
+
+fn find_open_handshakes(member: &Member) -> Option<Finding> {
+    let rows = member.cluster_nodes()?.table.rows.iter().filter(|row| row.handshake);
+    let addresses = rows.map(|row| row.address.as_ref().map_or(row.id.to_string(), ToString::to_string));
+    let addresses = addresses.sorted().collect_vec();
+    if addresses.is_empty() {
+        return None;
+    }
+    let summary = format!("Open handshakes on {member}: {} ({}).", addresses.len(), addresses.join(", "));
+    let finding = Finding::new(Subject::node(member), summary)
+        .in_situation("open_handshakes")
+        .with_evidence("why", "handshake")
+        .with_list("addresses", addresses);
+    Some(finding)
+}

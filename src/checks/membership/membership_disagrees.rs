@@ -1,0 +1,137 @@
+//! Reachable nodes know different sets of node ids. Causes: a CLUSTER FORGET that reached only some nodes; two groups of
+//! nodes that have permanently forgotten each other, which no flag shows; or a replica that no node table contains and that
+//! still replicates. Two servers with the same node id are reported, too: see `duplicate_ids`.
+//!
+//! Handshakes do not count, and neither does a node that knows no other node, owns nothing and that no other node knows: it
+//! was reset or replaced. Gossip does not spread entries without an address, nor failed ones without slots, so nodes that
+//! joined later never learn of them. These, and dead nodes that most have forgotten, are left to `ghost_nodes`.
+//!
+//! Connected replicas are compared with the node tables by address and, since a primary behind NAT does not see the announced
+//! addresses, also by number: a replica counts as unknown only if more are connected than known.
+
+use super::duplicate_ids::find_duplicates;
+use crate::checks::prelude::*;
+use crate::model::address::{Address, Target};
+use crate::model::cluster_nodes::NodeTable;
+
+pub(in crate::checks) static CHECK: Check = check! {
+    code: "membership_disagrees",
+    severity: Severity::P2,
+    hold: minutes(2),
+    summary: "Membership differs: reachable nodes do not know the same set of nodes.",
+    evaluate: evaluate,
+    explains: &["nodes_unexpected"],
+};
+
+fn evaluate(context: &Context<'_>) -> CheckState {
+    let ghosts = context.view.members.iter().filter(|member| is_ghost(context, member));
+    let ghosts = ghosts.map(|ghost| ghost.id).collect();
+    let mut sets: BTreeMap<BTreeSet<NodeId>, Vec<usize>> = BTreeMap::new();
+    for entry in &context.view.node_tables {
+        sets.entry(node_ids(&entry.table, &ghosts)).or_default().extend(&entry.reported_by);
+    }
+    let Some(reference) = context.view.reference_table.as_deref().map(|table| node_ids(table, &ghosts))
+    else {
+        return context.clear_only_with_majority(Vec::new());
+    };
+    sets.values_mut().for_each(|viewers| viewers.sort_unstable());
+    sets.remove(&reference);
+    let mut findings = Vec::new();
+    for (known, viewers) in sets.iter().sorted_by_key(|(_, viewers)| *viewers) {
+        findings.push(build_finding(context, &reference, known, viewers));
+    }
+    let announced =
+        context.view.members.iter().filter_map(|member| member.announced_address.as_ref()).collect();
+    let members = context.view.members.iter();
+    findings.extend(members.filter_map(|member| find_unknown_replicas(context, member, &announced)));
+    findings.extend(find_duplicates(context, false));
+    context.clear_only_with_majority(findings)
+}
+
+/// The node ids in a node table, without handshakes and ghosts.
+fn node_ids(table: &NodeTable, ghosts: &BTreeSet<NodeId>) -> BTreeSet<NodeId> {
+    let named = table.rows.iter().filter(|row| !row.handshake).map(|row| row.id);
+    named.filter(|id| !ghosts.contains(id)).collect()
+}
+
+fn is_ghost(context: &Context<'_>, member: &Member) -> bool {
+    member.announced_address.is_none()
+        || (member.is_failed && !context.view.is_voting_primary(member.id))
+        || context.is_forgotten_by_most(member)
+}
+
+fn build_finding(
+    context: &Context<'_>,
+    reference: &BTreeSet<NodeId>,
+    known: &BTreeSet<NodeId>,
+    viewers: &[usize],
+) -> Finding {
+    let deviating = context.view.members_at(viewers);
+    let (usual, others): (Vec<_>, Vec<_>) =
+        context.view.members.iter().partition(|member| reference.contains(&member.id));
+    let missing = usual.iter().copied().filter(|member| !known.contains(&member.id)).collect_vec();
+    let extra = others.into_iter().filter(|member| known.contains(&member.id)).collect_vec();
+    let mut differences = Vec::new();
+    if !missing.is_empty() {
+        differences.push(format!("without {}", missing.iter().join(", ")));
+    }
+    if !extra.is_empty() {
+        differences.push(format!("with {}, unknown to the others", extra.iter().join(", ")));
+    }
+    let summary = format!(
+        "Membership differs: {} {} {}, most others {}: {}.",
+        deviating.iter().join(", "),
+        choose_form(viewers.len(), "knows", "know"),
+        format_count(known.len(), "node"),
+        reference.len(),
+        differences.join("; ")
+    );
+    // One node that meets a forgotten one tells the others about it.
+    let (forgotten, learner) = match extra.iter().any(|member| member.is_up()) {
+        true => (&extra, usual.iter().find(|member| member.is_up())),
+        false => (&missing, deviating.first()),
+    };
+    Finding::new(Subject::nodes(&deviating), summary)
+        .in_situation("forgotten_nodes")
+        .with_nodes("FORGOTTEN", forgotten.iter().copied().filter(|member| member.is_up()))
+        .with_nodes("LEARNER", learner.copied())
+        .with_evidence("known", Count(known.len() as u64))
+        .with_evidence("known_by_most", Count(reference.len() as u64))
+        .with_list("missing_here", missing)
+        .with_list("only_here", extra)
+        .with_evidence("disjoint", known.is_disjoint(reference))
+}
+
+fn find_unknown_replicas(
+    context: &Context<'_>,
+    primary: &Member,
+    announced: &BTreeSet<&Address>,
+) -> Option<Finding> {
+    if !context.view.facts.shows_replicas {
+        return None;
+    }
+    let replication = primary.replication()?;
+    // Port 0 is a tool that reads the replication stream. A replica that syncs on two channels has two lines.
+    let lines = replication.replicas.iter().filter(|line| line.port != 0);
+    let connected: BTreeMap<_, _> =
+        lines.map(|line| (Address::new(&line.ip, line.port), &*line.state)).collect();
+    let followers = context.view.followers(primary.id).count();
+    if connected.len() <= followers {
+        return None;
+    }
+    let mut unknown = connected.clone();
+    unknown.retain(|address, _| !announced.contains(address));
+    if unknown.is_empty() {
+        return None;
+    }
+    let servers = unknown.keys().cloned().map(Target::Tcp).collect();
+    let summary = format!("Unknown replicas connected to {primary}: {}.", unknown.keys().join(", "));
+    let finding = Finding::new(Subject::node(primary), summary)
+        .in_situation("forgotten_nodes")
+        .with_servers("FORGOTTEN", servers)
+        .with_nodes("LEARNER", [primary])
+        .with_map("unknown_replicas", unknown)
+        .with_evidence("connected", Count(connected.len() as u64))
+        .with_evidence("known", Count(followers as u64));
+    Some(finding)
+}

@@ -1,0 +1,85 @@
+//! Nodes do not add to what the shards survive: primaries without slots, with or without replicas; replicas of a shard that has
+//! two more than another; and nodes that came back after `CLUSTER FORGET`. Scaling out looks the same at first, which the hold
+//! covers.
+
+use crate::checks::prelude::*;
+
+pub(in crate::checks) static CHECK: Check = check! {
+    code: "nodes_misplaced",
+    severity: Severity::P3,
+    hold: hours(1),
+    summary: "Misplaced nodes: a primary has no slots, replicas are spread unevenly, or a removed node is back.",
+    evaluate: evaluate,
+    required_replies: RequiredReplies::Nothing,
+    sources: &[Source::Gossip],
+};
+
+fn evaluate(context: &Context<'_>) -> CheckState {
+    let view = context.view;
+    // Failed replicas count: they are expected back.
+    let mut shards = view
+        .owners()
+        .filter(|owner| owner.is_up())
+        .map(|owner| (context.replicas_of(owner).count(), owner))
+        .collect_vec();
+    let mut findings = Vec::new();
+    for idle in view.primaries().filter(|node| node.is_up() && node.slots.is_empty()) {
+        findings.extend(describe_idle_primary(context, idle, &mut shards));
+    }
+    findings.extend(find_uneven_replicas(context, &shards));
+    for (id, at) in &context.history.returned_at {
+        let Some(node) = view.member(*id).filter(|node| node.is_up() && !node.is_primary()) else { continue };
+        let summary =
+            format!("{node} was removed with CLUSTER FORGET and is a member again: its server still runs.");
+        let finding = Finding::new(Subject::node(node), summary)
+            .in_situation("forgotten_node_is_back")
+            .with_word("SEED", context.format_seed(node));
+        findings.push(finding.with_evidence("returned_at", context.time(*at)));
+    }
+    // Nodes without slots may have the keys of uncovered ones.
+    if view.coverage.count_uncovered() > 0 {
+        return Unknown("slots are uncovered".to_owned());
+    }
+    context.clear_only_with_majority(findings)
+}
+
+/// An empty node is counted as a replica of the shard with the fewest, so that the next one goes to another.
+fn describe_idle_primary(
+    context: &Context<'_>,
+    idle: &Member,
+    shards: &mut [(usize, &Member)],
+) -> Option<Finding> {
+    let (replicas, keys) = (context.replicas_of(idle).count(), idle.keys()?);
+    let summary = format!(
+        "Primary {idle} owns no slots and replicates nothing; it has {} and {}.",
+        format_count(replicas, "replica"),
+        format_count(keys, "key")
+    );
+    let finding = Finding::new(Subject::node(idle), summary)
+        .with_evidence("replicas", Count(replicas as u64))
+        .with_evidence("keys", Count(keys));
+    if keys > 0 {
+        return Some(finding.in_situation("primary_with_keys"));
+    }
+    if replicas > 0 {
+        return Some(
+            finding.in_situation("shard_without_slots").with_word("SEED", context.format_seed(idle)),
+        );
+    }
+    let (count, primary) = shards.iter_mut().min_by_key(|(count, _)| *count)?;
+    *count += 1;
+    Some(finding.in_situation("empty_primary").with_nodes("PRIMARY", [*primary]))
+}
+
+fn find_uneven_replicas(context: &Context<'_>, shards: &[(usize, &Member)]) -> Option<Finding> {
+    let (fewest, poor) = *shards.iter().min_by_key(|(count, _)| *count)?;
+    let (most, rich) = *shards.iter().max_by_key(|(count, _)| *count)?;
+    let spare = context.replicas_in_sync(rich).nth(fewest + 1)?;
+    let summary = format!("Uneven replicas: {rich} has {most}, and {poor} has {fewest}.");
+    let finding = Finding::new(Subject::cluster(), summary)
+        .in_situation("uneven_replicas")
+        .with_map("replicas", [(rich, Count(most as u64)), (poor, Count(fewest as u64))])
+        .with_nodes("REPLICA", [spare])
+        .with_nodes("PRIMARY", [poor]);
+    Some(finding)
+}

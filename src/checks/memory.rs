@@ -1,0 +1,14 @@
+//! The memory of nodes and hosts: how full it is, what fills it, and fragmentation.
+
+pub(super) mod big_keys;
+pub(super) mod eviction_pressure;
+pub(super) mod fragmentation_elevated;
+pub(super) mod fragmentation_high;
+mod full_memory;
+mod large_buffers;
+mod large_data;
+pub(super) mod lua_memory_high;
+pub(super) mod memory_exhaustion;
+pub(super) mod memory_swapping;
+
+pub(super) use fragmentation_high::is_loading_or_forking;

@@ -1,0 +1,153 @@
+//! Which kinds of buffers fill memory, and the steps for each kind.
+
+use crate::checks::prelude::*;
+use crate::checks::setting_change::{SettingChange, change_on_all, read_size, with_changes};
+use crate::model::memory_contents::BufferKind;
+use crate::model::risky_settings::BACKLOG_SIZE;
+
+const LINK_LIMIT: &str = "cluster-link-sendbuf-limit";
+
+/// Share of the memory above which one kind of buffer is the reason why it is full. Several kinds need twice as much.
+pub(in crate::checks) const LARGE_SHARE: f64 = 0.2;
+
+/// Share of the memory above which other kinds are named, too.
+const NAMED_SHARE: f64 = 0.05;
+
+/// Share of `maxmemory` to which a backlog is lowered, at most.
+const MAX_BACKLOG_SHARE: f64 = 0.05;
+
+/// `repl-backlog-size` of servers that do not set it, in bytes; from Valkey 8 on it is more.
+const DEFAULT_BACKLOG: u64 = 1 << 20;
+
+/// Share of the memory that all links of the cluster bus may take together once they are limited.
+const BUS_SHARE: f64 = 0.1;
+
+/// The range of the limit for one link, in bytes.
+const MIN_LINK_LIMIT: u64 = 1 << 20;
+const MAX_LINK_LIMIT: u64 = 1 << 30;
+
+/// One kind of buffer that takes much memory.
+pub(super) struct LargeBuffer<'a> {
+    pub(super) kind: BufferKind,
+    /// Its size on all nodes that share the memory.
+    pub(super) bytes: u64,
+    /// The node that has most of it.
+    pub(super) node: Node<'a>,
+}
+
+/// What the memory of some nodes is compared with, in bytes.
+#[derive(Clone, Copy)]
+pub(super) enum MemoryLimit {
+    Maxmemory(u64),
+    Host(u64),
+}
+
+/// The kinds of buffers that fill the memory of these nodes, the largest first. Empty if buffers are not the reason.
+pub(super) fn find_large_buffers<'a>(nodes: &[Node<'a>], limit: MemoryLimit) -> Vec<LargeBuffer<'a>> {
+    let (kinds, size) = match limit {
+        MemoryLimit::Maxmemory(size) => (&BufferKind::IN_MAXMEMORY[..], size as f64),
+        MemoryLimit::Host(size) => (&BufferKind::ALL[..], size as f64),
+    };
+    let mut buffers = Vec::new();
+    for &kind in kinds {
+        let sizes = nodes.iter().map(|node| (measure(*node, kind, limit), *node));
+        let bytes = sizes.clone().map(|(bytes, _)| bytes).fold(0, u64::saturating_add);
+        buffers.extend(sizes.max_by_key(|(bytes, _)| *bytes).map(|(_, node)| LargeBuffer {
+            kind,
+            bytes,
+            node,
+        }));
+    }
+    buffers.sort_by_key(|buffer| std::cmp::Reverse(buffer.bytes));
+    let sum: f64 = buffers.iter().map(|buffer| buffer.bytes as f64).sum();
+    let is_reason = sum > size * LARGE_SHARE * 2.0
+        || buffers.first().is_some_and(|largest| largest.bytes as f64 > size * LARGE_SHARE);
+    buffers.retain(|buffer| is_reason && buffer.bytes as f64 > size * NAMED_SHARE);
+    buffers
+}
+
+/// Bytes of a kind of buffer that count towards a limit and that steps can free.
+fn measure(node: Node<'_>, kind: BufferKind, limit: MemoryLimit) -> u64 {
+    let bytes = node.measure_buffer(kind);
+    match kind {
+        BufferKind::Backlog if bytes < 2 * DEFAULT_BACKLOG => 0,
+        BufferKind::Scripts => {
+            let (engines, outside) = node.script_engine_memory();
+            let not_counted = if matches!(limit, MemoryLimit::Host(_)) { 0 } else { outside };
+            bytes.saturating_add(engines - not_counted)
+        }
+        _ => bytes,
+    }
+}
+
+/// Names the buffers in the summary and in the evidence.
+pub(super) fn with_buffer_sizes(mut finding: Finding, buffers: &[LargeBuffer<'_>]) -> Finding {
+    let Some(largest) = buffers.first() else { return finding };
+    let mut parts = Vec::new();
+    for buffer in buffers {
+        parts.push(format!("{} are {}", format_bytes(buffer.bytes), buffer.kind.describe()));
+    }
+    if finding.subject.nodes.len() > 1 {
+        parts[0] += &format!(" (most on {})", largest.node);
+    }
+    finding.summary += &format!(" {}.", parts.join(", "));
+    finding.with_map("buffers", buffers.iter().map(|buffer| (buffer.kind.as_str(), Bytes(buffer.bytes))))
+}
+
+impl<'a> Context<'a> {
+    /// Selects the steps for a kind of buffer on a node. They are in the runbook of `memory_exhaustion`.
+    pub(in crate::checks) fn with_steps_for_buffer(
+        &self,
+        finding: Finding,
+        node: Node<'_>,
+        kind: BufferKind,
+    ) -> Finding {
+        let finding = finding.with_nodes("NODE", [node.member]);
+        match kind {
+            BufferKind::Clients => finding.in_situation("client_buffers"),
+            BufferKind::Backlog => match self.lower_backlog(node) {
+                changes if changes.is_empty() => finding.in_situation("replica_buffers"),
+                changes => with_changes(finding, &changes).in_situation("settings"),
+            },
+            BufferKind::ClusterBus => with_changes(finding, &self.limit_bus_links(node))
+                .with_nodes("PEER", self.find_slow_peer(node))
+                .in_situation("bus_buffers"),
+            BufferKind::Scripts => finding.in_situation("scripts"),
+            BufferKind::Replicas => finding.in_situation("replica_buffers"),
+            BufferKind::Aof => finding.in_situation("aof_buffer"),
+        }
+    }
+
+    /// The one peer that has not read most of what a node has queued on the cluster bus. Messages that are published to all
+    /// peers fill all buffers alike.
+    pub(in crate::checks) fn find_slow_peer(&self, node: Node<'_>) -> Option<&'a Member> {
+        let links = node.snapshot.bus_links.as_ref().ok()?;
+        self.view.member(links.slowest_peer.filter(|_| links.buffer_used_max > links.buffer_used / 2)?)
+    }
+
+    /// Lowers the backlog of a shard to what is written to it in some time, or to a small share of `maxmemory` if that is less.
+    /// Empty if the setting is that low already: the backlog is then larger because a replica has not read it.
+    fn lower_backlog(&self, node: Node<'_>) -> Vec<SettingChange<'a>> {
+        let largest = (node.maxmemory().unwrap_or(0) as f64 * MAX_BACKLOG_SHARE) as u64;
+        let written = self.bytes_written(node).unwrap_or(0);
+        let backlog = written.min(largest).max(DEFAULT_BACKLOG);
+        if read_size(node, BACKLOG_SIZE).is_some_and(|size| size <= backlog) {
+            return Vec::new();
+        }
+        change_on_all(&self.nodes_of_shard(node.member), BACKLOG_SIZE, backlog)
+    }
+
+    /// Limits each link of the nodes of a shard, so that the links to all peers take a small share of the memory. A node
+    /// that has a lower limit keeps it.
+    fn limit_bus_links(&self, node: Node<'_>) -> Vec<SettingChange<'a>> {
+        let memory = node.maxmemory().or_else(|| self.hosts().memory_size(&[node])).unwrap_or(0);
+        let peers = self.view.members.len().saturating_sub(1).max(1) as u64;
+        let limit = ((memory as f64 * BUS_SHARE) as u64 / peers).clamp(MIN_LINK_LIMIT, MAX_LINK_LIMIT);
+        let mut changes = Vec::new();
+        for node in self.nodes_of_shard(node.member) {
+            let own = read_size(node, LINK_LIMIT).filter(|own| (1..limit).contains(own));
+            changes.extend(change_on_all(&[node], LINK_LIMIT, own.unwrap_or(limit)));
+        }
+        changes
+    }
+}

@@ -1,0 +1,54 @@
+//! Part of a node's memory is swapped out: it uses much more memory than is resident, so its fragmentation ratio is below
+//! the limit. The ratio is not meaningful if the node uses less than `swapping_used_bytes`. While a node loads, memory is
+//! allocated before it is filled, so the result is unknown. Neither does the part of the replication backlog count that was
+//! never written: before Redis 7.0, all of it is allocated at once.
+
+use crate::checks::prelude::*;
+
+pub(in crate::checks) static CHECK: Check = check! {
+    code: "memory_swapping",
+    severity: Severity::P2,
+    hold: minutes(5),
+    summary: "Memory swapped out: commands on a node wait for the disk.",
+    evaluate: |context| context.evaluate_nodes(evaluate_node),
+    explains: &["node_slow"],
+    sources: &[Source::Info("mem_fragmentation_ratio"), Source::Info("used_memory_rss")],
+};
+
+fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
+    if node.snapshot.is_loading() {
+        return Unknown(format!("{node} is loading"));
+    }
+    let ratio = node.number("mem_fragmentation_ratio");
+    let used = node.unsigned("used_memory");
+    let resident = node.unsigned("used_memory_rss").filter(|_| !node.snapshot.lacks_resident_memory());
+    let (Some(ratio), Some(used), Some(resident)) = (ratio, used, resident) else {
+        return Unknown(format!("{node} does not report its memory"));
+    };
+    let (limit, minimum_used) = (context.limits.swapping_ratio, context.limits.swapping_used_bytes);
+    let written = used.saturating_sub(unwritten_backlog(node));
+    if ratio >= limit || written <= minimum_used || resident as f64 >= limit * written as f64 {
+        return Clear;
+    }
+    let summary = format!(
+        "Memory swapped out on {node}: only {} of {} are resident (ratio {ratio:.2}, less than {limit:.2}).",
+        format_bytes(resident),
+        format_bytes(used)
+    );
+    let finding = Finding::new(Subject::node(node.member), summary)
+        .with_evidence("ratio", Ratio(ratio))
+        .with_evidence("limit", Ratio(limit))
+        .with_evidence("used", Bytes(used))
+        .with_evidence("resident", Bytes(resident))
+        .with_optional_evidence("host_memory", node.unsigned("total_system_memory").map(Bytes));
+    let replica = context.replicas_in_sync(node.member).max_by_key(|replica| context.free_memory(replica));
+    // The only node with its keys must not be restarted.
+    let restarted = Some(node.member).filter(|node| replica.is_some() || !node.is_primary());
+    finding.with_nodes("REPLICA", replica).with_nodes("SWAPPED", restarted).into()
+}
+
+/// Bytes of the replication backlog that are allocated and were never written, so they are not resident.
+fn unwritten_backlog(node: Node<'_>) -> u64 {
+    let allocated = node.amount("mem_replication_backlog");
+    allocated.saturating_sub(node.amount("repl_backlog_histlen"))
+}

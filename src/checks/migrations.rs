@@ -1,0 +1,9 @@
+//! Slot migrations that are slow, stalled or unsafe.
+
+mod long_migrations;
+mod migration_memory;
+pub(super) mod migration_slow;
+pub(super) mod migration_stalled;
+pub(super) mod migration_unsafe;
+
+pub(crate) use migration_memory::MigrationMemory;

@@ -1,0 +1,18 @@
+//! Which nodes the exporter reaches, and which nodes reach each other on the cluster bus.
+
+mod bus_links;
+pub(super) mod bus_links_saturated;
+pub(super) mod cluster_unreachable;
+mod flagged_by;
+pub(super) mod gossip_rate_high;
+mod missing_rights;
+pub(super) mod node_failed;
+pub(super) mod node_suspected;
+pub(super) mod node_unreachable;
+mod optional_rights;
+pub(super) mod partitioned;
+pub(super) mod quorum_lost;
+pub(super) mod view_incomplete;
+
+pub(super) use cluster_unreachable::note_failing_seeds;
+pub(super) use optional_rights::note_optional_rights;

@@ -1,0 +1,135 @@
+//! No node replied in the last poll: connections failed or timed out, or all nodes are loading their datasets. The exporter
+//! keeps what it knew about the cluster, and every result about it is unknown.
+//!
+//! Nodes that reply but form no cluster are reported by `cluster_not_formed`. A node that replies to some commands and
+//! refuses others (ACL, renamed command, no cluster mode, output buffer) is reachable: `view_incomplete` reports it and does not page. So
+//! are nodes that reject the exporter's login or whose certificate it does not trust, and seeds where something else replies,
+//! unless most do not reply at all: then the cluster is down for its clients, too.
+
+use crate::checks::prelude::*;
+use crate::model::errors::{ErrorCause, QueryError};
+use crate::model::note::Note;
+
+pub(in crate::checks) static CHECK: Check = check! {
+    code: "cluster_unreachable",
+    severity: Severity::P1,
+    hold: minutes(1),
+    summary: "Cluster unreachable: no node replies to the exporter, and clients may be cut off, too.",
+    evaluate: evaluate,
+    explains: &["view_incomplete", "node_unreachable", "quorum_lost", "slots_uncovered", "seeds_disagree"],
+    required_replies: RequiredReplies::Nothing,
+};
+
+fn evaluate(context: &Context<'_>) -> CheckState {
+    if context.view.has_only_single_nodes() {
+        return Clear;
+    }
+    let mut seeds = context.view.failed_seeds.iter();
+    if context.view.snapshots().any(has_any_reply)
+        || seeds.any(|seed| matches!(seed.error, QueryError::Denied(_) | QueryError::Unsupported(_)))
+        || context.is_locked_out()
+        || context.has_wrong_seeds()
+        || context.query_errors().any(|(.., cause)| cause == ErrorCause::RepliesCutOff)
+    {
+        return Clear;
+    }
+    if let Some(reason) = context.view.find_lack_of_files() {
+        return Unknown(reason);
+    }
+    let errors = context.query_errors().collect_vec();
+    let replaced = context.view.members.iter().filter(|member| member.replaced_by.is_some());
+    let known = errors.len() + replaced.clone().count();
+    let renamed = replaced.filter(|member| is_replaced_by_single_node(context.view, member)).collect_vec();
+    let finding = Finding::default()
+        .with_list("error_kinds", errors.iter().map(|(_, error, _)| error.kind()).sorted().dedup())
+        .with_map("errors", errors.iter().map(|(node, error, _)| (node, error.to_string())))
+        .with_map("new_ids", renamed.iter().filter_map(|node| Some((node, node.replaced_by?.to_string()))));
+    if !renamed.is_empty() && renamed.len() * 2 >= known {
+        let nodes = format_count(known, "known node");
+        let summary = match renamed.len() {
+            1 => format!(
+                "Cluster gone: at the address of 1 of {nodes}, a node with a new id replies that knows no other node. It has \
+                 lost its nodes.conf."
+            ),
+            count => format!(
+                "Cluster gone: at the addresses of {count} of {nodes}, nodes with new ids reply that do not know each \
+                 other. They have lost their nodes.conf."
+            ),
+        };
+        return add_former_slots(Finding { summary, ..finding }, &renamed).into();
+    }
+    // The cause that most nodes have.
+    let by_situation = group_by(&errors, |(_, error, _)| find_situation(error));
+    let most_common = errors.iter().max_by_key(|(_, error, _)| by_situation[find_situation(error)].len());
+    let error = most_common.map(|(_, error, _)| *error);
+    let situation = match error.map_or("no_connection", find_situation) {
+        "no_connection" if context.view.members.is_empty() => "no_seed_replies",
+        situation => situation,
+    };
+    let reason = error.filter(|_| situation != "no_connection").map(|error| {
+        let text = error.to_string();
+        format!(" ({})", text.trim_end_matches('.'))
+    });
+    let cause =
+        if situation == "no_seed_replies" { " Host or port is wrong, or the servers are down." } else { "" };
+    let silence = match known {
+        1 => "the only known node does not reply".to_owned(),
+        _ => format!("none of {known} known nodes replies"),
+    };
+    let summary = format!("Cluster unreachable: {silence}{}.{cause}", reason.unwrap_or_default());
+    let members = context.view.members.iter().filter_map(|member| member.target.as_ref());
+    let servers = members.chain(context.view.failed_seeds.iter().map(|seed| &seed.target));
+    let finding = Finding { summary, ..finding }
+        .in_situation(situation)
+        .with_optional_evidence("advice", most_common.and_then(|(.., cause)| cause.advice()))
+        .with_servers("SERVER", servers.take(3).cloned().collect());
+    finding.into()
+}
+
+/// Whether the node that replies at the address of a member knows no other. One of another cluster may have got the address.
+fn is_replaced_by_single_node(view: &ClusterView, member: &Member) -> bool {
+    view.non_members.iter().any(|node| Some(node.id) == member.replaced_by && node.node_count == 1)
+}
+
+/// The situation of a cluster whose nodes cannot be queried because of this error.
+fn find_situation(error: &QueryError) -> &'static str {
+    match error {
+        QueryError::Loading(_) => "loading",
+        QueryError::Tls(_) => "certificate_rejected",
+        QueryError::Rejected(_) => "connections_rejected",
+        QueryError::Resolve { .. }
+        | QueryError::Unsupported(_)
+        | QueryError::Protocol(_)
+        | QueryError::TooLarge { .. } => "wrong_seeds",
+        _ => "no_connection",
+    }
+}
+
+/// Adds what the steps name that give the former primaries their slots back. `members` are the nodes with new ids.
+fn add_former_slots(finding: Finding, members: &[&Member]) -> Finding {
+    let primaries: Vec<&Member> = members.iter().copied().filter(|member| !member.slots.is_empty()).collect();
+    let slots = primaries.iter().map(|member| member.slots.to_seq_commands());
+    finding
+        .in_situation("lost_node_tables")
+        .with_words("LIST_SLOTS", slots.collect())
+        .with_nodes("GUIDE", primaries.first().copied())
+        .with_nodes("PRIMARY", primaries)
+}
+
+fn has_any_reply(snapshot: &NodeSnapshot) -> bool {
+    let serves = snapshot.info.is_ok() && !snapshot.is_loading();
+    serves
+        || snapshot.cluster_info.is_ok()
+        || snapshot.cluster_nodes.is_ok()
+        || matches!(snapshot.query_result, Err(QueryError::Denied(_)))
+}
+
+/// No seed has led to the cluster yet, and the errors show what to change in the configuration.
+pub(in crate::checks) fn note_failing_seeds(context: &Context<'_>) -> Option<Note> {
+    let seeds = context.view.failed_seeds.iter();
+    let advice = seeds.filter_map(|seed| Some((&seed.target, seed.cause.advice()?))).collect_vec();
+    let subject = Subject::nodes(advice.iter().map(|(seed, _)| seed));
+    let content =
+        Finding::new(subject, "no seed has led to the cluster yet").with_map("advice", advice.clone());
+    (!advice.is_empty()).then_some(Note { code: "seeds_failing", content, shell_commands: Vec::new() })
+}

@@ -1,0 +1,72 @@
+//! A majority of the other voting primaries that reply flags a node as FAIL, and the node is still in the node tables.
+//!
+//! Entries without an address (`noaddr`) are left to `ghost_nodes`: some servers keep the flag `fail` on them, others do
+//! not. So are nodes that were taken out of the cluster and are still in its node tables: primaries that owned no slots
+//! when they last replied, and replicas for which others have joined since. A failed node that replies to this exporter is
+//! reported: it is cut off from its peers.
+
+use crate::checks::prelude::*;
+use crate::model::finding::LOST_KEYS;
+
+pub(in crate::checks) static CHECK: Check = check! {
+    code: "node_failed",
+    severity: Severity::P2,
+    hold: minutes(1),
+    summary: "Failed node: a majority flags it as FAIL, and its shard has lost redundancy.",
+    evaluate: evaluate,
+    explains: &["node_unreachable", "replicas_missing", "ghost_nodes"],
+    required_replies: RequiredReplies::Majority,
+    sources: &[Source::Gossip],
+};
+
+fn evaluate(context: &Context<'_>) -> CheckState {
+    let failed =
+        context.view.members.iter().filter(|node| node.is_failed && node.announced_address.is_some());
+    let failed = failed.filter(|node| node.is_up() || !context.history.removed.contains(&node.id));
+    CheckState::from_findings(failed.map(|member| build_finding(context, member)))
+}
+
+fn build_finding(context: &Context<'_>, member: &Member) -> Finding {
+    let flagged_by = context.flagged_by(member.id, FailureFlag::Fail);
+    let role = member.role.map_or("node", |role| role.as_str());
+    let summary = format!(
+        "Failed {role} {member}: {} it as FAIL{}.",
+        format_count_with(flagged_by.count, "peer flags", "peers flag"),
+        match member.is_up() {
+            _ if context.view.is_pasted => "",
+            true => ", but it replies to this exporter",
+            false => ", and it does not reply",
+        }
+    );
+    // If it owned slots that nobody has taken over, slots_uncovered explains this finding.
+    let situation = match (member.is_up(), member.slots.is_empty()) {
+        (true, _) => "cut_off_from_its_peers",
+        (false, true) => "replaced_or_replica",
+        (false, false) => "owns_slots",
+    };
+    let mut finding = Finding::new(Subject::node(member), summary + &context.describe_bus_difference(member))
+        .in_situation(situation);
+    if let Some(primary) = context.find_emptied_primary(member) {
+        finding.summary += &match (primary.keys(), member.keys()) {
+            (Some(0), _) => {
+                format!(" Its primary {primary} has no keys, and may have lost them in a restart.")
+            }
+            (_, Some(_)) => format!(
+                " Its primary {primary} has less than half as many keys, and may have lost them in a restart."
+            ),
+            (_, None) => format!(" Its primary {primary} was restarted since, and may have lost keys."),
+        };
+        finding = finding
+            .in_situation("primary_may_have_lost_its_keys")
+            .with_nodes("PRIMARY", [primary])
+            .with_nodes(LOST_KEYS, [primary])
+            .guarding_last_copy();
+    }
+    finding
+        .with_evidence("role", role)
+        .with_evidence("slots", member.slots.clone())
+        .with_evidence("failed_for", flagged_by.labels())
+        .with_optional_evidence("and_more", flagged_by.unnamed_count())
+        .with_optional_evidence("answers", (!context.view.is_pasted).then(|| member.is_up()))
+        .with_optional_evidence("error", member.query_error().map(ToString::to_string))
+}

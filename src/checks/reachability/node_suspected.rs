@@ -1,0 +1,91 @@
+//! The cluster bus of a node does not work, although the node replies to this exporter. Peers flag it as PFAIL or FAIL (`fail?`
+//! or `fail`): a network partition, or a bus port that is blocked while the client port is open. Or peers have no link to it and
+//! do not flag it, because it still connects to them.
+//!
+//! Peers still flag a restarted node for some seconds, and a failed primary without a successor for twice the node timeout.
+//! The hold covers both.
+
+use crate::checks::prelude::*;
+
+pub(in crate::checks) static CHECK: Check = check! {
+    code: "node_suspected",
+    severity: Severity::P2,
+    hold: minutes(2),
+    summary: "Node cut off from peers: it replies to the exporter, but the cluster may fail it over.",
+    evaluate: evaluate,
+    sources: &[Source::Gossip],
+};
+
+fn evaluate(context: &Context<'_>) -> CheckState {
+    let lost_links = context.find_lost_bus_links();
+    let findings = context.view.members.iter().filter(|member| member.is_up()).filter_map(|member| {
+        // A peer that is cut off has no link to anybody, which is a finding about that peer.
+        let peers = lost_links.get(&member.id).into_iter().flatten().copied();
+        let without_link = peers.filter(|peer| !peer.is_failed).collect_vec();
+        let is_cut_off = context.view.is_flagged(member) || !without_link.is_empty();
+        let listens_on = context.find_unannounced_bus_port(member, is_cut_off);
+        (is_cut_off || listens_on.is_some())
+            .then(|| build_finding(context, member, &without_link, listens_on))
+    });
+    let mut tables = context.view.members.iter().filter_map(Member::cluster_nodes);
+    let lacks_link = |id: &NodeId| context.view.member(*id).is_some_and(Member::is_up);
+    let is_unconfirmed =
+        context.is_first_poll() && tables.any(|reply| reply.disconnected_peers.iter().any(lacks_link));
+    context.clear_only_with_majority(findings).or_unknown(
+        is_unconfirmed.then_some("the first poll does not show whether a lost bus link comes back"),
+    )
+}
+
+/// `without_link` are the peers without a link to the node, `listens_on` is its bus port if it announces another one.
+fn build_finding(
+    context: &Context<'_>,
+    member: &Member,
+    without_link: &[&Member],
+    listens_on: Option<u16>,
+) -> Finding {
+    let view = context.view;
+    let flagged_by = context.flagged_by(member.id, FailureFlag::Pfail);
+    let (mut labels, mut flags) = (Vec::new(), Vec::new());
+    for (viewer, row) in &flagged_by.named {
+        labels.push(viewer.to_string());
+        flags.push((viewer, if row.failure_flag == FailureFlag::Fail { "fail" } else { "fail?" }));
+    }
+    labels.extend(flagged_by.unnamed_count().map(|more| format!("and {more} more")));
+    let peers = view.node_tables.iter().map(|entry| entry.reported_by.len()).sum::<usize>().saturating_sub(1);
+    let bus_port = member.own_row().map(|row| row.bus_port);
+    let port = bus_port.map_or_else(|| "(unknown)".to_owned(), |port| port.to_string());
+    let all_peers = format_count(peers, "peer");
+    let summary = match (listens_on, flagged_by.count) {
+        (Some(listens_on), _) => format!(
+            "No peer can connect to the cluster bus of {member}: its server listens on port {listens_on}, and peers are told \
+             another one."
+        ),
+        (None, 0) => format!(
+            "{} of {all_peers} {} no link to {member}, but it replies to this exporter. Is its bus port {port} open to {}?",
+            without_link.len(),
+            choose_form(without_link.len(), "has", "have"),
+            choose_form(without_link.len(), "that peer", "them")
+        ),
+        (None, count) => format!(
+            "{count} of {all_peers} {} {member} as PFAIL or FAIL, but it replies to this exporter: {}. Is its bus port {port} \
+             open to {}?",
+            choose_form(count, "flags", "flag"),
+            labels.join(", "),
+            choose_form(count, "that peer", "them"),
+        ),
+    };
+    let default = member.announced_address.as_ref().map(|address| u32::from(address.port) + 10_000);
+    let is_default = bus_port.map(|port| default.is_none_or(|default| default == u32::from(port)));
+    let finding = Finding::new(Subject::node(member), summary + &context.describe_bus_difference(member))
+        .with_map("suspected_by", flags)
+        .with_optional_evidence("and_more", flagged_by.unnamed_count())
+        .with_list("without_link", without_link)
+        .with_evidence("answering_peers", Count(peers as u64))
+        .with_optional_evidence("bus_port", bus_port.map(|port| Count(port.into())))
+        .with_optional_evidence("bus_port_is_port_plus_10000", is_default)
+        .with_evidence("failed_by_quorum", member.is_failed);
+    match listens_on {
+        Some(port) => finding.in_situation("wrong_bus_port").with_word("LISTENING_PORT", port),
+        None => finding.in_situation("blocked_bus_port"),
+    }
+}

@@ -1,0 +1,156 @@
+//! Fewer voting primaries than a majority are alive and reach each other. A failover needs the votes of a majority, so none
+//! can happen, and the next failed primary has no successor.
+//!
+//! Which nodes reach each other is taken from their node tables. A voter that does not reply to this exporter counts if a
+//! voter of the group sees it alive: then only the exporter's network is at fault. A lost quorum is reported even if only a
+//! minority replies, since a minority is all that is left. The check is clear only if a majority replied. It is unknown while
+//! the voters only have an old address of each other: `address_lost` reports that, with the way back.
+
+use crate::checks::prelude::*;
+use crate::model::cluster_view::Presence;
+use crate::model::finding::UNSAVED;
+use crate::model::persistence::Persistence;
+
+pub(in crate::checks) static CHECK: Check = check! {
+    code: "quorum_lost",
+    severity: Severity::P1,
+    hold: seconds(15),
+    summary: "Quorum lost: too few voting primaries reach each other, so no failover can happen.",
+    evaluate: evaluate,
+    explains: &["failover_stalled", "view_incomplete", "partitioned", "commands_refused", "node_unreachable"],
+    required_replies: RequiredReplies::Nothing,
+    sources: &[Source::Gossip],
+};
+
+fn evaluate(context: &Context<'_>) -> CheckState {
+    let view = context.view;
+    let voters = view.voting_primaries().count();
+    if view.partitions.is_empty() {
+        return Unknown("no node reported which peers it reaches".to_owned());
+    }
+    if voters == 0 {
+        return Unknown("no primary owns slots, so there are no voters".to_owned());
+    }
+    let reachable = view.partitions.iter().map(|group| reachable_voters(context, group)).max_by_key(Vec::len);
+    let reachable = reachable.unwrap_or_default();
+    let quorum = view.quorum();
+    let mut moved = context.outdated_addresses();
+    moved.retain(|node| view.is_voting_primary(node.member.id));
+    let missing = moved.iter().filter(|node| !reachable.contains(&node.member.id)).count();
+    if reachable.len() < quorum && reachable.len() + missing >= quorum {
+        let primaries = format_count_with(
+            moved.len(),
+            "live voting primary has a new address",
+            "live voting primaries have new addresses",
+        );
+        return Unknown(format!("{primaries}: see address_lost"));
+    }
+    let lost = (reachable.len() < quorum).then(|| build_finding(context, &reachable, voters, quorum));
+    context.clear_only_with_majority(lost)
+}
+
+/// The voters of a group: those that replied, and those that one of them sees alive.
+fn reachable_voters(context: &Context<'_>, group: &[usize]) -> Vec<NodeId> {
+    let view = context.view;
+    let mut observers = view.members_at(group);
+    if view.count_votes(group) > 0 {
+        observers.retain(|member| view.is_voting_primary(member.id));
+    }
+    view.voting_members().filter(|voter| is_reachable(voter, &observers)).map(|voter| voter.id).collect()
+}
+
+fn is_reachable(voter: &Member, observers: &[&Member]) -> bool {
+    if voter.cluster_nodes().is_some() {
+        return observers.iter().any(|observer| observer.id == voter.id);
+    }
+    // Redis does not flag a node whose address it has lost, but it cannot request its vote either.
+    let mut rows = observers.iter().filter_map(|observer| observer.row_of(voter.id));
+    rows.any(|row| !row.is_flagged() && row.address.is_some())
+}
+
+fn describe_state(view: &ClusterView, voter: &Member) -> String {
+    let words = match voter.is_up() {
+        _ if view.is_pasted => "",
+        true => "answers, ",
+        false => "does not answer, ",
+    };
+    format!("{words}suspected by {}", format_count(voter.flagged_by, "peer"))
+}
+
+fn build_finding(context: &Context<'_>, reachable: &[NodeId], voters: usize, quorum: usize) -> Finding {
+    let all = context.view.voting_members().sorted_by_key(|voter| &voter.label);
+    let (present, missing): (Vec<_>, Vec<_>) = all.partition(|voter| reachable.contains(&voter.id));
+    let primaries = format_count_with(voters, "voting primary", "voting primaries");
+    let verb = choose_form(reachable.len(), "is", "are");
+    let summary = format!(
+        "Quorum lost: only {} of {primaries} {verb} reachable, so no failover can happen. \
+         Required: {quorum}; missing: {}.",
+        reachable.len(),
+        missing.iter().join(", ")
+    );
+    // They run, but the others cannot reach them.
+    let (cut_off, down): (Vec<&Member>, Vec<&Member>) = missing.iter().partition(|member| member.is_up());
+    let (mut wrong, mut ports) = (Vec::new(), Vec::new());
+    for member in &context.view.members {
+        if let Some(port) = context.find_unannounced_bus_port(member, true) {
+            wrong.push(member);
+            ports.push(port.to_string());
+        }
+    }
+    let finding = Finding::new(Subject::cluster(), summary)
+        .with_evidence("voters", Count(voters as u64))
+        .with_evidence("quorum", Count(quorum as u64))
+        .with_list("present", present)
+        .with_map("missing", missing.iter().map(|voter| (voter, describe_state(context.view, voter))))
+        .with_list("missing_that_reply", &cut_off)
+        .with_nodes(
+            "CUTOFF",
+            context
+                .view
+                .voting_members()
+                .filter(|voter| {
+                    // With as many votes on both sides, the one that counts as reachable may be the one that is cut off.
+                    cut_off.iter().any(|it| it.id == voter.id)
+                        || context.view.find_presence(voter) == Presence::CutOff
+                })
+                .sorted_by_key(|voter| &voter.label),
+        )
+        .with_nodes("WRONG", wrong)
+        .with_words("LISTENING_PORT", ports);
+    add_recovery(context, finding, &down)
+}
+
+/// Adds how the primaries that are `down` come back. A silent one may still run, and is resumed. Of the stopped ones, only one that
+/// is known to write an AOF has all of its keys on disk. Any other may come back empty or with old keys, and its replicas would
+/// copy that: so a replica with keys takes over first.
+fn add_recovery(context: &Context<'_>, finding: Finding, down: &[&Member]) -> Finding {
+    let (stopped, silent): (Vec<&Member>, Vec<&Member>) =
+        down.iter().partition(|primary| context.view.find_presence(primary) == Presence::Stopped);
+    let (mut to_start, mut to_promote, mut to_bring_back) = (Vec::new(), Vec::new(), Vec::new());
+    for primary in stopped {
+        // Another server has its address, so its files are probably gone.
+        let has_files = primary.has_its_address();
+        if has_files && context.persistence_at_failure(primary) == Some(Persistence::EveryWrite) {
+            to_start.push(primary);
+            continue;
+        }
+        let replicas = context.group_candidates(primary);
+        let cut_off = replicas.without_votes.iter().filter(|replica| replica.keys() > Some(0));
+        let best = replicas.with_keys.iter().chain(cut_off).chain(&replicas.with_old_keys).next();
+        match (best, context.find_silent_copies(primary).first()) {
+            (Some(replica), _) => to_promote.push(*replica),
+            (None, Some(replica)) if has_files => to_bring_back.push(*replica),
+            (None, _) => to_start.extend(has_files.then_some(primary)),
+        }
+    }
+    let replaced = to_promote.iter().filter_map(|replica| context.view.primary_of(replica));
+    let indirect = to_start.iter().flat_map(|primary| context.group_candidates(primary).indirect);
+    finding
+        .with_nodes("DOWN", down.iter().copied())
+        .with_nodes("UNRESPONSIVE", silent)
+        .with_nodes(UNSAVED, indirect)
+        .with_nodes("MISSING", to_start)
+        .with_nodes("REPLACED", replaced.filter(|primary| primary.has_its_address()))
+        .with_nodes("REPLICA", to_promote)
+        .with_nodes("SILENT", to_bring_back)
+}

@@ -1,0 +1,232 @@
+//! The exporter sees too little of the cluster: fewer than a majority of the voting primaries replied to CLUSTER NODES, so
+//! results about the cluster are unknown; or nodes refuse a required command and count as not replying, because the
+//! exporter's user lacks a permission (ACL) or the command was renamed. If most nodes that are missing reject the exporter's
+//! password or certificate, the finding says so: then the cluster may be healthy. So it does if the exporter does not trust
+//! their certificates, or if something else than a cluster node replies at the seeds. Nodes for which the exporter has no file
+//! descriptor are not queried: that is a finding, however few they are.
+//!
+//! A refused optional command is no finding but a note (`checks/notes.rs`).
+
+use super::missing_rights::MissingRights;
+use crate::checks::addresses::InternalAddresses;
+use crate::checks::prelude::*;
+use crate::commands::Need;
+use crate::model::errors::{ErrorCause, QueryError};
+
+pub(in crate::checks) static CHECK: Check = check! {
+    code: "view_incomplete",
+    severity: Severity::P2,
+    hold: minutes(2),
+    summary: "Incomplete view: the exporter cannot query enough nodes, so problems may go unnoticed.",
+    evaluate: evaluate,
+    required_replies: RequiredReplies::Nothing,
+};
+
+fn evaluate(context: &Context<'_>) -> CheckState {
+    let mut findings = Vec::from_iter(build_out_of_files_finding(context));
+    if context.view.has_only_single_nodes() {
+        return CheckState::from_findings(findings);
+    }
+    findings.extend(build_wrong_seeds_finding(context));
+    let lacks_command =
+        context.view.failed_seeds.iter().any(|seed| matches!(seed.error, QueryError::Unsupported(_)));
+    let is_explained = (lacks_command || !findings.is_empty()) && !context.is_locked_out();
+    let no_majority = context.find_no_majority();
+    if let Some(why) = &no_majority
+        && !is_explained
+        && !may_reach_majority(context)
+    {
+        findings.push(build_lockout_finding(context).unwrap_or_else(|| build_minority_finding(context, why)));
+    }
+    if findings.iter().all(|finding| finding.situation != "replies_are_cut_off") {
+        findings.extend(build_cut_off_finding(context));
+    }
+    let missing = MissingRights::find(context, Need::Required);
+    findings.extend(missing.iter().map(build_missing_rights_finding));
+    for (label, error, cause) in context.query_errors() {
+        let is_wrong_seed = context.view.members.is_empty() && cause.describe_wrong_server().is_some();
+        if matches!(error, QueryError::Unsupported(_)) && !is_wrong_seed {
+            let silent = is_explained.then(|| list_silent_voters(context));
+            findings.push(
+                build_missing_command_finding(label, error).with_optional_evidence("silent_voters", silent),
+            );
+        }
+    }
+    let why_unknown = no_majority.map(|why| format!("{why}, and others have not been queried yet"));
+    CheckState::from_findings(findings).or_unknown(why_unknown)
+}
+
+/// Whether the voters that have not been queried (just discovered, or not in a capture) could still complete a majority:
+/// then there is no finding yet.
+fn may_reach_majority(context: &Context<'_>) -> bool {
+    let may_reply = context.view.voting_members().filter(|voter| {
+        voter.cluster_nodes().is_some() || (voter.snapshot.is_none() && voter.target.is_some())
+    });
+    context.view.count_reachable() > 0 && may_reply.count() >= context.view.quorum()
+}
+
+fn build_minority_finding(context: &Context<'_>, why: &str) -> Finding {
+    let is_denied = context.view.failed_seeds.iter().any(|seed| matches!(seed.error, QueryError::Denied(_)));
+    let summary = format!("Incomplete view: {why}, so the state of the cluster is unknown.");
+    let finding =
+        Finding::new(Subject::cluster(), summary).with_evidence("silent_voters", list_silent_voters(context));
+    let limited = list_nodes_with_cut_off_replies(context);
+    if !limited.is_empty() {
+        let summary = format!(
+            "{} Nodes reply to a single PING, and close the connection for longer replies.",
+            finding.summary
+        );
+        return Finding { summary, ..finding }
+            .in_situation("replies_are_cut_off")
+            .with_nodes("LIMITED", limited);
+    }
+    match InternalAddresses::find(context) {
+        Some(internal) if internal.concerns_all => internal.describe(finding),
+        _ => finding.in_situation(if is_denied { "seeds_deny_commands" } else { "too_few_replies" }),
+    }
+}
+
+fn list_nodes_with_cut_off_replies<'a>(context: &Context<'a>) -> Vec<&'a Member> {
+    context.view.members.iter().filter(|node| node.error_cause() == Some(ErrorCause::RepliesCutOff)).collect()
+}
+
+/// The finding if nodes reply only to a single PING, and the others are enough to judge the cluster.
+fn build_cut_off_finding(context: &Context<'_>) -> Option<Finding> {
+    let limited = list_nodes_with_cut_off_replies(context);
+    let error = limited.first()?.query_error()?.to_string();
+    let summary = format!(
+        "Replies cut off by {}: a single PING gets a reply, and longer replies close the connection.",
+        limited.iter().join(", ")
+    );
+    let finding = Finding::new(Subject::nodes(&limited), summary).in_situation("replies_are_cut_off");
+    Some(finding.with_evidence("error", error).with_nodes("LIMITED", limited))
+}
+
+/// The voting primaries without a node table, each with the reason.
+fn list_silent_voters(context: &Context<'_>) -> EvidenceValue {
+    let mut silent = Vec::new();
+    for voter in context.view.voting_members().filter(|voter| voter.cluster_nodes().is_none()) {
+        silent.push((voter, voter.query_error().map_or("not queried yet".to_owned(), ToString::to_string)));
+    }
+    EvidenceValue::map(silent)
+}
+
+/// The finding if the exporter could not open a connection to some nodes because of its limit of open files.
+fn build_out_of_files_finding(context: &Context<'_>) -> Option<Finding> {
+    let errors = &context.view.out_of_files;
+    let error = errors.first()?.to_string();
+    let nodes = format_count(errors.len(), "node");
+    let summary =
+        format!("Too few open files: the exporter cannot query {nodes}. The cluster may be healthy.");
+    let finding = Finding::new(Subject::cluster(), summary).in_situation("too_few_open_files");
+    Some(finding.with_evidence("error", error).with_evidence("not_queried", Count(errors.len() as u64)))
+}
+
+/// The finding if something else than a cluster node replies at a seed, and no other seed has led to the cluster.
+fn build_wrong_seeds_finding(context: &Context<'_>) -> Option<Finding> {
+    let seeds = &context.view.failed_seeds;
+    let (seed, what) = seeds.iter().find_map(|seed| Some((seed, seed.cause.describe_wrong_server()?)))?;
+    let finding = Finding::new(Subject::cluster(), format!("Wrong seed: {} is {what}.", seed.target))
+        .in_situation(if matches!(seed.error, QueryError::Tls(_)) {
+            "wrong_scheme"
+        } else {
+            "no_cluster_node"
+        })
+        .with_evidence("error", seed.error.to_string())
+        .with_optional_evidence("advice", seed.cause.advice())
+        .with_evidence("silent_voters", list_silent_voters(context));
+    Some(finding)
+}
+
+/// The finding if the exporter is locked out, else `None`.
+fn build_lockout_finding(context: &Context<'_>) -> Option<Finding> {
+    if !context.is_locked_out() {
+        return None;
+    }
+    let nodes = format_count(context.view.members.len() + context.view.failed_seeds.len(), "node");
+    let rejecting = context.query_errors().filter(|(.., cause)| cause.is_login_failure()).collect_vec();
+    let (_, error, cause) = rejecting.first()?;
+    let reason = error.to_string();
+    let reason = reason.trim_end_matches('.');
+    let (situation, action) = match context.view.count_reachable() {
+        _ if matches!(error, QueryError::Tls(_)) => (
+            "client_certificate_rejected",
+            choose_form(
+                rejecting.len(),
+                "Give the exporter a client certificate that this node accepts",
+                "Give the exporter a client certificate that they accept",
+            ),
+        ),
+        0 => (
+            "login_rejected",
+            "Correct the user and password of this cluster in the exporter's configuration",
+        ),
+        _ => (
+            "login_missing_on_some_nodes",
+            choose_form(
+                rejecting.len(),
+                "Other nodes accept it: create the same user with the same password on this node, since nodes do not share users",
+                "Other nodes accept it: create the same user with the same password on these, since nodes do not share users",
+            ),
+        ),
+    };
+    let summary = format!(
+        "Exporter locked out: {} of {nodes} {} not accept its login ({reason}), so the state of the cluster is unknown. \
+         {action}.",
+        rejecting.len(),
+        choose_form(rejecting.len(), "does", "do"),
+    );
+    let untrusted =
+        format!("Certificate not trusted: the exporter rejects that of {} of {nodes}", rejecting.len());
+    let consequence = format!("({reason}), so the state of the cluster is unknown.");
+    let (situation, summary) = match cause {
+        ErrorCause::UnusableTlsFile => {
+            ("unusable_tls_file", format!("TLS file unusable: the exporter cannot connect {consequence}"))
+        }
+        ErrorCause::AuthorityAsCertificate => {
+            ("authority_as_certificate", format!("{untrusted} {consequence}"))
+        }
+        _ if cause.is_tls_setup_failure() => {
+            ("certificate_not_trusted", format!("{untrusted} {consequence}"))
+        }
+        _ => (situation, summary),
+    };
+    let errors = rejecting.iter().map(|(node, error, _)| (node, error.to_string()));
+    let finding = Finding::new(Subject::cluster(), summary)
+        .in_situation(situation)
+        .with_map("errors", errors)
+        .with_optional_evidence("advice", cause.advice())
+        .with_optional_evidence(
+            "silent_voters",
+            cause.is_tls_setup_failure().then(|| list_silent_voters(context)),
+        );
+    Some(finding)
+}
+
+fn build_missing_rights_finding(missing: &MissingRights<'_>) -> Finding {
+    let rules = missing.rules();
+    let summary = format!(
+        "Required commands refused by {}: {} lacks {}.",
+        missing.members.iter().join(", "),
+        missing.describe_user(),
+        rules.join(" ")
+    );
+    let subject = Subject::nodes(&missing.members);
+    Finding::new(subject, summary)
+        .in_situation("missing_permissions")
+        .with_nodes("DENYING", missing.members.iter().copied())
+        .with_word("ACL_LINE", missing.quoted_acl_line())
+        .with_list("missing_rights", rules)
+        .with_optional_evidence("error", missing.error())
+        .with_evidence("acl", missing.acl_line())
+}
+
+fn build_missing_command_finding(label: String, error: &QueryError) -> Finding {
+    let error = error.to_string();
+    let summary = format!(
+        "Required command missing on {label}: renamed, hidden by a proxy, or not in cluster mode ({error})."
+    );
+    Finding::new(Subject::nodes([label]), summary)
+        .in_situation("missing_command")
+        .with_evidence("error", error)
+}

@@ -1,0 +1,9 @@
+//! Replication from a primary to its replicas: lag, broken links and full syncs.
+
+pub(super) mod clock_skew;
+pub(super) mod replica_link_down;
+pub(super) mod replica_orphaned;
+mod replication_buffers;
+pub(super) mod replication_lag;
+pub(super) mod replication_lag_critical;
+pub(super) mod resync_loop;

@@ -1,0 +1,135 @@
+//! A replica reports that the link to its primary is down (`master_link_status`).
+//!
+//! The link also counts as down during a full sync. If more bytes were received or loaded since the previous poll, or the
+//! primary still writes the RDB file for it, a replica is joining, which is no finding; `failover_not_ready` reports whether
+//! the replica could be promoted meanwhile. The check is also clear if the primary has failed or does not reply: no link is
+//! possible then, and other checks report the primary.
+//!
+//! A replica that cannot write the received file blocks for five seconds at each attempt, and replies in between. While it
+//! does not reply, its primary reports that it has not acknowledged any data.
+
+use crate::checks::failover::describe_incompatible_versions;
+use crate::checks::prelude::*;
+use crate::model::errors::ErrorCause;
+use crate::model::finding::LOST_KEYS;
+use crate::model::node_snapshot::PrimaryLink;
+
+pub(in crate::checks) static CHECK: Check = check! {
+    code: "replica_link_down",
+    severity: Severity::P2,
+    hold: minutes(2),
+    summary: "Replication link down: a replica gets no new data from its primary.",
+    evaluate: evaluate,
+    explains: &["replication_lag", "replication_lag_critical", "replicas_missing", "failover_not_ready"],
+    sources: &[Source::ReplicaInfo("master_link_status")],
+};
+
+/// Rejected logins per second that show that a replica cannot log in. It tries once per second.
+const LOGIN_ATTEMPTS: f64 = 0.5;
+
+fn evaluate(context: &Context<'_>) -> CheckState {
+    let replicas = context.replying_nodes().filter(|node| node.member.role != Some(Role::Primary));
+    let silent = context.view.members.iter().filter(|member| !member.is_up() && !member.is_primary());
+    let results = replicas.map(|node| evaluate_node(context, node));
+    CheckState::combine(results.chain(silent.filter_map(|member| evaluate_silent_replica(context, member))))
+}
+
+fn evaluate_silent_replica(context: &Context<'_>, replica: &Member) -> Option<CheckState> {
+    let is_not_queried =
+        replica.snapshot.is_none() && (context.view.is_pasted || !context.view.out_of_files.is_empty());
+    if is_not_queried || replica.error_cause() == Some(ErrorCause::RepliesCutOff) {
+        return None;
+    }
+    context.connection_at_primary(replica).filter(|line| line.acked_offset == 0)?;
+    let primary = context.view.member(replica.primary?)?;
+    let summary = format!(
+        "Replication link down: replica {replica} does not reply, and has acknowledged no data to {primary} in its full sync."
+    );
+    let finding = Finding::new(Subject::node(replica), summary).with_evidence("primary", &primary.label);
+    Some(finding.with_nodes("PRIMARY", [primary]).in_situation("no_connection").into())
+}
+
+fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
+    let Ok(replication) = &node.snapshot.replication else {
+        return Unknown(format!("{node} does not report its replication status"));
+    };
+    if replication.role == Role::Replica && replication.link.is_none() {
+        return Unknown(format!("{node} does not report its link to the primary"));
+    }
+    let Some(link) = replication.link.as_ref().filter(|link| !link.up) else { return Clear };
+    let primary = context.view.primary_of(node.member);
+    if is_sync_progressing(context, node)
+        || is_waiting_for_rdb_file(context, node)
+        || primary.is_some_and(|primary| primary.is_failed || !context.view.is_running(primary))
+    {
+        return Clear;
+    }
+    let versions =
+        primary.and_then(|primary| describe_incompatible_versions(node, context.replying_node(primary.id)?));
+    let primary_label = primary.map_or("its primary".to_owned(), |primary| primary.label.to_string());
+    let summary = format!(
+        "Replication link down{}: replica {node} has no link to {primary_label}{}.",
+        describe_duration(link),
+        describe_sync(node, link)
+    );
+    let (keys, primary_keys) = (node.member.keys(), primary.and_then(Member::keys));
+    let mut finding = Finding::new(Subject::node(node.member), summary)
+        .with_nodes("PRIMARY", primary)
+        .with_optional_evidence("down", link.down_seconds.map(|down| Seconds(down as f64)))
+        .with_evidence("sync_in_progress", link.sync_in_progress)
+        .with_evidence("sync_read", Bytes(link.sync_read_bytes))
+        .with_evidence("loading", node.snapshot.is_loading())
+        .with_optional_evidence("primary", primary.map(|primary| &primary.label))
+        .with_optional_evidence("keys", keys.map(Count))
+        .with_optional_evidence("primary_keys", primary_keys.map(Count))
+        .with_optional_evidence("different_versions", versions);
+    finding = match primary {
+        Some(primary) if context.find_emptied_primary(node.member).is_some() => {
+            finding.in_situation("primary_is_empty").with_nodes(LOST_KEYS, [primary]).guarding_last_copy()
+        }
+        Some(primary) if primary.is_set_to_hold_back_syncs() && primary.has_replica_waiting_for_sync() => {
+            finding.in_situation("primary_holds_back_syncs")
+        }
+        Some(primary) if is_login_refused(context, primary) => finding.in_situation("login_refused"),
+        _ => finding.in_situation("no_connection"),
+    };
+    finding.into()
+}
+
+fn is_login_refused(context: &Context<'_>, primary: &Member) -> bool {
+    let errors =
+        context.replying_node(primary.id).and_then(|node| context.new_errors(node, "errorstat_NOAUTH"));
+    errors.is_some_and(|(count, seconds)| count as f64 / seconds >= LOGIN_ATTEMPTS)
+}
+
+fn describe_duration(link: &PrimaryLink) -> String {
+    link.down_seconds.map_or_else(String::new, |down| format!(" for {}", format_seconds(down as f64)))
+}
+
+fn describe_sync(node: Node<'_>, link: &PrimaryLink) -> String {
+    if node.snapshot.is_loading() {
+        return "; it is loading the received dataset".to_owned();
+    }
+    match (link.sync_in_progress, link.sync_read_bytes) {
+        (true, 0) => "; it has requested a full sync and received nothing yet".to_owned(),
+        (true, read) => format!("; a full sync is in progress, {} received", format_bytes(read)),
+        (false, _) => String::new(),
+    }
+}
+
+/// Whether the primary has accepted the full sync and still writes the RDB file, which takes minutes for a large dataset.
+fn is_waiting_for_rdb_file(context: &Context<'_>, node: Node<'_>) -> bool {
+    let primary = node.member.primary.and_then(|id| context.replying_node(id));
+    primary.and_then(|node| context.growth_since_last_poll(node, "rdb_current_bgsave_time_sec")) > Some(0)
+        && context.connection_at_primary(node.member).is_some_and(|line| line.state == "wait_bgsave")
+}
+
+/// Whether a full sync has received or loaded more bytes since the previous poll.
+fn is_sync_progressing(context: &Context<'_>, node: Node<'_>) -> bool {
+    let read = context.previous.growth(node.index, node.snapshot, |snapshot| {
+        let link = snapshot.replication.as_ref().ok()?.link.as_ref()?;
+        link.sync_in_progress.then_some(link.sync_read_bytes)
+    });
+    read.is_some_and(|(bytes, _)| bytes > 0)
+        || context.growth_since_last_poll(node, "loading_loaded_bytes") > Some(0)
+}

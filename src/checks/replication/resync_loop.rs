@@ -1,0 +1,160 @@
+//! A shard sends full syncs to its replicas again and again: their number within the window reaches the limit, or the
+//! primary disconnected a client that exceeded its output buffer and sent a full sync in the same poll or the next one.
+//!
+//! A replica that is still without a link after several full syncs cannot store or load the data, unless the primary closed
+//! the connection. If links work in between, they break for longer than the backlog holds.
+//!
+//! A full sync does not count if its replica has just joined, restarted or changed its primary, once per role and hour:
+//! so a rolling restart is no loop, but a replica that crashes every minute is one. Servers count clients of any kind that
+//! exceeded their output buffer, so that number alone proves nothing.
+//!
+//! A replica cannot load the data of a primary with a newer version: each full sync fails at its end.
+
+use std::sync::Arc;
+
+use crate::checks::failover::describe_incompatible_versions;
+use crate::checks::prelude::*;
+use crate::checks::setting_change::with_changes;
+use crate::model::history_summary::FullSyncs;
+
+pub(in crate::checks) static CHECK: Check = check! {
+    code: "resync_loop",
+    severity: Severity::P2,
+    hold: seconds(0),
+    summary: "Repeated full syncs: the replicas of a shard are rarely ready for a failover.",
+    evaluate: evaluate,
+    explains: &["replication_lag", "replication_lag_critical", "replica_link_down"],
+    sources: &[Source::Info("sync_full")],
+};
+
+fn evaluate(context: &Context<'_>) -> CheckState {
+    if context.is_first_poll() {
+        return Unknown("full syncs are counted from the second poll on".to_owned());
+    }
+    let window = context.limits.full_resyncs_window_seconds;
+    // After a pause of the exporter, it is not known when they happened.
+    let recent = context.history.full_syncs.iter();
+    let recent = recent.filter(|resync| context.view.polled_at.seconds_since(resync.after) < window);
+    let by_shard = group_by(recent, |resync| &resync.shard);
+    CheckState::from_findings(by_shard.iter().filter_map(|(shard, all)| evaluate_shard(context, shard, all)))
+}
+
+fn evaluate_shard(context: &Context<'_>, shard: &Arc<str>, recent: &[&FullSyncs]) -> Option<Finding> {
+    let (mut all, mut unexplained, mut cut_off) = (0u64, 0u64, 0u64);
+    for syncs in recent {
+        all = all.saturating_add(syncs.count);
+        unexplained = unexplained.saturating_add(syncs.count.saturating_sub(syncs.expected));
+        if recent.iter().any(|back| is_followed_by_full_sync(context, syncs, back)) {
+            cut_off = cut_off.saturating_add(syncs.buffer_disconnections);
+        }
+    }
+    let limit = u64::from(context.limits.full_resyncs);
+    if unexplained < limit && cut_off == 0 {
+        return None;
+    }
+    let window = context.limits.full_resyncs_window_seconds;
+    let full_syncs = format_count(unexplained, "full sync");
+    let mut summary = format!("{full_syncs} of shard {shard} within {}.", format_seconds(window));
+    if cut_off > 0 {
+        let clients = format_count_with(
+            cut_off,
+            "replica that exceeded its output buffer",
+            "clients that exceeded their output buffer, replicas among them",
+        );
+        summary.push_str(&format!(" The primary disconnected {clients}."));
+    }
+    let primary = context.replying_primaries().find(|node| node.member.shard == *shard);
+    let finding = Finding::new(Subject::shard(shard), summary)
+        .with_evidence("full_resyncs", Count(unexplained))
+        .with_evidence("limit", Count(limit))
+        .with_evidence("window", Seconds(window))
+        .with_evidence("full_resyncs_of_any_cause", Count(all))
+        .with_evidence("cut_off_for_output_buffer", Count(cut_off));
+    let last_but_one = recent.get(recent.len().saturating_sub(2))?;
+    let since = context.view.polled_at.seconds_since(last_but_one.seen_at);
+    Some(match primary {
+        Some(primary) => add_reason(context, finding, primary, cut_off > 0, since),
+        None => {
+            let silent = context.view.primaries().find(|primary| primary.shard == *shard)?;
+            finding.with_nodes("PRIMARY", [silent]).in_situation("link_breaks")
+        }
+    })
+}
+
+/// Adds why the full syncs repeat, and the steps against it. The last but one was `since` seconds ago.
+fn add_reason(
+    context: &Context<'_>,
+    mut finding: Finding,
+    primary: Node<'_>,
+    is_cut_off: bool,
+    since: f64,
+) -> Finding {
+    let rate = context.history.write_rates.get(primary.index).copied().flatten();
+    let backlog = primary.unsigned("repl_backlog_size");
+    let holds = backlog.zip(rate.filter(|rate| *rate > 0.0)).map(|(size, rate)| size as f64 / rate);
+    if let (Some(size), Some(holds)) = (backlog, holds) {
+        let (size, holds) = (format_bytes(size), format_seconds(holds));
+        finding.summary.push_str(&format!(" The backlog of {size} holds {holds} of writes."));
+    }
+    let failing =
+        context.view.followers(primary.member.id).find(|replica| never_loads(context, replica, since));
+    let versions = failing
+        .and_then(|replica| describe_incompatible_versions(context.replying_node(replica.id)?, primary));
+    if let Some(versions) = &versions {
+        finding.summary.push_str(&format!(" A replica may be unable to load the data: {versions}."));
+    }
+    finding = finding
+        .with_evidence("primary", &primary.member.label)
+        .with_optional_evidence("different_versions", versions.as_deref())
+        .with_optional_evidence("writes", rate.map(|rate| format!("{}/s", format_bytes(rate as u64))))
+        .with_optional_evidence("backlog_size", backlog.map(Bytes))
+        .with_optional_evidence("backlog_holds", holds.map(Seconds))
+        .with_optional_evidence("output_buffer_limit", primary.setting("client-output-buffer-limit"))
+        .with_nodes("PRIMARY", [primary.member])
+        .with_nodes("REPLICA", failing);
+    if versions.is_some() {
+        return finding
+            .with_word("VERSION", primary.version().unwrap_or_default())
+            .in_situation("newer_primary");
+    }
+    let written = context.bytes_written(primary).unwrap_or(0);
+    let limit = primary.replica_buffer_limit();
+    let short = match failing {
+        _ if is_cut_off => limit,
+        // Older servers do not count closed connections: the limit can only be the cause if as much was written.
+        Some(_) if !counts_cut_off_clients(primary) => {
+            limit.filter(|limit| *limit as f64 <= rate.unwrap_or(0.0) * since)
+        }
+        Some(_) => None,
+        None => backlog.filter(|backlog| *backlog < written),
+    };
+    if short.is_some() && context.has_enlarged_buffers(primary) {
+        return finding.in_situation("buffers_were_enlarged");
+    }
+    let larger = short.map(|short| context.enlarge_replication_buffers(primary.member, short.max(written)));
+    match larger.filter(|changes| !changes.is_empty()) {
+        Some(changes) => with_changes(finding, &changes).in_situation("buffers_too_small"),
+        None if failing.is_some() => finding.in_situation("replica_cannot_load"),
+        None => finding.in_situation("link_breaks"),
+    }
+}
+
+/// Whether a replica has had no link since the last but one full sync: it cannot store or load the data.
+fn never_loads(context: &Context<'_>, replica: &Member, since: f64) -> bool {
+    match replica.link() {
+        Some(link) => !link.up && link.down_seconds.is_none_or(|down| down as f64 >= since),
+        None => context.connection_at_primary(replica).is_some_and(|line| line.acked_offset == 0),
+    }
+}
+
+/// Whether the server reports how many clients it disconnected for their output buffer.
+fn counts_cut_off_clients(node: Node<'_>) -> bool {
+    node.unsigned("client_output_buffer_limit_disconnections").is_some()
+}
+
+/// Whether a client was disconnected for its output buffer and a full sync followed, in the same poll or the next one.
+fn is_followed_by_full_sync(context: &Context<'_>, cut: &FullSyncs, back: &FullSyncs) -> bool {
+    let polls =
+        back.seen_at.seconds_since(cut.seen_at) / context.interval.as_secs_f64().max(f64::MIN_POSITIVE);
+    cut.buffer_disconnections > 0 && back.count > back.expected && (0.0..2.0).contains(&polls)
+}

@@ -1,0 +1,34 @@
+//! Some client keeps getting errors, but applications may not suffer: the errors were there from the exporter's first polls, are a
+//! small share from a command that never worked, or are refused logins next to the usual traffic. See `trackers::requests`.
+//!
+//! A replica with a wrong password tries to log in every second. `replica_link_down` reports that.
+
+use crate::checks::prelude::*;
+use crate::model::requests::{ErrorLevel, Failure, NodeRequests};
+
+pub(in crate::checks) static CHECK: Check = check! {
+    code: "client_errors",
+    severity: Severity::P3,
+    hold: minutes(30),
+    summary: "Client errors: some client keeps sending requests or logins that fail.",
+    evaluate: |context| context.evaluate_nodes(evaluate_node).or_unknown(context.find_unjudged_errors()),
+    sources: &[Source::Info("total_error_replies")],
+    shares_steps_of: Some("requests_failing"),
+};
+
+/// Most refused commands per second of a replica with a wrong password. It sends about five with each attempt.
+const LOGINS_OF_REPLICA: f64 = 12.0;
+
+fn evaluate_node<'a>(context: &Context<'a>, node: Node<'a>) -> CheckState {
+    if context.requests(node).is_some_and(|requests| are_logins_of_replicas(context, node, requests)) {
+        return Clear;
+    }
+    context.evaluate_requests(node, |level| level == ErrorLevel::Tolerated)
+}
+
+/// Whether only logins fail, and no more than those of the replicas that are not connected.
+fn are_logins_of_replicas(context: &Context<'_>, node: Node<'_>, requests: &NodeRequests) -> bool {
+    let (Some(errors), Some(rates)) = (&requests.errors, &requests.recent) else { return false };
+    let waiting = context.view.followers(node.member.id).filter(|replica| !replica.is_link_up()).count();
+    errors.failure == Failure::Logins && rates.refused_logins() <= waiting as f64 * LOGINS_OF_REPLICA
+}

@@ -1,0 +1,78 @@
+//! Clients get the errors CLUSTERDOWN, OOM, MISCONF or NOREPLICAS: the error counts of a node (INFO errorstats) grew since
+//! the previous poll. A failover causes CLUSTERDOWN for some seconds, which the hold covers.
+//!
+//! Or about half of the requests of a primary fail with any other error, and fewer succeed than usual: see `trackers::requests`.
+//!
+//! Or primaries refuse all commands, whether clients try or not: see the module `cluster_state`. Or they have paused writes.
+//!
+//! CLUSTERDOWN is the state of the whole cluster, which any node may report: such a finding concerns no single node.
+//!
+//! OOM, MISCONF and NOREPLICAS refuse writes, which only primaries with slots accept. MISCONF also refuses PINGs, which are no
+//! commands of clients, whoever sends them: exporters, liveness probes and connection pools do. They are subtracted.
+
+mod cluster_state;
+pub(super) mod paused_writes;
+
+use super::refusal_rates::REFUSALS;
+use crate::checks::prelude::*;
+use crate::model::requests::ErrorLevel;
+
+pub(in crate::checks) static CHECK: Check = check! {
+    code: "commands_refused",
+    severity: Severity::P1,
+    hold: minutes(1),
+    summary: "Commands refused: a node refuses writes or all commands, or about half of its requests fail.",
+    evaluate: evaluate,
+    explains: &["requests_failing"],
+    shares_steps_of: Some("requests_failing"),
+    sources: &[Source::Info("total_error_replies")],
+};
+
+fn evaluate(context: &Context<'_>) -> CheckState {
+    let mut findings = cluster_state::find_refusing_primaries(context);
+    let state = context.evaluate_nodes(evaluate_node);
+    findings.extend_from_slice(state.findings());
+    findings.extend(paused_writes::find_paused_owners(context));
+    if !findings.is_empty() {
+        return CheckState::Firing(findings);
+    }
+    state
+        .or_unknown(context.find_uncounted_errors())
+        .or_unknown(cluster_state::find_state_of_unknown_age(context))
+        .or_unknown(paused_writes::find_pending_list(context))
+}
+
+fn evaluate_node<'a>(context: &Context<'a>, node: Node<'a>) -> CheckState {
+    let mut refused = Vec::new();
+    for (kind, field, situation, _) in REFUSALS.into_iter().filter(|row| node.member.owns_slots() || !row.3) {
+        let Some(rate) = context.rate_of_refusals(node, field) else {
+            return Unknown(format!("error counts of {node} cannot be compared with an earlier poll"));
+        };
+        if rate > 0.0 {
+            refused.push((kind, rate, situation));
+        }
+    }
+    if refused.is_empty() {
+        let state = context.evaluate_requests(node, |level| level == ErrorLevel::Severe);
+        return if node.member.owns_slots() && !state.findings().is_empty() { state } else { Clear };
+    }
+    let rates: Vec<String> = refused.iter().map(|(kind, rate, _)| format!("{rate:.1}/s {kind}")).collect();
+    let summary = format!("Commands refused by {node}: {}.", rates.join(", "));
+    let rates = refused.iter().map(|(kind, rate, _)| (kind, PerSecond(*rate)));
+    let subject = match refused[..] {
+        [("CLUSTERDOWN", ..)] => Subject::cluster(),
+        _ => Subject::node(node.member),
+    };
+    let situation = refused.first().map_or("", |(_, _, situation)| situation);
+    // No setting lets it accept writes that its AOF does not take.
+    let stops_writes = node.text("aof_last_write_status") != Some("err");
+    let caused_by = matches!(refused[..], [("OOM", ..)]).then_some("memory_exhaustion");
+    Finding { caused_by, ..Finding::new(subject, summary) }
+        .in_situation(situation)
+        .with_nodes("NODE", [node.member])
+        .with_nodes("FAILING", context.find_replicas_that_cannot_save(node.member))
+        .with_nodes("STOPPING", stops_writes.then_some(node.member))
+        .with_word("MIN_REPLICAS", node.snapshot.required_replicas().unwrap_or(1))
+        .with_map("refused", rates)
+        .into()
+}

@@ -1,0 +1,151 @@
+//! Primaries that report `cluster_state:fail` and refuse all commands, whether clients try or not. Not in the first seconds after
+//! a start, nor while a failover may be under way.
+//!
+//! A server decides this from its own node table. It reports `fail` while it reaches no majority of the voting primaries, or,
+//! with `cluster-require-full-coverage`, while a slot has no owner or one with the flag FAIL. After that a primary waits for up
+//! to five seconds by its wall clock. If it still reports `fail` later, its clock was set back: it waits until the clock reaches
+//! the old time, although all its peers are healthy.
+
+use crate::checks::impact::{REJOIN_SECONDS, allows_reads, join_refused_slots, reports_fail};
+use crate::checks::prelude::*;
+use crate::model::impact::Effect;
+
+/// Why a primary reports `cluster_state:fail`, as far as its replies show.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Reason {
+    CutOff,
+    SlotsMissing,
+    ClockSetBack,
+    /// It may have reached a majority a moment ago. In the first poll this cannot be told from a clock that was set back.
+    Waiting,
+    Unknown,
+}
+
+impl Reason {
+    /// The situation in the runbook.
+    fn situation(self) -> &'static str {
+        match self {
+            Self::CutOff => "primaries_are_cut_off",
+            Self::SlotsMissing => "slots_have_no_live_owner",
+            Self::ClockSetBack | Self::Waiting | Self::Unknown => "primaries_wait",
+        }
+    }
+
+    /// Value of the evidence `reason`, and its description.
+    fn describe(self) -> (&'static str, &'static str) {
+        match self {
+            Self::CutOff => ("cut_off", "no connection to a majority of the voting primaries"),
+            Self::SlotsMissing => ("slots_missing", "slots without a live owner in the node table"),
+            Self::ClockSetBack => {
+                ("clock_set_back", "clock set back, and the server waits until it reaches the old time")
+            }
+            Self::Waiting => ("waiting", "majority reached less than 5 s ago, or clock set back"),
+            Self::Unknown => ("unknown", "only in the log of the server"),
+        }
+    }
+}
+
+/// The findings about these primaries, one for each reason.
+pub(super) fn find_refusing_primaries(context: &Context<'_>) -> Vec<Finding> {
+    if context.is_failover_under_way() {
+        return Vec::new();
+    }
+    let by_reason = group_by(context.lastingly_refusing_primaries(), |primary| find_reason(context, primary));
+    by_reason.into_iter().map(|(reason, primaries)| build_finding(context, reason, &primaries)).collect()
+}
+
+/// Why it is not known yet whether a primary refuses commands for longer than after a start or during a failover: it did so in its
+/// first reply already.
+pub(super) fn find_state_of_unknown_age(context: &Context<'_>) -> Option<String> {
+    let is_older = |id| context.history.state_failures.get(&id).is_some_and(|failure| failure.may_be_older);
+    let primary =
+        context.view.owners().find(|owner| !owner.is_failed && reports_fail(owner) && is_older(owner.id))?;
+    Some(format!(
+        "{primary} has reported cluster_state:fail since its first reply, as it does after a start or in a failover"
+    ))
+}
+
+/// Applies the rules of the servers to the node table of a primary.
+fn find_reason(context: &Context<'_>, primary: &Member) -> Reason {
+    let Some(own) = primary.cluster_nodes() else { return Reason::Unknown };
+    let voters = own.table.rows.iter().filter(|row| row.is_voting_primary());
+    let reachable = voters.clone().filter(|row| !row.is_flagged()).count();
+    if reachable * 2 <= voters.count() {
+        return Reason::CutOff;
+    }
+    if !find_missing_slots(primary).is_empty() {
+        return Reason::SlotsMissing;
+    }
+    let failure = context.history.state_failures.get(&primary.id);
+    // It waits for some seconds after its peers are back.
+    let cause_seen_at = failure.and_then(|failure| failure.cause_seen_at);
+    if cause_seen_at
+        .is_some_and(|at| (f64::EPSILON..REJOIN_SECONDS).contains(&context.view.polled_at.seconds_since(at)))
+    {
+        return Reason::CutOff;
+    }
+    let waited = failure.map_or(0.0, |failure| context.view.polled_at.seconds_since(failure.since));
+    if waited >= REJOIN_SECONDS || seconds_until_start(context, primary).is_some() {
+        return Reason::ClockSetBack;
+    }
+    Reason::Waiting
+}
+
+/// The slots for which a primary refuses all commands: those without an owner in its node table, or with one flagged FAIL.
+fn find_missing_slots(primary: &Member) -> SlotSet {
+    let full_coverage = primary.setting("cluster-require-full-coverage");
+    let Some(own) = primary.cluster_nodes().filter(|_| full_coverage != Some("no")) else {
+        return SlotSet::new();
+    };
+    let live = own.table.rows.iter().filter(|row| row.failure_flag != FailureFlag::Fail);
+    let owners = live.filter(|row| row.is_voting_primary());
+    owners.fold(SlotSet::all(), |missing, row| missing.difference(&row.slots))
+}
+
+/// Seconds until the clock of a server reaches the time of its start, if it was set back to before that.
+fn seconds_until_start(context: &Context<'_>, member: &Member) -> Option<f64> {
+    let uptime = context.replying_node(member.id)?.number("uptime_in_seconds")?;
+    (uptime < 0.0).then_some(-uptime)
+}
+
+fn build_finding(context: &Context<'_>, reason: Reason, refusing: &[&Member]) -> Finding {
+    let (code, description) = reason.describe();
+    let refused = match refusing.iter().all(|primary| allows_reads(primary)) {
+        true => "all writes",
+        false => "all commands",
+    };
+    let who = match refusing {
+        [one] => format!("{one} refuses"),
+        _ => format!("{} of {} primaries refuse", refusing.len(), context.view.voting_primaries().count()),
+    };
+    let wait = refusing.iter().filter_map(|primary| seconds_until_start(context, primary)).reduce(f64::max);
+    let duration = wait.map(|seconds| format!(", in {}", format_seconds(seconds))).unwrap_or_default();
+    let mut promotable: Vec<&Member> = Vec::new();
+    for primary in refusing {
+        let replicas = context.group_candidates(primary).with_keys;
+        promotable.extend(replicas.into_iter().find(|replica| !reports_fail(replica)));
+    }
+    let way_out = if promotable.is_empty() { "" } else { " Promote a replica: it serves the slots at once." };
+    let summary = format!(
+        "Commands refused: {who} {refused} (cluster_state:fail). Likely cause: {description}{duration}.{way_out}"
+    );
+    // Checks that name the cause of these two may concern other shards.
+    let subject = match reason {
+        Reason::CutOff | Reason::SlotsMissing => Subject::cluster(),
+        _ => Subject::nodes(refusing),
+    };
+    let missing = SlotSet::union_of(refusing.iter().map(|primary| find_missing_slots(primary)));
+    let finding = Finding::new(subject, summary)
+        .in_situation(reason.situation())
+        .with_nodes("NODE", refusing.iter().copied())
+        .with_nodes("REPLACED", promotable.iter().filter_map(|replica| context.view.primary_of(replica)))
+        .with_nodes("REPLICA", promotable.iter().copied())
+        .with_evidence("reason", code)
+        .with_map("refused", [("CLUSTERDOWN", refused)])
+        .with_list("primaries", refusing)
+        .with_list("replicas_that_could_take_over", promotable)
+        .with_optional_evidence("missing_slots", (reason == Reason::SlotsMissing).then_some(missing))
+        .with_optional_evidence("time_to_wait", wait.map(Seconds));
+    let slots = join_refused_slots(refusing.iter().copied());
+    if slots.is_empty() { finding } else { finding.with_impact(context.impact(Effect::CommandsFail, &slots)) }
+}

@@ -1,0 +1,47 @@
+//! A node replies to more commands per second with MOVED or ASK than the limit allows, and no change of the topology
+//! explains it: clients do not refresh their slot map, or read from replicas without READONLY.
+//!
+//! The rate covers the last minute. After a change of the topology the check is clear for as long as its hold. While slots
+//! are open, ASK is normal and only MOVED counts.
+
+use crate::checks::prelude::*;
+use crate::model::history_summary::Counter;
+
+pub(in crate::checks) static CHECK: Check = check! {
+    code: "redirect_storm",
+    severity: Severity::P2,
+    hold: minutes(5),
+    summary: "Redirect storm: clients send many commands to the wrong node and need a second round trip.",
+    evaluate: |context| context.evaluate_nodes(evaluate_node),
+    sources: &[Source::Info("total_error_replies")],
+};
+
+fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
+    let moved = context.rate_of_last_minute(node, Counter::MovedReplies);
+    let Some((moved, ask)) = moved.zip(context.rate_of_last_minute(node, Counter::AskReplies)) else {
+        return Unknown(format!("{node} was not observed for long enough to compute its rate of redirects"));
+    };
+    let slots_are_open = !context.history.migrations.is_empty();
+    let redirects = if slots_are_open { moved } else { moved + ask };
+    let limit = context.limits.redirects_per_second;
+    let unchanged = match context.last_topology_change() {
+        Seen { age, .. } => Some(age),
+        NeverSeen => None,
+    };
+    let has_just_changed = unchanged.is_some_and(|unchanged| unchanged < CHECK.hold.as_secs_f64());
+    if redirects <= limit || has_just_changed {
+        return Clear;
+    }
+    let role = node.member.role.map_or("node", |role| role.as_str());
+    let summary = format!("{redirects:.0} redirects/s from {role} {node}, more than {limit:.0}/s.");
+    let situation = if node.member.is_primary() { "outdated_slot_map" } else { "reads_from_a_replica" };
+    let finding = Finding::new(Subject::node(node.member), summary)
+        .in_situation(situation)
+        .with_evidence("moved", PerSecond(moved))
+        .with_evidence("ask", PerSecond(ask))
+        .with_evidence("limit", PerSecond(limit))
+        .with_evidence("role", role)
+        .with_evidence("slots_open", slots_are_open)
+        .with_optional_evidence("topology_unchanged", unchanged.map(Seconds));
+    finding.into()
+}

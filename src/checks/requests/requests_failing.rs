@@ -1,0 +1,121 @@
+//! Requests of applications fail on a node, whatever the error: a notable share of all requests or of the scripts, or most calls of
+//! a command that worked. Or applications can no longer log in. See `trackers::requests`.
+//!
+//! Or fewer requests succeed than `expect` demands. Without that key, traffic that stops is only a note: an application may be
+//! quiet.
+
+use super::request_errors::format_rate;
+use crate::checks::prelude::*;
+use crate::model::note::Note;
+use crate::model::requests::ErrorLevel;
+
+pub(in crate::checks) static CHECK: Check = check! {
+    code: "requests_failing",
+    severity: Severity::P2,
+    hold: minutes(2),
+    summary: "Failing requests: applications get errors, or fewer requests succeed than expected.",
+    evaluate: evaluate,
+    sources: &[Source::Info("total_error_replies")],
+};
+
+fn evaluate(context: &Context<'_>) -> CheckState {
+    let state = context.evaluate_nodes(evaluate_node).or_unknown(context.find_unjudged_errors());
+    match evaluate_minimum_of_cluster(context) {
+        Some(missing) if state.findings().is_empty() && missing != Clear => missing,
+        _ => state,
+    }
+}
+
+fn evaluate_node<'a>(context: &Context<'a>, node: Node<'a>) -> CheckState {
+    let state = context.evaluate_requests(node, |level| level >= ErrorLevel::Notable);
+    let minimum =
+        context.expect.requests_per_second_per_shard.filter(|_| state == Clear && node.member.owns_slots());
+    let Some(minimum) = minimum else { return state };
+    let nodes = context.nodes_of_shard(node.member);
+    let successful =
+        nodes.iter().filter_map(|node| context.request_rates(*node)).map(|rates| rates.successful).sum();
+    compare_with_minimum(
+        Subject::node(node.member),
+        &format!("in the shard of {node}"),
+        successful,
+        minimum,
+        [node.member],
+    )
+}
+
+/// `None` if no minimum is configured.
+fn evaluate_minimum_of_cluster(context: &Context<'_>) -> Option<CheckState> {
+    let minimum = context.expect.requests_per_second?;
+    let successful = context
+        .replying_nodes()
+        .filter_map(|node| context.request_rates(node))
+        .map(|rates| rates.successful)
+        .sum();
+    let is_measured = |owner: &Member| {
+        context.replying_node(owner.id).and_then(|node| context.request_rates(node)).is_some()
+    };
+    match context.view.owners().find(|owner| !is_measured(owner)) {
+        Some(owner) if successful < f64::from(minimum) => {
+            Some(Unknown(format!("the requests of {owner} are not known")))
+        }
+        _ => Some(compare_with_minimum(
+            Subject::cluster(),
+            "in the cluster",
+            successful,
+            minimum,
+            context.view.owners().take(1),
+        )),
+    }
+}
+
+fn compare_with_minimum<'a>(
+    subject: Subject,
+    place: &str,
+    successful: f64,
+    minimum: u32,
+    tested: impl IntoIterator<Item = &'a Member>,
+) -> CheckState {
+    if successful >= f64::from(minimum) {
+        return Clear;
+    }
+    let summary = format!(
+        "Too few requests: {} succeed {place}, expected at least {minimum}/s.",
+        format_rate(successful)
+    );
+    Finding::new(subject, summary)
+        .in_situation("too_few_requests")
+        .with_nodes("NODE", tested)
+        .with_evidence("successful", PerSecond(successful))
+        .with_evidence("expected", PerSecond(minimum.into()))
+        .into()
+}
+
+/// The primaries whose requests have almost stopped without errors.
+pub(in crate::checks) fn note_stopped_requests(context: &Context<'_>) -> Option<Note> {
+    let (mut stopped, mut before, mut now, mut age) = (Vec::new(), 0.0, 0.0, 0.0f64);
+    for node in context.replying_primaries() {
+        let Some(requests) = context.requests(node).filter(|requests| !requests.has_notable_errors()) else {
+            continue;
+        };
+        let Some((stop, rates)) = requests.stop.zip(requests.recent.as_ref()) else { continue };
+        stopped.push(node.member);
+        before += stop.before;
+        now += rates.successful;
+        age = age.max(context.view.polled_at.seconds_since(stop.seen_at));
+    }
+    let who = match stopped[..] {
+        [] => return None,
+        [one] => one.to_string(),
+        _ => format!("{} primaries", stopped.len()),
+    };
+    let summary = format!(
+        "requests to {who} fell from {} to {} about {} ago: the applications are quiet, or they do not reach the cluster",
+        format_rate(before),
+        format_rate(now),
+        format_seconds(age)
+    );
+    let content = Finding::new(Subject::nodes(stopped), summary)
+        .with_evidence("before", PerSecond(before))
+        .with_evidence("now", PerSecond(now));
+    Some(Note { code: "requests_stopped", content, shell_commands: Vec::new() })
+}

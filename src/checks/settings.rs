@@ -1,0 +1,9 @@
+//! Settings, versions, users, modules and functions that are risky, or that differ between nodes.
+
+pub(super) mod config_drift;
+pub(super) mod config_risky;
+pub(super) mod nodes_differ;
+pub(super) mod versions_mixed;
+
+pub(super) use config_risky::note_unlimited_replica_age;
+pub(crate) use nodes_differ::find_handover_risks;

@@ -1,0 +1,188 @@
+//! A safety setting differs between the nodes, so the cluster may behave differently after a failover.
+//!
+//! Safety settings decide when a node counts as failed, what is served while slots are uncovered, how much memory a node may
+//! use and what it evicts, and how safe writes are. Settings that may differ on purpose are not compared:
+//! `replica-priority`, `cluster-replica-no-failover`, `save` (replicas may save for their primaries), addresses. Neither are
+//! nodes that do not report a setting or do not have it.
+//!
+//! During a rolling upgrade, a setting that was never set changes with the default of the new version. So a difference between
+//! versions is no drift as long as all nodes of each version agree, except in settings whose default never changed.
+//!
+//! Some differences have no effect on a failover, and are often made on purpose: shards of different sizes with a `maxmemory`
+//! each, shards with many writes and larger replication buffers, and files written by replicas only (`appendonly`). Such
+//! settings are compared within a shard, or among the nodes of one role.
+
+use std::sync::Arc;
+
+use crate::checks::prelude::*;
+use crate::checks::setting_change::{SettingChange, with_changes};
+use crate::commands::CommandId;
+use crate::model::service::SELF_HOSTED;
+
+pub(in crate::checks) static CHECK: Check = check! {
+    code: "config_drift",
+    severity: Severity::P2,
+    hold: minutes(10),
+    summary: "Configuration drift: nodes differ in a safety setting, so a failover may change behaviour.",
+    evaluate: |context| evaluate(context).or_unknown(context.find_disabled_config()),
+    sources: &[Source::Command(CommandId::ConfigGet)],
+};
+
+/// Nodes that should have the same value of a setting.
+#[derive(Clone, Copy)]
+enum Scope {
+    Cluster,
+    Shard,
+    Role,
+}
+
+/// The compared settings. Others that the exporter reads are left out on purpose.
+const SAFETY_SETTINGS: [(&str, Scope); 13] = [
+    ("appendonly", Scope::Role),
+    ("client-output-buffer-limit", Scope::Shard),
+    ("cluster-allow-reads-when-down", Scope::Cluster),
+    ("cluster-node-timeout", Scope::Cluster),
+    ("cluster-replica-validity-factor", Scope::Cluster),
+    ("cluster-require-full-coverage", Scope::Cluster),
+    ("maxmemory", Scope::Shard),
+    ("maxmemory-policy", Scope::Cluster),
+    ("min-replicas-max-lag", Scope::Cluster),
+    ("min-replicas-to-write", Scope::Cluster),
+    ("repl-backlog-size", Scope::Shard),
+    ("repl-timeout", Scope::Cluster),
+    ("stop-writes-on-bgsave-error", Scope::Cluster),
+];
+
+/// Those whose default is the same in all versions: a difference always comes from the configuration.
+const UNCHANGED_DEFAULTS: [&str; 4] = ["appendonly", "cluster-node-timeout", "maxmemory", "maxmemory-policy"];
+
+/// Nodes by the value of a setting.
+type NodesByValue<'a> = BTreeMap<String, Vec<Node<'a>>>;
+
+fn evaluate(context: &Context<'_>) -> CheckState {
+    let reported = context.nodes_with_settings().count();
+    if reported < 2 {
+        let nodes = format_count_with(reported, "node reports its", "nodes report their");
+        return Unknown(format!("{nodes} settings, and a comparison needs two"));
+    }
+    // Equal settings are stored once.
+    let mut stored =
+        context.replying_nodes().map(|node| node.snapshot.settings.as_ref().ok().map(Arc::as_ptr));
+    if stored.all_equal_value().is_ok_and(|settings| settings.is_some()) && are_all_reported(context) {
+        return Clear;
+    }
+    let differing = SAFETY_SETTINGS.iter().filter(|(name, scope)| {
+        differs(context, name, *scope)
+            && !(*name == "maxmemory" && is_sized_by_service(context))
+            && (UNCHANGED_DEFAULTS.contains(name) || !depends_on_version(context, name))
+    });
+    let (mut drifted, mut changes) = (Vec::new(), Vec::new());
+    for (name, scope) in differing {
+        let values = nodes_by_value(context.replying_nodes(), name);
+        if values.len() > 1 {
+            drifted.push((*name, values));
+            changes.extend(find_changes(context, name, *scope));
+        }
+    }
+    if drifted.is_empty() { Clear } else { build_finding(&drifted, &changes).into() }
+}
+
+/// Whether the first node has all compared settings in its reply to CONFIG GET. INFO stands in for missing ones.
+fn are_all_reported(context: &Context<'_>) -> bool {
+    let settings = context.replying_nodes().next().and_then(|node| node.snapshot.settings.as_ref().ok());
+    settings.is_some_and(|settings| SAFETY_SETTINGS.iter().all(|(name, _)| settings.get(name).is_some()))
+}
+
+/// Whether the size of nodes is chosen at a service. It replaces one node after the other when that changes.
+fn is_sized_by_service(context: &Context<'_>) -> bool {
+    let facts = &context.view.facts;
+    facts.service.name != SELF_HOSTED.name && facts.refuses("CONFIG SET")
+}
+
+/// The nodes that should have the same value as this one, by a common name.
+fn group_of(member: &Member, scope: Scope) -> &str {
+    match scope {
+        Scope::Cluster => "",
+        Scope::Shard => &member.shard,
+        Scope::Role if member.is_primary() => "primary",
+        Scope::Role => "replica",
+    }
+}
+
+/// Whether two nodes of one group report different texts for a setting. Usually none do, which saves the comparison by value.
+fn differs(context: &Context<'_>, name: &str, scope: Scope) -> bool {
+    let mut values: BTreeMap<&str, &str> = BTreeMap::new();
+    context.replying_nodes().any(|node| {
+        let group = group_of(node.member, scope);
+        node.snapshot.setting(name).is_some_and(|value| *values.entry(group).or_insert(value) != value)
+    })
+}
+
+/// Whether all nodes of each version have the same value. If there is one version only, they do not.
+fn depends_on_version(context: &Context<'_>, name: &str) -> bool {
+    let by_version = group_by(context.replying_nodes(), Node::version);
+    by_version.values().all(|nodes| nodes.iter().filter_map(|node| node.setting(name)).all_equal())
+}
+
+fn nodes_by_value<'a>(nodes: impl Iterator<Item = Node<'a>>, name: &str) -> NodesByValue<'a> {
+    let reporting = nodes.filter(|node| node.setting(name).is_some());
+    group_by(reporting, |node| normalize(node.setting(name).unwrap_or_default()))
+}
+
+/// The changes after which all nodes of a group have the same value: that of the shard's primary, else that of most nodes.
+/// `VALUE` stands for one that the reader must choose.
+fn find_changes<'a>(context: &Context<'a>, name: &'static str, scope: Scope) -> Vec<SettingChange<'a>> {
+    let mut groups: BTreeMap<&str, Vec<(&'a Member, String)>> = BTreeMap::new();
+    for Node { member, snapshot, .. } in context.replying_nodes() {
+        if let Some(value) = snapshot.setting(name) {
+            groups.entry(group_of(member, scope)).or_default().push((member, normalize(value)));
+        }
+    }
+    let mut changes = Vec::new();
+    for nodes in groups.values() {
+        let mut weighted = Vec::new();
+        for (member, value) in nodes {
+            let decides = matches!(scope, Scope::Shard) && member.is_primary();
+            weighted.push((value, (decides, nodes.iter().filter(|(_, other)| other == value).count())));
+        }
+        let best = weighted.into_iter().max_set_by_key(|(_, weight)| *weight);
+        let Some((usual, _)) = best.last() else { continue };
+        let value = if best.iter().all_equal() { quote_for_shell(usual) } else { "VALUE".into() };
+        for (node, _) in nodes.iter().filter(|(_, value)| value != *usual) {
+            changes.push(SettingChange { node, setting: name, value: value.to_string() });
+        }
+    }
+    changes
+}
+
+fn build_finding(drifted: &[(&'static str, NodesByValue<'_>)], changes: &[SettingChange<'_>]) -> Finding {
+    let (mut differences, mut evidence) = (Vec::new(), Vec::new());
+    for (name, values) in drifted {
+        let (text, nodes) = describe_values(values);
+        differences.push(format!("{name} ({text})"));
+        evidence.push((name, nodes));
+    }
+    let noun = if differences.len() == 1 { "setting differs" } else { "settings differ" };
+    let summary = format!("{} {noun} between nodes: {}.", differences.len(), differences.join("; "));
+    let labels = changes.iter().map(|change| &change.node.label).sorted().dedup();
+    with_changes(Finding::new(Subject::nodes(labels), summary).with_map("settings", evidence), changes)
+}
+
+/// Gives the class of clients that has two names the one that all versions accept.
+fn normalize(value: &str) -> String {
+    value.replace("replica ", "slave ")
+}
+
+/// Describes which nodes have which value: as a text, and as evidence.
+pub(super) fn describe_values(values: &NodesByValue<'_>) -> (String, EvidenceValue) {
+    let (mut texts, mut evidence) = (Vec::new(), Vec::new());
+    for (value, nodes) in values {
+        let value = if value.is_empty() { "nothing" } else { value };
+        texts.push(match &nodes[..] {
+            [node] => format!("{value} on {node}"),
+            _ => format!("{value} on {} nodes", nodes.len()),
+        });
+        evidence.push((value, EvidenceValue::list(nodes)));
+    }
+    (texts.join(", "), EvidenceValue::map(evidence))
+}

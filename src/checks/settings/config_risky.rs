@@ -1,0 +1,141 @@
+//! A setting makes failures of this cluster more expensive than necessary. The evidence has one entry per setting: nodes and
+//! values, why they are risky, what to set instead, and what that costs.
+//!
+//! - `maxmemory 0`: only if the nodes of the host already use more than half of its memory, or if a node uses more than 1 GB
+//!   and `host_memory_bytes` is not set: then `memory_exhaustion` cannot see the limit of a container. With little data there
+//!   is nothing to limit, and 0 is the default. Limits that add up to more than the host has are as good as none.
+//! - `repl-backlog-size`: only if it holds less than the configured seconds of the shard's writes. An interruption of the
+//!   link that lasts longer than the backlog costs a full sync.
+//! - `client-output-buffer-limit` of replicas: only if a replica exceeds it during a full sync of as many seconds, or (before
+//!   Redis 7.0) with a full backlog. It is disconnected then, and starts again.
+//!
+//!   Both only if the hosts have the memory for larger buffers.
+//! - `cluster-node-timeout` below 2 s (a slow fork or script causes a failover) or above 60 s (failovers start that late,
+//!   and for that long an isolated primary accepts writes that will be lost).
+//! - `min-replicas-to-write`: only if a primary has no more replicas than that, and `min-replicas-max-lag` is not 0. The loss
+//!   of one then stops all writes.
+//!
+//! `cluster-require-full-coverage` is not checked: `yes`, the default, stops all slots when one is uncovered, `no` serves
+//! the others. Which is right depends on the application, and `slots_uncovered` works with both.
+//! `cluster-replica-validity-factor 0` is such a choice, too, and some operators enforce it. It is a note.
+//!
+//! `ignored_risky_settings` turns single rules off, and the note.
+
+mod rules;
+
+use std::sync::Arc;
+
+use crate::checks::prelude::*;
+use crate::checks::setting_change::{SettingChange, with_changes};
+use crate::commands::CommandId;
+use crate::model::note::Note;
+use crate::model::risky_settings::{BACKLOG_SIZE, OUTPUT_BUFFER_LIMIT, VALIDITY_FACTOR};
+use rules::{RULES, Risk, Rule};
+
+pub(in crate::checks) static CHECK: Check = check! {
+    code: "config_risky",
+    severity: Severity::P3,
+    hold: minutes(10),
+    summary: "Risky settings: a failure will cost more time or data than necessary.",
+    evaluate: |context| evaluate(context).or_unknown(find_unknown(context)),
+    sources: &[Source::Command(CommandId::ConfigGet)],
+};
+
+/// A risky setting, with the nodes that have it.
+struct RiskySetting<'a> {
+    rule: &'static Rule,
+    nodes: BTreeMap<Arc<str>, (String, Risk<'a>)>,
+}
+
+/// The note about nodes that may be promoted however old their data is. Primaries count, because a failover makes them replicas.
+pub(in crate::checks) fn note_unlimited_replica_age(context: &Context<'_>) -> Option<Note> {
+    if !is_on(context, VALIDITY_FACTOR) {
+        return None;
+    }
+    let nodes = context.replying_nodes();
+    let nodes = nodes.filter(|node| node.snapshot.unsigned_setting(VALIDITY_FACTOR) == Some(0));
+    let members = nodes.map(|node| node.member).collect_vec();
+    let place = match members.as_slice() {
+        [] => return None,
+        [one] => one.to_string(),
+        several => format!("{} nodes", several.len()),
+    };
+    let summary = format!(
+        "{VALIDITY_FACTOR} is 0 on {place}: a replica is promoted however old its data is, and the writes that it has missed are lost"
+    );
+    let content = Finding::new(Subject::nodes(&members), summary);
+    Some(Note { code: "replica_age_unlimited", content, shell_commands: Vec::new() })
+}
+
+/// Whether the configuration leaves the rule or note for a setting on.
+fn is_on(context: &Context<'_>, setting: &str) -> bool {
+    !context.limits.ignored_risky_settings.iter().any(|ignored| ignored == setting)
+}
+
+/// Why the check cannot be clear. The size of the replication buffers is compared with the rate of writes.
+fn find_unknown(context: &Context<'_>) -> Option<String> {
+    let has_settings = context.view.snapshots().any(|snapshot| snapshot.settings.is_ok());
+    let needs_rates = has_settings && (is_on(context, BACKLOG_SIZE) || is_on(context, OUTPUT_BUFFER_LIMIT));
+    context.find_disabled_config().or(context.find_missing_rates().filter(|_| needs_rates).map(str::to_owned))
+}
+
+fn evaluate(context: &Context<'_>) -> CheckState {
+    let nodes: Vec<_> = context.nodes_with_settings().collect();
+    if nodes.is_empty() {
+        return Unknown("no node reports its settings".to_owned());
+    }
+    let (mut settings, mut without_limit) = (Vec::new(), Vec::new());
+    for rule in RULES.iter().filter(|rule| is_on(context, rule.setting)) {
+        let risky = nodes.iter().filter_map(|node| {
+            let value = node.setting(rule.setting).unwrap_or_default().to_owned();
+            Some((node.member.label.clone(), (value, (rule.find_risk)(context, *node)?)))
+        });
+        let (known, unknown): (BTreeMap<_, _>, BTreeMap<_, _>) =
+            risky.partition(|(_, (_, risk))| !risk.changes.is_empty());
+        settings.push(RiskySetting { rule, nodes: known });
+        without_limit.push(RiskySetting { rule, nodes: unknown });
+    }
+    let known = build_finding(settings, "better_values_known");
+    CheckState::from_findings(known.into_iter().chain(build_finding(without_limit, "memory_limit_not_known")))
+}
+
+fn build_finding(mut risky: Vec<RiskySetting<'_>>, situation: &'static str) -> Option<Finding> {
+    risky.retain(|setting| !setting.nodes.is_empty());
+    if risky.is_empty() {
+        return None;
+    }
+    let labels: BTreeSet<Arc<str>> = risky.iter().flat_map(|setting| setting.nodes.keys().cloned()).collect();
+    let settings: Vec<String> = risky.iter().filter_map(describe).collect();
+    let noun = if settings.len() == 1 { "setting" } else { "settings" };
+    let summary = format!("{} risky {noun}: {}.", settings.len(), settings.join("; "));
+    let evidence: Vec<_> = risky.iter().map(list_nodes).collect();
+    let mut changes: Vec<SettingChange<'_>> = Vec::new();
+    for change in risky.into_iter().flat_map(|setting| setting.nodes).flat_map(|(_, (_, risk))| risk.changes)
+    {
+        // Several rules, and several nodes of a shard, can lead to the same change.
+        if !changes.iter().any(|known| known.node.id == change.node.id && known.setting == change.setting) {
+            changes.push(change);
+        }
+    }
+    let finding = Finding::new(Subject::nodes(labels), summary).with_evidence("settings", evidence);
+    Some(with_changes(finding, &changes).in_situation(situation))
+}
+
+fn describe(setting: &RiskySetting<'_>) -> Option<String> {
+    let (label, (_, risk)) = setting.nodes.first_key_value()?;
+    let more = match setting.nodes.len() {
+        1 => String::new(),
+        nodes => format!(" and {} more", nodes - 1),
+    };
+    Some(format!("{} on {label}{more} ({})", setting.rule.setting, risk.why))
+}
+
+/// The evidence for one setting.
+fn list_nodes(RiskySetting { rule, nodes }: &RiskySetting<'_>) -> (String, EvidenceValue) {
+    let nodes = nodes.iter().map(|(label, (value, risk))| {
+        (label, EvidenceValue::map([("value", value.as_str()), ("why", &risk.why)]))
+    });
+    let facts =
+        [("nodes", EvidenceValue::map(nodes)), ("set", rule.set.into()), ("costs", rule.costs.into())];
+    (rule.setting.to_owned(), EvidenceValue::map(facts))
+}

@@ -1,0 +1,161 @@
+//! The rules of `config_risky`, one for each setting.
+
+use crate::checks::prelude::*;
+use crate::checks::setting_change::{SettingChange, change_on_all};
+use crate::model::risky_settings::{
+    BACKLOG_SIZE, MAXMEMORY, MIN_REPLICAS, NODE_TIMEOUT, OUTPUT_BUFFER_LIMIT,
+};
+
+/// The rule for one setting.
+pub(super) struct Rule {
+    /// Name of the setting.
+    pub(super) setting: &'static str,
+    /// The recommended value.
+    pub(super) set: &'static str,
+    /// What the recommended value costs.
+    pub(super) costs: &'static str,
+    /// Returns why the value is risky on a node; `None` if it is not, or if the node has no memory for a better one.
+    pub(super) find_risk: for<'a> fn(&Context<'a>, Node<'a>) -> Option<Risk<'a>>,
+}
+
+/// A risky value.
+pub(super) struct Risk<'a> {
+    /// Why it is risky.
+    pub(super) why: String,
+    /// What to set instead. Empty if that depends on a memory limit that is not known.
+    pub(super) changes: Vec<SettingChange<'a>>,
+}
+
+pub(super) static RULES: [Rule; 5] = [
+    Rule {
+        setting: MAXMEMORY,
+        set: "a limit that all nodes of the host can reach together, with room for forks and buffers",
+        costs: "at the limit writes are refused or keys evicted, by maxmemory-policy",
+        find_risk: find_maxmemory_risk,
+    },
+    Rule {
+        setting: BACKLOG_SIZE,
+        set: "twice the bytes that the shard is written in the longest break that should not cost a full sync",
+        costs: "that much memory on every node, which counts towards maxmemory; before Redis 7.0 the backlog is empty at first",
+        find_risk: find_backlog_risk,
+    },
+    Rule {
+        setting: OUTPUT_BUFFER_LIMIT,
+        set: "for replicas more than the backlog, and than the shard is written while a full sync runs",
+        costs: "up to that much memory per replica while it syncs",
+        find_risk: find_output_buffer_risk,
+    },
+    Rule {
+        setting: NODE_TIMEOUT,
+        set: "5000 to 15000, the same on all nodes",
+        costs: "longer: failovers begin later; shorter: more gossip and more failovers without need",
+        find_risk: find_node_timeout_risk,
+    },
+    Rule {
+        setting: MIN_REPLICAS,
+        set: "fewer than each primary has replicas, on all nodes; or add a replica to each primary",
+        costs: "a primary that is cut off from its replicas accepts writes that a failover loses",
+        find_risk: find_min_replicas_risk,
+    },
+];
+
+/// Share of the host's memory in use above which a missing `maxmemory` is risky.
+const RISKY_HOST_SHARE: f64 = 0.5;
+/// Resident memory of a node, in bytes, above which some limit must be known.
+const MAX_UNLIMITED_MEMORY: u64 = 1_000_000_000;
+/// Values of `cluster-node-timeout` that are not risky, in milliseconds.
+const SAFE_NODE_TIMEOUTS: std::ops::RangeInclusive<u64> = 2_000..=60_000;
+
+fn find_maxmemory_risk<'a>(context: &Context<'a>, node: Node<'a>) -> Option<Risk<'a>> {
+    let has_limit = node.snapshot.unsigned_setting(MAXMEMORY)? > 0;
+    let (used, total) = context.hosts().host_memory(node.member)?;
+    let allowed = context.hosts().maxmemory_on_host(node.member);
+    if has_limit && allowed.is_none_or(|allowed| allowed <= total) {
+        return None;
+    }
+    if used as f64 / total.max(1) as f64 > RISKY_HOST_SHARE {
+        let (used, total) = (format_bytes(used), format_bytes(total));
+        let why = match allowed.filter(|_| has_limit) {
+            Some(allowed) => {
+                format!("limits of {} on a host of {total}, of which {used} are used", format_bytes(allowed))
+            }
+            None => format!("no limit, and the nodes of its host hold {used} of {total}"),
+        };
+        return Some(Risk { why, changes: change_on_all(&[node], MAXMEMORY, largest_limit(context, node)?) });
+    }
+    let own = node.unsigned("used_memory_rss")?;
+    let is_unlimited = !has_limit && context.limits.host_memory_bytes.is_none() && own > MAX_UNLIMITED_MEMORY;
+    is_unlimited.then(|| {
+        let (own, total) = (format_bytes(own), format_bytes(total));
+        let why = format!(
+            "it uses {own} and no limit is known: INFO shows the {total} of the machine, not the limit of a container"
+        );
+        Risk { why, changes: Vec::new() }
+    })
+}
+
+/// The largest `maxmemory` that all nodes of the shard can reach together with the other nodes of their hosts. It is never less
+/// than one of them uses.
+fn largest_limit(context: &Context<'_>, node: Node<'_>) -> Option<u64> {
+    let nodes = context.nodes_of_shard(node.member);
+    let used = nodes.iter().filter_map(Node::counted_memory).max()?;
+    let free = nodes.iter().filter_map(|node| context.free_memory(node.member)).min()?;
+    Some(used.saturating_add(free))
+}
+
+fn find_backlog_risk<'a>(context: &Context<'a>, node: Node<'a>) -> Option<Risk<'a>> {
+    let size = node.snapshot.unsigned_setting(BACKLOG_SIZE)?;
+    let written = context.bytes_written(node).filter(|written| size < *written)?;
+    // A full sync sends no more than the data.
+    if written > node.counted_memory()? {
+        return None;
+    }
+    let changes = context.enlarge_replication_buffers(node.member, written);
+    let (size, written, seconds) =
+        (format_bytes(size), format_bytes(written), context.limits.backlog_write_seconds);
+    let why = format!("{size} hold less than {seconds:.0} s of writes, {written}");
+    (!changes.is_empty()).then_some(Risk { why, changes })
+}
+
+fn find_output_buffer_risk<'a>(context: &Context<'a>, node: Node<'a>) -> Option<Risk<'a>> {
+    let limit = node.replica_buffer_limits()?.hard?;
+    let backlog = node.snapshot.unsigned_setting(BACKLOG_SIZE).unwrap_or(0);
+    let written = context.bytes_written(node).unwrap_or(0);
+    let (what, needed) =
+        if backlog < written { ("a minute's full sync", written) } else { ("the backlog", backlog) };
+    if limit >= needed {
+        return None;
+    }
+    let changes = context.enlarge_replication_buffers(node.member, written);
+    let why =
+        format!("replicas are cut off at {}, {what} takes {}", format_bytes(limit), format_bytes(needed));
+    (!changes.is_empty()).then_some(Risk { why, changes })
+}
+
+fn find_node_timeout_risk<'a>(context: &Context<'a>, node: Node<'a>) -> Option<Risk<'a>> {
+    const DEFAULT: u64 = 15_000;
+    let own = node.snapshot.unsigned_setting(NODE_TIMEOUT).filter(|own| !SAFE_NODE_TIMEOUTS.contains(own))?;
+    let mut others = context.replying_nodes().filter_map(|node| node.snapshot.unsigned_setting(NODE_TIMEOUT));
+    let safe = others.find(|timeout| SAFE_NODE_TIMEOUTS.contains(timeout)).unwrap_or(DEFAULT);
+    let why = if own < *SAFE_NODE_TIMEOUTS.start() {
+        format!("{own} ms: a fork or a slow script looks like a failure")
+    } else {
+        format!("{own} ms: as long no failover, and a cut-off primary takes writes that will be lost")
+    };
+    Some(Risk { why, changes: change_on_all(&[node], NODE_TIMEOUT, safe) })
+}
+
+/// A primary that takes over has one replica less until the old one returns.
+fn find_min_replicas_risk<'a>(context: &Context<'a>, node: Node<'a>) -> Option<Risk<'a>> {
+    let wanted = node.snapshot.required_replicas()?;
+    let replicas = context.replicas_of(node.member).count() as u64;
+    if !node.member.owns_slots() || wanted < replicas {
+        return None;
+    }
+    let nodes = context.replying_nodes().collect_vec();
+    let owners = nodes.iter().filter(|node| node.member.owns_slots());
+    let fewest = owners.map(|node| context.replicas_of(node.member).count() as u64).min().unwrap_or(0);
+    let why =
+        format!("{wanted} of {replicas} must be connected: no writes while one is down, or after a failover");
+    Some(Risk { why, changes: change_on_all(&nodes, MIN_REPLICAS, fewest.saturating_sub(1)) })
+}

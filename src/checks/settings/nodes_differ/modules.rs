@@ -1,0 +1,74 @@
+//! Compares the modules of nodes, by name and version.
+//!
+//! Servers come with modules of their own, so a rolling upgrade adds and renews some. That is no difference while all nodes of each
+//! server version agree. A module that an upgrade has dropped is one, unless it is a part of the old server.
+
+use super::{list_members, summarize};
+use crate::checks::prelude::*;
+use crate::checks::settings::config_drift::describe_values;
+use crate::model::control_characters::replace_control_characters;
+use crate::model::info::sub_value;
+use crate::model::server_version::ServerVersion;
+
+/// Parts of servers that INFO lists as modules: of Valkey 9.1 and of Redis 8.
+const BUILT_IN: [&str; 2] = ["lua", "vectorset"];
+
+const NOT_LOADED: &str = "not loaded";
+
+/// A node, with the version of each of its modules by name.
+type Loaded<'a> = (Node<'a>, BTreeMap<&'a str, &'a str>);
+
+/// The finding about the modules of `sources` that are not the same on all `nodes`.
+pub(super) fn compare(sources: &[Node<'_>], nodes: &[Node<'_>]) -> Option<Finding> {
+    let all = nodes.iter().filter_map(|node| read_modules(*node)).collect_vec();
+    if all.iter().map(|(_, modules)| modules).all_equal() {
+        return None;
+    }
+    let sources = sources.iter().filter_map(|node| read_modules(*node));
+    let names: BTreeSet<&str> = sources.flat_map(|(_, modules)| modules.into_keys()).collect();
+    let (mut differences, mut evidence, mut lacking) = (Vec::new(), Vec::new(), Vec::new());
+    for name in names {
+        let mut values: BTreeMap<String, Vec<Node<'_>>> = BTreeMap::new();
+        for (node, modules) in &all {
+            let version =
+                modules.get(name).map(|version| format!("version {}", replace_control_characters(version)));
+            values.entry(version.unwrap_or_else(|| NOT_LOADED.to_owned())).or_default().push(*node);
+        }
+        if values.len() < 2 || is_part_of_upgrade(name, &all) {
+            continue;
+        }
+        let number =
+            |(_, modules): &Loaded<'_>| modules.get(name).map(|version| (version.len(), version.to_string()));
+        let newest = all.iter().map(number).max()?;
+        lacking.extend(all.iter().filter(|loaded| number(loaded) != newest).map(|(node, _)| *node));
+        let (name, (text, nodes)) = (replace_control_characters(name), describe_values(&values));
+        differences.push(format!("{name} ({text})"));
+        evidence.push((name, nodes));
+    }
+    let lacking = list_members(lacking);
+    let finding =
+        Finding::new(Subject::nodes(&lacking), summarize("module", differences.len(), &differences))
+            .in_situation("modules_differ")
+            .with_map("modules", evidence)
+            .with_nodes("LACKING", lacking);
+    (!differences.is_empty()).then_some(finding)
+}
+
+/// Reads the lines `module:name=search,ver=20810,…`; `None` if INFO lacks their section.
+fn read_modules(node: Node<'_>) -> Option<Loaded<'_>> {
+    let info = node.member.info().filter(|info| info.has_section("Modules"))?;
+    let lines = info.with_prefix("module").filter(|(rest, _)| rest.is_empty());
+    let modules = lines.filter_map(|(_, line)| Some((sub_value(line, "name")?, sub_value(line, "ver")?)));
+    Some((node, modules.collect()))
+}
+
+/// Whether a module differs only because the versions of the servers do.
+fn is_part_of_upgrade(name: &str, all: &[Loaded<'_>]) -> bool {
+    let by_server = group_by(all, |(node, _)| node.version());
+    if !by_server.values().all(|same| same.iter().map(|(_, modules)| modules.get(name)).all_equal()) {
+        return false;
+    }
+    let server = |(node, _): &Loaded<'_>| node.snapshot.server_version()?.parse::<ServerVersion>().ok();
+    let (with, without): (Vec<_>, Vec<_>) = all.iter().partition(|(_, modules)| modules.contains_key(name));
+    BUILT_IN.contains(&name) || without.into_iter().map(server).max() < with.into_iter().map(server).min()
+}

@@ -1,0 +1,9 @@
+//! Slot ownership: slots without an owner, with two owners, or with repeated short outages.
+
+pub(super) mod epoch_collision;
+pub(super) mod slot_maps_disagree;
+pub(super) mod slots_flapping;
+pub(super) mod slots_imbalanced;
+pub(super) mod slots_interrupted;
+pub(super) mod slots_uncovered;
+pub(super) mod split_brain;

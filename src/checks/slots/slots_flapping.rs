@@ -1,0 +1,87 @@
+//! The same slots have been without service three times in ten minutes: see `trackers::service_gaps`. Only gaps count for
+//! which `slots_uncovered` did not page. A late reply counts only if the server or its peers show that it was blocked: the delay
+//! may have been on the exporter's own path.
+
+use std::time::Duration;
+
+use crate::checks::prelude::*;
+use crate::model::service_gaps::{Gap, GapReason};
+
+pub(in crate::checks) static CHECK: Check = check! {
+    code: "slots_flapping",
+    severity: Severity::P1,
+    hold: seconds(0),
+    summary: "Flapping slots: commands on the same slots fail again and again, each time for seconds.",
+    evaluate: |context| find_repeated_gaps(context, 3, minutes(10), |gap| gap.is_confirmed),
+    explains: &["slots_interrupted"],
+};
+
+/// One finding for each shard with slots that had `limit` gaps within the window, of those that `counts`.
+pub(super) fn find_repeated_gaps(
+    context: &Context<'_>,
+    limit: usize,
+    window: Duration,
+    counts: fn(&Gap) -> bool,
+) -> CheckState {
+    let mut gaps = context.history.service.gaps.iter().collect_vec();
+    gaps.retain(|gap| context.view.polled_at.duration_since(gap.began_at) <= window);
+    gaps.retain(|gap| counts(gap) && !has_paged(context, gap));
+    if gaps.len() < limit {
+        return Clear.or_unknown(context.is_first_poll().then_some("the first poll shows no change"));
+    }
+    // The slots with more gaps than the index.
+    let mut repeated = vec![SlotSet::new(); limit];
+    for gap in &gaps {
+        for count in (1..limit).rev() {
+            repeated[count] = repeated[count].union(&repeated[count - 1].intersection(&gap.slots));
+        }
+        repeated[0] = repeated[0].union(&gap.slots);
+    }
+    let owners = context.view.voting_members().sorted_by_key(|owner| &owner.label);
+    CheckState::from_findings(
+        owners.filter_map(|owner| build_finding(context, owner, &repeated[limit - 1], &gaps)),
+    )
+}
+
+/// Whether the slots of a gap were uncovered for the hold of that check. A dead owner counts as covered until its peers flag it.
+fn has_paged(context: &Context<'_>, gap: &Gap) -> bool {
+    context.pages_for_uncovered_slots && super::slots_uncovered::CHECK.has_held(gap.uncovered)
+}
+
+fn build_finding(
+    context: &Context<'_>,
+    owner: &Member,
+    repeated: &SlotSet,
+    gaps: &[&Gap],
+) -> Option<Finding> {
+    let slots = owner.slots.intersection(repeated).non_empty()?;
+    let gaps = gaps.iter().filter(|gap| !gap.slots.is_disjoint(&slots)).collect_vec();
+    let (first, last) = (gaps.first()?, gaps.last()?);
+    let (situation, cause) = match last.reason {
+        GapReason::NoOwner => ("owner_ends", "was down"),
+        GapReason::SlowOwner if !last.is_confirmed => ("owner_is_blocked", "replied late to the exporter"),
+        GapReason::SlowOwner => ("owner_is_blocked", "was blocked"),
+        GapReason::ClusterDown => ("owner_is_cut_off", "reported cluster_state:fail"),
+        GapReason::WritesPaused => ("writes_are_paused", "had paused writes"),
+    };
+    let label = last.owner.as_ref().unwrap_or(&owner.label);
+    let total = gaps.iter().map(|gap| gap.seconds).sum();
+    let node = context.view.member_by_label(label).unwrap_or(owner);
+    let stall = context.find_stall_since(node.id, first.began_at);
+    let stall = stall.map(|stall| format!(" {}.", stall.describe())).unwrap_or_default();
+    let summary = format!(
+        "{} gaps in the service of slots {slots} within {}, {} in total. In the last one {label} {cause}.{stall}",
+        gaps.len(),
+        format_seconds(context.view.polled_at.seconds_since(first.began_at)),
+        format_seconds(total)
+    );
+    let finding = Finding::new(Subject::shard(&owner.shard), summary)
+        .in_situation(situation)
+        .with_nodes("NODE", [node])
+        .with_evidence("slots", slots)
+        .with_evidence("gaps", Count(gaps.len() as u64))
+        .with_evidence("unserved", Seconds(total))
+        .with_list("owners", gaps.iter().filter_map(|gap| gap.owner.as_ref()).sorted().dedup())
+        .with_evidence("last_at", context.time(last.began_at));
+    Some(finding)
+}

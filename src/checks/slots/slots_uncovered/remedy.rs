@@ -1,0 +1,117 @@
+//! How the slots of an owner can be served again: selects the situation of the runbook and the nodes in its steps.
+//!
+//! An owner that is silent may still run, and has the newest keys then. If it is stopped, the best copy of the keys decides.
+//! A replica that followed the owner until it failed has them; one whose link was down before
+//! has old keys, and what the owner has on disk is newer. Only an owner that is known to write an AOF may be started while a
+//! replica may have keys: any other can come back empty, and the replica copies that.
+
+use super::left_behind;
+use crate::checks::failover::Candidates;
+use crate::checks::prelude::*;
+use crate::model::cluster_view::Presence;
+use crate::model::finding::UNELECTABLE;
+use crate::model::key_loss::is_most_lost;
+use crate::model::persistence::Persistence;
+
+/// Adds the situation and its nodes to the finding about the slots of an owner that does not serve them.
+pub(super) fn add_remedy(
+    context: &Context<'_>,
+    reason: &str,
+    owner: &Member,
+    replicas: &Candidates<'_>,
+    finding: Finding,
+) -> Finding {
+    let electable = replicas.with_keys.iter().chain(&replicas.with_old_keys).copied();
+    let best = electable.clone().find(|replica| context.describe_outdated_epoch(replica).is_none());
+    let persistence = context.persistence_at_failure(owner);
+    let outdated = context
+        .failover_candidates(owner)
+        .filter(|replica| context.describe_outdated_epoch(replica).is_some());
+    let finding = finding
+        .with_nodes("OWNER", [owner])
+        .with_nodes("REPLICA", best)
+        .with_nodes("UNSEEN", persistence.is_none().then_some(owner))
+        .with_nodes(UNELECTABLE, outdated);
+    if reason == "owner_loading" {
+        return finding.in_situation("owner_is_loading");
+    }
+    if owner.is_busy() {
+        return finding.in_situation("owner_runs_a_script");
+    }
+    if owner.is_up() {
+        return finding.in_situation("owner_is_cut_off");
+    }
+    if !context.view.is_pasted && context.view.find_presence(owner) == Presence::Silent {
+        return finding.in_situation("owner_does_not_reply").guarding_last_copy();
+    }
+    let is_current = |replica: &Member| replicas.with_keys.iter().any(|current| current.id == replica.id);
+    if best.is_some_and(is_current) {
+        return finding.in_situation("replica_has_the_keys");
+    }
+    if let Some(replica) = replicas.with_keys.first() {
+        return add_takeover(finding, owner, replica);
+    }
+    let cut_off = replicas.without_votes.iter().find(|replica| replica.keys() != Some(0));
+    if let Some(replica) = cut_off.filter(|_| persistence != Some(Persistence::EveryWrite)) {
+        return finding.with_nodes("REPLICA", [*replica]).in_situation("replica_gets_no_votes");
+    }
+    if let Some(replica) = replicas.indirect.first() {
+        return finding.with_nodes("REPLICA", [*replica]).in_situation("indirect_replica_has_the_keys");
+    }
+    if let Some(heir) = left_behind::find_heir(context, owner) {
+        return left_behind::add_remedy(finding, owner, &heir);
+    }
+    add_recovery_from_files(context, owner, best, replicas.with_old_keys.first().copied(), finding)
+        .guarding_last_copy()
+}
+
+/// The remedy if no replica that replies has the current keys. `old` has old ones, and so has `electable`, which would get votes.
+fn add_recovery_from_files(
+    context: &Context<'_>,
+    owner: &Member,
+    electable: Option<&Member>,
+    old: Option<&Member>,
+    finding: Finding,
+) -> Finding {
+    let persistence = context.persistence_at_failure(owner);
+    if persistence == Some(Persistence::EveryWrite) {
+        return finding.in_situation("owner_has_the_keys");
+    }
+    if electable.is_some() {
+        return finding.in_situation("replica_has_old_keys");
+    }
+    if let Some(replica) = old {
+        let keys = replica.keys().unwrap_or(0);
+        let lacks_keys =
+            matches!(context.last_keys(owner.id), Seen { value, .. } if is_most_lost(value, keys));
+        if !lacks_keys || persistence == Some(Persistence::Nothing) {
+            return add_takeover(finding, owner, replica);
+        }
+        return finding.in_situation("owner_has_the_keys");
+    }
+    let silent = context.find_silent_copies(owner);
+    if let Some(first) = silent.first() {
+        return finding
+            .with_nodes("REPLICA", [*first])
+            // A pasted node table shows no keys, but it shows that a replica runs.
+            .with_nodes(
+                "SILENT",
+                silent.iter().copied().filter(|it| !context.view.is_pasted || !context.view.is_running(it)),
+            )
+            .in_situation("silent_replica_may_have_the_keys");
+    }
+    match persistence {
+        Some(Persistence::Nothing) => finding.in_situation("only_a_backup_has_the_keys"),
+        _ => finding.in_situation("owner_has_the_keys"),
+    }
+}
+
+/// The remedy for a replica with an outdated epoch. It needs no votes, so a majority must agree that the owner has failed.
+fn add_takeover(finding: Finding, owner: &Member, replica: &Member) -> Finding {
+    let failed = owner.is_failed.then_some(owner);
+    finding
+        .with_nodes("SUSPECTED", (!owner.is_failed).then_some(owner))
+        .with_nodes("FAILED", failed)
+        .with_nodes("REPLICA", failed.map(|_| replica))
+        .in_situation("replica_has_an_outdated_epoch")
+}

@@ -1,0 +1,125 @@
+//! Slots that no node owns, according to most node tables. A node that still has their keys owned them, and can get them back.
+
+use super::start_finding;
+use crate::checks::failover::Candidates;
+use crate::checks::prelude::*;
+use crate::model::cluster_view::Presence;
+
+/// The finding for all unassigned slots.
+pub(super) fn build_finding(context: &Context<'_>, slots: &SlotSet) -> Finding {
+    let holders = list_key_holders(context, slots);
+    let has_holders = holders.is_some();
+    let former = find_former_owners(context, slots);
+    let replica = find_replica_of_nobody(context, former.is_empty());
+    let why = match replica.zip(replica.and_then(Member::keys)) {
+        Some((replica, keys)) if !has_holders => {
+            format!("assigned to no node, and {replica} has {} without a primary", format_count(keys, "key"))
+        }
+        _ => "assigned to no node".to_owned(),
+    };
+    let finding = start_finding(context, "unassigned", slots, None, &why)
+        .with_optional_evidence("keys_held_by", holders);
+    let finding = add_claimants(context, slots, finding);
+    let primaries = context.replying_primaries();
+    let former_owners: Vec<(&Member, SlotSet)> =
+        primaries.filter_map(|node| Some((node.member, context.slots_to_give_back(node)?))).collect();
+    if !former_owners.is_empty() {
+        let arguments = former_owners.iter().map(|(_, slots)| slots.to_shell_arguments()).collect();
+        return finding
+            .with_nodes("OWNER", former_owners.iter().map(|(owner, _)| *owner))
+            .with_words("SLOTS", arguments)
+            .in_situation("former_owner_has_the_keys");
+    }
+    let finding = finding.with_word("SLOTS", slots.to_shell_arguments());
+    if has_holders {
+        return finding.in_situation("several_nodes_have_keys");
+    }
+    let finding = finding
+        .with_nodes("OWNER", former.iter().map(|(owner, _)| *owner))
+        .with_words("OWNED", former.iter().map(|(_, slots)| slots.to_shell_arguments()).collect());
+    match replica {
+        Some(replica) => finding
+            .with_nodes("REPLICA", [replica])
+            .guarding_last_copy()
+            .in_situation("replica_of_a_replica_has_the_keys"),
+        None if context.replying_primaries().any(may_hide_keys) => {
+            let searched =
+                context.replying_primaries().filter(|node| former.is_empty() && may_hide_keys(*node));
+            let finding = finding.with_nodes("SEARCHED", searched.map(|node| node.member));
+            finding.in_situation("servers_hide_their_keys")
+        }
+        None => {
+            let primaries = context.view.primaries().filter(|member| member.is_up() && former.is_empty());
+            let smallest = primaries.min_by_key(|member| (member.slots.is_empty(), member.slots.len()));
+            finding.with_nodes("PRIMARY", smallest).in_situation("no_node_has_keys")
+        }
+    }
+}
+
+/// The primaries that owned unassigned slots before, each with these slots: as an earlier poll showed, or as some node table
+/// still shows.
+fn find_former_owners<'a>(context: &Context<'a>, slots: &SlotSet) -> Vec<(&'a Member, SlotSet)> {
+    let (view, mut remaining, mut owners) = (context.view, slots.clone(), Vec::new());
+    for node in context.replying_primaries() {
+        let mut former = SlotSet::union_of(view.peer_rows(node.member.id).map(|(_, row)| &row.slots));
+        if let Seen { value, .. } = context.last_owned_slots(node.member.id) {
+            former = former.union(value);
+        }
+        if let Some(former) = former.intersection(&remaining).non_empty() {
+            remaining = remaining.difference(&former);
+            owners.push((node.member, former));
+        }
+    }
+    owners
+}
+
+/// Whether a node may have keys that no count shows. The servers with `CLUSTER MIGRATION` count no keys in slots that they do not own.
+fn may_hide_keys(node: Node<'_>) -> bool {
+    let hides_keys = node.member.cluster_info().is_some_and(|info| info.active_migrations.is_some());
+    hides_keys && node.member.keys() != Some(0)
+}
+
+/// Adds the evidence about owners and their replicas. Here the owners are the nodes that still claim some of the slots, and
+/// usually there are none.
+fn add_claimants(context: &Context<'_>, slots: &SlotSet, finding: Finding) -> Finding {
+    let owners = context.view.owners().filter(|owner| !owner.slots.is_disjoint(slots)).collect_vec();
+    let mut replicas = Candidates::default();
+    for own in owners.iter().map(|owner| context.group_candidates(owner)) {
+        replicas.with_keys.extend(own.with_keys);
+        replicas.with_old_keys.extend(own.with_old_keys);
+        replicas.without_votes.extend(own.without_votes);
+        replicas.indirect.extend(own.indirect);
+    }
+    let candidates = owners.iter().flat_map(|owner| context.failover_candidates(owner));
+    replicas
+        .add_evidence(finding)
+        .with_list("replicas_that_could_take_over", candidates.filter(|replica| !replica.is_failed))
+        .with_list("owners_that_reply", owners.iter().filter(|owner| owner.is_up()))
+}
+
+/// The live replica with most keys that no owner of slots leads to: it follows a node that is a replica, too, so that nobody
+/// in its shard owns the slots. After a failover two nodes can follow each other. If no primary that replies is known to have
+/// owned the slots, a stopped primary without slots may have, so its replica counts, too.
+fn find_replica_of_nobody<'a>(context: &Context<'a>, is_owner_unknown: bool) -> Option<&'a Member> {
+    let view = context.view;
+    let live = view.members.iter().filter(|member| !member.is_primary() && member.is_up());
+    let replicas = live.filter(|member| {
+        view.primary_of(member).is_some_and(|primary| {
+            let is_stopped = view.find_presence(primary) == Presence::Stopped;
+            !primary.is_primary() || (is_owner_unknown && is_stopped && primary.slots.is_empty())
+        })
+    });
+    replicas.filter(|member| member.keys() > Some(0)).max_by_key(|member| member.keys())
+}
+
+/// The primaries that have keys in these slots, each with their number; `None` if no keys were counted.
+pub(super) fn list_key_holders(context: &Context<'_>, slots: &SlotSet) -> Option<EvidenceValue> {
+    let holders = context.replying_primaries().filter_map(|node| count_keys(node, slots)).collect_vec();
+    (!holders.is_empty()).then(|| holders.into())
+}
+
+/// The number of keys in these slots on a primary, with its label; `None` if it has none.
+fn count_keys(node: Node<'_>, slots: &SlotSet) -> Option<(String, EvidenceValue)> {
+    let keys = node.snapshot.count_keys_in(slots)?;
+    (keys > 0).then(|| (node.to_string(), Count(keys)))
+}
