@@ -1,6 +1,7 @@
 //! Follows the results of the checks over time: which findings are open, which are carried for nodes that do not reply, which
 //! alerts are due, and what their notifications say. No check reads any of it.
 
+mod alert;
 mod carried_findings;
 mod due_alerts;
 mod lasting;
@@ -12,9 +13,9 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::checks::CheckResult;
-use crate::model::alert::Alert;
 use crate::model::cluster_view::ClusterView;
 
+pub use alert::{Alert, AlertPlace};
 pub(crate) use text::{FIRST_STEP, MORE_STEPS, NEXT_STEP};
 
 /// The findings and alerts of one cluster.

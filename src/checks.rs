@@ -22,6 +22,7 @@ mod load;
 mod membership;
 mod memory;
 mod migrations;
+pub(crate) mod note;
 mod notes;
 mod prelude;
 mod reachability;

@@ -8,7 +8,7 @@
 //! [`web_config`] reads the other file, `--web.config.file`, in the same way.
 
 mod annotated;
-mod credentials;
+pub(crate) mod credentials;
 mod defaults;
 mod errors;
 mod file;
@@ -51,9 +51,8 @@ pub use redis_exporter::convert_redis_exporter;
 pub use sharding::ExporterShard;
 pub use sources::{PREFIX, Sources};
 
-// A path of version 0.2.0.
 #[doc(hidden)]
-pub use credentials::strip_newline;
+pub use crate::released::strip_newline;
 
 /// Reads and validates the configuration. To reload is to call it again with the same sources.
 ///

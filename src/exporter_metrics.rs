@@ -3,7 +3,6 @@
 //! The series of a cluster exist, at 0, as soon as the cluster is configured, and are removed together with it.
 
 mod families;
-mod former_names;
 pub mod process;
 
 use std::collections::BTreeMap;
@@ -18,7 +17,7 @@ use crate::metrics::ExpositionFormat;
 use crate::model::errors::QueryError;
 use crate::model::time::{MonotonicTime, WallClock};
 #[doc(hidden)]
-pub use former_names::OpenConnection;
+pub use crate::released::exporter_metrics::OpenConnection;
 
 /// The exporter's metrics about itself.
 #[derive(Debug)]

@@ -9,24 +9,25 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::alerts::Alert;
 use crate::alerts::Alerts;
 use crate::checks::CheckResult;
 use crate::model::address::Target;
-use crate::model::alert::Alert;
 use crate::model::check_limits::Limits;
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::ClusterView;
 use crate::model::event_log::{Event, EventLog, LoggedEvent};
-use crate::model::failover_traffic::ClientListResult;
-use crate::model::history_summary::HistorySummary;
-use crate::model::hot_slots::HotSlot;
 use crate::model::node_snapshot::KeyCount;
-use crate::model::previous_poll::PreviousPoll;
-use crate::model::stall::SlowLog;
 use crate::model::time::MonotonicTime;
-use crate::model::write_pause::{BlockedClients, ListFailure};
 use crate::parse::ParseCache;
-use crate::trackers::{IdsByCluster, Trackers, find_previous_poll};
+use crate::parse::blocked_clients::{BlockedClients, ListFailure};
+use crate::parse::slow_log::SlowLog;
+use crate::trackers::HistorySummary;
+use crate::trackers::Trackers;
+use crate::trackers::failover::ClientListResult;
+use crate::trackers::load::HotSlot;
+use crate::trackers::membership::IdsByCluster;
+use crate::trackers::previous_poll::{PreviousPoll, find_previous_poll};
 
 pub(crate) use state_file::StateIdentity;
 #[doc(hidden)]

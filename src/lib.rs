@@ -54,6 +54,7 @@ pub mod paste;
 pub mod poll;
 pub mod poll_result;
 pub mod query;
+mod released;
 pub mod run;
 pub mod schedule;
 pub mod status;

@@ -3,9 +3,9 @@
 //! one returns a `Result`.
 
 mod acl_users;
-mod blocked_clients;
+pub(crate) mod blocked_clients;
 mod cache;
-mod client_list;
+pub(crate) mod client_list;
 mod cluster_info;
 mod cluster_links;
 mod cluster_nodes;
@@ -17,7 +17,7 @@ mod scalars;
 mod server_kind;
 mod slot_migrations;
 mod slot_stats;
-mod slow_log;
+pub(crate) mod slow_log;
 
 #[doc(hidden)]
 pub use blocked_clients::parse_blocked_clients;
@@ -38,7 +38,7 @@ use crate::model::errors::{
 };
 use crate::model::info::Info;
 use crate::model::migration::MigrationLogEntry;
-use crate::model::new_connections::ConnectionProbe;
+use crate::model::node_snapshot::new_connections::ConnectionProbe;
 use crate::model::node_snapshot::{CommandExecution, DeniedCommand, NodeSnapshot};
 use crate::model::reply::Reply;
 use crate::model::time::MonotonicTime;

@@ -39,7 +39,7 @@ use crate::exporter_metrics::ClusterCounters;
 use crate::history::History;
 use crate::model::address::{AddressTranslator, Target};
 use crate::model::cluster_view::ClusterView;
-use crate::model::tls_options::TlsOptions;
+use crate::model::cluster_view::tls_options::TlsOptions;
 use crate::poll_result::{self, AnalysisSettings, PollResult, Snapshots};
 use crate::query::{Connector, find_hidden_lack_of_files};
 use crate::schedule::Schedule;

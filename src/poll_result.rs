@@ -2,32 +2,30 @@
 //! [`analyze_snapshots`] does the rest, for live and recorded polls alike. These are pure functions of the replies, the history
 //! and the time; all I/O is done by other modules.
 
-mod former_names;
-
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::alerts::Alert;
+use crate::checks::note::Note;
 use crate::checks::{self, CheckResult, CheckSettings, Context};
 use crate::commands::{CommandId, Replies};
 use crate::history::History;
 use crate::model::address::AddressTranslator;
-use crate::model::alert::Alert;
 use crate::model::check_limits::{Expect, Limits};
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterSeeds, ClusterView, SeedAddress, build_view};
 use crate::model::errors::ErrorCause;
 use crate::model::finding::CheckState;
-use crate::model::history_summary::HistorySummary;
 use crate::model::impact::{Effect, Impact};
 use crate::model::node_snapshot::NodeSnapshot;
-use crate::model::note::Note;
 use crate::model::service::ServiceSettings;
 use crate::model::time::{MonotonicTime, OwnPause, WallClock};
 use crate::parse::{self, ParseCache};
 #[doc(hidden)]
-pub use former_names::{OtherClusterIds, run_checks, view_from_replies};
+pub use crate::released::poll_result::{OtherClusterIds, run_checks, view_from_replies};
+use crate::trackers::HistorySummary;
 
 /// Settings of one cluster that parsing and checks need.
 #[derive(Clone, Debug, Default)]

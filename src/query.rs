@@ -37,6 +37,5 @@ pub(crate) use probe::{Probe, ProbeResult};
 pub(crate) use reply_reader::ByteStream;
 pub(crate) use tls::TlsClient;
 
-// A path of version 0.2.0.
 #[doc(hidden)]
-pub use crate::schedule::QueryOptions;
+pub use crate::released::QueryOptions;

@@ -2,33 +2,24 @@
 //! syncs, lost keys, rates. The submodules name the checks that report what they detect. Trackers read only views: what
 //! checks find and which alerts are due has no effect on them.
 
-mod counter_rates;
-mod data_loss;
-mod failover_traffic;
-mod failovers_and_topology;
-mod flushes;
-mod forecasts;
-mod forgotten_nodes;
-mod full_syncs;
-mod fullest_slots;
-mod healthy_rates;
-mod host_names;
-mod load;
-mod migration_progress;
-mod new_connections;
-mod node_states;
-mod orphaned_keys;
-mod other_clusters;
-mod previous_poll;
-mod replication_lag;
-mod requests;
-mod service_gaps;
-mod setting_changes;
-mod shard_series;
-mod slot_conflicts;
-mod slot_owners;
-mod slot_transfers;
-mod write_pauses;
+pub(crate) mod addresses;
+pub(crate) mod connections;
+pub(crate) mod counter_rates;
+pub(crate) mod data_loss;
+pub(crate) mod failover;
+pub(crate) mod forecasts;
+pub(crate) mod load;
+pub(crate) mod membership;
+pub(crate) mod memory;
+pub(crate) mod migrations;
+pub(crate) mod node_states;
+pub(crate) mod previous_poll;
+pub(crate) mod replication;
+pub(crate) mod requests;
+pub(crate) mod settings;
+pub(crate) mod slots;
+pub(crate) mod statistics;
+mod summary;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -40,17 +31,31 @@ use crate::model::check_limits::Limits;
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::ClusterView;
 use crate::model::event_log::Event;
-use crate::model::failover_traffic::ClientListResult;
-use crate::model::history_summary::{HistorySummary, OrphanedKeys, SlotConflicts};
-use crate::model::key_loss::KeyHistory;
 use crate::model::migration::MigrationStatus;
-use crate::model::previous_poll::PreviousPoll;
-use crate::model::stall::SlowLog;
 use crate::model::time::MonotonicTime;
-use crate::model::write_pause::{BlockedClients, ListFailure};
+use crate::parse::blocked_clients::{BlockedClients, ListFailure};
+use crate::parse::slow_log::SlowLog;
+use addresses::HostNameTracker;
+use connections::NewConnectionTracker;
+use counter_rates::CounterRateTracker;
+use data_loss::{
+    DataLossTracker, FlushTracker, KeyHistory, MoveTracker, OrphanedKeys, update_key_histories,
+    update_orphaned_keys,
+};
+use failover::{ClientListResult, TopologyTracker, TrafficTracker};
+use forecasts::ForecastTracker;
+use load::{LoadTracker, SeriesTracker};
+use membership::{ForgottenNodes, SeparateClusters};
+use memory::FullestSlotTracker;
+use migrations::{MigrationTracker, SlotTransferTracker, update_statuses};
+use node_states::NodeStateTracker;
+use previous_poll::PreviousPoll;
+use replication::{FullSyncTracker, ReplicationTracker};
+use requests::{HealthyRates, PauseTracker, RequestTracker};
+use settings::SettingTracker;
+use slots::{GapTracker, SlotConflicts, update_conflicts};
 
-pub(crate) use other_clusters::IdsByCluster;
-pub(crate) use previous_poll::find_previous_poll;
+pub use summary::HistorySummary;
 
 /// Length of the window for rates, in seconds. It is fixed because a limit per second must not depend on the poll interval.
 const RATE_WINDOW: f64 = 60.0;
@@ -69,51 +74,51 @@ const MAX_COMPARED_ABSENCE: Duration = Duration::from_secs(6 * 3600);
 /// Totals are not stored: Prometheus expects a counter to begin at 0.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Trackers {
-    topology: failovers_and_topology::TopologyTracker,
-    node_states: node_states::NodeStateTracker,
+    topology: TopologyTracker,
+    node_states: NodeStateTracker,
     key_histories: BTreeMap<NodeId, KeyHistory>,
     orphaned_keys: BTreeMap<NodeId, OrphanedKeys>,
-    data_loss: data_loss::DataLossTracker,
-    moves: data_loss::MoveTracker,
-    migration_progress: migration_progress::MigrationTracker,
+    data_loss: DataLossTracker,
+    moves: MoveTracker,
+    migration_progress: MigrationTracker,
     migration_statuses: BTreeMap<String, MigrationStatus>,
-    full_syncs: full_syncs::FullSyncTracker,
-    gaps: service_gaps::GapTracker,
-    healthy_rates: healthy_rates::HealthyRates,
-    forgotten_nodes: forgotten_nodes::ForgottenNodes,
-    forecasts: forecasts::ForecastTracker,
-    traffic: failover_traffic::TrafficTracker,
+    full_syncs: FullSyncTracker,
+    gaps: GapTracker,
+    healthy_rates: HealthyRates,
+    forgotten_nodes: ForgottenNodes,
+    forecasts: ForecastTracker,
+    traffic: TrafficTracker,
     #[serde(default)]
-    requests: requests::RequestTracker,
+    requests: RequestTracker,
     #[serde(default)]
-    flushes: flushes::FlushTracker,
+    flushes: FlushTracker,
     #[serde(default)]
-    load: load::LoadTracker,
+    load: LoadTracker,
     #[serde(default)]
-    pub(crate) host_names: host_names::HostNameTracker,
-    pub(crate) separate_clusters: other_clusters::SeparateClusters,
+    pub(crate) host_names: HostNameTracker,
+    pub(crate) separate_clusters: SeparateClusters,
     #[serde(skip)]
     observed_since: Option<MonotonicTime>,
     #[serde(skip)]
     unformed_at: Option<MonotonicTime>,
     #[serde(skip)]
-    settings: setting_changes::SettingTracker,
+    settings: SettingTracker,
     #[serde(skip)]
-    shard_series: shard_series::SeriesTracker,
+    shard_series: SeriesTracker,
     #[serde(skip)]
     slot_conflicts: SlotConflicts,
     #[serde(skip)]
-    counter_rates: counter_rates::CounterRateTracker,
+    counter_rates: CounterRateTracker,
     #[serde(skip)]
-    new_connections: new_connections::NewConnectionTracker,
+    new_connections: NewConnectionTracker,
     #[serde(skip)]
-    fullest_slots: fullest_slots::FullestSlotTracker,
+    fullest_slots: FullestSlotTracker,
     #[serde(skip)]
-    replication: replication_lag::ReplicationTracker,
+    replication: ReplicationTracker,
     #[serde(skip)]
-    slot_transfers: slot_transfers::SlotTransferTracker,
+    slot_transfers: SlotTransferTracker,
     #[serde(skip)]
-    write_pauses: write_pauses::PauseTracker,
+    write_pauses: PauseTracker,
 }
 
 impl Trackers {
@@ -166,7 +171,7 @@ impl Trackers {
         self.node_states.update(view, &summary.resolved_names);
         self.node_states.fill_summary(summary);
         summary.new_connections = self.new_connections.update(view);
-        slot_conflicts::update(&mut self.slot_conflicts, view);
+        update_conflicts(&mut self.slot_conflicts, view);
         summary.slot_conflicts = self.slot_conflicts.clone();
 
         summary.replication_lags = self.replication.update(view);
@@ -175,7 +180,7 @@ impl Trackers {
         summary.full_syncs = self.full_syncs.update(view, last);
 
         summary.migrations = self.migration_progress.update(view);
-        migration_progress::update_statuses(&mut self.migration_statuses, view);
+        update_statuses(&mut self.migration_statuses, view);
         summary.migration_statuses.clone_from(&self.migration_statuses);
         summary.transfers = self.slot_transfers.update(view, last, &summary.migrations);
         summary.reshards = Arc::clone(&self.slot_transfers.reshards);
@@ -184,9 +189,9 @@ impl Trackers {
 
     /// Tracks where the keys are. It reads the topology changes in `summary`.
     fn track_keys(&mut self, view: &ClusterView, previous: &PreviousPoll, summary: &mut HistorySummary) {
-        data_loss::update_key_histories(&mut self.key_histories, view);
+        update_key_histories(&mut self.key_histories, view);
         summary.key_histories.clone_from(&self.key_histories);
-        orphaned_keys::update(&mut self.orphaned_keys, view);
+        update_orphaned_keys(&mut self.orphaned_keys, view);
         summary.orphaned_keys.clone_from(&self.orphaned_keys);
         self.moves.update(view, summary);
         summary.data_losses = self.data_loss.update(view, previous, &summary.changes);
@@ -235,8 +240,8 @@ impl Trackers {
         if absence > SHORT_ABSENCE {
             self.topology.is_outdated = true;
             self.orphaned_keys.clear();
-            self.migration_progress = migration_progress::MigrationTracker::default();
-            self.traffic = failover_traffic::TrafficTracker::default();
+            self.migration_progress = MigrationTracker::default();
+            self.traffic = TrafficTracker::default();
             self.gaps.forget_open_gaps();
             self.requests.forget_levels();
         }

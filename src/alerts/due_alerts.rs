@@ -14,12 +14,12 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::alert::{Alert, AlertPlace};
 use super::carried_findings::CarriedFindings;
 use super::lasting::ProblemTimes;
 use super::text::{AlertText, Description};
 use crate::advice::Causes;
 use crate::checks::{CHECKS, Check, CheckResult, find_check, find_older_consequences};
-use crate::model::alert::{Alert, AlertPlace};
 use crate::model::cluster_view::ClusterView;
 use crate::model::finding::{CheckState, Finding, Severity};
 use crate::model::time::MonotonicTime;

@@ -12,12 +12,14 @@ use crate::checks::prelude::*;
 use crate::commands::CommandId;
 use crate::model::check_limits::{Expect, Limits};
 use crate::model::errors::{CommandError, ErrorCause, QueryError};
-use crate::model::history_summary::{Counter, HistorySummary, ReplicationLag};
 use crate::model::hosts::Hosts;
 use crate::model::node_snapshot::ConnectedReplica;
-use crate::model::previous_poll::PreviousPoll;
 use crate::model::service::SELF_HOSTED;
 use crate::model::time::MonotonicTime;
+use crate::trackers::HistorySummary;
+use crate::trackers::counter_rates::Counter;
+use crate::trackers::previous_poll::PreviousPoll;
+use crate::trackers::replication::ReplicationLag;
 
 /// The data of one evaluation: a cluster view, its history and the configuration.
 pub struct Context<'a> {

@@ -1,11 +1,11 @@
 //! Notes on a poll: information for the reader that is no problem of the cluster.
 
 use super::addresses::{note_outside, note_unresolved};
+use super::note::Note;
 use super::reachability::{note_failing_seeds, note_optional_rights};
 use super::requests::{note_possible_pauses, note_stopped_requests};
 use super::settings::note_unlimited_replica_age;
 use crate::checks::prelude::*;
-use crate::model::note::Note;
 
 /// All notes on one poll.
 pub fn notes(context: &Context<'_>) -> Vec<Note> {

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 pub(super) use itertools::Itertools;
 
+pub(super) use super::remembered::Remembered::{NeverSeen, Seen};
 pub(super) use super::{Check, Context, RequiredReplies, Source, check};
 pub(super) use crate::model::cluster_nodes::{FailureFlag, NodeId, NodeRow, Role};
 pub(super) use crate::model::cluster_view::{ClusterView, Member};
@@ -14,7 +15,6 @@ pub(super) use crate::model::finding::{Finding, Severity, Subject, format_bytes,
 pub(super) use crate::model::grouping::group_by;
 pub(super) use crate::model::node_snapshot::NodeSnapshot;
 pub(super) use crate::model::plural::{choose_form, format_count, format_count_with};
-pub(super) use crate::model::remembered::Remembered::{self, NeverSeen, Seen};
 pub(super) use crate::model::replying_node::Node;
 pub(super) use crate::model::shell_quote::quote_for_shell;
 pub(super) use crate::model::slots::SlotSet;

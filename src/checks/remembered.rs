@@ -1,11 +1,11 @@
 //! The questions that checks ask about earlier polls. Each answer is [`Remembered`]: it has an age, or was never seen.
 
 use crate::checks::prelude::*;
-use crate::model::history_summary::{Counter, OwnerRate};
-use crate::model::key_loss::KeyLoss;
 use crate::model::persistence::Persistence;
-use crate::model::requests::NodeRequests;
 use crate::model::time::MonotonicTime;
+use crate::trackers::counter_rates::Counter;
+use crate::trackers::data_loss::KeyLoss;
+use crate::trackers::requests::{NodeRequests, OwnerRate};
 
 impl<'a> Context<'a> {
     fn remember<T>(&self, seen: Option<(T, MonotonicTime)>) -> Remembered<T> {
@@ -105,5 +105,25 @@ impl<'a> Context<'a> {
     /// The commands per second of each owner when the cluster was last healthy.
     pub(in crate::checks) fn healthy_rates(&self) -> Remembered<&'a [OwnerRate]> {
         self.remember(self.history.times.healthy_rates.map(|at| (&*self.history.healthy_rates, at)))
+    }
+}
+
+/// A fact that the current replies do not show. It has no default and no conversion to `Option`: a check handles both cases.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) enum Remembered<T> {
+    /// An earlier poll showed it.
+    Seen {
+        value: T,
+        /// Seconds since that poll.
+        age: f64,
+    },
+    /// No poll that the exporter remembers has shown it.
+    NeverSeen,
+}
+
+impl<T> Remembered<T> {
+    /// Creates it from a value and the time at which that was seen.
+    pub(crate) fn new(seen: Option<(T, MonotonicTime)>, now: MonotonicTime) -> Self {
+        seen.map_or(Self::NeverSeen, |(value, at)| Self::Seen { value, age: now.seconds_since(at) })
     }
 }

@@ -6,11 +6,11 @@ use serde::{Deserialize, Serialize};
 
 use crate::checks::find_check;
 use crate::model::cluster_nodes::NodeId;
+use crate::model::event_log::flush_command::FlushCommand;
+use crate::model::event_log::setting_event::SettingEvent;
+use crate::model::event_log::stall::Stall;
 use crate::model::event_log::{CloseReason, Event, EventLog, LoggedEvent, NodeChange};
 use crate::model::finding::{Severity, Subject};
-use crate::model::flush::FlushCommand;
-use crate::model::setting_event::SettingEvent;
-use crate::model::stall::Stall;
 use crate::model::time::MonotonicTime;
 
 /// The events with their times, oldest first.

@@ -6,9 +6,9 @@ use super::SampleSource::{Cluster, ClusterBy, KnownNode, KnownNodeBy};
 use super::{EmitSample, Metric, SampleValue};
 use crate::checks::DOMAINS;
 use crate::model::cluster_view::Member;
-use crate::model::requests::NodeRequests;
-use crate::model::service_gaps::GapReason;
 use crate::poll_result::PollResult;
+use crate::trackers::requests::NodeRequests;
+use crate::trackers::slots::GapReason;
 
 pub(super) static METRICS: &[Metric] = &[
     Metric::counter(

@@ -5,8 +5,8 @@ use super::{EmitSample, Metric, SampleValue};
 use crate::model::cluster_nodes::Role;
 use crate::model::event_log::TopologyChange;
 use crate::model::migration::MigrationMechanism;
-use crate::model::slot_transfer::SlotTransfer;
 use crate::poll_result::PollResult;
+use crate::trackers::migrations::SlotTransfer;
 
 pub(super) static METRICS: &[Metric] = &[
     Metric::gauge(

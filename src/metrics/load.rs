@@ -3,8 +3,8 @@
 use super::SampleSource::{KnownNode, KnownNodeBy};
 use super::{Metric, SampleValue};
 use crate::model::cluster_view::Member;
-use crate::model::load::{Activity, TimeUse};
 use crate::poll_result::PollResult;
+use crate::trackers::load::{Activity, TimeUse};
 
 /// Number of commands of a node that have a series.
 const MAX_COMMANDS: usize = 7;

@@ -3,7 +3,7 @@
 use super::SampleSource::{KnownNode, KnownNodeBy, Node, NodeBy};
 use super::{EmitSample, Metric, SampleValue, from_info};
 use crate::model::cluster_view::{self, FailedSeed};
-use crate::model::new_connections::ConnectionProbe;
+use crate::model::node_snapshot::new_connections::ConnectionProbe;
 use crate::poll_result::PollResult;
 
 const UP: &str = "node_up";

@@ -1,6 +1,8 @@
 //! What the configuration sets for checks: thresholds, and the expected size of a cluster.
 
-use super::{risky_settings, units};
+pub(crate) mod risky_settings;
+
+use super::units;
 
 /// Expected size and load of a cluster. Keys of `expect:`; without a key nothing is expected.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Deserialize, serde::Serialize)]

@@ -14,6 +14,7 @@ mod presence;
 mod service_facts;
 mod shard_names;
 mod slot_coverage;
+pub(crate) mod tls_options;
 mod unlisted_migrations;
 
 use std::collections::BTreeMap;
@@ -28,7 +29,7 @@ use super::errors::{ErrorCause, QueryError};
 use super::node_snapshot::NodeSnapshot;
 use super::service::ServiceFacts;
 use super::time::{MonotonicTime, OwnPause, WallClock, WallTime};
-use super::tls_options::TlsOptions;
+use tls_options::TlsOptions;
 
 pub(crate) use build::build_pasted_view;
 pub use build::build_view;

@@ -1,5 +1,9 @@
 //! Log of the latest events of a cluster: topology changes, changed settings, and findings that were opened or closed.
 
+pub(crate) mod flush_command;
+pub(crate) mod setting_event;
+pub(crate) mod stall;
+
 use std::collections::VecDeque;
 use std::sync::Arc;
 
@@ -8,10 +12,10 @@ use serde::{Deserialize, Serialize};
 use super::cluster_nodes::{NodeId, Role};
 use super::cluster_view::Member;
 use super::finding::{Severity, Subject};
-use super::flush::FlushCommand;
-use super::setting_event::SettingEvent;
-use super::stall::{Stall, StallCause};
 use super::time::MonotonicTime;
+use flush_command::FlushCommand;
+use setting_event::SettingEvent;
+use stall::{Stall, StallCause};
 
 /// An event, and when it was seen.
 #[derive(Clone, Debug, PartialEq)]

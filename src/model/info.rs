@@ -190,12 +190,6 @@ impl Info {
         Some(self.value_at(self.layout.find_line(field)?))
     }
 
-    /// The name of [`Self::text`] in version 0.2.0.
-    #[doc(hidden)]
-    pub fn get(&self, field: &str) -> Option<&str> {
-        self.text(field)
-    }
-
     /// The value as a number, with or without a percent sign; `None` if it is not a number.
     pub fn number(&self, field: &str) -> Option<Number> {
         parse_number(self.text(field)?)

@@ -1,7 +1,7 @@
 //! [`NodeSnapshot`]: all parsed replies of one node in one poll. Where a result is missing, the reason is stored.
 
 mod alternative_sources;
-mod new_connections;
+pub(crate) mod new_connections;
 mod values;
 
 use std::collections::BTreeSet;
@@ -14,9 +14,9 @@ use super::cluster_nodes::{ClusterNodes, NodeId, Role};
 use super::errors::{CommandResult, ErrorCause, QueryError};
 use super::info::Info;
 use super::migration::MigrationLogEntry;
-use super::new_connections::ConnectionProbe;
 use super::slots::SlotSet;
 use super::time::{MonotonicTime, WallTime};
+use new_connections::ConnectionProbe;
 
 /// All parsed replies of one node in one poll.
 #[derive(Clone, Debug)]

@@ -3,6 +3,7 @@
 mod connections;
 mod key_sizes;
 mod memory;
+pub(crate) mod memory_contents;
 mod replica_buffers;
 
 use super::cluster_nodes::NodeId;

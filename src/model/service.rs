@@ -4,12 +4,12 @@
 //! row of its service has the rest, and the configuration can set each fact.
 
 mod refused_commands;
-mod replacements;
+pub(crate) mod replacements;
 mod table;
 
-pub use replacements::Replacement;
 #[doc(hidden)]
-pub use replacements::{Action, find_action};
+pub use crate::released::service_actions::{Action, find_action};
+pub use replacements::Replacement;
 pub use table::{SELF_HOSTED, SERVICES};
 
 use super::units;

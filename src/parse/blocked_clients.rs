@@ -1,7 +1,5 @@
 //! Counts the blocked clients in CLIENT LIST. Only `flags` and `cmd` are read.
 
-use crate::model::write_pause::BlockedClients;
-
 /// Commands that a pause of writes holds up, and that never block otherwise. Any other command proves nothing: those of modules
 /// and of later versions may block by design, and so do FLUSHALL and SHUTDOWN.
 const NEVER_BLOCKING: &str = "append bitfield bitop copy decr decrby del delex eval evalsha exec expire expireat fcall \
@@ -29,4 +27,37 @@ pub fn parse_blocked_clients(reply: &[u8]) -> BlockedClients {
         }
     }
     clients
+}
+
+/// The clients with the flag `b` in CLIENT LIST.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct BlockedClients {
+    /// Those in commands that only a pause holds up.
+    pub paused: u64,
+    /// Those in other commands, which may block by design.
+    pub waiting: u64,
+}
+
+/// Why the clients of a node were not listed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ListFailure {
+    /// The node has too many.
+    TooManyClients,
+    /// The permission is missing.
+    Denied,
+    /// The server does not have the command.
+    Unsupported,
+    /// There was no usable reply.
+    Failed,
+}
+
+impl ListFailure {
+    /// The reason as a part of a sentence.
+    pub(crate) fn describe(self) -> &'static str {
+        match self {
+            Self::TooManyClients => "CLIENT LIST could block the server for too long",
+            Self::Denied => "the exporter's user lacks +client|list",
+            Self::Unsupported | Self::Failed => "CLIENT LIST failed",
+        }
+    }
 }

@@ -2,10 +2,10 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
+use std::fmt;
 
 use crate::model::command_kinds::is_write;
 use crate::model::control_characters::replace_control_characters;
-use crate::model::failover_traffic::RedirectedClients;
 
 /// Seconds within which a client must have sent a command. Healthy clients keep idle connections to all nodes.
 const MAX_IDLE: u64 = 10;
@@ -60,4 +60,31 @@ fn name_redirected_client(line: &str) -> Option<String> {
 
 fn shorten(text: &str) -> String {
     replace_control_characters(text).chars().take(LONGEST_NAME).collect()
+}
+
+/// Connections that send commands to a replica without READONLY. Names are text of users: they belong into evidence and notes,
+/// and never into the summary or the steps of a finding, which become a label.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct RedirectedClients {
+    /// Number of connections.
+    pub count: usize,
+    /// The most frequent names with their numbers of connections, largest first.
+    pub names: Vec<(String, usize)>,
+}
+
+impl RedirectedClients {
+    /// Name of the evidence that lists them.
+    pub const EVIDENCE: &str = "redirected_clients";
+}
+
+/// Writes `checkout (12), search (3)`.
+impl fmt::Display for RedirectedClients {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut parts = Vec::from_iter(self.names.iter().map(|(name, count)| format!("{name} ({count})")));
+        let named: usize = self.names.iter().map(|(_, count)| count).sum();
+        if named < self.count {
+            parts.push(format!("and {} more", self.count - named));
+        }
+        f.write_str(&parts.join(", "))
+    }
 }

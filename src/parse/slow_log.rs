@@ -1,9 +1,10 @@
 //! `SLOWLOG GET`. The arguments of commands contain users' data, so nothing of them is kept.
 
+use std::sync::Arc;
+
 use crate::model::control_characters::replace_control_characters;
 use crate::model::info::Info;
 use crate::model::reply::Reply;
-use crate::model::stall::SlowCommand;
 use crate::model::time::WallTime;
 
 /// Characters that are kept of a client's name or address.
@@ -45,6 +46,38 @@ fn read_name(reply: Option<&Reply>) -> String {
     let text = String::from_utf8_lossy(reply.and_then(Reply::bytes).unwrap_or_default());
     replace_control_characters(&text).chars().take(MAX_NAME_LENGTH).collect()
 }
+
+/// An entry of the slow log, without the arguments of its command.
+#[derive(Clone, Debug, PartialEq)]
+pub struct SlowCommand {
+    /// When the command ended, by the server's clock, in whole seconds.
+    pub(crate) ended_at: WallTime,
+    pub(crate) seconds: f64,
+    /// Its name in INFO commandstats; `None` if that has no such command.
+    pub(crate) name: Option<Box<str>>,
+    /// Empty if the client has set no name.
+    pub(crate) client_name: String,
+    pub(crate) client_address: String,
+}
+
+impl SlowCommand {
+    /// Name of the evidence that lists entries. Pages show it next to the summary.
+    pub(crate) const EVIDENCE: &str = "slow_commands";
+}
+
+/// Why a slow log was not read.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum SlowLogFailure {
+    /// The permission is missing.
+    Denied,
+    /// The server does not have the command.
+    Unsupported,
+    /// There was no usable reply.
+    Failed,
+}
+
+/// The newest entries of a slow log, newest first.
+pub type SlowLog = Result<Arc<[SlowCommand]>, SlowLogFailure>;
 
 #[cfg(test)]
 mod tests {

@@ -13,7 +13,7 @@ use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::Member;
 use crate::model::node_snapshot::NodeSnapshot;
 use crate::model::reply::Reply;
-use crate::model::write_pause::{BlockedClients, ListFailure};
+use crate::parse::blocked_clients::{BlockedClients, ListFailure};
 use crate::parse::{ParseCache, parse_blocked_clients, parse_replies};
 use crate::poll_result::PollResult;
 use crate::query::{Connector, NodeClient};

@@ -5,19 +5,20 @@ use std::sync::Arc;
 
 use tokio::task::JoinSet;
 
+use crate::checks::note::Note;
 use crate::history::History;
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::Member;
 use crate::model::errors::QueryError;
-use crate::model::failover_traffic::{ClientListResult, MIN_REDIRECTS, RedirectedClients};
 use crate::model::finding::{Finding, Subject};
-use crate::model::history_summary::Counter;
-use crate::model::note::Note;
 use crate::model::reply::Reply;
-use crate::model::write_pause::ListFailure;
+use crate::parse::blocked_clients::ListFailure;
+use crate::parse::client_list::RedirectedClients;
 use crate::parse::parse_redirected_clients;
 use crate::poll_result::PollResult;
 use crate::query::{Connector, NodeClient};
+use crate::trackers::counter_rates::Counter;
+use crate::trackers::failover::{ClientListResult, MIN_REDIRECTS};
 
 /// Connections above which a node is not queried: the command blocks it for longer with each of them.
 const MAX_CLIENTS: u64 = 10_000;

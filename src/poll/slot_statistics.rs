@@ -11,12 +11,12 @@ use tokio::time::sleep;
 
 use crate::model::address::Target;
 use crate::model::cluster_view::ClusterView;
-use crate::model::hot_slots::{HotSlot, find_hot_slots};
 use crate::model::node_snapshot::SlotStat;
 use crate::poll_result::PollResult;
 use crate::query::{Connector, NodeClient};
 use crate::schedule::Schedule;
 use crate::system_clock::now;
+use crate::trackers::load::{HotSlot, find_hot_slots};
 
 /// Time between the two readings that are compared.
 const TIME_BETWEEN_READINGS: Duration = Duration::from_secs(3);

@@ -14,10 +14,10 @@ use crate::maintenance::ok_to_stop::Answer;
 use crate::maintenance::slot_moves::{Goal, MovePlan, SlotStatistics, plan_moves};
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::ClusterView;
-use crate::model::previous_poll::PreviousPoll;
 use crate::poll::Poller;
 use crate::poll_result::PollResult;
 use crate::status::move_plan;
+use crate::trackers::previous_poll::PreviousPoll;
 
 /// Time limit for counting the keys of a cluster whose servers have no CLUSTER SLOT-STATS.
 const KEY_COUNT_TIMEOUT: Duration = Duration::from_secs(60);

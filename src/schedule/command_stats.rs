@@ -4,9 +4,9 @@
 use std::time::Duration;
 
 use crate::model::error_codes::REDIRECTS;
-use crate::model::load::ThreadTime;
 use crate::model::node_snapshot::NodeSnapshot;
 use crate::model::time::MonotonicTime;
+use crate::trackers::load::ThreadTime;
 
 /// Time for which the counts are read after the last error, and after the first reply of a node. It exceeds the window in which
 /// requests are judged, so the last reply shows a whole window without errors.

@@ -8,11 +8,11 @@ use super::node_facts::{NodeFacts, node_label};
 use super::{ClusterStatus, check_report, shard_load};
 use crate::model::cluster_nodes::{FailureFlag, Role};
 use crate::model::cluster_view::ClusterView;
+use crate::model::event_log::setting_event::SettingEvent;
+use crate::model::event_log::stall::{Stall, StallCause};
 use crate::model::event_log::{CloseReason, Event, EventLog, LoggedEvent, NodeChange, TopologyChange};
 use crate::model::finding::{Severity, Subject};
 use crate::model::migration::OpenMigration;
-use crate::model::setting_event::SettingEvent;
-use crate::model::stall::{Stall, StallCause};
 use crate::model::time::Now;
 use crate::poll_result::PollResult;
 

@@ -8,9 +8,9 @@ use serde_json::{Map, Value as Json, json};
 
 use super::{impact, open_migrations};
 use crate::advice::{self, Causes, LastResort, MarkedStep, ShellCommand, Step};
+use crate::checks::note::Note;
 use crate::checks::{CheckResult, RequiredReplies};
 use crate::model::finding::{CheckState, EvidenceValue, Finding, Severity, Subject};
-use crate::model::note::Note;
 use crate::model::time::{MonotonicTime, WallClock};
 use crate::poll_result::PollResult;
 

@@ -9,14 +9,14 @@ use super::check_report::Verdict;
 use super::html::{render_badge, render_name, render_time_ago, truncate};
 use super::open_migrations::describe_reshard;
 use super::text::join_first;
+use crate::model::event_log::setting_event::SettingEvent;
+use crate::model::event_log::stall::Stall;
 use crate::model::event_log::{CloseReason, Event, EventLog, LoggedEvent, NodeChange, TopologyChange};
 use crate::model::finding::{Severity, format_seconds};
 use crate::model::plural::format_count;
-use crate::model::setting_event::SettingEvent;
-use crate::model::slot_transfer::Reshard;
-use crate::model::stall::Stall;
 use crate::model::time::{MonotonicTime, Now};
 use crate::poll_result::PollResult;
+use crate::trackers::migrations::Reshard;
 
 /// Maximum number of lines on the page.
 const MAX_EVENTS: usize = 40;

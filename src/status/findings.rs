@@ -11,11 +11,11 @@ use super::impact::{find_own_impact, format_impact};
 use super::runbook_pages;
 use crate::advice::{Causes, MarkedStep, RootCause, ShellCommand};
 use crate::checks::CheckResult;
-use crate::model::failover_traffic::RedirectedClients;
 use crate::model::finding::{EvidenceValue, Finding, Severity};
 use crate::model::plural::format_count;
-use crate::model::stall::SlowCommand;
 use crate::model::time::{Now, WallTime};
+use crate::parse::client_list::RedirectedClients;
+use crate::parse::slow_log::SlowCommand;
 use crate::poll_result::PollResult;
 
 /// Number of findings per check that are visible without unfolding.

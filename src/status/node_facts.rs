@@ -3,9 +3,10 @@
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::errors::QueryError;
-use crate::model::history_summary::{Counter, ReplicationLag};
 use crate::model::node_snapshot::{NodeSnapshot, Replication};
 use crate::poll_result::PollResult;
+use crate::trackers::counter_rates::Counter;
+use crate::trackers::replication::ReplicationLag;
 
 /// Why a known node was not queried in a poll.
 pub(super) const NOT_QUERIED: &str = "address unknown, or discovered only in this poll";

@@ -9,8 +9,8 @@ use super::text::join_first;
 use crate::model::finding::{format_bytes, format_seconds};
 use crate::model::impact::format_percent;
 use crate::model::plural::format_count;
-use crate::model::slot_transfer::{Reshard, SlotTransfer};
 use crate::poll_result::PollResult;
+use crate::trackers::migrations::{Reshard, SlotTransfer};
 
 /// Returns one line per open migration: slots, source, target, mechanism, age, keys left at the source.
 pub(super) fn format_migrations(result: &PollResult) -> impl Iterator<Item = String> {

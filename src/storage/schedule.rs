@@ -6,15 +6,15 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::model::alert::{Alert, AlertPlace};
+use crate::alerts::{Alert, AlertPlace};
 use crate::model::cluster_nodes::NodeId;
 use crate::model::event_log::EventLog;
 use crate::model::finding::Severity;
-use crate::model::history_summary::HistorySummary;
-use crate::model::key_loss::is_loss;
 use crate::model::persistence::Persistence;
-use crate::model::remembered::ChangedSetting;
 use crate::model::time::MonotonicTime;
+use crate::trackers::HistorySummary;
+use crate::trackers::data_loss::is_loss;
+use crate::trackers::node_states::ChangedSetting;
 
 /// Shortest time between two saves. It is a little less than the default poll interval, because polls start early or late.
 const MIN_PAUSE: Duration = Duration::from_millis(4500);

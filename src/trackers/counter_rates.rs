@@ -8,7 +8,6 @@ use std::collections::{BTreeMap, VecDeque};
 use super::{MIN_RATE_WINDOW, RATE_WINDOW};
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::ClusterView;
-use crate::model::history_summary::{Counter, CounterRates as NodeRates};
 use crate::model::node_snapshot::{ClusterInfo, NodeSnapshot};
 use crate::model::time::MonotonicTime;
 
@@ -45,7 +44,7 @@ pub(super) struct CounterRateTracker {
 
 impl CounterRateTracker {
     /// Adds a view and returns the rates of each member, by its index. A node that does not reply has none.
-    pub(super) fn update(&mut self, view: &ClusterView) -> Vec<NodeRates> {
+    pub(super) fn update(&mut self, view: &ClusterView) -> Vec<CounterRates> {
         if self.counters.len() > view.members.len() {
             self.counters.retain(|id, _| view.member(*id).is_some());
         }
@@ -83,15 +82,15 @@ impl CounterSeries {
         }
     }
 
-    fn rates(&self) -> NodeRates {
+    fn rates(&self) -> CounterRates {
         let (Some(first), Some(last)) = (self.samples.front(), self.samples.back()) else {
-            return NodeRates::default();
+            return CounterRates::default();
         };
         let span = last.at.seconds_since(first.at);
         if span < MIN_RATE_WINDOW {
-            return NodeRates::default();
+            return CounterRates::default();
         }
-        NodeRates::from_fn(|counter| {
+        CounterRates::from_fn(|counter| {
             let index = counter as usize;
             let increase = last.counts[index]?.checked_sub(first.counts[index]?)?;
             Some(increase as f64 / span)
@@ -124,6 +123,74 @@ fn read_counter(snapshot: &NodeSnapshot, counter: Counter) -> Option<u64> {
             Some(fields.into_iter().filter_map(|field| snapshot.unsigned(field)).fold(0, u64::saturating_add))
         }
         Counter::AskReplies => snapshot.count_error_replies("errorstat_ASK"),
+    }
+}
+
+/// A counter of a node whose rate a check compares with a limit.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Counter {
+    /// Cluster bus messages sent (CLUSTER INFO), without those published by applications.
+    GossipMessages,
+    /// Cluster bus messages sent that applications published.
+    PublishedMessages,
+    /// Cluster bus messages sent about topology changes: fail, failover authorisations, updates.
+    TopologyMessages,
+    /// Commands processed (INFO `total_commands_processed`).
+    Commands,
+    /// Commands from this exporter that the node replied to.
+    ExporterCommands,
+    /// MOVED replies (INFO errorstats).
+    MovedReplies,
+    /// ASK replies (INFO errorstats).
+    AskReplies,
+    /// MASTERDOWN replies (INFO errorstats).
+    MasterDownReplies,
+    /// Connections closed because of `maxmemory-clients` (INFO `evicted_clients`).
+    EvictedClients,
+    /// Connections closed because their output or query buffer exceeded its limit (INFO `client_…_limit_disconnections`).
+    BufferDisconnections,
+}
+
+impl Counter {
+    /// All counters, in order.
+    pub const ALL: [Self; 10] = [
+        Self::GossipMessages,
+        Self::PublishedMessages,
+        Self::TopologyMessages,
+        Self::Commands,
+        Self::ExporterCommands,
+        Self::MovedReplies,
+        Self::AskReplies,
+        Self::MasterDownReplies,
+        Self::EvictedClients,
+        Self::BufferDisconnections,
+    ];
+}
+
+/// Growth rates of a node's counters, per second. Measured over the last minute, or since the counters were reset, but
+/// over at least some seconds.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub struct CounterRates([Option<f64>; Counter::ALL.len()]);
+
+impl CounterRates {
+    /// Calls `rate` for each counter.
+    pub fn from_fn(rate: impl Fn(Counter) -> Option<f64>) -> Self {
+        Self(Counter::ALL.map(rate))
+    }
+
+    /// The rate of a counter; `None` if the server does not count it, or it was not observed for long enough.
+    pub fn get(&self, counter: Counter) -> Option<f64> {
+        self.0[counter as usize]
+    }
+
+    /// Whether the node closes connections for their buffers. It counts no error for the requests that are lost with them.
+    pub(crate) fn closes_clients(&self) -> bool {
+        [Counter::EvictedClients, Counter::BufferDisconnections].iter().any(|it| self.get(*it) > Some(0.0))
+    }
+
+    /// Commands per second, without those of this exporter.
+    pub fn commands_of_others(&self) -> Option<f64> {
+        Some((self.get(Counter::Commands)? - self.get(Counter::ExporterCommands)?).max(0.0))
     }
 }
 

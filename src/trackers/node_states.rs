@@ -11,12 +11,11 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use super::summary::HistorySummary;
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::ClusterView;
-use crate::model::history_summary::{HistorySummary, StateFailure};
 use crate::model::node_snapshot::NodeSnapshot;
 use crate::model::persistence::Persistence;
-use crate::model::remembered::ChangedSetting;
 use crate::model::slots::SLOT_COUNT;
 use crate::model::time::MonotonicTime;
 
@@ -162,4 +161,24 @@ impl NodeState {
             }
         }
     }
+}
+
+/// Since when a node has reported `cluster_state:fail`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct StateFailure {
+    /// Time of the first poll that showed it.
+    pub since: MonotonicTime,
+    /// Whether this was the first reply of the node to the exporter, so that it may have begun long before.
+    pub may_be_older: bool,
+    /// The last poll in which it reported slots without a healthy owner: the usual cause.
+    pub cause_seen_at: Option<MonotonicTime>,
+}
+
+/// A setting that a node has changed while the exporter watched it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct ChangedSetting {
+    /// The value before the change.
+    pub(crate) before: String,
+    /// The first poll that showed the new value.
+    pub(crate) seen_at: MonotonicTime,
 }

@@ -2,8 +2,8 @@
 //! node before: see `model::cluster_view::endpoints`. Otherwise it is a note, since names of pods do not resolve outside of
 //! Kubernetes.
 
+use crate::checks::note::Note;
 use crate::checks::prelude::*;
-use crate::model::note::Note;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "hostname_unresolved",

@@ -3,9 +3,9 @@
 
 use std::net::IpAddr;
 
+use crate::checks::note::Note;
 use crate::checks::prelude::*;
 use crate::model::address::{Address, Target};
-use crate::model::note::Note;
 
 /// Announced addresses that the exporter does not reach.
 pub(in crate::checks) struct InternalAddresses {

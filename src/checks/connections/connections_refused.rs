@@ -12,7 +12,8 @@ use super::clients_near_limit::with_higher_limit;
 use super::new_connections::{ConnectFailure, Refusal};
 use crate::checks::prelude::*;
 use crate::model::errors::QueryError;
-use crate::model::new_connections::{ConnectionProbe, Standstill};
+use crate::model::node_snapshot::new_connections::ConnectionProbe;
+use crate::trackers::connections::Standstill;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "connections_refused",

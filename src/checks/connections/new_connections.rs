@@ -2,7 +2,8 @@
 
 use crate::checks::prelude::*;
 use crate::model::errors::{ErrorCause, QueryError};
-use crate::model::new_connections::{ConnectionProbe, NewConnections, OTHER_EXPORTERS, Standstill};
+use crate::model::node_snapshot::new_connections::ConnectionProbe;
+use crate::trackers::connections::{NewConnections, OTHER_EXPORTERS, Standstill};
 
 /// Number of probes in a row that must have failed. A single one may have met a lost packet or a restart.
 const MIN_FAILURES: u32 = 2;

@@ -11,7 +11,7 @@ use crate::checks::failover::link_down_reason;
 use crate::checks::prelude::*;
 use crate::model::cluster_view::Presence;
 use crate::model::finding::WITHOUT_COPY;
-use crate::model::key_loss::{DataLoss, LossCause, MovedLoss, is_most_lost};
+use crate::trackers::data_loss::{DataLoss, LossCause, MovedLoss, is_most_lost};
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "data_lost",

@@ -9,7 +9,7 @@ mod copies;
 use crate::checks::prelude::*;
 use crate::commands::CommandId;
 use crate::model::finding::WITHOUT_COPY;
-use crate::model::flush::Flush;
+use crate::trackers::data_loss::Flush;
 use copies::{Copies, Place};
 
 pub(in crate::checks) static CHECK: Check = check! {

@@ -4,8 +4,8 @@ use crate::checks::prelude::*;
 use crate::model::cluster_view::Presence;
 use crate::model::finding::{FAILED_SAVE, LOST_KEYS, Placeholder, UNSAVED};
 use crate::model::info::sub_value;
-use crate::model::key_loss::is_most_lost;
 use crate::model::persistence::Persistence;
+use crate::trackers::data_loss::is_most_lost;
 
 /// Seconds by which one event must precede another, for their order to be certain.
 const CERTAIN_SECONDS: f64 = 60.0;

@@ -12,7 +12,7 @@ use crate::checks::prelude::*;
 use crate::commands::CommandId;
 use crate::model::cluster_nodes::ClusterNodes;
 use crate::model::errors::CommandError;
-use crate::model::history_summary::OrphanedKeys;
+use crate::trackers::data_loss::OrphanedKeys;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "orphaned_keys",

@@ -2,7 +2,7 @@
 //! Only failovers that this exporter observed are reported; its first poll shows none.
 
 use crate::checks::prelude::*;
-use crate::model::history_summary::Failover;
+use crate::trackers::failover::Failover;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "failover_happened",

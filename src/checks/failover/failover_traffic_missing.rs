@@ -2,7 +2,8 @@
 //! too few commands to tell, and for failovers that this exporter did not observe.
 
 use crate::checks::prelude::*;
-use crate::model::failover_traffic::{FailoverTraffic, RedirectedClients};
+use crate::parse::client_list::RedirectedClients;
+use crate::trackers::failover::FailoverTraffic;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "failover_traffic_missing",

@@ -2,9 +2,8 @@
 //! method is that of `model/usage_series.rs`. Without enough history or certainty the check is clear.
 
 use crate::checks::prelude::*;
-use crate::model::forecast::{Forecast, Resource, Usage, UsageDetail};
 use crate::model::impact::format_percent;
-use crate::model::usage_series::Trend;
+use crate::trackers::forecasts::{Forecast, Resource, Trend, Usage, UsageDetail};
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "full_within_days",

@@ -2,7 +2,7 @@
 
 use crate::checks::prelude::*;
 use crate::model::impact::{CommandShare, Effect, Impact};
-use crate::model::requests::{NodeRequests, divide};
+use crate::trackers::requests::{NodeRequests, divide};
 
 /// Commands per second of the whole cluster below which shares mean nothing: health checks and monitoring tools are most
 /// of them.

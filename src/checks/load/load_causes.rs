@@ -5,8 +5,8 @@ use crate::checks::requests::format_rate;
 use crate::checks::setting_change::with_expiry_roles;
 use crate::model::command_kinds::format_command;
 use crate::model::impact::format_percent;
-use crate::model::load::{Activity, CommandTime, NodeLoad, TimeUse};
-use crate::model::requests::divide;
+use crate::trackers::load::{Activity, CommandTime, NodeLoad, TimeUse};
+use crate::trackers::requests::divide;
 
 /// Factor by which a rate or a time must have grown to be a cause.
 const GROWTH: f64 = 2.0;

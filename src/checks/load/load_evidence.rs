@@ -3,10 +3,11 @@
 use super::load_causes::format_short_time;
 use crate::checks::prelude::*;
 use crate::model::command_kinds::format_command;
+use crate::model::event_log::stall::{Stall, StallCause};
 use crate::model::impact::format_percent;
-use crate::model::load::{Activity, SlowReplies};
-use crate::model::stall::{SlowCommand, SlowLogFailure, Stall, StallCause};
 use crate::model::time::MonotonicTime;
+use crate::parse::slow_log::{SlowCommand, SlowLogFailure};
+use crate::trackers::load::{Activity, SlowReplies};
 
 /// Number of commands in the evidence, and of clients that send slow ones.
 const MAX_LISTED: usize = 5;

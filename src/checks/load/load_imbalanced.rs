@@ -10,9 +10,9 @@
 //! A step recommends a plan of slot moves only if that plan can measure the load of each slot.
 
 use crate::checks::prelude::*;
-use crate::model::hot_slots::HotSlot;
 use crate::model::impact::format_percent;
 use crate::model::node_snapshot::{HotKey, KeyLoad, SlotStat};
+use crate::trackers::load::HotSlot;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "load_imbalanced",

@@ -3,7 +3,7 @@
 
 use super::load_evidence::{RECENT_ENTRIES, describe_slow_replies};
 use crate::checks::prelude::*;
-use crate::model::load::{NodeLoad, format_busy};
+use crate::trackers::load::{NodeLoad, format_busy};
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "node_saturated",

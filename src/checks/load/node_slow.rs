@@ -13,7 +13,7 @@ use super::shard_overloaded;
 use crate::checks::memory::is_loading_or_forking;
 use crate::checks::prelude::*;
 use crate::checks::requests::format_rate;
-use crate::model::load::{NodeLoad, SlowReplies, TimeUse, format_busy};
+use crate::trackers::load::{NodeLoad, SlowReplies, TimeUse, format_busy};
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "node_slow",

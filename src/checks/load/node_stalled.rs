@@ -4,7 +4,7 @@
 use crate::checks::prelude::*;
 use crate::checks::setting_change::with_expiry_roles;
 use crate::commands::CommandId;
-use crate::model::stall::{Stall, StallCause};
+use crate::model::event_log::stall::{Stall, StallCause};
 use crate::model::time::MonotonicTime;
 
 pub(in crate::checks) static CHECK: Check = check! {

@@ -2,8 +2,8 @@
 
 use crate::checks::prelude::*;
 use crate::checks::setting_change::{SettingChange, change_on_all, read_size, with_changes};
-use crate::model::memory_contents::BufferKind;
-use crate::model::risky_settings::BACKLOG_SIZE;
+use crate::model::check_limits::risky_settings::BACKLOG_SIZE;
+use crate::model::replying_node::memory_contents::BufferKind;
 
 const LINK_LIMIT: &str = "cluster-link-sendbuf-limit";
 

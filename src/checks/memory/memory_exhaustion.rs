@@ -15,7 +15,7 @@
 use super::large_buffers::LARGE_SHARE;
 use crate::checks::prelude::*;
 use crate::model::hosts::Host;
-use crate::model::memory_contents::BufferKind;
+use crate::model::replying_node::memory_contents::BufferKind;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "memory_exhaustion",

@@ -6,9 +6,9 @@
 //! are nodes that reject the exporter's login or whose certificate it does not trust, and seeds where something else replies,
 //! unless most do not reply at all: then the cluster is down for its clients, too.
 
+use crate::checks::note::Note;
 use crate::checks::prelude::*;
 use crate::model::errors::{ErrorCause, QueryError};
-use crate::model::note::Note;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "cluster_unreachable",

@@ -7,7 +7,7 @@
 //! election or a MEET causes a short burst. Nodes in a reshard are not evaluated: each moved slot is announced to all peers.
 
 use crate::checks::prelude::*;
-use crate::model::history_summary::Counter;
+use crate::trackers::counter_rates::Counter;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "gossip_rate_high",

@@ -1,9 +1,9 @@
 //! The notes on optional commands that nodes refuse to the exporter.
 
 use super::missing_rights::MissingRights;
+use crate::checks::note::Note;
 use crate::checks::prelude::*;
 use crate::commands::{CONFIG_GET_WARNING, CommandId, Need};
-use crate::model::note::Note;
 
 /// The notes on refused optional commands. CONFIG GET has its own, so that nobody grants it together with harmless permissions.
 pub(in crate::checks) fn note_optional_rights(context: &Context<'_>) -> Vec<Note> {

@@ -7,7 +7,7 @@
 
 use crate::checks::prelude::*;
 use crate::checks::source::REPLICATION_OFFSETS;
-use crate::model::history_summary::{LagSource, ReplicationLag};
+use crate::trackers::replication::{LagSource, ReplicationLag};
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "replication_lag",

@@ -14,7 +14,7 @@ use super::replication_lag::{evaluate_lags, start_finding};
 use crate::checks::prelude::*;
 use crate::checks::setting_change::with_changes;
 use crate::checks::source::REPLICATION_OFFSETS;
-use crate::model::history_summary::{LagSource, ReplicationLag};
+use crate::trackers::replication::{LagSource, ReplicationLag};
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "replication_lag_critical",

@@ -15,7 +15,7 @@ use std::sync::Arc;
 use crate::checks::failover::describe_incompatible_versions;
 use crate::checks::prelude::*;
 use crate::checks::setting_change::with_changes;
-use crate::model::history_summary::FullSyncs;
+use crate::trackers::replication::FullSyncs;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "resync_loop",

@@ -4,7 +4,7 @@
 //! A replica with a wrong password tries to log in every second. `replica_link_down` reports that.
 
 use crate::checks::prelude::*;
-use crate::model::requests::{ErrorLevel, Failure, NodeRequests};
+use crate::trackers::requests::{ErrorLevel, Failure, NodeRequests};
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "client_errors",

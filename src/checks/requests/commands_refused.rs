@@ -15,7 +15,7 @@ pub(super) mod paused_writes;
 
 use super::refusal_rates::REFUSALS;
 use crate::checks::prelude::*;
-use crate::model::requests::ErrorLevel;
+use crate::trackers::requests::ErrorLevel;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "commands_refused",

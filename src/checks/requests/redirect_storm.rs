@@ -5,7 +5,7 @@
 //! are open, ASK is normal and only MOVED counts.
 
 use crate::checks::prelude::*;
-use crate::model::history_summary::Counter;
+use crate::trackers::counter_rates::Counter;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "redirect_storm",

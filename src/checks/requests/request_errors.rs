@@ -5,7 +5,9 @@ use crate::checks::prelude::*;
 use crate::model::command_kinds::format_command;
 use crate::model::error_codes::{NOAUTH, OTHER};
 use crate::model::impact::format_percent;
-use crate::model::requests::{CommandRates, ErrorLevel, Failure, NodeRequests, RequestErrors, RequestRates};
+use crate::trackers::requests::{
+    CommandRates, ErrorLevel, Failure, NodeRequests, RequestErrors, RequestRates,
+};
 
 /// Share of the calls from which all of them count as failing. The others began before the fault.
 const EVERY: f64 = 0.97;

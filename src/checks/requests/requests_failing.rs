@@ -5,9 +5,9 @@
 //! quiet.
 
 use super::request_errors::format_rate;
+use crate::checks::note::Note;
 use crate::checks::prelude::*;
-use crate::model::note::Note;
-use crate::model::requests::ErrorLevel;
+use crate::trackers::requests::ErrorLevel;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "requests_failing",

@@ -25,11 +25,11 @@ mod rules;
 
 use std::sync::Arc;
 
+use crate::checks::note::Note;
 use crate::checks::prelude::*;
 use crate::checks::setting_change::{SettingChange, with_changes};
 use crate::commands::CommandId;
-use crate::model::note::Note;
-use crate::model::risky_settings::{BACKLOG_SIZE, OUTPUT_BUFFER_LIMIT, VALIDITY_FACTOR};
+use crate::model::check_limits::risky_settings::{BACKLOG_SIZE, OUTPUT_BUFFER_LIMIT, VALIDITY_FACTOR};
 use rules::{RULES, Risk, Rule};
 
 pub(in crate::checks) static CHECK: Check = check! {

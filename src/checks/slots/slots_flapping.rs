@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use crate::checks::prelude::*;
-use crate::model::service_gaps::{Gap, GapReason};
+use crate::trackers::slots::{Gap, GapReason};
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "slots_flapping",

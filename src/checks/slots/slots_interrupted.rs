@@ -3,7 +3,7 @@
 
 use super::slots_flapping::find_repeated_gaps;
 use crate::checks::prelude::*;
-use crate::model::service_gaps::MAX_GAP_AGE;
+use crate::trackers::slots::MAX_GAP_AGE;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "slots_interrupted",

@@ -11,8 +11,8 @@ use crate::checks::membership::find_duplicates;
 use crate::checks::prelude::*;
 use crate::model::finding::LOST_KEYS;
 use crate::model::impact::Effect;
-use crate::model::key_loss::is_most_lost;
 use crate::model::server_version::ServerVersion;
+use crate::trackers::data_loss::is_most_lost;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "split_brain",

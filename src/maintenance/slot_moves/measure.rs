@@ -9,8 +9,8 @@ use crate::model::address::Target;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::node_snapshot::{NodeSnapshot, SlotStat};
 use crate::model::plural::format_count_with;
-use crate::model::requests::NodeRequests;
-use crate::model::statistics::lower_median;
+use crate::trackers::requests::NodeRequests;
+use crate::trackers::statistics::lower_median;
 
 /// Number of commands between the two readings below which the load of a single slot is chance.
 const MIN_COMMANDS_OF_SLOT: f64 = 10.0;

@@ -4,16 +4,16 @@
 use super::{Instruction, Service, ServiceFacts};
 
 /// A kind of action. A service that refuses the commands for it offers another way, or does it itself.
-struct ActionRow {
+pub(crate) struct ActionRow {
     /// Value of the label `action`.
-    name: &'static str,
-    instruction: fn(&Service) -> Instruction,
+    pub(crate) name: &'static str,
+    pub(crate) instruction: fn(&Service) -> Instruction,
     /// First words of its commands, or of the arguments of `redis-cli`. Of several that fit, the longest applies.
     commands: &'static [&'static str],
 }
 
 /// What is not here needs no replacement: a service keeps its settings and users without `CONFIG REWRITE` and `ACL SAVE`.
-static ACTIONS: [ActionRow; 6] = [
+pub(crate) static ACTIONS: [ActionRow; 6] = [
     ActionRow { name: "change_setting", instruction: |row| row.change_setting, commands: &["CONFIG SET"] },
     ActionRow {
         name: "change_size",
@@ -51,54 +51,6 @@ static ACTIONS: [ActionRow; 6] = [
         ],
     },
 ];
-
-/// The rows of the table of actions, in its order. A path of version 0.2.0.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Action {
-    /// Changes a setting.
-    ChangeSetting,
-    /// Adds nodes, or gives them more memory.
-    ChangeSize,
-    /// Promotes a replica of a healthy primary.
-    StartFailover,
-    /// Changes the permissions of a user.
-    ChangeUser,
-    /// Writes the data to disk.
-    SaveData,
-    /// Repairs roles, addresses or slots of nodes.
-    RepairCluster,
-}
-
-impl Action {
-    /// All actions.
-    pub const ALL: [Self; 6] = [
-        Self::ChangeSetting,
-        Self::ChangeSize,
-        Self::StartFailover,
-        Self::ChangeUser,
-        Self::SaveData,
-        Self::RepairCluster,
-    ];
-
-    /// Value of the label `action`.
-    pub fn as_str(self) -> &'static str {
-        ACTIONS[self as usize].name
-    }
-}
-
-impl Service {
-    /// How its users do this. A method of version 0.2.0.
-    #[doc(hidden)]
-    pub fn instruction(&self, action: Action) -> Instruction {
-        (ACTIONS[action as usize].instruction)(self)
-    }
-}
-
-/// The action that a command of the runbooks is for. A path of version 0.2.0.
-pub fn find_action(command: &str) -> Option<Action> {
-    let (_, row) = find_row(command)?;
-    Action::ALL.into_iter().find(|action| action.as_str() == row.name)
-}
 
 /// What to do instead of a command.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -157,7 +109,7 @@ impl ServiceFacts {
 }
 
 /// The action of a command, with the words by which it was found.
-fn find_row(command: &str) -> Option<(&'static str, &'static ActionRow)> {
+pub(crate) fn find_row(command: &str) -> Option<(&'static str, &'static ActionRow)> {
     let is_start =
         |words| command.strip_prefix(words).is_some_and(|rest| rest.is_empty() || rest.starts_with(' '));
     let rows = ACTIONS.iter().flat_map(|action| action.commands.iter().map(move |words| (*words, action)));

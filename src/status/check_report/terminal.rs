@@ -6,10 +6,10 @@ use super::{
     ReportedFinding, Verdict, compute_verdict, findings_by_severity, not_applicable_checks, unknown_checks,
 };
 use crate::advice::{self, MarkedStep, ShellCommand};
+use crate::checks::note::Note;
 use crate::model::cluster_view::ClusterView;
 use crate::model::control_characters::replace_control_characters;
 use crate::model::finding::{EvidenceValue, Finding, Severity, format_seconds};
-use crate::model::note::Note;
 use crate::model::plural::format_count;
 use crate::poll_result::PollResult;
 use crate::status::grouping::group_by_key;

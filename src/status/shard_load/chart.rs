@@ -4,8 +4,8 @@ use std::fmt::Write;
 
 use maud::{Markup, html};
 
-use crate::model::shard_series::{Figure, Point};
 use crate::status::text::write_to_string;
+use crate::trackers::load::{Figure, Point};
 
 /// Number of units between 0 and the top of the scale.
 const HEIGHT: f64 = 32.0;

@@ -3,9 +3,9 @@
 use serde_json::{Value as Json, json};
 
 use super::row::{ShardRow, list_rows};
-use crate::model::shard_series::{Figure, STEP_SECONDS, ShardSeries};
 use crate::status::ClusterStatus;
 use crate::status::shards::group_by_shard;
+use crate::trackers::load::{Figure, STEP_SECONDS, ShardSeries};
 
 /// Returns the text of the reply. Each shard becomes text by itself: as values, 500 shards would take ten megabytes.
 pub(in crate::status) fn render_shards(status: &ClusterStatus<'_>, version: u32) -> String {

@@ -12,12 +12,12 @@ use crate::model::cluster_view::ClusterView;
 use crate::model::event_log::{Event, LoggedEvent, NodeChange, TopologyChange};
 use crate::model::finding::Severity;
 use crate::model::plural::format_count;
-use crate::model::shard_series::STEP_SECONDS;
 use crate::model::time::{MonotonicTime, Now};
 use crate::poll_result::PollResult;
 use crate::status::events::{group_events, render_events, render_reshard};
 use crate::status::html::render_time_ago;
 use crate::status::shards::Shard;
+use crate::trackers::load::STEP_SECONDS;
 
 /// Maximum number of marks.
 const MAX_MARKS: usize = 40;

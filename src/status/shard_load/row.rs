@@ -1,10 +1,9 @@
 //! What the page and the JSON API show of the load of one shard.
 
 use crate::model::cluster_view::Member;
-use crate::model::load::CommandTime;
-use crate::model::shard_series::Point;
 use crate::poll_result::PollResult;
 use crate::status::shards::Shard;
+use crate::trackers::load::{CommandTime, Point};
 
 /// Number of commands in a row.
 const MAX_COMMANDS: usize = 3;

@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use super::usage_series::{SAMPLE_SECONDS, Trend};
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::ClusterView;
-use crate::model::memory_contents::{BufferKind, NodeBuffer};
 use crate::model::replying_node::Node;
-use crate::model::usage_series::{SAMPLE_SECONDS, Trend};
+use crate::model::replying_node::memory_contents::{BufferKind, NodeBuffer};
 
 /// The times over which the means are taken, in seconds: for forecasts of hours, and of days.
 const WINDOWS: [f64; 2] = [900.0, 86_400.0];

@@ -1,14 +1,14 @@
 //! Measures everything that has a limit, for the forecasts. Usage counts as in the checks that report the limit itself.
 
+use super::facts::{Resource, Usage, UsageDetail};
 use super::sync_durations::SyncDurations;
 use crate::model::check_limits::Limits;
 use crate::model::cluster_view::ClusterView;
-use crate::model::forecast::{Resource, Usage, UsageDetail};
-use crate::model::history_summary::HistorySummary;
 use crate::model::hosts::Hosts;
-use crate::model::load::NodeLoad;
-use crate::model::memory_contents::BufferKind;
 use crate::model::replying_node::Node;
+use crate::model::replying_node::memory_contents::BufferKind;
+use crate::trackers::HistorySummary;
+use crate::trackers::load::NodeLoad;
 
 /// Busy share below which a main thread is not sampled. That saves the memory for the samples of idle nodes.
 const MIN_BUSY: f64 = 0.05;

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
+use super::facts::{Busy, ThreadTime};
 use crate::model::info::{Info, read_count};
-use crate::model::load::{Busy, ThreadTime};
 use crate::model::node_snapshot::NodeSnapshot;
 use crate::model::time::MonotonicTime;
 

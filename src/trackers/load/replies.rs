@@ -6,14 +6,14 @@
 
 use std::collections::VecDeque;
 
+use super::facts::SlowReplies;
 use crate::model::check_limits::Limits;
 use crate::model::clock_offset::ClockOffset;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::errors::{ErrorCause, QueryError};
-use crate::model::load::SlowReplies;
 use crate::model::node_snapshot::NodeSnapshot;
-use crate::model::statistics::lower_median;
 use crate::model::time::MonotonicTime;
+use crate::trackers::statistics::lower_median;
 
 /// Number of the last queries that are judged.
 const WINDOW: u64 = 40;

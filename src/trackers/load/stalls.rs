@@ -8,14 +8,14 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::facts::{NodeLoad, TimeUse};
 use super::reading::{Calls, CommandReading, Counter};
 use crate::model::check_limits::Limits;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::command_kinds::CommandKind;
 use crate::model::event_log::Event;
-use crate::model::load::{NodeLoad, TimeUse};
+use crate::model::event_log::stall::{Stall, StallCause};
 use crate::model::node_snapshot::NodeSnapshot;
-use crate::model::stall::{Stall, StallCause};
 use crate::model::time::MonotonicTime;
 
 /// Seconds in which further stalls of a node with the same cause are no new event, unless they are twice as long.

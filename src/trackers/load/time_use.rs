@@ -3,9 +3,9 @@
 //! Servers measure commands, expiry and forks. The remaining CPU time is divided by what the node has handled, with the weights below.
 //! Only their ratios matter. They are rough costs from `redis-benchmark` on Redis 7.0 and Valkey 9, without TLS.
 
+use super::facts::{Activity, CommandTime, TimeUse, Traffic};
 use super::reading::{Calls, CommandReading, Counter};
 use crate::model::command_kinds::{CommandKind, is_callable_in_scripts};
-use crate::model::load::{Activity, CommandTime, TimeUse, Traffic};
 
 /// Microseconds for each of these.
 const PER_EVICTED_KEY: f64 = 2.5;

@@ -6,10 +6,10 @@
 
 use std::collections::BTreeMap;
 
+use super::facts::{CommandRates, RequestRates, is_own_error};
 use super::reading::{Calls, Growth, IGNORED};
 use crate::model::command_kinds::{CommandKind, is_callable_in_scripts, is_sent_to_replicas_by_clients};
 use crate::model::error_codes::{NOAUTH, OTHER, PERMANENT_REFUSALS, REDIRECTS, REPORTED_ELSEWHERE};
-use crate::model::requests::{CommandRates, RequestRates, is_own_error};
 
 /// Commands that a library sends on each new connection, although the server may lack them: `HELLO`, `CLIENT SETINFO` and others.
 const GREETINGS_PER_CONNECTION: f64 = 5.0;

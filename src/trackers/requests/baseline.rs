@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::requests::RequestRates;
-use crate::model::statistics::lower_median;
+use super::facts::RequestRates;
 use crate::model::time::MonotonicTime;
+use crate::trackers::statistics::lower_median;
 
 /// Seconds after the first reply in which errors count as older than the exporter's knowledge.
 const LEARNING_SECONDS: f64 = 10.0;

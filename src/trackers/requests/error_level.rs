@@ -1,9 +1,9 @@
 //! Judges how much applications suffer from the errors of one node.
 
 use super::baseline::{Baseline, Level};
+use super::facts::{CommandRates, ErrorLevel, Failure, RequestRates, divide};
 use crate::model::check_limits::Limits;
 use crate::model::error_codes::{NOAUTH, PERMANENT_REFUSALS};
-use crate::model::requests::{CommandRates, ErrorLevel, Failure, RequestRates, divide};
 
 /// Errors in one measurement that cannot be chance, whatever their rate.
 const MIN_ERRORS: f64 = 5.0;

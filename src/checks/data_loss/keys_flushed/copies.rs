@@ -2,9 +2,9 @@
 //! those of the primary.
 
 use crate::checks::prelude::*;
-use crate::model::flush::{Flush, FlushCommand};
-use crate::model::key_loss::is_most_lost;
+use crate::model::event_log::flush_command::FlushCommand;
 use crate::model::persistence::Persistence;
+use crate::trackers::data_loss::{Flush, is_most_lost};
 
 /// Servers count their times in whole seconds.
 const ROUNDING: f64 = 2.0;

@@ -1,7 +1,7 @@
 //! Primaries that have paused writes. Valkey 8.1 and later report that; for other servers see `trackers::write_pauses`.
 
+use crate::checks::note::Note;
 use crate::checks::prelude::*;
-use crate::model::note::Note;
 
 /// One finding for each owner of slots with paused writes.
 pub(super) fn find_paused_owners(context: &Context<'_>) -> Vec<Finding> {

@@ -2,7 +2,7 @@
 
 use crate::checks::prelude::*;
 use crate::checks::setting_change::{SettingChange, change_on_all};
-use crate::model::risky_settings::{
+use crate::model::check_limits::risky_settings::{
     BACKLOG_SIZE, MAXMEMORY, MIN_REPLICAS, NODE_TIMEOUT, OUTPUT_BUFFER_LIMIT,
 };
 

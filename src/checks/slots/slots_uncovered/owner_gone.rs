@@ -12,8 +12,8 @@
 use super::start_finding;
 use crate::checks::prelude::*;
 use crate::model::cluster_view::Presence;
-use crate::model::key_loss::KeyLoss;
 use crate::model::persistence::Persistence;
+use crate::trackers::data_loss::KeyLoss;
 
 /// A replica of the lost primary that replies.
 struct Replica<'a> {

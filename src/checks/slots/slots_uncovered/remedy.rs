@@ -10,8 +10,8 @@ use crate::checks::failover::Candidates;
 use crate::checks::prelude::*;
 use crate::model::cluster_view::Presence;
 use crate::model::finding::UNELECTABLE;
-use crate::model::key_loss::is_most_lost;
 use crate::model::persistence::Persistence;
+use crate::trackers::data_loss::is_most_lost;
 
 /// Adds the situation and its nodes to the finding about the slots of an owner that does not serve them.
 pub(super) fn add_remedy(

@@ -1,0 +1,6 @@
+//! The connections that each node accepts and rejects.
+
+mod new_connections;
+
+pub(super) use new_connections::NewConnectionTracker;
+pub(crate) use new_connections::{NewConnections, OTHER_EXPORTERS, Standstill};

@@ -1,0 +1,196 @@
+//! Detects FLUSHALL and FLUSHDB that removed keys. Each is an event, and `keys_flushed` reports those that emptied a primary.
+//!
+//! INFO commandstats counts the commands, but is not read in every poll. So the numbers of keys between two readings decide what a
+//! flush has removed: see `removal`. A full sync empties a replica without a command. Replicas do count the flush of their primary,
+//! so they are followed only for the case that they are promoted.
+
+mod aof;
+pub(super) mod facts;
+mod removal;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use crate::model::cluster_nodes::NodeId;
+use crate::model::cluster_view::{ClusterView, Member};
+use crate::model::event_log::Event;
+use crate::model::event_log::flush_command::FlushCommand;
+use crate::model::info::{Info, sub_value};
+use crate::model::node_snapshot::NodeSnapshot;
+use crate::model::time::MonotonicTime;
+use aof::AofState;
+use facts::{Flush, Flushes};
+use removal::{Reading, Removal};
+
+/// The counters of one command in INFO commandstats.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+struct Calls {
+    succeeded: u64,
+    failed: u64,
+    usec: u64,
+}
+
+impl Calls {
+    fn from_stats(stats: &Info, field: &str) -> Self {
+        let count =
+            |key| stats.text(field).and_then(|line| sub_value(line, key)?.parse().ok()).unwrap_or(0u64);
+        let failed = count("failed_calls");
+        Self { succeeded: count("calls").saturating_sub(failed), failed, usec: count("usec") }
+    }
+
+    /// Successful calls since an earlier reading. After a reset that no poll has shown, the same number of calls has taken
+    /// another time.
+    fn count_since(self, before: Self, was_reset: bool) -> u64 {
+        let has_same_numbers = (self.succeeded, self.failed) == (before.succeeded, before.failed);
+        match self.succeeded.checked_sub(before.succeeded) {
+            _ if self == before => 0,
+            Some(growth) if !was_reset && !has_same_numbers => growth,
+            _ => self.succeeded,
+        }
+    }
+}
+
+/// What the polls have shown since INFO commandstats of a node was last read.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+struct Window {
+    /// The step from poll to poll that fits a flush best.
+    removal: Option<Removal>,
+    was_primary: bool,
+    was_replica: bool,
+    /// Whether the counters were reset.
+    was_reset: bool,
+}
+
+/// One process of a node.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+struct NodeState {
+    run_id: Option<String>,
+    last: Reading,
+    /// FLUSHALL and FLUSHDB, and when they were read.
+    calls: Option<([Calls; 2], MonotonicTime)>,
+    window: Window,
+}
+
+/// The flushes of a cluster, and what detects the next.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(in crate::trackers) struct FlushTracker {
+    nodes: BTreeMap<NodeId, NodeState>,
+    aofs: BTreeMap<NodeId, AofState>,
+    recent: Vec<Flush>,
+    /// New events, until they are taken.
+    #[serde(skip)]
+    pub(in crate::trackers) events: Vec<Event>,
+}
+
+impl FlushTracker {
+    /// Adds a view. A flush is kept for so many seconds.
+    pub(in crate::trackers) fn update(&mut self, view: &ClusterView, seconds: f64) -> Flushes {
+        self.nodes.retain(|id, _| view.member(*id).is_some());
+        self.aofs.retain(|id, _| view.member(*id).is_some());
+        self.recent.retain(|flush| view.polled_at.seconds_since(flush.seen_at) < seconds);
+        // A node that is loading has only a part of its keys.
+        for node in view.replying_nodes().filter(|node| !node.snapshot.is_loading()) {
+            aof::update(&mut self.aofs, node, view.polled_at);
+            self.update_node(view, node.member, node.snapshot);
+        }
+        let begun = self.aofs.iter().filter_map(|(id, aof)| Some((*id, aof.begun_at?)));
+        let aof_begun_at = if self.recent.is_empty() { BTreeMap::new() } else { begun.collect() };
+        Flushes { recent: self.recent.clone(), aof_begun_at }
+    }
+
+    /// Forgets how many keys the nodes had.
+    pub(in crate::trackers) fn forget_keys(&mut self) {
+        self.nodes.clear();
+    }
+
+    fn update_node(&mut self, view: &ClusterView, member: &Member, snapshot: &NodeSnapshot) {
+        let now = Reading::new(member, snapshot, view.polled_at);
+        let mut state = match self.nodes.remove(&member.id) {
+            Some(known) if known.run_id.as_deref() == snapshot.run_id() => known.with_reading(now, view),
+            _ => {
+                let run_id = snapshot.run_id().map(str::to_owned);
+                NodeState { run_id, last: now, calls: None, window: Window::default() }
+            }
+        };
+        if let (Ok(stats), Some(read_at)) = (&snapshot.command_stats, snapshot.command_stats_at)
+            && state.calls.is_none_or(|(_, before)| before != read_at)
+        {
+            let calls = ["cmdstat_flushall", "cmdstat_flushdb"].map(|field| Calls::from_stats(stats, field));
+            let window = std::mem::take(&mut state.window);
+            if let Some(before) = state.calls.replace((calls, read_at)) {
+                self.add_calls(member, before, calls, &window, view.polled_at);
+            }
+        }
+        self.nodes.insert(member.id, state);
+    }
+
+    /// Compares two readings of the counters of a node.
+    fn add_calls(
+        &mut self,
+        member: &Member,
+        (before, since): ([Calls; 2], MonotonicTime),
+        calls: [Calls; 2],
+        window: &Window,
+        now: MonotonicTime,
+    ) {
+        let Some(removal) = window.removal.as_ref().filter(|_| window.was_primary) else { return };
+        let [all, database] = [0, 1].map(|index| calls[index].count_since(before[index], window.was_reset));
+        let command = match (all, database) {
+            (1.., _) => FlushCommand::FlushAll,
+            (0, 1..) => FlushCommand::FlushDb,
+            (0, 0) if window.was_reset && !window.was_replica && removal.is_unexplained => {
+                FlushCommand::Unknown
+            }
+            (0, 0) => return,
+        };
+        // In a failover, the old and the new primary have both run the command.
+        let is_known = |flush: &Flush| {
+            flush.shard == member.shard && flush.node != member.id && flush.emptied_at >= since
+        };
+        if window.was_replica && self.recent.iter().any(is_known) {
+            return;
+        }
+        let calls = all.saturating_add(database).max(1);
+        for earlier in self.recent.iter_mut().filter(|flush| flush.shard == member.shard) {
+            earlier.calls = earlier.calls.saturating_add(calls);
+        }
+        let (keys, is_loss) = removal.count_keys(command);
+        let (held_until, emptied_at) = removal.fall_times().unwrap_or((since, now));
+        let (node, shard) = (member.id, Arc::clone(&member.shard));
+        if keys > 0 {
+            self.events.push(Event::KeysFlushed { node: Arc::clone(&member.label), id: node, command, keys });
+            self.recent.retain(|earlier| {
+                earlier.shard != shard || earlier.is_loss != is_loss || earlier.keys > keys
+            });
+            self.recent.push(Flush {
+                node,
+                shard,
+                command,
+                keys,
+                is_loss,
+                held_until,
+                emptied_at,
+                seen_at: now,
+                calls,
+            });
+        }
+    }
+}
+
+impl NodeState {
+    fn with_reading(mut self, now: Reading, view: &ClusterView) -> Self {
+        let (before, window) = (&self.last, &mut self.window);
+        window.was_primary |= before.is_primary || now.is_primary;
+        window.was_replica |= !before.is_primary || !now.is_primary;
+        // Without a run id, a restart looks the same.
+        window.was_reset |= now.commands < before.commands && self.run_id.is_some();
+        window.removal = match now.has_left_shard(before) && view.coverage.unassigned.is_empty() {
+            // Its keys are on other nodes. Scripts flush such a node before they remove it.
+            true => None,
+            false => Some(Removal::new(before, &now).or_better(window.removal.take())),
+        };
+        Self { last: now, ..self }
+    }
+}

@@ -1,0 +1,144 @@
+//! What a flush between two polls has removed.
+//!
+//! If the number of keys has fallen, the flush is taken to be at the largest fall. Otherwise clients have written the keys again
+//! before the next poll, and the flush has removed at least the smallest number that any poll showed.
+
+use std::cmp::Reverse;
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use crate::model::cluster_view::Member;
+use crate::model::event_log::flush_command::FlushCommand;
+use crate::model::node_snapshot::NodeSnapshot;
+use crate::model::time::MonotonicTime;
+use crate::trackers::data_loss::lost_keys::facts::{is_loss, is_most_lost};
+
+/// A fall by less than one in so many keys is everyday expiry and deletion.
+const SMALLEST_FALL: u64 = 10;
+
+/// Longest time between two polls in which clients would hardly delete most keys one by one.
+const SHORT_TIME: Duration = Duration::from_secs(120);
+
+/// A number of keys.
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+struct Keys {
+    all: u64,
+    /// Those without a time to live.
+    lasting: u64,
+}
+
+fn add_up<'a>(databases: impl Iterator<Item = &'a (u32, Keys)>) -> Keys {
+    databases.fold(Keys::default(), |sum, (_, keys)| Keys {
+        all: sum.all.saturating_add(keys.all),
+        lasting: sum.lasting.saturating_add(keys.lasting),
+    })
+}
+
+/// What one poll shows of a node.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct Reading {
+    at: MonotonicTime,
+    /// By the number of the database.
+    databases: Vec<(u32, Keys)>,
+    /// Whether clients can select another database than the first.
+    has_databases: bool,
+    /// Whether the server may evict any key.
+    is_cache: bool,
+    shard: Arc<str>,
+    slots: u32,
+    pub(super) is_primary: bool,
+    /// INFO `total_commands_processed`, which CONFIG RESETSTAT sets to 0.
+    pub(super) commands: u64,
+}
+
+impl Reading {
+    pub(super) fn new(member: &Member, snapshot: &NodeSnapshot, at: MonotonicTime) -> Self {
+        let databases = snapshot.databases.iter().map(|database| {
+            let lasting = database.keys.saturating_sub(database.expiring_keys);
+            (database.number, Keys { all: database.keys, lasting })
+        });
+        let is_configured = match snapshot.unsigned_setting("cluster-databases") {
+            Some(count) => count > 1,
+            None => snapshot.settings.is_err() && snapshot.text("valkey_version").is_some(),
+        };
+        Self {
+            at,
+            databases: databases.collect(),
+            has_databases: is_configured || snapshot.has_keys_in_other_databases(),
+            is_cache: snapshot.text("maxmemory_policy").is_some_and(|policy| policy.starts_with("allkeys-")),
+            shard: Arc::clone(&member.shard),
+            slots: member.slots.len(),
+            is_primary: member.is_primary(),
+            commands: snapshot.unsigned("total_commands_processed").unwrap_or(0),
+        }
+    }
+
+    /// Whether the node no longer holds the keys of its shard: it has given its last slots away, or was a replica and is reset.
+    pub(super) fn has_left_shard(&self, before: &Self) -> bool {
+        let has_served = before.slots > 0 || !before.is_primary;
+        has_served && self.slots == 0 && (self.is_primary || (before.slots > 0 && self.shard != before.shard))
+    }
+
+    fn count_keys_in(&self, database: u32) -> u64 {
+        add_up(self.databases.iter().filter(|(number, _)| *number == database)).all
+    }
+}
+
+/// One step from poll to poll.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct Removal {
+    from: MonotonicTime,
+    to: MonotonicTime,
+    /// The keys at its beginning.
+    keys: Keys,
+    /// Those of them that a FLUSHDB in this step has removed.
+    in_flushed_databases: Keys,
+    /// By how many keys their number fell; 0 for a small fall.
+    fall: u64,
+    /// Whether the node served slots from keys that it may not evict.
+    is_store: bool,
+    /// Whether most keys are gone, and neither expiry, eviction nor moved slots explain that.
+    pub(super) is_unexplained: bool,
+}
+
+impl Removal {
+    pub(super) fn new(before: &Reading, now: &Reading) -> Self {
+        let (keys, left) = (add_up(before.databases.iter()), add_up(now.databases.iter()).all);
+        let is_emptied = |(number, keys): &&(u32, Keys)| is_most_lost(keys.all, now.count_keys_in(*number));
+        let emptied = add_up(before.databases.iter().filter(is_emptied));
+        let fall = keys.all.saturating_sub(left);
+        Self {
+            from: before.at,
+            to: now.at,
+            keys,
+            in_flushed_databases: if before.has_databases { emptied } else { keys },
+            fall: emptied.all.max(if fall >= keys.all / SMALLEST_FALL { fall } else { 0 }),
+            // A replica serves those of its primary.
+            is_store: !before.is_cache && (before.slots > 0 || !before.is_primary),
+            is_unexplained: is_loss(keys.lasting, left)
+                && !before.is_cache
+                && now.slots >= before.slots
+                && now.at.duration_since(before.at) <= SHORT_TIME,
+        }
+    }
+
+    /// This step or an earlier one, whichever fits a flush better.
+    pub(super) fn or_better(self, earlier: Option<Self>) -> Self {
+        let rank = |step: &Self| (step.fall, Reverse(step.keys.all));
+        earlier.filter(|earlier| rank(earlier) > rank(&self)).unwrap_or(self)
+    }
+
+    /// The keys that a command has removed in this step, and whether that emptied a primary that is no cache.
+    pub(super) fn count_keys(&self, command: FlushCommand) -> (u64, bool) {
+        let removed = if command == FlushCommand::FlushAll { self.keys } else { self.in_flushed_databases };
+        let is_emptied = is_most_lost(self.keys.all, self.keys.all.saturating_sub(removed.all));
+        (removed.all, self.is_store && is_emptied && removed.lasting > removed.all / 2)
+    }
+
+    /// The polls before and after the fall; `None` without one.
+    pub(super) fn fall_times(&self) -> Option<(MonotonicTime, MonotonicTime)> {
+        (self.fall > 0).then_some((self.from, self.to))
+    }
+}

@@ -1,0 +1,346 @@
+//! Keys survive a change of their holder. After a restart, a promotion or a move of slots, [`is_loss`] compares the keys of
+//! the new holder with those of the old one. Reported by `data_lost`.
+//!
+//! After a restart or a promotion all keys of the two processes are compared, which INFO shows at once. Slots that go to
+//! another shard need counts by slot: see `moved_slots`.
+//!
+//! A process that keeps its slots loses keys only by commands, expiry and eviction, which are no loss. Keys that the server
+//! may evict do not count, because a cache refills.
+
+pub(super) mod facts;
+pub(super) mod moved_slots;
+mod restored_slots;
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use crate::model::cluster_nodes::NodeId;
+use crate::model::cluster_view::{ClusterView, Member};
+use crate::model::event_log::{NodeChange, TopologyChange};
+use crate::model::node_snapshot::NodeSnapshot;
+use crate::model::slots::SlotSet;
+use crate::model::time::MonotonicTime;
+use crate::trackers::previous_poll::PreviousPoll;
+use facts::{DataLoss, KeyHistory, KeyLoss, LossCause, is_loss, is_most_lost};
+
+/// How long a loss is reported, in seconds, if the keys do not return. After a day they have been restored from a backup or
+/// written again, or the application lives without them.
+const MAX_LOSS_AGE: f64 = 86_400.0;
+
+/// Keys with a shorter time to live, in seconds, do not count: they would soon be gone anyway.
+const MIN_TIME_TO_LIVE: f64 = 600.0;
+
+/// Keys that a server got when it last loaded a data set, at its start or in a full sync; Redis 7.0 and later.
+const LOADED_KEYS: &str = "rdb_last_load_keys_loaded";
+
+/// Keys that had expired when it did so.
+const EXPIRED_AT_LOAD: &str = "rdb_last_load_keys_expired";
+
+/// Keys that the server may not evict.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+struct KeyCounts {
+    /// The server may evict any key.
+    is_cache: bool,
+    without_ttl: u64,
+    /// For each database: number of keys with a time to live, and its average in seconds.
+    with_ttl: Vec<(u64, f64)>,
+}
+
+impl KeyCounts {
+    fn from_snapshot(snapshot: &NodeSnapshot) -> Option<Self> {
+        let info = snapshot.info.as_ref().ok()?;
+        let policy = info.text("maxmemory_policy").unwrap_or_default();
+        let mut counts = Self { is_cache: policy.starts_with("allkeys-"), ..Self::default() };
+        if counts.is_cache {
+            return Some(counts);
+        }
+        for database in &snapshot.databases {
+            let lasting = database.keys.saturating_sub(database.expiring_keys);
+            counts.without_ttl = counts.without_ttl.saturating_add(lasting);
+            if !policy.starts_with("volatile-") {
+                counts.with_ttl.push((database.expiring_keys, database.average_ttl_ms as f64 / 1e3));
+            }
+        }
+        Some(counts)
+    }
+
+    /// Number of keys that should still be there after this time.
+    fn remaining_after(&self, seconds: f64) -> u64 {
+        let remaining = self.with_ttl.iter().filter(|(_, ttl)| *ttl >= seconds + MIN_TIME_TO_LIVE);
+        remaining.map(|(keys, _)| keys).fold(self.without_ttl, |sum, keys| sum.saturating_add(*keys))
+    }
+}
+
+/// An owner of slots, and the keys in them at its last reply.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+struct SlotOwner {
+    holder: Holder,
+    slots: SlotSet,
+    keys: KeyCounts,
+    replied_at: MonotonicTime,
+    loss: Option<DataLoss>,
+    /// All of its keys.
+    total: u64,
+    /// The keys that it has got with other slots since the loss, less those that it has given away. They restore nothing.
+    moved_in: i64,
+}
+
+/// What held the keys.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum Holder {
+    /// This process of the owner.
+    Process(Process),
+    /// The previous primary: the owner took over and has not replied since.
+    PreviousPrimary(NodeId),
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+struct Process {
+    run_id: Option<String>,
+    uptime: u64,
+}
+
+impl Process {
+    fn from_snapshot(snapshot: &NodeSnapshot) -> Self {
+        let uptime = snapshot.uptime_seconds().unwrap_or(0);
+        Self { run_id: snapshot.run_id().map(str::to_owned), uptime }
+    }
+
+    /// Whether this process was started after the other one replied. The uptime decides only where servers report no run id:
+    /// it becomes smaller if the clock of the server is set back, too.
+    fn is_newer_than(&self, other: &Self) -> bool {
+        self.run_id != other.run_id || (self.run_id.is_none() && self.uptime < other.uptime)
+    }
+}
+
+/// The owners of slots, with the losses that are not restored yet.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(in crate::trackers) struct DataLossTracker {
+    owners: BTreeMap<NodeId, SlotOwner>,
+}
+
+impl DataLossTracker {
+    /// Adds a view with its topology changes. Returns the losses by slot owner.
+    pub(in crate::trackers) fn update(
+        &mut self,
+        view: &ClusterView,
+        previous: &PreviousPoll,
+        changes: &[NodeChange],
+    ) -> BTreeMap<NodeId, DataLoss> {
+        for event in changes {
+            if let TopologyChange::Failover { before_id, .. } = &event.change
+                && let Some(owner) = self.owners.remove(before_id)
+            {
+                let holder = Holder::PreviousPrimary(*before_id);
+                self.owners.insert(event.id, SlotOwner { holder, ..owner });
+            }
+        }
+        for (index, member) in view.members.iter().enumerate() {
+            self.update_owner(view, member, previous.snapshots.get(index).and_then(Option::as_deref));
+        }
+        self.owners.retain(|_, owner| view.polled_at.seconds_since(owner.replied_at) < MAX_LOSS_AGE);
+
+        let mut losses = BTreeMap::new();
+        for (id, owner) in &mut self.owners {
+            owner.loss.take_if(|loss| view.polled_at.seconds_since(loss.seen_at) >= MAX_LOSS_AGE);
+            if let Some(loss) = &owner.loss
+                && view.member(*id).is_some_and(|member| !member.slots.is_empty())
+            {
+                losses.insert(*id, loss.clone());
+            }
+        }
+        losses
+    }
+
+    /// Forgets how many keys the owners had. Their losses stay.
+    pub(in crate::trackers) fn forget_keys(&mut self) {
+        self.owners.retain(|_, owner| owner.loss.is_some());
+    }
+
+    /// `before` is the previous snapshot of the same process.
+    fn update_owner(&mut self, view: &ClusterView, member: &Member, before: Option<&NodeSnapshot>) {
+        let has_no_slots = member.is_up() && member.claimed_slots().is_some_and(SlotSet::is_empty);
+        if has_no_slots && self.owners.get(&member.id).is_some_and(|owner| owner.loss.is_none()) {
+            // The keys have left with the slots. How many it gets with others is not known.
+            self.owners.remove(&member.id);
+        }
+        // A restarted old primary claims its slots for a moment, until its peers tell it about the new one.
+        if member.slots.is_empty() || !view.is_voting_primary(member.id) {
+            return;
+        }
+        let (Some(snapshot), Some(total)) = (&member.snapshot, count_keys(member)) else { return };
+        let Some(keys) = KeyCounts::from_snapshot(snapshot) else { return };
+        let process = Process::from_snapshot(snapshot);
+        let last = self.owners.remove(&member.id);
+        let possible_loss = match &last {
+            Some(last) => last.possible_loss(view, member, &process),
+            None => keys_on_cut_off_replica(view, member, &process).map(|keys_before| DataLoss {
+                keys_before,
+                held_until: None,
+                seen_at: view.polled_at,
+                cause: LossCause::Restart,
+            }),
+        };
+        // If it has loaded them, or had them as a replica, clients have deleted them since.
+        let held = total.max(snapshot.unsigned(LOADED_KEYS).unwrap_or(0));
+        let before = before.filter(|before| before.unsigned(LOADED_KEYS) == snapshot.unsigned(LOADED_KEYS));
+        let as_replica = before.and_then(NodeSnapshot::count_keys).map_or(0, |(keys, _)| keys);
+        let new_loss = possible_loss.filter(|loss| {
+            let expired = count_expired(snapshot, loss.cause, last.as_ref(), total);
+            is_loss(loss.keys_before, held.max(as_replica).saturating_add(expired))
+        });
+        let moved_in = last.as_ref().map_or(0, |last| last.count_moved_in(member, total));
+        let open_loss = last.and_then(|last| last.loss);
+        let open_loss = open_loss.filter(|loss| {
+            is_most_lost(loss.keys_before, held.saturating_add_signed(moved_in.saturating_neg()))
+        });
+        let owner = SlotOwner {
+            holder: Holder::Process(process),
+            slots: member.slots.clone(),
+            replied_at: view.polled_at,
+            moved_in: if open_loss.is_some() { moved_in } else { 0 },
+            loss: open_loss.or(new_loss).filter(|_| !keys.is_cache),
+            keys,
+            total,
+        };
+        self.owners.insert(member.id, owner);
+    }
+}
+
+/// The keys of a restarted server that have expired: before it loaded an RDB file, or since it loaded an AOF. The average time to
+/// live does not show them if short and long lives are mixed.
+fn count_expired(snapshot: &NodeSnapshot, cause: LossCause, last: Option<&SlotOwner>, total: u64) -> u64 {
+    if cause != LossCause::Restart {
+        return 0;
+    }
+    let at_load = match (snapshot.unsigned(EXPIRED_AT_LOAD), last) {
+        (Some(expired), _) => expired,
+        // Redis 6.2 does not count them. If it has loaded any keys, all with a time to live may have expired.
+        (None, Some(last)) if total > 0 => {
+            last.keys.with_ttl.iter().map(|(keys, _)| *keys).fold(0, u64::saturating_add)
+        }
+        (None, _) => 0,
+    };
+    at_load.saturating_add(snapshot.unsigned("expired_keys").unwrap_or(0))
+}
+
+/// Whether slots move to or from a node that had these slots in the last poll. Its number of keys then changes with them.
+fn is_resharded(member: &Member, slots_before: &SlotSet) -> bool {
+    member.slots != *slots_before || member.cluster_nodes().is_some_and(|reply| !reply.open_slots.is_empty())
+}
+
+/// By how much a number of keys has changed.
+fn subtract(now: u64, before: u64) -> i64 {
+    now.wrapping_sub(before).cast_signed()
+}
+
+impl SlotOwner {
+    /// The keys that have come with slots since the loss, if the owner has `total` keys now.
+    fn count_moved_in(&self, member: &Member, total: u64) -> i64 {
+        let moved = if is_resharded(member, &self.slots) { subtract(total, self.total) } else { 0 };
+        self.moved_in.saturating_add(moved)
+    }
+
+    /// What is lost if the process that owns the slots now has no keys. `None` if it is the same as before.
+    fn possible_loss(&self, view: &ClusterView, member: &Member, process: &Process) -> Option<DataLoss> {
+        let cause = match &self.holder {
+            Holder::Process(before) if !process.is_newer_than(before) => return None,
+            Holder::Process(_) => LossCause::Restart,
+            Holder::PreviousPrimary(id) => LossCause::Failover(*id),
+        };
+        // One slot that has left meanwhile may have had all keys.
+        let has_all_slots = self.slots.difference(&member.slots).is_empty();
+        let keys_before = self.keys.remaining_after(view.polled_at.seconds_since(self.replied_at));
+        has_all_slots.then_some(DataLoss {
+            keys_before,
+            held_until: Some(self.replied_at),
+            seen_at: view.polled_at,
+            cause,
+        })
+    }
+}
+
+/// Number of keys of a replica that has not been connected to its primary since that was restarted: what the primary had
+/// before, if no earlier poll shows it.
+fn keys_on_cut_off_replica(view: &ClusterView, primary: &Member, process: &Process) -> Option<u64> {
+    let keys = view.followers(primary.id).filter_map(|replica| {
+        let snapshot = replica.snapshot.as_deref()?;
+        let link = replica.link().filter(|link| !link.up)?;
+        let is_restarted = link.down_seconds? >= process.uptime;
+        is_restarted.then(|| KeyCounts::from_snapshot(snapshot)).flatten()
+    });
+    keys.map(|keys| keys.remaining_after(0.0)).max()
+}
+
+/// Updates the number of keys of each node, whatever its role. A primary that has lost its files, and the replicas that then
+/// copied it, show only their present keys, so the number before the loss is kept as evidence.
+pub(in crate::trackers) fn update_key_histories(
+    histories: &mut BTreeMap<NodeId, KeyHistory>,
+    view: &ClusterView,
+) {
+    histories.retain(|id, _| view.member(*id).is_some());
+    for member in &view.members {
+        if let Some(keys) = count_keys(member) {
+            histories.insert(member.id, update_history(histories.get(&member.id), keys, view.polled_at));
+        }
+    }
+}
+
+/// Number of keys of a member; `None` while it is loading its data set, because it then has only a part of them.
+fn count_keys(member: &Member) -> Option<u64> {
+    member.keys().filter(|_| !member.is_loading())
+}
+
+/// The history of a node that now has `keys` keys.
+fn update_history(last: Option<&KeyHistory>, keys: u64, at: MonotonicTime) -> KeyHistory {
+    let loss = last.and_then(|last| match last.loss {
+        // Keys that are deleted over several polls are one loss.
+        Some(loss) if is_most_lost(last.keys, keys) && loss.seen_at == last.replied_at => {
+            Some(KeyLoss { seen_at: at, ..loss })
+        }
+        _ if is_most_lost(last.keys, keys) => Some(KeyLoss { keys_before: last.keys, seen_at: at }),
+        loss => loss.filter(|loss| is_most_lost(loss.keys_before, keys)),
+    });
+    KeyHistory { keys, replied_at: at, loss }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The loss that is known after these numbers of keys, one per second: the keys before it, and the second of the loss.
+    fn loss(counts: &[u64]) -> Option<(u64, u64)> {
+        let mut history = None;
+        for (second, keys) in (0..).zip(counts) {
+            history = Some(update_history(history.as_ref(), *keys, MonotonicTime(second)));
+        }
+        history?.loss.map(|loss| (loss.keys_before, loss.seen_at.0))
+    }
+
+    #[test]
+    fn keeps_number_of_keys_before_the_loss() {
+        assert_eq!(loss(&[1000, 0]), Some((1000, 1)));
+        assert_eq!(loss(&[1000, 0, 0, 0]), Some((1000, 1)));
+        assert_eq!(loss(&[1000, 1000, 400, 100, 0, 0]), Some((1000, 4)));
+        assert_eq!(loss(&[1, 0]), Some((1, 1)));
+    }
+
+    #[test]
+    fn clears_loss_when_half_of_the_keys_are_back() {
+        assert_eq!(loss(&[1000, 0, 499]), Some((1000, 1)));
+        assert_eq!(loss(&[1000, 0, 500]), None);
+    }
+
+    #[test]
+    fn reports_no_loss_while_half_of_the_keys_are_left() {
+        assert_eq!(loss(&[0, 1000, 500, 250]), None);
+        assert_eq!(loss(&[0, 0]), None);
+    }
+
+    #[test]
+    fn keeps_last_of_several_losses() {
+        assert_eq!(loss(&[1000, 0, 0, 10, 10, 2]), Some((10, 5)));
+    }
+}

@@ -1,0 +1,96 @@
+//! When keys count as lost, and what is known of a loss. `trackers::data_loss` detects it.
+
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use crate::model::cluster_nodes::NodeId;
+use crate::model::finding::format_seconds;
+use crate::model::slots::SlotSet;
+use crate::model::time::MonotonicTime;
+
+/// Whether fewer than half of the keys are left. This one rule decides when a loss begins, when it is restored, and which node
+/// still has a copy.
+pub fn is_most_lost(keys_before: u64, keys_now: u64) -> bool {
+    keys_now < keys_before.div_ceil(2)
+}
+
+/// Fewer missing keys are no loss: clients delete as many between two polls.
+pub const MIN_LOST_KEYS: u64 = 100;
+
+/// Whether so few keys after a change of their holder are a loss.
+pub fn is_loss(keys_before: u64, keys_now: u64) -> bool {
+    is_most_lost(keys_before, keys_now) && keys_before - keys_now >= MIN_LOST_KEYS
+}
+
+/// Number of keys of a node over several polls (INFO keyspace).
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct KeyHistory {
+    /// Keys at the last reply.
+    pub keys: u64,
+    /// Time of the last reply.
+    pub replied_at: MonotonicTime,
+    /// The last time it lost most of its keys; `None` once it has half as many again.
+    pub loss: Option<KeyLoss>,
+}
+
+/// A node lost more than half of its keys between two polls. Its dataset was replaced or emptied, or slots were moved
+/// away at once: only the slot owners show which.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct KeyLoss {
+    /// Number of keys before.
+    pub keys_before: u64,
+    /// Time of the first poll with fewer keys.
+    pub seen_at: MonotonicTime,
+}
+
+impl KeyLoss {
+    /// Describes it as part of a sentence about the node: `had 1000 until 5 s ago`.
+    pub fn describe(self, now: MonotonicTime) -> String {
+        format!("had {} until {} ago", self.keys_before, format_seconds(now.seconds_since(self.seen_at)))
+    }
+}
+
+/// The process that owns some slots has changed, and most keys are gone.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DataLoss {
+    /// Number of keys before, without those that the server may evict or that would have expired.
+    pub keys_before: u64,
+    /// Time of the last poll that showed these keys; `None` if only a replica still shows them.
+    pub held_until: Option<MonotonicTime>,
+    /// Time of the first poll that showed the loss.
+    pub seen_at: MonotonicTime,
+    /// What happened.
+    pub cause: LossCause,
+}
+
+/// How a primary lost its keys.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum LossCause {
+    /// It was restarted.
+    Restart,
+    /// It took over the slots of this primary.
+    Failover(NodeId),
+}
+
+/// Slots have gone to other shards, and most of their keys have not.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MovedLoss {
+    /// The slots.
+    pub slots: SlotSet,
+    /// Their previous owner, which may have left the cluster.
+    pub old_owner: NodeId,
+    /// Its label.
+    pub old_label: Arc<str>,
+    /// Its shard.
+    pub old_shard: Arc<str>,
+    /// Number of keys that it certainly had in them, as in [`DataLoss`].
+    pub keys_before: u64,
+    /// Number of keys that the new owners had in them when the loss was seen, at most.
+    pub keys_after: u64,
+    /// Time of the last poll that showed the keys.
+    pub held_until: MonotonicTime,
+    /// Time of the first poll that showed the loss.
+    pub seen_at: MonotonicTime,
+}

@@ -1,0 +1,323 @@
+//! Compares the keys of slots before and after they go to another shard, whatever moved them.
+//!
+//! Before: the last key count, lowered by what the owner has lost since. After: a new count, once the slots have stayed
+//! where they are for two polls. Without counts, only moves of all slots of a node are judged, by the totals of the nodes.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use super::facts::{MIN_LOST_KEYS, MovedLoss, is_loss, is_most_lost};
+use super::restored_slots::OpenLoss;
+use super::{KeyCounts, count_keys};
+use crate::model::cluster_nodes::NodeId;
+use crate::model::cluster_view::{ClusterView, Member};
+use crate::model::event_log::TopologyChange;
+use crate::model::node_snapshot::NodeSnapshot;
+use crate::model::slots::{SLOT_COUNT, SlotSet};
+use crate::model::time::MonotonicTime;
+use crate::trackers::HistorySummary;
+
+/// Polls after which moved slots are counted, if no more have followed.
+const SETTLED_POLLS: u32 = 2;
+
+/// Slots that leave a node within this time are one move, in seconds.
+const MAX_MOVE_TIME: f64 = 60.0;
+
+/// After this time, in seconds, two counts differ for other reasons than the move.
+const MAX_COMPARED_TIME: f64 = 900.0;
+
+/// Keys of the owners of slots.
+type KeysByNode = BTreeMap<NodeId, u64>;
+
+/// An owner when it last had all of its slots.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+struct Holder {
+    label: Arc<str>,
+    shard: Arc<str>,
+    slots: SlotSet,
+    keys: KeyCounts,
+    total: u64,
+    replied_at: MonotonicTime,
+    /// Whether it has been down since: then no key has left with its slots.
+    has_failed: bool,
+}
+
+/// Slots that have left one owner.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+struct Move {
+    /// What is lost if no key has arrived.
+    loss: MovedLoss,
+    has_failed: bool,
+    before: KeysByNode,
+    /// The keys of the nodes that owned the slots in the last poll.
+    #[serde(rename = "highest")]
+    latest: KeysByNode,
+    /// The sum of all decreases in these keys. Neither new keys nor a next owner must hide that clients have deleted some.
+    #[serde(default)]
+    deleted: u64,
+    unchanged_polls: u32,
+    uncounted: SlotSet,
+}
+
+/// The keys of all slots, and the moves that are not judged or not restored yet.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(in crate::trackers) struct MoveTracker {
+    /// Keys by slot, as last counted; empty until a count finds some.
+    counts: Vec<u32>,
+    /// The keys of each node when it was last counted.
+    counted_totals: KeysByNode,
+    holders: BTreeMap<NodeId, Holder>,
+    moves: Vec<Move>,
+    losses: Vec<OpenLoss>,
+}
+
+impl MoveTracker {
+    /// Adds a view. Sets the losses in `summary`, and the nodes whose keys are to be counted now.
+    pub(in crate::trackers) fn update(&mut self, view: &ClusterView, summary: &mut HistorySummary) {
+        for event in &summary.changes {
+            if let TopologyChange::Failover { before_id, .. } = &event.change
+                && let Some(holder) = self.holders.remove(before_id)
+            {
+                self.holders.insert(event.id, Holder { has_failed: false, ..holder });
+            }
+        }
+        self.detect_moves(view);
+        for owner in view.owners() {
+            self.update_holder(view, owner, &mut summary.nodes_to_count);
+        }
+        for mut moved in std::mem::take(&mut self.moves) {
+            let age = view.polled_at.seconds_since(moved.loss.seen_at);
+            match self.count_arrived(&mut moved, view, &mut summary.nodes_to_count) {
+                Some(arrived) if moved.is_loss(arrived, view, summary) => {
+                    self.losses.push(OpenLoss::new(MovedLoss { keys_after: arrived, ..moved.loss }));
+                }
+                Some(arrived)
+                    if !is_loss(moved.loss.keys_before, arrived)
+                        || moved.is_flushed(view)
+                        || age > MAX_MOVE_TIME => {}
+                _ if age > MAX_COMPARED_TIME => {}
+                // A count is missing, perhaps that of the old owner.
+                _ => self.moves.push(moved),
+            }
+        }
+        for mut open in std::mem::take(&mut self.losses) {
+            let slots = &open.loss.slots;
+            let counted =
+                owners_of(view, slots).all(|owner| self.is_counted(owner)).then(|| self.sum_counts(slots));
+            if open.update(view, counted, &mut summary.nodes_to_count) {
+                summary.moved_losses.push(open.loss.clone());
+                self.losses.push(open);
+            }
+        }
+    }
+
+    /// Forgets how many keys the slots had. The losses stay.
+    pub(in crate::trackers) fn forget_keys(&mut self) {
+        *self = Self { losses: std::mem::take(&mut self.losses), ..Self::default() };
+    }
+
+    /// Whether key counts show all keys of an owner.
+    fn is_counted(&self, owner: &Member) -> bool {
+        self.counted_totals.contains_key(&owner.id)
+            && owner.snapshot.as_ref().is_some_and(|snapshot| !snapshot.has_keys_in_other_databases())
+    }
+
+    fn sum_counts(&self, slots: &SlotSet) -> u64 {
+        slots.iter().filter_map(|slot| self.counts.get(usize::from(slot))).map(|keys| u64::from(*keys)).sum()
+    }
+
+    fn detect_moves(&mut self, view: &ClusterView) {
+        let mut left = Vec::new();
+        for (id, holder) in &mut self.holders {
+            let member = view.member(*id);
+            let released = match member {
+                Some(member) if member.slots == holder.slots => {
+                    holder.has_failed |= member.is_failed && member.info().is_none();
+                    continue;
+                }
+                Some(member) => holder.slots.difference(&member.slots),
+                None => holder.slots.clone(),
+            };
+            left.extend(released.intersection(&view.coverage.covered).non_empty().map(|slots| (*id, slots)));
+        }
+        for (id, slots) in left {
+            self.add_move(view, id, slots);
+        }
+        self.holders.retain(|_, holder| !holder.slots.is_empty());
+        self.counted_totals.retain(|id, _| view.member(*id).is_some());
+    }
+
+    fn add_move(&mut self, view: &ClusterView, id: NodeId, slots: SlotSet) {
+        let (holder, now) = (&self.holders[&id], view.polled_at);
+        let (kept, unseen) = (holder.slots.difference(&slots), now.seconds_since(holder.replied_at));
+        // A node without slots may have been its replica.
+        let has_failed =
+            holder.has_failed && owners_of(view, &slots).all(|new| self.holders.contains_key(&new.id));
+        let is_same = |moved: &Move| {
+            moved.loss.old_owner == id && now.seconds_since(moved.loss.seen_at) < MAX_MOVE_TIME
+        };
+        let earlier = self.moves.iter().position(is_same).map(|index| self.moves.remove(index));
+        let mut moved = earlier.unwrap_or_else(|| Move {
+            loss: MovedLoss {
+                slots: SlotSet::new(),
+                old_owner: id,
+                old_label: holder.label.clone(),
+                old_shard: holder.shard.clone(),
+                keys_before: 0,
+                keys_after: 0,
+                held_until: holder.replied_at,
+                seen_at: now,
+            },
+            has_failed,
+            before: self.holders.iter().map(|(id, holder)| (*id, holder.total)).collect(),
+            latest: KeysByNode::new(),
+            deleted: 0,
+            unchanged_polls: 0,
+            uncounted: SlotSet::new(),
+        });
+        let outside_kept = holder.keys.remaining_after(unseen).saturating_sub(self.sum_counts(&kept));
+        let keys = if kept.is_empty() { outside_kept } else { outside_kept.min(self.sum_counts(&slots)) };
+        moved.loss.keys_before = moved.loss.keys_before.saturating_add(keys).min(moved.before[&id]);
+        moved.loss.slots = moved.loss.slots.union(&slots);
+        (moved.unchanged_polls, moved.uncounted) = (0, moved.loss.slots.clone());
+        self.moves.extend(Some(moved).filter(|_| has_failed || unseen < MAX_COMPARED_TIME));
+        self.holders.entry(id).and_modify(|holder| holder.slots = kept);
+    }
+
+    fn update_holder(
+        &mut self,
+        view: &ClusterView,
+        owner: &Member,
+        to_count: &mut BTreeSet<NodeId>,
+    ) -> Option<()> {
+        let (snapshot, total) = (owner.snapshot.as_ref()?, count_keys(owner)?);
+        if let Ok(count) = &snapshot.full_key_count {
+            self.store_count(&count.slots.intersection(&owner.slots), &count.keys_by_slot);
+            // Keys may have been written during the count.
+            let uncounted = count_first_database(snapshot).saturating_sub(count.total_keys);
+            self.counted_totals.insert(owner.id, total.saturating_sub(uncounted));
+        }
+        // It has twice as many keys as were counted.
+        if self.counted_totals.get(&owner.id).is_some_and(|counted| is_loss(total, *counted)) {
+            to_count.insert(owner.id);
+        }
+        // It has released slots that nobody owns yet, or claims those of the replica that replaced it.
+        let last = self.holders.get(&owner.id).filter(|holder| holder.slots != owner.slots);
+        if last.is_some_and(|holder| !holder.slots.difference(&owner.slots).is_empty())
+            || !view.is_voting_primary(owner.id)
+        {
+            return None;
+        }
+        let holder = Holder {
+            label: owner.label.clone(),
+            shard: owner.shard.clone(),
+            slots: owner.slots.clone(),
+            keys: KeyCounts::from_snapshot(snapshot)?,
+            total,
+            replied_at: view.polled_at,
+            has_failed: false,
+        };
+        self.holders.insert(owner.id, holder);
+        Some(())
+    }
+
+    fn store_count(&mut self, slots: &SlotSet, keys_by_slot: &[(u16, u64)]) {
+        for moved in self.moves.iter_mut().filter(|moved| moved.unchanged_polls >= SETTLED_POLLS) {
+            moved.uncounted = moved.uncounted.difference(slots);
+        }
+        self.losses.iter_mut().for_each(|open| open.add_count(slots));
+        if self.counts.is_empty() && keys_by_slot.iter().all(|(_, keys)| *keys == 0) {
+            return;
+        }
+        self.counts.resize(SLOT_COUNT.into(), 0);
+        slots.iter().for_each(|slot| self.counts[usize::from(slot)] = 0);
+        for (slot, keys) in keys_by_slot.iter().filter(|(slot, _)| slots.contains(*slot)) {
+            self.counts[usize::from(*slot)] = u32::try_from(*keys).unwrap_or(u32::MAX);
+        }
+    }
+
+    /// The keys that the new owners have had in the slots, at most; `None` while that is not known.
+    fn count_arrived(
+        &self,
+        moved: &mut Move,
+        view: &ClusterView,
+        to_count: &mut BTreeSet<NodeId>,
+    ) -> Option<u64> {
+        moved.unchanged_polls += 1;
+        let (mut totals, mut in_first_database) = (KeysByNode::new(), 0u64);
+        for owner in owners_of(view, &moved.loss.slots) {
+            totals.insert(owner.id, count_keys(owner)?);
+            in_first_database =
+                in_first_database.saturating_add(count_first_database(owner.snapshot.as_ref()?));
+        }
+        let highest = moved.add_totals(totals);
+        if moved.unchanged_polls < SETTLED_POLLS
+            || moved.loss.keys_before < MIN_LOST_KEYS
+            || moved.loss.slots.is_disjoint(&view.coverage.covered)
+        {
+            return None;
+        }
+        if moved.has_failed {
+            return Some(0);
+        }
+        if moved.uncounted.is_empty() {
+            // Keys of other databases are not counted, nor those that clients have deleted since.
+            return Some(
+                self.sum_counts(&moved.loss.slots).saturating_add(highest.saturating_sub(in_first_database)),
+            );
+        }
+        // The old owner may have kept the keys.
+        to_count.extend((moved.unchanged_polls == SETTLED_POLLS).then_some(moved.loss.old_owner));
+        to_count.extend(owners_of(view, &moved.uncounted).map(|owner| owner.id));
+        is_loss(moved.loss.keys_before, highest).then_some(highest)
+    }
+}
+
+impl Move {
+    /// Adds the keys of the present owners, and returns how many keys the owners have had since the move.
+    fn add_totals(&mut self, totals: KeysByNode) -> u64 {
+        for (id, keys) in &totals {
+            let before = self.latest.get(id).unwrap_or(keys);
+            self.deleted = self.deleted.saturating_add(before.saturating_sub(*keys));
+        }
+        self.latest = totals;
+        sum(&self.latest).saturating_add(self.deleted)
+    }
+
+    fn is_loss(&self, arrived: u64, view: &ClusterView, summary: &HistorySummary) -> bool {
+        let MovedLoss { keys_before, old_owner, .. } = self.loss;
+        // The count is outdated if the old owner has neither lost as many keys nor kept them outside of its slots.
+        let orphaned = summary.orphaned_keys.get(&old_owner).map_or(0, |orphaned| orphaned.keys);
+        let kept = view.member(old_owner).filter(|old| old.owns_slots()).and_then(count_keys).unwrap_or(0);
+        let gone = self.before[&old_owner].saturating_sub(kept.saturating_sub(orphaned));
+        is_loss(keys_before, arrived) && !is_most_lost(keys_before, gone) && !self.is_flushed(view)
+    }
+
+    /// Whether clients have also emptied the slots that kept their owner.
+    fn is_flushed(&self, view: &ClusterView) -> bool {
+        let mut now = totals_of(view.owners());
+        now.retain(|id, _| self.before.contains_key(id));
+        let before = now.keys().map(|id| self.before[id]).fold(0, u64::saturating_add);
+        let moved = if now.contains_key(&self.loss.old_owner) { self.loss.keys_before } else { 0 };
+        is_loss(before.saturating_sub(moved), sum(&now))
+    }
+}
+
+/// Only these keys are counted by slot.
+fn count_first_database(snapshot: &NodeSnapshot) -> u64 {
+    snapshot.databases.iter().find(|database| database.number == 0).map_or(0, |database| database.keys)
+}
+
+fn owners_of<'a>(view: &'a ClusterView, slots: &'a SlotSet) -> impl Iterator<Item = &'a Member> {
+    view.owners().filter(|owner| !owner.slots.is_disjoint(slots))
+}
+
+fn totals_of<'a>(nodes: impl Iterator<Item = &'a Member>) -> KeysByNode {
+    nodes.filter_map(|node| Some((node.id, count_keys(node)?))).collect()
+}
+
+fn sum(totals: &KeysByNode) -> u64 {
+    totals.values().copied().fold(0, u64::saturating_add)
+}

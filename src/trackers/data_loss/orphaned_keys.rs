@@ -1,0 +1,57 @@
+//! Detects orphaned keys: keys in slots that their node does not own. A single count may be wrong by the keys that were
+//! written or expired while it ran, so several counts in a row must find some. Reported by
+//! `orphaned_keys`.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use crate::model::cluster_nodes::NodeId;
+use crate::model::cluster_view::ClusterView;
+use crate::model::node_snapshot::KeyCount;
+use crate::model::slots::SlotSet;
+use crate::model::time::MonotonicTime;
+
+/// Adds the key counts that finished before this poll; most polls have none.
+pub(in crate::trackers) fn update_orphaned_keys(
+    orphans: &mut BTreeMap<NodeId, OrphanedKeys>,
+    view: &ClusterView,
+) {
+    orphans.retain(|id, _| view.member(*id).is_some());
+    for snapshot in view.snapshots() {
+        let (Ok(count), Ok(reply)) = (&snapshot.full_key_count, &snapshot.cluster_nodes) else { continue };
+        let own_slots = reply.owned_or_importing_slots();
+        let Some(mut keys) = count_orphaned_keys(count, &own_slots) else { continue };
+        let mut confirmations = u32::from(keys > 0);
+        if let Some(previous) = orphans.get(&reply.myself).filter(|previous| previous.keys > 0 && keys > 0) {
+            keys = keys.min(previous.keys);
+            confirmations += previous.confirmations;
+        }
+        let slots = SlotSet::with_keys(&count.keys_by_slot).difference(&own_slots);
+        orphans.insert(reply.myself, OrphanedKeys { keys, slots, confirmations, counted_at: view.polled_at });
+    }
+}
+
+/// Number of keys (DBSIZE) less those in slots that the node owns or imports. `None` if the node got or lost slots since
+/// the count: their keys would be in only one of the two numbers.
+fn count_orphaned_keys(count: &KeyCount, slots: &SlotSet) -> Option<u64> {
+    if count.slots != *slots && count.slots != SlotSet::all() {
+        return None;
+    }
+    let in_slots = count.keys_by_slot.iter().filter(|(slot, _)| slots.contains(*slot)).map(|(_, keys)| *keys);
+    Some(count.total_keys.saturating_sub(in_slots.fold(0, u64::saturating_add)))
+}
+
+/// Orphaned keys: keys in slots that their node neither owns nor imports.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct OrphanedKeys {
+    /// `DBSIZE` minus the keys in owned and importing slots: the minimum of the last consecutive key counts that found
+    /// any; 0 if the last count found none.
+    pub keys: u64,
+    /// Their slots. Empty on Redis 8.4 and later, which count no keys in slots that the node does not own.
+    pub slots: SlotSet,
+    /// Number of consecutive key counts that found some.
+    pub confirmations: u32,
+    /// Time of the last key count.
+    pub counted_at: MonotonicTime,
+}

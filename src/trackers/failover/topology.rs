@@ -1,0 +1,249 @@
+//! Detects failovers, and nodes that joined, left, or changed their address, role or slots. Failovers are reported by
+//! `failover_happened`.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use super::slot_owners::{SlotOwnerTracker, Takeover};
+use crate::model::address::Address;
+use crate::model::cluster_nodes::{NodeId, Role};
+use crate::model::cluster_view::{ClusterView, Member};
+use crate::model::event_log::{NodeChange, TopologyChange};
+use crate::model::slots::SlotSet;
+use crate::model::time::MonotonicTime;
+use crate::trackers::HistorySummary;
+
+/// Last known state of a node.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+struct LastKnownNode {
+    label: Arc<str>,
+    shard: Arc<str>,
+    /// The last known address.
+    announced: Option<Address>,
+    role: Option<Role>,
+    primary: Option<NodeId>,
+    slots: SlotSet,
+    /// When it last reported role and slots itself; `None` if they are from its peers.
+    replied_at: Option<MonotonicTime>,
+    /// When it joined; `None` if it was there before the exporter.
+    joined_at: Option<MonotonicTime>,
+}
+
+/// Last known topology, and the changes that were seen.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(in crate::trackers) struct TopologyTracker {
+    known: BTreeMap<NodeId, LastKnownNode>,
+    #[serde(skip)]
+    totals: ChangeTotals,
+    changed_at: Option<MonotonicTime>,
+    failovers: Vec<Failover>,
+    #[serde(skip)]
+    failed_since: BTreeMap<NodeId, MonotonicTime>,
+    /// Failed nodes that were taken out of the cluster.
+    removed: BTreeSet<NodeId>,
+    slot_owners: SlotOwnerTracker,
+    /// Whether the known topology is so old that a failover since then need not be recent.
+    #[serde(skip)]
+    pub(in crate::trackers) is_outdated: bool,
+}
+
+/// How long a failover is kept, in seconds.
+const MAX_FAILOVER_AGE: f64 = 86_400.0;
+
+/// Failovers of one shard between two polls that are followed back to the last known owner.
+const MAX_UNSEEN_FAILOVERS: usize = 8;
+
+impl TopologyTracker {
+    /// Copies totals, failovers and times into `summary`.
+    pub(in crate::trackers) fn fill_summary(&self, view: &ClusterView, summary: &mut HistorySummary) {
+        summary.change_totals = self.totals;
+        summary.topology_changed_at = self.changed_at;
+        if !view.coverage.unassigned.is_empty() {
+            summary.times.owned_slots = self.slot_owners.list_owned_slots();
+        }
+        summary.times.slots_served = self.slot_owners.last_served_at();
+        summary.had_slots = summary.times.slots_served.is_some();
+        summary.failovers.clone_from(&self.failovers);
+        summary.failed_since.clone_from(&self.failed_since);
+        summary.removed.clone_from(&self.removed);
+    }
+
+    /// Adds a view and returns what has changed. The first view with nodes is the baseline: it has no changes.
+    pub(in crate::trackers) fn update(&mut self, view: &ClusterView) -> Vec<NodeChange> {
+        if view.node_tables.is_empty() {
+            return Vec::new();
+        }
+        let replaced = view.is_other_cluster.then(|| self.reset(view)).flatten();
+        let is_first = self.known.is_empty();
+        let mut events = Vec::new();
+        for member in &view.members {
+            self.detect_changes(member, |change| events.push(NodeChange::new(member, change)));
+        }
+        let known_failovers = self.failovers.len();
+        events.extend(self.detect_failovers(view));
+        if std::mem::take(&mut self.is_outdated) {
+            self.failovers.truncate(known_failovers);
+        }
+        for (id, known) in self.known.iter().filter(|(id, _)| view.member(**id).is_none()) {
+            events.push(NodeChange { node: known.label.clone(), id: *id, change: TopologyChange::Left });
+        }
+        self.known.retain(|id, _| view.member(*id).is_some());
+        for member in &view.members {
+            self.store_node(member, view.polled_at, is_first);
+        }
+        if is_first {
+            events.clear();
+        }
+        events.extend(replaced);
+        self.count_changes(view, &events);
+        self.failed_since.retain(|id, _| view.member(*id).is_some_and(|member| member.is_failed));
+        for member in view.members.iter().filter(|member| member.is_failed) {
+            self.failed_since.entry(member.id).or_insert(view.polled_at);
+        }
+        let failed = self.failed_since.keys().copied();
+        self.removed = failed.filter(|id| self.removed.contains(id) || self.was_removed(*id)).collect();
+        events
+    }
+
+    /// Whether a failed node was taken out of the cluster, and is only still listed: it was a primary without slots at its
+    /// last reply, or a replica, and as many others have joined its shard since.
+    fn was_removed(&self, id: NodeId) -> bool {
+        let Some(node) = self.known.get(&id).filter(|node| node.replied_at.is_some()) else { return false };
+        if node.role == Some(Role::Primary) {
+            return node.slots.is_empty();
+        }
+        let in_shard = self.known.iter().filter(|(_, other)| other.primary == node.primary);
+        let failed = in_shard.clone().filter(|(other, _)| self.failed_since.contains_key(other));
+        let joined = in_shard
+            .filter(|(_, other)| other.joined_at > node.replied_at && other.replied_at > node.replied_at);
+        failed.count() <= joined.count()
+    }
+
+    /// Clears everything except the totals, because `view` is the first one of another cluster. Returns the event for that.
+    fn reset(&mut self, view: &ClusterView) -> Option<NodeChange> {
+        let before = self.known.values().next()?.label.clone();
+        *self = Self { totals: self.totals, ..Self::default() };
+        let member = view.members.iter().find(|member| member.is_up())?;
+        let change = TopologyChange::ClusterReplaced { before };
+        Some(NodeChange::new(member, change))
+    }
+
+    fn count_changes(&mut self, view: &ClusterView, events: &[NodeChange]) {
+        for event in events {
+            self.changed_at = Some(view.polled_at);
+            match TopologyChange::KINDS.iter().position(|kind| *kind == event.change.kind()) {
+                Some(kind) => self.totals.changes[kind] += 1,
+                None => self.totals.failovers += 1,
+            }
+        }
+        self.failovers.retain(|failover| view.polled_at.seconds_since(failover.seen_at) < MAX_FAILOVER_AGE);
+        let surplus = self.failovers.len().saturating_sub(HistorySummary::MAX_FAILOVERS);
+        self.failovers.drain(..surplus);
+    }
+
+    /// Detects slots that a replica has taken over from its primary, or from a primary before that one.
+    fn detect_failovers(&mut self, view: &ClusterView) -> Vec<NodeChange> {
+        let mut events: Vec<NodeChange> = Vec::new();
+        for takeover in self.slot_owners.update(view) {
+            let Some(member) = view.member(takeover.new_owner) else { continue };
+            if events.iter().any(|event| event.id == member.id) || !self.is_failover(view, member, &takeover)
+            {
+                continue;
+            }
+            let Takeover { old_owner, old_label, gap_seconds, .. } = takeover;
+            self.failovers.push(Failover {
+                seen_at: view.polled_at,
+                shard: member.shard.clone(),
+                old_primary: old_label.clone(),
+                new_primary: member.label.clone(),
+                uncovered_seconds: gap_seconds,
+            });
+            let change = TopologyChange::Failover { before: old_label, before_id: old_owner };
+            events.push(NodeChange::new(member, change));
+        }
+        events
+    }
+
+    /// Whether the new owner was a replica in the shard of the old one.
+    fn is_failover(&self, view: &ClusterView, new: &Member, takeover: &Takeover) -> bool {
+        let was_replica = self.known.get(&new.id).is_some_and(|known| known.role == Some(Role::Replica));
+        let chain = std::iter::successors(Some(new.id), |id| self.known.get(id)?.primary);
+        let followed_it = chain.skip(1).take(MAX_UNSEEN_FAILOVERS).any(|id| id == takeover.old_owner);
+        let is_followed = view.member(takeover.old_owner).is_some_and(|old| old.primary == Some(new.id));
+        // A replaced primary can return, copy the keys and take its slots back between two polls.
+        let has_returned = !takeover.had_slots
+            && new.is_up()
+            && self.known.get(&new.id).is_some_and(|known| known.shard == takeover.old_shard);
+        has_returned || was_replica && (followed_it || is_followed || takeover.old_shard == new.shard)
+    }
+
+    fn detect_changes(&self, member: &Member, mut push: impl FnMut(TopologyChange)) {
+        let Some(known) = self.known.get(&member.id) else { return push(TopologyChange::Joined) };
+        // The announced address is compared, not the label: `address_map` may change the label, and a node that has lost
+        // its address (flag `noaddr`) has not moved.
+        if let (Some(before), Some(now)) = (&known.announced, &member.announced_address)
+            && before != now
+        {
+            push(TopologyChange::AddressChanged { before: known.label.clone() });
+        }
+        // Role and slots are compared in the node's own table: those of its peers are updated later.
+        let Some(own_row) = member.own_row() else { return };
+        let (Some(before), Some(now)) = (known.role, own_row.role) else { return };
+        if before != now {
+            push(TopologyChange::RoleChanged { now });
+        }
+        if known.slots != own_row.slots {
+            let gained = own_row.slots.difference(&known.slots).len();
+            push(TopologyChange::SlotsMoved { gained, lost: known.slots.difference(&own_row.slots).len() });
+        }
+    }
+
+    fn store_node(&mut self, member: &Member, now: MonotonicTime, is_first: bool) {
+        let known = self.known.entry(member.id).or_insert_with(|| LastKnownNode {
+            label: member.label.clone(),
+            shard: member.shard.clone(),
+            announced: None,
+            role: member.role,
+            primary: member.primary,
+            slots: member.slots.clone(),
+            replied_at: None,
+            joined_at: (!is_first).then_some(now),
+        });
+        known.label = member.label.clone();
+        known.shard = member.shard.clone();
+        known.announced = member.announced_address.clone().or(known.announced.take());
+        if let Some(row) = member.own_row() {
+            known.role = row.role;
+            known.primary = row.primary;
+            known.slots = row.slots.clone();
+            known.replied_at = Some(now);
+        }
+    }
+}
+
+/// Number of topology changes since the exporter started.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct ChangeTotals {
+    /// Failovers, planned or not.
+    pub failovers: u64,
+    /// By kind, in the order of [`TopologyChange::KINDS`].
+    pub changes: [u64; TopologyChange::KINDS.len()],
+}
+
+/// A failover that the exporter has seen.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Failover {
+    /// Time of the first poll that showed the new primary.
+    pub seen_at: MonotonicTime,
+    /// Shard, as named by the new primary.
+    pub shard: Arc<str>,
+    /// Label of the previous primary.
+    pub old_primary: Arc<str>,
+    /// Label of the new primary.
+    pub new_primary: Arc<str>,
+    /// Seconds from the last reply of the previous primary to the first poll that showed the new one; 0 if the previous one
+    /// replied in every poll.
+    pub uncovered_seconds: f64,
+}

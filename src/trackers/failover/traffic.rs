@@ -1,0 +1,338 @@
+//! Compares the successful requests of a shard after a failover with those before. Reported by `failover_traffic_missing`.
+//!
+//! All rates cover a window of `failover_traffic_seconds`. Those of the last minute would not do: until its promotion, a replica
+//! counts the writes of its primary as commands.
+
+pub(super) mod facts;
+
+use std::collections::{BTreeMap, VecDeque};
+
+use serde::{Deserialize, Serialize};
+
+use crate::model::check_limits::Limits;
+use crate::model::cluster_nodes::NodeId;
+use crate::model::cluster_view::{ClusterView, Member};
+use crate::model::event_log::{Event, NodeChange, TopologyChange};
+use crate::model::impact::COMMANDS_OF_REPLICA;
+use crate::model::time::MonotonicTime;
+use crate::trackers::requests::NodeRequests;
+use crate::trackers::statistics::lower_median;
+use facts::{ClientListResult, FailoverTraffic};
+
+/// Commands per second that a shard must have had. Fewer may be those of health checks and monitors.
+const MIN_COMMANDS: f64 = 20.0;
+
+/// Number of windows that show the usual rate: at least, and at most.
+const MIN_WINDOWS: usize = 4;
+const MAX_WINDOWS: usize = 30;
+
+/// Windows for which traffic must be back. One is filled by a single burst, such as the key count of a second exporter.
+const CONFIRMING_WINDOWS: f64 = 2.0;
+
+/// Seconds after which the rate before a failover is outdated, unless the previous primary still redirects clients.
+const MAX_AGE: f64 = 3600.0;
+
+/// The counters of a node.
+#[derive(Clone, Copy, Debug)]
+struct Reading {
+    at: MonotonicTime,
+    /// Requests of applications that succeeded; `None` on a replica.
+    successful: Option<u64>,
+    commands: u64,
+    exporter_commands: u64,
+    replicas: usize,
+    /// Keys that were read. On a replica, only these show what clients do.
+    lookups: u64,
+    redirects: Option<u64>,
+    /// PUBLISH commands, which any node runs.
+    published: u64,
+    /// Number of slots that it serves.
+    slots: u32,
+}
+
+/// What a node did per second, between two readings.
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+struct Rates {
+    commands: f64,
+    lookups: f64,
+    redirects: Option<f64>,
+    published: f64,
+}
+
+impl Reading {
+    fn from_member(member: &Member, requests: &NodeRequests) -> Option<Self> {
+        let snapshot = member.snapshot_with_info()?;
+        let [hits, misses] =
+            ["keyspace_hits", "keyspace_misses"].map(|key| snapshot.unsigned(key).unwrap_or(0));
+        let cluster_info = member.cluster_info()?;
+        let peers = cluster_info.known_nodes.saturating_sub(1).max(1);
+        Some(Self {
+            published: cluster_info.sum_lines(&["cluster_stats_messages_publish_sent"]) / peers,
+            at: snapshot.queried_at,
+            successful: member.is_primary().then_some(requests.successful_total as u64),
+            commands: snapshot.unsigned("total_commands_processed")?,
+            exporter_commands: snapshot.exporter_commands,
+            replicas: member.replication()?.replicas.len(),
+            lookups: hits.saturating_add(misses),
+            redirects: snapshot.count_error_replies("errorstat_MOVED"),
+            slots: if cluster_info.state_ok { member.slots.len() } else { 0 },
+        })
+    }
+
+    /// `None` if the counters were reset, or the node has changed its role or slots.
+    fn rates_since(&self, earlier: &Self) -> Option<Rates> {
+        let seconds = self.at.seconds_since(earlier.at);
+        if seconds <= 0.0 || self.slots != earlier.slots {
+            return None;
+        }
+        let rate = |now: u64, before: u64| Some(now.checked_sub(before)? as f64 / seconds);
+        let exporter = rate(self.exporter_commands, earlier.exporter_commands).unwrap_or(0.0);
+        let replicas = self.replicas as f64 * COMMANDS_OF_REPLICA;
+        let processed = (rate(self.commands, earlier.commands)? - exporter - replicas).max(0.0);
+        let successful = self.successful.zip(earlier.successful).and_then(|(now, before)| rate(now, before));
+        Some(Rates {
+            commands: successful.unwrap_or(processed),
+            lookups: rate(self.lookups, earlier.lookups)?,
+            published: rate(self.published, earlier.published).unwrap_or(0.0),
+            redirects: self.redirects.zip(earlier.redirects).and_then(|(now, before)| rate(now, before)),
+        })
+    }
+}
+
+/// The traffic of a node, window by window.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+struct NodeTraffic {
+    #[serde(skip)]
+    reading: Option<Reading>,
+    latest: Rates,
+    /// Commands per second of its shard while it is the primary, oldest first. A failover passes them on.
+    commands: VecDeque<f64>,
+}
+
+impl NodeTraffic {
+    /// The median, so that a burst does not count; less if the load had fallen already. The last windows may contain the fault.
+    fn usual_commands(&self) -> Option<f64> {
+        let median = lower_median(self.commands.clone().into())?;
+        let recent = self.commands.iter().rev().take(MIN_WINDOWS - 1).copied().fold(0.0, f64::max);
+        (self.commands.len() >= MIN_WINDOWS).then_some(median.min(recent))
+    }
+}
+
+/// A failover whose traffic is measured.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+struct WatchedFailover {
+    traffic: FailoverTraffic,
+    /// The first poll since which there have been enough commands.
+    enough_since: Option<MonotonicTime>,
+    has_returned: bool,
+    slots: u32,
+    /// Keys per second that clients read from the replicas of the shard before.
+    replica_lookups: f64,
+    /// Commands per second of the other shards before.
+    other_commands: f64,
+    /// The readings of the last window, of each node of the shard.
+    #[serde(skip)]
+    readings: BTreeMap<NodeId, VecDeque<Reading>>,
+}
+
+/// The traffic of all nodes, and the recent failovers.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(in crate::trackers) struct TrafficTracker {
+    sampled_at: Option<MonotonicTime>,
+    nodes: BTreeMap<NodeId, NodeTraffic>,
+    /// By new primary.
+    failovers: BTreeMap<NodeId, WatchedFailover>,
+    /// Events that are not in the log yet.
+    #[serde(skip)]
+    pub(in crate::trackers) events: Vec<Event>,
+}
+
+impl TrafficTracker {
+    /// Adds a view, and returns the traffic of the shards that have failed over lately.
+    pub(in crate::trackers) fn update(
+        &mut self,
+        view: &ClusterView,
+        changes: &[NodeChange],
+        requests: &[NodeRequests],
+        limits: &Limits,
+    ) -> Vec<FailoverTraffic> {
+        for change in changes {
+            if let Some(failover) = self.start_watching(view, change) {
+                self.failovers.insert(change.id, failover);
+            }
+        }
+        if self
+            .sampled_at
+            .is_none_or(|at| view.polled_at.seconds_since(at) >= limits.failover_traffic_seconds)
+        {
+            self.sample_nodes(view, requests);
+        }
+        for (id, mut failover) in std::mem::take(&mut self.failovers) {
+            // With other slots, it has other traffic.
+            let is_comparable = |new: &&Member| new.slots.len() == failover.slots || !new.is_up();
+            let Some(new) = view.member(id).filter(is_comparable) else { continue };
+            failover.measure(view, requests, limits.failover_traffic_seconds);
+            self.events.extend(failover.detect_return(new, limits));
+            let age = view.polled_at.seconds_since(failover.traffic.promoted_at);
+            failover.traffic.is_missing = failover.is_missing(age, self.sum_other_shards(view, id), limits);
+            let max_age = if failover.has_returned { limits.failover_recent_seconds } else { MAX_AGE };
+            if age <= max_age || (failover.traffic.is_missing && failover.traffic.is_redirected()) {
+                self.failovers.insert(id, failover);
+            }
+        }
+        self.failovers.values().map(|failover| failover.traffic.clone()).collect()
+    }
+
+    /// Stores the clients that a previous primary redirects.
+    pub(in crate::trackers) fn add_clients(&mut self, old_primary: NodeId, clients: ClientListResult) {
+        if let Some(failover) = self.failovers.values_mut().find(|it| it.traffic.old_primary == old_primary) {
+            failover.traffic.clients = Some(clients);
+        }
+    }
+
+    fn sample_nodes(&mut self, view: &ClusterView, requests: &[NodeRequests]) {
+        self.sampled_at = Some(view.polled_at);
+        self.nodes.retain(|id, _| view.member(*id).is_some());
+        for (member, requests) in view.members.iter().zip(requests) {
+            let node = self.nodes.entry(member.id).or_default();
+            let earlier = std::mem::replace(&mut node.reading, Reading::from_member(member, requests));
+            let Some((now, earlier)) = node.reading.zip(earlier) else { continue };
+            let Some(rates) = now.rates_since(&earlier) else { continue };
+            node.latest = rates;
+            // Otherwise an outage would be the usual traffic for the next failover.
+            if now.slots > 0 && self.failovers.get(&member.id).is_none_or(|it| it.has_returned) {
+                node.commands.push_back(rates.commands);
+                node.commands.drain(..node.commands.len().saturating_sub(MAX_WINDOWS));
+            }
+        }
+    }
+
+    /// `None` if the change is no failover, or the shard had too few commands to tell.
+    fn start_watching(&mut self, view: &ClusterView, change: &NodeChange) -> Option<WatchedFailover> {
+        let TopologyChange::Failover { before: old_label, before_id } = &change.change else { return None };
+        self.failovers.remove(before_id);
+        let commands = self.nodes.remove(before_id)?.commands;
+        let new = self.nodes.entry(change.id).or_default();
+        new.commands = commands;
+        let traffic = FailoverTraffic {
+            promoted_at: view.polled_at,
+            new_primary: change.id,
+            old_primary: *before_id,
+            old_label: old_label.clone(),
+            before: new.usual_commands().filter(|usual| *usual >= MIN_COMMANDS)?,
+            now: None,
+            redirects: None,
+            is_missing: false,
+            clients: None,
+        };
+        let replicas = nodes_of_shard(view, &traffic).filter_map(|member| self.nodes.get(&member.id));
+        Some(WatchedFailover {
+            enough_since: None,
+            has_returned: false,
+            slots: view.member(change.id)?.slots.len(),
+            replica_lookups: replicas.map(|node| node.latest.lookups).sum(),
+            other_commands: self.sum_other_shards(view, change.id),
+            readings: BTreeMap::new(),
+            traffic,
+        })
+    }
+
+    /// Commands per second of all primaries but one, in the last window.
+    fn sum_other_shards(&self, view: &ClusterView, primary: NodeId) -> f64 {
+        let others = view.owners().filter(|owner| owner.id != primary);
+        others.filter_map(|owner| Some(self.nodes.get(&owner.id)?.latest.commands)).sum()
+    }
+}
+
+/// Both primaries, and the replicas of either.
+fn nodes_of_shard<'a>(
+    view: &'a ClusterView,
+    traffic: &FailoverTraffic,
+) -> impl Iterator<Item = &'a Member> + use<'a> {
+    let primaries = [traffic.new_primary, traffic.old_primary];
+    view.members
+        .iter()
+        .filter(move |node| primaries.iter().any(|id| node.id == *id || node.primary == Some(*id)))
+}
+
+impl WatchedFailover {
+    /// Adds the readings of a poll, and computes the rates of the last `window` seconds.
+    fn measure(&mut self, view: &ClusterView, requests: &[NodeRequests], window: f64) {
+        let (mut commands, mut replica_lookups, mut old) = (None, 0.0, Rates::default());
+        let mut earlier = std::mem::take(&mut self.readings);
+        self.traffic.redirects = None;
+        for member in nodes_of_shard(view, &self.traffic) {
+            let requests = view.index_of(member.id).and_then(|index| requests.get(index));
+            let Some(now) = requests.and_then(|requests| Reading::from_member(member, requests)) else {
+                continue;
+            };
+            let readings =
+                self.readings.entry(member.id).or_insert(earlier.remove(&member.id).unwrap_or_default());
+            if readings.back().is_some_and(|last| now.rates_since(last).is_none()) {
+                readings.clear();
+            }
+            readings.push_back(now);
+            while readings.len() > 2 && now.at.seconds_since(readings[1].at) >= window {
+                readings.pop_front();
+            }
+            let Some(rates) = now.rates_since(&readings[0]) else { continue };
+            if member.id == self.traffic.old_primary {
+                (self.traffic.redirects, old) = (rates.redirects, rates);
+            }
+            if !member.is_primary() {
+                replica_lookups += rates.lookups;
+            } else if member.id == self.traffic.new_primary && now.slots > 0 {
+                commands = (now.at.seconds_since(readings[0].at) >= window).then_some(rates.commands);
+            }
+        }
+        if self.traffic.is_redirected() {
+            commands = commands.zip(self.median_commands()).map(|(mean, median)| f64::min(mean, median));
+        }
+        // Clients with READONLY may go on reading from the previous primary, and commands without keys work there, too.
+        let reads = (replica_lookups - self.replica_lookups).max(0.0);
+        // It also counts the writes that it replicates. Clients that it redirects may send it anything while they try again.
+        let beyond_writes =
+            commands.filter(|_| !self.traffic.is_redirected()).map_or(0.0, |new| old.commands - new);
+        self.traffic.now = commands.map(|commands| commands + (reads + old.published).max(beyond_writes));
+    }
+
+    /// Commands per second of the new primary in the median poll of the window. Somebody who runs `check` during the incident adds
+    /// thousands of commands to one poll.
+    fn median_commands(&self) -> Option<f64> {
+        let readings = self.readings.get(&self.traffic.new_primary)?;
+        let polls = readings.iter().skip(1).zip(readings);
+        lower_median(polls.filter_map(|(poll, last)| Some(poll.rates_since(last)?.commands)).collect())
+    }
+
+    /// The event, once the commands have sufficed for [`CONFIRMING_WINDOWS`].
+    fn detect_return(&mut self, new: &Member, limits: &Limits) -> Option<Event> {
+        let (enough, known) = (self.traffic.before * limits.failover_traffic_ratio, self.enough_since.take());
+        if self.has_returned || self.traffic.now? < enough {
+            return None;
+        }
+        let readings = self.readings.get(&new.id)?;
+        let now = readings.back()?.at;
+        let mut polls = readings.iter().skip(1).zip(readings);
+        let first = polls.find(|(poll, last)| poll.rates_since(last).is_some_and(|it| it.commands >= enough));
+        let since = *self.enough_since.insert(known.or(first.map(|(poll, _)| poll.at)).unwrap_or(now));
+        self.has_returned = now.seconds_since(since) >= CONFIRMING_WINDOWS * limits.failover_traffic_seconds;
+        let seconds = since.seconds_since(self.traffic.promoted_at);
+        self.has_returned.then(|| Event::TrafficReturned { node: new.label.clone(), id: new.id, seconds })
+    }
+
+    /// If the previous primary replies and nobody uses it, only what the other shards have not lost too is missing. In all other
+    /// cases these prove nothing: clients that wait for one node send less to all.
+    fn is_missing(&self, age: f64, other_commands: f64, limits: &Limits) -> bool {
+        let Some(ratio) = self.traffic.ratio().filter(|_| !self.has_returned && self.enough_since.is_none())
+        else {
+            return false;
+        };
+        if self.traffic.redirects.is_none() || self.traffic.is_redirected() {
+            return true;
+        }
+        let are_others_measured = age >= 3.0 * limits.failover_traffic_seconds;
+        are_others_measured
+            && self.other_commands >= MIN_COMMANDS
+            && ratio < limits.failover_traffic_ratio * other_commands / self.other_commands
+    }
+}

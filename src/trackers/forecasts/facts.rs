@@ -1,0 +1,96 @@
+//! What has a limit on a node, and when it is reached.
+
+use serde::{Deserialize, Serialize};
+
+use super::usage_series::Trend;
+use crate::model::cluster_nodes::NodeId;
+
+/// Something that has a limit.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Resource {
+    /// Memory that eviction cannot free, against `maxmemory`.
+    Memory,
+    /// Resident memory of all nodes of a host on which one has no `maxmemory`.
+    HostMemory,
+    /// Connections, against `maxclients`.
+    Connections,
+    /// The writes of `backlog_write_seconds`, against the backlog.
+    Backlog,
+    /// The writes during a full sync, against the output buffer of a replica.
+    SyncBuffer,
+    /// The busy share of the main thread, against `busy_ratio`.
+    MainThread,
+}
+
+impl Resource {
+    /// Value of the label `resource`.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Memory => "memory",
+            Self::HostMemory => "host_memory",
+            Self::Connections => "connections",
+            Self::Backlog => "backlog",
+            Self::SyncBuffer => "sync_buffer",
+            Self::MainThread => "main_thread",
+        }
+    }
+}
+
+/// How much of a resource a node uses, in bytes, in connections or as a share of the time.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct Usage {
+    /// The node.
+    pub node: NodeId,
+    /// The resource.
+    pub resource: Resource,
+    /// What is used.
+    pub used: f64,
+    /// What can be used.
+    pub limit: f64,
+    /// What else is known of it.
+    pub detail: UsageDetail,
+}
+
+/// What explains the usage of a resource.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum UsageDetail {
+    /// Nothing.
+    None,
+    /// What is in memory.
+    Memory {
+        /// Bytes of buffers and scripts.
+        buffers: f64,
+        /// Number of keys.
+        keys: f64,
+    },
+    /// The seconds of writes that must fit.
+    Seconds(f64),
+}
+
+/// A limit that a node will reach.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Forecast {
+    /// The latest sample.
+    pub usage: Usage,
+    /// Its growth; `None` if the next full sync will fail as things are.
+    pub trend: Option<Trend>,
+    /// What grows, as part of a sentence.
+    pub cause: &'static str,
+    /// Whether other shards have this limit, and none of them grows nearly as fast.
+    pub is_only_shard: bool,
+}
+
+impl Forecast {
+    /// Seconds until the limit is reached.
+    pub fn seconds_left(&self) -> f64 {
+        self.trend.map_or(0.0, |trend| trend.seconds_left)
+    }
+
+    /// Whether clients will notice within hours. Replication buffers matter only once a link breaks, and load rises every
+    /// morning.
+    pub fn is_urgent(&self) -> bool {
+        self.trend.is_some_and(|trend| trend.is_urgent)
+            && !matches!(self.usage.resource, Resource::Backlog | Resource::SyncBuffer | Resource::MainThread)
+    }
+}

@@ -1,0 +1,212 @@
+//! Samples the usage of all resources once a minute, and forecasts which of them reach their limits. Reported by
+//! `full_within_hours` and `full_within_days`.
+//!
+//! Replicas are sampled like primaries, so that a failover loses no history.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use super::buffer_growth::BufferGrowth;
+use super::facts::{Forecast, Resource, Usage, UsageDetail};
+use super::sync_durations::SyncDurations;
+use super::usage::measure_usage;
+use super::usage_series::{SAMPLE_SECONDS, Trend, UsageSeries};
+use crate::model::check_limits::Limits;
+use crate::model::cluster_nodes::NodeId;
+use crate::model::cluster_view::{ClusterView, Member};
+use crate::model::hosts::Hosts;
+use crate::model::replying_node::memory_contents::{BufferKind, NodeBuffer};
+use crate::model::time::MonotonicTime;
+use crate::trackers::HistorySummary;
+
+/// Samples that may be missed at once, a day of them. After a longer pause the history begins again.
+const MAX_MISSED: u64 = 1440;
+
+/// Share of a shard's growth that no other reaches if it grows alone.
+const SLOW_GROWTH: f64 = 0.25;
+
+/// The history of one resource of one node.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+struct ResourceHistory {
+    used: UsageSeries,
+    /// Buffers and keys, for memory.
+    contents: Option<Box<[UsageSeries; 2]>>,
+    /// Slots of the shard at the last sample.
+    slots: Option<u32>,
+    /// The usage for the next sample.
+    #[serde(skip)]
+    measured: Option<Usage>,
+}
+
+/// The history of all resources of a cluster.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(in crate::trackers) struct ForecastTracker {
+    started_at: Option<MonotonicTime>,
+    samples: u64,
+    syncs: SyncDurations,
+    #[serde(with = "crate::model::stored::pairs")]
+    resources: BTreeMap<(NodeId, Resource), Box<ResourceHistory>>,
+    #[serde(default)]
+    buffers: BufferGrowth,
+    /// The buffers that cause forecasts, by the node of the forecast.
+    #[serde(skip)]
+    pub(in crate::trackers) growing_buffers: BTreeMap<NodeId, NodeBuffer>,
+    #[serde(skip)]
+    forecasts: Arc<[Forecast]>,
+    /// The first poll of this process.
+    #[serde(skip)]
+    first_poll_at: Option<MonotonicTime>,
+}
+
+impl ForecastTracker {
+    /// Adds a poll, and returns the forecasts of the last sample, the earliest first.
+    pub(in crate::trackers) fn update(
+        &mut self,
+        view: &ClusterView,
+        limits: &Limits,
+        history: &HistorySummary,
+    ) -> Arc<[Forecast]> {
+        self.syncs.update(view);
+        let passed = view.polled_at.seconds_since(*self.started_at.get_or_insert(view.polled_at));
+        // Rounded, because polls start a little early or late.
+        let due = (passed / SAMPLE_SECONDS).round() as u64 + 1;
+        let is_sample = due > self.samples;
+        if is_sample {
+            let missed = due - std::mem::replace(&mut self.samples, due) - 1;
+            self.resources.retain(|(id, _), _| missed <= MAX_MISSED && view.member(*id).is_some());
+            for history in self.resources.values_mut() {
+                (0..missed).for_each(|_| history.skip_sample());
+            }
+        }
+        // Stored samples give a forecast as soon as the usage is known again. Rates take some polls.
+        let running = view.polled_at.seconds_since(*self.first_poll_at.get_or_insert(view.polled_at));
+        if is_sample || (running < SAMPLE_SECONDS && self.samples > 2) {
+            self.set_usage(view, measure_usage(view, limits, history, &self.syncs));
+            if is_sample {
+                self.resources.values_mut().for_each(|history| history.add_sample());
+                self.buffers.add_sample(view);
+            }
+            let mut forecasts = self.forecast(view);
+            self.name_growing_buffers(&mut forecasts, &Hosts::new(view, limits), view);
+            self.forecasts = forecasts.into();
+        }
+        Arc::clone(&self.forecasts)
+    }
+
+    fn set_usage(&mut self, view: &ClusterView, all: Vec<Usage>) {
+        for usage in all {
+            let Some(member) = view.member(usage.node) else { continue };
+            let slots = view.primary_of(member).unwrap_or(member).slots.len();
+            let history = self.resources.entry((usage.node, usage.resource)).or_default();
+            // What comes with new slots ends with the resharding.
+            let gains_slots = history.slots.replace(slots).is_some_and(|before| before < slots);
+            history.measured = (!gains_slots).then_some(usage);
+        }
+    }
+
+    fn forecast(&mut self, view: &ClusterView) -> Vec<Forecast> {
+        let mut forecasts =
+            Vec::from_iter(self.resources.values_mut().filter_map(|history| history.forecast()));
+        forecasts.retain_mut(|forecast| {
+            let resource = forecast.usage.resource;
+            let concerns_replicas = matches!(resource, Resource::HostMemory | Resource::Connections);
+            let member = view.member(forecast.usage.node);
+            let Some(member) = member.filter(|member| concerns_replicas || member.is_primary()) else {
+                return false;
+            };
+            forecast.is_only_shard =
+                forecast.trend.is_some_and(|trend| self.grows_alone(view, member, resource, &trend));
+            true
+        });
+        forecasts.sort_by(|one, other| one.seconds_left().total_cmp(&other.seconds_left()));
+        forecasts
+    }
+
+    /// Names the kind of buffer as the cause of the forecasts that buffers explain.
+    fn name_growing_buffers(&mut self, forecasts: &mut [Forecast], hosts: &Hosts<'_>, view: &ClusterView) {
+        self.growing_buffers.clear();
+        for forecast in forecasts {
+            let Usage { node: id, resource, .. } = forecast.usage;
+            let (Some(trend), Some(member)) = (forecast.trend, view.member(id)) else { continue };
+            if !self.resources.get(&(id, resource)).is_some_and(|history| history.grows_by_buffers(&trend)) {
+                continue;
+            }
+            let (mut nodes, mut kinds) = (hosts.nodes_of_machine(member).to_vec(), &BufferKind::ALL[..]);
+            if resource == Resource::Memory {
+                nodes.retain(|node| node.member.id == id);
+                kinds = &BufferKind::IN_MAXMEMORY;
+            }
+            if let Some(buffer) = self.buffers.find_fastest(&nodes, kinds, &trend) {
+                forecast.cause = buffer.kind.describe();
+                self.growing_buffers.insert(id, buffer);
+            }
+        }
+    }
+
+    fn grows_alone(&self, view: &ClusterView, member: &Member, resource: Resource, trend: &Trend) -> bool {
+        let growth = |other: &Member| self.resources.get(&(other.id, resource))?.used.growth_during(trend);
+        let mut others = view.owners().filter(|other| other.id != member.id).map(growth).peekable();
+        member.is_primary()
+            && others.peek().is_some()
+            && others.all(|growth| growth.is_some_and(|growth| growth < trend.per_second * SLOW_GROWTH))
+    }
+}
+
+impl ResourceHistory {
+    fn skip_sample(&mut self) {
+        self.used.add(None);
+        self.contents.iter_mut().flat_map(|both| both.iter_mut()).for_each(|series| series.add(None));
+    }
+
+    /// Adds what was measured as a sample.
+    fn add_sample(&mut self) {
+        let Some(usage) = self.measured else { return self.skip_sample() };
+        self.used.add(Some(usage.used));
+        if let UsageDetail::Memory { buffers, keys } = usage.detail {
+            let contents = self.contents.get_or_insert_default();
+            contents[0].add(Some(buffers));
+            contents[1].add(Some(keys));
+        }
+    }
+
+    /// Forecasts from what was measured.
+    fn forecast(&mut self) -> Option<Forecast> {
+        let usage = self.measured.take()?;
+        let trend = self.used.forecast(usage.limit);
+        if usage.resource == Resource::SyncBuffer && self.used.stays_above(usage.limit) {
+            let usage = Usage { used: self.used.recent_median(), ..usage };
+            return Some(Forecast { usage, trend: None, cause: "writes", is_only_shard: false });
+        }
+        // Other checks report a limit that is reached.
+        let trend = trend.filter(|_| usage.used < usage.limit)?;
+        Some(Forecast {
+            usage,
+            trend: Some(trend),
+            cause: self.find_cause(&usage, &trend),
+            is_only_shard: false,
+        })
+    }
+
+    fn grows_by_buffers(&self, trend: &Trend) -> bool {
+        let growth = self.contents.as_ref().and_then(|contents| contents[0].growth_during(trend));
+        growth > Some(trend.per_second / 2.0)
+    }
+
+    /// What explains at least half of the growth.
+    fn find_cause(&self, usage: &Usage, trend: &Trend) -> &'static str {
+        let new_keys = self.contents.as_ref().and_then(|contents| contents[1].growth_during(trend));
+        let half = trend.per_second / 2.0;
+        match usage.detail {
+            UsageDetail::None if usage.resource == Resource::MainThread => "more or slower commands",
+            UsageDetail::None => "more clients",
+            UsageDetail::Seconds(_) if usage.resource == Resource::Backlog => "more writes",
+            UsageDetail::Seconds(_) => "more writes or data",
+            UsageDetail::Memory { .. } if self.grows_by_buffers(trend) => "buffers or scripts",
+            UsageDetail::Memory { keys, .. } if new_keys > Some(half * keys / usage.used) => "more keys",
+            UsageDetail::Memory { .. } if usage.resource == Resource::Memory => "larger values",
+            UsageDetail::Memory { .. } => "larger values or fragmentation",
+        }
+    }
+}

@@ -1,0 +1,215 @@
+//! How busy the main thread of a node is, what it spends its time on, and how fast the node replies. `trackers::load` measures it.
+//! All shares are shares of the elapsed time, so 1 is one thread that never rests.
+
+use std::sync::Arc;
+
+use crate::model::command_kinds::CommandKind;
+use crate::model::info::Number;
+use crate::model::node_snapshot::NodeSnapshot;
+use crate::model::time::MonotonicTime;
+use crate::parse::slow_log::SlowLog;
+
+/// Seconds for which the main thread of a server has worked since the server started.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) struct ThreadTime {
+    /// Time on a processor. Valkey's main thread also spends it while it waits for I/O threads.
+    pub(crate) cpu: Option<f64>,
+    /// Time outside of waiting for clients. It includes waiting for the disk or for a processor.
+    pub(crate) elapsed: Option<f64>,
+    /// Whether `elapsed` leaves out the waiting for I/O threads.
+    pub(crate) is_exact: bool,
+}
+
+impl ThreadTime {
+    /// `None` if the node has not replied, or reports neither time.
+    pub(crate) fn from_snapshot(snapshot: &NodeSnapshot) -> Option<Self> {
+        let info = snapshot.info.as_ref().ok()?;
+        let number = |field| info.number(field).map(Number::as_f64);
+        let cpu = number("used_cpu_user_main_thread").zip(number("used_cpu_sys_main_thread"));
+        let active = number("used_active_time_main_thread");
+        let time = Self {
+            cpu: cpu.map(|(user, system)| user + system),
+            elapsed: active.or_else(|| Some(number("eventloop_duration_sum")? / 1e6)),
+            is_exact: active.is_some(),
+        };
+        time.cpu.or(time.elapsed).map(|_| time)
+    }
+
+    /// The seconds of work by the better source.
+    pub(crate) fn seconds(&self) -> f64 {
+        self.elapsed.or(self.cpu).unwrap_or(0.0)
+    }
+}
+
+/// How busy a main thread was within some time.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub(crate) struct Busy {
+    /// The share in which it could not have served another client, from 0 to 1.
+    pub(crate) share: f64,
+    /// The share in which it ran on a processor; `None` if that is not reported.
+    pub(crate) cpu: Option<f64>,
+    /// Whether `share` includes time in which it only waited for I/O threads.
+    pub(crate) is_overstated: bool,
+}
+
+impl Busy {
+    /// Share of the busy time that a thread spends on a processor, unless it waits for something.
+    const MIN_CPU_SHARE: f64 = 0.7;
+
+    /// Whether the thread waits for a disk or a processor during a good part of its busy time.
+    pub(crate) fn is_waiting(&self) -> bool {
+        self.cpu.is_some_and(|cpu| cpu < self.share * Self::MIN_CPU_SHARE)
+    }
+}
+
+/// The time of one command.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct CommandTime {
+    /// Its name in INFO commandstats.
+    pub(crate) name: Box<str>,
+    /// The share of a script includes that of the commands which it calls.
+    pub(crate) share: f64,
+    pub(crate) calls_per_second: f64,
+}
+
+impl CommandTime {
+    pub(crate) fn seconds_per_call(&self) -> f64 {
+        self.share / self.calls_per_second
+    }
+
+    pub(crate) fn is_script(&self) -> bool {
+        CommandKind::from_name(&self.name) == CommandKind::Script
+    }
+}
+
+/// What a main thread does.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Activity {
+    /// It runs commands.
+    Commands,
+    /// It looks for expired keys and removes them.
+    Expiry,
+    /// It evicts keys. This is an estimate.
+    Eviction,
+    /// It starts a child process that writes a snapshot.
+    Fork,
+    /// It defragments memory.
+    Defragmentation,
+    /// It accepts and closes connections. This is an estimate.
+    Connections,
+    /// It reads requests and writes replies, and does all other work. This is an estimate.
+    Network,
+    /// It waits for a disk or a processor.
+    Waiting,
+}
+
+impl Activity {
+    pub(crate) const ALL: [Self; 8] = [
+        Self::Commands,
+        Self::Expiry,
+        Self::Eviction,
+        Self::Fork,
+        Self::Defragmentation,
+        Self::Connections,
+        Self::Network,
+        Self::Waiting,
+    ];
+
+    /// Value of the label `activity`.
+    pub(crate) fn as_str(self) -> &'static str {
+        match self {
+            Self::Commands => "commands",
+            Self::Expiry => "expiry",
+            Self::Eviction => "eviction",
+            Self::Fork => "fork",
+            Self::Defragmentation => "defragmentation",
+            Self::Connections => "connections",
+            Self::Network => "network",
+            Self::Waiting => "waiting",
+        }
+    }
+}
+
+/// What a node handles per second.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub(crate) struct Traffic {
+    pub(crate) commands: f64,
+    pub(crate) connections: f64,
+    /// Reads from clients, and writes to them.
+    pub(crate) reads: f64,
+    pub(crate) writes: f64,
+    pub(crate) bytes_received: f64,
+    pub(crate) bytes_sent: f64,
+    pub(crate) expired_keys: f64,
+    pub(crate) evicted_keys: f64,
+}
+
+/// What a main thread has spent its time on, within the last 15 to 45 seconds.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(crate) struct TimeUse {
+    pub(crate) busy: Busy,
+    /// The shares in the order of [`Activity::ALL`]. They do not overlap.
+    pub(crate) activities: [f64; Activity::ALL.len()],
+    /// The commands that take most time, at most [`TimeUse::MAX_COMMANDS`], in that order. Commands that are no requests, such as
+    /// those of this exporter, are only listed if they take a notable share.
+    pub(crate) commands: Vec<CommandTime>,
+    pub(crate) traffic: Traffic,
+}
+
+impl TimeUse {
+    pub(crate) const MAX_COMMANDS: usize = 12;
+
+    pub(crate) fn share_of(&self, activity: Activity) -> f64 {
+        self.activities[activity as usize]
+    }
+
+    /// The share of all activities. It exceeds the busy share where only CPU time is reported and commands wait.
+    pub(crate) fn total(&self) -> f64 {
+        self.activities.iter().sum()
+    }
+
+    pub(crate) fn find_command(&self, name: &str) -> Option<&CommandTime> {
+        self.commands.iter().find(|command| *command.name == *name)
+    }
+
+    /// The calls of a command per second; `None` if it may have been left out of the list.
+    pub(crate) fn count_calls(&self, name: &str) -> Option<f64> {
+        let is_complete = self.commands.len() < Self::MAX_COMMANDS;
+        self.find_command(name).map(|command| command.calls_per_second).or(is_complete.then_some(0.0))
+    }
+}
+
+/// Replies of a node that are much slower than usual.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) struct SlowReplies {
+    /// Their share of the replies since the first of them.
+    pub(crate) share: f64,
+    /// Their median time.
+    pub(crate) seconds: f64,
+    /// The time of the node's fast replies; that of its peers if it has had none.
+    pub(crate) usual_seconds: f64,
+    /// When the first one came.
+    pub(crate) since: MonotonicTime,
+}
+
+/// The load of one node.
+#[derive(Clone, Debug, Default)]
+pub struct NodeLoad {
+    /// Of the last 15 seconds; `None` until the node has replied twice, and while it loads its data.
+    pub(crate) busy: Option<Busy>,
+    pub(crate) time_use: Option<Arc<TimeUse>>,
+    /// The same when the node was neither saturated nor slow, up to ten minutes before it became so.
+    pub(crate) usual_time_use: Option<Arc<TimeUse>>,
+    /// Whether the main thread has no time left.
+    pub(crate) is_saturated: bool,
+    pub(crate) slow_replies: Option<SlowReplies>,
+    /// Whether its slow log is to be read now.
+    pub(crate) needs_slow_log: bool,
+    /// `None` if it was not read.
+    pub(crate) slow_log: Option<SlowLog>,
+}
+
+/// Writes a busy share in whole percent. It changes too fast for more digits.
+pub(crate) fn format_busy(share: f64) -> String {
+    format!("{:.0} %", share * 100.0)
+}

@@ -1,0 +1,169 @@
+//! Records the load of each shard for the charts of the status page. No check reads it.
+
+pub(super) mod facts;
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::model::cluster_view::{ClusterView, Member};
+use crate::model::time::MonotonicTime;
+use crate::trackers::HistorySummary;
+use crate::trackers::requests::NodeRequests;
+use facts::{Column, Figure, MAX_STEPS, Point, ShardSeries};
+
+/// Poll intervals between two polls above which the time between them was not observed.
+const MAX_PAUSE_INTERVALS: f64 = 1.5;
+
+/// The series of all shards.
+#[derive(Clone, Debug, Default)]
+pub(in crate::trackers) struct SeriesTracker {
+    series: ShardSeries,
+    polled_at: Option<MonotonicTime>,
+}
+
+impl SeriesTracker {
+    /// Adds a view. It reads the requests and loads in `summary`.
+    pub(in crate::trackers) fn update(
+        &mut self,
+        view: &ClusterView,
+        last: Option<&ClusterView>,
+        summary: &HistorySummary,
+        interval: Duration,
+    ) -> ShardSeries {
+        let step = ShardSeries::to_step(view.polled_at).max(self.series.step);
+        if view.owners().any(|owner| !self.series.columns.contains_key(&owner.shard)) {
+            self.assign_columns(view, last, step);
+        }
+        self.series.latest = self.measure_shards(view, summary);
+        if let Some(before) = self.polled_at.replace(view.polled_at).filter(|_| step > self.series.step) {
+            let pause = view.polled_at.duration_since(before);
+            self.finish_steps(step, pause <= interval.mul_f64(MAX_PAUSE_INTERVALS));
+        }
+        let ShardSeries { current, latest, .. } = &mut self.series;
+        current.resize(latest.len(), Point::default());
+        for (point, latest) in current.iter_mut().zip(latest) {
+            *point = point.merge(*latest);
+        }
+        self.series.step = step;
+        self.series.clone()
+    }
+
+    /// Gives each new shard a column. Without shard ids, the name of a shard can change with its nodes: then it keeps its column.
+    fn assign_columns(&mut self, view: &ClusterView, last: Option<&ClusterView>, step: u64) {
+        let columns = Arc::make_mut(&mut self.series.columns);
+        let names: BTreeSet<&Arc<str>> = view.owners().map(|owner| &owner.shard).collect();
+        let mut unused = columns.clone();
+        columns.retain(|name, _| names.contains(name));
+        unused.retain(|name, _| !names.contains(name));
+        for owner in view.owners() {
+            let former_name = last.and_then(|last| last.member(owner.id)).map(|before| &before.shard);
+            if let Some(column) = former_name.and_then(|name| unused.remove(name)) {
+                columns.entry(Arc::clone(&owner.shard)).or_insert(column);
+            }
+        }
+        let taken: BTreeSet<usize> = columns.values().map(|column| column.index).collect();
+        let new_names = Vec::from_iter(names.into_iter().filter(|name| !columns.contains_key(*name)));
+        for (name, index) in new_names.into_iter().zip((0..).filter(|index| !taken.contains(index))) {
+            columns.insert(Arc::clone(name), Column { index, first_step: step });
+            // The shard that had this index may have left a point in the current step.
+            if let Some(point) = self.series.current.get_mut(index) {
+                *point = Point::default();
+            }
+        }
+    }
+
+    /// The point of each column.
+    fn measure_shards(&self, view: &ClusterView, summary: &HistorySummary) -> Vec<Point> {
+        let columns = &self.series.columns;
+        let width = columns.values().map(|column| column.index + 1).max().unwrap_or(0);
+        let mut sums = vec![ShardSum::default(); width];
+        for ((member, requests), load) in view.members.iter().zip(&summary.requests).zip(&summary.loads) {
+            let Some(column) = columns.get(&member.shard) else { continue };
+            sums[column.index].add_requests(member, requests);
+            if member.owns_slots() {
+                sums[column.index].add_owner(member, load.busy.map(|busy| busy.share));
+            }
+        }
+        sums.iter().map(ShardSum::to_point).collect()
+    }
+
+    /// Finishes the current step, and those that lie between it and `next`. These have no poll of their own. They get the
+    /// figures of the latest poll if that came `on_time`, so that a long poll interval leaves no gaps.
+    fn finish_steps(&mut self, next: u64, on_time: bool) {
+        let series = &mut self.series;
+        let finished = Arc::make_mut(&mut series.finished);
+        finished.push_back(series.current.drain(..).collect());
+        let skipped = (next - series.step - 1).min(MAX_STEPS as u64) as usize;
+        if skipped > 0 {
+            let points: Arc<[Point]> = if on_time { series.latest[..].into() } else { Arc::default() };
+            finished.extend(std::iter::repeat_n(points, skipped));
+        }
+        finished.drain(..(finished.len() + 1).saturating_sub(MAX_STEPS));
+    }
+}
+
+/// What the nodes of one shard add up to in one poll. In a split brain it has two owners.
+#[derive(Clone, Default)]
+struct ShardSum {
+    /// Response time and busy share of its owners; `None` if it has none.
+    owners: Option<Point>,
+    requests: f64,
+    failed: f64,
+    /// Whether the requests to an owner are not known.
+    lacks_requests: bool,
+    /// Whether requests may fail that no node counts.
+    lacks_failures: bool,
+}
+
+impl ShardSum {
+    fn add_requests(&mut self, member: &Member, requests: &NodeRequests) {
+        let Some((rates, total)) = requests.recent.as_ref().zip(requests.load()) else {
+            self.lacks_requests |= member.owns_slots();
+            return;
+        };
+        let refused_logins = requests.count_failed_logins(rates);
+        self.requests += total + refused_logins;
+        self.failed += rates.failed() + refused_logins;
+        self.lacks_failures |= requests.is_impaired || rates.unattributed_errors > 0.0;
+    }
+
+    fn add_owner(&mut self, owner: &Member, busy_ratio: Option<f64>) {
+        let mut point = Point::default();
+        let response_time = owner.snapshot.as_ref().and_then(|snapshot| snapshot.response_time);
+        point.set(Figure::Response, response_time.map(|time| time.as_secs_f64()));
+        point.set(Figure::Busy, busy_ratio);
+        if owner.query_error().is_some() {
+            point.set_unreachable();
+        }
+        self.owners = Some(self.owners.unwrap_or_default().merge(point));
+    }
+
+    fn to_point(&self) -> Point {
+        let mut point = self.owners.unwrap_or_default();
+        if self.owners.is_some() && !self.lacks_requests {
+            let has_share = self.requests > 0.0 && (self.failed > 0.0 || !self.lacks_failures);
+            point.set(Figure::Requests, Some(self.requests));
+            point.set(Figure::Failed, has_share.then(|| self.failed / self.requests));
+        }
+        point
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn results_share_the_finished_steps() {
+        let mut tracker = SeriesTracker::default();
+        let mut poll = |second| {
+            let view = ClusterView::empty(MonotonicTime::from_seconds(second));
+            tracker.update(&view, None, &HistorySummary::default(), Duration::from_secs(5))
+        };
+        let [_, first, same_step, next_step] = [10.0, 15.0, 20.0, 30.0].map(&mut poll);
+        assert!(Arc::ptr_eq(&first.finished, &same_step.finished));
+        assert!(Arc::ptr_eq(&first.finished[0], &next_step.finished[0]));
+        assert_eq!(poll(1e9).count_steps(), MAX_STEPS);
+    }
+}

@@ -1,0 +1,187 @@
+//! Measures how busy each node is, with what, and how fast it replies. Reported by `shard_overloaded`, `node_saturated`,
+//! `node_slow` and `node_stalled`.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::facts::{Activity, NodeLoad, TimeUse};
+use super::reading::{CommandReading, Reading};
+use super::replies::{ReplyTimes, Surroundings};
+use super::stalls::{RecentStalls, Wait, find_stall};
+use super::time_use::measure_time_use;
+use crate::model::check_limits::Limits;
+use crate::model::clock_offset::ClockOffset;
+use crate::model::cluster_nodes::NodeId;
+use crate::model::cluster_view::{ClusterView, Member};
+use crate::model::event_log::stall::Stall;
+use crate::model::node_snapshot::NodeSnapshot;
+use crate::model::time::MonotonicTime;
+use crate::parse::slow_log::SlowLog;
+
+/// Seconds over which the load is measured, at least.
+const WINDOW: f64 = 15.0;
+/// Shortest time between two readings that are kept, in seconds.
+const READING_INTERVAL: f64 = 3.0;
+/// Shortest time that shows a load, in seconds.
+const MIN_SECONDS: f64 = 0.9;
+/// By how much the busy share must fall below its limit to end a saturation.
+const HYSTERESIS: f64 = 0.05;
+/// Share of the time that commands must take where the busy share is overstated.
+const MIN_COMMAND_SHARE: f64 = 0.7;
+/// Seconds after which another measurement becomes the usual one.
+const USUAL_INTERVAL: f64 = 300.0;
+/// Time between two readings of the slow log of a node that stays saturated or slow.
+const SLOW_LOG_INTERVAL: Duration = Duration::from_secs(30);
+
+/// One process of a node.
+#[derive(Clone, Debug, Default)]
+struct Process {
+    run_id: Option<String>,
+    /// Oldest first.
+    readings: VecDeque<Reading>,
+    command_readings: VecDeque<CommandReading>,
+    /// The newest of them, even if it came too soon to be kept there.
+    last_commands: Option<CommandReading>,
+    /// The next usual time use, and when it was measured.
+    next_usual: Option<(Arc<TimeUse>, MonotonicTime)>,
+    replies: ReplyTimes,
+    wait: Wait,
+    slow_log_due_at: MonotonicTime,
+    has_new_slow_log: bool,
+    load: NodeLoad,
+}
+
+/// The load of all nodes. Only stalls are stored: reply times depend on where this process runs.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(in crate::trackers) struct LoadTracker {
+    pub(in crate::trackers) stalls: RecentStalls,
+    #[serde(skip)]
+    processes: BTreeMap<NodeId, Box<Process>>,
+}
+
+impl LoadTracker {
+    /// Adds a view, and returns the load of each member, by its index. `clocks` has the same order. The counters of the `blocked`
+    /// nodes confirm that their last late reply was no delay on the exporter's path.
+    pub(in crate::trackers) fn update(
+        &mut self,
+        view: &ClusterView,
+        clocks: &[Option<ClockOffset>],
+        blocked: &BTreeSet<NodeId>,
+        limits: &Limits,
+    ) -> Vec<NodeLoad> {
+        self.processes.retain(|id, _| view.member(*id).is_some());
+        self.stalls.forget_old(view, limits);
+        let usual_times = view.members.iter().map(|member| self.processes.get(&member.id)?.replies.usual());
+        let surroundings = Surroundings::new(view, usual_times, limits);
+        let mut loads = Vec::with_capacity(view.members.len());
+        for (member, clock) in view.members.iter().zip(clocks) {
+            let process = self.processes.entry(member.id).or_default();
+            let Some(snapshot) = member.snapshot.as_deref() else {
+                loads.push(NodeLoad::default());
+                continue;
+            };
+            process.follow_restart(snapshot);
+            process.wait.add_query(snapshot, blocked.contains(&member.id), limits);
+            let mut stalls = process.add_counters(member, snapshot, limits);
+            let busy = process.load.busy.map(|busy| busy.share);
+            process.load.slow_replies = process.replies.add_query(member, *clock, busy, &surroundings);
+            process.judge(snapshot.queried_at, limits);
+            process.load.needs_slow_log |= !stalls.is_empty();
+            if std::mem::take(&mut process.has_new_slow_log) {
+                stalls.extend(self.stalls.find_in_slow_log(view, member, &process.load, limits));
+            }
+            stalls.into_iter().for_each(|stall| self.stalls.add(stall));
+            loads.push(if member.info().is_some() { process.load.clone() } else { NodeLoad::default() });
+            process.load.needs_slow_log = false;
+        }
+        loads
+    }
+
+    /// Stores the slow log of a node, for the next polls.
+    pub(in crate::trackers) fn add_slow_log(&mut self, node: NodeId, log: SlowLog) {
+        if let Some(process) = self.processes.get_mut(&node) {
+            process.load.slow_log = Some(log);
+            process.has_new_slow_log = true;
+        }
+    }
+}
+
+impl Process {
+    /// Forgets what another process has done. Loading data keeps a thread busy by design, so that time is forgotten, too.
+    fn follow_restart(&mut self, snapshot: &NodeSnapshot) {
+        if snapshot.is_loading() || (snapshot.info.is_ok() && self.run_id.as_deref() != snapshot.run_id()) {
+            *self = Self { run_id: snapshot.run_id().map(str::to_owned), ..Self::default() };
+        }
+    }
+
+    /// Adds the counters in a reply, and returns the stalls that they show.
+    fn add_counters(&mut self, member: &Member, snapshot: &NodeSnapshot, limits: &Limits) -> Vec<Stall> {
+        let Some(reading) = Reading::from_snapshot(snapshot).filter(|_| !snapshot.is_loading()) else {
+            return Vec::new();
+        };
+        if self.readings.back().is_some_and(|last| reading.was_reset_since(last)) {
+            self.readings.clear();
+            self.command_readings.clear();
+            self.last_commands = None;
+        }
+        let first = advance(&mut self.readings, &reading, |it| it.at);
+        self.load.busy = first.and_then(|first| reading.measure_busy_since(&first));
+        let Some(now) = CommandReading::from_snapshot(snapshot, reading) else { return Vec::new() };
+        let earlier_use = self.load.time_use.clone();
+        if let Some(first) = advance(&mut self.command_readings, &now, |it| it.reading.at) {
+            self.load.time_use = Some(Arc::new(measure_time_use(&now, &first)));
+        }
+        // Where only CPU time is reported, the time of commands also shows the waiting for a processor.
+        if let (Some(busy), Some(time)) = (&mut self.load.busy, &self.load.time_use)
+            && reading.has_only_cpu_time()
+        {
+            busy.share = busy.share.max(time.total()).min(1.0);
+        }
+        let wait = std::mem::take(&mut self.wait);
+        let Some(last) = self.last_commands.replace(now.clone()) else {
+            self.load.needs_slow_log = now.has_slow_command(limits.node_response_seconds);
+            return Vec::new();
+        };
+        Vec::from_iter(find_stall(member, &now, &last, earlier_use.as_deref(), wait, limits))
+    }
+
+    /// Decides whether the node is saturated, and what is usual for it.
+    fn judge(&mut self, now: MonotonicTime, limits: &Limits) {
+        let load = &mut self.load;
+        let limit = limits.busy_ratio - if load.is_saturated { HYSTERESIS } else { 0.0 };
+        let commands = load.time_use.as_ref().map_or(0.0, |time| time.share_of(Activity::Commands));
+        load.is_saturated = load.busy.is_some_and(|busy| {
+            let works = !busy.is_waiting() && (!busy.is_overstated || commands >= MIN_COMMAND_SHARE);
+            busy.share >= limit && (works || load.slow_replies.is_some())
+        });
+        if load.is_saturated || load.slow_replies.is_some() {
+            if self.slow_log_due_at <= now {
+                self.slow_log_due_at = now.plus(SLOW_LOG_INTERVAL);
+                load.needs_slow_log = true;
+            }
+            return;
+        }
+        let is_due = self.next_usual.as_ref().is_none_or(|(_, at)| now.seconds_since(*at) >= USUAL_INTERVAL);
+        let time_use = load.time_use.clone().filter(|time| time.total() < limit && self.replies.is_calm());
+        if is_due && let Some(time_use) = time_use {
+            let older = self.next_usual.replace((Arc::clone(&time_use), now));
+            load.usual_time_use = Some(older.map_or(time_use, |(older, _)| older));
+        }
+    }
+}
+
+/// Adds a reading to those of the window, and returns the one with which the window begins.
+fn advance<T: Clone>(readings: &mut VecDeque<T>, now: &T, time: fn(&T) -> MonotonicTime) -> Option<T> {
+    let age = |reading: &T| time(now).seconds_since(time(reading));
+    while readings.get(1).is_some_and(|second| age(second) >= WINDOW - READING_INTERVAL / 10.0) {
+        readings.pop_front();
+    }
+    let first = readings.front().filter(|first| age(first) >= MIN_SECONDS).cloned();
+    if readings.back().is_none_or(|last| age(last) >= READING_INTERVAL) {
+        readings.push_back(now.clone());
+    }
+    first
+}

@@ -1,0 +1,8 @@
+//! Nodes that were forgotten and returned, and the nodes of other clusters.
+
+mod forgotten_nodes;
+mod other_clusters;
+
+pub(super) use forgotten_nodes::ForgottenNodes;
+pub(crate) use other_clusters::IdsByCluster;
+pub(super) use other_clusters::SeparateClusters;

@@ -1,0 +1,51 @@
+//! Detects nodes that come back after `CLUSTER FORGET`, because their server still runs. Reported by `nodes_misplaced`.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use crate::model::cluster_nodes::NodeId;
+use crate::model::cluster_view::ClusterView;
+use crate::model::time::MonotonicTime;
+
+/// Shortest time from the first absence to a return, in seconds. The servers ban a forgotten node for a minute, in which it
+/// comes and goes on Valkey 8.1.
+const MIN_ABSENCE: f64 = 30.0;
+
+/// Longest absence, in seconds. A later return is somebody's decision.
+const MAX_ABSENCE: f64 = 600.0;
+
+/// How long a return is kept, in seconds: longer than the hold of the check.
+const MAX_AGE: f64 = 7200.0;
+
+/// The nodes that have left the reference table lately.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(in crate::trackers) struct ForgottenNodes {
+    pub(in crate::trackers) forgotten_at: BTreeMap<NodeId, MonotonicTime>,
+    pub(in crate::trackers) returned_at: BTreeMap<NodeId, MonotonicTime>,
+}
+
+impl ForgottenNodes {
+    /// Compares a view with that of the `last` poll.
+    pub(in crate::trackers) fn update(&mut self, view: &ClusterView, last: &ClusterView) {
+        let (Some(table), Some(before)) = (&view.reference_table, &last.reference_table) else { return };
+        let (Self { forgotten_at, returned_at }, now) = (self, view.polled_at);
+        if table.fingerprint != before.fingerprint {
+            let gone = before
+                .rows
+                .iter()
+                .filter(|row| table.row(row.id).is_none() && row.slots.is_empty() && !row.handshake);
+            for row in gone {
+                forgotten_at.entry(row.id).or_insert(now);
+            }
+        }
+        forgotten_at.retain(|_, since| now.seconds_since(*since) < MAX_ABSENCE);
+        for (id, since) in forgotten_at.iter() {
+            let is_back = before.row(*id).is_none() && table.row(*id).is_some();
+            if is_back && now.seconds_since(*since) >= MIN_ABSENCE {
+                returned_at.insert(*id, now);
+            }
+        }
+        returned_at.retain(|id, at| table.row(*id).is_some() && now.seconds_since(*at) < MAX_AGE);
+    }
+}

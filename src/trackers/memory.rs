@@ -1,0 +1,5 @@
+//! The slot with most keys on each node.
+
+mod fullest_slots;
+
+pub(super) use fullest_slots::FullestSlotTracker;

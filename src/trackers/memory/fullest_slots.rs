@@ -1,0 +1,85 @@
+//! Finds the slot with most keys on each owner of slots: by CLUSTER SLOT-STATS, or else by the last key count.
+
+use std::collections::BTreeMap;
+
+use crate::model::check_limits::Limits;
+use crate::model::cluster_nodes::NodeId;
+use crate::model::cluster_view::ClusterView;
+use crate::model::replying_node::Node;
+use crate::model::replying_node::memory_contents::FullestSlot;
+use crate::model::time::MonotonicTime;
+use crate::trackers::HistorySummary;
+
+/// Share by which the number of keys of a node may change until a count is outdated.
+const MAX_CHANGE: f64 = 0.25;
+
+/// Seconds after a count before this tracker asks for another one.
+const SECONDS_BETWEEN_COUNTS: f64 = 30.0;
+
+/// The last key count of each node, with its time. The slot is `None` if the node had no keys.
+#[derive(Clone, Debug, Default)]
+pub(in crate::trackers) struct FullestSlotTracker(BTreeMap<NodeId, (Option<FullestSlot>, MonotonicTime)>);
+
+impl FullestSlotTracker {
+    /// Adds a poll. Asks for a key count on nodes whose memory is almost full, and whose fullest slot is not known.
+    pub(in crate::trackers) fn update(
+        &mut self,
+        view: &ClusterView,
+        limits: &Limits,
+        summary: &mut HistorySummary,
+    ) {
+        self.0.retain(|id, _| view.member(*id).is_some());
+        for node in view.replying_nodes().filter(|node| node.member.owns_slots()) {
+            let id = node.member.id;
+            if let Ok(count) = &node.snapshot.full_key_count {
+                let fullest = find_fullest(node, count.keys_by_slot.iter().copied(), count.total_keys);
+                self.0.insert(id, (fullest, view.polled_at));
+            }
+            let (keys, _) = node.snapshot.count_keys().unwrap_or_default();
+            if let Ok(stats) = &node.snapshot.slot_stats {
+                let fullest = find_fullest(node, stats.iter().map(|stat| (stat.slot, stat.keys)), keys);
+                summary.fullest_slots.extend(fullest.map(|fullest| (id, fullest)));
+                continue;
+            }
+            let counted = self.0.get(&id);
+            if let Some((Some(fullest), _)) = counted
+                && is_current(fullest, node, keys)
+            {
+                summary.fullest_slots.insert(id, *fullest);
+            } else if counted
+                .is_some_and(|(_, at)| view.polled_at.seconds_since(*at) >= SECONDS_BETWEEN_COUNTS)
+                && keys > 0
+                && is_almost_full(node, limits)
+            {
+                // A node that was never counted is due anyway.
+                summary.nodes_to_count.insert(id);
+            }
+        }
+    }
+}
+
+fn find_fullest(
+    node: Node<'_>,
+    keys_by_slot: impl Iterator<Item = (u16, u64)>,
+    node_keys: u64,
+) -> Option<FullestSlot> {
+    let owned = keys_by_slot.filter(|(slot, keys)| *keys > 0 && node.member.slots.contains(*slot));
+    let (slot, keys) = owned.max_by_key(|(_, keys)| *keys)?;
+    // The two numbers were not read at the same moment.
+    Some(FullestSlot { slot, keys, node_keys: node_keys.max(keys) })
+}
+
+fn is_current(fullest: &FullestSlot, node: Node<'_>, keys: u64) -> bool {
+    let change = keys.abs_diff(fullest.node_keys) as f64;
+    node.member.slots.contains(fullest.slot) && change <= fullest.node_keys as f64 * MAX_CHANGE
+}
+
+fn is_almost_full(node: Node<'_>, limits: &Limits) -> bool {
+    let (Some(limit), Some(used), Some(policy)) =
+        (node.snapshot.memory_limit(), node.counted_memory(), node.text("maxmemory_policy"))
+    else {
+        return false;
+    };
+    let (_, kept) = node.measure_kept_memory(used, node.evictable_share(policy));
+    kept > limit as f64 * limits.memory_used_ratio
+}

@@ -1,0 +1,8 @@
+//! The progress and the speed of slot migrations.
+
+mod progress;
+mod transfers;
+
+pub(super) use progress::{MigrationTracker, update_statuses};
+pub(super) use transfers::SlotTransferTracker;
+pub use transfers::facts::{Reshard, SlotTransfer, TransferTotals};

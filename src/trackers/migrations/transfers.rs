@@ -1,0 +1,324 @@
+//! Measures how fast slots move from one node to another, and how much is left. Shown as progress of migrations.
+//!
+//! By SETSLOT, the keys of a slot leave the source one after the other: they are counted while the slot is open in two polls.
+//! Most slots are open for milliseconds, so those that changed their owner between two polls count with the mean number of
+//! keys per slot of the source. By atomic migrations, the target counts the received bytes, and all slots change their owner
+//! at the end.
+
+pub(super) mod facts;
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::sync::Arc;
+
+use crate::model::cluster_nodes::NodeId;
+use crate::model::cluster_view::{ClusterView, Member};
+use crate::model::migration::{MigrationMechanism, OpenMigration};
+use crate::model::slots::SlotSet;
+use crate::model::time::MonotonicTime;
+use crate::trackers::{MIN_RATE_WINDOW, RATE_WINDOW};
+use facts::{Reshard, SlotTransfer, TransferTotals};
+
+/// Largest share that is shown as done while slots are still open: the total is an estimate.
+const MAX_DONE_RATIO: f64 = 0.99;
+
+/// Number of reshards that are kept.
+const MAX_RESHARDS: usize = 128;
+
+/// Keys and bytes that have moved until some time.
+#[derive(Clone, Copy, Debug)]
+struct Sample {
+    at: MonotonicTime,
+    keys: f64,
+    bytes: f64,
+}
+
+/// The slots that move between two nodes.
+#[derive(Clone, Debug)]
+struct RunningTransfer {
+    /// Whether an atomic migration was seen. Then all that moves shows in the received bytes.
+    is_atomic: bool,
+    moved_slots: u32,
+    /// Keys of each open slot when it was first counted.
+    first_counts: BTreeMap<u16, u64>,
+    /// Oldest first, at most [`RATE_WINDOW`].
+    samples: VecDeque<Sample>,
+    /// Bytes that atomic migrations had transferred before the first sample; `None` if the exporter did not see their start
+    /// and cannot estimate it.
+    earlier_bytes: Option<f64>,
+}
+
+/// The transfers of one cluster.
+#[derive(Clone, Debug, Default)]
+pub(in crate::trackers) struct SlotTransferTracker {
+    running: BTreeMap<(NodeId, NodeId), RunningTransfer>,
+    /// Keys and bytes that have moved since the exporter started.
+    pub(in crate::trackers) totals: TransferTotals,
+    /// The latest reshards, oldest first.
+    pub(in crate::trackers) reshards: Arc<Vec<Reshard>>,
+}
+
+impl SlotTransferTracker {
+    /// Adds a view and returns the transfers that are in progress: between nodes with open slots, or with slots that changed
+    /// their owner since the previous view.
+    pub(in crate::trackers) fn update(
+        &mut self,
+        view: &ClusterView,
+        previous: Option<&ClusterView>,
+        migrations: &[OpenMigration],
+    ) -> Vec<SlotTransfer> {
+        let mut open: BTreeMap<(NodeId, NodeId), Vec<&OpenMigration>> = BTreeMap::new();
+        for migration in migrations {
+            if let (Some(source), Some(target)) = (migration.source, migration.target) {
+                open.entry((source, target)).or_default().push(migration);
+            }
+        }
+        let mut moved = previous.map(|previous| find_moved_slots(previous, view)).unwrap_or_default();
+        let pairs: BTreeSet<(NodeId, NodeId)> = open.keys().chain(moved.keys()).copied().collect();
+        let mut known = std::mem::take(&mut self.running);
+        let mut transfers = Vec::with_capacity(pairs.len());
+        for pair in pairs.iter().copied() {
+            let step = TransferStep {
+                view,
+                previous,
+                source: pair.0,
+                target: pair.1,
+                sources_of_target: pairs.iter().filter(|other| other.1 == pair.1).count(),
+                moved: moved.remove(&pair).unwrap_or_default(),
+                open: open.remove(&pair).unwrap_or_default(),
+            };
+            let mut transfer = known.remove(&pair).unwrap_or_else(|| step.start());
+            let (keys, bytes) = transfer.add(&step);
+            self.totals.keys += keys;
+            self.totals.bytes += bytes;
+            if keys > 0.0 || bytes > 0.0 || !step.moved.is_empty() {
+                self.add_to_reshard(&step);
+            }
+            transfers.push(transfer.summarize(&step));
+            self.running.insert(pair, transfer);
+        }
+        transfers
+    }
+
+    /// Adds a step in which something has moved to the last reshard, or begins a new one.
+    fn add_to_reshard(&mut self, step: &TransferStep<'_>) {
+        let (Some(previous), Some(source), Some(target)) =
+            (step.previous, step.source_before(), step.view.member(step.target))
+        else {
+            return;
+        };
+        // Such slots have a new owner, but no keys have moved.
+        if source.shard == target.shard || source.is_failed {
+            return;
+        }
+        let reshards = Arc::make_mut(&mut self.reshards);
+        let mut reshard = reshards
+            .pop_if(|last| last.continues_at(previous.polled_at))
+            .unwrap_or_else(|| Reshard { started_at: previous.polled_at, ..Reshard::default() });
+        reshard.sources.insert(source.label.clone());
+        reshard.targets.insert(target.label.clone());
+        reshard.moved_slots += u64::from(step.moved.len());
+        reshard.progressed_at = step.view.polled_at;
+        if reshards.len() == MAX_RESHARDS {
+            reshards.remove(0);
+        }
+        reshards.push(reshard);
+    }
+}
+
+/// Slots that changed their owner between two views, by old and new owner. Those that a replica took over from its primary
+/// have not moved.
+fn find_moved_slots(previous: &ClusterView, view: &ClusterView) -> BTreeMap<(NodeId, NodeId), SlotSet> {
+    let mut moved = BTreeMap::new();
+    for target in view.primaries() {
+        let Some(before) = previous.member(target.id).filter(|before| before.slots != target.slots) else {
+            continue;
+        };
+        let gained = target.slots.difference(&before.slots);
+        for source in previous.primaries() {
+            // A source that was queried later than the target had given away more slots by then.
+            let owned = before.row_of(source.id).map_or(&source.slots, |row| &row.slots);
+            let slots = owned.intersection(&gained);
+            if !slots.is_empty() && source.id != target.id && before.primary != Some(source.id) {
+                moved.insert((source.id, target.id), slots);
+            }
+        }
+    }
+    moved
+}
+
+/// What happened between two nodes since the previous poll.
+struct TransferStep<'a> {
+    view: &'a ClusterView,
+    previous: Option<&'a ClusterView>,
+    source: NodeId,
+    target: NodeId,
+    /// Number of nodes that give slots to the target now.
+    sources_of_target: usize,
+    moved: SlotSet,
+    open: Vec<&'a OpenMigration>,
+}
+
+impl TransferStep<'_> {
+    fn is_atomic(&self) -> bool {
+        self.open.iter().any(|migration| migration.mechanism == MigrationMechanism::Atomic)
+    }
+
+    /// The source before this step, when it still had the slots that have moved since.
+    fn source_before(&self) -> Option<&Member> {
+        self.previous.unwrap_or(self.view).member(self.source)
+    }
+
+    /// Mean size of the source's keys.
+    fn bytes_per_key(&self) -> Option<f64> {
+        let snapshot = self.source_before()?.snapshot.as_ref()?;
+        let (keys, _) = snapshot.count_keys().filter(|(keys, _)| *keys > 0)?;
+        Some(snapshot.dataset_memory()? as f64 / keys as f64)
+    }
+
+    /// Keys in the slots that changed their owner: as counted in the previous poll, else the mean of the source.
+    fn moved_keys(&self) -> f64 {
+        let Some(source) = self.source_before() else { return 0.0 };
+        let Some(snapshot) = &source.snapshot else { return 0.0 };
+        let all = snapshot.count_keys().map_or(0, |(keys, _)| keys) as f64;
+        let mean = all / f64::from(source.slots.len().max(1));
+        let counted = snapshot.slot_key_counts.iter().filter(|(slot, _)| self.moved.contains(*slot));
+        let (slots, keys) =
+            counted.fold((0, 0.0), |(slots, keys), (_, count)| (slots + 1, keys + *count as f64));
+        keys + mean * f64::from(self.moved.len().saturating_sub(slots))
+    }
+
+    /// The keys that a view shows on the source in each slot that is open now; `None` if the source was not queried.
+    fn count_open_slots(&self, view: &ClusterView) -> Option<BTreeMap<u16, u64>> {
+        let open = SlotSet::union_of(self.open.iter().map(|migration| &migration.slots));
+        let counts = &view.member(self.source)?.snapshot.as_ref()?.slot_key_counts;
+        Some(counts.iter().copied().filter(|(slot, _)| open.contains(*slot)).collect())
+    }
+
+    /// Keys that have left slots that were open in both polls.
+    fn departed_keys(&self) -> Option<f64> {
+        let (before, now) = (self.count_open_slots(self.previous?)?, self.count_open_slots(self.view)?);
+        Some(now.iter().filter_map(|(slot, keys)| Some(before.get(slot)?.saturating_sub(*keys) as f64)).sum())
+    }
+
+    /// Bytes that the target has received by atomic migrations since the previous poll. It counts them together, so several
+    /// sources get equal parts.
+    fn received_bytes(&self) -> Option<f64> {
+        let now = self.view.migration_bytes_received(self.target)?;
+        let before = self.previous?.migration_bytes_received(self.target)?;
+        Some(now.checked_sub(before)? as f64 / self.sources_of_target.max(1) as f64)
+    }
+
+    /// Size of the data in the slots of open atomic migrations. It stays at the source until the end.
+    fn atomic_bytes(&self) -> Option<f64> {
+        let source = self.view.member(self.source)?;
+        let mean = source.keys()? as f64 / f64::from(source.slots.len().max(1));
+        let mut keys = 0.0;
+        for open in &self.open {
+            keys += open.keys_remaining.map_or(mean * f64::from(open.slots.len()), |counted| counted as f64);
+        }
+        Some(keys * self.bytes_per_key()?)
+    }
+
+    fn start(&self) -> RunningTransfer {
+        let at = self.previous.map_or(self.view.polled_at, |previous| previous.polled_at);
+        let earlier_bytes = self.previous.map(|_| 0.0);
+        RunningTransfer {
+            is_atomic: false,
+            moved_slots: 0,
+            first_counts: BTreeMap::new(),
+            samples: VecDeque::from([Sample { at, keys: 0.0, bytes: 0.0 }]),
+            earlier_bytes,
+        }
+    }
+}
+
+impl RunningTransfer {
+    /// Adds what has moved since the previous poll, and returns it in keys and bytes.
+    fn add(&mut self, step: &TransferStep<'_>) -> (f64, f64) {
+        let Some(last) = self.samples.back().copied().filter(|last| last.at < step.view.polled_at) else {
+            return (0.0, 0.0);
+        };
+        self.moved_slots += step.moved.len();
+        let size = step.bytes_per_key().unwrap_or(0.0);
+        let received = step.received_bytes();
+        self.is_atomic |= step.is_atomic() || received.is_some_and(|bytes| bytes > 0.0);
+        let received = self.is_atomic.then(|| received.unwrap_or(0.0));
+        let (keys, bytes) = match received {
+            Some(bytes) => (if size > 0.0 { bytes / size } else { 0.0 }, bytes),
+            None => {
+                let keys = step.moved_keys() + step.departed_keys().unwrap_or(0.0);
+                (keys, keys * size)
+            }
+        };
+        self.samples.push_back(Sample {
+            at: step.view.polled_at,
+            keys: last.keys + keys,
+            bytes: last.bytes + bytes,
+        });
+        while self.samples.len() > 2 && step.view.polled_at.seconds_since(self.samples[1].at) >= RATE_WINDOW {
+            self.samples.pop_front();
+        }
+        (keys, bytes)
+    }
+
+    fn summarize(&mut self, step: &TransferStep<'_>) -> SlotTransfer {
+        let rates = self.rates();
+        let (done_ratio, seconds_left) = match step.is_atomic() {
+            true => self.atomic_progress(step, rates.map(|(_, bytes)| bytes)),
+            false => self.setslot_progress(step, rates.map(|(keys, _)| keys)),
+        };
+        SlotTransfer {
+            source: step.source,
+            target: step.target,
+            moved_slots: self.moved_slots,
+            keys_per_second: rates.map(|(keys, _)| keys),
+            bytes_per_second: rates.map(|(_, bytes)| bytes),
+            done_ratio,
+            seconds_left,
+        }
+    }
+
+    /// Keys and bytes per second.
+    fn rates(&self) -> Option<(f64, f64)> {
+        let (first, last) = (self.samples.front()?, self.samples.back()?);
+        let span = last.at.seconds_since(first.at);
+        let rates = ((last.keys - first.keys) / span, (last.bytes - first.bytes) / span);
+        (span >= MIN_RATE_WINDOW).then_some(rates)
+    }
+
+    /// Share that is done and seconds left of atomic migrations.
+    fn atomic_progress(&mut self, step: &TransferStep<'_>, rate: Option<f64>) -> (Option<f64>, Option<f64>) {
+        if self.earlier_bytes.is_none() {
+            // The exporter was started later: assumes that the migration had the present speed before.
+            let started_at = step.open.iter().filter_map(|migration| migration.started_at).min();
+            let first = self.samples.front().map(|sample| sample.at);
+            let earlier = started_at.zip(first).map(|(started, first)| first.seconds_since(started).max(0.0));
+            self.earlier_bytes = earlier.zip(rate).map(|(seconds, rate)| seconds * rate);
+        }
+        let moved = self.earlier_bytes.zip(self.samples.back()).map(|(earlier, last)| earlier + last.bytes);
+        let Some((moved, total)) = moved.zip(step.atomic_bytes().filter(|total| *total > 0.0)) else {
+            return (None, None);
+        };
+        let left = (total - moved).max(0.0);
+        let seconds_left = rate.filter(|rate| *rate > 0.0 && left > 0.0).map(|rate| left / rate);
+        (Some((moved / total).min(MAX_DONE_RATIO)), seconds_left)
+    }
+
+    /// Share that is done and seconds left of the slots that are open by SETSLOT, if any was open in an earlier poll.
+    fn setslot_progress(&mut self, step: &TransferStep<'_>, rate: Option<f64>) -> (Option<f64>, Option<f64>) {
+        let Some(open) = step.count_open_slots(step.view) else { return (None, None) };
+        self.first_counts.retain(|slot, _| open.contains_key(slot));
+        let is_known = !self.first_counts.is_empty();
+        for (slot, keys) in &open {
+            let first = self.first_counts.entry(*slot).or_insert(*keys);
+            *first = (*first).max(*keys);
+        }
+        let total: f64 = self.first_counts.values().map(|keys| *keys as f64).sum();
+        let left: f64 = open.values().map(|keys| *keys as f64).sum();
+        if !is_known || total <= 0.0 {
+            return (None, None);
+        }
+        let seconds_left = rate.filter(|rate| *rate > 0.0).map(|rate| left / rate);
+        (Some(1.0 - left / total), seconds_left)
+    }
+}

@@ -1,0 +1,68 @@
+//! Speed and progress of slots that move from one node to another, whatever the number of migrations: `redis-cli` moves
+//! slots one at a time, and each is open for milliseconds.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use crate::model::cluster_nodes::NodeId;
+use crate::model::time::MonotonicTime;
+
+/// Slots that move from one node to another now.
+#[derive(Clone, Debug, PartialEq)]
+pub struct SlotTransfer {
+    /// Node that gives them away.
+    pub source: NodeId,
+    /// Node that receives them.
+    pub target: NodeId,
+    /// Slots that the target has received since the transfer was first seen.
+    pub moved_slots: u32,
+    /// Keys per second, over the last minute; `None` until there are some seconds of history.
+    pub keys_per_second: Option<f64>,
+    /// Bytes per second, over the last minute. Atomic migrations: as counted by the target. SETSLOT: from the mean size of
+    /// the source's keys.
+    pub bytes_per_second: Option<f64>,
+    /// Share of the data in the open slots that has moved, 0 to 1. Atomic migrations: estimated from the mean size of the
+    /// source's keys. `None` if no slot stays open long enough to tell.
+    pub done_ratio: Option<f64>,
+    /// Seconds until the slots that are open now have moved, at the present speed.
+    pub seconds_left: Option<f64>,
+}
+
+/// Keys and bytes that moved to other nodes since the exporter started.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub struct TransferTotals {
+    /// Number of keys.
+    pub keys: f64,
+    /// Bytes, as in [`SlotTransfer::bytes_per_second`].
+    pub bytes: f64,
+}
+
+/// One operation that moves slots: all transfers that follow each other without a longer pause.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Reshard {
+    /// Labels of the nodes that gave slots away.
+    pub sources: BTreeSet<Arc<str>>,
+    /// Labels of the nodes that received them.
+    pub targets: BTreeSet<Arc<str>>,
+    /// Slots that have changed their owner.
+    pub moved_slots: u64,
+    /// The last poll before it.
+    pub started_at: MonotonicTime,
+    /// The last poll that showed that slots or keys had moved.
+    pub progressed_at: MonotonicTime,
+}
+
+impl Reshard {
+    /// Longest pause within one reshard, in seconds.
+    const MAX_PAUSE: f64 = 30.0;
+
+    /// Whether slots that move at this time are a part of it.
+    pub fn continues_at(&self, at: MonotonicTime) -> bool {
+        at.seconds_since(self.progressed_at) <= Self::MAX_PAUSE
+    }
+
+    /// Whether the node with this label gave or received slots.
+    pub fn involves(&self, label: &str) -> bool {
+        self.sources.contains(label) || self.targets.contains(label)
+    }
+}

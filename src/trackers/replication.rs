@@ -1,0 +1,9 @@
+//! Replication lag and full syncs.
+
+mod full_syncs;
+mod lag;
+
+pub(super) use full_syncs::FullSyncTracker;
+pub use full_syncs::FullSyncs;
+pub(super) use lag::ReplicationTracker;
+pub use lag::{LagSource, ReplicationLag};

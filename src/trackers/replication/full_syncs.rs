@@ -1,0 +1,163 @@
+//! Detects full syncs: how many each primary has given in the last hour, and how many of them are expected, because the
+//! replica is new, was restarted or changed its primary. Reported by `resync_loop`.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use crate::model::cluster_nodes::{NodeId, Role};
+use crate::model::cluster_view::{ClusterView, Member};
+use crate::model::time::MonotonicTime;
+
+/// How long a full sync is kept, in seconds. In this time, restarts of a replica can explain only one.
+const MAX_SYNC_AGE: f64 = 3600.0;
+
+/// Full syncs of the last hour, and the state of each replica.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(in crate::trackers) struct FullSyncTracker {
+    full_syncs: Vec<FullSyncs>,
+    replicas: BTreeMap<NodeId, ReplicaState>,
+}
+
+/// Whether a replica can still explain a full sync.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+struct ReplicaState {
+    run_id: String,
+    primary: Option<NodeId>,
+    /// When it joined, was restarted or changed its primary; `None` once it has explained a full sync or was in sync.
+    new_since: Option<MonotonicTime>,
+    /// Whether it is new only because it was restarted.
+    is_restarted: bool,
+    /// When a restart last explained a full sync.
+    restart_explained_at: Option<MonotonicTime>,
+}
+
+impl ReplicaState {
+    /// Whether the replica explains a full sync. Each change explains one, but restarts only one per hour: a replica that
+    /// crashes again and again is no rolling restart.
+    fn explain_full_sync(&mut self, now: MonotonicTime) -> bool {
+        let has_explained = self.restart_explained_at.is_some_and(|at| now.seconds_since(at) < MAX_SYNC_AGE);
+        if self.new_since.is_none() || (self.is_restarted && has_explained) {
+            return false;
+        }
+        self.new_since = None;
+        if self.is_restarted {
+            self.restart_explained_at = Some(now);
+        }
+        true
+    }
+}
+
+impl FullSyncTracker {
+    /// Adds the full syncs since the previous poll, and returns those of the last hour. The counters of a restarted server
+    /// start at 0.
+    pub(in crate::trackers) fn update(
+        &mut self,
+        view: &ClusterView,
+        previous: Option<&ClusterView>,
+    ) -> Vec<FullSyncs> {
+        for member in &view.members {
+            self.update_replica(view, member, previous);
+        }
+        for member in &view.members {
+            let Some(previous) = previous else { break };
+            let count = measure_growth(previous, member, "sync_full").unwrap_or(0);
+            let buffer_disconnections =
+                measure_growth(previous, member, "client_output_buffer_limit_disconnections").unwrap_or(0);
+            if count > 0 || buffer_disconnections > 0 {
+                let expected = self.count_expected(view, member, count);
+                self.full_syncs.push(FullSyncs {
+                    seen_at: view.polled_at,
+                    after: previous.polled_at,
+                    shard: member.shard.clone(),
+                    count,
+                    expected,
+                    buffer_disconnections,
+                });
+            }
+        }
+        for member in view.members.iter().filter(|member| member.is_link_up()) {
+            // In the poll that shows its new primary, the link may still be that to the old one.
+            if let Some(replica) = self.replicas.get_mut(&member.id)
+                && replica.new_since.is_some_and(|since| since < view.polled_at)
+            {
+                replica.new_since = None;
+            }
+        }
+        self.replicas.retain(|id, _| view.member(*id).is_some());
+        self.full_syncs.retain(|resync| view.polled_at.seconds_since(resync.seen_at) < MAX_SYNC_AGE);
+        self.full_syncs.clone()
+    }
+
+    /// Marks a replica that joined, was restarted or changed its primary. In the first view none is marked: nothing is known
+    /// of the time before it.
+    fn update_replica(&mut self, view: &ClusterView, member: &Member, previous: Option<&ClusterView>) {
+        let Some(snapshot) = member.snapshot_with_info() else {
+            return;
+        };
+        let primary = member.primary.filter(|_| member.role == Some(Role::Replica));
+        let run_id = snapshot.run_id().unwrap_or_default();
+        let replica = self.replicas.entry(member.id).or_default();
+        if replica.run_id == run_id && replica.primary == primary {
+            return;
+        }
+        replica.is_restarted = replica.primary == primary;
+        if !replica.is_restarted {
+            // Roles change in each rolling restart, but not when a replica crashes.
+            replica.restart_explained_at = None;
+        }
+        run_id.clone_into(&mut replica.run_id);
+        replica.primary = primary;
+        replica.new_since = previous.and(primary).map(|_| view.polled_at);
+        // If the primary replied later than the replica, the previous poll already counted the full sync.
+        let (Some(last), Some(primary)) = (previous, primary.and_then(|id| view.member(id))) else {
+            return;
+        };
+        let mut counted = self.full_syncs.iter_mut().filter(|sync| sync.seen_at == last.polled_at);
+        if let Some(sync) = counted.find(|sync| sync.shard == primary.shard && sync.expected < sync.count)
+            && replica.explain_full_sync(view.polled_at)
+        {
+            sync.expected += 1;
+        }
+    }
+
+    /// How many of the `count` full syncs of this primary its new replicas explain.
+    fn count_expected(&mut self, view: &ClusterView, primary: &Member, count: u64) -> u64 {
+        let mut expected = 0;
+        for follower in view.followers(primary.id) {
+            if expected < count
+                && let Some(replica) = self.replicas.get_mut(&follower.id)
+                && replica.explain_full_sync(view.polled_at)
+            {
+                expected += 1;
+            }
+        }
+        expected
+    }
+}
+
+/// By how much a field of INFO grew since the previous poll.
+fn measure_growth(previous: &ClusterView, member: &Member, field: &str) -> Option<u64> {
+    member.info()?.unsigned(field)?.checked_sub(previous.member(member.id)?.info()?.unsigned(field)?)
+}
+
+/// Full syncs of a primary between two polls, and output buffers that exceeded their limit.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct FullSyncs {
+    /// Time of the poll that showed them.
+    pub seen_at: MonotonicTime,
+    /// Time of the poll before: they happened after it.
+    pub after: MonotonicTime,
+    /// Shard of the primary.
+    pub shard: Arc<str>,
+    /// Number of full syncs: growth of INFO `sync_full`.
+    pub count: u64,
+    /// How many of them were to be expected, because a replica had just joined, restarted or changed its primary: a
+    /// rolling restart is not a loop. Each replica explains at most one per hour.
+    pub expected: u64,
+    /// Number of connections closed because of their output buffer: growth of INFO
+    /// `client_output_buffer_limit_disconnections`. Clients of any kind count; a replica among them returns with a full
+    /// sync.
+    pub buffer_disconnections: u64,
+}

@@ -1,0 +1,212 @@
+//! How a node serves the requests of applications, as `command_kinds` defines them.
+
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use crate::model::command_kinds::CommandKind;
+use crate::model::error_codes::{NOAUTH, REPORTED_ELSEWHERE, WRONGPASS};
+use crate::model::time::MonotonicTime;
+
+/// Shortest time that shows the load of a node.
+const MIN_LOAD_SECONDS: f64 = 3.0;
+
+/// Number of error codes of a node that have a series.
+const MAX_COUNTED_CODES: usize = 4;
+
+/// What a node did per second within some time.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(crate) struct RequestRates {
+    /// Length of that time.
+    pub(crate) seconds: f64,
+    /// Requests that got no error.
+    pub(crate) successful: f64,
+    /// Failed requests by the code of their error, most first. Errors that are part of normal operation are left out.
+    pub(crate) errors: Vec<(&'static str, f64)>,
+    /// The part of the code `ERR` that answered commands which the server does not have.
+    pub(crate) unknown_commands: f64,
+    /// The requests by command; empty if the node does not report them.
+    pub(crate) commands: Vec<CommandRates>,
+    /// Logins that succeeded.
+    pub(crate) logins: f64,
+    /// Logins with a wrong user or password, without those of this exporter.
+    pub(crate) wrong_logins: f64,
+    /// Errors of which it is not known whether they are failed requests.
+    pub(crate) unattributed_errors: f64,
+}
+
+/// The calls of one command per second.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(crate) struct CommandRates {
+    /// Its name in INFO commandstats.
+    pub(crate) name: Box<str>,
+    pub(crate) successful: f64,
+    /// Those that have certainly failed with one of the [`RequestRates::own_errors`].
+    pub(crate) failed: f64,
+    /// Whether any call has succeeded since the server started.
+    pub(crate) has_ever_succeeded: bool,
+}
+
+impl CommandRates {
+    pub(crate) fn is_script(&self) -> bool {
+        CommandKind::from_name(&self.name) == CommandKind::Script
+    }
+
+    pub(crate) fn failed_share(&self) -> f64 {
+        divide(self.failed, self.failed + self.successful)
+    }
+}
+
+impl RequestRates {
+    /// Requests that failed.
+    pub(crate) fn failed(&self) -> f64 {
+        self.errors.iter().fold(0.0, |sum, (_, rate)| sum + rate)
+    }
+
+    /// All requests.
+    pub(crate) fn total(&self) -> f64 {
+        self.successful + self.failed()
+    }
+
+    /// A rate as a share of all requests.
+    pub(crate) fn share(&self, rate: f64) -> f64 {
+        divide(rate, self.total())
+    }
+
+    /// Requests that failed with this code.
+    pub(crate) fn failed_with(&self, code: &str) -> f64 {
+        self.errors.iter().find(|(name, _)| *name == code).map_or(0.0, |(_, rate)| *rate)
+    }
+
+    /// The errors that concern the request itself, and neither the state of the server nor the login.
+    pub(crate) fn own_errors(&self) -> impl Iterator<Item = (&'static str, f64)> + Clone {
+        self.errors.iter().copied().filter(|(code, _)| is_own_error(code))
+    }
+
+    /// Requests that the node refused because of its state, such as full memory.
+    pub(crate) fn refused_by_state(&self) -> f64 {
+        REPORTED_ELSEWHERE.iter().map(|code| self.failed_with(code)).sum()
+    }
+
+    /// All scripts and functions together.
+    pub(crate) fn sum_scripts(&self) -> CommandRates {
+        let mut sum = CommandRates::default();
+        for script in self.commands.iter().filter(|command| command.is_script()) {
+            sum.successful += script.successful;
+            sum.failed += script.failed;
+        }
+        sum
+    }
+
+    /// Wrong logins, and requests without a login.
+    pub(crate) fn refused_logins(&self) -> f64 {
+        self.wrong_logins + self.failed_with(NOAUTH)
+    }
+}
+
+/// Whether an error concerns the request itself.
+pub(crate) fn is_own_error(code: &str) -> bool {
+    code != NOAUTH && !REPORTED_ELSEWHERE.contains(&code)
+}
+
+/// A share; 0 of nothing.
+pub(crate) fn divide(part: f64, whole: f64) -> f64 {
+    if whole > 0.0 { part / whole } else { 0.0 }
+}
+
+/// How much applications suffer from the errors of a node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum ErrorLevel {
+    /// The errors may be normal for this application, or those of one forgotten client.
+    Tolerated,
+    /// A notable share of the requests fails, or a command that worked.
+    Notable,
+    /// About half of the requests fail, and fewer succeed than usual.
+    Severe,
+}
+
+/// What fails on a node.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) enum Failure {
+    /// A share of all requests.
+    Requests,
+    /// A share of the scripts and functions.
+    Scripts,
+    /// Most calls of this command.
+    Command(Box<str>),
+    /// Logins.
+    Logins,
+}
+
+/// Errors of a node that are worth a finding.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct RequestErrors {
+    pub(crate) level: ErrorLevel,
+    pub(crate) failure: Failure,
+    /// The first poll that showed it; `None` if it may be older than the first reply of the node.
+    pub(crate) since: Option<MonotonicTime>,
+}
+
+/// Successful requests have almost stopped.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) struct TrafficStop {
+    /// The first poll that showed it.
+    pub(crate) seen_at: MonotonicTime,
+    /// The usual requests per second before.
+    pub(crate) before: f64,
+}
+
+/// The requests of one node.
+#[derive(Clone, Debug, Default)]
+pub struct NodeRequests {
+    /// The rates of the last 15 to 45 seconds; `None` until the node has replied twice.
+    pub(crate) recent: Option<Arc<RequestRates>>,
+    /// The rates between the last two replies with counts by command, if the later one is from this poll.
+    pub(crate) latest: Option<Arc<RequestRates>>,
+    /// Its usual successful requests per second, and when they were last measured.
+    pub(crate) usual: Option<(f64, MonotonicTime)>,
+    pub(crate) errors: Option<RequestErrors>,
+    pub(crate) stop: Option<TrafficStop>,
+    /// Whether some clients wait for it or do not reach it, so that requests fail which it does not count.
+    pub(crate) is_impaired: bool,
+    /// Requests since the exporter started. Between two replies with counts by command, their growth is estimated.
+    pub(crate) successful_total: f64,
+    pub(crate) failed_total: f64,
+    /// Failed requests and refused logins since the exporter started, by the code of their error. The latest code comes last.
+    pub(crate) error_totals: Vec<(&'static str, f64)>,
+}
+
+impl NodeRequests {
+    /// All requests per second; `None` until they were measured for some seconds.
+    pub(crate) fn load(&self) -> Option<f64> {
+        self.recent.as_ref().filter(|rates| rates.seconds >= MIN_LOAD_SECONDS).map(|rates| rates.total())
+    }
+
+    /// Whether applications suffer from errors that concern their requests or logins.
+    pub(crate) fn has_notable_errors(&self) -> bool {
+        self.errors.as_ref().is_some_and(|errors| errors.level > ErrorLevel::Tolerated)
+    }
+
+    /// Whether they suffer because their logins fail.
+    pub(crate) fn is_locked_out(&self) -> bool {
+        self.has_notable_errors()
+            && self.errors.as_ref().is_some_and(|errors| errors.failure == Failure::Logins)
+    }
+
+    /// The wrong logins in these rates that stand for a failed request each: all of them while applications are locked out.
+    pub(crate) fn count_failed_logins(&self, rates: &RequestRates) -> f64 {
+        if self.is_locked_out() { rates.wrong_logins } else { 0.0 }
+    }
+
+    /// Adds the latest errors to their totals. Beyond [`MAX_COUNTED_CODES`], the code that has not occurred for longest is dropped.
+    pub(crate) fn count_errors(&mut self) {
+        let Some(latest) = &self.latest else { return };
+        let errors = latest.errors.iter().rev().copied().chain([(WRONGPASS, latest.wrong_logins)]);
+        for (code, rate) in errors.filter(|(_, rate)| *rate > 0.0) {
+            let known = self.error_totals.iter().position(|(known, _)| *known == code);
+            let before = known.map_or(0.0, |index| self.error_totals.remove(index).1);
+            self.error_totals.push((code, before + (rate * latest.seconds).round()));
+        }
+        self.error_totals.drain(..self.error_totals.len().saturating_sub(MAX_COUNTED_CODES));
+    }
+}

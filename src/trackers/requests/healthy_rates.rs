@@ -1,0 +1,48 @@
+//! Keeps the requests per second of each shard from the last poll in which the cluster was healthy. Once a fault begins,
+//! the rates show what clients still get through, and no longer what they want. Used for the impact of findings.
+
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use super::facts::NodeRequests;
+use crate::model::cluster_view::{ClusterView, Member};
+use crate::model::slots::SlotSet;
+use crate::model::time::MonotonicTime;
+
+/// The rates of the last healthy poll.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(in crate::trackers) struct HealthyRates {
+    pub(in crate::trackers) owners: Arc<[OwnerRate]>,
+    pub(in crate::trackers) seen_at: Option<MonotonicTime>,
+}
+
+impl HealthyRates {
+    /// Replaces the rates by those of this view, if it is healthy.
+    pub(in crate::trackers) fn update(&mut self, view: &ClusterView, rates: &[NodeRequests]) {
+        let is_healthy = view.coverage.count_uncovered() == 0 && view.coverage.conflicting.is_empty();
+        let owners = view.members.iter().zip(rates).filter(|(member, _)| member.owns_slots());
+        if is_healthy
+            && let Some(owners) = owners.map(|(member, rates)| measure_owner(member, rates)).collect()
+        {
+            *self = Self { owners, seen_at: Some(view.polled_at) };
+        }
+    }
+}
+
+/// The requests that applications send to an owner of slots; `None` unless it replies and accepts them.
+fn measure_owner(member: &Member, requests: &NodeRequests) -> Option<OwnerRate> {
+    member
+        .cluster_info()
+        .filter(|info| info.state_ok && !requests.is_impaired && !requests.is_locked_out())?;
+    Some(OwnerRate { slots: member.slots.clone(), commands_per_second: requests.load()? })
+}
+
+/// Commands per second of an owner of slots.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct OwnerRate {
+    /// The slots that it owned.
+    pub slots: SlotSet,
+    /// Requests of applications per second.
+    pub commands_per_second: f64,
+}

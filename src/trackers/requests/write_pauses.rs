@@ -1,0 +1,226 @@
+//! Detects paused writes on servers that do not report them. Reported by `commands_refused`, and counted as gaps in service.
+//!
+//! INFO only raises a suspicion: a pause blocks clients without a timeout, and so does `BLPOP key 0`. CLIENT LIST tells them apart.
+//! It is read just after a poll that shows more such clients than workers explain, and its result is part of the next poll.
+//! Clients that time out are not blocked all the time. So it is also read after a new CLIENT PAUSE, and throughout a pause.
+
+pub(super) mod facts;
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use crate::model::cluster_nodes::NodeId;
+use crate::model::cluster_view::{ClusterView, Member};
+use crate::model::time::MonotonicTime;
+use crate::parse::blocked_clients::{BlockedClients, ListFailure};
+use crate::trackers::previous_poll::PreviousPoll;
+use facts::{Suspicion, WritePauses};
+
+/// How long a number of workers counts as usual.
+const USUAL_TIME: Duration = Duration::from_secs(600);
+
+/// Shortest time between two lists of a node that has no more blocked clients than usual, or whose last list failed.
+const LIST_INTERVAL: Duration = Duration::from_secs(30);
+
+/// Time until a refused list is tried again. The server logs every refusal.
+const RETRY_AFTER_REFUSAL: Duration = Duration::from_secs(3600);
+
+/// Lists in a row without a pause after which all blocked clients count as workers, also those that the lists do not show.
+const MAX_LISTS_IN_A_ROW: u32 = 3;
+
+/// How long a pause goes on without a paused client, if nothing is written: clients time out, and wait before they try again.
+const RECONNECT_TIME: Duration = Duration::from_secs(20);
+
+/// Longer than the pause of a handover or an atomic migration, which end after ten seconds at the latest.
+const PLANNED_TIME: Duration = Duration::from_secs(15);
+
+/// What one poll shows of an owner.
+#[derive(Clone, Copy, Debug)]
+struct Reading {
+    at: MonotonicTime,
+    /// Clients that are blocked without a timeout.
+    blocked: u64,
+    changes: u64,
+    /// Handovers that its replicas have requested.
+    handovers: u64,
+    is_migrating: bool,
+    pause_calls: u64,
+}
+
+impl Reading {
+    /// `None` if the server reports its pauses, lacks a field, or is shutting down.
+    fn from_member(owner: &Member, at: MonotonicTime) -> Option<Self> {
+        let (snapshot, cluster) = (owner.snapshot_with_info()?, owner.cluster_info()?);
+        if snapshot.text("paused_actions").is_some() || snapshot.text("shutdown_in_milliseconds").is_some() {
+            return None;
+        }
+        let with_timeout = snapshot.unsigned("clients_in_timeout_table").unwrap_or(0);
+        Some(Self {
+            at,
+            blocked: snapshot.unsigned("blocked_clients")?.saturating_sub(with_timeout),
+            changes: snapshot.count_changes()?,
+            handovers: cluster.sum_lines(&["cluster_stats_messages_mfstart_received"]),
+            is_migrating: cluster.active_migrations.is_some_and(|count| count > 0),
+            pause_calls: snapshot.count_pause_calls().unwrap_or(0),
+        })
+    }
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Pause {
+    /// The polls after which the first and the last list showed it.
+    since: MonotonicTime,
+    seen_at: MonotonicTime,
+    clients: BlockedClients,
+}
+
+#[derive(Clone, Debug, Default)]
+struct OwnerState {
+    last: Option<Reading>,
+    /// The list that was read since then.
+    new_list: Option<Result<BlockedClients, ListFailure>>,
+    /// The poll of the last list without a pause, with the blocked clients that it explained.
+    healthy_list: Option<Reading>,
+    lists_in_a_row: u32,
+    /// The most blocked clients that such a list explained lately, and when.
+    usual: Option<(u64, MonotonicTime)>,
+    /// Blocked clients in the last poll that showed new writes.
+    blocked_while_writing: u64,
+    failure: Option<(ListFailure, MonotonicTime)>,
+    /// The last poll that showed a new handover or an atomic migration.
+    planned_at: Option<MonotonicTime>,
+    pause: Option<Pause>,
+}
+
+/// The blocked clients of the owners of slots.
+#[derive(Clone, Debug, Default)]
+pub(in crate::trackers) struct PauseTracker {
+    owners: BTreeMap<NodeId, OwnerState>,
+}
+
+impl PauseTracker {
+    /// Stores the list that [`WritePauses::to_list`] asked for, until the next poll.
+    pub(in crate::trackers) fn add_list(&mut self, id: NodeId, list: Result<BlockedClients, ListFailure>) {
+        if let Some(state) = self.owners.get_mut(&id) {
+            state.new_list = Some(list);
+        }
+    }
+
+    /// Adds a view.
+    pub(in crate::trackers) fn update(&mut self, view: &ClusterView, previous: &PreviousPoll) -> WritePauses {
+        let (mut pauses, mut known) = (WritePauses::default(), std::mem::take(&mut self.owners));
+        for (index, owner) in view.members.iter().enumerate().filter(|(_, member)| member.owns_slots()) {
+            let Some(now) = Reading::from_member(owner, view.polled_at) else { continue };
+            let mut state = known.remove(&owner.id).unwrap_or_default();
+            if previous.snapshots.get(index).is_none_or(Option::is_none) {
+                state = OwnerState { failure: state.failure, ..OwnerState::default() };
+            }
+            state.update(owner.id, now, &mut pauses);
+            self.owners.insert(owner.id, state);
+        }
+        pauses
+    }
+}
+
+impl OwnerState {
+    fn update(&mut self, id: NodeId, now: Reading, pauses: &mut WritePauses) {
+        let before = self.last.replace(now);
+        if now.is_migrating || before.is_some_and(|before| now.handovers > before.handovers) {
+            self.planned_at = Some(now.at);
+        }
+        self.usual.take_if(|(_, at)| now.at.duration_since(*at) >= USUAL_TIME);
+        let mut has_stopped = false;
+        if let Some(before) = before {
+            has_stopped = now.changes <= before.changes;
+            self.apply_list(before);
+            self.update_pause(id, before, now, pauses);
+            if !has_stopped {
+                self.blocked_while_writing = now.blocked;
+            }
+        }
+        let has_new_call = now.pause_calls > before.map_or(0, |before| before.pause_calls);
+        let is_likely = self.pause.is_some() || (has_new_call && (has_stopped || before.is_none()));
+        if self.may_list(now.at) && (is_likely || self.has_unexplained_clients(now, has_stopped)) {
+            pauses.to_list.insert(id);
+            pauses.to_watch.extend(is_likely.then_some(id));
+        }
+        let failure = self.failure.map(|(failure, _)| failure);
+        let explained = if failure.is_some() { self.blocked_while_writing } else { self.count_usual() };
+        if has_stopped && now.blocked > explained && self.pause.is_none() && !self.is_planned(now.at, now.at)
+        {
+            pauses.suspected.insert(id, Suspicion { clients: now.blocked, failure });
+        }
+    }
+
+    /// Uses the list that was read after the poll `before`, if there is one.
+    fn apply_list(&mut self, before: Reading) {
+        let in_a_row = std::mem::take(&mut self.lists_in_a_row) + 1;
+        let Some(list) = self.new_list.take() else { return };
+        self.failure = list.err().map(|failure| (failure, before.at));
+        let Ok(clients) = list else { return };
+        if clients.paused > 0 {
+            let since = self.pause.map_or(before.at, |pause| pause.since);
+            self.pause = Some(Pause { since, seen_at: before.at, clients });
+            return;
+        }
+        // A client that is missing in the list may have timed out in a pause.
+        let blocked =
+            if in_a_row < MAX_LISTS_IN_A_ROW { before.blocked.min(clients.waiting) } else { before.blocked };
+        (self.healthy_list, self.lists_in_a_row) = (Some(Reading { blocked, ..before }), in_a_row);
+        if blocked >= self.count_usual() {
+            self.usual = Some((blocked, before.at));
+        }
+    }
+
+    /// Decides whether the pause goes on, and reports it.
+    fn update_pause(&mut self, id: NodeId, before: Reading, now: Reading, pauses: &mut WritePauses) {
+        let Some(pause) = self.pause else { return };
+        let was_listed = pause.seen_at == before.at;
+        let has_more_clients = now.blocked > pause.clients.waiting;
+        let goes_on = match now.changes > before.changes {
+            // It is the next of several pauses.
+            true => was_listed && has_more_clients && now.blocked > self.count_usual(),
+            // The clients that pile up can make the list too long, or leave no connection for it.
+            false if self.failure.is_some() && has_more_clients => true,
+            false => {
+                now.at.duration_since(pause.seen_at) <= RECONNECT_TIME || (was_listed && has_more_clients)
+            }
+        };
+        self.pause = goes_on.then_some(pause);
+        if self.is_planned(pause.since, pause.seen_at) {
+            return;
+        }
+        if goes_on {
+            pauses.paused.insert(id, pause.clients.paused);
+        } else if was_listed {
+            pauses.ended.insert(id);
+        }
+    }
+
+    /// Whether a handover or an atomic migration explains a pause between these times.
+    fn is_planned(&self, since: MonotonicTime, until: MonotonicTime) -> bool {
+        self.planned_at.is_some_and(|at| at.plus(PLANNED_TIME) >= since)
+            && until.duration_since(since) < PLANNED_TIME
+    }
+
+    fn count_usual(&self) -> u64 {
+        self.usual.map_or(0, |(blocked, _)| blocked)
+    }
+
+    fn may_list(&self, now: MonotonicTime) -> bool {
+        let retry_at = self.failure.map(|(failure, at)| match failure {
+            ListFailure::Denied | ListFailure::Unsupported => at.plus(RETRY_AFTER_REFUSAL),
+            ListFailure::TooManyClients | ListFailure::Failed => at.plus(LIST_INTERVAL),
+        });
+        retry_at.is_none_or(|at| now >= at)
+    }
+
+    fn has_unexplained_clients(&self, now: Reading, has_stopped: bool) -> bool {
+        // Paused clients may have taken the place of workers. On an idle node, nothing has changed since the last list.
+        let is_outdated = self.healthy_list.is_none_or(|listed| {
+            (now.blocked > listed.blocked || now.changes != listed.changes)
+                && now.at.duration_since(listed.at) >= LIST_INTERVAL
+        });
+        now.blocked > self.count_usual() || (now.blocked > 0 && has_stopped && is_outdated)
+    }
+}

@@ -1,0 +1,5 @@
+//! Settings that change while the exporter watches.
+
+mod changes;
+
+pub(super) use changes::SettingTracker;

@@ -1,0 +1,89 @@
+//! Finds the settings that have changed since a node last reported them, also by a restart. They are events, and no check reports them.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use crate::commands::QUERIED_SETTINGS;
+use crate::model::check_limits::risky_settings::{BACKLOG_SIZE, OUTPUT_BUFFER_LIMIT};
+use crate::model::cluster_nodes::NodeId;
+use crate::model::cluster_view::ClusterView;
+use crate::model::event_log::Event;
+use crate::model::event_log::setting_event::SettingEvent;
+use crate::model::node_snapshot::{NodeSnapshot, Settings};
+use crate::model::time::MonotonicTime;
+
+/// Number of characters of a value that are kept.
+const MAX_VALUE_LENGTH: usize = 120;
+
+/// The last settings of each node.
+#[derive(Clone, Debug, Default)]
+pub(in crate::trackers) struct SettingTracker {
+    known: BTreeMap<NodeId, Arc<Settings>>,
+    pub(in crate::trackers) events: Vec<Event>,
+    /// When the replication buffers of a node were last seen to be enlarged.
+    pub(in crate::trackers) enlarged_buffers: BTreeMap<NodeId, MonotonicTime>,
+}
+
+impl SettingTracker {
+    /// Adds a view. A change is one event, however many nodes it concerns.
+    pub(in crate::trackers) fn update(&mut self, view: &ClusterView) {
+        let mut changes: BTreeMap<[String; 3], Vec<Arc<str>>> = BTreeMap::new();
+        for member in &view.members {
+            let Some(snapshot) = member.snapshot_with_info() else { continue };
+            let before = self.known.get(&member.id);
+            let Some(now) = find_new_settings(snapshot, before) else { continue };
+            for change in before.iter().flat_map(|before| list_changes(before, &now)) {
+                if is_larger_buffer(&change) {
+                    self.enlarged_buffers.insert(member.id, view.polled_at);
+                }
+                changes.entry(change).or_default().push(Arc::clone(&member.label));
+            }
+            self.known.insert(member.id, now);
+        }
+        if self.known.len() > view.members.len() {
+            self.known.retain(|id, _| view.member(*id).is_some());
+            self.enlarged_buffers.retain(|id, _| view.member(*id).is_some());
+        }
+        for ([setting, before, now], nodes) in changes {
+            self.events.push(Event::SettingChanged(SettingEvent { setting, before, now, nodes }));
+        }
+    }
+}
+
+/// Whether a change enlarges the replication backlog, or the hard limit of the output buffer for replicas.
+fn is_larger_buffer([setting, before, now]: &[String; 3]) -> bool {
+    let [before, now] = [before, now].map(|value| match &**setting {
+        BACKLOG_SIZE => value.parse::<u64>().ok(),
+        OUTPUT_BUFFER_LIMIT => {
+            let mut words = value.split(' ').skip_while(|word| !matches!(*word, "slave" | "replica"));
+            words.nth(1)?.parse().ok()
+        }
+        _ => None,
+    });
+    before.zip(now).is_some_and(|(before, now)| 0 < before && before < now)
+}
+
+/// The settings of a node, unless they are the `known` ones. Without CONFIG GET, they are those that INFO shows.
+fn find_new_settings(snapshot: &NodeSnapshot, known: Option<&Arc<Settings>>) -> Option<Arc<Settings>> {
+    if let Ok(settings) = &snapshot.settings {
+        return known.is_none_or(|known| !Arc::ptr_eq(known, settings)).then(|| Arc::clone(settings));
+    }
+    let is_known = |(name, value)| known.and_then(|known| known.get(name)) == Some(value);
+    if snapshot.list_settings_in_info().all(is_known) {
+        return None;
+    }
+    let settings = snapshot.list_settings_in_info().map(|(name, value)| (name.to_owned(), value.to_owned()));
+    Some(Arc::new(Settings(settings.collect())))
+}
+
+/// Name, old value and new value of each changed setting. A proxy may reply with more settings than were queried, passwords
+/// among them: these are left out.
+fn list_changes(before: &Settings, now: &Settings) -> Vec<[String; 3]> {
+    let mut changes = Vec::new();
+    for name in QUERIED_SETTINGS {
+        if let Some((old, new)) = before.get(name).zip(now.get(name)).filter(|(old, new)| old != new) {
+            changes.push([name, old, new].map(|text| text.chars().take(MAX_VALUE_LENGTH).collect()));
+        }
+    }
+    changes
+}

@@ -1,0 +1,9 @@
+//! Slots that two primaries claim, and the times in which slots were not served.
+
+mod conflicts;
+mod service_gaps;
+
+pub use conflicts::SlotConflicts;
+pub(super) use conflicts::update_conflicts;
+pub(super) use service_gaps::GapTracker;
+pub use service_gaps::facts::{Gap, GapReason, MAX_GAP_AGE, ServiceRecord};

@@ -1,0 +1,53 @@
+//! Detects slot conflicts: slots that two primaries claim. Counts for how many polls in a row each conflict has lasted,
+//! because a restarted old primary claims its slots for some milliseconds. Reported by
+//! `split_brain`.
+
+use std::collections::BTreeMap;
+
+use itertools::Itertools;
+
+use crate::model::cluster_nodes::NodeId;
+use crate::model::cluster_view::ClusterView;
+use crate::model::slots::SlotSet;
+
+/// Polls that are kept of each conflict. A higher setting of `split_brain_polls` has the same effect as this one.
+const MAX_POLLS: usize = 100;
+
+/// Adds the pairs of primaries that claim the same slots, each in its own node table, and removes those that no longer do.
+pub(in crate::trackers) fn update_conflicts(conflicts: &mut SlotConflicts, view: &ClusterView) {
+    conflicts.polls = (conflicts.polls + 1).min(MAX_POLLS);
+    let mut previous = std::mem::take(&mut conflicts.pairs);
+    let claims = view.members.iter().filter_map(|member| Some((member.id, member.claimed_slots()?)));
+    let claims = claims.filter(|(_, slots)| !slots.is_disjoint(&view.coverage.conflicting));
+    for [(first, first_slots), (second, second_slots)] in claims.array_combinations() {
+        let Some(common) = first_slots.intersection(second_slots).non_empty() else { continue };
+        let mut sets = previous.remove(&(first, second)).unwrap_or_default();
+        sets.truncate(MAX_POLLS - 1);
+        sets.insert(0, common);
+        conflicts.pairs.insert((first, second), sets);
+    }
+}
+
+/// Slots that two primaries claim at the same time, over several polls.
+#[derive(Clone, Debug, Default)]
+pub struct SlotConflicts {
+    /// Number of polls so far, this one included, up to 100.
+    pub polls: usize,
+    /// Slots in conflict, by pair of primaries: one set for each consecutive poll that showed the conflict, latest
+    /// first.
+    pub pairs: BTreeMap<(NodeId, NodeId), Vec<SlotSet>>,
+}
+
+impl SlotConflicts {
+    /// Returns the slots that were in conflict in each of the last `polls` polls (or in all, if there were fewer), and
+    /// the number of consecutive polls that showed the conflict.
+    pub fn lasting_for(&self, polls: usize) -> impl Iterator<Item = ((NodeId, NodeId), SlotSet, usize)> {
+        let needed = polls.clamp(1, self.polls.max(1));
+        let long_enough = self.pairs.iter().filter(move |(_, sets)| sets.len() >= needed);
+        let lasting = long_enough.map(move |(pair, sets)| {
+            let in_all = sets[1..needed].iter().fold(sets[0].clone(), |in_all, set| in_all.intersection(set));
+            (*pair, in_all, sets.len())
+        });
+        lasting.filter(|(_, slots, _)| !slots.is_empty())
+    }
+}

@@ -1,0 +1,248 @@
+//! Gaps in service add up. For each slot, the time without service is counted from poll to poll, and gaps are kept for an
+//! hour. Reported by `slots_flapping` and `slots_interrupted`.
+//!
+//! Nothing is observed during a pause of the exporter, or while most nodes are silent or slow to it. With
+//! `cluster-require-full-coverage` the failure of one shard stops all others: that time counts, but the gap is only that of
+//! the failed shard.
+
+pub(super) mod facts;
+mod stalls;
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use crate::model::clock_offset::ClockOffset;
+use crate::model::cluster_nodes::NodeId;
+use crate::model::cluster_view::{ClusterView, Member};
+use crate::model::errors::{ErrorCause, QueryError};
+use crate::model::slots::{SLOT_COUNT, SlotSet};
+use crate::model::time::MonotonicTime;
+use crate::trackers::HistorySummary;
+use crate::trackers::RATE_WINDOW;
+use facts::{Gap, GapReason, MAX_GAP_AGE, ServiceRecord};
+use stalls::StallTracker;
+
+/// A longer time between two polls, in intervals, is a pause of the exporter.
+const MAX_INTERVALS: u32 = 3;
+
+/// Number of gaps that are kept.
+const MAX_GAPS: usize = 500;
+
+/// The time with and without service.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(in crate::trackers) struct GapTracker {
+    pub(in crate::trackers) record: ServiceRecord,
+    /// The gaps that have not ended.
+    open: Vec<OpenGap>,
+    #[serde(skip)]
+    stalls: StallTracker,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+struct OpenGap {
+    gap: Gap,
+    /// The first of the polls in a row that show its slots as uncovered.
+    #[serde(skip)]
+    uncovered_since: Option<MonotonicTime>,
+}
+
+impl GapTracker {
+    /// Adds the time from the `last` poll to this one. A PING may take `max_response` seconds. `history` has the offsets of the
+    /// members' clocks, and the pauses that servers do not report. Returns the owners whose counters show that they were blocked.
+    pub(in crate::trackers) fn update(
+        &mut self,
+        view: &ClusterView,
+        last: &ClusterView,
+        history: &HistorySummary,
+        interval: Duration,
+        max_response: f64,
+    ) -> BTreeSet<NodeId> {
+        self.add_time(view, last, history, interval, max_response);
+        for open in &mut self.open {
+            open.add_evidence(view);
+        }
+        let (by_counters, by_slow_log) = self.stalls.update(view, max_response);
+        for (id, after) in by_counters.iter().chain(&by_slow_log) {
+            self.confirm_gaps(view.member(*id).map(|owner| &owner.label), *after);
+        }
+        by_counters.into_iter().map(|(id, _)| id).collect()
+    }
+
+    /// Confirms the gaps of an owner that began after a time.
+    fn confirm_gaps(&mut self, owner: Option<&Arc<str>>, after: MonotonicTime) {
+        let is_meant = |gap: &Gap| !gap.is_confirmed && gap.owner.as_ref() == owner && gap.began_at >= after;
+        let has_ended = self.record.gaps.iter().any(is_meant);
+        let ended = if has_ended { &mut Arc::make_mut(&mut self.record.gaps)[..] } else { &mut [] };
+        for gap in self.open.iter_mut().map(|open| &mut open.gap).chain(ended) {
+            gap.is_confirmed |= is_meant(gap);
+        }
+    }
+
+    fn add_time(
+        &mut self,
+        view: &ClusterView,
+        last: &ClusterView,
+        history: &HistorySummary,
+        interval: Duration,
+        max_response: f64,
+    ) {
+        let elapsed = view.polled_at.duration_since(last.polled_at);
+        if elapsed > interval * MAX_INTERVALS {
+            return;
+        }
+        for OpenGap { gap, .. } in &mut self.open {
+            gap.seconds += elapsed.as_secs_f64();
+        }
+        if are_most_silent(view, max_response) {
+            return;
+        }
+        // A slot that changes its owner during a poll may be claimed by no node.
+        let unassigned = view.coverage.unassigned.intersection(&last.coverage.unassigned);
+        let (mut failing, mut unknown) = (vec![(None, GapReason::NoOwner, &unassigned)], Vec::new());
+        let (clocks, pauses) = (&history.clock_offsets, &history.write_pauses);
+        for (owner, clock) in view.members.iter().zip(clocks).filter(|(member, _)| member.owns_slots()) {
+            let is_slow = is_slow(owner, max_response) && !has_run_at_once(owner, *clock, max_response);
+            let was_paused = pauses.paused.contains_key(&owner.id) || pauses.ended.contains(&owner.id);
+            match find_reason(view, last, owner, is_slow).or(was_paused.then_some(GapReason::WritesPaused)) {
+                Some(reason) => failing.push((Some(owner), reason, &owner.slots)),
+                None if !owner.is_up() => unknown.push(owner.id),
+                None => {}
+            }
+        }
+        self.record.observed += f64::from(SLOT_COUNT) * elapsed.as_secs_f64();
+        if self
+            .record
+            .gaps
+            .first()
+            .is_some_and(|gap| view.polled_at.duration_since(gap.began_at) > MAX_GAP_AGE)
+        {
+            Arc::make_mut(&mut self.record.gaps).remove(0);
+        }
+        if failing.len() == 1 && unassigned.is_empty() && self.open.is_empty() {
+            return;
+        }
+        unknown.extend(failing.iter().filter_map(|(owner, ..)| owner.map(|owner| owner.id)));
+        let serving = view.owners().filter(|owner| !unknown.contains(&owner.id));
+        let served = SlotSet::union_of(serving.map(|owner| &owner.slots)).difference(&unassigned);
+        self.close_gaps(&served);
+        let mut counted = served;
+        for (owner, reason, slots) in failing {
+            let slots = slots.difference(&counted);
+            counted = counted.union(&slots);
+            self.record.unserved[reason as usize] += f64::from(slots.len()) * elapsed.as_secs_f64();
+            let slots = self.open.iter().fold(slots, |new, open| new.difference(&open.gap.slots));
+            let is_consequence = reason == GapReason::ClusterDown && owner.is_some_and(lacks_slots_of_others);
+            if !slots.is_empty() && !is_consequence {
+                let gap = Gap {
+                    slots,
+                    owner: owner.map(|owner| owner.label.clone()),
+                    reason,
+                    began_at: view.polled_at,
+                    seconds: 0.0,
+                    uncovered: Duration::ZERO,
+                    is_confirmed: reason != GapReason::SlowOwner,
+                };
+                self.open.push(OpenGap { gap, uncovered_since: None });
+            }
+        }
+    }
+
+    /// The owners whose slots have had more than one gap in the last minute.
+    pub(in crate::trackers) fn find_interrupted_owners(&self, view: &ClusterView) -> Vec<NodeId> {
+        let gaps = self.record.gaps.iter().chain(self.open.iter().map(|open| &open.gap));
+        let recent =
+            Vec::from_iter(gaps.filter(|gap| view.polled_at.seconds_since(gap.began_at) <= RATE_WINDOW));
+        let count_gaps =
+            |owner: &Member| recent.iter().filter(|gap| !gap.slots.is_disjoint(&owner.slots)).count();
+        view.owners().filter(|owner| count_gaps(owner) > 1).map(|owner| owner.id).collect()
+    }
+
+    /// Forgets the gaps whose end was not observed.
+    pub(in crate::trackers) fn forget_open_gaps(&mut self) {
+        self.open.clear();
+    }
+
+    fn close_gaps(&mut self, served: &SlotSet) {
+        for OpenGap { gap, .. } in &mut self.open {
+            let Some(slots) = gap.slots.intersection(served).non_empty() else { continue };
+            let gaps = Arc::make_mut(&mut self.record.gaps);
+            gaps.push(Gap { slots, ..gap.clone() });
+            gaps.drain(..gaps.len().saturating_sub(MAX_GAPS));
+            gap.slots = gap.slots.difference(served);
+        }
+        self.open.retain(|open| !open.gap.slots.is_empty());
+    }
+}
+
+impl OpenGap {
+    /// Adds whether its slots count as uncovered, and whether the owner or its peers show that it is blocked.
+    fn add_evidence(&mut self, view: &ClusterView) {
+        let (gap, now) = (&mut self.gap, view.polled_at);
+        if gap.slots.is_disjoint(&view.coverage.covered) {
+            let since = *self.uncovered_since.get_or_insert(now);
+            gap.uncovered = gap.uncovered.max(now.duration_since(since));
+        } else {
+            self.uncovered_since = None;
+        }
+        let Some(owner) = gap.owner.as_ref().and_then(|label| view.member_by_label(label)) else { return };
+        gap.is_confirmed |= view.is_flagged(owner)
+            || matches!(owner.query_error(), Some(QueryError::Busy(_)))
+            || owner.pause_reason().is_some();
+    }
+}
+
+/// Whether the clock of a server shows that it ran the commands of a late reply at once: the delay was on the way back.
+fn has_run_at_once(member: &Member, clock: Option<ClockOffset>, max_response: f64) -> bool {
+    let reading = member.snapshot.as_ref().and_then(|snapshot| snapshot.info_clock_reading());
+    let run_after =
+        reading.zip(clock).map(|(reading, clock)| reading.local_time(clock).seconds_since(reading.sent));
+    run_after.is_some_and(|seconds| seconds < max_response / 4.0)
+}
+
+fn are_most_silent(view: &ClusterView, max_response: f64) -> bool {
+    let queried = view.members.iter().filter(|member| member.snapshot.is_some() && !member.is_failed);
+    let replying = queried.clone().filter(|member| member.info().is_some() && !is_slow(member, max_response));
+    replying.count() * 2 < queried.count().max(1)
+}
+
+/// Why an owner does not serve its slots; `None` if it does, or if only the exporter seems not to reach it.
+fn find_reason(view: &ClusterView, last: &ClusterView, owner: &Member, is_slow: bool) -> Option<GapReason> {
+    let before = last.member(owner.id);
+    // From the second missing reply on, the coverage shows whether clients are affected.
+    let has_stopped_replying = is_blocked(owner) && !before.is_some_and(is_blocked);
+    if has_stopped_replying || is_slow || !owner.slots.is_disjoint(&view.coverage.owner_unresponsive) {
+        return Some(GapReason::SlowOwner);
+    }
+    let has_ended = matches!(owner.query_error(), Some(QueryError::Connect(_)))
+        && view.count_connected_peers(owner.id) == 0;
+    if has_ended || owner.slots.is_disjoint(&view.coverage.covered) {
+        return Some(GapReason::NoOwner);
+    }
+    if !owner.cluster_info()?.state_ok {
+        return Some(GapReason::ClusterDown);
+    }
+    // Handovers and atomic migrations pause writes for milliseconds.
+    let is_lasting = owner.pause_reason()? == "client_pause"
+        || before.is_some_and(|before| before.pause_reason().is_some());
+    is_lasting.then_some(GapReason::WritesPaused)
+}
+
+fn is_blocked(member: &Member) -> bool {
+    member.error_cause().is_some_and(ErrorCause::is_missing_reply)
+        || matches!(member.query_error(), Some(QueryError::Busy(_)))
+}
+
+fn is_slow(member: &Member, max_response: f64) -> bool {
+    let response_time = member.snapshot.as_ref().and_then(|snapshot| snapshot.response_time);
+    response_time.is_some_and(|time| time.as_secs_f64() > max_response)
+}
+
+/// Whether slots have no owner or a failed one in the table of a node.
+fn lacks_slots_of_others(member: &Member) -> bool {
+    member
+        .cluster_info()
+        .is_some_and(|info| info.sum_lines(&["cluster_slots_ok", "cluster_slots_pfail"]) < SLOT_COUNT.into())
+}

@@ -1,0 +1,75 @@
+//! Times in which slots were not served. `trackers::service_gaps` measures them.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use crate::model::slots::SlotSet;
+use crate::model::time::MonotonicTime;
+
+/// How long a gap is kept.
+pub const MAX_GAP_AGE: Duration = Duration::from_secs(3600);
+
+/// Why slots are not served.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum GapReason {
+    /// They have no owner that runs and has loaded its data.
+    NoOwner,
+    /// Their owner replies to PING too late or not at all.
+    SlowOwner,
+    /// Their owner reports `cluster_state:fail`.
+    ClusterDown,
+    /// Their owner has paused writes.
+    WritesPaused,
+}
+
+impl GapReason {
+    /// All reasons, in order.
+    pub const ALL: [Self; 4] = [Self::NoOwner, Self::SlowOwner, Self::ClusterDown, Self::WritesPaused];
+
+    /// Value of the label `reason`.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::NoOwner => "no_owner",
+            Self::SlowOwner => "slow_owner",
+            Self::ClusterDown => "cluster_down",
+            Self::WritesPaused => "writes_paused",
+        }
+    }
+}
+
+/// A time in which some slots were not served.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Gap {
+    /// The slots.
+    pub slots: SlotSet,
+    /// Label of their owner; `None` if they had none.
+    pub owner: Option<Arc<str>>,
+    /// The reason at its beginning.
+    pub reason: GapReason,
+    /// Time of the first poll that showed it.
+    pub began_at: MonotonicTime,
+    /// Time until the first poll in which they were served again, without pauses of the exporter.
+    pub seconds: f64,
+    /// The longest time for which polls in a row showed the slots as uncovered.
+    #[doc(hidden)]
+    pub uncovered: Duration,
+    /// Whether more than a late reply to the exporter shows it.
+    #[doc(hidden)]
+    pub is_confirmed: bool,
+}
+
+/// How well the slots have been served.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct ServiceRecord {
+    /// Slots times seconds that were observed since the exporter started.
+    #[serde(skip)]
+    pub observed: f64,
+    /// Those without service, in the order of [`GapReason::ALL`].
+    #[serde(skip)]
+    pub unserved: [f64; GapReason::ALL.len()],
+    /// The gaps of the last hour that have ended, oldest first.
+    pub gaps: Arc<Vec<Gap>>,
+}

@@ -1,0 +1,133 @@
+//! Whether a server shows that it was blocked while the exporter waited for its reply. Otherwise the delay may have been on the
+//! exporter's own path, and no client noticed it.
+//!
+//! A blocked server either works for longer than usual, or wakes up for its clients less often than usual: when it sleeps, waits
+//! for a disk or is stopped. Without clients, only its slow log shows it.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::time::Duration;
+
+use crate::model::cluster_nodes::NodeId;
+use crate::model::cluster_view::{ClusterView, Member};
+use crate::model::info::Number;
+use crate::model::node_snapshot::NodeSnapshot;
+use crate::model::time::MonotonicTime;
+use crate::trackers::load::ThreadTime;
+
+/// Number of times between two polls that show what is usual: at least, and at most.
+const MIN_USUAL: usize = 2;
+const MAX_USUAL: usize = 6;
+/// Wake-ups that must be missing. One or two are a matter of timing.
+const MIN_MISSING_WAKE_UPS: f64 = 3.0;
+/// Wake-ups that a probe causes: its connection, its login, its PING and its end.
+const WAKE_UPS_PER_CONNECTION: f64 = 4.0;
+/// Time in which a new entry of the slow log was written: its length is read only by slow polls.
+const SLOW_LOG_DELAY: Duration = Duration::from_secs(60);
+
+/// Counters of a server, or their growth per second.
+#[derive(Clone, Copy, Debug)]
+struct Activity {
+    /// Seconds in which its main thread worked.
+    busy: f64,
+    /// Cycles of its event loop; reads from clients where these are not counted.
+    wake_ups: f64,
+}
+
+impl Activity {
+    fn from_snapshot(snapshot: &NodeSnapshot) -> Option<Self> {
+        let info = snapshot.info.as_ref().ok()?;
+        let number = |field| info.number(field).map(Number::as_f64);
+        Some(Self {
+            busy: ThreadTime::from_snapshot(snapshot).map_or(0.0, |time| time.seconds()),
+            wake_ups: number("eventloop_cycles").or_else(|| number("total_reads_processed")).unwrap_or(0.0),
+        })
+    }
+}
+
+#[derive(Clone, Debug, Default)]
+struct OwnerActivity {
+    /// The counters in its last reply, and when that arrived.
+    last: Option<(Activity, MonotonicTime)>,
+    /// Whether a reply has been missing since then.
+    has_missed_reply: bool,
+    usual: VecDeque<Activity>,
+    slow_log_length: Option<u64>,
+    exporter_connections: u64,
+}
+
+/// Owners that show a stall, each with the time after which it began.
+type BlockedOwners = Vec<(NodeId, MonotonicTime)>;
+
+/// The activity of the owners of slots.
+#[derive(Clone, Debug, Default)]
+pub(super) struct StallTracker {
+    owners: BTreeMap<NodeId, OwnerActivity>,
+}
+
+impl StallTracker {
+    /// Adds a view. Returns the owners whose counters show a stall, and those whose slow log does. A reply is late after
+    /// `max_response` seconds.
+    pub(super) fn update(&mut self, view: &ClusterView, max_response: f64) -> (BlockedOwners, BlockedOwners) {
+        self.owners.retain(|id, _| view.member(*id).is_some_and(Member::owns_slots));
+        let (mut by_counters, mut by_slow_log) = (Vec::new(), Vec::new());
+        for owner in view.owners() {
+            let Some(snapshot) = &owner.snapshot else { continue };
+            let known = self.owners.entry(owner.id).or_default();
+            by_counters.extend(known.add_counters(snapshot, max_response).map(|after| (owner.id, after)));
+            by_slow_log.extend(known.add_slow_log(snapshot, view.polled_at).map(|after| (owner.id, after)));
+        }
+        (by_counters, by_slow_log)
+    }
+}
+
+impl OwnerActivity {
+    /// Returns the time of the last reply before a stall, if the counters show one since.
+    fn add_counters(&mut self, snapshot: &NodeSnapshot, max_response: f64) -> Option<MonotonicTime> {
+        let Some(now) = Activity::from_snapshot(snapshot) else {
+            self.has_missed_reply = true;
+            return None;
+        };
+        let response = snapshot.response_time.unwrap_or_default();
+        let is_late = std::mem::take(&mut self.has_missed_reply) || response.as_secs_f64() > max_response;
+        let replied_at = snapshot.queried_at.plus(response);
+        let earlier_connections =
+            std::mem::replace(&mut self.exporter_connections, snapshot.exporter_connections);
+        let (before, before_at) = self.last.replace((now, replied_at))?;
+        let seconds = replied_at.seconds_since(before_at);
+        let growth = Activity { busy: now.busy - before.busy, wake_ups: now.wake_ups - before.wake_ups };
+        if is_late {
+            let delay = response.as_secs_f64().max(max_response);
+            // Counters that have gone down are those of a new process.
+            return (growth.wake_ups < 0.0 || self.is_stall(growth, seconds, delay)).then_some(before_at);
+        }
+        if seconds > 0.0 && growth.wake_ups >= 0.0 {
+            // A delay on the exporter's path holds up its probes, too, so their wake-ups must not be missed then.
+            let connections = snapshot.exporter_connections.saturating_sub(earlier_connections);
+            let wake_ups = (growth.wake_ups - connections as f64 * WAKE_UPS_PER_CONNECTION).max(0.0);
+            self.usual.push_back(Activity { busy: growth.busy / seconds, wake_ups: wake_ups / seconds });
+            self.usual.drain(..self.usual.len().saturating_sub(MAX_USUAL));
+        }
+        None
+    }
+
+    /// Whether the growth in so many seconds explains half of a delay.
+    fn is_stall(&self, growth: Activity, seconds: f64, delay: f64) -> bool {
+        if self.usual.len() < MIN_USUAL {
+            return false;
+        }
+        let busy = self.usual.iter().map(|usual| usual.busy).sum::<f64>() / self.usual.len() as f64;
+        let wake_ups = self.usual.iter().map(|usual| usual.wake_ups).fold(f64::INFINITY, f64::min);
+        // A server that always works has no time left to show more.
+        let is_saturated = growth.busy > seconds - delay / 2.0;
+        is_saturated
+            || growth.busy - busy * seconds >= delay / 2.0
+            || wake_ups * seconds - growth.wake_ups >= (wake_ups * delay / 2.0).max(MIN_MISSING_WAKE_UPS)
+    }
+
+    /// Returns the time after which a slow command ran, if the slow log has grown.
+    fn add_slow_log(&mut self, snapshot: &NodeSnapshot, now: MonotonicTime) -> Option<MonotonicTime> {
+        let length = *snapshot.slowlog_length.as_ref().ok()?;
+        let before = self.slow_log_length.replace(length)?;
+        (length > before).then(|| now.minus(SLOW_LOG_DELAY))
+    }
+}

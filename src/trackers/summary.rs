@@ -1,0 +1,163 @@
+//! What earlier polls contribute to the results of the current one.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use super::connections::NewConnections;
+use super::counter_rates::CounterRates;
+use super::data_loss::{DataLoss, Flushes, KeyHistory, MovedLoss, OrphanedKeys};
+use super::failover::{ChangeTotals, Failover, FailoverTraffic};
+use super::forecasts::Forecast;
+use super::load::{HotSlot, NodeLoad, ShardSeries};
+use super::migrations::{Reshard, SlotTransfer, TransferTotals};
+use super::node_states::{ChangedSetting, StateFailure};
+use super::replication::{FullSyncs, ReplicationLag};
+use super::requests::{NodeRequests, OwnerRate, WritePauses};
+use super::slots::{ServiceRecord, SlotConflicts};
+use crate::model::address::Target;
+use crate::model::clock_offset::ClockOffset;
+use crate::model::cluster_nodes::NodeId;
+use crate::model::event_log::stall::Stall;
+use crate::model::event_log::{EventLog, NodeChange};
+use crate::model::migration::{MigrationStatus, OpenMigration};
+use crate::model::persistence::Persistence;
+use crate::model::replying_node::memory_contents::{FullestSlot, NodeBuffer};
+use crate::model::slots::SlotSet;
+use crate::model::time::MonotonicTime;
+
+/// What earlier polls of a cluster contribute to the results of the current one.
+#[derive(Clone, Debug, Default)]
+pub struct HistorySummary {
+    /// The nodes that report `cluster_state:fail`.
+    pub state_failures: BTreeMap<NodeId, StateFailure>,
+    /// Slot conflicts: slots that two primaries claim, in this poll and earlier ones.
+    pub slot_conflicts: SlotConflicts,
+    /// Replication lag, by index of the member.
+    pub replication_lags: Vec<Option<ReplicationLag>>,
+    /// Clock offset of each member, by its index; `None` if it did not report its time.
+    pub clock_offsets: Vec<Option<ClockOffset>>,
+    /// Number of topology changes since the exporter started.
+    pub change_totals: ChangeTotals,
+    /// Topology changes since the previous poll.
+    pub changes: Vec<NodeChange>,
+    /// The latest events, this poll included.
+    pub event_log: Arc<EventLog>,
+    /// When the topology last changed; `None` if no change was seen.
+    pub topology_changed_at: Option<MonotonicTime>,
+    /// Whether any remembered poll has shown a node that owns slots.
+    pub had_slots: bool,
+    /// Failovers of the last 24 hours, oldest first, at most [`HistorySummary::MAX_FAILOVERS`].
+    pub failovers: Vec<Failover>,
+    /// The traffic of shards that have failed over lately, and had enough commands before to tell.
+    pub failover_traffic: Vec<FailoverTraffic>,
+    /// The limits that nodes will reach, the earliest first; up to a minute old.
+    pub forecasts: Arc<[Forecast]>,
+    /// Open migrations, with the times when they were first seen and last made progress.
+    pub migrations: Vec<OpenMigration>,
+    /// Speed and progress of the slots that move now, by source and target.
+    pub transfers: Vec<SlotTransfer>,
+    /// The latest reshards, oldest first.
+    pub reshards: Arc<Vec<Reshard>>,
+    /// What has moved since the exporter started.
+    pub transfer_totals: TransferTotals,
+    /// Last known status of each atomic migration in the logs, by name, from the node that knows why it ended.
+    pub migration_statuses: BTreeMap<String, MigrationStatus>,
+    /// Since when a majority flags a member FAIL.
+    pub failed_since: BTreeMap<NodeId, MonotonicTime>,
+    /// Those of them that were taken out of the cluster: primaries without slots, and replicas for which others have joined
+    /// since.
+    pub removed: BTreeSet<NodeId>,
+    /// Full syncs and exceeded output buffers of the last hour, oldest first.
+    pub full_syncs: Vec<FullSyncs>,
+    /// Node ids of the other configured clusters, as they were when they last shared no node with this one.
+    pub separate_clusters: Arc<BTreeMap<Arc<str>, Arc<BTreeSet<NodeId>>>>,
+    /// When the last RDB save of a member failed; `None` if it succeeded. Members are missing until a poll shows a success.
+    pub failed_saves: BTreeMap<NodeId, Option<MonotonicTime>>,
+    /// What each member saves to disk, as it last reported.
+    pub persistence: BTreeMap<NodeId, Persistence>,
+    /// Number of keys of each member at its last reply, and before it lost most of them.
+    pub key_histories: BTreeMap<NodeId, KeyHistory>,
+    /// Data losses that are not restored yet, by owner of the slots.
+    pub data_losses: BTreeMap<NodeId, DataLoss>,
+    /// The same for slots that went to other shards.
+    pub moved_losses: Vec<MovedLoss>,
+    /// The nodes whose keys are to be counted by slot as soon as possible.
+    pub nodes_to_count: BTreeSet<NodeId>,
+    /// Time with and without service, and its gaps.
+    pub service: ServiceRecord,
+    /// Whether the host names to which clients are directed resolve.
+    pub resolved_names: BTreeMap<Arc<str>, bool>,
+    /// The nodes to which clients were once directed by an IP address, or by a name that resolved.
+    pub followed_directions: BTreeSet<NodeId>,
+    /// Since when nodes without slots have been missing in the reference table.
+    pub forgotten_at: BTreeMap<NodeId, MonotonicTime>,
+    /// When those came back that had been missing for longer than gossip takes.
+    pub returned_at: BTreeMap<NodeId, MonotonicTime>,
+    /// The last poll in which nodes replied and none had ever owned slots.
+    pub unformed_at: Option<MonotonicTime>,
+    /// Orphaned keys: keys outside the slots of their node, from the last key count.
+    pub orphaned_keys: BTreeMap<NodeId, OrphanedKeys>,
+    /// Bytes per second in each node's replication stream, over the last minute; by index of the member.
+    pub write_rates: Vec<Option<f64>>,
+    /// Growth rates of each node's counters over the last minute; by index of the member.
+    pub counter_rates: Vec<CounterRates>,
+    /// The slots that keep busy nodes busy, by node address; only while a check reports the load of the node.
+    pub hot_slots: BTreeMap<Target, Vec<HotSlot>>,
+    /// Commands per second of each owner of slots when the cluster was last healthy; empty if that was not observed.
+    pub healthy_rates: Arc<[OwnerRate]>,
+    /// The requests of applications, by index of the member.
+    #[doc(hidden)]
+    pub requests: Vec<NodeRequests>,
+    /// How busy and how fast the members are, by their index.
+    #[doc(hidden)]
+    pub loads: Vec<NodeLoad>,
+    /// The recent stalls, oldest first.
+    #[doc(hidden)]
+    pub stalls: Vec<Stall>,
+    #[doc(hidden)]
+    pub flushes: Flushes,
+    #[doc(hidden)]
+    pub write_pauses: WritePauses,
+    /// What the counters of nodes show about new connections; only of nodes to which a probe or the query has failed.
+    #[doc(hidden)]
+    pub new_connections: BTreeMap<NodeId, NewConnections>,
+    /// The slot with most keys of each owner of slots, where that is known.
+    #[doc(hidden)]
+    pub fullest_slots: BTreeMap<NodeId, FullestSlot>,
+    /// The buffer whose growth causes the forecast of a node's memory, or of the memory of its host.
+    #[doc(hidden)]
+    pub growing_buffers: BTreeMap<NodeId, NodeBuffer>,
+    #[doc(hidden)]
+    pub times: FactTimes,
+    /// The load of each shard in the last half hour.
+    #[doc(hidden)]
+    pub shard_series: ShardSeries,
+}
+
+impl HistorySummary {
+    /// Maximum number of failovers that are kept.
+    pub const MAX_FAILOVERS: usize = 64;
+}
+
+/// When the facts of a `HistorySummary` were seen that do not contain their time.
+#[derive(Clone, Debug, Default)]
+pub struct FactTimes {
+    /// The first poll of this process in which a node replied.
+    pub(crate) observed_since: Option<MonotonicTime>,
+    /// The last poll in which a node served slots.
+    pub(crate) slots_served: Option<MonotonicTime>,
+    /// The last known owners with their slots and the last poll in which they served, while some slots are unassigned.
+    pub(crate) owned_slots: BTreeMap<NodeId, (SlotSet, MonotonicTime)>,
+    /// The last poll that showed what a member saves to disk.
+    pub(crate) persistence: BTreeMap<NodeId, MonotonicTime>,
+    /// The first poll in which the directions to a member could be followed.
+    pub(crate) followed_directions: BTreeMap<NodeId, MonotonicTime>,
+    /// The last poll in which another cluster shared no node with this one.
+    pub(crate) separate_clusters: Arc<BTreeMap<Arc<str>, MonotonicTime>>,
+    /// The last poll that showed a larger replication backlog or output buffer for replicas than the poll before, by node.
+    pub(crate) enlarged_buffers: BTreeMap<NodeId, MonotonicTime>,
+    /// The last poll in which the cluster was healthy.
+    pub(crate) healthy_rates: Option<MonotonicTime>,
+    /// The last change of the settings that steps change for a while, by node and name.
+    pub(crate) changed_settings: BTreeMap<(NodeId, String), ChangedSetting>,
+}
