@@ -8,12 +8,13 @@
 //! replies.
 
 mod addresses;
+mod cluster_impact;
 mod connections;
 mod context;
 mod data_loss;
 mod denied_settings;
 mod evaluation;
-mod failover;
+pub(crate) mod failover;
 mod forecasts;
 mod impact;
 mod inhibition;
@@ -21,14 +22,14 @@ mod last_reply;
 mod load;
 mod membership;
 mod memory;
-mod migrations;
+pub(crate) mod migrations;
 pub(crate) mod note;
 mod notes;
-mod prelude;
+pub(crate) mod prelude;
 mod reachability;
-mod redis_cli;
+pub(crate) mod redis_cli;
 mod remembered;
-mod replication;
+pub(crate) mod replication;
 mod requests;
 mod setting_change;
 mod settings;

@@ -12,6 +12,7 @@ pub mod error_codes;
 pub mod errors;
 pub mod event_log;
 pub mod finding;
+pub(crate) mod formats;
 pub mod grouping;
 pub(crate) mod hosts;
 pub mod impact;

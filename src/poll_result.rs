@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::alerts::Alert;
+use crate::checks::failover::count_survived_failures;
 use crate::checks::note::Note;
 use crate::checks::{self, CheckResult, CheckSettings, Context};
 use crate::commands::{CommandId, Replies};
@@ -186,7 +187,7 @@ pub fn analyze_snapshots(
     let mut check_results = checks::evaluate_all(&context, overrides);
     add_host_names(&mut check_results, &view);
     history.add_last_findings(&mut check_results, &view);
-    let redundancy = context.count_survived_failures();
+    let redundancy = count_survived_failures(&context);
     let (impact, notes) = (context.cluster_impact(), checks::notes(&context));
     summary.event_log = history.record_findings(&mut check_results, &summary, view.polled_at);
     let alerts = history.decide_alerts(&check_results, &view);

@@ -8,3 +8,5 @@ mod wrong_address;
 
 pub(super) use hostname_unresolved::note_unresolved;
 pub(super) use internal_addresses::{InternalAddresses, note_outside};
+pub(super) use outdated_addresses::find_outdated_addresses;
+pub(super) use wrong_address::find_wrong_address;

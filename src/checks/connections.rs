@@ -7,4 +7,4 @@ pub(super) mod connections_refused;
 mod new_connections;
 
 pub(super) use cert_expiring::evaluate_certificates;
-pub(super) use new_connections::{ConnectFailure, find_failed_probes};
+pub(super) use new_connections::{ConnectFailure, find_failed_probes, find_refusal, is_at_connection_limit};

@@ -1,25 +1,20 @@
 //! The data that checks read, and the calculations that several checks share.
 
-mod function_libraries;
-
 use std::cell::OnceCell;
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 use super::CheckSettings;
-use super::denied_settings::denies_settings;
 use crate::checks::prelude::*;
 use crate::commands::CommandId;
 use crate::model::check_limits::{Expect, Limits};
-use crate::model::errors::{CommandError, ErrorCause, QueryError};
+use crate::model::errors::CommandError;
 use crate::model::hosts::Hosts;
-use crate::model::node_snapshot::ConnectedReplica;
 use crate::model::service::SELF_HOSTED;
 use crate::model::time::MonotonicTime;
 use crate::trackers::HistorySummary;
 use crate::trackers::counter_rates::Counter;
 use crate::trackers::previous_poll::PreviousPoll;
-use crate::trackers::replication::ReplicationLag;
 
 /// The data of one evaluation: a cluster view, its history and the configuration.
 pub struct Context<'a> {
@@ -146,33 +141,6 @@ impl<'a> Context<'a> {
         EvidenceValue::Time(self.view.wall_clock.to_wall_time(at).as_seconds())
     }
 
-    /// The errors of the members and seeds that could not be queried, each with its label and its cause.
-    pub(super) fn query_errors(&self) -> impl Iterator<Item = (String, &'a QueryError, ErrorCause)> {
-        let members = self.view.members.iter().filter_map(|member| {
-            let (error, cause) = member.query_error().zip(member.error_cause())?;
-            Some((member.to_string(), error, cause))
-        });
-        let seeds = self.view.failed_seeds.iter();
-        members.chain(seeds.map(|seed| (seed.target.to_string(), &seed.error, seed.cause)))
-    }
-
-    /// Whether the nodes that could not be queried are missing because they reject the login of the exporter: most of them
-    /// do, or any seed while no node of the cluster is known.
-    pub(super) fn is_locked_out(&self) -> bool {
-        let causes = self.view.members.iter().filter_map(Member::error_cause);
-        let rejecting = causes.clone().filter(|cause| cause.is_login_failure()).count();
-        rejecting * 2 > causes.count()
-            || self.view.failed_seeds.iter().any(|seed| seed.cause.is_login_failure())
-    }
-
-    /// Whether no node is known because something else replies at the seeds. If most of them do not reply at all, the cluster may
-    /// be down.
-    pub(super) fn has_wrong_seeds(&self) -> bool {
-        let seeds = &self.view.failed_seeds;
-        let wrong = seeds.iter().filter(|seed| seed.cause.describe_wrong_server().is_some()).count();
-        wrong > 0 && wrong * 2 >= seeds.len()
-    }
-
     /// The result of a check whose findings need no majority: firing if there are any; clear only if a majority of the
     /// voting primaries replied, else unknown.
     pub(super) fn clear_only_with_majority(&self, findings: impl IntoIterator<Item = Finding>) -> CheckState {
@@ -208,21 +176,6 @@ impl<'a> Context<'a> {
         matches!(node.snapshot.settings, Err(CommandError::Unsupported))
             && facts.can_grant_rights
             && facts.service.name == SELF_HOSTED.name
-    }
-
-    /// Why a check of all settings cannot be clear; `None` if no node has disabled CONFIG.
-    pub(super) fn find_disabled_config(&self) -> Option<String> {
-        let node = self.replying_nodes().find(|node| self.has_disabled_config(*node))?;
-        Some(format!("CONFIG is disabled or renamed on {node}, so only the few settings in INFO are known"))
-    }
-
-    /// The nodes that report their settings. Those that lack or deny CONFIG GET report a few of them in INFO.
-    pub(super) fn nodes_with_settings(&self) -> impl Iterator<Item = Node<'a>> {
-        self.replying_nodes().filter(move |node| {
-            let is_refused =
-                self.lacks_command(*node, CommandId::ConfigGet) || denies_settings(self.view, node.member);
-            node.snapshot.settings.is_ok() || (is_refused && node.setting("maxmemory").is_some())
-        })
     }
 
     /// Evaluates every node that replied and combines the results. Nodes without a reply are left to other checks.
@@ -262,17 +215,6 @@ impl<'a> Context<'a> {
         self.view.replying_node(id)
     }
 
-    /// The replication lag of a member.
-    pub(crate) fn replication_lag(&self, index: usize) -> Option<ReplicationLag> {
-        *self.history.replication_lags.get(index)?
-    }
-
-    /// The primary's view of the connection to a replica: the `slaveN` line with the replica's announced address.
-    pub(super) fn connection_at_primary(&self, replica: &Member) -> Option<&'a ConnectedReplica> {
-        let address = replica.announced_address.as_ref()?;
-        self.view.primary_of(replica)?.replication()?.replicas.iter().find(|line| line.has_address(address))
-    }
-
     /// The label of a node, or its id if no node table contains it.
     pub(super) fn label(&self, id: NodeId) -> Arc<str> {
         self.view.member(id).map_or_else(|| Arc::from(id.to_string()), |member| member.label.clone())
@@ -286,32 +228,6 @@ impl<'a> Context<'a> {
     /// `cluster-node-timeout`, in seconds, as in [`ClusterView::node_timeout`].
     pub(super) fn node_timeout(&self) -> f64 {
         self.node_timeout
-    }
-
-    /// Whether the nodes know each other, and none owns slots or has keys, nor did in the time that this exporter has observed:
-    /// the cluster is being created.
-    pub(super) fn has_never_had_slots(&self) -> bool {
-        let members = &self.view.members;
-        !members.is_empty()
-            && self.view.coverage.unassigned == SlotSet::all()
-            && self.last_owners() == NeverSeen
-            && members.iter().all(|member| member.keys().map_or(self.view.is_pasted, |keys| keys == 0))
-    }
-
-    /// Whether slots are unassigned because empty nodes are getting their first slots and meeting each other.
-    pub(super) fn is_being_created(&self) -> bool {
-        const CREATION_SECONDS: f64 = 30.0;
-        let view = self.view;
-        let is_new = matches!(self.last_unformed(), Seen { age, .. } if age < CREATION_SECONDS);
-        let mut rows = view.node_tables.iter().flat_map(|reported| &reported.table.rows);
-        !view.coverage.unassigned.is_empty()
-            && view.members.iter().all(|member| member.keys() == Some(0))
-            && (is_new || rows.any(|row| row.handshake))
-    }
-
-    /// Whether the cluster has dissolved: its nodes reply, but none knows another or owns slots any more.
-    pub(super) fn has_dissolved(&self) -> bool {
-        self.view.has_only_single_nodes() && self.last_owners() != NeverSeen
     }
 
     /// The nodes of the same shard that reply, replicas first.

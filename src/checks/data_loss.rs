@@ -6,3 +6,9 @@ pub(super) mod keys_flushed;
 mod last_copies;
 pub(super) mod orphaned_keys;
 pub(super) mod persistence_failing;
+
+pub(super) use former_owner::slots_to_give_back;
+pub(super) use last_copies::{
+    find_emptied_primary, find_replicas_that_cannot_save, find_silent_copies, persistence_at_failure,
+    was_empty_at_failure, with_unsaved_nodes,
+};

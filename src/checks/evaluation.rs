@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use super::data_loss::with_unsaved_nodes;
+use super::membership::has_dissolved;
 use super::{CHECKS, Check, Context, RequiredReplies, denied_settings, source};
 use crate::model::finding::{CheckState, Severity};
 use crate::model::time::MonotonicTime;
@@ -58,7 +60,7 @@ fn evaluate_check(check: &Check, context: &Context<'_>) -> CheckState {
         RequiredReplies::Nothing => None,
         RequiredReplies::AnyNode => context.find_no_reply().map(str::to_owned),
         // Nobody votes in a cluster that has dissolved, and its slots have no owner for certain.
-        RequiredReplies::Majority if check.code == "slots_uncovered" && context.has_dissolved() => None,
+        RequiredReplies::Majority if check.code == "slots_uncovered" && has_dissolved(context) => None,
         RequiredReplies::Majority => context.find_no_majority(),
     };
     let state = missing_replies.map_or_else(|| (check.evaluate)(context), CheckState::Unknown);
@@ -68,7 +70,7 @@ fn evaluate_check(check: &Check, context: &Context<'_>) -> CheckState {
             source::find_missing_source(check, context).map_or(state, CheckState::NotApplicable)
         }
         CheckState::Firing(findings) => CheckState::Firing(
-            findings.into_iter().map(|finding| context.with_unsaved_nodes(finding)).collect(),
+            findings.into_iter().map(|finding| with_unsaved_nodes(context, finding)).collect(),
         ),
         _ => state,
     }

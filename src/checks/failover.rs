@@ -12,7 +12,12 @@ mod redundancy;
 pub(super) mod replicas_missing;
 pub(super) mod too_few_primaries;
 
-pub(super) use promotion::{Candidates, describe_incompatible_versions};
-pub(crate) use promotion::{Promotion, link_down_reason};
-pub(crate) use redundancy::DOMAINS;
+pub(super) use failover_progress::is_failover_under_way;
+pub(super) use outdated_epoch::describe_outdated_epoch;
+pub(super) use promotion::{
+    Candidates, describe_incompatible_versions, failover_candidates, group_candidates, replicas_for_handover,
+    replicas_in_sync, replicas_of,
+};
+pub(crate) use promotion::{Promotion, check_promotion, link_down_reason};
 pub use redundancy::Redundancy;
+pub(crate) use redundancy::{DOMAINS, count_survived_failures};

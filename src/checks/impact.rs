@@ -3,4 +3,10 @@
 mod failing_slots;
 mod refusing_primaries;
 
-pub(super) use refusing_primaries::{REJOIN_SECONDS, allows_reads, join_refused_slots, reports_fail};
+pub(super) use failing_slots::{
+    confirmed_uncovered_slots, find_usual_requests, measure_impact, slots_failing_with,
+};
+pub(super) use refusing_primaries::{
+    REJOIN_SECONDS, allows_reads, join_refused_slots, lastingly_refusing_primaries, refused_slots,
+    reports_fail,
+};

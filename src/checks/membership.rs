@@ -1,5 +1,6 @@
 //! Which nodes belong to the cluster, and whether all nodes agree about that.
 
+mod cluster_formation;
 pub(super) mod cluster_not_formed;
 pub(super) mod clusters_merged;
 mod duplicate_ids;
@@ -9,4 +10,6 @@ pub(super) mod nodes_misplaced;
 pub(super) mod nodes_unexpected;
 pub(super) mod seeds_disagree;
 
+pub(super) use cluster_formation::{has_dissolved, has_never_had_slots, is_being_created};
 pub(super) use duplicate_ids::find_duplicates;
+pub(super) use ghost_nodes::is_forgotten_by_most;

@@ -12,3 +12,6 @@ pub(super) mod memory_exhaustion;
 pub(super) mod memory_swapping;
 
 pub(super) use fragmentation_high::is_loading_or_forking;
+pub(super) use full_memory::{find_much_data, with_plan};
+pub(super) use large_buffers::{find_slow_peer, with_steps_for_buffer};
+pub(super) use large_data::{find_plan_for_data, owners_measure, with_large_data};

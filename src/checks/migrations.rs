@@ -6,4 +6,4 @@ pub(super) mod migration_slow;
 pub(super) mod migration_stalled;
 pub(super) mod migration_unsafe;
 
-pub(crate) use migration_memory::MigrationMemory;
+pub(crate) use migration_memory::{MigrationMemory, estimate_migration_memory};

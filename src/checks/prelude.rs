@@ -11,7 +11,8 @@ pub(super) use crate::model::cluster_nodes::{FailureFlag, NodeId, NodeRow, Role}
 pub(super) use crate::model::cluster_view::{ClusterView, Member};
 pub(super) use crate::model::finding::CheckState::{self, Clear, Unknown};
 pub(super) use crate::model::finding::EvidenceValue::{self, Bytes, Count, PerSecond, Ratio, Seconds};
-pub(super) use crate::model::finding::{Finding, Severity, Subject, format_bytes, format_seconds};
+pub(super) use crate::model::finding::{Finding, Severity, Subject};
+pub(super) use crate::model::formats::{format_bytes, format_seconds};
 pub(super) use crate::model::grouping::group_by;
 pub(super) use crate::model::node_snapshot::NodeSnapshot;
 pub(super) use crate::model::plural::{choose_form, format_count, format_count_with};

@@ -11,6 +11,7 @@ pub(super) mod node_suspected;
 pub(super) mod node_unreachable;
 mod optional_rights;
 pub(super) mod partitioned;
+mod query_errors;
 pub(super) mod quorum_lost;
 pub(super) mod view_incomplete;
 

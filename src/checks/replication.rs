@@ -3,7 +3,11 @@
 pub(super) mod clock_skew;
 pub(super) mod replica_link_down;
 pub(super) mod replica_orphaned;
+mod replica_state;
 mod replication_buffers;
 pub(super) mod replication_lag;
 pub(super) mod replication_lag_critical;
 pub(super) mod resync_loop;
+
+pub(crate) use replica_state::find_replication_lag;
+pub(super) use replication_buffers::{bytes_written, enlarge_replication_buffers};

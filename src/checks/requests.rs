@@ -9,5 +9,6 @@ mod request_errors;
 pub(super) mod requests_failing;
 
 pub(super) use commands_refused::paused_writes::note_possible_pauses;
-pub(super) use request_errors::format_rate;
+pub(super) use refusal_rates::rate_of_refusals;
+pub(super) use request_errors::find_requests;
 pub(super) use requests_failing::note_stopped_requests;

@@ -2,6 +2,7 @@
 
 pub(super) mod config_drift;
 pub(super) mod config_risky;
+mod known_settings;
 pub(super) mod nodes_differ;
 pub(super) mod versions_mixed;
 

@@ -14,8 +14,9 @@ use super::cluster_view::{ClusterView, Member};
 use super::impact::Impact;
 use super::slots::SlotSet;
 
+pub use super::formats::{format_bytes, format_seconds};
 pub use super::severity::Severity;
-pub use evidence::{EvidenceValue, format_bytes, format_seconds};
+pub use evidence::EvidenceValue;
 
 /// Result of one check in one poll. A check cannot fail, and *unknown* is never treated as *clear*.
 #[derive(Clone, Debug, PartialEq)]

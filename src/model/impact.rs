@@ -4,6 +4,8 @@ use std::fmt;
 
 use super::slots::SlotSet;
 
+pub use super::formats::format_percent;
+
 /// Commands per second that each replica sends to its primary (`REPLCONF ACK`), which counts them as processed.
 pub const COMMANDS_OF_REPLICA: f64 = 1.0;
 
@@ -102,15 +104,6 @@ impl fmt::Display for Impact {
         } else {
             write!(f, "{share} of commands, on {slots} of the slots, {effect}")
         }
-    }
-}
-
-/// Formats a share: `31 %`, `0.4 %`, `less than 0.1 %`.
-pub fn format_percent(ratio: f64) -> String {
-    match ratio * 100.0 {
-        percent if percent > 0.0 && percent < 0.1 => "less than 0.1 %".to_owned(),
-        percent if percent < 9.95 && percent.fract() != 0.0 => format!("{percent:.1} %"),
-        percent => format!("{percent:.0} %"),
     }
 }
 

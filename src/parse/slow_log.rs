@@ -77,7 +77,7 @@ pub enum SlowLogFailure {
 }
 
 /// The newest entries of a slow log, newest first.
-pub type SlowLog = Result<Arc<[SlowCommand]>, SlowLogFailure>;
+pub(crate) type SlowLog = Result<Arc<[SlowCommand]>, SlowLogFailure>;
 
 #[cfg(test)]
 mod tests {

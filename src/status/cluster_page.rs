@@ -2,7 +2,6 @@
 
 use maud::{Markup, html};
 
-use super::findings;
 use super::headline::Headline;
 use super::html::{
     Page, encode_path_segment, render_badge, render_name, render_time_ago, truncate, verdict_class,
@@ -10,10 +9,11 @@ use super::html::{
 use super::shards::{self, group_by_shard};
 use super::text::format_covered_slots;
 use super::{
-    ClusterStatus, check_report, events, impact, open_migrations, reachability_matrix, shard_load, slot_map,
+    ClusterStatus, check_report, events, findings, impact, open_migrations, reachability_matrix, shard_load,
+    slot_map,
 };
 use crate::advice::{Causes, RootCause};
-use crate::model::finding::format_seconds;
+use crate::model::formats::format_seconds;
 use crate::model::plural::format_count;
 use crate::model::service::SELF_HOSTED;
 use crate::poll_result::PollResult;

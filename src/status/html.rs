@@ -9,7 +9,8 @@ use maud::{DOCTYPE, Markup, html};
 
 use super::check_report::Verdict;
 use crate::model::control_characters::replace_control_characters;
-use crate::model::finding::{Severity, format_seconds};
+use crate::model::finding::Severity;
+use crate::model::formats::format_seconds;
 use crate::model::time::{MonotonicTime, Now};
 
 /// The stylesheet of all pages, served as `/assets/page.css`.

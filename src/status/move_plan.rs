@@ -6,7 +6,7 @@ use serde_json::{Value as Json, json};
 
 use super::text::write_to_string;
 use crate::maintenance::slot_moves::{Goal, Load, Measure, Move, MovePlan};
-use crate::model::finding::{format_bytes, format_seconds};
+use crate::model::formats::{format_bytes, format_seconds};
 use crate::model::plural::{choose_form, format_count};
 
 /// Stands for a load after the plan that would be a guess.

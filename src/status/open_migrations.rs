@@ -6,8 +6,7 @@ use serde_json::{Value as Json, json};
 
 use super::node_facts::node_label;
 use super::text::join_first;
-use crate::model::finding::{format_bytes, format_seconds};
-use crate::model::impact::format_percent;
+use crate::model::formats::{format_bytes, format_percent, format_seconds};
 use crate::model::plural::format_count;
 use crate::poll_result::PollResult;
 use crate::trackers::migrations::{Reshard, SlotTransfer};

@@ -10,7 +10,7 @@ use super::html::{render_name, truncate};
 use super::node_facts::NOT_QUERIED;
 use crate::model::cluster_nodes::FailureFlag;
 use crate::model::cluster_view::ClusterView;
-use crate::model::finding::format_seconds;
+use crate::model::formats::format_seconds;
 use crate::model::plural::format_count;
 
 /// Up to this number of nodes each has its own row and column.

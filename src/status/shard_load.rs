@@ -10,10 +10,10 @@ use maud::{Markup, html};
 
 use super::check_report::Verdict;
 use super::html::{render_badge, render_name, truncate};
-use super::shards::{Shard, find_severities, format_response_time};
+use super::shards::{Shard, find_severities};
 use crate::model::command_kinds::format_command;
 use crate::model::finding::Severity;
-use crate::model::impact::format_percent;
+use crate::model::formats::{format_response_time, format_short_percent};
 use crate::model::plural::format_count;
 use crate::model::time::Now;
 use crate::poll_result::PollResult;
@@ -189,9 +189,4 @@ fn format_figure(figure: Figure, value: f64) -> String {
         Figure::Response => format_response_time(value),
         Figure::Failed | Figure::Busy => format_short_percent(value),
     }
-}
-
-/// Formats a share for a narrow column.
-fn format_short_percent(ratio: f64) -> String {
-    if ratio > 0.0 && ratio < 0.001 { "< 0.1 %".to_owned() } else { format_percent(ratio) }
 }

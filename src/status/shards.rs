@@ -12,7 +12,8 @@ use super::stop_answer;
 use crate::maintenance::ok_to_stop::{StopAnswer, StopSimulation};
 use crate::model::cluster_nodes::Role;
 use crate::model::cluster_view::ClusterView;
-use crate::model::finding::{Severity, format_bytes, format_seconds};
+use crate::model::finding::Severity;
+use crate::model::formats::{format_bytes, format_response_time, format_seconds};
 use crate::model::node_snapshot::PrimaryLink;
 use crate::model::plural::format_count;
 use crate::model::slots::{SLOT_COUNT, SlotSet};
@@ -283,8 +284,4 @@ fn render_link_state(link: &PrimaryLink) -> Markup {
 
 fn format_rate(per_second: f64) -> String {
     format!("{per_second:.1}/s")
-}
-
-pub(super) fn format_response_time(duration: f64) -> String {
-    if duration < 0.1 { format!("{:.1} ms", duration * 1e3) } else { format_seconds(duration) }
 }

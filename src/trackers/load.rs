@@ -10,7 +10,7 @@ mod stalls;
 mod time_use;
 mod tracker;
 
-pub(crate) use facts::{Activity, CommandTime, NodeLoad, SlowReplies, ThreadTime, TimeUse, format_busy};
+pub(crate) use facts::{Activity, CommandTime, NodeLoad, SlowReplies, ThreadTime, TimeUse};
 pub use hot_slots::{HotSlot, find_hot_slots};
 pub(super) use shard_series::SeriesTracker;
 pub(crate) use shard_series::facts::{Figure, Point, STEP_SECONDS, ShardSeries};

@@ -10,7 +10,8 @@
 //! - All nodes were restarted at the same time and have new addresses. No node finds another, and the cluster stays down until
 //!   somebody introduces them again.
 
-use super::wrong_address::WrongAddress;
+use super::outdated_addresses::find_outdated_addresses;
+use super::wrong_address::{WrongAddress, find_wrong_address, has_connected_replica};
 use crate::checks::prelude::*;
 use crate::model::cluster_view::{DeadEnd, ENDPOINT_TYPE};
 use crate::model::impact::Impact;
@@ -70,11 +71,11 @@ fn start_finding(owner: &Member, peers: &[&Member], summary: String) -> Finding 
 fn evaluate_owner(context: &Context<'_>, owner: &Member) -> Option<Finding> {
     let peers = context.view.matching_peer_rows(owner.id, |row| owner.is_up() && row.address.is_none());
     let peers: Vec<&Member> = peers.map(|(peer, _)| peer).collect();
-    let wrong = context.find_wrong_address(owner);
+    let wrong = find_wrong_address(context, owner);
     if peers.is_empty()
         && wrong
             .as_ref()
-            .is_none_or(|wrong| wrong.error.is_none() && context.has_connected_replica(owner) != Some(false))
+            .is_none_or(|wrong| wrong.error.is_none() && has_connected_replica(context, owner) != Some(false))
     {
         return None;
     }
@@ -110,7 +111,7 @@ fn evaluate_owner(context: &Context<'_>, owner: &Member) -> Option<Finding> {
 
 /// The finding for all nodes with a new address that their peers do not know, if any of them votes.
 fn find_moved_nodes(context: &Context<'_>) -> Option<Finding> {
-    let moved = context.outdated_addresses();
+    let moved = find_outdated_addresses(context);
     let first = moved.iter().find(|node| context.view.is_voting_primary(node.member.id))?;
     // One node that finds all others is enough: it tells them about each other.
     let guide = first.peers.first()?;

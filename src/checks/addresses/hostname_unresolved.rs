@@ -4,6 +4,7 @@
 
 use crate::checks::note::Note;
 use crate::checks::prelude::*;
+use crate::checks::remembered::followed_directions;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "hostname_unresolved",
@@ -28,7 +29,7 @@ fn find_unresolved(context: &Context<'_>, has_worked: bool) -> Option<Finding> {
     let mut endpoints = context.view.named_endpoints();
     endpoints.retain(|(owner, name)| {
         resolved_names.get(*name) == Some(&false)
-            && matches!(context.followed_directions(owner.id), Seen { .. }) == has_worked
+            && matches!(followed_directions(context, owner.id), Seen { .. }) == has_worked
     });
     let (_, name) = endpoints.first()?;
     let slots = SlotSet::union_of(endpoints.iter().map(|(owner, _)| &owner.slots));

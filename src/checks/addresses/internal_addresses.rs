@@ -3,6 +3,7 @@
 
 use std::net::IpAddr;
 
+use super::wrong_address::{find_wrong_address, has_wrong_client_address};
 use crate::checks::note::Note;
 use crate::checks::prelude::*;
 use crate::model::address::{Address, Target};
@@ -19,11 +20,11 @@ impl InternalAddresses {
     /// `None` unless the exporter is outside.
     pub(in crate::checks) fn find(context: &Context<'_>) -> Option<Self> {
         let members = &context.view.members;
-        let mut elsewhere = members
-            .iter()
-            .filter(|node| node.announced_address_error.is_some() && !context.has_wrong_client_address(node));
+        let mut elsewhere = members.iter().filter(|node| {
+            node.announced_address_error.is_some() && !has_wrong_client_address(context, node)
+        });
         let reached =
-            elsewhere.find(|node| is_replicating(node) || context.find_wrong_address(node).is_none())?;
+            elsewhere.find(|node| is_replicating(node) || find_wrong_address(context, node).is_none())?;
         let Target::Tcp(outside) = reached.replies_at()? else { return None };
         let mut nodes =
             members.iter().filter_map(|node| Some((node.announced_address.as_ref()?, node))).collect_vec();

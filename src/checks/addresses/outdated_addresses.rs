@@ -1,5 +1,6 @@
 //! Live nodes that their peers look for at an old address.
 
+use super::wrong_address::find_wrong_address;
 use crate::checks::prelude::*;
 use crate::model::address::Address;
 
@@ -13,28 +14,26 @@ pub(in crate::checks) struct OutdatedAddress<'a> {
     pub(in crate::checks) peers: Vec<&'a Member>,
 }
 
-impl<'a> Context<'a> {
-    /// All live nodes with a new address that some peers do not know. A peer that is connected to the node counts as up to
-    /// date, whatever address it shows: nodes with several networks have several addresses. Neither does an address count at
-    /// which another server has the same id. The node itself may still report the old address: it learns its own from others.
-    pub(in crate::checks) fn outdated_addresses(&self) -> Vec<OutdatedAddress<'a>> {
-        self.view.members.iter().filter_map(|member| self.find_outdated_address(member)).collect()
-    }
+/// All live nodes with a new address that some peers do not know. A peer that is connected to the node counts as up to
+/// date, whatever address it shows: nodes with several networks have several addresses. Neither does an address count at
+/// which another server has the same id. The node itself may still report the old address: it learns its own from others.
+pub(in crate::checks) fn find_outdated_addresses<'a>(context: &Context<'a>) -> Vec<OutdatedAddress<'a>> {
+    context.view.members.iter().filter_map(|member| find_outdated_address(context, member)).collect()
+}
 
-    fn find_outdated_address(&self, member: &'a Member) -> Option<OutdatedAddress<'a>> {
-        if !member.is_up() || member.duplicate.is_some() || self.find_wrong_address(member).is_some() {
-            return None;
-        }
-        let current = member.current_address()?;
-        let (mut peers, mut outdated) = (Vec::new(), None);
-        // Port 0 is no old address: the node announces it now.
-        let differs = |row: &NodeRow| row.address.as_ref().is_some_and(|at| at != current && at.port != 0);
-        for (peer, row) in self.view.matching_peer_rows(member.id, differs) {
-            if row.is_flagged() || peer.is_disconnected_from(member.id) {
-                peers.push(peer);
-                outdated = outdated.or(row.address.as_ref());
-            }
-        }
-        Some(OutdatedAddress { member, outdated: outdated?, peers })
+fn find_outdated_address<'a>(context: &Context<'a>, member: &'a Member) -> Option<OutdatedAddress<'a>> {
+    if !member.is_up() || member.duplicate.is_some() || find_wrong_address(context, member).is_some() {
+        return None;
     }
+    let current = member.current_address()?;
+    let (mut peers, mut outdated) = (Vec::new(), None);
+    // Port 0 is no old address: the node announces it now.
+    let differs = |row: &NodeRow| row.address.as_ref().is_some_and(|at| at != current && at.port != 0);
+    for (peer, row) in context.view.matching_peer_rows(member.id, differs) {
+        if row.is_flagged() || peer.is_disconnected_from(member.id) {
+            peers.push(peer);
+            outdated = outdated.or(row.address.as_ref());
+        }
+    }
+    Some(OutdatedAddress { member, outdated: outdated?, peers })
 }

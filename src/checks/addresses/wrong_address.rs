@@ -25,98 +25,100 @@ pub(in crate::checks) struct WrongAddress<'a> {
     host_setting: &'static str,
 }
 
-impl Context<'_> {
-    /// Whether a live node announces a wrong address because of its settings. If its replicas are connected to it, the address
-    /// is right, and the fault is between the exporter and the node. That does not hold for an address that only clients use.
-    pub(in crate::checks) fn find_wrong_address<'a>(&self, member: &'a Member) -> Option<WrongAddress<'a>> {
-        let error = member.query_error().or(member.announced_address_error.as_ref());
-        let is_refused =
-            member.error_cause().or(member.announced_address_cause) == Some(ErrorCause::ConnectionRefused);
-        let is_wrong = error.is_none()
-            || self.has_wrong_client_address(member)
-            || match self.has_connected_replica(member) {
-                Some(is_connected) => !is_connected,
-                None => is_refused && member.is_up(),
-            };
-        if !is_wrong {
-            return None;
-        }
-        let usual_port_setting =
-            if self.view.facts.uses_tls { "cluster-announce-tls-port" } else { "cluster-announce-port" };
-        let (host_setting, port_setting) = self.find_client_settings(member);
-        let host_setting = host_setting.unwrap_or("cluster-announce-ip");
-        let port_setting = port_setting.unwrap_or(usual_port_setting);
-        if !member.is_up() {
-            let announced = member.announced_address.as_ref()?;
-            let runs = is_refused && self.is_connected_to_peers(member);
-            return runs.then_some(WrongAddress {
-                announced,
-                replies_at: None,
-                error,
-                port_setting,
-                host_setting,
-            });
-        }
-        let announced = member.own_row()?.address.as_ref().filter(|own| !own.host.is_empty())?;
-        let (reached, replies_at) = (member.current_address()?, member.replies_at());
-        let is_set = member.setting(host_setting) == Some(&announced.host) || reached.host == announced.host;
-        let is_elsewhere = reached != announced || member.target.as_ref() != replies_at;
-        (is_set && is_elsewhere).then_some(WrongAddress {
+/// Whether a live node announces a wrong address because of its settings. If its replicas are connected to it, the address
+/// is right, and the fault is between the exporter and the node. That does not hold for an address that only clients use.
+pub(in crate::checks) fn find_wrong_address<'a>(
+    context: &Context<'_>,
+    member: &'a Member,
+) -> Option<WrongAddress<'a>> {
+    let error = member.query_error().or(member.announced_address_error.as_ref());
+    let is_refused =
+        member.error_cause().or(member.announced_address_cause) == Some(ErrorCause::ConnectionRefused);
+    let is_wrong = error.is_none()
+        || has_wrong_client_address(context, member)
+        || match has_connected_replica(context, member) {
+            Some(is_connected) => !is_connected,
+            None => is_refused && member.is_up(),
+        };
+    if !is_wrong {
+        return None;
+    }
+    let usual_port_setting =
+        if context.view.facts.uses_tls { "cluster-announce-tls-port" } else { "cluster-announce-port" };
+    let (host_setting, port_setting) = find_client_settings(context, member);
+    let host_setting = host_setting.unwrap_or("cluster-announce-ip");
+    let port_setting = port_setting.unwrap_or(usual_port_setting);
+    if !member.is_up() {
+        let announced = member.announced_address.as_ref()?;
+        let runs = is_refused && is_connected_to_peers(context, member);
+        return runs.then_some(WrongAddress {
             announced,
-            replies_at,
+            replies_at: None,
             error,
             port_setting,
             host_setting,
-        })
+        });
     }
+    let announced = member.own_row()?.address.as_ref().filter(|own| !own.host.is_empty())?;
+    let (reached, replies_at) = (member.current_address()?, member.replies_at());
+    let is_set = member.setting(host_setting) == Some(&announced.host) || reached.host == announced.host;
+    let is_elsewhere = reached != announced || member.target.as_ref() != replies_at;
+    (is_set && is_elsewhere).then_some(WrongAddress {
+        announced,
+        replies_at,
+        error,
+        port_setting,
+        host_setting,
+    })
+}
 
-    /// The settings that give a node another host and another port for clients than for its peers, as far as they are in effect.
-    fn find_client_settings(&self, member: &Member) -> (Option<&'static str>, Option<&'static str>) {
-        let host = member.announced_address.as_ref().map(|address| &*address.host);
-        let port_setting = if self.view.facts.uses_tls { CLIENT_TLS_PORT } else { CLIENT_PORT };
-        (
-            [CLIENT_IPV4, CLIENT_IPV6]
-                .into_iter()
-                .find(|name| host.is_some() && member.setting(name) == host),
-            member.setting(port_setting).filter(|port| *port != "0").map(|_| port_setting),
-        )
-    }
+/// The settings that give a node another host and another port for clients than for its peers, as far as they are in effect.
+fn find_client_settings(
+    context: &Context<'_>,
+    member: &Member,
+) -> (Option<&'static str>, Option<&'static str>) {
+    let host = member.announced_address.as_ref().map(|address| &*address.host);
+    let port_setting = if context.view.facts.uses_tls { CLIENT_TLS_PORT } else { CLIENT_PORT };
+    (
+        [CLIENT_IPV4, CLIENT_IPV6].into_iter().find(|name| host.is_some() && member.setting(name) == host),
+        member.setting(port_setting).filter(|port| *port != "0").map(|_| port_setting),
+    )
+}
 
-    /// Whether the address for clients of a node is wrong, and not only meant for another network than the exporter's. It is if
-    /// the node's own host refuses connections at that port. It is also if the exporter reaches other owners where they announce,
-    /// unless these have such addresses, too, and a firewall may drop the connections.
-    pub(in crate::checks) fn has_wrong_client_address(&self, member: &Member) -> bool {
-        if member.announced_address_error.is_none() || self.find_client_settings(member) == (None, None) {
-            return false;
-        }
-        // Clients that are sent to a host name, or to none, may use the port at another host than the exporter does.
-        let host = member.target.as_ref().and_then(Target::host);
-        if member.setting(ENDPOINT_TYPE) != Some("ip")
-            && self.view.hostname_of(member).map(|name| &**name) != host
-        {
-            return false;
-        }
-        let is_refused = member.announced_address_cause == Some(ErrorCause::ConnectionRefused);
-        let mut others =
-            self.view.owners().filter(|owner| owner.is_up() && owner.replies_at() == owner.target.as_ref());
-        (is_refused && host == member.replies_at().and_then(Target::host))
-            || others.any(|owner| is_refused || self.find_client_settings(owner) == (None, None))
+/// Whether the address for clients of a node is wrong, and not only meant for another network than the exporter's. It is if
+/// the node's own host refuses connections at that port. It is also if the exporter reaches other owners where they announce,
+/// unless these have such addresses, too, and a firewall may drop the connections.
+pub(super) fn has_wrong_client_address(context: &Context<'_>, member: &Member) -> bool {
+    if member.announced_address_error.is_none() || find_client_settings(context, member) == (None, None) {
+        return false;
     }
+    // Clients that are sent to a host name, or to none, may use the port at another host than the exporter does.
+    let host = member.target.as_ref().and_then(Target::host);
+    if member.setting(ENDPOINT_TYPE) != Some("ip")
+        && context.view.hostname_of(member).map(|name| &**name) != host
+    {
+        return false;
+    }
+    let is_refused = member.announced_address_cause == Some(ErrorCause::ConnectionRefused);
+    let mut others =
+        context.view.owners().filter(|owner| owner.is_up() && owner.replies_at() == owner.target.as_ref());
+    (is_refused && host == member.replies_at().and_then(Target::host))
+        || others.any(|owner| is_refused || find_client_settings(context, owner) == (None, None))
+}
 
-    /// Whether any replica of a primary is connected to it; `None` if none of them replies, and it lists none.
-    pub(in crate::checks) fn has_connected_replica(&self, primary: &Member) -> Option<bool> {
-        let links = self.view.followers(primary.id).filter_map(Member::link);
-        let by_primary = primary.replication().is_some_and(|own| !own.replicas.is_empty());
-        links
-            .map(|link| link.up || link.sync_in_progress)
-            .reduce(|one, other| one || other)
-            .or(by_primary.then_some(true))
-    }
+/// Whether any replica of a primary is connected to it; `None` if none of them replies, and it lists none.
+pub(super) fn has_connected_replica(context: &Context<'_>, primary: &Member) -> Option<bool> {
+    let links = context.view.followers(primary.id).filter_map(Member::link);
+    let by_primary = primary.replication().is_some_and(|own| !own.replicas.is_empty());
+    links
+        .map(|link| link.up || link.sync_in_progress)
+        .reduce(|one, other| one || other)
+        .or(by_primary.then_some(true))
+}
 
-    /// Whether most peers have a connection to the cluster bus of a node: its server runs.
-    fn is_connected_to_peers(&self, member: &Member) -> bool {
-        self.view.count_connected_peers(member.id) * 2 > self.view.peer_rows(member.id).count()
-    }
+/// Whether most peers have a connection to the cluster bus of a node: its server runs.
+fn is_connected_to_peers(context: &Context<'_>, member: &Member) -> bool {
+    context.view.count_connected_peers(member.id) * 2 > context.view.peer_rows(member.id).count()
 }
 
 impl<'a> WrongAddress<'a> {

@@ -3,6 +3,7 @@
 //! either. From Valkey 9.2 on, `maxclients-reserved` of them are for clients in `priority-subnets`: others are rejected
 //! earlier. The exporter's own probes do not count as rejected connections.
 
+use super::new_connections::is_at_connection_limit;
 use crate::checks::prelude::*;
 use crate::checks::setting_change::{SettingChange, with_changes};
 use crate::model::errors::ErrorCause;
@@ -101,7 +102,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         .with_evidence("replicas", Count(replicas))
         .with_evidence("bus_links", Count(bus))
         .with_optional_evidence("rejected", rejected.map(PerSecond));
-    if context.is_at_connection_limit(node.member) {
+    if is_at_connection_limit(context, node.member) {
         return describe_full_node(context, finding, node.member).into();
     }
     // In protected mode, the rejections are those that the other check reports.

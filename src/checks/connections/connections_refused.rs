@@ -9,7 +9,10 @@
 //! Clients that are connected are served, so the finding states no share of failing commands.
 
 use super::clients_near_limit::with_higher_limit;
-use super::new_connections::{ConnectFailure, Refusal};
+use super::new_connections::{
+    ConnectFailure, Refusal, find_connect_failure, find_new_connections, find_refusal, is_at_connection_limit,
+};
+use crate::checks::failover::replicas_for_handover;
 use crate::checks::prelude::*;
 use crate::model::errors::QueryError;
 use crate::model::node_snapshot::new_connections::ConnectionProbe;
@@ -51,15 +54,15 @@ fn is_undecided(context: &Context<'_>, owner: &Member) -> bool {
         return may_run && owner.flagged_by == 0;
     }
     let ConnectionProbe::Failed { error, cause, .. } = &snapshot.connection_probe else { return false };
-    let counters = context.new_connections(owner);
-    if context.is_at_connection_limit(owner) || matches!(error, QueryError::Rejected(_)) {
+    let counters = find_new_connections(context, owner);
+    if is_at_connection_limit(context, owner) || matches!(error, QueryError::Rejected(_)) {
         return !counters.has_full_window;
     }
     !cause.is_login_failure() && !counters.accepts_others
 }
 
 fn evaluate_owner(context: &Context<'_>, owner: &Member) -> Option<Finding> {
-    let (failure, refusal) = (context.find_connect_failure(owner)?, context.find_refusal(owner)?);
+    let (failure, refusal) = (find_connect_failure(context, owner)?, find_refusal(context, owner)?);
     let summary = format!(
         "New clients refused by {owner}, the primary of {}: {}. Only new connections are affected.",
         format_count(owner.slots.len(), "slot"),
@@ -76,7 +79,7 @@ fn evaluate_owner(context: &Context<'_>, owner: &Member) -> Option<Finding> {
                 .with_optional_evidence("ends", end.map(|end| EvidenceValue::Time(end.as_seconds())))
         }
         Refusal::NoDescriptors => {
-            let id = context.new_connections(owner).process_id;
+            let id = find_new_connections(context, owner).process_id;
             finding
                 .in_situation("no_descriptors")
                 .with_word("PID", id.map_or("PID".to_owned(), |id| id.to_string()))
@@ -91,7 +94,7 @@ fn evaluate_owner(context: &Context<'_>, owner: &Member) -> Option<Finding> {
             .in_situation("no_connection_arrives")
             .with_nodes(
                 "REPLICA",
-                context.replicas_for_handover(owner).find(|replica| takes_connections(replica)),
+                replicas_for_handover(context, owner).find(|replica| takes_connections(replica)),
             )
             .with_evidence("usual", PerSecond(usual_per_second))
             .with_evidence("none_for", Seconds(seconds)),

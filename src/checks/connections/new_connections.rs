@@ -47,65 +47,63 @@ impl ConnectFailure<'_> {
     }
 }
 
-impl Context<'_> {
-    /// Why a node that runs takes no new connection: the error of its probes, or of the poll if that had to connect. The
-    /// error of a poll counts only if it shows that the server runs and refuses.
-    pub(in crate::checks) fn find_connect_failure<'m>(
-        &self,
-        member: &'m Member,
-    ) -> Option<ConnectFailure<'m>> {
-        let Some((error, cause)) = member.query_error().zip(member.error_cause()) else {
-            return find_failed_probes(member);
-        };
-        let failure = ConnectFailure { error, cause };
-        let is_refusal = matches!(error, QueryError::Rejected(_))
-            || cause == ErrorCause::CertificateExpired
-            || (failure.is_unanswered() && self.new_connections(member).lacks_descriptors);
-        (is_refusal && member.flagged_by == 0).then_some(failure)
-    }
+/// Why a node that runs takes no new connection: the error of its probes, or of the poll if that had to connect. The
+/// error of a poll counts only if it shows that the server runs and refuses.
+pub(super) fn find_connect_failure<'m>(
+    context: &Context<'_>,
+    member: &'m Member,
+) -> Option<ConnectFailure<'m>> {
+    let Some((error, cause)) = member.query_error().zip(member.error_cause()) else {
+        return find_failed_probes(member);
+    };
+    let failure = ConnectFailure { error, cause };
+    let is_refusal = matches!(error, QueryError::Rejected(_))
+        || cause == ErrorCause::CertificateExpired
+        || (failure.is_unanswered() && find_new_connections(context, member).lacks_descriptors);
+    (is_refusal && member.flagged_by == 0).then_some(failure)
+}
 
-    /// What the counters of a node show about the connections of other clients.
-    pub(in crate::checks) fn new_connections(&self, member: &Member) -> NewConnections {
-        self.history.new_connections.get(&member.id).copied().unwrap_or_default()
-    }
+/// What the counters of a node show about the connections of other clients.
+pub(super) fn find_new_connections(context: &Context<'_>, member: &Member) -> NewConnections {
+    context.history.new_connections.get(&member.id).copied().unwrap_or_default()
+}
 
-    /// Whether a node has reached `maxclients`. With TLS it closes new connections without naming the reason.
-    pub(in crate::checks) fn is_at_connection_limit(&self, member: &Member) -> bool {
-        let cause = member.error_cause().or(find_failed_probes(member).map(|failure| failure.cause));
-        cause == Some(ErrorCause::ConnectionLimit)
-            || self.replying_node(member.id).is_some_and(|node| node.is_full())
-    }
+/// Whether a node has reached `maxclients`. With TLS it closes new connections without naming the reason.
+pub(in crate::checks) fn is_at_connection_limit(context: &Context<'_>, member: &Member) -> bool {
+    let cause = member.error_cause().or(find_failed_probes(member).map(|failure| failure.cause));
+    cause == Some(ErrorCause::ConnectionLimit)
+        || context.replying_node(member.id).is_some_and(|node| node.is_full())
+}
 
-    /// How a node confirms that it takes no new clients; `None` if it takes them, or does not confirm it.
-    pub(in crate::checks) fn find_refusal(&self, member: &Member) -> Option<Refusal> {
-        let failure =
-            self.find_connect_failure(member).filter(|failure| !failure.cause.is_login_failure())?;
-        let (counters, of_monitoring) =
-            (self.new_connections(member), self.limits.monitoring_connections_per_second);
-        if failure.cause == ErrorCause::CertificateExpired {
-            return self.has_expired_for_servers(member).then_some(Refusal::CertificateExpired);
-        }
-        if counters.lacks_descriptors {
-            return Some(Refusal::NoDescriptors);
-        }
-        let is_full = self.is_at_connection_limit(member);
-        if is_full || matches!(failure.error, QueryError::Rejected(_)) {
-            // Other exporters try with every poll, too.
-            let expected = of_monitoring + OTHER_EXPORTERS as f64 / self.interval.as_secs_f64();
-            let rate = counters.rejected_per_second.filter(|rate| *rate > expected)?;
-            return Some(if is_full { Refusal::LimitReached(rate) } else { Refusal::ProtectedMode(rate) });
-        }
-        let standstill =
-            counters.standstill.filter(|standstill| standstill.usual_per_second > of_monitoring)?;
-        Some(Refusal::NothingArrives(standstill))
+/// How a node confirms that it takes no new clients; `None` if it takes them, or does not confirm it.
+pub(in crate::checks) fn find_refusal(context: &Context<'_>, member: &Member) -> Option<Refusal> {
+    let failure =
+        find_connect_failure(context, member).filter(|failure| !failure.cause.is_login_failure())?;
+    let (counters, of_monitoring) =
+        (find_new_connections(context, member), context.limits.monitoring_connections_per_second);
+    if failure.cause == ErrorCause::CertificateExpired {
+        return has_expired_for_servers(context, member).then_some(Refusal::CertificateExpired);
     }
+    if counters.lacks_descriptors {
+        return Some(Refusal::NoDescriptors);
+    }
+    let is_full = is_at_connection_limit(context, member);
+    if is_full || matches!(failure.error, QueryError::Rejected(_)) {
+        // Other exporters try with every poll, too.
+        let expected = of_monitoring + OTHER_EXPORTERS as f64 / context.interval.as_secs_f64();
+        let rate = counters.rejected_per_second.filter(|rate| *rate > expected)?;
+        return Some(if is_full { Refusal::LimitReached(rate) } else { Refusal::ProtectedMode(rate) });
+    }
+    let standstill = counters.standstill.filter(|standstill| standstill.usual_per_second > of_monitoring)?;
+    Some(Refusal::NothingArrives(standstill))
+}
 
-    /// Whether the certificate of a node has expired by the clock of a server. That of the exporter may be ahead.
-    fn has_expired_for_servers(&self, member: &Member) -> bool {
-        let Some(end) = member.snapshot.as_ref().and_then(|node| node.certificate_expiry.server) else {
-            return true;
-        };
-        self.replying_nodes()
-            .any(|node| node.snapshot.server_time(self.view.wall_clock).seconds_since(end) > 0.0)
-    }
+/// Whether the certificate of a node has expired by the clock of a server. That of the exporter may be ahead.
+fn has_expired_for_servers(context: &Context<'_>, member: &Member) -> bool {
+    let Some(end) = member.snapshot.as_ref().and_then(|node| node.certificate_expiry.server) else {
+        return true;
+    };
+    context
+        .replying_nodes()
+        .any(|node| node.snapshot.server_time(context.view.wall_clock).seconds_since(end) > 0.0)
 }

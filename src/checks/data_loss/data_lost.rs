@@ -7,8 +7,10 @@
 //! It is reported until half of the keys are back, for a day at most. The condition is in the module `trackers::data_loss`: a
 //! client that deletes keys, slots that moved with their keys and a cache that refills are no loss.
 
+use super::last_copies::find_emptied_primary;
 use crate::checks::failover::link_down_reason;
 use crate::checks::prelude::*;
+use crate::checks::remembered::{last_key_loss, last_keys, setting_before_change};
 use crate::model::cluster_view::Presence;
 use crate::model::finding::WITHOUT_COPY;
 use crate::trackers::data_loss::{DataLoss, LossCause, MovedLoss, is_most_lost};
@@ -36,7 +38,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
 /// Why it is unknown whether an empty primary has lost keys: only its replica could show that, and that is down.
 fn find_unseen_restart(context: &Context<'_>) -> Option<String> {
     let mut silent = context.view.members.iter().filter(|replica| !replica.is_up());
-    let primary = silent.find_map(|replica| context.find_emptied_primary(replica))?;
+    let primary = silent.find_map(|replica| find_emptied_primary(context, replica))?;
     let state = if primary.keys() == Some(0) { "has no keys" } else { "may have lost keys in a restart" };
     Some(format!("{primary} {state}, and the exporter has not seen those of its replica, which is down"))
 }
@@ -97,7 +99,7 @@ fn find_save_points<'a, 'b: 'a>(
     loss: &DataLoss,
 ) -> Option<&'a str> {
     let since_loss = context.view.polled_at.seconds_since(loss.seen_at);
-    match (owner.setting("save"), context.setting_before_change(owner.id, "save")) {
+    match (owner.setting("save"), setting_before_change(context, owner.id, "save")) {
         (Some(""), Seen { value, age }) if age < since_loss => Some(value),
         (now, _) => now,
     }
@@ -106,7 +108,7 @@ fn find_save_points<'a, 'b: 'a>(
 /// Whether a replica was seen to replace its keys by those that were left after the loss. Its files are replaced then, too.
 fn has_copied_loss(context: &Context<'_>, replica: &Member, loss: &DataLoss) -> bool {
     let since_keys = context.view.polled_at.seconds_since(loss.held_until.unwrap_or(loss.seen_at));
-    match (context.last_key_loss(replica.id), context.last_keys(replica.id)) {
+    match (last_key_loss(context, replica.id), last_keys(context, replica.id)) {
         (Seen { age, .. }, Seen { value, .. }) => age <= since_keys && is_most_lost(loss.keys_before, value),
         (NeverSeen, _) | (_, NeverSeen) => false,
     }
@@ -127,7 +129,7 @@ fn build_move_finding(context: &Context<'_>, loss: &MovedLoss) -> Finding {
         // While its link is down, a replica has not copied anything else. One that is cut off still reports its link as up.
         let has_no_link =
             link_down_reason(member).is_some() || context.view.find_presence(member) == Presence::CutOff;
-        let may_have_them = match (member.keys(), context.last_key_loss(member.id)) {
+        let may_have_them = match (member.keys(), last_key_loss(context, member.id)) {
             (Some(keys), _) => keys > 0 && (is_orphaned || has_no_link),
             (None, Seen { value, .. }) => value.seen_at <= loss.held_until,
             (None, NeverSeen) => true,
@@ -196,7 +198,7 @@ fn describe_copies(copies: &[&Member]) -> EvidenceValue {
 /// Replicas that have copied the loss, with the keys that they had.
 fn describe_emptied(context: &Context<'_>, owner: &Member, lost: &DataLoss) -> EvidenceValue {
     EvidenceValue::map(context.view.followers(owner.id).filter_map(|replica| {
-        let Seen { value: loss, .. } = context.last_key_loss(replica.id) else { return None };
+        let Seen { value: loss, .. } = last_key_loss(context, replica.id) else { return None };
         (Some(loss.seen_at) > lost.held_until).then(|| (replica, loss.describe(context.view.polled_at)))
     }))
 }

@@ -7,6 +7,7 @@
 mod copies;
 
 use crate::checks::prelude::*;
+use crate::checks::remembered::setting_before_change;
 use crate::commands::CommandId;
 use crate::model::finding::WITHOUT_COPY;
 use crate::trackers::data_loss::Flush;
@@ -129,7 +130,7 @@ fn with_writers(
     let since_flush = context.view.polled_at.seconds_since(flush.held_until);
     let (mut writers, mut values) = (Vec::new(), Vec::new());
     for holder in holders {
-        let value = match (holder.setting(setting), context.setting_before_change(holder.id, setting)) {
+        let value = match (holder.setting(setting), setting_before_change(context, holder.id, setting)) {
             (Some(now), Seen { value, age }) if now == off && age < since_flush => Some(value),
             (now, _) => now,
         };

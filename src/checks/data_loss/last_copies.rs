@@ -1,6 +1,9 @@
 //! Which nodes may have keys that no other node has. What the exporter has not seen counts as possible.
 
+use crate::checks::failover::replicas_of;
+use crate::checks::last_reply::{seconds_since_last_reply, was_seen_until_failure};
 use crate::checks::prelude::*;
+use crate::checks::remembered::{failed_save, last_key_loss, last_keys, last_persistence};
 use crate::model::cluster_view::Presence;
 use crate::model::finding::{FAILED_SAVE, LOST_KEYS, Placeholder, UNSAVED};
 use crate::model::info::sub_value;
@@ -10,149 +13,155 @@ use crate::trackers::data_loss::is_most_lost;
 /// Seconds by which one event must precede another, for their order to be certain.
 const CERTAIN_SECONDS: f64 = 60.0;
 
-impl<'a> Context<'a> {
-    /// What a node that is down saved to disk when it failed; `None` if that was not seen.
-    pub(in crate::checks) fn persistence_at_failure(&self, member: &Member) -> Option<Persistence> {
-        match self.last_persistence(member.id) {
-            Seen { value, age } if self.was_seen_until_failure(member, age) => Some(value),
-            Seen { .. } | NeverSeen => None,
+/// What a node that is down saved to disk when it failed; `None` if that was not seen.
+pub(in crate::checks) fn persistence_at_failure(
+    context: &Context<'_>,
+    member: &Member,
+) -> Option<Persistence> {
+    match last_persistence(context, member.id) {
+        Seen { value, age } if was_seen_until_failure(context, member, age) => Some(value),
+        Seen { .. } | NeverSeen => None,
+    }
+}
+
+/// Whether a node that is down had no keys when it failed.
+pub(in crate::checks) fn was_empty_at_failure(context: &Context<'_>, member: &Member) -> bool {
+    matches!(last_keys(context, member.id), Seen { value: 0, age } if was_seen_until_failure(context, member, age))
+}
+
+/// The replicas of a failed primary that do not show their keys, and may have more than the files of the primary.
+pub(in crate::checks) fn find_silent_copies<'a>(context: &Context<'a>, primary: &Member) -> Vec<&'a Member> {
+    let persistence = persistence_at_failure(context, primary);
+    if persistence == Some(Persistence::EveryWrite) || was_empty_at_failure(context, primary) {
+        return Vec::new();
+    }
+    let mut silent = Vec::new();
+    for replica in replicas_of(context, primary)
+        .filter(|replica| !replica.is_up() || replica.keys().is_none() || replica.is_loading())
+    {
+        let since =
+            seconds_since_last_reply(context, replica.id).zip(seconds_since_last_reply(context, primary.id));
+        let is_behind = since.is_some_and(|(replica, primary)| replica - primary > CERTAIN_SECONDS);
+        let is_older = is_behind && persistence == Some(Persistence::Snapshots);
+        if !is_older && (replica.is_loading() || !was_empty_at_failure(context, replica)) {
+            silent.push(replica);
         }
     }
+    silent
+}
 
-    /// Whether a node that is down had no keys when it failed.
-    pub(in crate::checks) fn was_empty_at_failure(&self, member: &Member) -> bool {
-        matches!(self.last_keys(member.id), Seen { value: 0, age } if self.was_seen_until_failure(member, age))
+/// Gives the role [`UNSAVED`] to those nodes of a finding, and to those of their replicas, whose keys are not known to exist
+/// elsewhere. Gives the role [`LOST_KEYS`] to those that were seen to lose their keys, and [`FAILED_SAVE`] to those that
+/// could not save before they went down.
+pub(in crate::checks) fn with_unsaved_nodes(context: &Context<'_>, finding: Finding) -> Finding {
+    let view = context.view;
+    let mut nodes =
+        finding.subject.nodes.iter().filter_map(|label| view.member_by_label(label)).collect_vec();
+    for (_, placeholder) in &finding.placeholders {
+        if let Placeholder::Nodes(ids) = placeholder {
+            nodes.extend(ids.iter().filter_map(|id| view.member(*id)));
+        }
     }
-
-    /// The replicas of a failed primary that do not show their keys, and may have more than the files of the primary.
-    pub(in crate::checks) fn find_silent_copies(&self, primary: &Member) -> Vec<&'a Member> {
-        let persistence = self.persistence_at_failure(primary);
-        if persistence == Some(Persistence::EveryWrite) || self.was_empty_at_failure(primary) {
-            return Vec::new();
+    let replicas = nodes.iter().flat_map(|node| view.followers(node.id)).filter(|node| node.is_up());
+    nodes.extend(replicas.collect_vec());
+    nodes.sort_by_key(|node| (&node.label, node.id));
+    nodes.dedup_by_key(|node| node.id);
+    let (mut unsaved, mut emptied, mut failing) = (Vec::new(), Vec::new(), Vec::new());
+    for node in nodes {
+        failing.extend((!node.is_up() && failed_save(context, node.id) != NeverSeen).then_some(node));
+        if finding.nodes_with_role(UNSAVED).contains(&node.id) || may_have_last_copy(context, node) {
+            unsaved.push(node);
         }
-        let mut silent = Vec::new();
-        for replica in self
-            .replicas_of(primary)
-            .filter(|replica| !replica.is_up() || replica.keys().is_none() || replica.is_loading())
-        {
-            let since =
-                self.seconds_since_last_reply(replica.id).zip(self.seconds_since_last_reply(primary.id));
-            let is_behind = since.is_some_and(|(replica, primary)| replica - primary > CERTAIN_SECONDS);
-            let is_older = is_behind && persistence == Some(Persistence::Snapshots);
-            if !is_older && (replica.is_loading() || !self.was_empty_at_failure(replica)) {
-                silent.push(replica);
-            }
+        if finding.nodes_with_role(LOST_KEYS).contains(&node.id) || has_lost_keys(context, node) {
+            emptied.push(node);
         }
-        silent
     }
+    let finding = if failing.is_empty() { finding } else { finding.with_nodes(FAILED_SAVE, failing) };
+    let finding = if unsaved.is_empty() { finding } else { finding.with_nodes(UNSAVED, unsaved) };
+    if emptied.is_empty() { finding } else { finding.with_nodes(LOST_KEYS, emptied) }
+}
 
-    /// Gives the role [`UNSAVED`] to those nodes of a finding, and to those of their replicas, whose keys are not known to exist
-    /// elsewhere. Gives the role [`LOST_KEYS`] to those that were seen to lose their keys, and [`FAILED_SAVE`] to those that
-    /// could not save before they went down.
-    pub(in crate::checks) fn with_unsaved_nodes(&self, finding: Finding) -> Finding {
-        let view = self.view;
-        let mut nodes =
-            finding.subject.nodes.iter().filter_map(|label| view.member_by_label(label)).collect_vec();
-        for (_, placeholder) in &finding.placeholders {
-            if let Placeholder::Nodes(ids) = placeholder {
-                nodes.extend(ids.iter().filter_map(|id| view.member(*id)));
-            }
-        }
-        let replicas = nodes.iter().flat_map(|node| view.followers(node.id)).filter(|node| node.is_up());
-        nodes.extend(replicas.collect_vec());
-        nodes.sort_by_key(|node| (&node.label, node.id));
-        nodes.dedup_by_key(|node| node.id);
-        let (mut unsaved, mut emptied, mut failing) = (Vec::new(), Vec::new(), Vec::new());
-        for node in nodes {
-            failing.extend((!node.is_up() && self.failed_save(node.id) != NeverSeen).then_some(node));
-            if finding.nodes_with_role(UNSAVED).contains(&node.id) || self.may_have_last_copy(node) {
-                unsaved.push(node);
-            }
-            if finding.nodes_with_role(LOST_KEYS).contains(&node.id) || self.has_lost_keys(node) {
-                emptied.push(node);
-            }
-        }
-        let finding = if failing.is_empty() { finding } else { finding.with_nodes(FAILED_SAVE, failing) };
-        let finding = if unsaved.is_empty() { finding } else { finding.with_nodes(UNSAVED, unsaved) };
-        if emptied.is_empty() { finding } else { finding.with_nodes(LOST_KEYS, emptied) }
+/// The replicas of a primary that cannot save. Such a replica crashes at the next write that it receives.
+pub(in crate::checks) fn find_replicas_that_cannot_save<'a>(
+    context: &Context<'a>,
+    primary: &Member,
+) -> Vec<&'a Member> {
+    context.view.followers(primary.id).filter(|replica| replica.has_failed_to_save()).collect()
+}
+
+fn has_lost_keys(context: &Context<'_>, node: &Member) -> bool {
+    context.history.data_losses.contains_key(&node.id) || last_key_loss(context, node.id) != NeverSeen
+}
+
+/// Whether a node may have keys that it loses when it has to copy another node.
+fn may_have_last_copy(context: &Context<'_>, node: &Member) -> bool {
+    let view = context.view;
+    if view.is_pasted {
+        return false;
     }
-
-    /// The replicas of a primary that cannot save. Such a replica crashes at the next write that it receives.
-    pub(in crate::checks) fn find_replicas_that_cannot_save(&self, primary: &Member) -> Vec<&'a Member> {
-        self.view.followers(primary.id).filter(|replica| replica.has_failed_to_save()).collect()
-    }
-
-    fn has_lost_keys(&self, node: &Member) -> bool {
-        self.history.data_losses.contains_key(&node.id) || self.last_key_loss(node.id) != NeverSeen
-    }
-
-    /// Whether a node may have keys that it loses when it has to copy another node.
-    fn may_have_last_copy(&self, node: &Member) -> bool {
-        let view = self.view;
-        if view.is_pasted {
-            return false;
-        }
-        if node.is_up() {
-            return match view.primary_of(node) {
-                _ if node.keys() == Some(0) => false,
-                // Only the exporter does not reach the primary.
-                Some(primary) if !primary.is_up() && view.is_reported_healthy(primary) => !node.is_link_up(),
-                Some(primary) => !has_keys_of(primary, node),
-                // Its replica can be elected at any moment.
-                None => {
-                    node.flagged_by > 0
-                        && view.followers(node.id).next().is_some()
-                        && view.find_presence(node) == Presence::CutOff
-                }
-            };
-        }
-        if self.was_empty_at_failure(node) || view.count_connected_peers(node.id) > 0 {
-            return false;
-        }
-        match view.primary_of(node) {
-            // Nothing shows that its last writes have reached a replica.
+    if node.is_up() {
+        return match view.primary_of(node) {
+            _ if node.keys() == Some(0) => false,
+            // Only the exporter does not reach the primary.
+            Some(primary) if !primary.is_up() && view.is_reported_healthy(primary) => !node.is_link_up(),
+            Some(primary) => !has_keys_of(primary, node),
+            // Its replica can be elected at any moment.
             None => {
-                view.find_presence(node) == Presence::Silent
-                    || self.persistence_at_failure(node) != Some(Persistence::Nothing)
-            }
-            Some(primary) if primary.is_up() => {
-                self.last_keys(node.id) == NeverSeen
-                    || self.has_started_since(primary, node, CERTAIN_SECONDS)
-                    || self.has_lost_keys(primary)
-            }
-            Some(primary) => self.persistence_at_failure(primary) != Some(Persistence::EveryWrite),
-        }
-    }
-
-    /// Whether a primary may have been started after its replica stopped replying, or at most so many seconds before.
-    fn has_started_since(&self, primary: &Member, replica: &Member, margin: f64) -> bool {
-        let uptime = primary.snapshot_with_info().and_then(NodeSnapshot::uptime_seconds);
-        let silent = self.seconds_since_last_reply(replica.id);
-        uptime.zip(silent).is_none_or(|(uptime, silent)| uptime as f64 <= silent + margin)
-    }
-
-    /// The primary of a replica, if it has lost most of the keys that the replica has. If the replica is down and was never seen,
-    /// a restart of the primary is enough, because the keys that it has now may all be new.
-    pub(in crate::checks) fn find_emptied_primary(&self, replica: &Member) -> Option<&'a Member> {
-        let primary = self.view.primary_of(replica).filter(|primary| primary.owns_slots())?;
-        let own_keys = primary.keys()?;
-        let is_emptied = match replica.keys() {
-            Some(keys) => {
-                is_most_lost(keys, own_keys)
-                    && (!follows_history_of(primary, replica) || (own_keys == 0 && !replica.is_link_up()))
-            }
-            None if self.last_keys(replica.id) != NeverSeen || !self.may_have_last_copy(replica) => false,
-            None if self.history.data_losses.contains_key(&primary.id) => false,
-            None if own_keys == 0 => {
-                has_run_flush(primary) || self.has_started_since(primary, replica, CERTAIN_SECONDS)
-            }
-            None => {
-                self.seconds_since_last_reply(replica.id).is_some()
-                    && self.has_started_since(primary, replica, 1.0)
+                node.flagged_by > 0
+                    && view.followers(node.id).next().is_some()
+                    && view.find_presence(node) == Presence::CutOff
             }
         };
-        is_emptied.then_some(primary)
     }
+    if was_empty_at_failure(context, node) || view.count_connected_peers(node.id) > 0 {
+        return false;
+    }
+    match view.primary_of(node) {
+        // Nothing shows that its last writes have reached a replica.
+        None => {
+            view.find_presence(node) == Presence::Silent
+                || persistence_at_failure(context, node) != Some(Persistence::Nothing)
+        }
+        Some(primary) if primary.is_up() => {
+            last_keys(context, node.id) == NeverSeen
+                || has_started_since(context, primary, node, CERTAIN_SECONDS)
+                || has_lost_keys(context, primary)
+        }
+        Some(primary) => persistence_at_failure(context, primary) != Some(Persistence::EveryWrite),
+    }
+}
+
+/// Whether a primary may have been started after its replica stopped replying, or at most so many seconds before.
+fn has_started_since(context: &Context<'_>, primary: &Member, replica: &Member, margin: f64) -> bool {
+    let uptime = primary.snapshot_with_info().and_then(NodeSnapshot::uptime_seconds);
+    let silent = seconds_since_last_reply(context, replica.id);
+    uptime.zip(silent).is_none_or(|(uptime, silent)| uptime as f64 <= silent + margin)
+}
+
+/// The primary of a replica, if it has lost most of the keys that the replica has. If the replica is down and was never seen,
+/// a restart of the primary is enough, because the keys that it has now may all be new.
+pub(in crate::checks) fn find_emptied_primary<'a>(
+    context: &Context<'a>,
+    replica: &Member,
+) -> Option<&'a Member> {
+    let primary = context.view.primary_of(replica).filter(|primary| primary.owns_slots())?;
+    let own_keys = primary.keys()?;
+    let is_emptied = match replica.keys() {
+        Some(keys) => {
+            is_most_lost(keys, own_keys)
+                && (!follows_history_of(primary, replica) || (own_keys == 0 && !replica.is_link_up()))
+        }
+        None if last_keys(context, replica.id) != NeverSeen || !may_have_last_copy(context, replica) => false,
+        None if context.history.data_losses.contains_key(&primary.id) => false,
+        None if own_keys == 0 => {
+            has_run_flush(primary) || has_started_since(context, primary, replica, CERTAIN_SECONDS)
+        }
+        None => {
+            seconds_since_last_reply(context, replica.id).is_some()
+                && has_started_since(context, primary, replica, 1.0)
+        }
+    };
+    is_emptied.then_some(primary)
 }
 
 /// Whether a primary is known to have all keys of a replica that replies. Equal numbers of keys do not show that. A replica

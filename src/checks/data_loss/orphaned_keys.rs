@@ -8,6 +8,7 @@
 //! hold. Replicas are not checked: they own no slots and have the keys of their primary. Keys in a slot that no node owns
 //! are found as soon as that slot is counted, without a count of all keys.
 
+use super::former_owner::slots_to_give_back;
 use crate::checks::prelude::*;
 use crate::commands::CommandId;
 use crate::model::cluster_nodes::ClusterNodes;
@@ -76,7 +77,7 @@ fn find_keys_of_unassigned_slots(context: &Context<'_>, node: Node<'_>) -> Optio
     if primaries.any(|other| (other.snapshot.count_keys_in(&slots), other.member.id) > (Some(keys), id)) {
         return None;
     }
-    let given_back = context.slots_to_give_back(node).unwrap_or_default().union(&slots);
+    let given_back = slots_to_give_back(context, node).unwrap_or_default().union(&slots);
     let summary = format!(
         "{} on {node}: no node owns {} {} {slots}.",
         format_count(keys, "orphaned key"),

@@ -6,7 +6,9 @@
 //! A primary then refuses writes (MISCONF): after a failed AOF write, and after a failed RDB save if it has save points and
 //! `stop-writes-on-bgsave-error yes`. `commands_refused` reports whether clients are affected.
 
+use super::last_copies::find_replicas_that_cannot_save;
 use crate::checks::prelude::*;
+use crate::checks::remembered::{failed_save, observed_seconds};
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "persistence_failing",
@@ -31,8 +33,8 @@ const MANUAL_SAVE_AGE: f64 = 86_400.0;
 fn find_save_of_unknown_age(context: &Context<'_>) -> Option<String> {
     let mut failed =
         context.replying_nodes().filter(|node| node.text("rdb_last_bgsave_status") == Some("err"));
-    let node = failed.find(|node| context.failed_save(node.member.id) == NeverSeen)?;
-    (context.observed_seconds() < MANUAL_SAVE_AGE)
+    let node = failed.find(|node| failed_save(context, node.member.id) == NeverSeen)?;
+    (observed_seconds(context) < MANUAL_SAVE_AGE)
         .then(|| format!("the last RDB save of {node} has failed, and the exporter has not seen when"))
 }
 
@@ -41,7 +43,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         return Unknown(format!("{node} does not report the status of its last save"));
     }
     let aof = node.text("aof_enabled") == Some("1");
-    let is_recent = matches!(context.failed_save(node.member.id), Seen { age, .. } if age < MANUAL_SAVE_AGE);
+    let is_recent = matches!(failed_save(context, node.member.id), Seen { age, .. } if age < MANUAL_SAVE_AGE);
     let saves_rdb = node.setting("save") != Some("") || is_recent;
     let relevant = STATUS.iter().filter(|(_, _, of_aof)| if *of_aof { aof } else { saves_rdb });
     let failed = relevant.filter(|(_, field, _)| node.text(field).is_some_and(|status| status == "err"));
@@ -64,7 +66,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         .with_optional_evidence("last_save", saved.map(|saved| EvidenceValue::Time(saved.as_seconds())))
         .with_optional_evidence("changes_since", node.unsigned("rdb_changes_since_last_save").map(Count))
         .with_evidence("aof", aof)
-        .with_nodes("FAILING", context.find_replicas_that_cannot_save(node.member))
+        .with_nodes("FAILING", find_replicas_that_cannot_save(context, node.member))
         .with_nodes("SAVING", has_failed(true).then_some(node.member))
         .with_nodes("REWRITING", has_failed(false).then_some(node.member));
     finding.into()

@@ -2,6 +2,7 @@
 //! Only failovers that this exporter observed are reported; its first poll shows none.
 
 use crate::checks::prelude::*;
+use crate::checks::remembered::find_stall_since;
 use crate::trackers::failover::Failover;
 
 pub(in crate::checks) static CHECK: Check = check! {
@@ -37,7 +38,7 @@ fn build_finding(context: &Context<'_>, all: &[&Failover]) -> Option<Finding> {
     let mut summary =
         format!("Failover {when}: {} took over from {}; {impact}.", last.new_primary, last.old_primary);
     let old = context.view.member_by_label(&last.old_primary);
-    let stall = old.and_then(|old| context.find_stall_since(old.id, last.seen_at.minus(minutes(1))));
+    let stall = old.and_then(|old| find_stall_since(context, old.id, last.seen_at.minus(minutes(1))));
     summary.extend(stall.filter(|it| it.explains(last.seen_at)).map(|it| format!(" {}.", it.describe())));
     let finding = Finding::new(Subject::shard(&last.shard), summary)
         .with_evidence("before", &last.old_primary)

@@ -6,7 +6,8 @@
 //! A link that is down because the primary does not reply does not prevent a promotion. If a replica does not reply to this
 //! exporter and no peer flags it, the result is unknown.
 
-use super::promotion::Promotion;
+use super::promotion::{Promotion, replicas_of};
+use super::redundancy::check_takeover;
 use crate::checks::prelude::*;
 
 pub(in crate::checks) static CHECK: Check = check! {
@@ -26,8 +27,8 @@ fn evaluate(context: &Context<'_>) -> CheckState {
 
 fn evaluate_primary(context: &Context<'_>, primary: &Member) -> CheckState {
     let mut reasons = Vec::new();
-    for replica in context.replicas_of(primary).filter(|replica| !replica.is_failed) {
-        match context.check_takeover(replica, primary) {
+    for replica in replicas_of(context, primary).filter(|replica| !replica.is_failed) {
+        match check_takeover(context, replica, primary) {
             Promotion::Possible => return Clear,
             Promotion::Blocked(blocker) => reasons.push((replica, blocker)),
             Promotion::Unknown if replica.is_up() => {

@@ -5,6 +5,9 @@
 //! by that peer's clock, so that an exporter that starts later reports the failure too. If all replicas are dead, there is
 //! nothing to promote: `slots_uncovered` reports that.
 
+use super::failover_progress::{failover_timeout, find_failure_of_unknown_age, seconds_since_failure};
+use super::promotion::{find_promotion_blocker, group_candidates, replicas_of};
+use crate::checks::impact::{measure_impact, slots_failing_with};
 use crate::checks::prelude::*;
 use crate::model::impact::Effect;
 
@@ -22,15 +25,16 @@ pub(in crate::checks) static CHECK: Check = check! {
 fn evaluate(context: &Context<'_>) -> CheckState {
     let failed = context.view.voting_members().filter(|owner| owner.is_failed);
     CheckState::from_findings(failed.filter_map(|owner| evaluate_primary(context, owner)))
-        .or_unknown(context.find_failure_of_unknown_age())
+        .or_unknown(find_failure_of_unknown_age(context))
 }
 
 fn evaluate_primary(context: &Context<'_>, primary: &Member) -> Option<Finding> {
-    let replicas = context.replicas_of(primary).filter(|node| node.is_up() || !node.is_failed).collect_vec();
-    let reasons = replicas.iter().map(|replica| Some(context.promotion_blocker(replica)?.why)).collect_vec();
+    let replicas = replicas_of(context, primary).filter(|node| node.is_up() || !node.is_failed).collect_vec();
+    let reasons =
+        replicas.iter().map(|replica| Some(find_promotion_blocker(context, replica)?.why)).collect_vec();
     let is_blocked = reasons.iter().all(Option::is_some);
-    let allowed = context.failover_timeout();
-    let waited = context.seconds_since_failure(primary);
+    let allowed = failover_timeout(context);
+    let waited = seconds_since_failure(context, primary);
     if replicas.is_empty() || (!is_blocked && waited.is_none_or(|waited| waited <= allowed)) {
         return None;
     }
@@ -51,13 +55,13 @@ fn evaluate_primary(context: &Context<'_>, primary: &Member) -> Option<Finding> 
     );
     let states =
         reasons.iter().map(|why| why.as_deref().unwrap_or("could be promoted as far as can be seen"));
-    let failing = context.slots_failing_with(&primary.slots);
+    let failing = slots_failing_with(context, &primary.slots);
     let finding = Finding::new(Subject::node(primary), summary)
-        .with_impact(context.impact(Effect::CommandsFail, &failing))
+        .with_impact(measure_impact(context, Effect::CommandsFail, &failing))
         .with_optional_evidence("waited", waited.map(Seconds))
         .with_evidence("patience", Seconds(allowed))
         .with_evidence("quorum", has_quorum)
         .with_evidence("primary_replies", primary.is_up())
         .with_map("replicas", replicas.iter().zip(states));
-    Some(context.group_candidates(primary).add_evidence(finding))
+    Some(group_candidates(context, primary).add_evidence(finding))
 }

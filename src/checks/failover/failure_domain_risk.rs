@@ -7,6 +7,7 @@
 //! `too_few_primaries`), hosts if all are loopback addresses (test setups), and zones if nodes report fewer than
 //! two. Nodes that announce one address may run on several machines behind it (NAT); then only zones are evaluated.
 
+use super::promotion::replicas_for_handover;
 use crate::checks::prelude::*;
 use crate::model::address::is_loopback;
 
@@ -148,7 +149,7 @@ fn find_replica_elsewhere<'a>(context: &Context<'a>, kind: &str, primary: &Membe
     let view = context.view;
     // A place with a single voter is never reported.
     let allowed = view.voting_primaries().count().saturating_sub(view.quorum()).max(1);
-    context.replicas_for_handover(primary).find(|replica| {
+    replicas_for_handover(context, primary).find(|replica| {
         let place = find_place(replica, kind);
         let neighbours = view.members.iter().filter(|member| find_place(member, kind) == place);
         let voters = neighbours.filter(|member| view.is_voting_primary(member.id)).count();

@@ -1,5 +1,7 @@
 //! Whether a replica could be promoted if its primary failed.
 
+use super::outdated_epoch::describe_outdated_epoch;
+use crate::checks::last_reply::{seconds_since_last_pong, seconds_since_last_reply};
 use crate::checks::prelude::*;
 use crate::model::node_snapshot::PrimaryLink;
 use crate::model::server_version::ServerVersion;
@@ -59,172 +61,177 @@ fn replication_offset(replica: &Member) -> Option<u64> {
     replica.replication()?.offset
 }
 
-impl<'a> Context<'a> {
-    /// Replicas of a primary that have an address, whether they reply or not.
-    pub(in crate::checks) fn replicas_of(&self, primary: &Member) -> impl Iterator<Item = &'a Member> {
-        self.view
-            .followers(primary.id)
-            .filter(|member| !member.is_primary() && member.announced_address.is_some())
-    }
+/// Replicas of a primary that have an address, whether they reply or not.
+pub(in crate::checks) fn replicas_of<'a>(
+    context: &Context<'a>,
+    primary: &Member,
+) -> impl Iterator<Item = &'a Member> {
+    context
+        .view
+        .followers(primary.id)
+        .filter(|member| !member.is_primary() && member.announced_address.is_some())
+}
 
-    /// Failover candidates of a primary: its replicas that reply.
-    pub(in crate::checks) fn failover_candidates(
-        &self,
-        primary: &Member,
-    ) -> impl Iterator<Item = &'a Member> {
-        self.view.followers(primary.id).filter(|member| member.is_up() && !member.is_primary())
-    }
+/// Failover candidates of a primary: its replicas that reply.
+pub(in crate::checks) fn failover_candidates<'a>(
+    context: &Context<'a>,
+    primary: &Member,
+) -> impl Iterator<Item = &'a Member> {
+    context.view.followers(primary.id).filter(|member| member.is_up() && !member.is_primary())
+}
 
-    /// The replicas that take over without losing a write after CLUSTER FAILOVER, while their primary works.
-    pub(in crate::checks) fn replicas_in_sync(&self, primary: &Member) -> impl Iterator<Item = &'a Member> {
-        let view = self.view;
-        self.failover_candidates(primary)
-            .filter(|replica| !view.is_flagged(replica) && link_down_reason(replica).is_none())
-    }
+/// The replicas that take over without losing a write after CLUSTER FAILOVER, while their primary works.
+pub(in crate::checks) fn replicas_in_sync<'a>(
+    context: &Context<'a>,
+    primary: &Member,
+) -> impl Iterator<Item = &'a Member> {
+    let view = context.view;
+    failover_candidates(context, primary)
+        .filter(|replica| !view.is_flagged(replica) && link_down_reason(replica).is_none())
+}
 
-    /// The replicas of a primary that nothing known prevents from taking over.
-    pub(in crate::checks) fn replicas_for_handover(
-        &self,
-        primary: &Member,
-    ) -> impl Iterator<Item = &'a Member> {
-        self.failover_candidates(primary).filter(|replica| self.promotion_blocker(replica).is_none())
-    }
+/// The replicas of a primary that nothing known prevents from taking over.
+pub(in crate::checks) fn replicas_for_handover<'a>(
+    context: &Context<'a>,
+    primary: &Member,
+) -> impl Iterator<Item = &'a Member> {
+    failover_candidates(context, primary).filter(|replica| find_promotion_blocker(context, replica).is_none())
+}
 
-    /// The failover candidates of a failed primary, by what they could do; in each list the most advanced replica comes first.
-    pub(in crate::checks) fn group_candidates(&self, primary: &Member) -> Candidates<'a> {
-        let mut candidates = Candidates::default();
-        for replica in self.failover_candidates(primary) {
-            let has_keys = replica.keys().is_some_and(|keys| keys > 0);
-            if replica.is_failed || self.missing_votes(replica).is_some() {
-                candidates.without_votes.push(replica);
-            } else if has_keys && self.has_missed_writes(replica, primary) {
-                candidates.with_old_keys.push(replica);
-            } else if has_keys {
-                candidates.with_keys.push(replica);
+/// The failover candidates of a failed primary, by what they could do; in each list the most advanced replica comes first.
+pub(in crate::checks) fn group_candidates<'a>(context: &Context<'a>, primary: &Member) -> Candidates<'a> {
+    let mut candidates = Candidates::default();
+    for replica in failover_candidates(context, primary) {
+        let has_keys = replica.keys().is_some_and(|keys| keys > 0);
+        if replica.is_failed || missing_votes(context, replica).is_some() {
+            candidates.without_votes.push(replica);
+        } else if has_keys && has_missed_writes(context, replica, primary) {
+            candidates.with_old_keys.push(replica);
+        } else if has_keys {
+            candidates.with_keys.push(replica);
+        }
+    }
+    candidates.indirect = find_indirect_replicas(context, primary);
+    let Candidates { with_keys, with_old_keys, without_votes, indirect } = &mut candidates;
+    for list in [with_keys, with_old_keys, without_votes, indirect] {
+        list.sort_by_key(|replica| std::cmp::Reverse((replication_offset(replica), replica.keys())));
+    }
+    candidates
+}
+
+/// Nodes with keys that reply and follow a primary through other replicas.
+fn find_indirect_replicas<'a>(context: &Context<'a>, primary: &Member) -> Vec<&'a Member> {
+    let view = context.view;
+    let mut followers: Vec<&Member> = view.followers(primary.id).collect();
+    let direct = followers.len();
+    let mut next = 0;
+    while let Some(replica) = followers.get(next).copied() {
+        next += 1;
+        for indirect in view.followers(replica.id) {
+            if indirect.id != primary.id && !followers.iter().any(|known| known.id == indirect.id) {
+                followers.push(indirect);
             }
         }
-        candidates.indirect = self.find_indirect_replicas(primary);
-        let Candidates { with_keys, with_old_keys, without_votes, indirect } = &mut candidates;
-        for list in [with_keys, with_old_keys, without_votes, indirect] {
-            list.sort_by_key(|replica| std::cmp::Reverse((replication_offset(replica), replica.keys())));
-        }
-        candidates
     }
+    let replying = followers.into_iter().skip(direct).filter(|member| member.is_up());
+    replying.filter(|member| member.keys() > Some(0)).collect()
+}
 
-    /// Nodes with keys that reply and follow a primary through other replicas.
-    fn find_indirect_replicas(&self, primary: &Member) -> Vec<&'a Member> {
-        let view = self.view;
-        let mut followers: Vec<&Member> = view.followers(primary.id).collect();
-        let direct = followers.len();
-        let mut next = 0;
-        while let Some(replica) = followers.get(next).copied() {
-            next += 1;
-            for indirect in view.followers(replica.id) {
-                if indirect.id != primary.id && !followers.iter().any(|known| known.id == indirect.id) {
-                    followers.push(indirect);
-                }
-            }
-        }
-        let replying = followers.into_iter().skip(direct).filter(|member| member.is_up());
-        replying.filter(|member| member.keys() > Some(0)).collect()
+/// Why a replica would not get the votes of a majority, if its bus links show that.
+fn missing_votes(context: &Context<'_>, replica: &Member) -> Option<String> {
+    // Its own primary has no vote when it has failed.
+    let is_voter = |id: &NodeId| Some(*id) != replica.primary && context.view.is_voting_primary(*id);
+    // A voter that is down is a finding of its own.
+    let mut lost =
+        replica.cluster_nodes()?.disconnected_peers.iter().filter_map(|id| context.view.member(*id));
+    lost.find(|peer| is_voter(&peer.id) && peer.is_up() && !peer.is_failed)?;
+    let connected =
+        context.view.ids().filter(|id| is_voter(id) && !replica.is_disconnected_from(*id)).count();
+    let quorum = context.view.quorum();
+    (connected < quorum).then(|| {
+        let voters = format_count_with(connected, "voting primary", "voting primaries");
+        format!("it has cluster bus links to {voters}, and needs {}", format_count(quorum, "vote"))
+    })
+}
+
+/// Whether a replica had no link to its primary for some time before that failed, or has been started or demoted since.
+fn has_missed_writes(context: &Context<'_>, replica: &Member, primary: &Member) -> bool {
+    let Some(link) = replica.link() else { return false };
+    let Some(down) = link.down_seconds else { return link.has_never_been_up };
+    let since_failure = match primary.is_up() {
+        true => seconds_since_last_pong(context, primary.id, NodeRow::is_flagged),
+        false => seconds_since_last_reply(context, primary.id),
+    };
+    since_failure.is_some_and(|since| down as f64 - since > MAX_MISSED_WRITES)
+}
+
+/// Whether a replica could be promoted if its primary failed. A link that is down prevents that only once the data is
+/// older than the validity factor allows, which is the rule of the servers.
+pub(crate) fn check_promotion(context: &Context<'_>, replica: &Member) -> Promotion {
+    match find_promotion_blocker(context, replica) {
+        Some(why) => Promotion::Blocked(why),
+        None if replica.is_up() => Promotion::Possible,
+        None => Promotion::Unknown,
     }
+}
 
-    /// Why a replica would not get the votes of a majority, if its bus links show that.
-    fn missing_votes(&self, replica: &Member) -> Option<String> {
-        // Its own primary has no vote when it has failed.
-        let is_voter = |id: &NodeId| Some(*id) != replica.primary && self.view.is_voting_primary(*id);
-        // A voter that is down is a finding of its own.
-        let mut lost =
-            replica.cluster_nodes()?.disconnected_peers.iter().filter_map(|id| self.view.member(*id));
-        lost.find(|peer| is_voter(&peer.id) && peer.is_up() && !peer.is_failed)?;
-        let connected =
-            self.view.ids().filter(|id| is_voter(id) && !replica.is_disconnected_from(*id)).count();
-        let quorum = self.view.quorum();
-        (connected < quorum).then(|| {
-            let voters = format_count_with(connected, "voting primary", "voting primaries");
-            format!("it has cluster bus links to {voters}, and needs {}", format_count(quorum, "vote"))
-        })
+/// What is known to prevent the promotion of a replica.
+pub(super) fn find_promotion_blocker(context: &Context<'_>, replica: &Member) -> Option<PromotionBlocker> {
+    let row = replica.own_row().or_else(|| context.view.reference_row(replica.id));
+    // `if-empty` (Valkey 9.2) prevents only the promotion of a replica without data.
+    let no_failover = replica.setting("cluster-replica-no-failover");
+    if no_failover != Some("if-empty") && row.is_some_and(|row| row.nofailover) {
+        let why = "cluster-replica-no-failover is set";
+        return Some(PromotionBlocker::new("failover_is_disabled", why));
     }
-
-    /// Whether a replica had no link to its primary for some time before that failed, or has been started or demoted since.
-    fn has_missed_writes(&self, replica: &Member, primary: &Member) -> bool {
-        let Some(link) = replica.link() else { return false };
-        let Some(down) = link.down_seconds else { return link.has_never_been_up };
-        let since_failure = match primary.is_up() {
-            true => self.seconds_since_last_pong(primary.id, NodeRow::is_flagged),
-            false => self.seconds_since_last_reply(primary.id),
+    if replica.is_failed {
+        let why = match replica.is_up() {
+            true => "its peers cannot reach it",
+            false => "it is failed by quorum itself",
         };
-        since_failure.is_some_and(|since| down as f64 - since > MAX_MISSED_WRITES)
+        return Some(PromotionBlocker::new("replica_gets_no_votes", why));
     }
+    if replica.is_loading() {
+        return Some(PromotionBlocker::new("replica_is_loading", "it is loading its dataset"));
+    }
+    if !replica.is_up() {
+        let suspects = replica.flagged_by;
+        let peers = format_count_with(suspects, "peer suspects", "peers suspect");
+        let why = format!("it does not answer and {peers} it");
+        return (suspects > 0).then(|| PromotionBlocker::new("replica_gets_no_votes", why));
+    }
+    let has_failed = context.view.primary_of(replica).is_some_and(|primary| primary.is_failed);
+    let outdated_epoch = has_failed.then(|| describe_outdated_epoch(context, replica)).flatten();
+    if let Some(why) = missing_votes(context, replica).or(outdated_epoch) {
+        return Some(PromotionBlocker::new("replica_gets_no_votes", why));
+    }
+    let replication = replica.replication()?;
+    let link = replication.link.as_ref()?;
+    // Before its first sync a replica reports an offset of -1, 0 or 1, depending on the version. So does a replica that
+    // synced an empty primary, but it also reports since when its link has been down.
+    if !link.up && link.down_seconds.is_none() && replication.offset.is_none_or(|offset| offset <= 1) {
+        return Some(PromotionBlocker::new("link_is_down", "it has never synced"));
+    }
+    Some(PromotionBlocker::new("link_is_down", stale_data_reason(context, replica, link)?))
+}
 
-    /// Whether a replica could be promoted if its primary failed. A link that is down prevents that only once the data is
-    /// older than the validity factor allows, which is the rule of the servers.
-    pub(crate) fn check_promotion(&self, replica: &Member) -> Promotion {
-        match self.promotion_blocker(replica) {
-            Some(why) => Promotion::Blocked(why),
-            None if replica.is_up() => Promotion::Possible,
-            None => Promotion::Unknown,
-        }
+/// Why the data is too old for a promotion, if it is. The rule of the servers: the time since the last data from the
+/// primary, minus the node timeout, must not exceed node timeout × validity factor + ping period. A factor of 0 allows
+/// data of any age. Without a connection since the replica was started or demoted, its data counts as infinitely old.
+fn stale_data_reason(context: &Context<'_>, replica: &Member, link: &PrimaryLink) -> Option<String> {
+    let setting = |name| replica.setting(name)?.parse::<f64>().ok();
+    let timeout = setting("cluster-node-timeout").unwrap_or(context.node_timeout() * 1e3) / 1e3;
+    let factor = setting("cluster-replica-validity-factor").unwrap_or(10.0);
+    if factor > 0.0 && link.has_never_been_up {
+        return Some("it has not synced with its primary since it was started or demoted".to_owned());
     }
-
-    /// What is known to prevent the promotion of a replica.
-    pub(in crate::checks) fn promotion_blocker(&self, replica: &Member) -> Option<PromotionBlocker> {
-        let row = replica.own_row().or_else(|| self.view.reference_row(replica.id));
-        // `if-empty` (Valkey 9.2) prevents only the promotion of a replica without data.
-        let no_failover = replica.setting("cluster-replica-no-failover");
-        if no_failover != Some("if-empty") && row.is_some_and(|row| row.nofailover) {
-            let why = "cluster-replica-no-failover is set";
-            return Some(PromotionBlocker::new("failover_is_disabled", why));
-        }
-        if replica.is_failed {
-            let why = match replica.is_up() {
-                true => "its peers cannot reach it",
-                false => "it is failed by quorum itself",
-            };
-            return Some(PromotionBlocker::new("replica_gets_no_votes", why));
-        }
-        if replica.is_loading() {
-            return Some(PromotionBlocker::new("replica_is_loading", "it is loading its dataset"));
-        }
-        if !replica.is_up() {
-            let suspects = replica.flagged_by;
-            let peers = format_count_with(suspects, "peer suspects", "peers suspect");
-            let why = format!("it does not answer and {peers} it");
-            return (suspects > 0).then(|| PromotionBlocker::new("replica_gets_no_votes", why));
-        }
-        let has_failed = self.view.primary_of(replica).is_some_and(|primary| primary.is_failed);
-        let outdated_epoch = has_failed.then(|| self.describe_outdated_epoch(replica)).flatten();
-        if let Some(why) = self.missing_votes(replica).or(outdated_epoch) {
-            return Some(PromotionBlocker::new("replica_gets_no_votes", why));
-        }
-        let replication = replica.replication()?;
-        let link = replication.link.as_ref()?;
-        // Before its first sync a replica reports an offset of -1, 0 or 1, depending on the version. So does a replica that
-        // synced an empty primary, but it also reports since when its link has been down.
-        if !link.up && link.down_seconds.is_none() && replication.offset.is_none_or(|offset| offset <= 1) {
-            return Some(PromotionBlocker::new("link_is_down", "it has never synced"));
-        }
-        Some(PromotionBlocker::new("link_is_down", self.stale_data_reason(replica, link)?))
-    }
-
-    /// Why the data is too old for a promotion, if it is. The rule of the servers: the time since the last data from the
-    /// primary, minus the node timeout, must not exceed node timeout × validity factor + ping period. A factor of 0 allows
-    /// data of any age. Without a connection since the replica was started or demoted, its data counts as infinitely old.
-    fn stale_data_reason(&self, replica: &Member, link: &PrimaryLink) -> Option<String> {
-        let setting = |name| replica.setting(name)?.parse::<f64>().ok();
-        let timeout = setting("cluster-node-timeout").unwrap_or(self.node_timeout() * 1e3) / 1e3;
-        let factor = setting("cluster-replica-validity-factor").unwrap_or(10.0);
-        if factor > 0.0 && link.has_never_been_up {
-            return Some("it has not synced with its primary since it was started or demoted".to_owned());
-        }
-        let allowed = timeout * factor + setting("repl-ping-replica-period").unwrap_or(10.0);
-        let since_last_io = if link.up { link.last_io_seconds } else { link.down_seconds };
-        let age = since_last_io? as f64;
-        (factor > 0.0 && age - timeout > allowed).then(|| {
-            let (age, limit) = (format_seconds(age), format_seconds(allowed + timeout));
-            format!("its data is {age} old, and validity factor {factor} allows {limit}")
-        })
-    }
+    let allowed = timeout * factor + setting("repl-ping-replica-period").unwrap_or(10.0);
+    let since_last_io = if link.up { link.last_io_seconds } else { link.down_seconds };
+    let age = since_last_io? as f64;
+    (factor > 0.0 && age - timeout > allowed).then(|| {
+        let (age, limit) = (format_seconds(age), format_seconds(allowed + timeout));
+        format!("its data is {age} old, and validity factor {factor} allows {limit}")
+    })
 }
 
 /// The versions of a replica and its primary, if the replica may be unable to load the data: it is older, or another product.

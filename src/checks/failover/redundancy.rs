@@ -6,7 +6,9 @@
 
 use std::sync::Arc;
 
-use super::promotion::{Promotion, PromotionBlocker, link_down_reason};
+use super::promotion::{
+    Promotion, PromotionBlocker, check_promotion, link_down_reason, replicas_in_sync, replicas_of,
+};
 use crate::checks::prelude::*;
 
 /// The kinds of places that fail as a whole: values of the label `domain`.
@@ -23,71 +25,69 @@ pub struct Redundancy {
     pub domains: [Option<usize>; DOMAINS.len()],
 }
 
-impl<'a> Context<'a> {
-    /// Whether a replica would take over with all keys if its primary failed now.
-    pub(in crate::checks) fn check_takeover(&self, replica: &Member, primary: &Member) -> Promotion {
-        // A node that has just been demoted still reports that it is a primary.
-        let reports_link =
-            replica.replication().is_some_and(|own| own.link.is_some() || own.role == Role::Primary);
-        match (self.check_promotion(replica), link_down_reason(replica).filter(|_| primary.is_up())) {
-            (Promotion::Possible, _) if !reports_link => Promotion::Unknown,
-            (Promotion::Possible, Some(why)) => {
-                Promotion::Blocked(PromotionBlocker { situation: "link_is_down", why })
-            }
-            (promotion, _) => promotion,
+/// Whether a replica would take over with all keys if its primary failed now.
+pub(super) fn check_takeover(context: &Context<'_>, replica: &Member, primary: &Member) -> Promotion {
+    // A node that has just been demoted still reports that it is a primary.
+    let reports_link =
+        replica.replication().is_some_and(|own| own.link.is_some() || own.role == Role::Primary);
+    match (check_promotion(context, replica), link_down_reason(replica).filter(|_| primary.is_up())) {
+        (Promotion::Possible, _) if !reports_link => Promotion::Unknown,
+        (Promotion::Possible, Some(why)) => {
+            Promotion::Blocked(PromotionBlocker { situation: "link_is_down", why })
         }
+        (promotion, _) => promotion,
     }
+}
 
-    /// Counts the failures for each shard about which enough is known; for none while slot maps differ.
-    pub(crate) fn count_survived_failures(&self) -> Vec<Redundancy> {
-        let view = self.view;
-        if view.count_slot_maps() != 1 || self.find_no_majority().is_some() || !view.facts.shows_replicas {
-            return Vec::new();
-        }
-        let voters = view.voting_members().filter(|voter| !voter.is_failed).collect_vec();
-        let spare_votes =
-            if view.facts.has_gossip { voters.len().saturating_sub(view.quorum()) } else { usize::MAX };
-        let votes = DOMAINS.map(|domain| group_by(&voters, |voter| self.find_place(voter, domain)));
-        let mut shards = Vec::new();
-        let owners: BTreeMap<_, _> = view.voting_members().map(|owner| (&owner.shard, owner)).collect();
-        for owner in owners.into_values() {
-            let Some(candidates) = self.find_successors(owner) else { continue };
-            let required = owner.snapshot.as_ref().and_then(|own| own.required_replicas()).unwrap_or(0);
-            let spare = self.replicas_in_sync(owner).count().saturating_sub(required as usize);
-            let nodes = if owner.is_failed || spare_votes == 0 { 0 } else { candidates.len().min(spare) };
-            let domains = std::array::from_fn(|index| {
-                let own = self.find_place(owner, DOMAINS[index])?;
-                let places: BTreeSet<_> = candidates
-                    .iter()
-                    .map(|node| self.find_place(node, DOMAINS[index]))
-                    .collect::<Option<_>>()?;
-                let keeps_quorum = votes[index].get(&Some(own)).is_none_or(|lost| lost.len() <= spare_votes);
-                Some(places.into_iter().filter(|place| keeps_quorum && *place != own).count().min(nodes))
-            });
-            shards.push(Redundancy { shard: owner.shard.clone(), nodes, domains });
-        }
-        shards
+/// Counts the failures for each shard about which enough is known; for none while slot maps differ.
+pub(crate) fn count_survived_failures(context: &Context<'_>) -> Vec<Redundancy> {
+    let view = context.view;
+    if view.count_slot_maps() != 1 || context.find_no_majority().is_some() || !view.facts.shows_replicas {
+        return Vec::new();
     }
+    let voters = view.voting_members().filter(|voter| !voter.is_failed).collect_vec();
+    let spare_votes =
+        if view.facts.has_gossip { voters.len().saturating_sub(view.quorum()) } else { usize::MAX };
+    let votes = DOMAINS.map(|domain| group_by(&voters, |voter| find_place(context, voter, domain)));
+    let mut shards = Vec::new();
+    let owners: BTreeMap<_, _> = view.voting_members().map(|owner| (&owner.shard, owner)).collect();
+    for owner in owners.into_values() {
+        let Some(candidates) = find_successors(context, owner) else { continue };
+        let required = owner.snapshot.as_ref().and_then(|own| own.required_replicas()).unwrap_or(0);
+        let spare = replicas_in_sync(context, owner).count().saturating_sub(required as usize);
+        let nodes = if owner.is_failed || spare_votes == 0 { 0 } else { candidates.len().min(spare) };
+        let domains = std::array::from_fn(|index| {
+            let own = find_place(context, owner, DOMAINS[index])?;
+            let places: BTreeSet<_> = candidates
+                .iter()
+                .map(|node| find_place(context, node, DOMAINS[index]))
+                .collect::<Option<_>>()?;
+            let keeps_quorum = votes[index].get(&Some(own)).is_none_or(|lost| lost.len() <= spare_votes);
+            Some(places.into_iter().filter(|place| keeps_quorum && *place != own).count().min(nodes))
+        });
+        shards.push(Redundancy { shard: owner.shard.clone(), nodes, domains });
+    }
+    shards
+}
 
-    /// The replicas that would take over; `None` if that is not known of one.
-    fn find_successors(&self, owner: &Member) -> Option<Vec<&'a Member>> {
-        let mut successors = Vec::new();
-        for replica in self.replicas_of(owner) {
-            match self.check_takeover(replica, owner) {
-                Promotion::Possible => successors.push(replica),
-                Promotion::Blocked(_) => {}
-                Promotion::Unknown => return None,
-            }
+/// The replicas that would take over; `None` if that is not known of one.
+fn find_successors<'a>(context: &Context<'a>, owner: &Member) -> Option<Vec<&'a Member>> {
+    let mut successors = Vec::new();
+    for replica in replicas_of(context, owner) {
+        match check_takeover(context, replica, owner) {
+            Promotion::Possible => successors.push(replica),
+            Promotion::Blocked(_) => {}
+            Promotion::Unknown => return None,
         }
-        Some(successors)
     }
+    Some(successors)
+}
 
-    /// The host or zone of a node, if it is known.
-    fn find_place(&self, member: &'a Member, domain: &str) -> Option<&'a str> {
-        if domain == "zone" {
-            return member.availability_zone();
-        }
-        let host = self.hosts().host(member).filter(|host| host.is_machine || host.nodes.len() == 1)?;
-        self.view.facts.addresses_are_hosts.then_some(host.name)
+/// The host or zone of a node, if it is known.
+fn find_place<'a>(context: &Context<'a>, member: &'a Member, domain: &str) -> Option<&'a str> {
+    if domain == "zone" {
+        return member.availability_zone();
     }
+    let host = context.hosts().host(member).filter(|host| host.is_machine || host.nodes.len() == 1)?;
+    context.view.facts.addresses_are_hosts.then_some(host.name)
 }

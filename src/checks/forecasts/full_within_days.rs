@@ -1,8 +1,9 @@
 //! A resource of a node reaches its limit within a week, or the writes during a full sync exceed the output buffer already. The
 //! method is that of `model/usage_series.rs`. Without enough history or certainty the check is clear.
 
+use crate::checks::memory::{find_much_data, with_large_data, with_steps_for_buffer};
 use crate::checks::prelude::*;
-use crate::model::impact::format_percent;
+use crate::model::formats::format_percent;
 use crate::trackers::forecasts::{Forecast, Resource, Trend, Usage, UsageDetail};
 
 pub(in crate::checks) static CHECK: Check = check! {
@@ -81,11 +82,11 @@ fn with_steps_for_memory(context: &Context<'_>, finding: Finding, usage: &Usage,
     if let Some(buffer) = buffer
         && let Some(node) = context.replying_node(buffer.node)
     {
-        return context.with_steps_for_buffer(context.with_large_data(finding, None), node, buffer.kind);
+        return with_steps_for_buffer(context, with_large_data(context, finding, None), node, buffer.kind);
     }
     let primary =
-        context.replying_node(usage.node).and_then(|node| context.find_much_data(node, usage.used as u64));
-    context.with_large_data(finding, primary).with_word("SETTING", limit)
+        context.replying_node(usage.node).and_then(|node| find_much_data(context, node, usage.used as u64));
+    with_large_data(context, finding, primary).with_word("SETTING", limit)
 }
 
 fn describe_growth(forecast: &Forecast, trend: &Trend) -> String {

@@ -6,37 +6,35 @@ use crate::checks::prelude::*;
 /// five seconds at most, and report their uptime in whole seconds.
 pub(in crate::checks) const REJOIN_SECONDS: f64 = 7.0;
 
-impl<'a> Context<'a> {
-    /// The primaries with slots that report `fail` now. Not those that a majority flags FAIL: a replica serves their slots, or
-    /// these count as uncovered.
-    fn refusing_primaries(&self) -> impl Iterator<Item = &'a Member> {
-        self.view.owners().filter(|member| !member.is_failed && reports_fail(member))
-    }
+/// The primaries with slots that report `fail` now. Not those that a majority flags FAIL: a replica serves their slots, or
+/// these count as uncovered.
+fn refusing_primaries<'a>(context: &Context<'a>) -> impl Iterator<Item = &'a Member> {
+    context.view.owners().filter(|member| !member.is_failed && reports_fail(member))
+}
 
-    /// Those of them that have reported it for longer than after a start. In the first poll of the exporter that is not known:
-    /// they count unless a primary has just been started.
-    pub(in crate::checks) fn lastingly_refusing_primaries(&self) -> Vec<&'a Member> {
-        let mut refusing: Vec<&Member> = self.refusing_primaries().collect();
-        if refusing.is_empty() {
-            return refusing;
-        }
-        let mut uptimes = self.replying_primaries().filter_map(|node| node.snapshot.uptime_seconds());
-        let is_any_starting = uptimes.any(|uptime| (uptime as f64) < REJOIN_SECONDS);
-        refusing.retain(|member| {
-            let Some(failure) = self.history.state_failures.get(&member.id) else { return false };
-            self.view.polled_at.seconds_since(failure.since) >= REJOIN_SECONDS
-                || (failure.may_be_older && !is_any_starting)
-        });
-        refusing
+/// Those of them that have reported it for longer than after a start. In the first poll of the exporter that is not known:
+/// they count unless a primary has just been started.
+pub(in crate::checks) fn lastingly_refusing_primaries<'a>(context: &Context<'a>) -> Vec<&'a Member> {
+    let mut refusing: Vec<&Member> = refusing_primaries(context).collect();
+    if refusing.is_empty() {
+        return refusing;
     }
+    let mut uptimes = context.replying_primaries().filter_map(|node| node.snapshot.uptime_seconds());
+    let is_any_starting = uptimes.any(|uptime| (uptime as f64) < REJOIN_SECONDS);
+    refusing.retain(|member| {
+        let Some(failure) = context.history.state_failures.get(&member.id) else { return false };
+        context.view.polled_at.seconds_since(failure.since) >= REJOIN_SECONDS
+            || (failure.may_be_older && !is_any_starting)
+    });
+    refusing
+}
 
-    /// The slots whose owners run and refuse every command. While slots are uncovered, the other owners refuse theirs at once;
-    /// otherwise only those that do so lastingly count.
-    pub(in crate::checks) fn refused_slots(&self, is_any_uncovered: bool) -> SlotSet {
-        match is_any_uncovered {
-            true => join_refused_slots(self.refusing_primaries()),
-            false => join_refused_slots(self.lastingly_refusing_primaries().into_iter()),
-        }
+/// The slots whose owners run and refuse every command. While slots are uncovered, the other owners refuse theirs at once;
+/// otherwise only those that do so lastingly count.
+pub(in crate::checks) fn refused_slots(context: &Context<'_>, is_any_uncovered: bool) -> SlotSet {
+    match is_any_uncovered {
+        true => join_refused_slots(refusing_primaries(context)),
+        false => join_refused_slots(lastingly_refusing_primaries(context).into_iter()),
     }
 }
 

@@ -1,10 +1,9 @@
 //! Names what keeps the main thread of a node busy. The situations are those of the runbook of `node_saturated`.
 
 use crate::checks::prelude::*;
-use crate::checks::requests::format_rate;
 use crate::checks::setting_change::with_expiry_roles;
 use crate::model::command_kinds::format_command;
-use crate::model::impact::format_percent;
+use crate::model::formats::{format_byte_rate, format_percent, format_rate, format_short_time};
 use crate::trackers::load::{Activity, CommandTime, NodeLoad, TimeUse};
 use crate::trackers::requests::divide;
 
@@ -30,166 +29,165 @@ pub(in crate::checks) struct LoadCause {
     pub(in crate::checks) situation: &'static str,
 }
 
-impl<'a> Context<'a> {
-    /// The load of a node.
-    pub(in crate::checks) fn load(&self, node: Node<'_>) -> Option<&'a NodeLoad> {
-        self.history.loads.get(node.index)
-    }
+/// The load of a node.
+pub(super) fn find_load<'a>(context: &Context<'a>, node: Node<'_>) -> Option<&'a NodeLoad> {
+    context.history.loads.get(node.index)
+}
 
-    /// The busy shares of the other nodes with the same role. Primaries without slots are left out.
-    pub(in crate::checks) fn list_busy_peers(&self, node: Node<'_>) -> Vec<f64> {
-        let is_peer = |other: &Node<'_>| match node.member.is_primary() {
-            true => other.member.owns_slots(),
-            false => !other.member.is_primary(),
-        };
-        let peers = self.replying_nodes().filter(|other| other.index != node.index && is_peer(other));
-        peers.filter_map(|other| Some(self.load(other)?.busy?.share)).collect()
-    }
+/// The busy shares of the other nodes with the same role. Primaries without slots are left out.
+pub(super) fn list_busy_peers(context: &Context<'_>, node: Node<'_>) -> Vec<f64> {
+    let is_peer = |other: &Node<'_>| match node.member.is_primary() {
+        true => other.member.owns_slots(),
+        false => !other.member.is_primary(),
+    };
+    let peers = context.replying_nodes().filter(|other| other.index != node.index && is_peer(other));
+    peers.filter_map(|other| Some(find_load(context, other)?.busy?.share)).collect()
+}
 
-    /// What takes most of the time of a node; `None` if it does not report its commands.
-    pub(in crate::checks) fn find_load_cause(&self, node: Node<'_>) -> Option<LoadCause> {
-        let load = self.load(node)?;
-        let (time, usual) = (load.time_use.as_deref()?, load.usual_time_use.as_deref());
-        let command = time.commands.first();
-        let activity = find_main_activity(time, usual);
-        let share = format_percent((time.share_of(activity) / time.total().max(f64::EPSILON)).min(1.0));
-        let rate = |get: fn(&TimeUse) -> f64| compare_rates(get(time), usual.map(get), format_rate);
-        let (text, situation) = match (activity, command) {
-            (Activity::Commands, Some(command)) => {
-                return Some(self.describe_command(node, command, time, usual));
-            }
-            (Activity::Commands | Activity::Network, _) => {
-                return Some(self.describe_traffic(node, time, usual));
-            }
-            (Activity::Expiry, _) => {
-                let rate = rate(|it| it.traffic.expired_keys);
-                (format!("removing expired keys takes {share} of its time ({rate})"), "keys_expire")
-            }
-            (Activity::Eviction, _) => {
-                let rate = rate(|it| it.traffic.evicted_keys);
-                (format!("evicting keys takes about {share} of its time ({rate})"), "keys_are_evicted")
-            }
-            (Activity::Fork, _) => {
-                (format!("forks for snapshots take {share} of its time"), "forks_are_slow")
-            }
-            (Activity::Defragmentation, _) => {
-                (format!("active defragmentation takes about {share} of its time"), "memory_is_defragmented")
-            }
-            (Activity::Connections, _) => {
-                let rate = rate(|it| it.traffic.connections);
-                (format!("new connections take about {share} of its time ({rate})"), "connection_storm")
-            }
-            (Activity::Waiting, _) => (describe_waiting(node, time), "thread_waits"),
-        };
-        Some(LoadCause { text, situation })
-    }
-
-    /// Sets the roles in the steps against the causes of load.
-    pub(in crate::checks) fn with_roles_for_load(&self, finding: Finding, node: Node<'_>) -> Finding {
-        let time = self.load(node).and_then(|load| load.time_use.as_deref());
-        let slot =
-            time.and_then(|time| self.find_hottest_slot(node, time)).filter(|(_, share)| *share >= ONE_SLOT);
-        with_expiry_roles(finding, node.member)
-            .with_nodes("HOT", slot.map(|_| node.member))
-            .with_words("BUSIEST", Vec::from_iter(slot.map(|(slot, _)| slot.to_string())))
-    }
-
-    fn describe_command(
-        &self,
-        node: Node<'_>,
-        command: &CommandTime,
-        time: &TimeUse,
-        usual: Option<&TimeUse>,
-    ) -> LoadCause {
-        let share = format_percent((command.share / time.total()).min(1.0));
-        let calls_before = usual.and_then(|usual| usual.count_calls(&command.name));
-        let call_before =
-            usual.and_then(|usual| usual.find_command(&command.name)).map(CommandTime::seconds_per_call);
-        let is_slower = has_slower_calls(command, calls_before, call_before);
-        let mut figures = compare_rates(command.calls_per_second, calls_before, format_rate);
-        if is_slower {
-            let each = compare_rates(command.seconds_per_call(), call_before, format_short_time);
-            figures = format!("each call {each}; {figures}");
+/// What takes most of the time of a node; `None` if it does not report its commands.
+pub(super) fn find_load_cause(context: &Context<'_>, node: Node<'_>) -> Option<LoadCause> {
+    let load = find_load(context, node)?;
+    let (time, usual) = (load.time_use.as_deref()?, load.usual_time_use.as_deref());
+    let command = time.commands.first();
+    let activity = find_main_activity(time, usual);
+    let share = format_percent((time.share_of(activity) / time.total().max(f64::EPSILON)).min(1.0));
+    let rate = |get: fn(&TimeUse) -> f64| compare_rates(get(time), usual.map(get), format_rate);
+    let (text, situation) = match (activity, command) {
+        (Activity::Commands, Some(command)) => {
+            return Some(describe_command(context, node, command, time, usual));
         }
-        let name = format_command(&command.name);
-        let inner = describe_inner_command(command, time).unwrap_or_default();
-        let slot = self.describe_hot_slot(node, time).unwrap_or_default();
-        LoadCause {
-            text: format!("{name} takes {share} of its time ({figures}){inner}{slot}"),
-            situation: if is_slower { "calls_are_slow" } else { self.find_situation_of_calls(node, time) },
+        (Activity::Commands | Activity::Network, _) => {
+            return Some(describe_traffic(context, node, time, usual));
         }
-    }
+        (Activity::Expiry, _) => {
+            let rate = rate(|it| it.traffic.expired_keys);
+            (format!("removing expired keys takes {share} of its time ({rate})"), "keys_expire")
+        }
+        (Activity::Eviction, _) => {
+            let rate = rate(|it| it.traffic.evicted_keys);
+            (format!("evicting keys takes about {share} of its time ({rate})"), "keys_are_evicted")
+        }
+        (Activity::Fork, _) => (format!("forks for snapshots take {share} of its time"), "forks_are_slow"),
+        (Activity::Defragmentation, _) => {
+            (format!("active defragmentation takes about {share} of its time"), "memory_is_defragmented")
+        }
+        (Activity::Connections, _) => {
+            let rate = rate(|it| it.traffic.connections);
+            (format!("new connections take about {share} of its time ({rate})"), "connection_storm")
+        }
+        (Activity::Waiting, _) => (describe_waiting(node, time), "thread_waits"),
+    };
+    Some(LoadCause { text, situation })
+}
 
-    /// For a node that spends its time on reading requests and writing replies.
-    fn describe_traffic(&self, node: Node<'_>, time: &TimeUse, usual: Option<&TimeUse>) -> LoadCause {
-        let traffic = time.traffic;
-        let most_called =
-            time.commands.iter().max_by(|a, b| a.calls_per_second.total_cmp(&b.calls_per_second));
-        let slot = self.describe_hot_slot(node, time).unwrap_or_default();
-        let bytes = |get: fn(&TimeUse) -> f64| compare_rates(get(time), usual.map(get), format_byte_rate);
-        let is_sending = traffic.bytes_sent >= traffic.bytes_received;
-        if traffic.bytes_sent.max(traffic.bytes_received) > LARGE_BYTES * traffic.commands.max(1.0) {
-            let what = match is_sending {
-                true => format!("it sends large replies ({})", bytes(|it| it.traffic.bytes_sent)),
-                false => format!("it receives large values ({})", bytes(|it| it.traffic.bytes_received)),
+/// Sets the roles in the steps against the causes of load.
+pub(super) fn with_roles_for_load(context: &Context<'_>, finding: Finding, node: Node<'_>) -> Finding {
+    let time = find_load(context, node).and_then(|load| load.time_use.as_deref());
+    let slot =
+        time.and_then(|time| find_hottest_slot(context, node, time)).filter(|(_, share)| *share >= ONE_SLOT);
+    with_expiry_roles(finding, node.member)
+        .with_nodes("HOT", slot.map(|_| node.member))
+        .with_words("BUSIEST", Vec::from_iter(slot.map(|(slot, _)| slot.to_string())))
+}
+
+fn describe_command(
+    context: &Context<'_>,
+    node: Node<'_>,
+    command: &CommandTime,
+    time: &TimeUse,
+    usual: Option<&TimeUse>,
+) -> LoadCause {
+    let share = format_percent((command.share / time.total()).min(1.0));
+    let calls_before = usual.and_then(|usual| usual.count_calls(&command.name));
+    let call_before =
+        usual.and_then(|usual| usual.find_command(&command.name)).map(CommandTime::seconds_per_call);
+    let is_slower = has_slower_calls(command, calls_before, call_before);
+    let mut figures = compare_rates(command.calls_per_second, calls_before, format_rate);
+    if is_slower {
+        let each = compare_rates(command.seconds_per_call(), call_before, format_short_time);
+        figures = format!("each call {each}; {figures}");
+    }
+    let name = format_command(&command.name);
+    let inner = describe_inner_command(command, time).unwrap_or_default();
+    let slot = describe_hot_slot(context, node, time).unwrap_or_default();
+    LoadCause {
+        text: format!("{name} takes {share} of its time ({figures}){inner}{slot}"),
+        situation: if is_slower { "calls_are_slow" } else { find_situation_of_calls(context, node, time) },
+    }
+}
+
+/// For a node that spends its time on reading requests and writing replies.
+fn describe_traffic(
+    context: &Context<'_>,
+    node: Node<'_>,
+    time: &TimeUse,
+    usual: Option<&TimeUse>,
+) -> LoadCause {
+    let traffic = time.traffic;
+    let most_called = time.commands.iter().max_by(|a, b| a.calls_per_second.total_cmp(&b.calls_per_second));
+    let slot = describe_hot_slot(context, node, time).unwrap_or_default();
+    let bytes = |get: fn(&TimeUse) -> f64| compare_rates(get(time), usual.map(get), format_byte_rate);
+    let is_sending = traffic.bytes_sent >= traffic.bytes_received;
+    if traffic.bytes_sent.max(traffic.bytes_received) > LARGE_BYTES * traffic.commands.max(1.0) {
+        let what = match is_sending {
+            true => format!("it sends large replies ({})", bytes(|it| it.traffic.bytes_sent)),
+            false => format!("it receives large values ({})", bytes(|it| it.traffic.bytes_received)),
+        };
+        let command = time.commands.first().map(|it| format!(", probably with {}", format_command(&it.name)));
+        let text = format!("{what}{}{slot}", command.unwrap_or_default());
+        return LoadCause { text, situation: "values_are_large" };
+    }
+    // A published message is written once for each subscriber.
+    let fans_out = traffic.writes > GROWTH * traffic.reads.max(1.0);
+    let publish = time.commands.iter().find(|it| it.name.ends_with("publish")).filter(|_| fans_out);
+    let text = match publish.or(most_called) {
+        Some(command) => {
+            let before = usual.and_then(|usual| usual.count_calls(&command.name));
+            let calls = compare_rates(command.calls_per_second, before, format_rate);
+            let work = if publish.is_some() {
+                "sending messages to subscribers"
+            } else {
+                "reading and answering requests"
             };
-            let command =
-                time.commands.first().map(|it| format!(", probably with {}", format_command(&it.name)));
-            let text = format!("{what}{}{slot}", command.unwrap_or_default());
-            return LoadCause { text, situation: "values_are_large" };
+            format!(
+                "{work} takes most of its time, mainly for {} ({calls}){slot}",
+                format_command(&command.name)
+            )
         }
-        // A published message is written once for each subscriber.
-        let fans_out = traffic.writes > GROWTH * traffic.reads.max(1.0);
-        let publish = time.commands.iter().find(|it| it.name.ends_with("publish")).filter(|_| fans_out);
-        let text = match publish.or(most_called) {
-            Some(command) => {
-                let before = usual.and_then(|usual| usual.count_calls(&command.name));
-                let calls = compare_rates(command.calls_per_second, before, format_rate);
-                let work = if publish.is_some() {
-                    "sending messages to subscribers"
-                } else {
-                    "reading and answering requests"
-                };
-                format!(
-                    "{work} takes most of its time, mainly for {} ({calls}){slot}",
-                    format_command(&command.name)
-                )
-            }
-            None => {
-                let calls = compare_rates(traffic.commands, usual.map(|it| it.traffic.commands), format_rate);
-                format!("no command explains it ({calls} in all)")
-            }
-        };
-        LoadCause { text, situation: self.find_situation_of_calls(node, time) }
-    }
-
-    /// The situation of a node that gets too many calls.
-    fn find_situation_of_calls(&self, node: Node<'_>, time: &TimeUse) -> &'static str {
-        let peers = self.list_busy_peers(node);
-        let are_most_busy = 2 * peers.iter().filter(|share| **share >= NO_ROOM).count() >= peers.len();
-        let measured_slots = self.history.hot_slots.get(&node.snapshot.target).map_or(0, Vec::len);
-        match self.find_hottest_slot(node, time) {
-            _ if !node.member.is_primary() => "replica_is_busy",
-            Some((_, ONE_SLOT..)) => "shard_is_hot",
-            _ if are_most_busy => "cluster_is_too_small",
-            Some((_, ..SMALL_SLOT)) if measured_slots > 2 => "many_slots_are_busy",
-            _ => "shard_is_hot",
+        None => {
+            let calls = compare_rates(traffic.commands, usual.map(|it| it.traffic.commands), format_rate);
+            format!("no command explains it ({calls} in all)")
         }
-    }
+    };
+    LoadCause { text, situation: find_situation_of_calls(context, node, time) }
+}
 
-    /// The slot of a node with the most CPU time, and its share of the time of requests; `None` if that was not measured.
-    fn find_hottest_slot(&self, node: Node<'_>, time: &TimeUse) -> Option<(u16, f64)> {
-        let slots = self.history.hot_slots.get(&node.snapshot.target)?.iter();
-        let measured = slots.filter_map(|slot| Some((slot.slot, slot.cpu_ratio?)));
-        let (slot, share) = measured.max_by(|one, other| one.1.total_cmp(&other.1))?;
-        let listed: f64 = time.commands.iter().map(|command| command.share).sum();
-        Some((slot, divide(share, listed.min(time.share_of(Activity::Commands)))))
+/// The situation of a node that gets too many calls.
+fn find_situation_of_calls(context: &Context<'_>, node: Node<'_>, time: &TimeUse) -> &'static str {
+    let peers = list_busy_peers(context, node);
+    let are_most_busy = 2 * peers.iter().filter(|share| **share >= NO_ROOM).count() >= peers.len();
+    let measured_slots = context.history.hot_slots.get(&node.snapshot.target).map_or(0, Vec::len);
+    match find_hottest_slot(context, node, time) {
+        _ if !node.member.is_primary() => "replica_is_busy",
+        Some((_, ONE_SLOT..)) => "shard_is_hot",
+        _ if are_most_busy => "cluster_is_too_small",
+        Some((_, ..SMALL_SLOT)) if measured_slots > 2 => "many_slots_are_busy",
+        _ => "shard_is_hot",
     }
+}
 
-    fn describe_hot_slot(&self, node: Node<'_>, time: &TimeUse) -> Option<String> {
-        let (slot, share) = self.find_hottest_slot(node, time)?;
-        (share >= ONE_SLOT).then(|| format!(", nearly all in slot {slot}"))
-    }
+/// The slot of a node with the most CPU time, and its share of the time of requests; `None` if that was not measured.
+fn find_hottest_slot(context: &Context<'_>, node: Node<'_>, time: &TimeUse) -> Option<(u16, f64)> {
+    let slots = context.history.hot_slots.get(&node.snapshot.target)?.iter();
+    let measured = slots.filter_map(|slot| Some((slot.slot, slot.cpu_ratio?)));
+    let (slot, share) = measured.max_by(|one, other| one.1.total_cmp(&other.1))?;
+    let listed: f64 = time.commands.iter().map(|command| command.share).sum();
+    Some((slot, divide(share, listed.min(time.share_of(Activity::Commands)))))
+}
+
+fn describe_hot_slot(context: &Context<'_>, node: Node<'_>, time: &TimeUse) -> Option<String> {
+    let (slot, share) = find_hottest_slot(context, node, time)?;
+    (share >= ONE_SLOT).then(|| format!(", nearly all in slot {slot}"))
 }
 
 /// The activity that has grown most, or else the largest. Commands count as one only if a single command takes most of their time.
@@ -244,19 +242,5 @@ pub(in crate::checks) fn compare_rates(now: f64, before: Option<f64>, format: fn
         Some(0.0) => format!("{}, before none", format(now)),
         Some(before) => format!("{}, before {}", format(now), format(before)),
         None => format(now),
-    }
-}
-
-pub(in crate::checks) fn format_byte_rate(bytes: f64) -> String {
-    format!("{}/s", format_bytes(bytes as u64))
-}
-
-/// Writes a time that may be far below a millisecond.
-pub(in crate::checks) fn format_short_time(seconds: f64) -> String {
-    match seconds {
-        ..0.000_1 => format!("{:.0} µs", (seconds * 1e6).max(1.0)),
-        ..0.009_95 => format!("{:.1} ms", seconds * 1e3),
-        1.0..9.95 => format!("{seconds:.1} s"),
-        _ => format_seconds(seconds),
     }
 }

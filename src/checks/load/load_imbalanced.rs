@@ -9,8 +9,11 @@
 //!
 //! A step recommends a plan of slot moves only if that plan can measure the load of each slot.
 
+use crate::checks::memory::{find_plan_for_data, owners_measure, with_large_data, with_plan};
 use crate::checks::prelude::*;
-use crate::model::impact::format_percent;
+use crate::checks::remembered::find_missing_rates;
+use crate::checks::requests::find_requests;
+use crate::model::formats::format_percent;
 use crate::model::node_snapshot::{HotKey, KeyLoad, SlotStat};
 use crate::trackers::load::HotSlot;
 
@@ -55,7 +58,7 @@ const LOADS: [LoadKind; 3] = [
     LoadKind {
         name: COMMANDS,
         floor: 1000.0,
-        measure: |context, node| context.requests(node)?.load(),
+        measure: |context, node| find_requests(context, node)?.load(),
         to_value: PerSecond,
     },
 ];
@@ -71,7 +74,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     let high = LOADS.iter().filter_map(|load| find_high_load(context, load, &owners));
     let by_node = group_by(high, |load| load.node.member.id);
     CheckState::from_findings(by_node.values().map(|found| build_finding(context, found[0].node, found)))
-        .or_unknown(context.find_missing_rates())
+        .or_unknown(find_missing_rates(context))
 }
 
 /// One kind of load that is too high on one node.
@@ -151,15 +154,15 @@ fn build_finding(context: &Context<'_>, node: Node<'_>, found: &[HighLoad<'_>]) 
         .with_optional_evidence("slots_with_most_keys", (!fullest.is_empty()).then_some(fullest));
     let is_busy = found.iter().any(|load| load.name == COMMANDS);
     let finding =
-        with_steps_for_commands(context, context.with_large_data(finding, data), is_busy.then_some(node));
-    let for_commands = (is_busy && context.owners_measure(has_cpu_time)).then_some(COMMANDS);
+        with_steps_for_commands(context, with_large_data(context, finding, data), is_busy.then_some(node));
+    let for_commands = (is_busy && owners_measure(context, has_cpu_time)).then_some(COMMANDS);
     // A plan by keys would promise nothing for a shard that is also busy.
     let load = if is_busy {
         for_commands
     } else {
-        context.find_plan_for_data(node, found.iter().any(|load| load.name == MEMORY))
+        find_plan_for_data(context, node, found.iter().any(|load| load.name == MEMORY))
     };
-    context.with_plan(finding, load.map(|load| (node, load)))
+    with_plan(context, finding, load.map(|load| (node, load)))
 }
 
 fn has_cpu_time(stat: &SlotStat) -> bool {

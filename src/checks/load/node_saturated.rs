@@ -1,9 +1,12 @@
 //! The main thread of a node is busy for `busy_ratio` of the time: see `trackers::load`. A thread that only waits for its disk is
 //! not saturated, unless replies are slow, too. `shard_overloaded` pages for a saturated primary with slow replies.
 
-use super::load_evidence::{RECENT_ENTRIES, describe_slow_replies};
+use super::load_causes::{find_load, find_load_cause, list_busy_peers, with_roles_for_load};
+use super::load_evidence::{RECENT_ENTRIES, describe_slow_replies, with_load_evidence, with_slow_clients};
 use crate::checks::prelude::*;
-use crate::trackers::load::{NodeLoad, format_busy};
+use crate::checks::redis_cli::format_seed;
+use crate::model::formats::format_busy;
+use crate::trackers::load::NodeLoad;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "node_saturated",
@@ -22,7 +25,7 @@ pub(super) fn evaluate_saturation(
     is_reported: fn(Node<'_>, &NodeLoad) -> bool,
 ) -> CheckState {
     context.evaluate_nodes(|context, node| {
-        let Some((load, busy)) = context.load(node).and_then(|load| Some((load, load.busy?))) else {
+        let Some((load, busy)) = find_load(context, node).and_then(|load| Some((load, load.busy?))) else {
             return Unknown(format!("the busy time of {node} cannot be compared with an earlier poll"));
         };
         if load.is_saturated && is_reported(node, load) {
@@ -34,7 +37,7 @@ pub(super) fn evaluate_saturation(
 }
 
 fn build_finding(context: &Context<'_>, node: Node<'_>, load: &NodeLoad, busy: f64) -> Finding {
-    let cause = context.find_load_cause(node);
+    let cause = find_load_cause(context, node);
     let mut summary = format!("{node} is {} busy", format_busy(busy));
     summary.extend(cause.as_ref().map(|cause| format!(": {}", cause.text)));
     summary.push('.');
@@ -42,14 +45,14 @@ fn build_finding(context: &Context<'_>, node: Node<'_>, load: &NodeLoad, busy: f
     summary.extend(load.slow_replies.map(|slow| format!(" {}", describe_slow_replies(&slow))));
     let finding = Finding::new(Subject::node(node.member), summary)
         .in_situation(cause.map_or("cause_is_unknown", |cause| cause.situation))
-        .with_word("SEED", context.format_seed(node.member))
+        .with_word("SEED", format_seed(context, node.member))
         .with_evidence("limit", Ratio(context.limits.busy_ratio));
-    let finding = context.with_roles_for_load(finding, node);
-    context.with_slow_clients(context.with_load_evidence(finding, node), node, RECENT_ENTRIES)
+    let finding = with_roles_for_load(context, finding, node);
+    with_slow_clients(context, with_load_evidence(context, finding, node), node, RECENT_ENTRIES)
 }
 
 fn describe_peers(context: &Context<'_>, node: Node<'_>) -> Option<String> {
-    let peers = context.list_busy_peers(node);
+    let peers = list_busy_peers(context, node);
     let (least, most) = peers.iter().copied().minmax().into_option()?;
     let (least, most) = (format_busy(least), format_busy(most));
     let share = if least == most { most } else { format!("between {least} and {most}") };

@@ -7,13 +7,16 @@
 //! A node is also slow if its disk cannot keep up with the AOF: it then writes while the disk is still busy, and all clients
 //! wait for that. PING rarely meets such a pause. While a child process writes a file, a busy disk is normal.
 
-use super::load_causes::{LoadCause, compare_rates, format_byte_rate};
-use super::load_evidence::{RECENT_ENTRIES, describe_slow_replies};
+use super::load_causes::{LoadCause, compare_rates, find_load, find_load_cause, with_roles_for_load};
+use super::load_evidence::{RECENT_ENTRIES, describe_slow_replies, with_load_evidence, with_slow_clients};
 use super::shard_overloaded;
+use crate::checks::failover::replicas_for_handover;
 use crate::checks::memory::is_loading_or_forking;
 use crate::checks::prelude::*;
-use crate::checks::requests::format_rate;
-use crate::trackers::load::{NodeLoad, SlowReplies, TimeUse, format_busy};
+use crate::checks::redis_cli::format_seed;
+use crate::checks::remembered::find_stall_since;
+use crate::model::formats::{format_busy, format_byte_rate, format_rate};
+use crate::trackers::load::{NodeLoad, SlowReplies, TimeUse};
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "node_slow",
@@ -50,7 +53,7 @@ fn is_late(context: &Context<'_>, node: Node<'_>) -> bool {
 /// Those of an overloaded shard are at first left to the check that pages for it, which has a longer hold. Later they count here,
 /// too: a load near the limit may never complete that hold.
 fn find_slow_replies(context: &Context<'_>, node: Node<'_>) -> Option<SlowReplies> {
-    let load = context.load(node)?;
+    let load = find_load(context, node)?;
     let slow = load.slow_replies?;
     let is_new = context.view.polled_at.duration_since(slow.since) < shard_overloaded::CHECK.hold;
     let will_page = is_new && context.pages_for_overload && shard_overloaded::is_overloaded(node, load);
@@ -69,12 +72,13 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>, slow: usize) -> CheckSta
         return Clear;
     }
     let (took, limit) = (response.as_secs_f64(), context.limits.node_response_seconds);
-    let cause = context.find_load_cause(node).filter(|_| context.load(node).is_some_and(is_thread_the_cause));
+    let cause =
+        find_load_cause(context, node).filter(|_| find_load(context, node).is_some_and(is_thread_the_cause));
     let mut summary = match slow_replies {
         Some(slow) => describe_slow_node(context, node, &slow, cause.as_ref()),
         None => describe_late_reply(context, node, took, cause.as_ref()),
     };
-    let stall = context.find_stall_since(node.member.id, context.view.polled_at.minus(RECENT_STALL));
+    let stall = find_stall_since(context, node.member.id, context.view.polled_at.minus(RECENT_STALL));
     summary.extend(stall.map(|stall| format!(" {}.", stall.describe())));
     let replying = context.replying_nodes().count();
     let situation = match cause {
@@ -84,8 +88,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>, slow: usize) -> CheckSta
         None if slow_replies.is_some() && find_time_use(context, node).is_some() => "thread_is_idle",
         None => "node_is_slow",
     };
-    let finding = context
-        .with_roles_for_load(Finding::new(Subject::node(node.member), summary), node)
+    let finding = with_roles_for_load(context, Finding::new(Subject::node(node.member), summary), node)
         .in_situation(situation)
         .with_evidence("response", Seconds(took))
         .with_evidence("limit", Seconds(limit))
@@ -93,13 +96,13 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>, slow: usize) -> CheckSta
         .with_evidence("node_timeout", Seconds(context.node_timeout()))
         .with_evidence("nodes_slow", Count(slow as u64))
         .with_evidence("nodes_answering", Count(replying as u64))
-        .with_word("SEED", context.format_seed(node.member))
-        .with_nodes("REPLICA", context.replicas_for_handover(node.member).next());
-    context.with_slow_clients(context.with_load_evidence(finding, node), node, RECENT_ENTRIES).into()
+        .with_word("SEED", format_seed(context, node.member))
+        .with_nodes("REPLICA", replicas_for_handover(context, node.member).next());
+    with_slow_clients(context, with_load_evidence(context, finding, node), node, RECENT_ENTRIES).into()
 }
 
 fn find_time_use<'a>(context: &Context<'a>, node: Node<'_>) -> Option<&'a TimeUse> {
-    context.load(node)?.time_use.as_deref()
+    find_load(context, node)?.time_use.as_deref()
 }
 
 /// Whether the work of the main thread explains its slow replies. To delay a share of them, it must take about that share of the time.
@@ -140,7 +143,7 @@ fn describe_slow_node(
     let reason = match (cause, find_time_use(context, node)) {
         (Some(cause), _) => format!(": {}", cause.text),
         (None, Some(time)) => {
-            let usual = context.load(node).and_then(|load| load.usual_time_use.as_deref());
+            let usual = find_load(context, node).and_then(|load| load.usual_time_use.as_deref());
             let unusual = describe_unusual_traffic(time, usual).unwrap_or_default();
             let busy = format_busy(time.total());
             format!(", probably because of its host or the network: its thread is only {busy} busy{unusual}")
@@ -174,7 +177,7 @@ fn find_slow_disk(context: &Context<'_>, node: Node<'_>) -> Option<Finding> {
         format!("Slow disk of {node}: it takes more than 2 s to write the AOF, and clients wait for it.");
     let finding = Finding::new(Subject::node(node.member), summary)
         .with_evidence("delayed_fsyncs", PerSecond(delayed))
-        .with_nodes("REPLICA", context.replicas_for_handover(node.member).next())
+        .with_nodes("REPLICA", replicas_for_handover(context, node.member).next())
         .in_situation("disk_is_slow");
     (!is_loading_or_forking(node)).then_some(finding)
 }

@@ -1,7 +1,9 @@
 //! A node was blocked for more than `node_response_seconds` within the last `stall_recent_seconds`: see `trackers::load`. The
 //! finding names the longest stall that has a known cause.
 
+use super::load_evidence::with_slow_clients;
 use crate::checks::prelude::*;
+use crate::checks::remembered::find_stall_since;
 use crate::checks::setting_change::with_expiry_roles;
 use crate::commands::CommandId;
 use crate::model::event_log::stall::{Stall, StallCause};
@@ -26,7 +28,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
 
 fn build_finding(context: &Context<'_>, stalls: &[&Stall]) -> Option<Finding> {
     let last = stalls.last()?;
-    let stall = context.find_stall_since(last.node, MonotonicTime::default()).unwrap_or(last);
+    let stall = find_stall_since(context, last.node, MonotonicTime::default()).unwrap_or(last);
     let member = context.view.member(stall.node)?;
     let ago = context.view.polled_at.seconds_since(stall.before);
     let when = if ago < 1.0 { "just now".to_owned() } else { format!("{} ago", format_seconds(ago)) };
@@ -43,7 +45,7 @@ fn build_finding(context: &Context<'_>, stalls: &[&Stall]) -> Option<Finding> {
         .with_evidence("at", context.time(stall.before));
     let finding = with_expiry_roles(finding, member);
     Some(match context.replying_node(stall.node) {
-        Some(node) => context.with_slow_clients(finding, node, context.limits.stall_recent_seconds),
+        Some(node) => with_slow_clients(context, finding, node, context.limits.stall_recent_seconds),
         None => finding,
     })
 }

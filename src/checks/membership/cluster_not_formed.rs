@@ -4,7 +4,9 @@
 //!
 //! If the exporter has seen nodes own slots, clients miss them: then `slots_uncovered` fires instead.
 
+use super::cluster_formation::{has_dissolved, has_never_had_slots};
 use crate::checks::prelude::*;
+use crate::checks::redis_cli::with_slot_ranges;
 use crate::model::slots::SLOT_COUNT;
 
 pub(in crate::checks) static CHECK: Check = check! {
@@ -20,10 +22,10 @@ pub(in crate::checks) static CHECK: Check = check! {
 const MIN_NODES: usize = 3;
 
 fn evaluate(context: &Context<'_>) -> CheckState {
-    if context.has_never_had_slots() {
+    if has_never_had_slots(context) {
         return build_finding_without_slots(context).into();
     }
-    if !context.view.has_only_single_nodes() || context.has_dissolved() {
+    if !context.view.has_only_single_nodes() || has_dissolved(context) {
         return Clear;
     }
     build_finding_for_single_nodes(context).into()
@@ -71,5 +73,5 @@ fn build_finding_without_slots(context: &Context<'_>) -> Finding {
         .in_situation("nodes_without_slots")
         .with_nodes("PRIMARY", primaries.iter().copied())
         .with_list("without_slots", members);
-    context.with_slot_ranges(finding, "SLOTS", shares)
+    with_slot_ranges(context, finding, "SLOTS", shares)
 }

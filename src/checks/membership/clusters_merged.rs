@@ -6,6 +6,8 @@
 use std::sync::Arc;
 
 use crate::checks::prelude::*;
+use crate::checks::redis_cli::with_slot_ranges;
+use crate::checks::remembered::separate_cluster;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "clusters_merged",
@@ -46,7 +48,7 @@ fn compare_clusters(context: &Context<'_>, cluster: &Arc<str>, there: &BTreeSet<
         .with_list("in_both", shared)
         .with_list("only_here", only_here)
         .with_list("only_there", only_there);
-    let Seen { value: before, .. } = context.separate_cluster(cluster) else {
+    let Seen { value: before, .. } = separate_cluster(context, cluster) else {
         return Some(finding.in_situation("same_nodes_since_the_start"));
     };
     let foreign: BTreeSet<NodeId> = context.view.ids().filter(|id| before.contains(id)).collect();
@@ -76,5 +78,5 @@ fn add_separation(context: &Context<'_>, finding: Finding, foreign: &BTreeSet<No
         .with_nodes("REMAINING", remaining)
         .with_nodes("CAPTURED", captured)
         .with_nodes("HEIR", heirs);
-    context.with_slot_ranges(finding, "TAKEN_SLOTS", slots)
+    with_slot_ranges(context, finding, "TAKEN_SLOTS", slots)
 }

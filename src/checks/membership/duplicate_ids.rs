@@ -2,6 +2,7 @@
 //! Peers are connected to one or the other, and change every few seconds. Reported by `split_brain` if the node owns slots,
 //! else by `membership_disagrees`.
 
+use crate::checks::impact::measure_impact;
 use crate::checks::prelude::*;
 use crate::model::impact::Effect;
 
@@ -55,6 +56,6 @@ fn build_finding(context: &Context<'_>, member: &Member, mut servers: [&NodeSnap
         .with_evidence("same_id", member.id.to_string());
     match member.slots.is_empty() {
         true => finding,
-        false => finding.with_impact(context.impact(Effect::TwoPrimaries, &member.slots)),
+        false => finding.with_impact(measure_impact(context, Effect::TwoPrimaries, &member.slots)),
     }
 }

@@ -12,6 +12,7 @@
 
 use std::net::IpAddr;
 
+use crate::checks::last_reply::seconds_since_last_reply;
 use crate::checks::prelude::*;
 
 pub(in crate::checks) static CHECK: Check = check! {
@@ -46,7 +47,7 @@ fn ghost_reason(context: &Context<'_>, member: &Member) -> Option<&'static str> 
     {
         return Some("another node answers at its address");
     }
-    if context.is_forgotten_by_most(member) {
+    if is_forgotten_by_most(context, member) {
         return Some("most nodes have forgotten it");
     }
     if !member.is_primary() && context.history.removed.contains(&member.id) {
@@ -117,7 +118,7 @@ fn reason_to_keep(context: &Context<'_>, member: &Member) -> Option<(&'static st
         return Some(("has_replicas", format!("{who} {verb} it: first let {them} follow another primary")));
     }
     let expected = context.limits.failover_recent_seconds;
-    let why = match context.seconds_since_last_reply(member.id) {
+    let why = match seconds_since_last_reply(context, member.id) {
         Some(ago) if ago > expected => return None,
         Some(ago) => format!(
             "it replied {} ago and may come back: wait for {}",
@@ -143,4 +144,16 @@ fn find_open_handshakes(member: &Member) -> Option<Finding> {
         .with_evidence("why", "handshake")
         .with_list("addresses", addresses);
     Some(finding)
+}
+
+/// Whether a node was removed from the cluster, and only a minority still lists it: CLUSTER FORGET did not reach all
+/// nodes. It does not reply, owns no slots, and everybody who lists it flags it. It never becomes FAIL, because that
+/// takes a majority.
+pub(in crate::checks) fn is_forgotten_by_most(context: &Context<'_>, member: &Member) -> bool {
+    let is_in_reference =
+        context.view.reference_table.as_ref().is_none_or(|table| table.row(member.id).is_some());
+    !is_in_reference
+        && !member.is_up()
+        && member.slots.is_empty()
+        && context.view.peer_rows(member.id).all(|(_, row)| row.is_flagged())
 }

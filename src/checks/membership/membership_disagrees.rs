@@ -10,6 +10,7 @@
 //! addresses, also by number: a replica counts as unknown only if more are connected than known.
 
 use super::duplicate_ids::find_duplicates;
+use super::ghost_nodes::is_forgotten_by_most;
 use crate::checks::prelude::*;
 use crate::model::address::{Address, Target};
 use crate::model::cluster_nodes::NodeTable;
@@ -57,7 +58,7 @@ fn node_ids(table: &NodeTable, ghosts: &BTreeSet<NodeId>) -> BTreeSet<NodeId> {
 fn is_ghost(context: &Context<'_>, member: &Member) -> bool {
     member.announced_address.is_none()
         || (member.is_failed && !context.view.is_voting_primary(member.id))
-        || context.is_forgotten_by_most(member)
+        || is_forgotten_by_most(context, member)
 }
 
 fn build_finding(

@@ -2,7 +2,9 @@
 //! two more than another; and nodes that came back after `CLUSTER FORGET`. Scaling out looks the same at first, which the hold
 //! covers.
 
+use crate::checks::failover::{replicas_in_sync, replicas_of};
 use crate::checks::prelude::*;
+use crate::checks::redis_cli::format_seed;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "nodes_misplaced",
@@ -20,7 +22,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     let mut shards = view
         .owners()
         .filter(|owner| owner.is_up())
-        .map(|owner| (context.replicas_of(owner).count(), owner))
+        .map(|owner| (replicas_of(context, owner).count(), owner))
         .collect_vec();
     let mut findings = Vec::new();
     for idle in view.primaries().filter(|node| node.is_up() && node.slots.is_empty()) {
@@ -33,7 +35,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
             format!("{node} was removed with CLUSTER FORGET and is a member again: its server still runs.");
         let finding = Finding::new(Subject::node(node), summary)
             .in_situation("forgotten_node_is_back")
-            .with_word("SEED", context.format_seed(node));
+            .with_word("SEED", format_seed(context, node));
         findings.push(finding.with_evidence("returned_at", context.time(*at)));
     }
     // Nodes without slots may have the keys of uncovered ones.
@@ -49,7 +51,7 @@ fn describe_idle_primary(
     idle: &Member,
     shards: &mut [(usize, &Member)],
 ) -> Option<Finding> {
-    let (replicas, keys) = (context.replicas_of(idle).count(), idle.keys()?);
+    let (replicas, keys) = (replicas_of(context, idle).count(), idle.keys()?);
     let summary = format!(
         "Primary {idle} owns no slots and replicates nothing; it has {} and {}.",
         format_count(replicas, "replica"),
@@ -63,7 +65,7 @@ fn describe_idle_primary(
     }
     if replicas > 0 {
         return Some(
-            finding.in_situation("shard_without_slots").with_word("SEED", context.format_seed(idle)),
+            finding.in_situation("shard_without_slots").with_word("SEED", format_seed(context, idle)),
         );
     }
     let (count, primary) = shards.iter_mut().min_by_key(|(count, _)| *count)?;
@@ -74,7 +76,7 @@ fn describe_idle_primary(
 fn find_uneven_replicas(context: &Context<'_>, shards: &[(usize, &Member)]) -> Option<Finding> {
     let (fewest, poor) = *shards.iter().min_by_key(|(count, _)| *count)?;
     let (most, rich) = *shards.iter().max_by_key(|(count, _)| *count)?;
-    let spare = context.replicas_in_sync(rich).nth(fewest + 1)?;
+    let spare = replicas_in_sync(context, rich).nth(fewest + 1)?;
     let summary = format!("Uneven replicas: {rich} has {most}, and {poor} has {fewest}.");
     let finding = Finding::new(Subject::cluster(), summary)
         .in_situation("uneven_replicas")

@@ -4,6 +4,7 @@
 //! differences are ignored. Without reads the hit rate is unknown. A node that cannot evict (`maxmemory 0`, `noeviction`) is
 //! clear without a second poll.
 
+use super::full_memory::with_steps_for_full_memory;
 use crate::checks::prelude::*;
 
 pub(in crate::checks) static CHECK: Check = check! {
@@ -63,7 +64,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         .with_evidence("hit_rate", Ratio(hit_rate))
         .with_evidence("hit_rate_before", Ratio(before))
         .with_evidence("keys_without_ttl", Count(keys.saturating_sub(with_ttl)));
-    context.with_steps_for_full_memory(finding, node).into()
+    with_steps_for_full_memory(context, finding, node).into()
 }
 
 /// Hit rates of reads: since the previous poll, and before it; `None` without reads.

@@ -9,6 +9,7 @@
 //! The engines of scripts are no fragmentation where the used memory does not contain them: `lua_memory_high` reports them.
 
 use crate::checks::prelude::*;
+use crate::checks::redis_cli::format_seed;
 use crate::checks::setting_change::{SettingChange, change_on_all, with_changes};
 
 pub(in crate::checks) static CHECK: Check = check! {
@@ -87,7 +88,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>, limit: f64) -> CheckStat
     with_changes(finding, &changes)
         .with_nodes("OFF", is_off.then_some(node.member))
         .with_nodes("RUNNING", is_running.then_some(node.member))
-        .with_word("SEED", context.format_seed(node.member))
+        .with_word("SEED", format_seed(context, node.member))
         .in_situation(split.situation())
         .into()
 }

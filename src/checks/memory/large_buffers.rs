@@ -1,6 +1,7 @@
 //! Which kinds of buffers fill memory, and the steps for each kind.
 
 use crate::checks::prelude::*;
+use crate::checks::replication::bytes_written;
 use crate::checks::setting_change::{SettingChange, change_on_all, read_size, with_changes};
 use crate::model::check_limits::risky_settings::BACKLOG_SIZE;
 use crate::model::replying_node::memory_contents::BufferKind;
@@ -94,60 +95,58 @@ pub(super) fn with_buffer_sizes(mut finding: Finding, buffers: &[LargeBuffer<'_>
     finding.with_map("buffers", buffers.iter().map(|buffer| (buffer.kind.as_str(), Bytes(buffer.bytes))))
 }
 
-impl<'a> Context<'a> {
-    /// Selects the steps for a kind of buffer on a node. They are in the runbook of `memory_exhaustion`.
-    pub(in crate::checks) fn with_steps_for_buffer(
-        &self,
-        finding: Finding,
-        node: Node<'_>,
-        kind: BufferKind,
-    ) -> Finding {
-        let finding = finding.with_nodes("NODE", [node.member]);
-        match kind {
-            BufferKind::Clients => finding.in_situation("client_buffers"),
-            BufferKind::Backlog => match self.lower_backlog(node) {
-                changes if changes.is_empty() => finding.in_situation("replica_buffers"),
-                changes => with_changes(finding, &changes).in_situation("settings"),
-            },
-            BufferKind::ClusterBus => with_changes(finding, &self.limit_bus_links(node))
-                .with_nodes("PEER", self.find_slow_peer(node))
-                .in_situation("bus_buffers"),
-            BufferKind::Scripts => finding.in_situation("scripts"),
-            BufferKind::Replicas => finding.in_situation("replica_buffers"),
-            BufferKind::Aof => finding.in_situation("aof_buffer"),
-        }
+/// Selects the steps for a kind of buffer on a node. They are in the runbook of `memory_exhaustion`.
+pub(in crate::checks) fn with_steps_for_buffer(
+    context: &Context<'_>,
+    finding: Finding,
+    node: Node<'_>,
+    kind: BufferKind,
+) -> Finding {
+    let finding = finding.with_nodes("NODE", [node.member]);
+    match kind {
+        BufferKind::Clients => finding.in_situation("client_buffers"),
+        BufferKind::Backlog => match lower_backlog(context, node) {
+            changes if changes.is_empty() => finding.in_situation("replica_buffers"),
+            changes => with_changes(finding, &changes).in_situation("settings"),
+        },
+        BufferKind::ClusterBus => with_changes(finding, &limit_bus_links(context, node))
+            .with_nodes("PEER", find_slow_peer(context, node))
+            .in_situation("bus_buffers"),
+        BufferKind::Scripts => finding.in_situation("scripts"),
+        BufferKind::Replicas => finding.in_situation("replica_buffers"),
+        BufferKind::Aof => finding.in_situation("aof_buffer"),
     }
+}
 
-    /// The one peer that has not read most of what a node has queued on the cluster bus. Messages that are published to all
-    /// peers fill all buffers alike.
-    pub(in crate::checks) fn find_slow_peer(&self, node: Node<'_>) -> Option<&'a Member> {
-        let links = node.snapshot.bus_links.as_ref().ok()?;
-        self.view.member(links.slowest_peer.filter(|_| links.buffer_used_max > links.buffer_used / 2)?)
-    }
+/// The one peer that has not read most of what a node has queued on the cluster bus. Messages that are published to all
+/// peers fill all buffers alike.
+pub(in crate::checks) fn find_slow_peer<'a>(context: &Context<'a>, node: Node<'_>) -> Option<&'a Member> {
+    let links = node.snapshot.bus_links.as_ref().ok()?;
+    context.view.member(links.slowest_peer.filter(|_| links.buffer_used_max > links.buffer_used / 2)?)
+}
 
-    /// Lowers the backlog of a shard to what is written to it in some time, or to a small share of `maxmemory` if that is less.
-    /// Empty if the setting is that low already: the backlog is then larger because a replica has not read it.
-    fn lower_backlog(&self, node: Node<'_>) -> Vec<SettingChange<'a>> {
-        let largest = (node.maxmemory().unwrap_or(0) as f64 * MAX_BACKLOG_SHARE) as u64;
-        let written = self.bytes_written(node).unwrap_or(0);
-        let backlog = written.min(largest).max(DEFAULT_BACKLOG);
-        if read_size(node, BACKLOG_SIZE).is_some_and(|size| size <= backlog) {
-            return Vec::new();
-        }
-        change_on_all(&self.nodes_of_shard(node.member), BACKLOG_SIZE, backlog)
+/// Lowers the backlog of a shard to what is written to it in some time, or to a small share of `maxmemory` if that is less.
+/// Empty if the setting is that low already: the backlog is then larger because a replica has not read it.
+fn lower_backlog<'a>(context: &Context<'a>, node: Node<'_>) -> Vec<SettingChange<'a>> {
+    let largest = (node.maxmemory().unwrap_or(0) as f64 * MAX_BACKLOG_SHARE) as u64;
+    let written = bytes_written(context, node).unwrap_or(0);
+    let backlog = written.min(largest).max(DEFAULT_BACKLOG);
+    if read_size(node, BACKLOG_SIZE).is_some_and(|size| size <= backlog) {
+        return Vec::new();
     }
+    change_on_all(&context.nodes_of_shard(node.member), BACKLOG_SIZE, backlog)
+}
 
-    /// Limits each link of the nodes of a shard, so that the links to all peers take a small share of the memory. A node
-    /// that has a lower limit keeps it.
-    fn limit_bus_links(&self, node: Node<'_>) -> Vec<SettingChange<'a>> {
-        let memory = node.maxmemory().or_else(|| self.hosts().memory_size(&[node])).unwrap_or(0);
-        let peers = self.view.members.len().saturating_sub(1).max(1) as u64;
-        let limit = ((memory as f64 * BUS_SHARE) as u64 / peers).clamp(MIN_LINK_LIMIT, MAX_LINK_LIMIT);
-        let mut changes = Vec::new();
-        for node in self.nodes_of_shard(node.member) {
-            let own = read_size(node, LINK_LIMIT).filter(|own| (1..limit).contains(own));
-            changes.extend(change_on_all(&[node], LINK_LIMIT, own.unwrap_or(limit)));
-        }
-        changes
+/// Limits each link of the nodes of a shard, so that the links to all peers take a small share of the memory. A node
+/// that has a lower limit keeps it.
+fn limit_bus_links<'a>(context: &Context<'a>, node: Node<'_>) -> Vec<SettingChange<'a>> {
+    let memory = node.maxmemory().or_else(|| context.hosts().memory_size(&[node])).unwrap_or(0);
+    let peers = context.view.members.len().saturating_sub(1).max(1) as u64;
+    let limit = ((memory as f64 * BUS_SHARE) as u64 / peers).clamp(MIN_LINK_LIMIT, MAX_LINK_LIMIT);
+    let mut changes = Vec::new();
+    for node in context.nodes_of_shard(node.member) {
+        let own = read_size(node, LINK_LIMIT).filter(|own| (1..limit).contains(own));
+        changes.extend(change_on_all(&[node], LINK_LIMIT, own.unwrap_or(limit)));
     }
+    changes
 }

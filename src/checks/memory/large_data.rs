@@ -1,7 +1,7 @@
 //! Whether big keys or one slot are most of the data of a node, and the steps that find them.
 
 use crate::checks::prelude::*;
-use crate::model::impact::format_percent;
+use crate::model::formats::format_percent;
 use crate::model::node_snapshot::SlotStat;
 
 /// Share of the keys or of the data of a node above which one slot fills it.
@@ -22,99 +22,101 @@ struct LargeSlot {
     of: &'static str,
 }
 
-impl Context<'_> {
-    /// Says what is known about the data of a primary, and sets the roles of the steps that find its largest keys. Without a
-    /// node these steps are left out.
-    pub(in crate::checks) fn with_large_data(&self, mut finding: Finding, node: Option<Node<'_>>) -> Finding {
-        let big = node.and_then(|node| node.find_big_keys());
-        let large_slot = node.and_then(|node| self.find_large_slot(node));
-        let name = match node {
-            Some(node) if finding.subject.nodes != [node.member.label.clone()] => node.to_string(),
-            _ => "it".to_owned(),
-        };
-        if let Some(big) = big {
-            let keys =
-                if big.keys == 1 { "1 key takes".to_owned() } else { format!("{} keys take", big.keys) };
-            let bound = if big.are_all { "" } else { "at least " };
-            finding.summary += &format!(" Big keys fill {name}: {keys} {bound}{}.", format_bytes(big.bytes));
-            finding = finding.with_map("big_keys", [("keys", Count(big.keys)), ("size", Bytes(big.bytes))]);
-        }
-        if let Some(LargeSlot { slot, share, of }) = large_slot {
-            let percent = format_percent(share);
-            finding.summary += &format!(" One slot fills {name}: slot {slot} has {percent} of its {of}.");
-            finding = finding
-                .with_map("large_slot", [("slot", Count(slot.into())), ("share", Ratio(share))])
-                .with_word("SLOT", slot);
-        }
-        let databases = node.iter().flat_map(|node| &node.snapshot.databases);
-        let mut databases = databases.map(|database| database.number.to_string()).collect_vec();
-        if databases.is_empty() {
-            databases.push("0".to_owned());
-        }
-        let member = node.map(|node| node.member);
-        finding
-            .with_nodes("FULL", member)
-            .with_nodes(
-                "LISTED",
-                member.filter(|member| member.keys().is_some_and(|keys| keys <= MAX_LISTED_KEYS)),
-            )
-            .with_nodes("TAGGED", member.filter(|_| large_slot.is_some()))
-            .with_words("DATABASE", databases)
+/// Says what is known about the data of a primary, and sets the roles of the steps that find its largest keys. Without a
+/// node these steps are left out.
+pub(in crate::checks) fn with_large_data(
+    context: &Context<'_>,
+    mut finding: Finding,
+    node: Option<Node<'_>>,
+) -> Finding {
+    let big = node.and_then(|node| node.find_big_keys());
+    let large_slot = node.and_then(|node| find_large_slot(context, node));
+    let name = match node {
+        Some(node) if finding.subject.nodes != [node.member.label.clone()] => node.to_string(),
+        _ => "it".to_owned(),
+    };
+    if let Some(big) = big {
+        let keys = if big.keys == 1 { "1 key takes".to_owned() } else { format!("{} keys take", big.keys) };
+        let bound = if big.are_all { "" } else { "at least " };
+        finding.summary += &format!(" Big keys fill {name}: {keys} {bound}{}.", format_bytes(big.bytes));
+        finding = finding.with_map("big_keys", [("keys", Count(big.keys)), ("size", Bytes(big.bytes))]);
     }
-
-    /// The measure by which a plan relieves a primary of data: `memory` if that is short, or `keys`. `None` if the plan would
-    /// have to guess, or if no move of slots helps.
-    pub(in crate::checks) fn find_plan_for_data(
-        &self,
-        node: Node<'_>,
-        is_about_memory: bool,
-    ) -> Option<&'static str> {
-        if self.find_large_slot(node).is_some() {
-            return None;
-        }
-        if is_about_memory && self.owners_measure(|stat| stat.memory_bytes.is_some()) {
-            return Some("memory");
-        }
-        // The number of keys says nothing about memory where a few keys take most of it.
-        let is_counted = self.history.fullest_slots.contains_key(&node.member.id);
-        let keys = self.view.primaries().filter_map(Member::keys).map(|keys| keys as f64).collect_vec();
-        let limit = keys.iter().sum::<f64>() / keys.len() as f64 * (1.0 + self.limits.load_imbalance_ratio);
-        let has_more_keys = node.member.keys().is_some_and(|keys| keys as f64 > limit);
-        (is_counted && has_more_keys && node.find_big_keys().is_none()).then_some("keys")
+    if let Some(LargeSlot { slot, share, of }) = large_slot {
+        let percent = format_percent(share);
+        finding.summary += &format!(" One slot fills {name}: slot {slot} has {percent} of its {of}.");
+        finding = finding
+            .with_map("large_slot", [("slot", Count(slot.into())), ("share", Ratio(share))])
+            .with_word("SLOT", slot);
     }
-
-    /// Whether CLUSTER SLOT-STATS of every owner of slots has a value.
-    pub(in crate::checks) fn owners_measure(&self, has_value: fn(&SlotStat) -> bool) -> bool {
-        self.view.owners().all(|owner| {
-            self.replying_node(owner.id)
-                .is_some_and(|node| node.snapshot.slot_stats.iter().flatten().any(has_value))
-        })
+    let databases = node.iter().flat_map(|node| &node.snapshot.databases);
+    let mut databases = databases.map(|database| database.number.to_string()).collect_vec();
+    if databases.is_empty() {
+        databases.push("0".to_owned());
     }
+    let member = node.map(|node| node.member);
+    finding
+        .with_nodes("FULL", member)
+        .with_nodes(
+            "LISTED",
+            member.filter(|member| member.keys().is_some_and(|keys| keys <= MAX_LISTED_KEYS)),
+        )
+        .with_nodes("TAGGED", member.filter(|_| large_slot.is_some()))
+        .with_words("DATABASE", databases)
+}
 
-    fn find_large_slot(&self, node: Node<'_>) -> Option<LargeSlot> {
-        if node.member.slots.len() < 2 {
-            return None;
+/// The measure by which a plan relieves a primary of data: `memory` if that is short, or `keys`. `None` if the plan would
+/// have to guess, or if no move of slots helps.
+pub(in crate::checks) fn find_plan_for_data(
+    context: &Context<'_>,
+    node: Node<'_>,
+    is_about_memory: bool,
+) -> Option<&'static str> {
+    if find_large_slot(context, node).is_some() {
+        return None;
+    }
+    if is_about_memory && owners_measure(context, |stat| stat.memory_bytes.is_some()) {
+        return Some("memory");
+    }
+    // The number of keys says nothing about memory where a few keys take most of it.
+    let is_counted = context.history.fullest_slots.contains_key(&node.member.id);
+    let keys = context.view.primaries().filter_map(Member::keys).map(|keys| keys as f64).collect_vec();
+    let limit = keys.iter().sum::<f64>() / keys.len() as f64 * (1.0 + context.limits.load_imbalance_ratio);
+    let has_more_keys = node.member.keys().is_some_and(|keys| keys as f64 > limit);
+    (is_counted && has_more_keys && node.find_big_keys().is_none()).then_some("keys")
+}
+
+/// Whether CLUSTER SLOT-STATS of every owner of slots has a value.
+pub(in crate::checks) fn owners_measure(context: &Context<'_>, has_value: fn(&SlotStat) -> bool) -> bool {
+    context.view.owners().all(|owner| {
+        context
+            .replying_node(owner.id)
+            .is_some_and(|node| node.snapshot.slot_stats.iter().flatten().any(has_value))
+    })
+}
+
+fn find_large_slot(context: &Context<'_>, node: Node<'_>) -> Option<LargeSlot> {
+    if node.member.slots.len() < 2 {
+        return None;
+    }
+    let stats = node.snapshot.slot_stats.iter().flatten();
+    let largest = stats.filter_map(|stat| Some((stat.memory_bytes?, stat.slot))).max();
+    let large = match largest.zip(node.snapshot.dataset_memory()) {
+        Some(((bytes, slot), data)) => {
+            LargeSlot { slot, share: bytes as f64 / data.max(bytes).max(1) as f64, of: "data" }
         }
-        let stats = node.snapshot.slot_stats.iter().flatten();
-        let largest = stats.filter_map(|stat| Some((stat.memory_bytes?, stat.slot))).max();
-        let large = match largest.zip(node.snapshot.dataset_memory()) {
-            Some(((bytes, slot), data)) => {
-                LargeSlot { slot, share: bytes as f64 / data.max(bytes).max(1) as f64, of: "data" }
+        None => {
+            let fullest = context.history.fullest_slots.get(&node.member.id);
+            let fullest = fullest.filter(|it| it.keys >= MIN_KEYS_IN_SLOT.min(it.node_keys.max(2)))?;
+            // The slot with most keys need not be that of a few big ones.
+            if node.find_big_keys().is_some_and(|big| big.keys < fullest.node_keys / 2) {
+                return None;
             }
-            None => {
-                let fullest = self.history.fullest_slots.get(&node.member.id);
-                let fullest = fullest.filter(|it| it.keys >= MIN_KEYS_IN_SLOT.min(it.node_keys.max(2)))?;
-                // The slot with most keys need not be that of a few big ones.
-                if node.find_big_keys().is_some_and(|big| big.keys < fullest.node_keys / 2) {
-                    return None;
-                }
-                LargeSlot {
-                    slot: fullest.slot,
-                    share: fullest.keys as f64 / fullest.node_keys as f64,
-                    of: "keys",
-                }
+            LargeSlot {
+                slot: fullest.slot,
+                share: fullest.keys as f64 / fullest.node_keys as f64,
+                of: "keys",
             }
-        };
-        (large.share > SLOT_SHARE).then_some(large)
-    }
+        }
+    };
+    (large.share > SLOT_SHARE).then_some(large)
 }

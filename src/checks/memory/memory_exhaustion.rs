@@ -12,8 +12,10 @@
 //! In a container INFO reports the memory of the machine, so `host_memory_bytes` must be set to the limit of the pod;
 //! `config_risky` reports nodes whose limit is not known.
 
+use super::full_memory::{with_steps_for_full_host, with_steps_for_full_memory};
 use super::large_buffers::LARGE_SHARE;
 use crate::checks::prelude::*;
+use crate::checks::requests::rate_of_refusals;
 use crate::model::hosts::Host;
 use crate::model::replying_node::memory_contents::BufferKind;
 
@@ -80,7 +82,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     };
     let client_buffers = Some(node.measure_buffer(BufferKind::Clients));
     let client_buffers = client_buffers.filter(|size| *size as f64 > limit as f64 * LARGE_SHARE);
-    let state = match context.rate_of_refusals(node, "errorstat_OOM").filter(|rate| *rate > 0.0) {
+    let state = match rate_of_refusals(context, node, "errorstat_OOM").filter(|rate| *rate > 0.0) {
         Some(rate) => format!("{node} is out of memory and refuses {rate:.1} writes/s: it"),
         None => format!("Memory {:.0} % full, more than {:.0} %: {node}", share * 100.0, allowed * 100.0),
     };
@@ -97,7 +99,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         .with_evidence("policy", policy)
         .with_evidence("evictable", Ratio(evictable))
         .with_optional_evidence("client_buffers", client_buffers.map(Bytes));
-    context.with_steps_for_full_memory(finding, node).into()
+    with_steps_for_full_memory(context, finding, node).into()
 }
 
 /// Evaluates the nodes that announce one address: together, or one by one if they may run on different machines.
@@ -152,7 +154,7 @@ fn evaluate_machine(context: &Context<'_>, host: &Host<'_>, nodes: &[Node<'_>]) 
         .with_evidence("share", Ratio(share))
         .with_evidence("limit", Ratio(allowed))
         .with_map("nodes", each);
-    context.with_steps_for_full_host(finding, &nodes, memory).into()
+    with_steps_for_full_host(context, finding, &nodes, memory).into()
 }
 
 /// Bytes that a node can still use before its `maxmemory` stops it; `None` if it has no limit.

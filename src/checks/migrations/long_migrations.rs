@@ -1,6 +1,7 @@
 //! Slot migrations that have been open for too long: `migration_slow` while keys move, else `migration_stalled`.
 
 use crate::checks::prelude::*;
+use crate::checks::remembered::may_be_older;
 use crate::model::migration::{MigrationMechanism, OpenMigration};
 
 /// The migrations from one node to another that have been open for too long.
@@ -14,53 +15,51 @@ pub(in crate::checks) struct LongMigrations<'a> {
     pub(in crate::checks) seconds: f64,
 }
 
-impl<'a> Context<'a> {
-    /// Finds the migrations that have been open for more than `limit` seconds: the stalled ones, or the others.
-    pub(in crate::checks) fn find_long_migrations(
-        &self,
-        limit: f64,
-        stalled: bool,
-    ) -> Vec<LongMigrations<'a>> {
-        let mut by_ends: BTreeMap<_, LongMigrations<'a>> = BTreeMap::new();
-        for open in self.history.migrations.iter().filter(|open| !open.slots.is_empty() && !open.is_left_over)
-        {
-            let (seconds, is_stalled) = self.measure_migration(open);
-            if seconds > limit && is_stalled == stalled {
-                let long = by_ends.entry((open.source, open.target)).or_default();
-                long.all.push(open);
-                long.slots = long.slots.union(&open.slots);
-                long.seconds = long.seconds.max(seconds);
-            }
+/// Finds the migrations that have been open for more than `limit` seconds: the stalled ones, or the others.
+pub(super) fn find_long_migrations<'a>(
+    context: &Context<'a>,
+    limit: f64,
+    stalled: bool,
+) -> Vec<LongMigrations<'a>> {
+    let mut by_ends: BTreeMap<_, LongMigrations<'a>> = BTreeMap::new();
+    for open in context.history.migrations.iter().filter(|open| !open.slots.is_empty() && !open.is_left_over)
+    {
+        let (seconds, is_stalled) = measure_migration(context, open);
+        if seconds > limit && is_stalled == stalled {
+            let long = by_ends.entry((open.source, open.target)).or_default();
+            long.all.push(open);
+            long.slots = long.slots.union(&open.slots);
+            long.seconds = long.seconds.max(seconds);
         }
-        by_ends.into_values().collect()
     }
+    by_ends.into_values().collect()
+}
 
-    /// Seconds for which a migration has been open, and whether it has stalled: open for too long, and no key moved for too
-    /// long. Key counts do not show the progress of an atomic migration, so it never counts as stalled here. Neither does one
-    /// whose progress is unknown.
-    pub(in crate::checks) fn measure_migration(&self, migration: &OpenMigration) -> (f64, bool) {
-        let open = migration.started_at.map_or(0.0, |at| self.view.polled_at.seconds_since(at));
-        let idle = migration.progressed_at.map_or(0.0, |at| self.view.polled_at.seconds_since(at));
-        let stalled = migration.mechanism == MigrationMechanism::SetSlot
-            && open > self.limits.migration_stalled_seconds
-            && idle > self.limits.migration_idle_seconds
-            && !self.is_progress_unknown(migration);
-        (open, stalled)
-    }
+/// Seconds for which a migration has been open, and whether it has stalled: open for too long, and no key moved for too
+/// long. Key counts do not show the progress of an atomic migration, so it never counts as stalled here. Neither does one
+/// whose progress is unknown.
+pub(super) fn measure_migration(context: &Context<'_>, migration: &OpenMigration) -> (f64, bool) {
+    let open = migration.started_at.map_or(0.0, |at| context.view.polled_at.seconds_since(at));
+    let idle = migration.progressed_at.map_or(0.0, |at| context.view.polled_at.seconds_since(at));
+    let stalled = migration.mechanism == MigrationMechanism::SetSlot
+        && open > context.limits.migration_stalled_seconds
+        && idle > context.limits.migration_idle_seconds
+        && !is_progress_unknown(context, migration);
+    (open, stalled)
+}
 
-    /// Whether a migration by SETSLOT was open in the first poll already, so that it may have been open for long.
-    pub(in crate::checks) fn is_age_unknown(&self, migration: &OpenMigration) -> bool {
-        migration.mechanism == MigrationMechanism::SetSlot
-            && migration.started_at.is_none_or(|first_seen| self.may_be_older(first_seen))
-    }
+/// Whether a migration by SETSLOT was open in the first poll already, so that it may have been open for long.
+pub(super) fn is_age_unknown(context: &Context<'_>, migration: &OpenMigration) -> bool {
+    migration.mechanism == MigrationMechanism::SetSlot
+        && migration.started_at.is_none_or(|first_seen| may_be_older(context, first_seen))
+}
 
-    /// Whether a migration by SETSLOT may move keys that are not counted: its source has several databases, or refuses to
-    /// count the keys of a slot.
-    pub(in crate::checks) fn is_progress_unknown(&self, migration: &OpenMigration) -> bool {
-        let source = migration.source.and_then(|id| self.replying_node(id));
-        migration.mechanism == MigrationMechanism::SetSlot
-            && source.is_some_and(|node| {
-                migration.keys_remaining.is_none() || node.snapshot.has_keys_in_other_databases()
-            })
-    }
+/// Whether a migration by SETSLOT may move keys that are not counted: its source has several databases, or refuses to
+/// count the keys of a slot.
+pub(super) fn is_progress_unknown(context: &Context<'_>, migration: &OpenMigration) -> bool {
+    let source = migration.source.and_then(|id| context.replying_node(id));
+    migration.mechanism == MigrationMechanism::SetSlot
+        && source.is_some_and(|node| {
+            migration.keys_remaining.is_none() || node.snapshot.has_keys_in_other_databases()
+        })
 }

@@ -35,21 +35,19 @@ impl MigrationMemory {
     }
 }
 
-impl Context<'_> {
-    /// The memory that counts when a node receives slots; `None` if it does not report it.
-    pub(crate) fn migration_memory(&self, node: Node<'_>) -> Option<MigrationMemory> {
-        let Some(maxmemory) = node.maxmemory() else {
-            let (used, size) = self.hosts().host_memory(node.member)?;
-            let nodes = self
-                .hosts()
-                .host(node.member)
-                .filter(|host| host.is_machine)
-                .map_or(1, |host| host.nodes.len());
-            return Some(MigrationMemory::OfHost { used, size, nodes });
-        };
-        if node.text("maxmemory_policy").is_some_and(|policy| policy.starts_with("allkeys-")) {
-            return Some(MigrationMemory::Evicts);
-        }
-        Some(MigrationMemory::OfNode { used: node.counted_memory()?, size: maxmemory })
+/// The memory that counts when a node receives slots; `None` if it does not report it.
+pub(crate) fn estimate_migration_memory(context: &Context<'_>, node: Node<'_>) -> Option<MigrationMemory> {
+    let Some(maxmemory) = node.maxmemory() else {
+        let (used, size) = context.hosts().host_memory(node.member)?;
+        let nodes = context
+            .hosts()
+            .host(node.member)
+            .filter(|host| host.is_machine)
+            .map_or(1, |host| host.nodes.len());
+        return Some(MigrationMemory::OfHost { used, size, nodes });
+    };
+    if node.text("maxmemory_policy").is_some_and(|policy| policy.starts_with("allkeys-")) {
+        return Some(MigrationMemory::Evicts);
     }
+    Some(MigrationMemory::OfNode { used: node.counted_memory()?, size: maxmemory })
 }

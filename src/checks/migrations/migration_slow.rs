@@ -4,7 +4,7 @@
 //! migrations is known (Redis 8.4 and later, without permission to read the log), a migration cannot be recognised in the
 //! next poll: the result is unknown while they run.
 
-use super::long_migrations::LongMigrations;
+use super::long_migrations::{LongMigrations, find_long_migrations, is_age_unknown, measure_migration};
 use crate::checks::prelude::*;
 
 pub(in crate::checks) static CHECK: Check = check! {
@@ -16,11 +16,11 @@ pub(in crate::checks) static CHECK: Check = check! {
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {
-    let slow = context.find_long_migrations(context.limits.migration_slow_seconds, false);
+    let slow = find_long_migrations(context, context.limits.migration_slow_seconds, false);
     let open = &context.history.migrations;
     let limit = context.limits.migration_slow_seconds;
     let may_be_slow =
-        open.iter().any(|open| context.is_age_unknown(open) && context.measure_migration(open).0 <= limit);
+        open.iter().any(|open| is_age_unknown(context, open) && measure_migration(context, open).0 <= limit);
     if !slow.is_empty() {
         CheckState::from_findings(slow.into_iter().map(|slow| build_finding(context, slow)))
     } else if open.iter().any(|open| open.slots.is_empty()) {

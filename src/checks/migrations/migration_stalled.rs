@@ -17,6 +17,7 @@ mod left_over;
 mod setslot;
 mod unlisted;
 
+use crate::checks::impact::measure_impact;
 use crate::checks::prelude::*;
 use crate::model::impact::Effect;
 use crate::model::migration::MigrationMechanism;
@@ -126,8 +127,11 @@ fn build_finding(context: &Context<'_>, ends: SourceAndTarget, stalled: &[Stalle
         true => atomic::add_remedy(context, ends, stalled, finding),
         false => {
             let finding = setslot::add_failed_calls(context, ends, finding);
-            setslot::add_remedy(context, ends, stalled, &open, finding)
-                .with_impact(context.impact(Effect::Redirected, &open))
+            setslot::add_remedy(context, ends, stalled, &open, finding).with_impact(measure_impact(
+                context,
+                Effect::Redirected,
+                &open,
+            ))
         }
     }
 }

@@ -6,8 +6,9 @@
 //! source times the share of its keys left in the open slots, or times the share of its slots if keys were not counted. A
 //! target that may evict any key (`allkeys-*`) is always at `maxmemory` and makes room: it is skipped.
 
-use super::migration_memory::MigrationMemory;
+use super::migration_memory::{MigrationMemory, estimate_migration_memory};
 use crate::checks::prelude::*;
+use crate::checks::redis_cli::format_seed;
 use crate::model::migration::{MigrationMechanism, OpenMigration};
 
 pub(in crate::checks) static CHECK: Check = check! {
@@ -35,7 +36,8 @@ fn evaluate_target(context: &Context<'_>, target: Option<NodeId>, open: &[&OpenM
         return Unknown("the target of a running migration is not known".to_owned());
     };
     let node = context.replying_node(target);
-    let Some((node, memory)) = node.zip(node.and_then(|node| context.migration_memory(node))) else {
+    let Some((node, memory)) = node.zip(node.and_then(|node| estimate_migration_memory(context, node)))
+    else {
         return Unknown(format!("the target {} does not report its memory", context.label(target)));
     };
     let Some((used, may_use)) = memory.used_and_size() else { return Clear };
@@ -76,7 +78,7 @@ fn evaluate_target(context: &Context<'_>, target: Option<NodeId>, open: &[&OpenM
         .with_evidence("free", Bytes(free))
         .with_optional_evidence("incoming", incoming.map(Bytes))
         .with_evidence("incoming_limit", Ratio(limits.migration_incoming_ratio))
-        .with_word("SEED", context.format_seed(node.member));
+        .with_word("SEED", format_seed(context, node.member));
     // Valkey cancels atomic migrations on their source, Redis on their target. Other nodes have nothing to cancel.
     let is_valkey = node.text("valkey_version").is_some();
     let is_atomic = open.iter().any(|open| open.mechanism == MigrationMechanism::Atomic);

@@ -5,6 +5,7 @@
 //! Without a limit (0, the default) no link is ever closed: such nodes are clear. Servers without CLUSTER LINKS (6.2) report
 //! neither limit nor buffers: unknown.
 
+use crate::checks::memory::find_slow_peer;
 use crate::checks::prelude::*;
 use crate::commands::CommandId;
 
@@ -62,7 +63,7 @@ fn build_finding(context: &Context<'_>, node: Node<'_>, buffer: Option<(u64, u64
         .with_optional_evidence("buffer_limit", buffer.map(|(_, limit)| Bytes(limit)))
         .with_evidence("limit_ratio", Ratio(context.limits.bus_link_buffer_ratio))
         .with_evidence("closed", PerSecond(closed));
-    match context.find_slow_peer(node) {
+    match find_slow_peer(context, node) {
         Some(peer) => finding.with_nodes("PEER", [peer]).in_situation("one_peer_is_slow"),
         None => finding.in_situation("all_peers"),
     }

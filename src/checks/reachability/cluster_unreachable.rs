@@ -6,6 +6,7 @@
 //! are nodes that reject the exporter's login or whose certificate it does not trust, and seeds where something else replies,
 //! unless most do not reply at all: then the cluster is down for its clients, too.
 
+use super::query_errors::{has_wrong_seeds, is_locked_out, list_query_errors};
 use crate::checks::note::Note;
 use crate::checks::prelude::*;
 use crate::model::errors::{ErrorCause, QueryError};
@@ -27,16 +28,16 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     let mut seeds = context.view.failed_seeds.iter();
     if context.view.snapshots().any(has_any_reply)
         || seeds.any(|seed| matches!(seed.error, QueryError::Denied(_) | QueryError::Unsupported(_)))
-        || context.is_locked_out()
-        || context.has_wrong_seeds()
-        || context.query_errors().any(|(.., cause)| cause == ErrorCause::RepliesCutOff)
+        || is_locked_out(context)
+        || has_wrong_seeds(context)
+        || list_query_errors(context).any(|(.., cause)| cause == ErrorCause::RepliesCutOff)
     {
         return Clear;
     }
     if let Some(reason) = context.view.find_lack_of_files() {
         return Unknown(reason);
     }
-    let errors = context.query_errors().collect_vec();
+    let errors = list_query_errors(context).collect_vec();
     let replaced = context.view.members.iter().filter(|member| member.replaced_by.is_some());
     let known = errors.len() + replaced.clone().count();
     let renamed = replaced.filter(|member| is_replaced_by_single_node(context.view, member)).collect_vec();

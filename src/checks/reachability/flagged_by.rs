@@ -26,23 +26,25 @@ impl FlaggedBy<'_> {
     }
 }
 
-impl<'a> Context<'a> {
-    /// The peers whose node table lists the node with this flag or a worse one.
-    pub(in crate::checks) fn flagged_by(&self, id: NodeId, at_least: FailureFlag) -> FlaggedBy<'a> {
-        let view = self.view;
-        let mut all: Vec<(usize, &NodeRow)> = Vec::new();
-        for entry in &view.node_tables {
-            let Some(row) = entry.table.row(id).filter(|row| row.failure_flag >= at_least) else { continue };
-            all.extend(entry.reported_by.iter().map(|index| (*index, row)));
-        }
-        all.retain(|(index, _)| view.members[*index].id != id);
-        let count = all.len();
-        // Members are sorted by label.
-        if count > MAX_NAMED {
-            all.select_nth_unstable_by_key(MAX_NAMED, |(index, _)| *index);
-            all.truncate(MAX_NAMED);
-        }
-        all.sort_unstable_by_key(|(index, _)| *index);
-        FlaggedBy { count, named: all.into_iter().map(|(index, row)| (&view.members[index], row)).collect() }
+/// The peers whose node table lists the node with this flag or a worse one.
+pub(super) fn find_flagging_peers<'a>(
+    context: &Context<'a>,
+    id: NodeId,
+    at_least: FailureFlag,
+) -> FlaggedBy<'a> {
+    let view = context.view;
+    let mut all: Vec<(usize, &NodeRow)> = Vec::new();
+    for entry in &view.node_tables {
+        let Some(row) = entry.table.row(id).filter(|row| row.failure_flag >= at_least) else { continue };
+        all.extend(entry.reported_by.iter().map(|index| (*index, row)));
     }
+    all.retain(|(index, _)| view.members[*index].id != id);
+    let count = all.len();
+    // Members are sorted by label.
+    if count > MAX_NAMED {
+        all.select_nth_unstable_by_key(MAX_NAMED, |(index, _)| *index);
+        all.truncate(MAX_NAMED);
+    }
+    all.sort_unstable_by_key(|(index, _)| *index);
+    FlaggedBy { count, named: all.into_iter().map(|(index, row)| (&view.members[index], row)).collect() }
 }

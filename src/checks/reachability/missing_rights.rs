@@ -5,6 +5,7 @@
 //! rule, and also refuses subcommands that it does not have: no rule is offered for those.
 
 use crate::checks::prelude::*;
+use crate::checks::redis_cli::format_redis_cli;
 use crate::commands::{COMMANDS, Command, CommandId, Frequency, Need};
 use crate::model::errors::find_denied_user;
 
@@ -57,7 +58,7 @@ impl<'a> MissingRights<'a> {
 
     /// The same as shell commands, one for each node.
     pub(super) fn shell_commands(&self, context: &Context<'_>) -> Vec<String> {
-        self.members.iter().map(|member| context.redis_cli(member, &self.quoted_acl_line())).collect()
+        self.members.iter().map(|member| format_redis_cli(context, member, &self.quoted_acl_line())).collect()
     }
 
     fn acl_command(&self) -> Vec<&str> {

@@ -5,6 +5,9 @@
 //! when they last replied, and replicas for which others have joined since. A failed node that replies to this exporter is
 //! reported: it is cut off from its peers.
 
+use super::bus_links::describe_bus_difference;
+use super::flagged_by::find_flagging_peers;
+use crate::checks::data_loss::find_emptied_primary;
 use crate::checks::prelude::*;
 use crate::model::finding::LOST_KEYS;
 
@@ -27,7 +30,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
 }
 
 fn build_finding(context: &Context<'_>, member: &Member) -> Finding {
-    let flagged_by = context.flagged_by(member.id, FailureFlag::Fail);
+    let flagged_by = find_flagging_peers(context, member.id, FailureFlag::Fail);
     let role = member.role.map_or("node", |role| role.as_str());
     let summary = format!(
         "Failed {role} {member}: {} it as FAIL{}.",
@@ -44,9 +47,10 @@ fn build_finding(context: &Context<'_>, member: &Member) -> Finding {
         (false, true) => "replaced_or_replica",
         (false, false) => "owns_slots",
     };
-    let mut finding = Finding::new(Subject::node(member), summary + &context.describe_bus_difference(member))
-        .in_situation(situation);
-    if let Some(primary) = context.find_emptied_primary(member) {
+    let mut finding =
+        Finding::new(Subject::node(member), summary + &describe_bus_difference(context, member))
+            .in_situation(situation);
+    if let Some(primary) = find_emptied_primary(context, member) {
         finding.summary += &match (primary.keys(), member.keys()) {
             (Some(0), _) => {
                 format!(" Its primary {primary} has no keys, and may have lost them in a restart.")

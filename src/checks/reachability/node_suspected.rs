@@ -5,6 +5,8 @@
 //! Peers still flag a restarted node for some seconds, and a failed primary without a successor for twice the node timeout.
 //! The hold covers both.
 
+use super::bus_links::{describe_bus_difference, find_lost_bus_links, find_unannounced_bus_port};
+use super::flagged_by::find_flagging_peers;
 use crate::checks::prelude::*;
 
 pub(in crate::checks) static CHECK: Check = check! {
@@ -17,13 +19,13 @@ pub(in crate::checks) static CHECK: Check = check! {
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {
-    let lost_links = context.find_lost_bus_links();
+    let lost_links = find_lost_bus_links(context);
     let findings = context.view.members.iter().filter(|member| member.is_up()).filter_map(|member| {
         // A peer that is cut off has no link to anybody, which is a finding about that peer.
         let peers = lost_links.get(&member.id).into_iter().flatten().copied();
         let without_link = peers.filter(|peer| !peer.is_failed).collect_vec();
         let is_cut_off = context.view.is_flagged(member) || !without_link.is_empty();
-        let listens_on = context.find_unannounced_bus_port(member, is_cut_off);
+        let listens_on = find_unannounced_bus_port(context, member, is_cut_off);
         (is_cut_off || listens_on.is_some())
             .then(|| build_finding(context, member, &without_link, listens_on))
     });
@@ -44,7 +46,7 @@ fn build_finding(
     listens_on: Option<u16>,
 ) -> Finding {
     let view = context.view;
-    let flagged_by = context.flagged_by(member.id, FailureFlag::Pfail);
+    let flagged_by = find_flagging_peers(context, member.id, FailureFlag::Pfail);
     let (mut labels, mut flags) = (Vec::new(), Vec::new());
     for (viewer, row) in &flagged_by.named {
         labels.push(viewer.to_string());
@@ -76,7 +78,7 @@ fn build_finding(
     };
     let default = member.announced_address.as_ref().map(|address| u32::from(address.port) + 10_000);
     let is_default = bus_port.map(|port| default.is_none_or(|default| default == u32::from(port)));
-    let finding = Finding::new(Subject::node(member), summary + &context.describe_bus_difference(member))
+    let finding = Finding::new(Subject::node(member), summary + &describe_bus_difference(context, member))
         .with_map("suspected_by", flags)
         .with_optional_evidence("and_more", flagged_by.unnamed_count())
         .with_list("without_link", without_link)

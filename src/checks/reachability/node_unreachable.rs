@@ -7,8 +7,10 @@
 //! commands or reply only to a single PING (`view_incomplete`). A node that is loading does reply. A node that died is flagged as
 //! PFAIL after its node timeout and as FAIL soon after, within the hold.
 
-use crate::checks::addresses::InternalAddresses;
-use crate::checks::connections::{ConnectFailure, find_failed_probes};
+use super::flagged_by::find_flagging_peers;
+use crate::checks::addresses::{InternalAddresses, find_wrong_address};
+use crate::checks::connections::{ConnectFailure, find_failed_probes, is_at_connection_limit};
+use crate::checks::membership::is_forgotten_by_most;
 use crate::checks::prelude::*;
 use crate::model::errors::{ErrorCause, QueryError};
 
@@ -50,17 +52,17 @@ fn evaluate(context: &Context<'_>) -> CheckState {
 }
 
 fn evaluate_member(context: &Context<'_>, member: &Member) -> Option<Finding> {
-    let wrong_address = context.find_wrong_address(member).filter(|wrong| wrong.error.is_some());
+    let wrong_address = find_wrong_address(context, member).filter(|wrong| wrong.error.is_some());
     let Some(error) = member.query_error().or_else(|| wrong_address.as_ref()?.error) else {
         return evaluate_probes(context, member);
     };
     let has_replied = matches!(error, QueryError::Loading(_) | QueryError::Denied(_))
         || member.error_cause() == Some(ErrorCause::RepliesCutOff);
-    if has_replied || member.is_failed || context.is_forgotten_by_most(member) || member.is_loading() {
+    if has_replied || member.is_failed || is_forgotten_by_most(context, member) || member.is_loading() {
         return None;
     }
     let not_flagging = count_not_flagging(context, member);
-    let flagged = context.flagged_by(member.id, FailureFlag::Pfail).count;
+    let flagged = find_flagging_peers(context, member.id, FailureFlag::Pfail).count;
     let flagging = format_count_with(flagged, "peer flags", "peers flag");
     let peers = match (not_flagging, flagged) {
         (alive, 0) => format!("{} it alive", format_count_with(alive, "peer sees", "peers see")),
@@ -87,7 +89,7 @@ fn evaluate_probes(context: &Context<'_>, member: &Member) -> Option<Finding> {
         "No new connection to {member}: {}. It still replies on the old one, so only new clients can be affected.",
         reason.trim_end_matches('.')
     );
-    let situation = match context.is_at_connection_limit(member) {
+    let situation = match is_at_connection_limit(context, member) {
         true => "connections_rejected",
         false => find_situation(error).unwrap_or("no_new_connection"),
     };
@@ -129,8 +131,8 @@ fn build_finding(
     error: &QueryError,
     cause: Option<ErrorCause>,
 ) -> Finding {
-    let flagging = context.flagged_by(member.id, FailureFlag::Pfail);
-    let caused_by = context.is_at_connection_limit(member).then_some("clients_near_limit");
+    let flagging = find_flagging_peers(context, member.id, FailureFlag::Pfail);
+    let caused_by = is_at_connection_limit(context, member).then_some("clients_near_limit");
     Finding { caused_by, ..Finding::new(Subject::node(member), summary) }
         .with_evidence("error_kind", error.kind())
         .with_evidence("error", error.to_string())

@@ -6,6 +6,10 @@
 //! minority replies, since a minority is all that is left. The check is clear only if a majority replied. It is unknown while
 //! the voters only have an old address of each other: `address_lost` reports that, with the way back.
 
+use super::bus_links::find_unannounced_bus_port;
+use crate::checks::addresses::find_outdated_addresses;
+use crate::checks::data_loss::{find_silent_copies, persistence_at_failure};
+use crate::checks::failover::group_candidates;
 use crate::checks::prelude::*;
 use crate::model::cluster_view::Presence;
 use crate::model::finding::UNSAVED;
@@ -34,7 +38,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     let reachable = view.partitions.iter().map(|group| reachable_voters(context, group)).max_by_key(Vec::len);
     let reachable = reachable.unwrap_or_default();
     let quorum = view.quorum();
-    let mut moved = context.outdated_addresses();
+    let mut moved = find_outdated_addresses(context);
     moved.retain(|node| view.is_voting_primary(node.member.id));
     let missing = moved.iter().filter(|node| !reachable.contains(&node.member.id)).count();
     if reachable.len() < quorum && reachable.len() + missing >= quorum {
@@ -92,7 +96,7 @@ fn build_finding(context: &Context<'_>, reachable: &[NodeId], voters: usize, quo
     let (cut_off, down): (Vec<&Member>, Vec<&Member>) = missing.iter().partition(|member| member.is_up());
     let (mut wrong, mut ports) = (Vec::new(), Vec::new());
     for member in &context.view.members {
-        if let Some(port) = context.find_unannounced_bus_port(member, true) {
+        if let Some(port) = find_unannounced_bus_port(context, member, true) {
             wrong.push(member);
             ports.push(port.to_string());
         }
@@ -130,21 +134,21 @@ fn add_recovery(context: &Context<'_>, finding: Finding, down: &[&Member]) -> Fi
     for primary in stopped {
         // Another server has its address, so its files are probably gone.
         let has_files = primary.has_its_address();
-        if has_files && context.persistence_at_failure(primary) == Some(Persistence::EveryWrite) {
+        if has_files && persistence_at_failure(context, primary) == Some(Persistence::EveryWrite) {
             to_start.push(primary);
             continue;
         }
-        let replicas = context.group_candidates(primary);
+        let replicas = group_candidates(context, primary);
         let cut_off = replicas.without_votes.iter().filter(|replica| replica.keys() > Some(0));
         let best = replicas.with_keys.iter().chain(cut_off).chain(&replicas.with_old_keys).next();
-        match (best, context.find_silent_copies(primary).first()) {
+        match (best, find_silent_copies(context, primary).first()) {
             (Some(replica), _) => to_promote.push(*replica),
             (None, Some(replica)) if has_files => to_bring_back.push(*replica),
             (None, _) => to_start.extend(has_files.then_some(primary)),
         }
     }
     let replaced = to_promote.iter().filter_map(|replica| context.view.primary_of(replica));
-    let indirect = to_start.iter().flat_map(|primary| context.group_candidates(primary).indirect);
+    let indirect = to_start.iter().flat_map(|primary| group_candidates(context, primary).indirect);
     finding
         .with_nodes("DOWN", down.iter().copied())
         .with_nodes("UNRESPONSIVE", silent)

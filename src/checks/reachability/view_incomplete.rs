@@ -8,6 +8,7 @@
 //! A refused optional command is no finding but a note (`checks/notes.rs`).
 
 use super::missing_rights::MissingRights;
+use super::query_errors::{is_locked_out, list_query_errors};
 use crate::checks::addresses::InternalAddresses;
 use crate::checks::prelude::*;
 use crate::commands::Need;
@@ -30,7 +31,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     findings.extend(build_wrong_seeds_finding(context));
     let lacks_command =
         context.view.failed_seeds.iter().any(|seed| matches!(seed.error, QueryError::Unsupported(_)));
-    let is_explained = (lacks_command || !findings.is_empty()) && !context.is_locked_out();
+    let is_explained = (lacks_command || !findings.is_empty()) && !is_locked_out(context);
     let no_majority = context.find_no_majority();
     if let Some(why) = &no_majority
         && !is_explained
@@ -43,7 +44,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     }
     let missing = MissingRights::find(context, Need::Required);
     findings.extend(missing.iter().map(build_missing_rights_finding));
-    for (label, error, cause) in context.query_errors() {
+    for (label, error, cause) in list_query_errors(context) {
         let is_wrong_seed = context.view.members.is_empty() && cause.describe_wrong_server().is_some();
         if matches!(error, QueryError::Unsupported(_)) && !is_wrong_seed {
             let silent = is_explained.then(|| list_silent_voters(context));
@@ -140,11 +141,11 @@ fn build_wrong_seeds_finding(context: &Context<'_>) -> Option<Finding> {
 
 /// The finding if the exporter is locked out, else `None`.
 fn build_lockout_finding(context: &Context<'_>) -> Option<Finding> {
-    if !context.is_locked_out() {
+    if !is_locked_out(context) {
         return None;
     }
     let nodes = format_count(context.view.members.len() + context.view.failed_seeds.len(), "node");
-    let rejecting = context.query_errors().filter(|(.., cause)| cause.is_login_failure()).collect_vec();
+    let rejecting = list_query_errors(context).filter(|(.., cause)| cause.is_login_failure()).collect_vec();
     let (_, error, cause) = rejecting.first()?;
     let reason = error.to_string();
     let reason = reason.trim_end_matches('.');

@@ -8,6 +8,7 @@
 //! and only the new one applies. Two clocks differ at least by the gap between their bounds; slow replies widen the bounds
 //! and never cause a difference.
 
+use crate::checks::failover::replicas_for_handover;
 use crate::checks::prelude::*;
 
 pub(in crate::checks) static CHECK: Check = check! {
@@ -60,7 +61,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
         .with_evidence("limit", Seconds(context.limits.clock_skew_seconds))
         .with_map("against_exporter", clocks.iter().map(|clock| clock.node).zip(offsets))
         .with_nodes("WRONG", [wrong.node.member])
-        .with_nodes("REPLICA", context.replicas_for_handover(wrong.node.member).next())
+        .with_nodes("REPLICA", replicas_for_handover(context, wrong.node.member).next())
         .into()
 }
 

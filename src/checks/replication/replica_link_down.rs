@@ -8,6 +8,8 @@
 //! A replica that cannot write the received file blocks for five seconds at each attempt, and replies in between. While it
 //! does not reply, its primary reports that it has not acknowledged any data.
 
+use super::replica_state::connection_at_primary;
+use crate::checks::data_loss::find_emptied_primary;
 use crate::checks::failover::describe_incompatible_versions;
 use crate::checks::prelude::*;
 use crate::model::errors::ErrorCause;
@@ -40,7 +42,7 @@ fn evaluate_silent_replica(context: &Context<'_>, replica: &Member) -> Option<Ch
     if is_not_queried || replica.error_cause() == Some(ErrorCause::RepliesCutOff) {
         return None;
     }
-    context.connection_at_primary(replica).filter(|line| line.acked_offset == 0)?;
+    connection_at_primary(context, replica).filter(|line| line.acked_offset == 0)?;
     let primary = context.view.member(replica.primary?)?;
     let summary = format!(
         "Replication link down: replica {replica} does not reply, and has acknowledged no data to {primary} in its full sync."
@@ -84,7 +86,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         .with_optional_evidence("primary_keys", primary_keys.map(Count))
         .with_optional_evidence("different_versions", versions);
     finding = match primary {
-        Some(primary) if context.find_emptied_primary(node.member).is_some() => {
+        Some(primary) if find_emptied_primary(context, node.member).is_some() => {
             finding.in_situation("primary_is_empty").with_nodes(LOST_KEYS, [primary]).guarding_last_copy()
         }
         Some(primary) if primary.is_set_to_hold_back_syncs() && primary.has_replica_waiting_for_sync() => {
@@ -121,7 +123,7 @@ fn describe_sync(node: Node<'_>, link: &PrimaryLink) -> String {
 fn is_waiting_for_rdb_file(context: &Context<'_>, node: Node<'_>) -> bool {
     let primary = node.member.primary.and_then(|id| context.replying_node(id));
     primary.and_then(|node| context.growth_since_last_poll(node, "rdb_current_bgsave_time_sec")) > Some(0)
-        && context.connection_at_primary(node.member).is_some_and(|line| line.state == "wait_bgsave")
+        && connection_at_primary(context, node.member).is_some_and(|line| line.state == "wait_bgsave")
 }
 
 /// Whether a full sync has received or loaded more bytes since the previous poll.

@@ -1,6 +1,7 @@
 //! The replication backlog, and the output buffers of replicas: their limits, and larger ones that fit into memory.
 
 use crate::checks::prelude::*;
+use crate::checks::remembered::enlarged_buffers;
 use crate::checks::setting_change::{SettingChange, read_size};
 
 const BACKLOG: &str = "repl-backlog-size";
@@ -15,71 +16,68 @@ const DEFAULT_BACKLOGS: [u64; 2] = [MIB, 10 * MIB];
 /// Seconds after an enlargement of the buffers in which the steps do not ask for another one.
 const ENLARGED_SECONDS: f64 = 3600.0;
 
-impl<'a> Context<'a> {
-    /// Bytes written to the shard of a primary within `backlog_write_seconds`; `None` for replicas.
-    pub(in crate::checks) fn bytes_written(&self, node: Node<'_>) -> Option<u64> {
-        let rate = (*self.history.write_rates.get(node.index)?).filter(|_| node.member.is_primary())?;
-        Some((rate * self.limits.backlog_write_seconds) as u64)
-    }
+/// Bytes written to the shard of a primary within `backlog_write_seconds`; `None` for replicas.
+pub(in crate::checks) fn bytes_written(context: &Context<'_>, node: Node<'_>) -> Option<u64> {
+    let rate = (*context.history.write_rates.get(node.index)?).filter(|_| node.member.is_primary())?;
+    Some((rate * context.limits.backlog_write_seconds) as u64)
+}
 
-    /// Enlarges the backlog and the output buffers of a shard so that they hold twice these bytes. The backlog counts towards
-    /// `maxmemory`: where that has no room, it is raised by as much. Empty if the memory of a host does not suffice.
-    pub(in crate::checks) fn enlarge_replication_buffers(
-        &self,
-        primary: &Member,
-        bytes: u64,
-    ) -> Vec<SettingChange<'a>> {
-        let nodes = self.nodes_of_shard(primary);
-        let wanted = (bytes * 2).next_multiple_of(MIB);
-        let sizes = nodes.iter().map(|node| node.snapshot.unsigned_setting(BACKLOG).unwrap_or(wanted));
-        let backlog = sizes.clone().fold(wanted, u64::max);
-        let growths = nodes.iter().zip(sizes.map(|size| backlog - size));
-        // Redis 6.2 keeps what a replica has not received yet in addition to the backlog.
-        let buffer = (backlog + backlog / 2).next_multiple_of(MIB);
-        if !nodes.iter().all(|node| self.free_memory(node.member) > Some(buffer)) {
-            return Vec::new();
+/// Enlarges the backlog and the output buffers of a shard so that they hold twice these bytes. The backlog counts towards
+/// `maxmemory`: where that has no room, it is raised by as much. Empty if the memory of a host does not suffice.
+pub(in crate::checks) fn enlarge_replication_buffers<'a>(
+    context: &Context<'a>,
+    primary: &Member,
+    bytes: u64,
+) -> Vec<SettingChange<'a>> {
+    let nodes = context.nodes_of_shard(primary);
+    let wanted = (bytes * 2).next_multiple_of(MIB);
+    let sizes = nodes.iter().map(|node| node.snapshot.unsigned_setting(BACKLOG).unwrap_or(wanted));
+    let backlog = sizes.clone().fold(wanted, u64::max);
+    let growths = nodes.iter().zip(sizes.map(|size| backlog - size));
+    // Redis 6.2 keeps what a replica has not received yet in addition to the backlog.
+    let buffer = (backlog + backlog / 2).next_multiple_of(MIB);
+    if !nodes.iter().all(|node| context.free_memory(node.member) > Some(buffer)) {
+        return Vec::new();
+    }
+    let missing =
+        growths.clone().filter_map(|(node, growth)| missing_maxmemory(context, *node, growth)).max();
+    let mut changes = Vec::new();
+    for (node, growth) in growths {
+        let mut change = |setting, value| changes.push(SettingChange { node: node.member, setting, value });
+        if let (Some(missing), Some(limit)) = (missing, node.maxmemory()) {
+            change("maxmemory", (limit + missing).next_multiple_of(MIB).to_string());
         }
-        let missing =
-            growths.clone().filter_map(|(node, growth)| self.missing_maxmemory(*node, growth)).max();
-        let mut changes = Vec::new();
-        for (node, growth) in growths {
-            let mut change =
-                |setting, value| changes.push(SettingChange { node: node.member, setting, value });
-            if let (Some(missing), Some(limit)) = (missing, node.maxmemory()) {
-                change("maxmemory", (limit + missing).next_multiple_of(MIB).to_string());
-            }
-            if growth > 0 {
-                change(BACKLOG, backlog.to_string());
-            }
-            if node.replica_buffer_limit().is_some_and(|limit| limit < buffer) {
-                // A hard limit that is higher already stays, and 0 means that there is none.
-                let hard = node
-                    .replica_buffer_limits()
-                    .and_then(|limits| limits.hard)
-                    .map_or(0, |hard| hard.max(buffer));
-                change(OUTPUT_BUFFER, format!("'replica {hard} {buffer} 60'"));
-            }
+        if growth > 0 {
+            change(BACKLOG, backlog.to_string());
         }
-        changes
+        if node.replica_buffer_limit().is_some_and(|limit| limit < buffer) {
+            // A hard limit that is higher already stays, and 0 means that there is none.
+            let hard = node
+                .replica_buffer_limits()
+                .and_then(|limits| limits.hard)
+                .map_or(0, |hard| hard.max(buffer));
+            change(OUTPUT_BUFFER, format!("'replica {hard} {buffer} 60'"));
+        }
     }
+    changes
+}
 
-    /// Whether the backlog or the output buffer of a primary has been enlarged within the last hour.
-    pub(in crate::checks) fn has_enlarged_buffers(&self, primary: Node<'_>) -> bool {
-        let sizes = primary.snapshot.unsigned_setting(BACKLOG).zip(read_size(primary, BACKLOG));
-        sizes.is_some_and(|(queried, newest)| queried < newest)
-            || matches!(self.enlarged_buffers(primary.member.id), Seen { age, .. } if age < ENLARGED_SECONDS)
-    }
+/// Whether the backlog or the output buffer of a primary has been enlarged within the last hour.
+pub(super) fn has_enlarged_buffers(context: &Context<'_>, primary: Node<'_>) -> bool {
+    let sizes = primary.snapshot.unsigned_setting(BACKLOG).zip(read_size(primary, BACKLOG));
+    sizes.is_some_and(|(queried, newest)| queried < newest)
+        || matches!(enlarged_buffers(context, primary.member.id), Seen { age, .. } if age < ENLARGED_SECONDS)
+}
 
-    /// Whether somebody has sized the backlog of a primary so that it holds the writes of `backlog_write_seconds`. A replica
-    /// that falls behind by a large part of it is too slow for any buffer.
-    pub(in crate::checks) fn has_sufficient_backlog(&self, primary: Node<'_>) -> bool {
-        let size = read_size(primary, BACKLOG).filter(|size| *size > MIB && !DEFAULT_BACKLOGS.contains(size));
-        size.zip(self.bytes_written(primary)).is_some_and(|(size, written)| size >= written)
-    }
+/// Whether somebody has sized the backlog of a primary so that it holds the writes of `backlog_write_seconds`. A replica
+/// that falls behind by a large part of it is too slow for any buffer.
+pub(super) fn has_sufficient_backlog(context: &Context<'_>, primary: Node<'_>) -> bool {
+    let size = read_size(primary, BACKLOG).filter(|size| *size > MIB && !DEFAULT_BACKLOGS.contains(size));
+    size.zip(bytes_written(context, primary)).is_some_and(|(size, written)| size >= written)
+}
 
-    /// Bytes by which `maxmemory` must be raised before buffers that count towards it grow; `None` if there is room.
-    fn missing_maxmemory(&self, node: Node<'_>, growth: u64) -> Option<u64> {
-        let allowed = node.maxmemory()? as f64 * self.limits.memory_used_ratio;
-        (growth > 0 && (node.counted_memory()?.saturating_add(growth)) as f64 > allowed).then_some(growth)
-    }
+/// Bytes by which `maxmemory` must be raised before buffers that count towards it grow; `None` if there is room.
+fn missing_maxmemory(context: &Context<'_>, node: Node<'_>, growth: u64) -> Option<u64> {
+    let allowed = node.maxmemory()? as f64 * context.limits.memory_used_ratio;
+    (growth > 0 && (node.counted_memory()?.saturating_add(growth)) as f64 > allowed).then_some(growth)
 }

@@ -5,6 +5,7 @@
 //! which `replica_link_down` reports. If a replica does not reply while its primary still sends to it, the last acknowledged
 //! offset counts, and the evidence shows that. Failed replicas are reported by `node_failed`.
 
+use super::replica_state::{connection_at_primary, find_replication_lag};
 use crate::checks::prelude::*;
 use crate::checks::source::REPLICATION_OFFSETS;
 use crate::trackers::replication::{LagSource, ReplicationLag};
@@ -31,10 +32,9 @@ pub(super) fn evaluate_lags(
         if replica.link().is_some_and(|link| !link.up) {
             return Clear;
         }
-        let lag = context.replication_lag(index).filter(|lag| {
+        let lag = find_replication_lag(context, index).filter(|lag| {
             lag.source == LagSource::ReplicaOffset
-                || context
-                    .connection_at_primary(replica)
+                || connection_at_primary(context, replica)
                     .is_some_and(|line| line.ack_age_seconds >= min_ack_age)
         });
         evaluate(context, replica, lag)

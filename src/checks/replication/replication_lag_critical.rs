@@ -10,6 +10,7 @@
 //! one replication history counts. The exception is a frozen process: a replica that neither replies nor has acknowledged
 //! anything for some seconds while its primary still sends to it. It is compared with the limit in bytes only.
 
+use super::replication_buffers::{enlarge_replication_buffers, has_enlarged_buffers, has_sufficient_backlog};
 use super::replication_lag::{evaluate_lags, start_finding};
 use crate::checks::prelude::*;
 use crate::checks::setting_change::with_changes;
@@ -73,13 +74,13 @@ fn evaluate_replica(context: &Context<'_>, replica: &Member, lag: Option<Replica
         .with_optional_evidence("output_buffer_limit", buffer.map(|(_, limit)| Bytes(limit)))
         .with_optional_evidence("primary", primary.map(|primary| &primary.member.label));
     let Some(primary) = primary.filter(|_| is_buffer_short) else { return finding.into() };
-    let is_large_enough = context.has_enlarged_buffers(primary)
-        || (context.has_sufficient_backlog(primary)
-            && context.enlarge_replication_buffers(primary.member, 0).is_empty());
+    let is_large_enough = has_enlarged_buffers(context, primary)
+        || (has_sufficient_backlog(context, primary)
+            && enlarge_replication_buffers(context, primary.member, 0).is_empty());
     if is_large_enough {
         return finding.in_situation("buffers_were_enlarged").into();
     }
-    let changes = context.enlarge_replication_buffers(primary.member, lag.bytes);
+    let changes = enlarge_replication_buffers(context, primary.member, lag.bytes);
     if changes.is_empty() {
         return finding.into();
     }

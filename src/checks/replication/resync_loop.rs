@@ -12,6 +12,8 @@
 
 use std::sync::Arc;
 
+use super::replica_state::connection_at_primary;
+use super::replication_buffers::{bytes_written, enlarge_replication_buffers, has_enlarged_buffers};
 use crate::checks::failover::describe_incompatible_versions;
 use crate::checks::prelude::*;
 use crate::checks::setting_change::with_changes;
@@ -117,7 +119,7 @@ fn add_reason(
             .with_word("VERSION", primary.version().unwrap_or_default())
             .in_situation("newer_primary");
     }
-    let written = context.bytes_written(primary).unwrap_or(0);
+    let written = bytes_written(context, primary).unwrap_or(0);
     let limit = primary.replica_buffer_limit();
     let short = match failing {
         _ if is_cut_off => limit,
@@ -128,10 +130,10 @@ fn add_reason(
         Some(_) => None,
         None => backlog.filter(|backlog| *backlog < written),
     };
-    if short.is_some() && context.has_enlarged_buffers(primary) {
+    if short.is_some() && has_enlarged_buffers(context, primary) {
         return finding.in_situation("buffers_were_enlarged");
     }
-    let larger = short.map(|short| context.enlarge_replication_buffers(primary.member, short.max(written)));
+    let larger = short.map(|short| enlarge_replication_buffers(context, primary.member, short.max(written)));
     match larger.filter(|changes| !changes.is_empty()) {
         Some(changes) => with_changes(finding, &changes).in_situation("buffers_too_small"),
         None if failing.is_some() => finding.in_situation("replica_cannot_load"),
@@ -143,7 +145,7 @@ fn add_reason(
 fn never_loads(context: &Context<'_>, replica: &Member, since: f64) -> bool {
     match replica.link() {
         Some(link) => !link.up && link.down_seconds.is_none_or(|down| down as f64 >= since),
-        None => context.connection_at_primary(replica).is_some_and(|line| line.acked_offset == 0),
+        None => connection_at_primary(context, replica).is_some_and(|line| line.acked_offset == 0),
     }
 }
 

@@ -3,6 +3,7 @@
 //!
 //! A replica with a wrong password tries to log in every second. `replica_link_down` reports that.
 
+use super::request_errors::{evaluate_requests, find_requests, find_unjudged_errors};
 use crate::checks::prelude::*;
 use crate::trackers::requests::{ErrorLevel, Failure, NodeRequests};
 
@@ -11,7 +12,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     severity: Severity::P3,
     hold: minutes(30),
     summary: "Client errors: some client keeps sending requests or logins that fail.",
-    evaluate: |context| context.evaluate_nodes(evaluate_node).or_unknown(context.find_unjudged_errors()),
+    evaluate: |context| context.evaluate_nodes(evaluate_node).or_unknown(find_unjudged_errors(context)),
     sources: &[Source::Info("total_error_replies")],
     shares_steps_of: Some("requests_failing"),
 };
@@ -20,10 +21,10 @@ pub(in crate::checks) static CHECK: Check = check! {
 const LOGINS_OF_REPLICA: f64 = 12.0;
 
 fn evaluate_node<'a>(context: &Context<'a>, node: Node<'a>) -> CheckState {
-    if context.requests(node).is_some_and(|requests| are_logins_of_replicas(context, node, requests)) {
+    if find_requests(context, node).is_some_and(|requests| are_logins_of_replicas(context, node, requests)) {
         return Clear;
     }
-    context.evaluate_requests(node, |level| level == ErrorLevel::Tolerated)
+    evaluate_requests(context, node, |level| level == ErrorLevel::Tolerated)
 }
 
 /// Whether only logins fail, and no more than those of the replicas that are not connected.

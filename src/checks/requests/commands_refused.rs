@@ -13,7 +13,9 @@
 mod cluster_state;
 pub(super) mod paused_writes;
 
-use super::refusal_rates::REFUSALS;
+use super::refusal_rates::{REFUSALS, rate_of_refusals};
+use super::request_errors::{evaluate_requests, find_uncounted_errors};
+use crate::checks::data_loss::find_replicas_that_cannot_save;
 use crate::checks::prelude::*;
 use crate::trackers::requests::ErrorLevel;
 
@@ -37,7 +39,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
         return CheckState::Firing(findings);
     }
     state
-        .or_unknown(context.find_uncounted_errors())
+        .or_unknown(find_uncounted_errors(context))
         .or_unknown(cluster_state::find_state_of_unknown_age(context))
         .or_unknown(paused_writes::find_pending_list(context))
 }
@@ -45,7 +47,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
 fn evaluate_node<'a>(context: &Context<'a>, node: Node<'a>) -> CheckState {
     let mut refused = Vec::new();
     for (kind, field, situation, _) in REFUSALS.into_iter().filter(|row| node.member.owns_slots() || !row.3) {
-        let Some(rate) = context.rate_of_refusals(node, field) else {
+        let Some(rate) = rate_of_refusals(context, node, field) else {
             return Unknown(format!("error counts of {node} cannot be compared with an earlier poll"));
         };
         if rate > 0.0 {
@@ -53,7 +55,7 @@ fn evaluate_node<'a>(context: &Context<'a>, node: Node<'a>) -> CheckState {
         }
     }
     if refused.is_empty() {
-        let state = context.evaluate_requests(node, |level| level == ErrorLevel::Severe);
+        let state = evaluate_requests(context, node, |level| level == ErrorLevel::Severe);
         return if node.member.owns_slots() && !state.findings().is_empty() { state } else { Clear };
     }
     let rates: Vec<String> = refused.iter().map(|(kind, rate, _)| format!("{rate:.1}/s {kind}")).collect();
@@ -70,7 +72,7 @@ fn evaluate_node<'a>(context: &Context<'a>, node: Node<'a>) -> CheckState {
     Finding { caused_by, ..Finding::new(subject, summary) }
         .in_situation(situation)
         .with_nodes("NODE", [node.member])
-        .with_nodes("FAILING", context.find_replicas_that_cannot_save(node.member))
+        .with_nodes("FAILING", find_replicas_that_cannot_save(context, node.member))
         .with_nodes("STOPPING", stops_writes.then_some(node.member))
         .with_word("MIN_REPLICAS", node.snapshot.required_replicas().unwrap_or(1))
         .with_map("refused", rates)

@@ -5,6 +5,7 @@
 //! are open, ASK is normal and only MOVED counts.
 
 use crate::checks::prelude::*;
+use crate::checks::remembered::last_topology_change;
 use crate::trackers::counter_rates::Counter;
 
 pub(in crate::checks) static CHECK: Check = check! {
@@ -24,7 +25,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     let slots_are_open = !context.history.migrations.is_empty();
     let redirects = if slots_are_open { moved } else { moved + ask };
     let limit = context.limits.redirects_per_second;
-    let unchanged = match context.last_topology_change() {
+    let unchanged = match last_topology_change(context) {
         Seen { age, .. } => Some(age),
         NeverSeen => None,
     };

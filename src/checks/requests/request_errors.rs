@@ -1,10 +1,11 @@
 //! Describes the requests that fail on a node, and their cause as far as it is known. `trackers::requests` has judged them; the
 //! three checks that report them differ only in how much harm they need.
 
+use crate::checks::impact::find_usual_requests;
 use crate::checks::prelude::*;
 use crate::model::command_kinds::format_command;
 use crate::model::error_codes::{NOAUTH, OTHER};
-use crate::model::impact::format_percent;
+use crate::model::formats::{format_number, format_percent, format_rate};
 use crate::trackers::requests::{
     CommandRates, ErrorLevel, Failure, NodeRequests, RequestErrors, RequestRates,
 };
@@ -18,140 +19,144 @@ const MAX_NAMED: usize = 3;
 /// Seconds from which the age of a problem is worth naming.
 const MIN_AGE: f64 = 10.0;
 
-impl<'a> Context<'a> {
-    /// The requests of a node.
-    pub(in crate::checks) fn requests(&self, node: Node<'_>) -> Option<&'a NodeRequests> {
-        self.history.requests.get(node.index)
-    }
+/// The requests of a node.
+pub(in crate::checks) fn find_requests<'a>(
+    context: &Context<'a>,
+    node: Node<'_>,
+) -> Option<&'a NodeRequests> {
+    context.history.requests.get(node.index)
+}
 
-    /// The rates of the requests of a node; `None` until it has replied twice.
-    pub(in crate::checks) fn request_rates(&self, node: Node<'_>) -> Option<&'a RequestRates> {
-        self.requests(node)?.recent.as_deref()
-    }
+/// The rates of the requests of a node; `None` until it has replied twice.
+pub(super) fn find_request_rates<'a>(context: &Context<'a>, node: Node<'_>) -> Option<&'a RequestRates> {
+    find_requests(context, node)?.recent.as_deref()
+}
 
-    /// Evaluates a node for a check that reports this much harm.
-    pub(in crate::checks) fn evaluate_requests(
-        &self,
-        node: Node<'a>,
-        is_reported: fn(ErrorLevel) -> bool,
-    ) -> CheckState {
-        let Some(rates) = self.request_rates(node) else {
-            return Unknown(format!("the requests of {node} cannot be compared with an earlier poll"));
-        };
-        match self.requests(node).and_then(|requests| requests.errors.as_ref()) {
-            Some(errors) if is_reported(errors.level) => self.build_finding(node, rates, errors).into(),
-            _ => Clear,
+/// Evaluates a node for a check that reports this much harm.
+pub(super) fn evaluate_requests<'a>(
+    context: &Context<'a>,
+    node: Node<'a>,
+    is_reported: fn(ErrorLevel) -> bool,
+) -> CheckState {
+    let Some(rates) = find_request_rates(context, node) else {
+        return Unknown(format!("the requests of {node} cannot be compared with an earlier poll"));
+    };
+    match find_requests(context, node).and_then(|requests| requests.errors.as_ref()) {
+        Some(errors) if is_reported(errors.level) => build_finding(context, node, rates, errors).into(),
+        _ => Clear,
+    }
+}
+
+/// Why no check of errors can be clear: the other nodes do not show what this one replies.
+pub(super) fn find_uncounted_errors(context: &Context<'_>) -> Option<String> {
+    let mut owners = context.replying_nodes().filter(|node| node.member.owns_slots());
+    let node = owners.find(|node| node.snapshot.has_stopped_counting_errors())?;
+    Some(format!("{node} has replied with too many error codes and counts no errors until CONFIG RESETSTAT"))
+}
+
+/// The same for the checks that judge all codes.
+pub(super) fn find_unjudged_errors(context: &Context<'_>) -> Option<String> {
+    let has_errors = |rates: &RequestRates| rates.unattributed_errors >= context.limits.errors_per_second;
+    let node =
+        context.replying_nodes().find(|node| find_request_rates(context, *node).is_some_and(has_errors));
+    node.map(|node| {
+        format!("{node} replies with errors, and INFO commandstats does not show to which commands")
+    })
+    .or_else(|| find_uncounted_errors(context))
+}
+
+fn build_finding<'a>(
+    context: &Context<'a>,
+    node: Node<'a>,
+    rates: &RequestRates,
+    errors: &RequestErrors,
+) -> Finding {
+    let age = errors.since.map(|since| context.view.polled_at.seconds_since(since));
+    let duration = age.filter(|age| *age >= MIN_AGE).map(|age| format!(" for {}", format_seconds(age)));
+    let duration = duration.unwrap_or_default();
+    let mut finding = Finding::new(Subject::node(node.member), "").with_nodes("NODE", [node.member]);
+    finding = match &errors.failure {
+        Failure::Logins => describe_logins(finding, node, rates, errors.level, &duration),
+        failure => add_cause(
+            context,
+            describe_errors(finding, node, rates, failure, &duration),
+            node,
+            rates,
+            failure,
+        ),
+    };
+    let usual = find_requests(context, node).and_then(|requests| find_usual_requests(context, requests));
+    if let Some(usual) = usual
+        .filter(|usual| *usual >= 1.0 && rates.successful <= usual * context.limits.fallen_requests_ratio)
+    {
+        finding.summary += &format!(
+            " {} requests/s succeed, usually {}.",
+            format_number(rates.successful),
+            format_rate(usual)
+        );
+    }
+    if age.is_none() {
+        finding.summary += " The exporter has not seen when this began.";
+    }
+    let failing = list_failing_commands(rates);
+    finding
+        .with_map("errors", rates.errors.iter().map(|(code, rate)| (code, PerSecond(*rate))))
+        .with_map(
+            "failing_commands",
+            failing.iter().map(|it| (format_command(&it.name), PerSecond(it.failed))),
+        )
+        .with_evidence("failed_share", Ratio(rates.share(rates.failed())))
+        .with_evidence("refused_logins", PerSecond(rates.refused_logins()))
+        .with_evidence("successful", PerSecond(rates.successful))
+        .with_optional_evidence("usually_successful", usual.map(PerSecond))
+}
+
+/// Names the situation by the code and the command that fail most.
+fn add_cause<'a>(
+    context: &Context<'a>,
+    mut finding: Finding,
+    node: Node<'a>,
+    rates: &RequestRates,
+    failure: &Failure,
+) -> Finding {
+    let command = find_main_command(rates, failure);
+    let code = command
+        .and_then(|command| find_code_of(command, rates))
+        .or(rates.own_errors().next().map(|(code, _)| code));
+    let calls_functions = command.is_some_and(|command| command.name.starts_with("fcall"));
+    let (situation, cause) = match code.unwrap_or_default() {
+        "NOPERM" => ("permission_is_missing", " The user lacks a permission."),
+        "CROSSSLOT" => ("keys_are_in_several_slots", " The keys of one request are in different slots."),
+        "NOSCRIPT" => {
+            ("scripts_are_missing", " The node lacks a script, and the clients do not load it again.")
         }
-    }
-
-    /// Why no check of errors can be clear: the other nodes do not show what this one replies.
-    pub(in crate::checks) fn find_uncounted_errors(&self) -> Option<String> {
-        let mut owners = self.replying_nodes().filter(|node| node.member.owns_slots());
-        let node = owners.find(|node| node.snapshot.has_stopped_counting_errors())?;
-        Some(format!(
-            "{node} has replied with too many error codes and counts no errors until CONFIG RESETSTAT"
-        ))
-    }
-
-    /// The same for the checks that judge all codes.
-    pub(in crate::checks) fn find_unjudged_errors(&self) -> Option<String> {
-        let has_errors = |rates: &RequestRates| rates.unattributed_errors >= self.limits.errors_per_second;
-        let node = self.replying_nodes().find(|node| self.request_rates(*node).is_some_and(has_errors));
-        node.map(|node| {
-            format!("{node} replies with errors, and INFO commandstats does not show to which commands")
-        })
-        .or_else(|| self.find_uncounted_errors())
-    }
-
-    fn build_finding(&self, node: Node<'a>, rates: &RequestRates, errors: &RequestErrors) -> Finding {
-        let age = errors.since.map(|since| self.view.polled_at.seconds_since(since));
-        let duration = age.filter(|age| *age >= MIN_AGE).map(|age| format!(" for {}", format_seconds(age)));
-        let duration = duration.unwrap_or_default();
-        let mut finding = Finding::new(Subject::node(node.member), "").with_nodes("NODE", [node.member]);
-        finding = match &errors.failure {
-            Failure::Logins => describe_logins(finding, node, rates, errors.level, &duration),
-            failure => self.add_cause(
-                describe_errors(finding, node, rates, failure, &duration),
-                node,
-                rates,
-                failure,
-            ),
-        };
-        let usual = self.requests(node).and_then(|requests| self.find_usual_requests(requests));
-        if let Some(usual) = usual
-            .filter(|usual| *usual >= 1.0 && rates.successful <= usual * self.limits.fallen_requests_ratio)
-        {
-            finding.summary += &format!(
-                " {} requests/s succeed, usually {}.",
-                format_number(rates.successful),
-                format_rate(usual)
-            );
+        "ERR" if calls_functions => return add_missing_functions(context, finding, node),
+        "ERR" if rates.unknown_commands * 2.0 > rates.failed_with("ERR") => {
+            ("commands_are_unknown", " The server does not have these commands.")
         }
-        if age.is_none() {
-            finding.summary += " The exporter has not seen when this began.";
+        _ => ("other_errors", ""),
+    };
+    finding.summary += cause;
+    finding.in_situation(situation)
+}
+
+fn add_missing_functions<'a>(context: &Context<'a>, mut finding: Finding, node: Node<'a>) -> Finding {
+    let count = |node: &Node<'_>| node.member.count_function_libraries();
+    let source = context.replying_primaries().max_by_key(count).filter(|source| count(source) > count(&node));
+    let (own, most) = (count(&node), source.as_ref().and_then(count).unwrap_or(0));
+    let (situation, cause) = match (own, source) {
+        (Some(0), Some(source)) => {
+            ("functions_are_missing", format!(" This node has no function library, and {source} has {most}."))
         }
-        let failing = list_failing_commands(rates);
-        finding
-            .with_map("errors", rates.errors.iter().map(|(code, rate)| (code, PerSecond(*rate))))
-            .with_map(
-                "failing_commands",
-                failing.iter().map(|it| (format_command(&it.name), PerSecond(it.failed))),
-            )
-            .with_evidence("failed_share", Ratio(rates.share(rates.failed())))
-            .with_evidence("refused_logins", PerSecond(rates.refused_logins()))
-            .with_evidence("successful", PerSecond(rates.successful))
-            .with_optional_evidence("usually_successful", usual.map(PerSecond))
-    }
-
-    /// Names the situation by the code and the command that fail most.
-    fn add_cause(
-        &self,
-        mut finding: Finding,
-        node: Node<'a>,
-        rates: &RequestRates,
-        failure: &Failure,
-    ) -> Finding {
-        let command = find_main_command(rates, failure);
-        let code = command
-            .and_then(|command| find_code_of(command, rates))
-            .or(rates.own_errors().next().map(|(code, _)| code));
-        let calls_functions = command.is_some_and(|command| command.name.starts_with("fcall"));
-        let (situation, cause) = match code.unwrap_or_default() {
-            "NOPERM" => ("permission_is_missing", " The user lacks a permission."),
-            "CROSSSLOT" => ("keys_are_in_several_slots", " The keys of one request are in different slots."),
-            "NOSCRIPT" => {
-                ("scripts_are_missing", " The node lacks a script, and the clients do not load it again.")
-            }
-            "ERR" if calls_functions => return self.add_missing_functions(finding, node),
-            "ERR" if rates.unknown_commands * 2.0 > rates.failed_with("ERR") => {
-                ("commands_are_unknown", " The server does not have these commands.")
-            }
-            _ => ("other_errors", ""),
-        };
-        finding.summary += cause;
-        finding.in_situation(situation)
-    }
-
-    fn add_missing_functions(&self, mut finding: Finding, node: Node<'a>) -> Finding {
-        let count = |node: &Node<'_>| self.count_function_libraries(node.member);
-        let source =
-            self.replying_primaries().max_by_key(count).filter(|source| count(source) > count(&node));
-        let (own, most) = (count(&node), source.as_ref().and_then(count).unwrap_or(0));
-        let (situation, cause) = match (own, source) {
-            (Some(0), Some(source)) => (
-                "functions_are_missing",
-                format!(" This node has no function library, and {source} has {most}."),
-            ),
-            (Some(own), Some(source)) => (
-                "functions_are_missing",
-                format!(" This node has {own} of the {most} function libraries of {source}."),
-            ),
-            (Some(0), None) => ("no_node_has_functions", " No primary has a function library.".to_owned()),
-            _ => ("other_errors", String::new()),
-        };
-        finding.summary += &cause;
-        finding.in_situation(situation).with_nodes("SOURCE", source.map(|source| source.member))
-    }
+        (Some(own), Some(source)) => (
+            "functions_are_missing",
+            format!(" This node has {own} of the {most} function libraries of {source}."),
+        ),
+        (Some(0), None) => ("no_node_has_functions", " No primary has a function library.".to_owned()),
+        _ => ("other_errors", String::new()),
+    };
+    finding.summary += &cause;
+    finding.in_situation(situation).with_nodes("SOURCE", source.map(|source| source.member))
 }
 
 fn describe_logins(
@@ -273,15 +278,4 @@ fn are_equal(one: f64, other: f64) -> bool {
 
 fn format_code(code: &str) -> &str {
     if code == OTHER { "an error code of a script or module" } else { code }
-}
-
-/// Writes `40/s` or `1.5/s`.
-pub(in crate::checks) fn format_rate(per_second: f64) -> String {
-    format!("{}/s", format_number(per_second))
-}
-
-fn format_number(number: f64) -> String {
-    // The sum of no numbers is -0.
-    let number = number.abs();
-    if number < 9.95 { format!("{number:.1}") } else { format!("{number:.0}") }
 }

@@ -4,9 +4,10 @@
 //! Or fewer requests succeed than `expect` demands. Without that key, traffic that stops is only a note: an application may be
 //! quiet.
 
-use super::request_errors::format_rate;
+use super::request_errors::{evaluate_requests, find_request_rates, find_requests, find_unjudged_errors};
 use crate::checks::note::Note;
 use crate::checks::prelude::*;
+use crate::model::formats::format_rate;
 use crate::trackers::requests::ErrorLevel;
 
 pub(in crate::checks) static CHECK: Check = check! {
@@ -19,7 +20,7 @@ pub(in crate::checks) static CHECK: Check = check! {
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {
-    let state = context.evaluate_nodes(evaluate_node).or_unknown(context.find_unjudged_errors());
+    let state = context.evaluate_nodes(evaluate_node).or_unknown(find_unjudged_errors(context));
     match evaluate_minimum_of_cluster(context) {
         Some(missing) if state.findings().is_empty() && missing != Clear => missing,
         _ => state,
@@ -27,13 +28,16 @@ fn evaluate(context: &Context<'_>) -> CheckState {
 }
 
 fn evaluate_node<'a>(context: &Context<'a>, node: Node<'a>) -> CheckState {
-    let state = context.evaluate_requests(node, |level| level >= ErrorLevel::Notable);
+    let state = evaluate_requests(context, node, |level| level >= ErrorLevel::Notable);
     let minimum =
         context.expect.requests_per_second_per_shard.filter(|_| state == Clear && node.member.owns_slots());
     let Some(minimum) = minimum else { return state };
     let nodes = context.nodes_of_shard(node.member);
-    let successful =
-        nodes.iter().filter_map(|node| context.request_rates(*node)).map(|rates| rates.successful).sum();
+    let successful = nodes
+        .iter()
+        .filter_map(|node| find_request_rates(context, *node))
+        .map(|rates| rates.successful)
+        .sum();
     compare_with_minimum(
         Subject::node(node.member),
         &format!("in the shard of {node}"),
@@ -48,11 +52,11 @@ fn evaluate_minimum_of_cluster(context: &Context<'_>) -> Option<CheckState> {
     let minimum = context.expect.requests_per_second?;
     let successful = context
         .replying_nodes()
-        .filter_map(|node| context.request_rates(node))
+        .filter_map(|node| find_request_rates(context, node))
         .map(|rates| rates.successful)
         .sum();
     let is_measured = |owner: &Member| {
-        context.replying_node(owner.id).and_then(|node| context.request_rates(node)).is_some()
+        context.replying_node(owner.id).and_then(|node| find_request_rates(context, node)).is_some()
     };
     match context.view.owners().find(|owner| !is_measured(owner)) {
         Some(owner) if successful < f64::from(minimum) => {
@@ -94,7 +98,8 @@ fn compare_with_minimum<'a>(
 pub(in crate::checks) fn note_stopped_requests(context: &Context<'_>) -> Option<Note> {
     let (mut stopped, mut before, mut now, mut age) = (Vec::new(), 0.0, 0.0, 0.0f64);
     for node in context.replying_primaries() {
-        let Some(requests) = context.requests(node).filter(|requests| !requests.has_notable_errors()) else {
+        let Some(requests) = find_requests(context, node).filter(|requests| !requests.has_notable_errors())
+        else {
             continue;
         };
         let Some((stop, rates)) = requests.stop.zip(requests.recent.as_ref()) else { continue };

@@ -14,6 +14,7 @@
 
 use std::sync::Arc;
 
+use super::known_settings::{find_disabled_config, nodes_with_settings};
 use crate::checks::prelude::*;
 use crate::checks::setting_change::{SettingChange, with_changes};
 use crate::commands::CommandId;
@@ -24,7 +25,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     severity: Severity::P2,
     hold: minutes(10),
     summary: "Configuration drift: nodes differ in a safety setting, so a failover may change behaviour.",
-    evaluate: |context| evaluate(context).or_unknown(context.find_disabled_config()),
+    evaluate: |context| evaluate(context).or_unknown(find_disabled_config(context)),
     sources: &[Source::Command(CommandId::ConfigGet)],
 };
 
@@ -60,7 +61,7 @@ const UNCHANGED_DEFAULTS: [&str; 4] = ["appendonly", "cluster-node-timeout", "ma
 type NodesByValue<'a> = BTreeMap<String, Vec<Node<'a>>>;
 
 fn evaluate(context: &Context<'_>) -> CheckState {
-    let reported = context.nodes_with_settings().count();
+    let reported = nodes_with_settings(context).count();
     if reported < 2 {
         let nodes = format_count_with(reported, "node reports its", "nodes report their");
         return Unknown(format!("{nodes} settings, and a comparison needs two"));

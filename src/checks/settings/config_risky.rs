@@ -25,8 +25,10 @@ mod rules;
 
 use std::sync::Arc;
 
+use super::known_settings::{find_disabled_config, nodes_with_settings};
 use crate::checks::note::Note;
 use crate::checks::prelude::*;
+use crate::checks::remembered::find_missing_rates;
 use crate::checks::setting_change::{SettingChange, with_changes};
 use crate::commands::CommandId;
 use crate::model::check_limits::risky_settings::{BACKLOG_SIZE, OUTPUT_BUFFER_LIMIT, VALIDITY_FACTOR};
@@ -76,11 +78,11 @@ fn is_on(context: &Context<'_>, setting: &str) -> bool {
 fn find_unknown(context: &Context<'_>) -> Option<String> {
     let has_settings = context.view.snapshots().any(|snapshot| snapshot.settings.is_ok());
     let needs_rates = has_settings && (is_on(context, BACKLOG_SIZE) || is_on(context, OUTPUT_BUFFER_LIMIT));
-    context.find_disabled_config().or(context.find_missing_rates().filter(|_| needs_rates).map(str::to_owned))
+    find_disabled_config(context).or(find_missing_rates(context).filter(|_| needs_rates).map(str::to_owned))
 }
 
 fn evaluate(context: &Context<'_>) -> CheckState {
-    let nodes: Vec<_> = context.nodes_with_settings().collect();
+    let nodes: Vec<_> = nodes_with_settings(context).collect();
     if nodes.is_empty() {
         return Unknown("no node reports its settings".to_owned());
     }

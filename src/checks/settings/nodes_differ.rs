@@ -9,7 +9,9 @@ mod modules;
 mod settings;
 mod users;
 
+use super::known_settings::find_disabled_config;
 use crate::checks::prelude::*;
+use crate::checks::redis_cli::format_any_seed;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "nodes_differ",
@@ -27,18 +29,18 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     let nodes = context.replying_nodes().collect_vec();
     let mut findings = Vec::from_iter(functions::compare(context, &nodes));
     if context.view.facts.is_managed() {
-        let has_counts = nodes.iter().any(|node| context.count_function_libraries(node.member).is_some());
+        let has_counts = nodes.iter().any(|node| node.member.count_function_libraries().is_some());
         return CheckState::from_findings(findings)
             .or_unknown((!has_counts).then_some("no node reports its function libraries"));
     }
     findings
-        .extend(modules::compare(&nodes, &nodes).map(|it| it.with_word("SEED", context.format_any_seed())));
+        .extend(modules::compare(&nodes, &nodes).map(|it| it.with_word("SEED", format_any_seed(context))));
     findings.extend(settings::compare(&nodes));
     findings.extend(users::compare(&nodes, &nodes));
     let is_alone = nodes.len() < 2 && context.view.members.len() >= 2;
     CheckState::from_findings(findings)
         .or_unknown(is_alone.then_some("a comparison needs the replies of two nodes"))
-        .or_unknown(context.find_disabled_config())
+        .or_unknown(find_disabled_config(context))
 }
 
 /// The differences that clients would meet if a replica took over from its primary. Modules and users that only the replica has

@@ -5,6 +5,7 @@
 //! map still differs after the hold, a node is cut off, DELSLOTS ran on some nodes only, or epochs are equal. Only the owners
 //! of slots are compared, nothing else in the node tables.
 
+use crate::checks::impact::measure_impact;
 use crate::checks::prelude::*;
 use crate::model::cluster_nodes::NodeTable;
 use crate::model::impact::Effect;
@@ -83,7 +84,7 @@ fn build_finding(
         .in_situation(if has_deleted_its_slots { "deleted_on_the_owner" } else { "cut_off_from_the_owner" })
         .with_nodes("DEVIATING", deviating)
         .with_nodes("OWNER", owners)
-        .with_impact(context.impact(Effect::Redirected, &slots))
+        .with_impact(measure_impact(context, Effect::Redirected, &slots))
         .with_evidence("slots", slots)
         .with_evidence("owners_by_most", usual)
         .with_evidence("owners_by_these", different)

@@ -5,6 +5,7 @@
 use std::time::Duration;
 
 use crate::checks::prelude::*;
+use crate::checks::remembered::find_stall_since;
 use crate::trackers::slots::{Gap, GapReason};
 
 pub(in crate::checks) static CHECK: Check = check! {
@@ -67,7 +68,7 @@ fn build_finding(
     let label = last.owner.as_ref().unwrap_or(&owner.label);
     let total = gaps.iter().map(|gap| gap.seconds).sum();
     let node = context.view.member_by_label(label).unwrap_or(owner);
-    let stall = context.find_stall_since(node.id, first.began_at);
+    let stall = find_stall_since(context, node.id, first.began_at);
     let stall = stall.map(|stall| format!(" {}.", stall.describe())).unwrap_or_default();
     let summary = format!(
         "{} gaps in the service of slots {slots} within {}, {} in total. In the last one {label} {cause}.{stall}",

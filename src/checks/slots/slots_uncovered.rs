@@ -14,9 +14,14 @@ mod owner_gone;
 mod remedy;
 mod unassigned;
 
+use crate::checks::connections::find_refusal;
+use crate::checks::failover::{describe_outdated_epoch, failover_candidates, group_candidates};
+use crate::checks::impact::{confirmed_uncovered_slots, measure_impact, slots_failing_with};
+use crate::checks::membership::{has_dissolved, has_never_had_slots, is_being_created};
 use crate::checks::prelude::*;
 use crate::model::errors::ErrorCause;
-use crate::model::impact::{Effect, format_percent};
+use crate::model::formats::format_percent;
+use crate::model::impact::Effect;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "slots_uncovered",
@@ -41,16 +46,16 @@ pub(in crate::checks) static CHECK: Check = check! {
 const ALL_REFUSED: &str = "100 % of commands fail because of cluster-require-full-coverage";
 
 fn evaluate(context: &Context<'_>) -> CheckState {
-    if context.has_dissolved() {
+    if has_dissolved(context) {
         return cluster_dissolved::build_finding(context).into();
     }
-    if context.has_never_had_slots() {
+    if has_never_had_slots(context) {
         return Unknown("no node has owned slots yet: see cluster_not_formed".to_owned());
     }
-    if context.is_being_created() {
+    if is_being_created(context) {
         return Unknown("the cluster is being created".to_owned());
     }
-    let uncovered = context.confirmed_uncovered_slots().into_iter();
+    let uncovered = confirmed_uncovered_slots(context).into_iter();
     let findings = uncovered.flat_map(|(reason, slots)| build_findings(context, reason, slots));
     CheckState::from_findings(findings).or_unknown(find_unconfirmed_silence(context))
 }
@@ -76,7 +81,7 @@ fn build_findings(context: &Context<'_>, reason: &'static str, mut slots: SlotSe
         let finding = match reason {
             // The exporter has only lost its connection to a node that takes no new one.
             "owner_unresponsive" | "owner_unreachable"
-                if context.pages_for_refused_connections && context.find_refusal(owner).is_some() =>
+                if context.pages_for_refused_connections && find_refusal(context, owner).is_some() =>
             {
                 slots = slots.difference(&owned);
                 continue;
@@ -111,7 +116,7 @@ fn start_finding(
     // Another node has the label of an owner that is gone.
     let shard = owner.filter(|owner| !owner.owns_label).map(|owner| owner.shard.clone());
     let subject = Subject { shard, ..Subject::slots(slots.clone(), owner) };
-    let failing = context.slots_failing_with(slots);
+    let failing = slots_failing_with(context, slots);
     let mut summary = format!("{count} {noun} uncovered ({:.1} %), {slots}: {why}.", share * 100.0);
     if is_all_refused(context, slots) {
         summary += &format!(" {ALL_REFUSED}.");
@@ -122,7 +127,7 @@ fn start_finding(
         owner,
         !failing.difference(slots).is_empty(),
     )
-    .with_impact(context.impact(Effect::CommandsFail, &failing))
+    .with_impact(measure_impact(context, Effect::CommandsFail, &failing))
     .with_evidence("reason", reason)
     .with_evidence("slots", slots.clone())
     .with_evidence("count", Count(count.into()))
@@ -131,8 +136,8 @@ fn start_finding(
 
 fn build_finding(context: &Context<'_>, reason: &'static str, slots: &SlotSet, owner: &Member) -> Finding {
     let why = describe_owner(context, reason, owner);
-    let replicas = context.group_candidates(owner);
-    let candidates = context.failover_candidates(owner).filter(|replica| !replica.is_failed);
+    let replicas = group_candidates(context, owner);
+    let candidates = failover_candidates(context, owner).filter(|replica| !replica.is_failed);
     // The owner runs, but the other nodes cannot reach it.
     let replying = Some(&owner.label).filter(|_| owner.is_up() && reason != "owner_loading");
     let mut finding = start_finding(context, reason, slots, Some(owner), &why)
@@ -154,7 +159,7 @@ fn build_finding(context: &Context<'_>, reason: &'static str, slots: &SlotSet, o
 /// Whether the owners of all covered slots refuse commands because these slots are uncovered.
 fn is_all_refused(context: &Context<'_>, uncovered: &SlotSet) -> bool {
     let covered = &context.view.coverage.covered;
-    !covered.is_empty() && covered.difference(&context.slots_failing_with(uncovered)).is_empty()
+    !covered.is_empty() && covered.difference(&slots_failing_with(context, uncovered)).is_empty()
 }
 
 /// Why an owner does not serve its slots, as the words that follow its name.
@@ -176,7 +181,7 @@ fn describe_owner(context: &Context<'_>, reason: &str, owner: &Member) -> String
         return format!("{state}, and {}, {which}, has taken over only its other slots", heir.member);
     }
     let replicas = context.view.followers(owner.id).collect_vec();
-    let outdated = replicas.iter().map(|replica| context.describe_outdated_epoch(replica)).collect_vec();
+    let outdated = replicas.iter().map(|replica| describe_outdated_epoch(context, replica)).collect_vec();
     if let (Some(replica), Some(Some(why))) = (replicas.first(), outdated.first())
         && outdated.iter().all(Option::is_some)
     {

@@ -7,6 +7,7 @@
 //!
 //! Two servers with the same node id count, too: see `duplicate_ids`.
 
+use crate::checks::impact::measure_impact;
 use crate::checks::membership::find_duplicates;
 use crate::checks::prelude::*;
 use crate::model::finding::LOST_KEYS;
@@ -77,7 +78,7 @@ fn build_finding(context: &Context<'_>, pair: (&Member, &Member), slots: &SlotSe
     let subject =
         Subject { shard: Some(loser.shard.clone()), ..Subject::slots(slots.clone(), [winner, loser]) };
     let finding = Finding::new(subject, summary)
-        .with_impact(context.impact(Effect::TwoPrimaries, slots))
+        .with_impact(measure_impact(context, Effect::TwoPrimaries, slots))
         .with_evidence("slots", slots.clone())
         .with_evidence("seen_in_polls_at_least", Count(polls as u64))
         .with_evidence("winner", &winner.label)

@@ -5,9 +5,12 @@ use std::sync::Arc;
 
 use super::{Handover, MAX_HANDOVER_LAG, Reason, ShardRoles, StopAnswer, StopSimulation};
 use crate::advice::{write_handover, write_wait_for_demotion};
+use crate::checks::failover::check_promotion;
+use crate::checks::replication::find_replication_lag;
 use crate::checks::{Promotion, link_down_reason};
 use crate::model::cluster_view::Member;
-use crate::model::finding::{EvidenceValue, Finding, Subject, format_seconds};
+use crate::model::finding::{EvidenceValue, Finding, Subject};
+use crate::model::formats::format_seconds;
 use crate::model::node_snapshot::NodeSnapshot;
 use crate::model::plural::{choose_form, format_count, format_count_with};
 use crate::model::slots::SlotSet;
@@ -54,7 +57,7 @@ impl StopSimulation<'_> {
             ));
         }
         let mut promotions =
-            stopped_replicas.iter().map(|replica| self.context.check_promotion(&members[*replica]));
+            stopped_replicas.iter().map(|replica| check_promotion(&self.context, &members[*replica]));
         if !candidates.is_empty() || promotions.all(|promotion| matches!(promotion, Promotion::Blocked(_))) {
             return;
         }
@@ -92,7 +95,7 @@ impl StopSimulation<'_> {
         if self.restarted.contains(&replica) {
             return None;
         }
-        match self.context.check_promotion(member) {
+        match check_promotion(&self.context, member) {
             Promotion::Blocked(blocker) => Some(blocker.why),
             Promotion::Unknown => Some("it does not reply to this exporter".to_owned()),
             Promotion::Possible => link_down_reason(member),
@@ -113,8 +116,11 @@ impl StopSimulation<'_> {
         let summary = format!(
             "Slots {slots} have no owner until {candidate} is promoted. That takes longer than cluster-node-timeout{shown}."
         );
-        let lag =
-            self.context.view.index_of(candidate.id).and_then(|index| self.context.replication_lag(index));
+        let lag = self
+            .context
+            .view
+            .index_of(candidate.id)
+            .and_then(|index| find_replication_lag(&self.context, index));
         let content = Finding::new(subject(slots, primary), summary)
             .with_evidence("failover_candidate", &candidate.label)
             .with_optional_evidence("node_timeout", timeout.map(EvidenceValue::Seconds))
@@ -234,7 +240,7 @@ impl StopSimulation<'_> {
     }
 
     fn lag(&self, replica: usize) -> u64 {
-        self.context.replication_lag(replica).map_or(0, |lag| lag.bytes)
+        find_replication_lag(&self.context, replica).map_or(0, |lag| lag.bytes)
     }
 }
 

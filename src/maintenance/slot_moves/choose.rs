@@ -9,7 +9,7 @@ use itertools::Itertools;
 
 use super::{Goal, Load, Measure, Move, MovePlan, NodeLoad};
 use crate::model::check_limits::Limits;
-use crate::model::finding::format_bytes;
+use crate::model::formats::format_bytes;
 use crate::model::slots::SlotSet;
 
 /// Differences from the mean that are not worth a move, as a share of it: the threshold of `redis-cli --cluster rebalance`.

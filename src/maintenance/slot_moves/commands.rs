@@ -2,6 +2,7 @@
 
 use super::{Move, MovePlan};
 use crate::checks::Context;
+use crate::checks::redis_cli::{format_redis_cli, format_redis_cli_cluster};
 use crate::maintenance::waits::{scale_by_memory, write_wait};
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::slots::SlotSet;
@@ -92,12 +93,12 @@ impl MoveCommand {
                 );
                 return vec![format!(
                     "timeout {seconds} {}",
-                    context.redis_cli_cluster("reshard", source, &arguments)
+                    format_redis_cli_cluster(context, "reshard", source, &arguments)
                 )];
             }
         };
         vec![
-            format!("timeout 10 {}", context.redis_cli(node, &start)),
+            format!("timeout 10 {}", format_redis_cli(context, node, &start)),
             write_wait(context, node, seconds, has_ended),
         ]
     }

@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 
 use super::{FreeMemory, Load, Measure, MovePlan, NodeLoad};
+use crate::checks::migrations::estimate_migration_memory;
 use crate::checks::{Context, MigrationMemory};
 use crate::model::address::Target;
 use crate::model::cluster_view::{ClusterView, Member};
@@ -198,7 +199,7 @@ fn work_by_slot(snapshot: &NodeSnapshot, statistics: &SlotStatistics) -> BTreeMa
 
 /// Memory that a primary has for the keys of other nodes; `None` if it does not report it.
 fn measure_memory(context: &Context<'_>, member: &Member) -> Option<FreeMemory> {
-    let memory = context.migration_memory(context.replying_node(member.id)?)?;
+    let memory = estimate_migration_memory(context, context.replying_node(member.id)?)?;
     let Some((used, size)) = memory.used_and_size() else { return Some(FreeMemory::Evicts) };
     // Nodes on one machine share its memory, and may all receive slots at the same time.
     let nodes = match memory {

@@ -223,6 +223,13 @@ impl Member {
     pub fn owns_slots(&self) -> bool {
         !self.slots.is_empty() && self.is_primary()
     }
+
+    /// Number of its function libraries. `None` if it does not report them (before Redis 7.0), or may not have all of them yet:
+    /// they are part of the dataset that it loads, or copies from its primary.
+    pub(crate) fn count_function_libraries(&self) -> Option<u64> {
+        let has_dataset = !self.is_loading() && (self.is_primary() || self.is_link_up());
+        self.info().filter(|_| has_dataset)?.unsigned("number_of_libraries")
+    }
 }
 
 /// Writes its label.

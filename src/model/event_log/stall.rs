@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::model::cluster_nodes::NodeId;
 use crate::model::command_kinds::format_command;
-use crate::model::finding::format_seconds;
+use crate::model::formats::format_seconds;
 use crate::model::time::MonotonicTime;
 
 /// What blocked a node.

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use itertools::Itertools;
 
+use crate::model::formats::{format_bytes, format_seconds};
 use crate::model::slots::SlotSet;
 
 /// Value of a piece of evidence.
@@ -115,26 +116,5 @@ impl fmt::Display for EvidenceValue {
                 f.write_str(&values.iter().map(|(name, value)| format!("{name}: {value}")).join(", "))
             }
         }
-    }
-}
-
-/// Formats a number of bytes with a suitable unit, in powers of 1000.
-pub fn format_bytes(n: u64) -> String {
-    match n {
-        0..1_000 => format!("{n} B"),
-        1_000..1_000_000 => format!("{:.1} kB", n as f64 / 1e3),
-        1_000_000..1_000_000_000 => format!("{:.1} MB", n as f64 / 1e6),
-        _ => format!("{:.1} GB", n as f64 / 1e9),
-    }
-}
-
-/// Formats seconds with a suitable unit.
-pub fn format_seconds(s: f64) -> String {
-    match s {
-        s if s < 1.0 => format!("{:.0} ms", s * 1e3),
-        s if s < 120.0 => format!("{s:.0} s"),
-        s if s < 7200.0 => format!("{:.0} min", s / 60.0),
-        s if s < 172_800.0 => format!("{:.1} h", s / 3600.0),
-        s => format!("{:.1} d", s / 86400.0),
     }
 }

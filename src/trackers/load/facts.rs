@@ -208,8 +208,3 @@ pub struct NodeLoad {
     /// `None` if it was not read.
     pub(crate) slow_log: Option<SlowLog>,
 }
-
-/// Writes a busy share in whole percent. It changes too fast for more digits.
-pub(crate) fn format_busy(share: f64) -> String {
-    format!("{:.0} %", share * 100.0)
-}

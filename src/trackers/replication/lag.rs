@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, VecDeque};
 use crate::model::clock_offset::ClockOffset;
 use crate::model::cluster_nodes::{NodeId, Role};
 use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::finding::{format_bytes, format_seconds};
+use crate::model::formats::{format_bytes, format_seconds};
 use crate::model::node_snapshot::{NodeSnapshot, Replication};
 use crate::model::time::MonotonicTime;
 use crate::trackers::{MIN_RATE_WINDOW, RATE_WINDOW};

@@ -2,6 +2,7 @@
 //! those of the primary.
 
 use crate::checks::prelude::*;
+use crate::checks::remembered::last_keys;
 use crate::model::event_log::flush_command::FlushCommand;
 use crate::model::persistence::Persistence;
 use crate::trackers::data_loss::{Flush, is_most_lost};
@@ -68,7 +69,7 @@ impl<'a> Copies<'a> {
 
 fn find_place(context: &Context<'_>, member: &Member, flush: &Flush) -> Option<Place> {
     let Some(node) = context.replying_node(member.id) else {
-        let had_keys = match context.last_keys(member.id) {
+        let had_keys = match last_keys(context, member.id) {
             Seen { value, .. } => !is_most_lost(flush.keys, value),
             NeverSeen => true,
         };

@@ -1,6 +1,9 @@
 //! Slots that `CLUSTER SETSLOT` opened: whether both nodes show them as open, and for how long they have been open.
 
 use super::{SourceAndTarget, StalledSlots, find_confirmed, find_owner, find_successor};
+use crate::checks::migrations::long_migrations::{
+    find_long_migrations, is_age_unknown, is_progress_unknown, measure_migration,
+};
 use crate::checks::prelude::*;
 use crate::model::cluster_nodes::{OpenSlot, SlotDirection};
 use crate::model::info::read_count;
@@ -75,7 +78,7 @@ pub(super) fn find_missing_reply(view: &ClusterView) -> Option<String> {
 /// Slots that have been open for too long without progress.
 pub(super) fn find_idle_slots(context: &Context<'_>) -> Vec<StalledSlots> {
     let mut stalled = Vec::new();
-    for idle in context.find_long_migrations(context.limits.migration_stalled_seconds, true) {
+    for idle in find_long_migrations(context, context.limits.migration_stalled_seconds, true) {
         let ends = (idle.all[0].source, idle.all[0].target);
         let description = format!("open for {}, and no key moves", format_seconds(idle.seconds));
         stalled.push(StalledSlots::new(ends, "no_progress", idle.slots, description));
@@ -88,12 +91,12 @@ pub(super) fn find_unknown_progress(context: &Context<'_>) -> Option<String> {
     let limit = context.limits.migration_stalled_seconds;
     for open in context.history.migrations.iter().filter(|open| open.mechanism == MigrationMechanism::SetSlot)
     {
-        if context.is_progress_unknown(open) && context.measure_migration(open).0 > limit {
+        if is_progress_unknown(context, open) && measure_migration(context, open).0 > limit {
             return Some(
                 "slots have been open for long, and the source does not count all of their keys".to_owned(),
             );
         }
-        if context.is_age_unknown(open) && open.progressed_at == open.started_at {
+        if is_age_unknown(context, open) && open.progressed_at == open.started_at {
             return Some("slots were open in the first poll, and it is not known for how long".to_owned());
         }
     }

@@ -5,7 +5,9 @@
 //! other look like one that fails and starts again and again.
 
 use super::StalledSlots;
+use crate::checks::migrations::long_migrations::measure_migration;
 use crate::checks::prelude::*;
+use crate::checks::remembered::may_be_older;
 use crate::model::migration::{MigrationMechanism, OpenMigration};
 
 /// Migrations without data for too long; and why it is unknown for others, if there are any.
@@ -34,11 +36,11 @@ pub(super) fn find_stalled(context: &Context<'_>) -> (Vec<StalledSlots>, Option<
 fn find_unknown(context: &Context<'_>, open: &OpenMigration, may_wait: bool) -> Option<String> {
     let target = open.target.and_then(|id| context.view.member(id));
     let is_silent = is_silent(context, open);
-    let (seconds, _) = context.measure_migration(open);
+    let (seconds, _) = measure_migration(context, open);
     if context.is_first_poll() {
         return Some("whether it makes progress is not known on the first poll".to_owned());
     }
-    let may_be_older = open.started_at.is_some_and(|first_seen| context.may_be_older(first_seen));
+    let may_be_older = open.started_at.is_some_and(|first_seen| may_be_older(context, first_seen));
     if open.received_bytes.is_none() && target.is_none_or(Member::is_up) {
         return Some("no node that replies shows whether it receives data".to_owned());
     }

@@ -6,7 +6,11 @@
 //! to five seconds by its wall clock. If it still reports `fail` later, its clock was set back: it waits until the clock reaches
 //! the old time, although all its peers are healthy.
 
-use crate::checks::impact::{REJOIN_SECONDS, allows_reads, join_refused_slots, reports_fail};
+use crate::checks::failover::{group_candidates, is_failover_under_way};
+use crate::checks::impact::{
+    REJOIN_SECONDS, allows_reads, join_refused_slots, lastingly_refusing_primaries, measure_impact,
+    reports_fail,
+};
 use crate::checks::prelude::*;
 use crate::model::impact::Effect;
 
@@ -47,10 +51,10 @@ impl Reason {
 
 /// The findings about these primaries, one for each reason.
 pub(super) fn find_refusing_primaries(context: &Context<'_>) -> Vec<Finding> {
-    if context.is_failover_under_way() {
+    if is_failover_under_way(context) {
         return Vec::new();
     }
-    let by_reason = group_by(context.lastingly_refusing_primaries(), |primary| find_reason(context, primary));
+    let by_reason = group_by(lastingly_refusing_primaries(context), |primary| find_reason(context, primary));
     by_reason.into_iter().map(|(reason, primaries)| build_finding(context, reason, &primaries)).collect()
 }
 
@@ -122,7 +126,7 @@ fn build_finding(context: &Context<'_>, reason: Reason, refusing: &[&Member]) ->
     let duration = wait.map(|seconds| format!(", in {}", format_seconds(seconds))).unwrap_or_default();
     let mut promotable: Vec<&Member> = Vec::new();
     for primary in refusing {
-        let replicas = context.group_candidates(primary).with_keys;
+        let replicas = group_candidates(context, primary).with_keys;
         promotable.extend(replicas.into_iter().find(|replica| !reports_fail(replica)));
     }
     let way_out = if promotable.is_empty() { "" } else { " Promote a replica: it serves the slots at once." };
@@ -147,5 +151,9 @@ fn build_finding(context: &Context<'_>, reason: Reason, refusing: &[&Member]) ->
         .with_optional_evidence("missing_slots", (reason == Reason::SlotsMissing).then_some(missing))
         .with_optional_evidence("time_to_wait", wait.map(Seconds));
     let slots = join_refused_slots(refusing.iter().copied());
-    if slots.is_empty() { finding } else { finding.with_impact(context.impact(Effect::CommandsFail, &slots)) }
+    if slots.is_empty() {
+        finding
+    } else {
+        finding.with_impact(measure_impact(context, Effect::CommandsFail, &slots))
+    }
 }

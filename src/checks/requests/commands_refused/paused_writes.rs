@@ -2,10 +2,12 @@
 
 use crate::checks::note::Note;
 use crate::checks::prelude::*;
+use crate::checks::redis_cli::format_redis_cli;
+use crate::checks::requests::paused_owners::owners_with_paused_writes;
 
 /// One finding for each owner of slots with paused writes.
 pub(super) fn find_paused_owners(context: &Context<'_>) -> Vec<Finding> {
-    context.owners_with_paused_writes().into_iter().map(|owner| build_finding(context, owner)).collect()
+    owners_with_paused_writes(context).into_iter().map(|owner| build_finding(context, owner)).collect()
 }
 
 fn build_finding(context: &Context<'_>, owner: &Member) -> Finding {
@@ -49,6 +51,7 @@ pub(in crate::checks) fn note_possible_pauses(context: &Context<'_>) -> Option<N
     );
     let content = Finding::new(Subject::nodes(suspects.iter().map(|(node, ..)| node)), summary)
         .with_map("blocked_clients", suspects.iter().map(|(node, clients, _)| (node, Count(*clients))));
-    let shell_commands = vec![context.redis_cli(first.member, "CLIENT LIST | grep -E ' flags=[a-zA-Z]*b'")];
+    let shell_commands =
+        vec![format_redis_cli(context, first.member, "CLIENT LIST | grep -E ' flags=[a-zA-Z]*b'")];
     Some(Note { code: "writes_may_be_paused", content, shell_commands })
 }

@@ -1,6 +1,8 @@
 //! The rules of `config_risky`, one for each setting.
 
+use crate::checks::failover::replicas_of;
 use crate::checks::prelude::*;
+use crate::checks::replication::{bytes_written, enlarge_replication_buffers};
 use crate::checks::setting_change::{SettingChange, change_on_all};
 use crate::model::check_limits::risky_settings::{
     BACKLOG_SIZE, MAXMEMORY, MIN_REPLICAS, NODE_TIMEOUT, OUTPUT_BUFFER_LIMIT,
@@ -105,12 +107,12 @@ fn largest_limit(context: &Context<'_>, node: Node<'_>) -> Option<u64> {
 
 fn find_backlog_risk<'a>(context: &Context<'a>, node: Node<'a>) -> Option<Risk<'a>> {
     let size = node.snapshot.unsigned_setting(BACKLOG_SIZE)?;
-    let written = context.bytes_written(node).filter(|written| size < *written)?;
+    let written = bytes_written(context, node).filter(|written| size < *written)?;
     // A full sync sends no more than the data.
     if written > node.counted_memory()? {
         return None;
     }
-    let changes = context.enlarge_replication_buffers(node.member, written);
+    let changes = enlarge_replication_buffers(context, node.member, written);
     let (size, written, seconds) =
         (format_bytes(size), format_bytes(written), context.limits.backlog_write_seconds);
     let why = format!("{size} hold less than {seconds:.0} s of writes, {written}");
@@ -120,13 +122,13 @@ fn find_backlog_risk<'a>(context: &Context<'a>, node: Node<'a>) -> Option<Risk<'
 fn find_output_buffer_risk<'a>(context: &Context<'a>, node: Node<'a>) -> Option<Risk<'a>> {
     let limit = node.replica_buffer_limits()?.hard?;
     let backlog = node.snapshot.unsigned_setting(BACKLOG_SIZE).unwrap_or(0);
-    let written = context.bytes_written(node).unwrap_or(0);
+    let written = bytes_written(context, node).unwrap_or(0);
     let (what, needed) =
         if backlog < written { ("a minute's full sync", written) } else { ("the backlog", backlog) };
     if limit >= needed {
         return None;
     }
-    let changes = context.enlarge_replication_buffers(node.member, written);
+    let changes = enlarge_replication_buffers(context, node.member, written);
     let why =
         format!("replicas are cut off at {}, {what} takes {}", format_bytes(limit), format_bytes(needed));
     (!changes.is_empty()).then_some(Risk { why, changes })
@@ -148,13 +150,13 @@ fn find_node_timeout_risk<'a>(context: &Context<'a>, node: Node<'a>) -> Option<R
 /// A primary that takes over has one replica less until the old one returns.
 fn find_min_replicas_risk<'a>(context: &Context<'a>, node: Node<'a>) -> Option<Risk<'a>> {
     let wanted = node.snapshot.required_replicas()?;
-    let replicas = context.replicas_of(node.member).count() as u64;
+    let replicas = replicas_of(context, node.member).count() as u64;
     if !node.member.owns_slots() || wanted < replicas {
         return None;
     }
     let nodes = context.replying_nodes().collect_vec();
     let owners = nodes.iter().filter(|node| node.member.owns_slots());
-    let fewest = owners.map(|node| context.replicas_of(node.member).count() as u64).min().unwrap_or(0);
+    let fewest = owners.map(|node| replicas_of(context, node.member).count() as u64).min().unwrap_or(0);
     let why =
         format!("{wanted} of {replicas} must be connected: no writes while one is down, or after a failover");
     Some(Risk { why, changes: change_on_all(&nodes, MIN_REPLICAS, fewest.saturating_sub(1)) })

@@ -13,7 +13,7 @@ pub(super) fn compare(context: &Context<'_>, nodes: &[Node<'_>]) -> Option<Findi
     for node in
         nodes.iter().filter(|node| node.member.owns_slots() || (node.member.is_primary() && !is_managed))
     {
-        if let Some(libraries) = context.count_function_libraries(node.member) {
+        if let Some(libraries) = node.member.count_function_libraries() {
             counts.entry((libraries, node.amount("number_of_functions"))).or_default().push(*node);
         }
     }

@@ -1,6 +1,7 @@
 //! The nodes on which the steps turn `cluster-require-full-coverage` off, and on again.
 
 use crate::checks::prelude::*;
+use crate::checks::remembered::{last_keys, setting_before_change};
 
 const SETTING: &str = "cluster-require-full-coverage";
 
@@ -11,14 +12,14 @@ pub(super) fn add_roles(
     owner: Option<&Member>,
     is_refusing: bool,
 ) -> Finding {
-    let silent = match owner.map(|owner| context.last_keys(owner.id)) {
+    let silent = match owner.map(|owner| last_keys(context, owner.id)) {
         Some(Seen { age, .. }) => age,
         Some(NeverSeen) | None => f64::INFINITY,
     };
     let (mut refusing, mut relaxed) = (Vec::new(), Vec::new());
     for node in context.view.members.iter().filter(|node| node.is_up()) {
         let is_on = node.setting(SETTING) != Some("no");
-        let was_on = matches!(context.setting_before_change(node.id, SETTING), Seen { value: "yes", age } if age <= silent);
+        let was_on = matches!(setting_before_change(context, node.id, SETTING), Seen { value: "yes", age } if age <= silent);
         refusing.extend((is_refusing && is_on).then_some(node));
         relaxed.extend(((is_refusing && is_on) || (was_on && !is_on)).then_some(node));
     }

@@ -2,6 +2,7 @@
 //! before it failed: the replica did not know yet that they were its primary's.
 
 use crate::checks::prelude::*;
+use crate::checks::remembered::last_keys;
 use crate::model::finding::UNSAVED;
 
 /// The primary that has taken over the other slots of a failed owner.
@@ -21,7 +22,7 @@ pub(super) fn find_heir<'a>(context: &Context<'a>, owner: &Member) -> Option<Hei
     if let Some(member) = live.clone().find(|other| other.shard == owner.shard) {
         return Some(Heir { member, is_certain: true });
     }
-    if context.last_keys(owner.id) != NeverSeen {
+    if last_keys(context, owner.id) != NeverSeen {
         return None;
     }
     let elected = live.filter(|other| was_elected(other) && owner.slots.len() * 2 < other.slots.len());

@@ -10,7 +10,10 @@
 //! same looks like this if the address belongs to a server with other keys now, so somebody has to look at them.
 
 use super::start_finding;
+use crate::checks::data_loss::{persistence_at_failure, was_empty_at_failure};
+use crate::checks::failover::{failover_candidates, replicas_of};
 use crate::checks::prelude::*;
+use crate::checks::remembered::{last_key_loss, last_keys};
 use crate::model::cluster_view::Presence;
 use crate::model::persistence::Persistence;
 use crate::trackers::data_loss::KeyLoss;
@@ -46,19 +49,18 @@ impl Replica<'_> {
 
 /// The finding for the slots of one owner that is gone.
 pub(super) fn build_finding(context: &Context<'_>, owner: &Member, slots: &SlotSet) -> Finding {
-    let replicas: Vec<Replica<'_>> = context
-        .failover_candidates(owner)
+    let replicas: Vec<Replica<'_>> = failover_candidates(context, owner)
         .filter_map(|member| read_replica(context, owner, member))
         .collect();
     let best = replicas.iter().filter(|replica| replica.has_the_keys()).max_by_key(|replica| replica.keys);
     let copied: Vec<&Replica<'_>> = replicas.iter().filter(|replica| replica.has_copied_keys()).collect();
-    let held = match context.last_keys(owner.id) {
-        Seen { value, .. } if value > 0 || context.was_empty_at_failure(owner) => Some(value),
+    let held = match last_keys(context, owner.id) {
+        Seen { value, .. } if value > 0 || was_empty_at_failure(context, owner) => Some(value),
         Seen { .. } | NeverSeen => None,
     };
-    let mut silent = context.replicas_of(owner).filter(|replica| !replica.is_up());
-    let silent = silent.find(|replica| held != Some(0) && !context.was_empty_at_failure(replica));
-    let has_no_files = context.persistence_at_failure(owner) == Some(Persistence::Nothing);
+    let mut silent = replicas_of(context, owner).filter(|replica| !replica.is_up());
+    let silent = silent.find(|replica| held != Some(0) && !was_empty_at_failure(context, replica));
+    let has_no_files = persistence_at_failure(context, owner) == Some(Persistence::Nothing);
     let advice = match (best.or(copied.first().copied()), &replicas[..]) {
         (Some(copy), _) if copy.link_up => format!(
             "replica {} has {}, copied from the node at the old address. If these are the keys of the primary, it has \
@@ -129,7 +131,7 @@ pub(super) fn build_finding(context: &Context<'_>, owner: &Member, slots: &SlotS
 }
 
 fn read_replica<'a>(context: &Context<'_>, owner: &Member, member: &'a Member) -> Option<Replica<'a>> {
-    let loss = match (context.last_key_loss(member.id), context.last_keys(owner.id)) {
+    let loss = match (last_key_loss(context, member.id), last_keys(context, owner.id)) {
         (Seen { age: since_loss, .. }, Seen { age: since_reply, .. }) if since_loss >= since_reply => None,
         (Seen { value, .. }, _) => Some(value),
         (NeverSeen, _) => None,

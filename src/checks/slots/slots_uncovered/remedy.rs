@@ -6,8 +6,10 @@
 //! replica may have keys: any other can come back empty, and the replica copies that.
 
 use super::left_behind;
-use crate::checks::failover::Candidates;
+use crate::checks::data_loss::{find_silent_copies, persistence_at_failure};
+use crate::checks::failover::{Candidates, describe_outdated_epoch, failover_candidates};
 use crate::checks::prelude::*;
+use crate::checks::remembered::last_keys;
 use crate::model::cluster_view::Presence;
 use crate::model::finding::UNELECTABLE;
 use crate::model::persistence::Persistence;
@@ -22,11 +24,10 @@ pub(super) fn add_remedy(
     finding: Finding,
 ) -> Finding {
     let electable = replicas.with_keys.iter().chain(&replicas.with_old_keys).copied();
-    let best = electable.clone().find(|replica| context.describe_outdated_epoch(replica).is_none());
-    let persistence = context.persistence_at_failure(owner);
-    let outdated = context
-        .failover_candidates(owner)
-        .filter(|replica| context.describe_outdated_epoch(replica).is_some());
+    let best = electable.clone().find(|replica| describe_outdated_epoch(context, replica).is_none());
+    let persistence = persistence_at_failure(context, owner);
+    let outdated = failover_candidates(context, owner)
+        .filter(|replica| describe_outdated_epoch(context, replica).is_some());
     let finding = finding
         .with_nodes("OWNER", [owner])
         .with_nodes("REPLICA", best)
@@ -73,7 +74,7 @@ fn add_recovery_from_files(
     old: Option<&Member>,
     finding: Finding,
 ) -> Finding {
-    let persistence = context.persistence_at_failure(owner);
+    let persistence = persistence_at_failure(context, owner);
     if persistence == Some(Persistence::EveryWrite) {
         return finding.in_situation("owner_has_the_keys");
     }
@@ -83,13 +84,13 @@ fn add_recovery_from_files(
     if let Some(replica) = old {
         let keys = replica.keys().unwrap_or(0);
         let lacks_keys =
-            matches!(context.last_keys(owner.id), Seen { value, .. } if is_most_lost(value, keys));
+            matches!(last_keys(context, owner.id), Seen { value, .. } if is_most_lost(value, keys));
         if !lacks_keys || persistence == Some(Persistence::Nothing) {
             return add_takeover(finding, owner, replica);
         }
         return finding.in_situation("owner_has_the_keys");
     }
-    let silent = context.find_silent_copies(owner);
+    let silent = find_silent_copies(context, owner);
     if let Some(first) = silent.first() {
         return finding
             .with_nodes("REPLICA", [*first])

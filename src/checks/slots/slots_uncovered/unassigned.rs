@@ -1,8 +1,10 @@
 //! Slots that no node owns, according to most node tables. A node that still has their keys owned them, and can get them back.
 
 use super::start_finding;
-use crate::checks::failover::Candidates;
+use crate::checks::data_loss::slots_to_give_back;
+use crate::checks::failover::{Candidates, failover_candidates, group_candidates};
 use crate::checks::prelude::*;
+use crate::checks::remembered::last_owned_slots;
 use crate::model::cluster_view::Presence;
 
 /// The finding for all unassigned slots.
@@ -22,7 +24,7 @@ pub(super) fn build_finding(context: &Context<'_>, slots: &SlotSet) -> Finding {
     let finding = add_claimants(context, slots, finding);
     let primaries = context.replying_primaries();
     let former_owners: Vec<(&Member, SlotSet)> =
-        primaries.filter_map(|node| Some((node.member, context.slots_to_give_back(node)?))).collect();
+        primaries.filter_map(|node| Some((node.member, slots_to_give_back(context, node)?))).collect();
     if !former_owners.is_empty() {
         let arguments = former_owners.iter().map(|(_, slots)| slots.to_shell_arguments()).collect();
         return finding
@@ -62,7 +64,7 @@ fn find_former_owners<'a>(context: &Context<'a>, slots: &SlotSet) -> Vec<(&'a Me
     let (view, mut remaining, mut owners) = (context.view, slots.clone(), Vec::new());
     for node in context.replying_primaries() {
         let mut former = SlotSet::union_of(view.peer_rows(node.member.id).map(|(_, row)| &row.slots));
-        if let Seen { value, .. } = context.last_owned_slots(node.member.id) {
+        if let Seen { value, .. } = last_owned_slots(context, node.member.id) {
             former = former.union(value);
         }
         if let Some(former) = former.intersection(&remaining).non_empty() {
@@ -84,13 +86,13 @@ fn may_hide_keys(node: Node<'_>) -> bool {
 fn add_claimants(context: &Context<'_>, slots: &SlotSet, finding: Finding) -> Finding {
     let owners = context.view.owners().filter(|owner| !owner.slots.is_disjoint(slots)).collect_vec();
     let mut replicas = Candidates::default();
-    for own in owners.iter().map(|owner| context.group_candidates(owner)) {
+    for own in owners.iter().map(|owner| group_candidates(context, owner)) {
         replicas.with_keys.extend(own.with_keys);
         replicas.with_old_keys.extend(own.with_old_keys);
         replicas.without_votes.extend(own.without_votes);
         replicas.indirect.extend(own.indirect);
     }
-    let candidates = owners.iter().flat_map(|owner| context.failover_candidates(owner));
+    let candidates = owners.iter().flat_map(|owner| failover_candidates(context, owner));
     replicas
         .add_evidence(finding)
         .with_list("replicas_that_could_take_over", candidates.filter(|replica| !replica.is_failed))

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use crate::model::cluster_nodes::NodeId;
-use crate::model::finding::format_seconds;
+use crate::model::formats::format_seconds;
 use crate::model::slots::SlotSet;
 use crate::model::time::MonotonicTime;
 

@@ -1,0 +1,82 @@
+//! What clients notice in the whole cluster: the slots on which all commands fail, and the requests that fail elsewhere.
+
+use super::addresses::find_wrong_address;
+use super::connections::find_refusal;
+use super::impact::{confirmed_uncovered_slots, find_usual_requests, measure_impact, refused_slots};
+use crate::checks::prelude::*;
+use crate::model::impact::{Effect, Impact};
+use crate::trackers::requests::{NodeRequests, divide};
+
+impl Context<'_> {
+    /// What clients notice in the whole cluster, by effect. `None` if too few nodes replied to tell: without a majority of the
+    /// voting primaries, faults are reported, but not their absence.
+    pub fn cluster_impact(&self) -> Option<[Impact; Effect::EXPORTED.len()]> {
+        if self.view.count_reachable() == 0 {
+            return None;
+        }
+        let mut uncovered = SlotSet::union_of(confirmed_uncovered_slots(self).map(|(_, slots)| slots));
+        // An owner that takes no new connection of the exporter still serves the open ones.
+        for owner in self.view.owners().filter(|owner| !owner.is_up() && find_refusal(self, owner).is_some())
+        {
+            uncovered = uncovered.difference(&owner.slots);
+        }
+        let failing = uncovered.union(&refused_slots(self, !uncovered.is_empty()));
+        let conflicts = self.history.slot_conflicts.lasting_for(self.limits.split_brain_polls as usize);
+        let conflicting = SlotSet::union_of(conflicts.map(|(_, slots, _)| slots));
+        if failing.is_empty() && self.find_no_majority().is_some() {
+            return None;
+        }
+        Some(Effect::EXPORTED.map(|effect| match effect {
+            Effect::TwoPrimaries => measure_impact(self, effect, &conflicting),
+            _ => impact_with_failed_requests(self, &failing),
+        }))
+    }
+}
+
+/// All commands on the `failing` slots fail. Of the others, those fail that their owners show as failed or missing.
+fn impact_with_failed_requests(context: &Context<'_>, failing: &SlotSet) -> Impact {
+    let mut impact = measure_impact(context, Effect::CommandsFail, failing);
+    let (mut wanted, mut failed, mut unknown, mut is_known) = (0.0, 0.0, 0.0, true);
+    for (owner, requests) in context.view.members.iter().zip(&context.history.requests) {
+        if !owner.owns_slots() || !owner.slots.is_disjoint(failing) {
+            continue;
+        }
+        let own = measure_failed_requests(context, owner, requests);
+        let usual = find_usual_requests(context, requests).unwrap_or(0.0);
+        wanted +=
+            own.zip(requests.recent.as_ref()).map_or(usual, |(failed, rates)| failed + rates.successful);
+        failed += own.unwrap_or(0.0);
+        unknown += if own.is_none() { usual } else { 0.0 };
+        is_known &= own.is_some();
+    }
+    if let Some(commands) = &mut impact.commands {
+        commands.ratio += (1.0 - commands.ratio) * divide(failed, wanted);
+        commands.per_second += failed;
+    }
+    let is_close = !failing.is_empty() || divide(unknown, wanted) <= MAX_UNKNOWN_SHARE;
+    impact.commands = impact.commands.filter(|commands| is_known || (is_close && commands.ratio > 0.0));
+    impact
+}
+
+/// The requests per second that fail on an owner of slots; `None` if that is not known. Requests that hang or do not arrive
+/// get no error, so on an impaired owner those count that are missing.
+fn measure_failed_requests(context: &Context<'_>, owner: &Member, requests: &NodeRequests) -> Option<f64> {
+    owner.info()?;
+    let is_impaired = requests.is_impaired || find_wrong_address(context, owner).is_some();
+    let Some(rates) = &requests.recent else { return (!is_impaired).then_some(0.0) };
+    let counted = if requests.errors.is_some() { rates.failed() } else { rates.refused_by_state() };
+    if !is_impaired && !requests.is_locked_out() {
+        // Requests that have stopped may fail before they reach the server.
+        return (requests.stop.is_none() || counted > 0.0).then_some(counted);
+    }
+    match find_usual_requests(context, requests)
+        .filter(|usual| rates.successful < usual * context.limits.fallen_requests_ratio)
+    {
+        Some(usual) => Some(counted.max(usual - rates.successful)),
+        None if requests.is_locked_out() => Some(counted + rates.wrong_logins),
+        None => (counted > 0.0).then_some(counted),
+    }
+}
+
+/// Share of the requests whose fate may be unknown, while the failed share of the others is stated.
+const MAX_UNKNOWN_SHARE: f64 = 0.1;

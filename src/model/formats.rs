@@ -1,0 +1,70 @@
+//! Writes quantities for people: bytes, times, shares and rates.
+
+/// Formats a number of bytes with a suitable unit, in powers of 1000.
+pub fn format_bytes(n: u64) -> String {
+    match n {
+        0..1_000 => format!("{n} B"),
+        1_000..1_000_000 => format!("{:.1} kB", n as f64 / 1e3),
+        1_000_000..1_000_000_000 => format!("{:.1} MB", n as f64 / 1e6),
+        _ => format!("{:.1} GB", n as f64 / 1e9),
+    }
+}
+
+/// Formats seconds with a suitable unit.
+pub fn format_seconds(s: f64) -> String {
+    match s {
+        s if s < 1.0 => format!("{:.0} ms", s * 1e3),
+        s if s < 120.0 => format!("{s:.0} s"),
+        s if s < 7200.0 => format!("{:.0} min", s / 60.0),
+        s if s < 172_800.0 => format!("{:.1} h", s / 3600.0),
+        s => format!("{:.1} d", s / 86400.0),
+    }
+}
+
+/// Formats a share: `31 %`, `0.4 %`, `less than 0.1 %`.
+pub fn format_percent(ratio: f64) -> String {
+    match ratio * 100.0 {
+        percent if percent > 0.0 && percent < 0.1 => "less than 0.1 %".to_owned(),
+        percent if percent < 9.95 && percent.fract() != 0.0 => format!("{percent:.1} %"),
+        percent => format!("{percent:.0} %"),
+    }
+}
+
+/// Writes a busy share in whole percent. It changes too fast for more digits.
+pub(crate) fn format_busy(share: f64) -> String {
+    format!("{:.0} %", share * 100.0)
+}
+
+/// Writes `40/s` or `1.5/s`.
+pub(crate) fn format_rate(per_second: f64) -> String {
+    format!("{}/s", format_number(per_second))
+}
+
+pub(crate) fn format_number(number: f64) -> String {
+    // The sum of no numbers is -0.
+    let number = number.abs();
+    if number < 9.95 { format!("{number:.1}") } else { format!("{number:.0}") }
+}
+
+pub(crate) fn format_byte_rate(bytes: f64) -> String {
+    format!("{}/s", format_bytes(bytes as u64))
+}
+
+/// Writes a time that may be far below a millisecond.
+pub(crate) fn format_short_time(seconds: f64) -> String {
+    match seconds {
+        ..0.000_1 => format!("{:.0} µs", (seconds * 1e6).max(1.0)),
+        ..0.009_95 => format!("{:.1} ms", seconds * 1e3),
+        1.0..9.95 => format!("{seconds:.1} s"),
+        _ => format_seconds(seconds),
+    }
+}
+
+pub(crate) fn format_response_time(duration: f64) -> String {
+    if duration < 0.1 { format!("{:.1} ms", duration * 1e3) } else { format_seconds(duration) }
+}
+
+/// Formats a share for a narrow column.
+pub(crate) fn format_short_percent(ratio: f64) -> String {
+    if ratio > 0.0 && ratio < 0.001 { "< 0.1 %".to_owned() } else { format_percent(ratio) }
+}
