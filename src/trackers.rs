@@ -37,23 +37,24 @@ use crate::parse::blocked_clients::{BlockedClients, ListFailure};
 use crate::parse::slow_log::SlowLog;
 use addresses::HostNameTracker;
 use connections::NewConnectionTracker;
-use counter_rates::CounterRateTracker;
+use counter_rates::{CounterRateTracker, CounterRates};
 use data_loss::{
     DataLossTracker, FlushTracker, KeyHistory, MoveTracker, OrphanedKeys, update_key_histories,
     update_orphaned_keys,
 };
 use failover::{ClientListResult, TopologyTracker, TrafficTracker};
 use forecasts::ForecastTracker;
-use load::{LoadTracker, SeriesTracker};
+use load::{LoadTracker, NodeLoad, SeriesTracker};
 use membership::{ForgottenNodes, SeparateClusters};
 use memory::FullestSlotTracker;
 use migrations::{MigrationTracker, SlotTransferTracker, update_statuses};
 use node_states::NodeStateTracker;
 use previous_poll::PreviousPoll;
 use replication::{FullSyncTracker, ReplicationTracker};
-use requests::{HealthyRates, PauseTracker, RequestTracker};
+use requests::{HealthyRates, PauseTracker, RequestTracker, WritePauses};
 use settings::SettingTracker;
 use slots::{GapTracker, SlotConflicts, update_conflicts};
+use summary::FactTimes;
 
 pub use summary::HistorySummary;
 
@@ -122,7 +123,8 @@ pub(crate) struct Trackers {
 }
 
 impl Trackers {
-    /// Adds the view of a new poll, and returns what the checks need to know of all earlier ones.
+    /// Adds the view of a new poll, and returns what the checks need to know of all earlier ones. Each tracker gets the results
+    /// of other trackers as arguments, so the compiler checks their order.
     pub(crate) fn update(
         &mut self,
         view: &ClusterView,
@@ -137,97 +139,129 @@ impl Trackers {
                 (std::mem::take(&mut self.topology), std::mem::take(&mut self.host_names));
             *self = Self { topology, host_names, ..Self::default() };
         }
-        let mut summary =
-            HistorySummary { resolved_names: resolved_names.clone(), ..HistorySummary::default() };
-        self.track_nodes(view, previous.view.as_deref(), &mut summary);
-        self.track_keys(view, previous, &mut summary);
-        self.fullest_slots.update(view, limits, &mut summary);
-        summary.flushes = self.flushes.update(view, limits.flush_recent_seconds);
-        self.track_service(view, previous, interval, limits, &mut summary);
-        summary.forecasts = self.forecasts.update(view, limits, &summary);
-        summary.growing_buffers.clone_from(&self.forecasts.growing_buffers);
-        summary.separate_clusters = Arc::clone(&self.separate_clusters.ids);
-        summary.times.separate_clusters = Arc::clone(&self.separate_clusters.seen_at);
-        self.settings.update(view);
-        summary.times.enlarged_buffers.clone_from(&self.settings.enlarged_buffers);
-        summary.shard_series = self.shard_series.update(view, previous.view.as_deref(), &summary, interval);
-        summary
-    }
+        let last = previous.view.as_deref();
+        let replied_at = view.has_reply().then_some(view.polled_at);
+        self.observed_since = self.observed_since.or(replied_at);
 
-    /// Tracks the topology, the states of the nodes, replication and migrations.
-    fn track_nodes(&mut self, view: &ClusterView, last: Option<&ClusterView>, summary: &mut HistorySummary) {
-        self.observed_since = self.observed_since.or(view.has_reply().then_some(view.polled_at));
-        summary.times.observed_since = self.observed_since;
-        summary.changes = self.topology.update(view);
-        self.topology.fill_summary(view, summary);
-        if !summary.had_slots {
-            self.unformed_at = view.has_reply().then_some(view.polled_at);
-        } else if let Some(last) = last {
+        // Nodes, slots and replication.
+        let topology = self.topology.update(view);
+        let (changes, had_slots) = (&topology.changes, topology.slots_served_at.is_some());
+        let last_with_slots = last.filter(|_| had_slots);
+        if !had_slots {
+            self.unformed_at = replied_at;
+        }
+        if let Some(last) = last_with_slots {
             self.forgotten_nodes.update(view, last);
         }
-        summary.unformed_at = self.unformed_at;
-        summary.forgotten_at.clone_from(&self.forgotten_nodes.forgotten_at);
-        summary.returned_at.clone_from(&self.forgotten_nodes.returned_at);
-        self.node_states.update(view, &summary.resolved_names);
-        self.node_states.fill_summary(summary);
-        summary.new_connections = self.new_connections.update(view);
+        let states = self.node_states.update(view, resolved_names);
+        self.settings.update(view);
         update_conflicts(&mut self.slot_conflicts, view);
-        summary.slot_conflicts = self.slot_conflicts.clone();
+        let new_connections = self.new_connections.update(view);
+        let replication_lags = self.replication.update(view);
+        let (clock_offsets, write_rates) =
+            (self.replication.clocks(view), self.replication.write_rates(view));
+        let full_syncs = self.full_syncs.update(view, last);
 
-        summary.replication_lags = self.replication.update(view);
-        summary.clock_offsets = self.replication.clocks(view);
-        summary.write_rates = self.replication.write_rates(view);
-        summary.full_syncs = self.full_syncs.update(view, last);
-
-        summary.migrations = self.migration_progress.update(view);
+        // Migrations, and where the keys are.
+        let migrations = self.migration_progress.update(view);
         update_statuses(&mut self.migration_statuses, view);
-        summary.migration_statuses.clone_from(&self.migration_statuses);
-        summary.transfers = self.slot_transfers.update(view, last, &summary.migrations);
-        summary.reshards = Arc::clone(&self.slot_transfers.reshards);
-        summary.transfer_totals = self.slot_transfers.totals;
-    }
-
-    /// Tracks where the keys are. It reads the topology changes in `summary`.
-    fn track_keys(&mut self, view: &ClusterView, previous: &PreviousPoll, summary: &mut HistorySummary) {
+        let transfers = self.slot_transfers.update(view, last, &migrations);
         update_key_histories(&mut self.key_histories, view);
-        summary.key_histories.clone_from(&self.key_histories);
         update_orphaned_keys(&mut self.orphaned_keys, view);
-        summary.orphaned_keys.clone_from(&self.orphaned_keys);
-        self.moves.update(view, summary);
-        summary.data_losses = self.data_loss.update(view, previous, &summary.changes);
-    }
+        let (moved_losses, nodes_with_moves) = self.moves.update(view, changes, &self.orphaned_keys);
+        let data_losses = self.data_loss.update(view, previous, changes);
+        let (fullest_slots, full_nodes) = self.fullest_slots.update(view, limits);
+        let flushes = self.flushes.update(view, limits.flush_recent_seconds);
 
-    /// Tracks the commands of clients, and the times in which slots were not served.
-    fn track_service(
-        &mut self,
-        view: &ClusterView,
-        previous: &PreviousPoll,
-        interval: Duration,
-        limits: &Limits,
-        summary: &mut HistorySummary,
-    ) {
-        summary.counter_rates = self.counter_rates.update(view);
-        summary.write_pauses = self.write_pauses.update(view, previous);
-        let last = previous.view.as_deref().filter(|_| summary.had_slots);
-        let blocked =
-            last.map(|last| self.gaps.update(view, last, summary, interval, limits.node_response_seconds));
-        summary.loads = self.load.update(view, &summary.clock_offsets, &blocked.unwrap_or_default(), limits);
-        summary.stalls.clone_from(&self.load.stalls.all);
-        summary.service = self.gaps.record.clone();
-        let impaired = self.find_impaired_owners(view, summary);
-        summary.requests = self.requests.update(view, &summary.changes, &impaired, limits);
-        self.healthy_rates.update(view, &summary.requests);
-        summary.healthy_rates = Arc::clone(&self.healthy_rates.owners);
-        summary.times.healthy_rates = self.healthy_rates.seen_at;
-        summary.failover_traffic = self.traffic.update(view, &summary.changes, &summary.requests, limits);
+        // The service that clients get.
+        let counter_rates = self.counter_rates.update(view);
+        let write_pauses = self.write_pauses.update(view, previous);
+        let max_response = limits.node_response_seconds;
+        let blocked = last_with_slots
+            .map(|last| self.gaps.update(view, last, &clock_offsets, &write_pauses, interval, max_response));
+        let loads = self.load.update(view, &clock_offsets, &blocked.unwrap_or_default(), limits);
+        let impaired = self.find_impaired_owners(view, &write_pauses, &loads, &counter_rates);
+        let requests = self.requests.update(view, changes, &impaired, limits);
+        self.healthy_rates.update(view, &requests);
+        let failover_traffic = self.traffic.update(view, changes, &requests, limits);
+        let forecasts = self.forecasts.update(view, limits, &loads, &write_rates);
+        let shard_series = self.shard_series.update(view, last, &requests, &loads, interval);
+
+        HistorySummary {
+            change_totals: topology.totals,
+            changes: topology.changes,
+            topology_changed_at: topology.changed_at,
+            had_slots,
+            failovers: topology.failovers,
+            failed_since: topology.failed_since,
+            removed: topology.removed,
+            unformed_at: self.unformed_at,
+            forgotten_at: self.forgotten_nodes.forgotten_at.clone(),
+            returned_at: self.forgotten_nodes.returned_at.clone(),
+            separate_clusters: Arc::clone(&self.separate_clusters.ids),
+            state_failures: states.state_failures,
+            failed_saves: states.failed_saves,
+            persistence: states.persistence,
+            followed_directions: states.directions_followed_at.keys().copied().collect(),
+            resolved_names: resolved_names.clone(),
+            slot_conflicts: self.slot_conflicts.clone(),
+            new_connections,
+            replication_lags,
+            clock_offsets,
+            write_rates,
+            full_syncs,
+            migrations,
+            migration_statuses: self.migration_statuses.clone(),
+            transfers,
+            reshards: Arc::clone(&self.slot_transfers.reshards),
+            transfer_totals: self.slot_transfers.totals,
+            key_histories: self.key_histories.clone(),
+            orphaned_keys: self.orphaned_keys.clone(),
+            moved_losses,
+            data_losses,
+            nodes_to_count: &nodes_with_moves | &full_nodes,
+            fullest_slots,
+            flushes,
+            counter_rates,
+            write_pauses,
+            service: self.gaps.record.clone(),
+            loads,
+            stalls: self.load.stalls.all.clone(),
+            requests,
+            healthy_rates: Arc::clone(&self.healthy_rates.owners),
+            failover_traffic,
+            forecasts,
+            growing_buffers: self.forecasts.growing_buffers.clone(),
+            shard_series,
+            times: FactTimes {
+                observed_since: self.observed_since,
+                slots_served: topology.slots_served_at,
+                owned_slots: topology.owned_slots,
+                persistence: states.persistence_seen_at,
+                followed_directions: states.directions_followed_at,
+                changed_settings: states.changed_settings,
+                separate_clusters: Arc::clone(&self.separate_clusters.seen_at),
+                enlarged_buffers: self.settings.enlarged_buffers.clone(),
+                healthy_rates: self.healthy_rates.seen_at,
+            },
+            // `History` has these two.
+            event_log: Arc::default(),
+            hot_slots: BTreeMap::new(),
+        }
     }
 
     /// The owners of slots whose requests hang or do not arrive, by this poll or by the earlier ones.
-    fn find_impaired_owners(&self, view: &ClusterView, summary: &HistorySummary) -> BTreeSet<NodeId> {
+    fn find_impaired_owners(
+        &self,
+        view: &ClusterView,
+        pauses: &WritePauses,
+        loads: &[NodeLoad],
+        rates: &[CounterRates],
+    ) -> BTreeSet<NodeId> {
         let mut impaired = view.find_impaired_owners();
-        impaired.extend(summary.write_pauses.paused.keys());
+        impaired.extend(pauses.paused.keys());
         impaired.extend(self.gaps.find_interrupted_owners(view));
-        for (member, load, rates) in itertools::izip!(&view.members, &summary.loads, &summary.counter_rates) {
+        for (member, load, rates) in itertools::izip!(&view.members, loads, rates) {
             if member.owns_slots() && (load.slow_replies.is_some() || rates.closes_clients()) {
                 impaired.insert(member.id);
             }

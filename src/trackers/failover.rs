@@ -4,7 +4,7 @@ mod slot_owners;
 mod topology;
 mod traffic;
 
-pub(super) use topology::TopologyTracker;
 pub use topology::{ChangeTotals, Failover};
+pub(super) use topology::{MAX_FAILOVERS, TopologyTracker};
 pub(super) use traffic::TrafficTracker;
 pub use traffic::facts::{ClientListResult, FailoverTraffic, MIN_REDIRECTS};

@@ -11,7 +11,6 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::summary::HistorySummary;
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::ClusterView;
 use crate::model::node_snapshot::NodeSnapshot;
@@ -60,9 +59,24 @@ struct Setting {
     change: Option<ChangedSetting>,
 }
 
+/// The states after a poll, by kind.
+#[derive(Default)]
+pub(super) struct NodeStates {
+    pub(super) state_failures: BTreeMap<NodeId, StateFailure>,
+    pub(super) failed_saves: BTreeMap<NodeId, Option<MonotonicTime>>,
+    pub(super) persistence: BTreeMap<NodeId, Persistence>,
+    pub(super) persistence_seen_at: BTreeMap<NodeId, MonotonicTime>,
+    pub(super) directions_followed_at: BTreeMap<NodeId, MonotonicTime>,
+    pub(super) changed_settings: BTreeMap<(NodeId, String), ChangedSetting>,
+}
+
 impl NodeStateTracker {
     /// Adds what the nodes of a view report, and forgets nodes that left.
-    pub(super) fn update(&mut self, view: &ClusterView, resolved_names: &BTreeMap<Arc<str>, bool>) {
+    pub(super) fn update(
+        &mut self,
+        view: &ClusterView,
+        resolved_names: &BTreeMap<Arc<str>, bool>,
+    ) -> NodeStates {
         self.nodes.retain(|id, _| view.member(*id).is_some());
         for member in &view.members {
             let node = self.nodes.entry(member.id).or_default();
@@ -73,6 +87,7 @@ impl NodeStateTracker {
             }
         }
         self.update_directions(view, resolved_names);
+        self.list_states()
     }
 
     /// Adds the nodes to which clients are directed by an IP address, or by a name that resolves.
@@ -92,28 +107,26 @@ impl NodeStateTracker {
         }
     }
 
-    /// Copies the states into `summary`.
-    pub(super) fn fill_summary(&self, summary: &mut HistorySummary) {
+    fn list_states(&self) -> NodeStates {
+        let mut states = NodeStates::default();
         for (id, node) in &self.nodes {
-            summary.state_failures.extend(node.state_failure.map(|failure| (*id, failure)));
+            states.state_failures.extend(node.state_failure.map(|failure| (*id, failure)));
             match node.last_save {
                 LastSave::NeverSucceeded => {}
-                LastSave::Succeeded => _ = summary.failed_saves.insert(*id, None),
-                LastSave::FailedAt(at) => _ = summary.failed_saves.insert(*id, Some(at)),
+                LastSave::Succeeded => _ = states.failed_saves.insert(*id, None),
+                LastSave::FailedAt(at) => _ = states.failed_saves.insert(*id, Some(at)),
             }
             if let Some((persistence, at)) = node.persistence {
-                summary.persistence.insert(*id, persistence);
-                summary.times.persistence.insert(*id, at);
+                states.persistence.insert(*id, persistence);
+                states.persistence_seen_at.insert(*id, at);
             }
-            if let Some(at) = node.directions_followed_at {
-                summary.followed_directions.insert(*id);
-                summary.times.followed_directions.insert(*id, at);
-            }
+            states.directions_followed_at.extend(node.directions_followed_at.map(|at| (*id, at)));
             for (name, setting) in &node.settings {
                 let change = setting.change.clone().map(|change| ((*id, name.clone()), change));
-                summary.times.changed_settings.extend(change);
+                states.changed_settings.extend(change);
             }
         }
+        states
     }
 }
 

@@ -136,7 +136,7 @@ pub struct HistorySummary {
 
 impl HistorySummary {
     /// Maximum number of failovers that are kept.
-    pub const MAX_FAILOVERS: usize = 64;
+    pub const MAX_FAILOVERS: usize = super::failover::MAX_FAILOVERS;
 }
 
 /// When the facts of a `HistorySummary` were seen that do not contain their time.

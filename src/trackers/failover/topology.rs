@@ -13,7 +13,6 @@ use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::event_log::{NodeChange, TopologyChange};
 use crate::model::slots::SlotSet;
 use crate::model::time::MonotonicTime;
-use crate::trackers::HistorySummary;
 
 /// Last known state of a node.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -49,29 +48,49 @@ pub(in crate::trackers) struct TopologyTracker {
     pub(in crate::trackers) is_outdated: bool,
 }
 
+/// Maximum number of failovers that are kept.
+pub(in crate::trackers) const MAX_FAILOVERS: usize = 64;
+
 /// How long a failover is kept, in seconds.
 const MAX_FAILOVER_AGE: f64 = 86_400.0;
 
 /// Failovers of one shard between two polls that are followed back to the last known owner.
 const MAX_UNSEEN_FAILOVERS: usize = 8;
 
+/// What is known about the topology after a poll.
+pub(in crate::trackers) struct Topology {
+    /// The changes since the previous poll.
+    pub(in crate::trackers) changes: Vec<NodeChange>,
+    pub(in crate::trackers) totals: ChangeTotals,
+    pub(in crate::trackers) changed_at: Option<MonotonicTime>,
+    pub(in crate::trackers) failovers: Vec<Failover>,
+    pub(in crate::trackers) failed_since: BTreeMap<NodeId, MonotonicTime>,
+    pub(in crate::trackers) removed: BTreeSet<NodeId>,
+    /// The last poll in which a node served slots.
+    pub(in crate::trackers) slots_served_at: Option<MonotonicTime>,
+    /// The last known owners, while some slots are unassigned.
+    pub(in crate::trackers) owned_slots: BTreeMap<NodeId, (SlotSet, MonotonicTime)>,
+}
+
 impl TopologyTracker {
-    /// Copies totals, failovers and times into `summary`.
-    pub(in crate::trackers) fn fill_summary(&self, view: &ClusterView, summary: &mut HistorySummary) {
-        summary.change_totals = self.totals;
-        summary.topology_changed_at = self.changed_at;
-        if !view.coverage.unassigned.is_empty() {
-            summary.times.owned_slots = self.slot_owners.list_owned_slots();
+    /// Adds a view.
+    pub(in crate::trackers) fn update(&mut self, view: &ClusterView) -> Topology {
+        let changes = self.add_view(view);
+        let is_complete = view.coverage.unassigned.is_empty();
+        Topology {
+            changes,
+            totals: self.totals,
+            changed_at: self.changed_at,
+            failovers: self.failovers.clone(),
+            failed_since: self.failed_since.clone(),
+            removed: self.removed.clone(),
+            slots_served_at: self.slot_owners.last_served_at(),
+            owned_slots: if is_complete { BTreeMap::new() } else { self.slot_owners.list_owned_slots() },
         }
-        summary.times.slots_served = self.slot_owners.last_served_at();
-        summary.had_slots = summary.times.slots_served.is_some();
-        summary.failovers.clone_from(&self.failovers);
-        summary.failed_since.clone_from(&self.failed_since);
-        summary.removed.clone_from(&self.removed);
     }
 
-    /// Adds a view and returns what has changed. The first view with nodes is the baseline: it has no changes.
-    pub(in crate::trackers) fn update(&mut self, view: &ClusterView) -> Vec<NodeChange> {
+    /// Returns what has changed. The first view with nodes is the baseline: it has no changes.
+    fn add_view(&mut self, view: &ClusterView) -> Vec<NodeChange> {
         if view.node_tables.is_empty() {
             return Vec::new();
         }
@@ -139,7 +158,7 @@ impl TopologyTracker {
             }
         }
         self.failovers.retain(|failover| view.polled_at.seconds_since(failover.seen_at) < MAX_FAILOVER_AGE);
-        let surplus = self.failovers.len().saturating_sub(HistorySummary::MAX_FAILOVERS);
+        let surplus = self.failovers.len().saturating_sub(MAX_FAILOVERS);
         self.failovers.drain(..surplus);
     }
 

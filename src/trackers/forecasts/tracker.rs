@@ -19,7 +19,7 @@ use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::hosts::Hosts;
 use crate::model::replying_node::memory_contents::{BufferKind, NodeBuffer};
 use crate::model::time::MonotonicTime;
-use crate::trackers::HistorySummary;
+use crate::trackers::load::NodeLoad;
 
 /// Samples that may be missed at once, a day of them. After a longer pause the history begins again.
 const MAX_MISSED: u64 = 1440;
@@ -61,12 +61,14 @@ pub(in crate::trackers) struct ForecastTracker {
 }
 
 impl ForecastTracker {
-    /// Adds a poll, and returns the forecasts of the last sample, the earliest first.
+    /// Adds a poll, and returns the forecasts of the last sample, the earliest first. `loads` and `write_rates` are by index of
+    /// the member.
     pub(in crate::trackers) fn update(
         &mut self,
         view: &ClusterView,
         limits: &Limits,
-        history: &HistorySummary,
+        loads: &[NodeLoad],
+        write_rates: &[Option<f64>],
     ) -> Arc<[Forecast]> {
         self.syncs.update(view);
         let passed = view.polled_at.seconds_since(*self.started_at.get_or_insert(view.polled_at));
@@ -83,7 +85,7 @@ impl ForecastTracker {
         // Stored samples give a forecast as soon as the usage is known again. Rates take some polls.
         let running = view.polled_at.seconds_since(*self.first_poll_at.get_or_insert(view.polled_at));
         if is_sample || (running < SAMPLE_SECONDS && self.samples > 2) {
-            self.set_usage(view, measure_usage(view, limits, history, &self.syncs));
+            self.set_usage(view, measure_usage(view, limits, loads, write_rates, &self.syncs));
             if is_sample {
                 self.resources.values_mut().for_each(|history| history.add_sample());
                 self.buffers.add_sample(view);

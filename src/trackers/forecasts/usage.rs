@@ -7,7 +7,6 @@ use crate::model::cluster_view::ClusterView;
 use crate::model::hosts::Hosts;
 use crate::model::replying_node::Node;
 use crate::model::replying_node::memory_contents::BufferKind;
-use crate::trackers::HistorySummary;
 use crate::trackers::load::NodeLoad;
 
 /// Busy share below which a main thread is not sampled. That saves the memory for the samples of idle nodes.
@@ -17,16 +16,17 @@ const MIN_BUSY: f64 = 0.05;
 pub(super) fn measure_usage(
     view: &ClusterView,
     limits: &Limits,
-    history: &HistorySummary,
+    loads: &[NodeLoad],
+    write_rates: &[Option<f64>],
     syncs: &SyncDurations,
 ) -> Vec<Usage> {
     let (hosts, mut all) = (Hosts::new(view, limits), Vec::new());
     for node in view.replying_nodes().filter(|node| !node.member.is_loading()) {
         all.extend(measure_memory(node).or_else(|| measure_host_memory(&hosts, node)));
         all.extend(measure_connections(node));
-        all.extend(history.loads.get(node.index).and_then(|load| measure_main_thread(node, load, limits)));
+        all.extend(loads.get(node.index).and_then(|load| measure_main_thread(node, load, limits)));
         let is_replicated = !node.member.is_primary() || node.amount("connected_slaves") > 0;
-        if is_replicated && let Some(Some(rate)) = history.write_rates.get(node.index) {
+        if is_replicated && let Some(Some(rate)) = write_rates.get(node.index) {
             all.extend(measure_backlog(node, *rate, limits.backlog_write_seconds));
             all.extend(
                 syncs

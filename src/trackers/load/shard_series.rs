@@ -6,9 +6,9 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::facts::NodeLoad;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::time::MonotonicTime;
-use crate::trackers::HistorySummary;
 use crate::trackers::requests::NodeRequests;
 use facts::{Column, Figure, MAX_STEPS, Point, ShardSeries};
 
@@ -23,19 +23,20 @@ pub(in crate::trackers) struct SeriesTracker {
 }
 
 impl SeriesTracker {
-    /// Adds a view. It reads the requests and loads in `summary`.
+    /// Adds a view. `requests` and `loads` are by index of the member.
     pub(in crate::trackers) fn update(
         &mut self,
         view: &ClusterView,
         last: Option<&ClusterView>,
-        summary: &HistorySummary,
+        requests: &[NodeRequests],
+        loads: &[NodeLoad],
         interval: Duration,
     ) -> ShardSeries {
         let step = ShardSeries::to_step(view.polled_at).max(self.series.step);
         if view.owners().any(|owner| !self.series.columns.contains_key(&owner.shard)) {
             self.assign_columns(view, last, step);
         }
-        self.series.latest = self.measure_shards(view, summary);
+        self.series.latest = self.measure_shards(view, requests, loads);
         if let Some(before) = self.polled_at.replace(view.polled_at).filter(|_| step > self.series.step) {
             let pause = view.polled_at.duration_since(before);
             self.finish_steps(step, pause <= interval.mul_f64(MAX_PAUSE_INTERVALS));
@@ -74,11 +75,16 @@ impl SeriesTracker {
     }
 
     /// The point of each column.
-    fn measure_shards(&self, view: &ClusterView, summary: &HistorySummary) -> Vec<Point> {
+    fn measure_shards(
+        &self,
+        view: &ClusterView,
+        requests: &[NodeRequests],
+        loads: &[NodeLoad],
+    ) -> Vec<Point> {
         let columns = &self.series.columns;
         let width = columns.values().map(|column| column.index + 1).max().unwrap_or(0);
         let mut sums = vec![ShardSum::default(); width];
-        for ((member, requests), load) in view.members.iter().zip(&summary.requests).zip(&summary.loads) {
+        for ((member, requests), load) in view.members.iter().zip(requests).zip(loads) {
             let Some(column) = columns.get(&member.shard) else { continue };
             sums[column.index].add_requests(member, requests);
             if member.owns_slots() {
@@ -159,7 +165,7 @@ mod tests {
         let mut tracker = SeriesTracker::default();
         let mut poll = |second| {
             let view = ClusterView::empty(MonotonicTime::from_seconds(second));
-            tracker.update(&view, None, &HistorySummary::default(), Duration::from_secs(5))
+            tracker.update(&view, None, &[], &[], Duration::from_secs(5))
         };
         let [_, first, same_step, next_step] = [10.0, 15.0, 20.0, 30.0].map(&mut poll);
         assert!(Arc::ptr_eq(&first.finished, &same_step.finished));

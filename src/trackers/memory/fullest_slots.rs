@@ -1,6 +1,6 @@
 //! Finds the slot with most keys on each owner of slots: by CLUSTER SLOT-STATS, or else by the last key count.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::model::check_limits::Limits;
 use crate::model::cluster_nodes::NodeId;
@@ -8,7 +8,6 @@ use crate::model::cluster_view::ClusterView;
 use crate::model::replying_node::Node;
 use crate::model::replying_node::memory_contents::FullestSlot;
 use crate::model::time::MonotonicTime;
-use crate::trackers::HistorySummary;
 
 /// Share by which the number of keys of a node may change until a count is outdated.
 const MAX_CHANGE: f64 = 0.25;
@@ -21,13 +20,14 @@ const SECONDS_BETWEEN_COUNTS: f64 = 30.0;
 pub(in crate::trackers) struct FullestSlotTracker(BTreeMap<NodeId, (Option<FullestSlot>, MonotonicTime)>);
 
 impl FullestSlotTracker {
-    /// Adds a poll. Asks for a key count on nodes whose memory is almost full, and whose fullest slot is not known.
+    /// Adds a poll. Returns the fullest slots, and the nodes whose keys are to be counted: their memory is almost full, and their
+    /// fullest slot is not known.
     pub(in crate::trackers) fn update(
         &mut self,
         view: &ClusterView,
         limits: &Limits,
-        summary: &mut HistorySummary,
-    ) {
+    ) -> (BTreeMap<NodeId, FullestSlot>, BTreeSet<NodeId>) {
+        let (mut slots, mut to_count) = (BTreeMap::new(), BTreeSet::new());
         self.0.retain(|id, _| view.member(*id).is_some());
         for node in view.replying_nodes().filter(|node| node.member.owns_slots()) {
             let id = node.member.id;
@@ -38,23 +38,24 @@ impl FullestSlotTracker {
             let (keys, _) = node.snapshot.count_keys().unwrap_or_default();
             if let Ok(stats) = &node.snapshot.slot_stats {
                 let fullest = find_fullest(node, stats.iter().map(|stat| (stat.slot, stat.keys)), keys);
-                summary.fullest_slots.extend(fullest.map(|fullest| (id, fullest)));
+                slots.extend(fullest.map(|fullest| (id, fullest)));
                 continue;
             }
             let counted = self.0.get(&id);
             if let Some((Some(fullest), _)) = counted
                 && is_current(fullest, node, keys)
             {
-                summary.fullest_slots.insert(id, *fullest);
+                slots.insert(id, *fullest);
             } else if counted
                 .is_some_and(|(_, at)| view.polled_at.seconds_since(*at) >= SECONDS_BETWEEN_COUNTS)
                 && keys > 0
                 && is_almost_full(node, limits)
             {
                 // A node that was never counted is due anyway.
-                summary.nodes_to_count.insert(id);
+                to_count.insert(id);
             }
         }
+        (slots, to_count)
     }
 }
 

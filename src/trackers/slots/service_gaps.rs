@@ -20,8 +20,8 @@ use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::errors::{ErrorCause, QueryError};
 use crate::model::slots::{SLOT_COUNT, SlotSet};
 use crate::model::time::MonotonicTime;
-use crate::trackers::HistorySummary;
 use crate::trackers::RATE_WINDOW;
+use crate::trackers::requests::WritePauses;
 use facts::{Gap, GapReason, MAX_GAP_AGE, ServiceRecord};
 use stalls::StallTracker;
 
@@ -50,17 +50,18 @@ struct OpenGap {
 }
 
 impl GapTracker {
-    /// Adds the time from the `last` poll to this one. A PING may take `max_response` seconds. `history` has the offsets of the
-    /// members' clocks, and the pauses that servers do not report. Returns the owners whose counters show that they were blocked.
+    /// Adds the time from the `last` poll to this one. A PING may take `max_response` seconds. `clocks` is by index of the
+    /// member. Returns the owners whose counters show that they were blocked.
     pub(in crate::trackers) fn update(
         &mut self,
         view: &ClusterView,
         last: &ClusterView,
-        history: &HistorySummary,
+        clocks: &[Option<ClockOffset>],
+        pauses: &WritePauses,
         interval: Duration,
         max_response: f64,
     ) -> BTreeSet<NodeId> {
-        self.add_time(view, last, history, interval, max_response);
+        self.add_time(view, last, clocks, pauses, interval, max_response);
         for open in &mut self.open {
             open.add_evidence(view);
         }
@@ -85,7 +86,8 @@ impl GapTracker {
         &mut self,
         view: &ClusterView,
         last: &ClusterView,
-        history: &HistorySummary,
+        clocks: &[Option<ClockOffset>],
+        pauses: &WritePauses,
         interval: Duration,
         max_response: f64,
     ) {
@@ -102,7 +104,6 @@ impl GapTracker {
         // A slot that changes its owner during a poll may be claimed by no node.
         let unassigned = view.coverage.unassigned.intersection(&last.coverage.unassigned);
         let (mut failing, mut unknown) = (vec![(None, GapReason::NoOwner, &unassigned)], Vec::new());
-        let (clocks, pauses) = (&history.clock_offsets, &history.write_pauses);
         for (owner, clock) in view.members.iter().zip(clocks).filter(|(member, _)| member.owns_slots()) {
             let is_slow = is_slow(owner, max_response) && !has_run_at_once(owner, *clock, max_response);
             let was_paused = pauses.paused.contains_key(&owner.id) || pauses.ended.contains(&owner.id);

@@ -13,11 +13,11 @@ use super::restored_slots::OpenLoss;
 use super::{KeyCounts, count_keys};
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::event_log::TopologyChange;
+use crate::model::event_log::{NodeChange, TopologyChange};
 use crate::model::node_snapshot::NodeSnapshot;
 use crate::model::slots::{SLOT_COUNT, SlotSet};
 use crate::model::time::MonotonicTime;
-use crate::trackers::HistorySummary;
+use crate::trackers::data_loss::orphaned_keys::OrphanedKeys;
 
 /// Polls after which moved slots are counted, if no more have followed.
 const SETTLED_POLLS: u32 = 2;
@@ -74,9 +74,15 @@ pub(in crate::trackers) struct MoveTracker {
 }
 
 impl MoveTracker {
-    /// Adds a view. Sets the losses in `summary`, and the nodes whose keys are to be counted now.
-    pub(in crate::trackers) fn update(&mut self, view: &ClusterView, summary: &mut HistorySummary) {
-        for event in &summary.changes {
+    /// Adds a view with its topology changes. Returns the losses, and the nodes whose keys are to be counted now.
+    pub(in crate::trackers) fn update(
+        &mut self,
+        view: &ClusterView,
+        changes: &[NodeChange],
+        orphaned: &BTreeMap<NodeId, OrphanedKeys>,
+    ) -> (Vec<MovedLoss>, BTreeSet<NodeId>) {
+        let mut to_count = BTreeSet::new();
+        for event in changes {
             if let TopologyChange::Failover { before_id, .. } = &event.change
                 && let Some(holder) = self.holders.remove(before_id)
             {
@@ -85,12 +91,12 @@ impl MoveTracker {
         }
         self.detect_moves(view);
         for owner in view.owners() {
-            self.update_holder(view, owner, &mut summary.nodes_to_count);
+            self.update_holder(view, owner, &mut to_count);
         }
         for mut moved in std::mem::take(&mut self.moves) {
             let age = view.polled_at.seconds_since(moved.loss.seen_at);
-            match self.count_arrived(&mut moved, view, &mut summary.nodes_to_count) {
-                Some(arrived) if moved.is_loss(arrived, view, summary) => {
+            match self.count_arrived(&mut moved, view, &mut to_count) {
+                Some(arrived) if moved.is_loss(arrived, view, orphaned) => {
                     self.losses.push(OpenLoss::new(MovedLoss { keys_after: arrived, ..moved.loss }));
                 }
                 Some(arrived)
@@ -106,11 +112,11 @@ impl MoveTracker {
             let slots = &open.loss.slots;
             let counted =
                 owners_of(view, slots).all(|owner| self.is_counted(owner)).then(|| self.sum_counts(slots));
-            if open.update(view, counted, &mut summary.nodes_to_count) {
-                summary.moved_losses.push(open.loss.clone());
+            if open.update(view, counted, &mut to_count) {
                 self.losses.push(open);
             }
         }
+        (self.losses.iter().map(|open| open.loss.clone()).collect(), to_count)
     }
 
     /// Forgets how many keys the slots had. The losses stay.
@@ -286,10 +292,10 @@ impl Move {
         sum(&self.latest).saturating_add(self.deleted)
     }
 
-    fn is_loss(&self, arrived: u64, view: &ClusterView, summary: &HistorySummary) -> bool {
+    fn is_loss(&self, arrived: u64, view: &ClusterView, orphaned: &BTreeMap<NodeId, OrphanedKeys>) -> bool {
         let MovedLoss { keys_before, old_owner, .. } = self.loss;
         // The count is outdated if the old owner has neither lost as many keys nor kept them outside of its slots.
-        let orphaned = summary.orphaned_keys.get(&old_owner).map_or(0, |orphaned| orphaned.keys);
+        let orphaned = orphaned.get(&old_owner).map_or(0, |orphaned| orphaned.keys);
         let kept = view.member(old_owner).filter(|old| old.owns_slots()).and_then(count_keys).unwrap_or(0);
         let gone = self.before[&old_owner].saturating_sub(kept.saturating_sub(orphaned));
         is_loss(keys_before, arrived) && !is_most_lost(keys_before, gone) && !self.is_flushed(view)
