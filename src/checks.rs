@@ -17,7 +17,6 @@ mod evaluation;
 pub(crate) mod failover;
 mod forecasts;
 mod impact;
-mod inhibition;
 mod last_reply;
 mod load;
 mod membership;
@@ -25,99 +24,38 @@ mod memory;
 pub(crate) mod migrations;
 pub(crate) mod note;
 mod notes;
+mod paste_use;
 pub(crate) mod prelude;
 mod reachability;
 pub(crate) mod redis_cli;
 mod remembered;
 pub(crate) mod replication;
 mod requests;
+mod row;
 mod setting_change;
 mod settings;
 mod slots;
 mod source;
 
-use std::time::Duration;
-
 pub use context::Context;
-#[doc(hidden)]
-pub use denied_settings::{SETTINGS_USES, SettingsUse};
-pub use evaluation::{CheckResult, CheckSettings, evaluate_all};
+pub use evaluation::{CheckResult, evaluate_all};
 pub use failover::Redundancy;
 pub(crate) use failover::{DOMAINS, Promotion, link_down_reason};
-pub(crate) use inhibition::find_older_consequences;
 pub(crate) use migrations::MigrationMemory;
 pub use notes::notes;
+pub(crate) use paste_use::{Clearing, ClusterStateUse, Reads};
+pub use row::{Check, CheckSettings, RequiredReplies};
+pub(crate) use row::{ExtraQuery, POLL_JITTER};
 pub(crate) use settings::find_handover_risks;
 pub use source::Source;
 
-use crate::model::finding::{CheckState, Severity};
-
-/// Which nodes must have replied before a check is evaluated; its result is unknown otherwise.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum RequiredReplies {
-    /// None: the check also evaluates missing replies.
-    Nothing,
-    /// At least one node.
-    AnyNode,
-    /// A majority of the voting primaries.
-    Majority,
-}
-
-/// One check: a row of the table.
-#[derive(Debug)]
-pub struct Check {
-    /// Stable name; never reused.
-    pub code: &'static str,
-    /// How soon somebody must act, unless the configuration sets another severity.
-    pub severity: Severity,
-    /// How long the check must fire before its alert is due.
-    pub hold: Duration,
-    /// What is wrong and what that means for clients: the summary of the alert. It contains no values.
-    pub summary: &'static str,
-    /// Codes of the checks that this one explains while it fires: their alerts are inhibited, and the status page folds them
-    /// under this one. This holds within a shard: see [`Check::explains_in_every_shard`].
-    pub explains: &'static [&'static str],
-    /// What to do, in Markdown.
-    pub runbook: &'static str,
-    /// The check whose runbook has the steps for the situations that its own lacks.
-    #[doc(hidden)]
-    pub shares_steps_of: Option<&'static str>,
-    /// Which nodes must have replied.
-    pub required_replies: RequiredReplies,
-    /// What the check reads, if some servers do not have it: the check is not applicable there.
-    pub sources: &'static [Source],
-    /// Evaluates the check.
-    pub evaluate: fn(&Context<'_>) -> CheckState,
-}
-
-/// Causes that concern the whole cluster.
-const CLUSTER_WIDE_CAUSES: [&str; 4] =
-    ["cluster_unreachable", "quorum_lost", "clusters_merged", "partitioned"];
-
-/// How much of a hold may be missing. Polls start a little late, so the one that ends a hold would miss it every other time.
-pub(crate) const POLL_JITTER: Duration = Duration::from_millis(500);
-
-impl Check {
-    /// Whether a problem that polls have shown for this time has lasted for the hold.
-    pub(crate) fn has_held(&self, time: Duration) -> bool {
-        time + POLL_JITTER >= self.hold
-    }
-
-    /// Whether this check explains findings of `effect` in every shard. All other causes explain only findings in their own
-    /// shard, and those that concern no single shard.
-    pub fn explains_in_every_shard(&self, effect: &Self) -> bool {
-        // A lost quorum makes the whole cluster refuse commands, which is a finding without a shard. If a single node
-        // refuses them, it has a reason of its own, such as full memory.
-        CLUSTER_WIDE_CAUSES.contains(&self.code) && effect.code != "commands_refused"
-    }
-
-    /// Whether a finding of this check explains one of `effect`. The shards are empty for findings that concern no single
-    /// shard.
-    pub fn explains_finding(&self, shard: &str, effect: &Self, effect_shard: &str) -> bool {
-        let same_shard = effect_shard.is_empty() || effect_shard == shard;
-        self.explains.contains(&effect.code) && (same_shard || self.explains_in_every_shard(effect))
-    }
-}
+// The checks for which `paste` has code of its own.
+pub(crate) use membership::cluster_not_formed::CHECK as CLUSTER_NOT_FORMED;
+pub(crate) use memory::memory_exhaustion::CHECK as MEMORY_EXHAUSTION;
+pub(crate) use reachability::node_suspected::CHECK as NODE_SUSPECTED;
+pub(crate) use reachability::quorum_lost::CHECK as QUORUM_LOST;
+pub(crate) use requests::commands_refused::CHECK as COMMANDS_REFUSED;
+pub(crate) use slots::slots_uncovered::CHECK as SLOTS_UNCOVERED;
 
 /// All checks, by severity.
 pub static CHECKS: [&Check; 71] = [
@@ -199,32 +137,6 @@ pub(crate) fn find_check(code: &str) -> Option<&'static Check> {
     CHECKS.into_iter().find(|check| check.code == code)
 }
 
-/// Creates a row of the table. The first five fields are required. Unless further ones say otherwise, a check explains no
-/// other, needs the reply of any node, and applies to all servers. The build fails if its runbook is missing.
-macro_rules! check {
-    (
-        code: $code:literal, severity: $severity:expr, hold: $hold:expr, summary: $summary:expr,
-        evaluate: $evaluate:expr, $($field:ident: $value:expr,)*
-    ) => {
-        Check {
-            $($field: $value,)*
-                ..Check {
-                code: $code,
-                severity: $severity,
-                hold: $hold,
-                summary: $summary,
-                evaluate: $evaluate,
-                runbook: include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/runbooks/", $code, ".md")),
-                explains: &[],
-                shares_steps_of: None,
-                required_replies: RequiredReplies::AnyNode,
-                sources: &[],
-            }
-        }
-    };
-}
-use check;
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -242,7 +154,7 @@ mod tests {
     fn checks_are_sorted_by_severity_and_explain_existing_checks() {
         assert!(CHECKS.is_sorted_by_key(|check| check.severity));
         for check in CHECKS {
-            for code in check.explains {
+            for code in check.explains.iter().chain(check.inhibits) {
                 assert!(CHECKS.iter().any(|other| other.code == *code), "{} explains {code}", check.code);
                 assert_ne!(*code, check.code);
             }
@@ -265,7 +177,7 @@ mod tests {
         assert!(!explains("quorum_lost", "", "commands_refused", "s2"));
         assert!(explains("quorum_lost", "", "node_unreachable", "s2"));
         assert!(!explains("quorum_lost", "", "big_keys", ""));
-        assert!(CLUSTER_WIDE_CAUSES.iter().all(|code| !row(code).explains.is_empty()));
+        assert!(CHECKS.iter().all(|check| !check.is_cluster_wide || !check.explains.is_empty()));
     }
 
     #[test]

@@ -12,6 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::checks::{CHECKS, ExtraQuery};
 use crate::commands::{CommandId, Frequency, Need};
 use crate::config::{Cluster, Poll};
 use crate::model::address::Target;
@@ -82,9 +83,10 @@ fn is_enabled(id: CommandId, cluster: &Cluster) -> bool {
     }
 }
 
-/// Whether the only check that reads the names of users is enabled.
+/// Whether a check that reads the names of users is enabled.
 fn compares_users(cluster: &Cluster) -> bool {
-    cluster.checks.get("nodes_differ").is_none_or(|check| check.enabled != Some(false))
+    let mut readers = CHECKS.iter().filter(|check| check.extra_query == Some(ExtraQuery::UserNames));
+    readers.any(|check| check.find_severity(&cluster.checks).is_some())
 }
 
 /// What is due on the nodes of one cluster.

@@ -213,9 +213,9 @@ impl<'a> Causes<'a> {
 }
 
 /// Whether the steps of a finding are shown whatever others guard. The steps that protect a copy need votes, so they wait for
-/// those of `quorum_lost`, which save each copy that they endanger.
+/// those that restore the votes, which save each copy that they endanger.
 fn is_never_withheld(check_result: &CheckResult, finding: &Finding) -> bool {
-    finding.guards_last_copy || check_result.check.code == "quorum_lost"
+    finding.guards_last_copy || check_result.check.restores_votes
 }
 
 fn shard_of<'a>(finding: &'a Finding, view: &'a ClusterView) -> &'a str {

@@ -13,9 +13,6 @@ use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::finding::{Finding, NO_SITUATION, UNSAVED};
 use crate::model::shell_quote::quote_for_shell;
 
-/// The checks whose steps are written for slots with two primaries.
-const CONFLICT_CHECKS: [&str; 2] = ["split_brain", "clusters_merged"];
-
 /// Precedes a step of any other check that would end a split brain, in whichever shard.
 const SAVE_LOSER_FIRST: &str = "Follow [split_brain](split_brain.md) before the next step: when the nodes reach each other \
                                 again, the losing primary deletes its writes.";
@@ -112,8 +109,7 @@ impl<'a> StepList<'a> {
             first_dangerous: None,
             to_restore: Vec::new(),
             promoted: Vec::new(),
-            needs_split_brain_warning: !view.coverage.conflicting.is_empty()
-                && !CONFLICT_CHECKS.contains(&check.code),
+            needs_split_brain_warning: !view.coverage.conflicting.is_empty() && !check.ends_split_brain,
             has_ended: false,
         }
     }

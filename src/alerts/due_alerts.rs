@@ -19,25 +19,11 @@ use super::carried_findings::CarriedFindings;
 use super::lasting::ProblemTimes;
 use super::text::{AlertText, Description};
 use crate::advice::Causes;
-use crate::checks::{CHECKS, Check, CheckResult, find_check, find_older_consequences};
+use crate::checks::{CHECKS, Check, CheckResult, find_check};
 use crate::model::cluster_view::ClusterView;
 use crate::model::finding::{CheckState, Finding, Severity};
 use crate::model::time::MonotonicTime;
 use crate::trackers::SHORT_ABSENCE;
-
-/// Checks whose values fluctuate around their limit, or that cannot evaluate a node while it saves its dataset, with the time for
-/// which they must be clear.
-const FLUCTUATING: [(&str, u64); 9] = [
-    ("memory_exhaustion", 120),
-    ("node_slow", 300),
-    ("redirect_storm", 120),
-    ("eviction_pressure", 300),
-    ("clients_near_limit", 300),
-    ("gossip_rate_high", 600),
-    ("load_imbalanced", 600),
-    ("fragmentation_high", 600),
-    ("fragmentation_elevated", 600),
-];
 
 /// How long every alert stays due after its problem: one scrape a minute sees it, and a problem that returns notifies once.
 const MIN_TIME_AFTER_END: Duration = Duration::from_secs(60);
@@ -293,7 +279,8 @@ fn group_by_place<'a>(result: &'a CheckResult, carried: &CarriedFindings, view: 
 /// Whether the check that a finding names as its cause has an alert in the same shard. Alertmanager cannot inhibit by a cause
 /// that only some findings of a check have. A cause does not count if alert rules of older versions lack its alert.
 fn is_cause_due(finding: &Finding, place: &AlertPlace, alerts: &[Alert]) -> bool {
-    let cause = finding.caused_by.filter(|cause| find_older_consequences(cause).is_none());
+    let cause =
+        finding.caused_by.filter(|cause| find_check(cause).is_some_and(|cause| cause.inhibits.is_empty()));
     let mut of_cause = alerts.iter().filter(|alert| alert.is_due && Some(alert.check) == cause);
     of_cause.any(|alert| alert.place.shard == place.shard)
 }
@@ -305,8 +292,7 @@ fn longest_absence(check: &Check) -> Duration {
 
 /// How long an alert stays due after its problem.
 fn time_after_end(check: &Check) -> Duration {
-    let fluctuating = FLUCTUATING.iter().find(|(code, _)| *code == check.code);
-    let mut longest = fluctuating.map_or(MIN_TIME_AFTER_END, |(_, seconds)| Duration::from_secs(*seconds));
+    let mut longest = check.min_clear_time.max(MIN_TIME_AFTER_END);
     for explained in check.explains {
         if let Some(explained) = find_check(explained) {
             longest = longest.max(time_after_end(explained) + EXTRA_TIME_OF_CAUSE);
@@ -331,6 +317,5 @@ mod tests {
                 );
             }
         }
-        assert!(FLUCTUATING.iter().all(|(code, _)| find_check(code).is_some()));
     }
 }

@@ -1,4 +1,4 @@
-//! The data that checks read, and the calculations that several checks share.
+//! The data that checks read, and the questions that the checks of most subjects ask. Other helpers are functions of their subject.
 
 use std::cell::OnceCell;
 use std::sync::{Arc, LazyLock};
@@ -32,12 +32,8 @@ pub struct Context<'a> {
     pub interval: Duration,
     /// The other configured clusters: name and node ids.
     pub other_clusters: &'a [(Arc<str>, Arc<BTreeSet<NodeId>>)],
-    /// Whether `slots_uncovered` is enabled, and a P1.
-    pub(super) pages_for_uncovered_slots: bool,
-    /// The same for `connections_refused`.
-    pub(super) pages_for_refused_connections: bool,
-    /// The same for `shard_overloaded`.
-    pub(super) pages_for_overload: bool,
+    /// How the checks are configured.
+    overrides: &'a BTreeMap<String, CheckSettings>,
     /// Number of voting primaries with a node table in this poll, and of all. Most checks need it.
     voter_counts: (usize, usize),
     /// `cluster-node-timeout`, in seconds.
@@ -79,9 +75,7 @@ impl<'a> Context<'a> {
             expect,
             interval,
             other_clusters,
-            pages_for_uncovered_slots: true,
-            pages_for_refused_connections: true,
-            pages_for_overload: true,
+            overrides: const { &BTreeMap::new() },
             voter_counts: count_voters(view),
             node_timeout: view.node_timeout(),
             hosts: OnceCell::new(),
@@ -90,14 +84,13 @@ impl<'a> Context<'a> {
     }
 
     /// Adds how the checks are configured.
-    pub(crate) fn with_overrides(self, overrides: &BTreeMap<String, CheckSettings>) -> Self {
-        let [pages_for_uncovered_slots, pages_for_refused_connections, pages_for_overload] =
-            ["slots_uncovered", "connections_refused", "shard_overloaded"].map(|code| {
-                let configured = overrides.get(code).copied().unwrap_or_default();
-                configured.severity.is_none_or(|severity| severity == Severity::P1)
-                    && configured.enabled != Some(false)
-            });
-        Self { pages_for_uncovered_slots, pages_for_refused_connections, pages_for_overload, ..self }
+    pub(crate) fn with_overrides(self, overrides: &'a BTreeMap<String, CheckSettings>) -> Self {
+        Self { overrides, ..self }
+    }
+
+    /// Whether a check is enabled, and a P1.
+    pub(super) fn pages_for(&self, check: &Check) -> bool {
+        check.find_severity(self.overrides) == Some(Severity::P1)
     }
 
     /// Creates the context of questions that depend neither on the previous poll nor on the configuration.

@@ -4,22 +4,9 @@ use std::collections::BTreeMap;
 
 use super::data_loss::with_unsaved_nodes;
 use super::membership::has_dissolved;
-use super::{CHECKS, Check, Context, RequiredReplies, denied_settings, source};
+use super::{CHECKS, Check, CheckSettings, Context, RequiredReplies, denied_settings, source};
 use crate::model::finding::{CheckState, Severity};
 use crate::model::time::MonotonicTime;
-use crate::model::units;
-
-/// Changes to a check by the configuration. Entry of `checks:`.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Deserialize)]
-#[serde(deny_unknown_fields, default)]
-pub struct CheckSettings {
-    /// `false`: the check is neither evaluated nor shown.
-    #[serde(deserialize_with = "units::switch")]
-    pub enabled: Option<bool>,
-    /// Replaces the severity of the table.
-    #[serde(deserialize_with = "units::severity")]
-    pub severity: Option<Severity>,
-}
 
 /// The result of one check in one poll.
 #[derive(Clone, Debug)]
@@ -38,9 +25,7 @@ pub struct CheckResult {
 pub fn evaluate_all(context: &Context<'_>, overrides: &BTreeMap<String, CheckSettings>) -> Vec<CheckResult> {
     let mut results = Vec::with_capacity(CHECKS.len());
     for check in CHECKS {
-        let configured = overrides.get(check.code).copied().unwrap_or_default();
-        if configured.enabled.unwrap_or(true) {
-            let severity = configured.severity.unwrap_or(check.severity);
+        if let Some(severity) = check.find_severity(overrides) {
             results.push(CheckResult {
                 check,
                 severity,
@@ -59,8 +44,7 @@ fn evaluate_check(check: &Check, context: &Context<'_>) -> CheckState {
     let missing_replies = match check.required_replies {
         RequiredReplies::Nothing => None,
         RequiredReplies::AnyNode => context.find_no_reply().map(str::to_owned),
-        // Nobody votes in a cluster that has dissolved, and its slots have no owner for certain.
-        RequiredReplies::Majority if check.code == "slots_uncovered" && has_dissolved(context) => None,
+        RequiredReplies::Majority if check.reports_dissolved_cluster && has_dissolved(context) => None,
         RequiredReplies::Majority => context.find_no_majority(),
     };
     let state = missing_replies.map_or_else(|| (check.evaluate)(context), CheckState::Unknown);

@@ -5,8 +5,12 @@ use std::time::Duration;
 
 pub(super) use itertools::Itertools;
 
+pub(super) use super::denied_settings::SettingsUse;
 pub(super) use super::remembered::Remembered::{NeverSeen, Seen};
-pub(super) use super::{Check, Context, RequiredReplies, Source, check};
+pub(super) use super::row::check;
+pub(super) use super::{
+    Check, Clearing, ClusterStateUse, Context, ExtraQuery, Reads, RequiredReplies, Source,
+};
 pub(super) use crate::model::cluster_nodes::{FailureFlag, NodeId, NodeRow, Role};
 pub(super) use crate::model::cluster_view::{ClusterView, Member};
 pub(super) use crate::model::finding::CheckState::{self, Clear, Unknown};

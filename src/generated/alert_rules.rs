@@ -49,11 +49,11 @@ const EXPORTER_URL: &str = "\
               $labels.redis_cluster $labels.check) }}
               {{- or (first . | label `exporter_url`) (first . | label `instance` | print `http://`) }}{{ end }}";
 
-/// The expression of the one alert on which all exporters must agree.
+/// The expression of an alert on which all exporters must agree. `CODE` stands for the code of its check.
 const UNREACHABLE_EXPRESSION: &str = r#"# Not while another exporter reaches the cluster. Those before 0.3 report that only as rediscluster_up.
         expr: |
-          max by (redis_cluster, check, priority, severity) (last_over_time(rediscluster_alert{check="cluster_unreachable"}[10m])) == 1
-            unless on (redis_cluster) (last_over_time(rediscluster_alert{check="cluster_unreachable"}[2m]) == 0
+          max by (redis_cluster, check, priority, severity) (last_over_time(rediscluster_alert{check="CODE"}[10m])) == 1
+            unless on (redis_cluster) (last_over_time(rediscluster_alert{check="CODE"}[2m]) == 0
             or last_over_time(rediscluster_up[2m]) == 1 and on (instance) last_over_time(rediscluster_exporter_build_info{version=~"0[.][12][.].*"}[2m]))"#;
 
 /// The default limit of Mimir.
@@ -108,8 +108,8 @@ fn format_rule(check: &Check, shared: Option<String>) -> String {
 }
 
 fn format_expression(check: &Check) -> String {
-    if check.code == "cluster_unreachable" {
-        return UNREACHABLE_EXPRESSION.to_owned();
+    if check.needs_all_exporters {
+        return UNREACHABLE_EXPRESSION.replace("CODE", check.code);
     }
     let series = format!("rediscluster_alert{{check=\"{}\"}}", check.code);
     let window = format_duration(bridged_time(check));

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use super::alert_rules::alert_name;
 use super::receivers::Receivers;
-use crate::checks::{CHECKS, Check, find_check, find_older_consequences};
+use crate::checks::{CHECKS, Check, find_check};
 use crate::model::finding::Severity;
 
 /// The beginning of the example.
@@ -138,8 +138,7 @@ fn format_inhibit_rules() -> String {
         let (pages, others): (Vec<_>, Vec<_>) = explained.partition(|other| other.severity == Severity::P1);
         text += &inhibit_rules(check, "priority=\"P1\"", &pages, "");
         text += &inhibit_rules(check, NO_TICKET, &others, NO_PAGE);
-        let older = find_older_consequences(check.code).unwrap_or_default();
-        let older = Vec::from_iter(older.iter().filter_map(|code| find_check(code)));
+        let older = Vec::from_iter(check.inhibits.iter().filter_map(|code| find_check(code)));
         text += &inhibit_rule(check, NO_TICKET, &older, NO_PAGE, SAME_SHARD);
     }
     text + EXPORTER_INHIBIT_RULES

@@ -1,39 +1,39 @@
 //! Findings from CLUSTER INFO, for checks that have none from a node table. CLUSTER INFO counts slots, and does not name them.
 
 use super::nodes::PastedNode;
-use crate::checks::CheckResult;
+use crate::checks::{
+    CLUSTER_NOT_FORMED, COMMANDS_REFUSED, Check, CheckResult, ClusterStateUse, NODE_SUSPECTED, QUORUM_LOST,
+    SLOTS_UNCOVERED,
+};
 use crate::model::finding::EvidenceValue::Count;
 use crate::model::finding::{CheckState, Finding, NO_SITUATION, Subject};
 use crate::model::plural::{choose_form, format_count};
 use crate::model::slots::SLOT_COUNT;
 
-/// The checks whose findings explain why a node reports `cluster_state:fail`.
-const CAUSES: [&str; 4] = ["slots_uncovered", "quorum_lost", "split_brain", "cluster_not_formed"];
-
-/// The checks that are clear if a node reports `ok`, and an owner without a flag for each slot.
-const CLEARED: [&str; 3] = ["slots_uncovered", "quorum_lost", "cluster_not_formed"];
-
 /// Adds what the replies to CLUSTER INFO show.
 pub(super) fn add_results(results: &mut [CheckResult], nodes: &[PastedNode]) {
-    let is_explained =
-        results.iter().any(|it| CAUSES.contains(&it.check.code) && !it.state.findings().is_empty());
+    let is_explained = results
+        .iter()
+        .any(|it| it.check.cluster_state != ClusterStateUse::Unrelated && !it.state.findings().is_empty());
     let mut findings: Vec<_> = nodes.iter().filter_map(find_problem).collect();
-    findings.retain(|(code, _)| !is_explained || !matches!(*code, "quorum_lost" | "commands_refused"));
+    findings.retain(|(check, _)| !is_explained || !(check.is(&QUORUM_LOST) || check.is(&COMMANDS_REFUSED)));
     let is_healthy = findings.is_empty()
         && nodes.iter().any(|node| {
             node.cluster_field("cluster_state") == Some("ok")
                 && node.cluster_number("cluster_slots_ok") == Some(SLOT_COUNT.into())
         });
     for result in results.iter_mut().filter(|result| result.state.findings().is_empty()) {
-        let own: Vec<_> = findings.extract_if(.., |(code, _)| *code == result.check.code).collect();
-        if !own.is_empty() || (is_healthy && CLEARED.contains(&result.check.code)) {
+        let own: Vec<_> = findings.extract_if(.., |(check, _)| check.is(result.check)).collect();
+        if !own.is_empty()
+            || (is_healthy && result.check.cluster_state == ClusterStateUse::ExplainsFailAndClearedByOk)
+        {
             result.state = CheckState::from_findings(own.into_iter().map(|(_, finding)| finding));
         }
     }
 }
 
-/// The worst problem in the CLUSTER INFO of a node, with the code of its check.
-fn find_problem(node: &PastedNode) -> Option<(&'static str, Finding)> {
+/// The worst problem in the CLUSTER INFO of a node, with its check.
+fn find_problem(node: &PastedNode) -> Option<(&'static Check, Finding)> {
     let label = &node.snapshot.target;
     let state = node.cluster_field("cluster_state");
     let [assigned, ok, suspected, failed] =
@@ -43,13 +43,13 @@ fn find_problem(node: &PastedNode) -> Option<(&'static str, Finding)> {
     let unassigned = assigned.map_or(0, |assigned| u32::from(SLOT_COUNT).saturating_sub(assigned));
     let (suspected, failed) = (suspected.unwrap_or(0), failed.unwrap_or(0));
     let refusal = if state == Some("fail") { " It refuses commands (cluster_state:fail)." } else { "" };
-    let (code, summary) = if assigned == Some(0) {
-        ("cluster_not_formed", format!("{label} reports that no slot is assigned to a node.{refusal}"))
+    let (check, summary) = if assigned == Some(0) {
+        (&CLUSTER_NOT_FORMED, format!("{label} reports that no slot is assigned to a node.{refusal}"))
     } else if unassigned > 0 || failed > 0 {
         let count = format_count(unassigned.saturating_add(failed), "slot");
         let causes =
             format!("{unassigned} without an owner, and {failed} with an owner that is flagged as FAIL");
-        ("slots_uncovered", format!("{count} uncovered, as {label} reports: {causes}.{refusal}"))
+        (&SLOTS_UNCOVERED, format!("{count} uncovered, as {label} reports: {causes}.{refusal}"))
     } else if suspected > 0 {
         let owners = format!(
             "the {} of {}",
@@ -58,11 +58,11 @@ fn find_problem(node: &PastedNode) -> Option<(&'static str, Finding)> {
         );
         match state {
             Some("fail") => (
-                "quorum_lost",
+                &QUORUM_LOST,
                 format!("Quorum lost: {label} reaches no majority. It flags {owners} as PFAIL.{refusal}"),
             ),
             _ => (
-                "node_suspected",
+                &NODE_SUSPECTED,
                 format!("{label} flags {owners} as PFAIL: it gets no reply over the cluster bus."),
             ),
         }
@@ -70,7 +70,7 @@ fn find_problem(node: &PastedNode) -> Option<(&'static str, Finding)> {
         let summary = format!(
             "Commands refused: {label} reports cluster_state:fail, and CLUSTER INFO does not show why."
         );
-        ("commands_refused", summary)
+        (&COMMANDS_REFUSED, summary)
     } else {
         return None;
     };
@@ -85,5 +85,5 @@ fn find_problem(node: &PastedNode) -> Option<(&'static str, Finding)> {
         finding =
             finding.with_optional_evidence(key, node.cluster_number(key).map(|number| Count(number.into())));
     }
-    Some((code, finding))
+    Some((check, finding))
 }

@@ -2,74 +2,23 @@
 
 use super::completeness::{Certainty, Completeness};
 use super::nodes::PastedNode;
-use crate::checks::CheckResult;
+use crate::checks::Clearing::{Never, WithAllTables};
+use crate::checks::Reads::{self, AllSlots, Info, ReplicaInfo, Rows, SeveralInfos};
+use crate::checks::{
+    CLUSTER_NOT_FORMED, Check, CheckResult, MEMORY_EXHAUSTION, NODE_SUSPECTED, SLOTS_UNCOVERED,
+};
 use crate::model::check_limits::Limits;
 use crate::model::cluster_nodes::FailureFlag;
 use crate::model::cluster_view::ClusterView;
 use crate::model::finding::{CheckState, EvidenceValue, Finding, NO_SITUATION, Subject};
 use crate::model::plural::{choose_form, format_count_with};
 use crate::poll_result::PollResult;
-use Clearing::{Always, Never, WithAllTables};
-use Reads::{AllRows, AllSlots, Info, Rows};
 
 /// Added to a finding that lines which were not pasted would disprove.
 const DOUBT: &str = "This holds only if the text is complete: a node table that is cut off or filtered looks the same. Add the output of \
                      CLUSTER INFO from the same node to confirm it.";
 
 const NEEDS_CLUSTER: &str = "this needs a running cluster";
-
-/// What the findings of a check rest on.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Reads {
-    /// Rows that are there.
-    Rows,
-    /// That no row with slots is missing.
-    AllSlots,
-    /// That no row is missing.
-    AllRows,
-    /// Fields of INFO.
-    Info,
-}
-
-/// When the absence of a finding shows that all is well.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Clearing {
-    Always,
-    /// If the texts have the node table of every node that no peer flags.
-    WithAllTables,
-    /// The check has further conditions, which a paste cannot show.
-    Never,
-}
-
-const DECIDABLE: [(&str, Reads, Clearing); 27] = [
-    ("slots_uncovered", AllSlots, Always),
-    ("split_brain", Rows, WithAllTables),
-    ("quorum_lost", AllSlots, Always),
-    ("failover_stalled", Rows, Never),
-    ("address_lost", Rows, Never),
-    ("replicas_missing", AllRows, Always),
-    ("nodes_unexpected", AllRows, Always),
-    ("node_failed", Rows, Always),
-    ("node_suspected", Rows, Always),
-    ("partitioned", Rows, WithAllTables),
-    ("slot_maps_disagree", AllSlots, WithAllTables),
-    ("membership_disagrees", AllRows, WithAllTables),
-    ("epoch_collision", Rows, Always),
-    ("migration_stalled", AllRows, WithAllTables),
-    ("cluster_not_formed", AllSlots, Always),
-    ("slots_imbalanced", AllSlots, Always),
-    ("too_few_primaries", AllSlots, Always),
-    ("ghost_nodes", Rows, Always),
-    ("memory_exhaustion", Info, Always),
-    ("replica_link_down", Info, Always),
-    ("fragmentation_high", Info, Always),
-    ("fragmentation_elevated", Info, Always),
-    ("memory_swapping", Info, Always),
-    ("persistence_failing", Info, Always),
-    ("clients_near_limit", Info, Always),
-    ("lua_memory_high", Info, Always),
-    ("big_keys", Info, Always),
-];
 
 /// The results of all checks for some node tables.
 pub(super) struct TableResults {
@@ -84,17 +33,17 @@ pub(super) fn restrict(
     whole_tables: &TableResults,
     nodes: &[PastedNode],
 ) -> CheckState {
-    let code = of_all_nodes.check.code;
+    let check = of_all_nodes.check;
     let infos = nodes.iter().filter(|node| node.snapshot.info.is_ok()).count();
-    let mut state = match DECIDABLE.into_iter().find(|row| row.0 == code) {
-        None if code == "versions_mixed" && infos > 1 => of_all_nodes.state.clone(),
-        None => unknown(NEEDS_CLUSTER),
-        Some((_, Info, _)) if infos == 0 => unknown("the text has no INFO"),
-        Some((_, Info, _)) => restrict_info(code, of_all_nodes.state.clone(), nodes),
+    let mut state = match check.in_paste {
+        Some((SeveralInfos, _)) if infos > 1 => of_all_nodes.state.clone(),
+        None | Some((SeveralInfos, _)) => unknown(NEEDS_CLUSTER),
+        Some((Info | ReplicaInfo, _)) if infos == 0 => unknown("the text has no INFO"),
+        Some((reads @ (Info | ReplicaInfo), _)) => restrict_info(reads, of_all_nodes.state.clone(), nodes),
         Some(_) if nodes.iter().all(|node| node.table().is_none()) => unknown("the text has no node table"),
-        Some((_, reads, clearing)) => {
+        Some((reads, clearing)) => {
             let tables = if reads == Rows { all_tables } else { whole_tables };
-            match restrict_table(code, reads, tables) {
+            match restrict_table(check, reads, tables) {
                 firing @ CheckState::Firing(_) => firing,
                 _ if clearing == Never => unknown(NEEDS_CLUSTER),
                 _ if clearing == WithAllTables && lacks_tables(&tables.result.view) => {
@@ -114,12 +63,11 @@ pub(super) fn restrict(
 /// Whether the texts decide no check, or show a sign of a P1 that they cannot decide.
 pub(super) fn is_inconclusive(result: &PollResult, completeness: &Completeness, limits: &Limits) -> bool {
     let is_unknown = |result: &&CheckResult| matches!(result.state, CheckState::Unknown(_));
-    let has_sign = |unknown: &CheckResult| match unknown.check.code {
-        "slots_uncovered" => completeness.slots.is_incomplete(),
-        "memory_exhaustion" => {
-            result.view.replying_nodes().any(|node| node.used_memory_share() > Some(limits.memory_used_ratio))
-        }
-        _ => false,
+    let is_full =
+        result.view.replying_nodes().any(|node| node.used_memory_share() > Some(limits.memory_used_ratio));
+    let has_sign = |it: &CheckResult| {
+        (it.check.is(&SLOTS_UNCOVERED) && completeness.slots.is_incomplete())
+            || (it.check.is(&MEMORY_EXHAUSTION) && is_full)
     };
     let results = result.check_results.iter();
     results.clone().all(|it| is_unknown(&it)) || results.filter(is_unknown).any(has_sign)
@@ -133,10 +81,10 @@ fn lacks_tables(view: &ClusterView) -> bool {
     view.members.iter().any(|member| member.cluster_nodes().is_none() && member.flagged_by == 0)
 }
 
-fn restrict_info(code: &str, state: CheckState, nodes: &[PastedNode]) -> CheckState {
+fn restrict_info(reads: Reads, state: CheckState, nodes: &[PastedNode]) -> CheckState {
     let has_link = nodes.iter().any(|node| node.snapshot.text("master_link_status").is_some());
     match state {
-        CheckState::Clear if code == "replica_link_down" && !has_link => {
+        CheckState::Clear if reads == ReplicaInfo && !has_link => {
             unknown("the text has no INFO of a replica")
         }
         CheckState::NotApplicable(_) => unknown("the text lacks the fields of INFO that show this"),
@@ -145,18 +93,18 @@ fn restrict_info(code: &str, state: CheckState, nodes: &[PastedNode]) -> CheckSt
 }
 
 fn restrict_table(
-    code: &str,
+    check: &Check,
     reads: Reads,
     TableResults { result, completeness }: &TableResults,
 ) -> CheckState {
-    let own = result.check_results.iter().find(|it| it.check.code == code);
+    let own = result.check_results.iter().find(|it| it.check.is(check));
     let (view, state) = (&*result.view, own.map_or(CheckState::Clear, |it| it.state.clone()));
     let certainty = if reads == AllSlots { &completeness.slots } else { &completeness.rows };
-    match code {
-        "node_suspected" => find_suspected_nodes(view).or_unknown(describe_gap(certainty)),
-        "slots_uncovered" => restrict_uncovered_slots(state, view, certainty),
-        _ if reads == Rows => state.or_unknown(describe_gap(certainty)),
-        _ if reads == AllSlots && code != "cluster_not_formed" && view.owners().next().is_none() => {
+    match reads {
+        _ if check.is(&NODE_SUSPECTED) => find_suspected_nodes(view).or_unknown(describe_gap(certainty)),
+        _ if check.is(&SLOTS_UNCOVERED) => restrict_uncovered_slots(state, view, certainty),
+        Rows => state.or_unknown(describe_gap(certainty)),
+        AllSlots if !check.is(&CLUSTER_NOT_FORMED) && view.owners().next().is_none() => {
             unknown("no node owns slots")
         }
         _ => add_doubt(state, certainty),

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use tokio::task::JoinSet;
 
+use crate::checks::ExtraQuery;
 use crate::checks::note::Note;
 use crate::history::History;
 use crate::model::cluster_nodes::NodeId;
@@ -26,9 +27,6 @@ const MAX_CLIENTS: u64 = 10_000;
 /// Number of replicas whose clients `check` lists.
 const MAX_NOTES: usize = 3;
 
-/// The check that shows the clients.
-const CHECK: &str = "failover_traffic_missing";
-
 /// Queries previous primaries between the polls, once per failover.
 #[derive(Default)]
 pub(super) struct ClientListReader {
@@ -45,7 +43,10 @@ impl ClientListReader {
 
     /// Starts to query the previous primaries that still get the commands of their shard.
     pub(super) fn read_old_primaries(&mut self, result: &PollResult, connector: &Arc<Connector>) {
-        if !self.tasks.is_empty() || !result.check_results.iter().any(|result| result.check.code == CHECK) {
+        let mut enabled = result.check_results.iter();
+        if !self.tasks.is_empty()
+            || !enabled.any(|it| it.check.extra_query == Some(ExtraQuery::RedirectedClients))
+        {
             return;
         }
         for traffic in &result.history.failover_traffic {

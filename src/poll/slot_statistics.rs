@@ -9,6 +9,7 @@ use futures_util::{StreamExt, stream};
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
+use crate::checks::ExtraQuery;
 use crate::model::address::Target;
 use crate::model::cluster_view::ClusterView;
 use crate::model::node_snapshot::SlotStat;
@@ -20,9 +21,6 @@ use crate::trackers::load::{HotSlot, find_hot_slots};
 
 /// Time between the two readings that are compared.
 const TIME_BETWEEN_READINGS: Duration = Duration::from_secs(3);
-
-/// The checks whose findings name the busy nodes.
-const CHECKS: [&str; 3] = ["load_imbalanced", "node_saturated", "node_slow"];
 
 /// Nodes that are queried at the same time for a plan: each may reply with more than a megabyte.
 const NODES_AT_ONCE: usize = 8;
@@ -74,8 +72,7 @@ impl HotSlotReader {
 }
 
 fn find_busy_nodes(result: &PollResult) -> Vec<Target> {
-    let results =
-        result.check_results.iter().filter(|check_result| CHECKS.contains(&check_result.check.code));
+    let results = result.check_results.iter().filter(|it| it.check.extra_query == Some(ExtraQuery::HotSlots));
     let findings = results.flat_map(|check_result| check_result.state.findings());
     let labels: Vec<_> = findings.flat_map(|finding| &finding.subject.nodes).collect();
     let members = result.view.members.iter().filter(|member| labels.contains(&&member.label));

@@ -17,6 +17,8 @@ pub(in crate::checks) static CHECK: Check = check! {
     evaluate: evaluate,
     required_replies: RequiredReplies::Nothing,
     sources: &[Source::Info("connected_clients"), Source::Info("maxclients")],
+    min_clear_time: minutes(5),
+    in_paste: Some((Reads::Info, Clearing::Always)),
 };
 
 /// `maxclients` of servers that do not set it.

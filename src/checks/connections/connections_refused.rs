@@ -25,6 +25,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     summary: "New clients refused: a primary takes no new connections, and serves only those that are open.",
     evaluate: evaluate,
     explains: &["node_unreachable"],
+    inhibits: &["clients_near_limit", "cert_expiring"],
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {

@@ -17,6 +17,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     summary: "Persistence failing: a node cannot save its data and would lose it in a restart.",
     evaluate: |context| context.evaluate_nodes(evaluate_node).or_unknown(find_save_of_unknown_age(context)),
     sources: &[Source::Info("rdb_last_bgsave_status")],
+    in_paste: Some((Reads::Info, Clearing::Always)),
 };
 
 /// What can fail, the INFO field with its status, and whether it belongs to the AOF.

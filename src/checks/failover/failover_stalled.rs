@@ -20,6 +20,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     explains: &["node_failed", "failover_not_ready", "replica_orphaned", "replica_link_down"],
     required_replies: RequiredReplies::Majority,
     sources: &[Source::Gossip],
+    in_paste: Some((Reads::Rows, Clearing::Never)),
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {

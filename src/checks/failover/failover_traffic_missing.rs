@@ -12,6 +12,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     summary: "Traffic missing after a failover: clients do not use the new primary.",
     evaluate: evaluate,
     explains: &["redirect_storm"],
+    extra_query: Some(ExtraQuery::RedirectedClients),
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {

@@ -19,6 +19,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     evaluate: evaluate,
     explains: &["failover_not_ready"],
     required_replies: RequiredReplies::Majority,
+    in_paste: Some((Reads::AllRows, Clearing::Always)),
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {

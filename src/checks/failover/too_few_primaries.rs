@@ -12,6 +12,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     evaluate: evaluate,
     required_replies: RequiredReplies::Majority,
     sources: &[Source::Gossip],
+    in_paste: Some((Reads::AllSlots, Clearing::Always)),
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {

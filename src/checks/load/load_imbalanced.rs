@@ -24,6 +24,8 @@ pub(in crate::checks) static CHECK: Check = check! {
     summary: "Unbalanced load: one shard will reach its capacity before the others.",
     evaluate: evaluate,
     required_replies: RequiredReplies::Majority,
+    min_clear_time: minutes(10),
+    extra_query: Some(ExtraQuery::HotSlots),
 };
 
 /// Number of slots that the summary names; the evidence has more.

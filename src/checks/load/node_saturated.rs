@@ -15,6 +15,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     summary: "Saturated node: its main thread is almost always busy, so more load will make clients wait.",
     evaluate: |context| evaluate_saturation(context, |_, _| true),
     sources: SOURCES,
+    extra_query: Some(ExtraQuery::HotSlots),
 };
 
 pub(super) const SOURCES: &[Source] = &[Source::Info("used_cpu_user_main_thread")];

@@ -25,6 +25,8 @@ pub(in crate::checks) static CHECK: Check = check! {
     summary: "Slow node: clients wait for its replies.",
     evaluate: evaluate,
     shares_steps_of: Some("node_saturated"),
+    min_clear_time: minutes(5),
+    extra_query: Some(ExtraQuery::HotSlots),
 };
 
 /// Counts the writes to the AOF that did not wait for the disk any longer, after 2 s.
@@ -56,7 +58,8 @@ fn find_slow_replies(context: &Context<'_>, node: Node<'_>) -> Option<SlowReplie
     let load = find_load(context, node)?;
     let slow = load.slow_replies?;
     let is_new = context.view.polled_at.duration_since(slow.since) < shard_overloaded::CHECK.hold;
-    let will_page = is_new && context.pages_for_overload && shard_overloaded::is_overloaded(node, load);
+    let will_page =
+        is_new && context.pages_for(&shard_overloaded::CHECK) && shard_overloaded::is_overloaded(node, load);
     (!will_page).then_some(slow)
 }
 

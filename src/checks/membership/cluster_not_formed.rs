@@ -9,13 +9,15 @@ use crate::checks::prelude::*;
 use crate::checks::redis_cli::with_slot_ranges;
 use crate::model::slots::SLOT_COUNT;
 
-pub(in crate::checks) static CHECK: Check = check! {
+pub(crate) static CHECK: Check = check! {
     code: "cluster_not_formed",
     severity: Severity::P2,
     hold: minutes(5),
     summary: "Cluster not formed: its nodes serve no slots.",
     evaluate: evaluate,
     required_replies: RequiredReplies::Nothing,
+    in_paste: Some((Reads::AllSlots, Clearing::Always)),
+    cluster_state: ClusterStateUse::ExplainsFailAndClearedByOk,
 };
 
 /// The fewest nodes of which `redis-cli` creates a cluster.

@@ -22,6 +22,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     summary: "Ghost nodes: removed nodes are still in the node tables and may return with old data.",
     evaluate: evaluate,
     sources: &[Source::Gossip],
+    in_paste: Some((Reads::Rows, Clearing::Always)),
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {

@@ -15,6 +15,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     evaluate: |context| context.evaluate_nodes(evaluate_node),
     shares_steps_of: Some("memory_exhaustion"),
     sources: &[Source::Info("maxmemory"), Source::Info("maxmemory_policy")],
+    min_clear_time: minutes(5),
 };
 
 /// How much lower the share of reads that find their key must be than before.

@@ -11,6 +11,8 @@ pub(in crate::checks) static CHECK: Check = check! {
     summary: "Elevated fragmentation: a node uses more memory than its data needs.",
     evaluate: evaluate,
     sources: &[Source::Info("mem_fragmentation_ratio"), Source::Info("mem_fragmentation_bytes")],
+    min_clear_time: minutes(10),
+    in_paste: Some((Reads::Info, Clearing::Always)),
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {

@@ -20,6 +20,8 @@ pub(in crate::checks) static CHECK: Check = check! {
     evaluate: |context| evaluate_with_limit(context, context.limits.fragmentation_ratio),
     explains: &["fragmentation_elevated"],
     sources: &[Source::Info("mem_fragmentation_ratio"), Source::Info("mem_fragmentation_bytes")],
+    min_clear_time: minutes(10),
+    in_paste: Some((Reads::Info, Clearing::Always)),
 };
 
 /// INFO fields that are 1 while the node loads its dataset or has a child process.

@@ -13,6 +13,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     summary: "High script memory: Lua scripts use memory that eviction cannot free.",
     evaluate: |context| context.evaluate_nodes(evaluate_node),
     sources: &[Source::Info("used_memory_lua")],
+    in_paste: Some((Reads::Info, Clearing::Always)),
 };
 
 fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {

@@ -19,7 +19,7 @@ use crate::checks::requests::rate_of_refusals;
 use crate::model::hosts::Host;
 use crate::model::replying_node::memory_contents::BufferKind;
 
-pub(in crate::checks) static CHECK: Check = check! {
+pub(crate) static CHECK: Check = check! {
     code: "memory_exhaustion",
     severity: Severity::P1,
     hold: minutes(5),
@@ -27,6 +27,8 @@ pub(in crate::checks) static CHECK: Check = check! {
     evaluate: evaluate,
     explains: &["eviction_pressure"],
     sources: &[Source::Info("used_memory"), Source::Info("total_system_memory")],
+    min_clear_time: minutes(2),
+    in_paste: Some((Reads::Info, Clearing::Always)),
 };
 
 /// Share of the machine's memory that nodes may use if their `maxmemory` stops them there. The rest is for the system and for

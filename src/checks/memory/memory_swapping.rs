@@ -14,6 +14,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     evaluate: |context| context.evaluate_nodes(evaluate_node),
     explains: &["node_slow"],
     sources: &[Source::Info("mem_fragmentation_ratio"), Source::Info("used_memory_rss")],
+    in_paste: Some((Reads::Info, Clearing::Always)),
 };
 
 fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {

@@ -29,6 +29,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     summary: "Slot migration stalled or failed: clients may not find keys of slots that were left open.",
     evaluate: evaluate,
     explains: &["migration_slow"],
+    in_paste: Some((Reads::AllRows, Clearing::WithAllTables)),
 };
 
 /// Source and target of a migration.

@@ -16,6 +16,9 @@ pub(in crate::checks) static CHECK: Check = check! {
     summary: "Cluster bus saturated: send buffers are almost full, and messages between nodes get lost.",
     evaluate: |context| context.evaluate_nodes(evaluate_node),
     sources: &[Source::Gossip, Source::Command(CommandId::ClusterLinks)],
+    without_settings: Some(SettingsUse::new(
+        "It finds cluster bus links that a node has closed because their send buffer was full.",
+    )),
 };
 
 fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {

@@ -16,6 +16,14 @@ pub(in crate::checks) static CHECK: Check = check! {
     summary: "High gossip rate: a node sends more cluster bus messages than a stable cluster needs.",
     evaluate: |context| context.evaluate_nodes(evaluate_node),
     sources: &[Source::Gossip],
+    min_clear_time: minutes(10),
+    without_settings: Some(SettingsUse {
+        still_finds: "It finds a high rate of cluster bus messages if the rate is above the threshold \
+                      `limits.gossip_messages_per_second`.",
+        unknown_when: "Whenever it finds no problem, unless you have set \
+                       `service_facts.node_timeout_seconds` in the exporter's configuration.",
+        is_clear_a_guess: |view| view.known_node_timeout().is_none(),
+    }),
 };
 
 /// Seconds that a rate covers at most, without the time between two polls.

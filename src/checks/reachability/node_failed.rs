@@ -20,6 +20,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     explains: &["node_unreachable", "replicas_missing", "ghost_nodes"],
     required_replies: RequiredReplies::Majority,
     sources: &[Source::Gossip],
+    in_paste: Some((Reads::Rows, Clearing::Always)),
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {

@@ -9,13 +9,14 @@ use super::bus_links::{describe_bus_difference, find_lost_bus_links, find_unanno
 use super::flagged_by::find_flagging_peers;
 use crate::checks::prelude::*;
 
-pub(in crate::checks) static CHECK: Check = check! {
+pub(crate) static CHECK: Check = check! {
     code: "node_suspected",
     severity: Severity::P2,
     hold: minutes(2),
     summary: "Node cut off from peers: it replies to the exporter, but the cluster may fail it over.",
     evaluate: evaluate,
     sources: &[Source::Gossip],
+    in_paste: Some((Reads::Rows, Clearing::Always)),
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {

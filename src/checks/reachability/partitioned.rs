@@ -15,6 +15,8 @@ pub(in crate::checks) static CHECK: Check = check! {
     evaluate: evaluate,
     explains: &["node_suspected", "slot_maps_disagree", "commands_refused"],
     sources: &[Source::Gossip],
+    is_cluster_wide: true,
+    in_paste: Some((Reads::Rows, Clearing::WithAllTables)),
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {

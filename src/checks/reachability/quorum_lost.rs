@@ -15,7 +15,7 @@ use crate::model::cluster_view::Presence;
 use crate::model::finding::UNSAVED;
 use crate::model::persistence::Persistence;
 
-pub(in crate::checks) static CHECK: Check = check! {
+pub(crate) static CHECK: Check = check! {
     code: "quorum_lost",
     severity: Severity::P1,
     hold: seconds(15),
@@ -24,6 +24,10 @@ pub(in crate::checks) static CHECK: Check = check! {
     explains: &["failover_stalled", "view_incomplete", "partitioned", "commands_refused", "node_unreachable"],
     required_replies: RequiredReplies::Nothing,
     sources: &[Source::Gossip],
+    is_cluster_wide: true,
+    restores_votes: true,
+    in_paste: Some((Reads::AllSlots, Clearing::Always)),
+    cluster_state: ClusterStateUse::ExplainsFailAndClearedByOk,
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {

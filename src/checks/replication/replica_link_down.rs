@@ -24,6 +24,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     evaluate: evaluate,
     explains: &["replication_lag", "replication_lag_critical", "replicas_missing", "failover_not_ready"],
     sources: &[Source::ReplicaInfo("master_link_status")],
+    in_paste: Some((Reads::ReplicaInfo, Clearing::Always)),
 };
 
 /// Rejected logins per second that show that a replica cannot log in. It tries once per second.

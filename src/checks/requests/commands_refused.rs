@@ -19,7 +19,7 @@ use crate::checks::data_loss::find_replicas_that_cannot_save;
 use crate::checks::prelude::*;
 use crate::trackers::requests::ErrorLevel;
 
-pub(in crate::checks) static CHECK: Check = check! {
+pub(crate) static CHECK: Check = check! {
     code: "commands_refused",
     severity: Severity::P1,
     hold: minutes(1),
@@ -28,6 +28,9 @@ pub(in crate::checks) static CHECK: Check = check! {
     explains: &["requests_failing"],
     shares_steps_of: Some("requests_failing"),
     sources: &[Source::Info("total_error_replies")],
+    // A lost quorum makes the whole cluster refuse commands, which is a finding without a shard. If a single node refuses them, it
+    // has a reason of its own, such as full memory.
+    has_local_causes: true,
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {

@@ -15,6 +15,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     summary: "Redirect storm: clients send many commands to the wrong node and need a second round trip.",
     evaluate: |context| context.evaluate_nodes(evaluate_node),
     sources: &[Source::Info("total_error_replies")],
+    min_clear_time: minutes(2),
 };
 
 fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {

@@ -27,6 +27,9 @@ pub(in crate::checks) static CHECK: Check = check! {
     summary: "Configuration drift: nodes differ in a safety setting, so a failover may change behaviour.",
     evaluate: |context| evaluate(context).or_unknown(find_disabled_config(context)),
     sources: &[Source::Command(CommandId::ConfigGet)],
+    without_settings: Some(SettingsUse::new(
+        "It finds nodes that differ in `maxmemory`, `maxmemory-policy` or `repl-backlog-size`.",
+    )),
 };
 
 /// Nodes that should have the same value of a setting.

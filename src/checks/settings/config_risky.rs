@@ -41,6 +41,9 @@ pub(in crate::checks) static CHECK: Check = check! {
     summary: "Risky settings: a failure will cost more time or data than necessary.",
     evaluate: |context| evaluate(context).or_unknown(find_unknown(context)),
     sources: &[Source::Command(CommandId::ConfigGet)],
+    without_settings: Some(SettingsUse::new(
+        "It finds a risky value of `maxmemory` or `repl-backlog-size`.",
+    )),
 };
 
 /// A risky setting, with the nodes that have it.

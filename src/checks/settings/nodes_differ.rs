@@ -20,6 +20,10 @@ pub(in crate::checks) static CHECK: Check = check! {
     summary: "Nodes differ in functions, modules, users or client settings: requests may fail after a failover.",
     evaluate: evaluate,
     sources: &[Source::Info("number_of_libraries")],
+    extra_query: Some(ExtraQuery::UserNames),
+    without_settings: Some(SettingsUse::new(
+        "It finds nodes that differ in functions, modules, users or `maxclients`.",
+    )),
 };
 
 /// Differences that a summary names. The evidence has more.

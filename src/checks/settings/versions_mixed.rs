@@ -15,6 +15,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     summary: "Mixed versions: some commands work on some shards only, and a failover may break replication.",
     evaluate: evaluate,
     sources: &[Source::Info("redis_version")],
+    in_paste: Some((Reads::SeveralInfos, Clearing::Always)),
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {

@@ -17,6 +17,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     summary: "Different slot maps: some nodes redirect clients to the wrong owner.",
     evaluate: evaluate,
     explains: &["epoch_collision"],
+    in_paste: Some((Reads::AllSlots, Clearing::WithAllTables)),
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {

@@ -4,6 +4,7 @@
 
 use std::time::Duration;
 
+use super::slots_uncovered;
 use crate::checks::prelude::*;
 use crate::checks::remembered::find_stall_since;
 use crate::trackers::slots::{Gap, GapReason};
@@ -46,7 +47,7 @@ pub(super) fn find_repeated_gaps(
 
 /// Whether the slots of a gap were uncovered for the hold of that check. A dead owner counts as covered until its peers flag it.
 fn has_paged(context: &Context<'_>, gap: &Gap) -> bool {
-    context.pages_for_uncovered_slots && super::slots_uncovered::CHECK.has_held(gap.uncovered)
+    context.pages_for(&slots_uncovered::CHECK) && slots_uncovered::CHECK.has_held(gap.uncovered)
 }
 
 fn build_finding(

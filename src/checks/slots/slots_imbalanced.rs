@@ -11,6 +11,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     summary: "Unbalanced slots: one primary owns many more slots than the others.",
     evaluate: evaluate,
     required_replies: RequiredReplies::Majority,
+    in_paste: Some((Reads::AllSlots, Clearing::Always)),
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {

@@ -14,7 +14,7 @@ mod owner_gone;
 mod remedy;
 mod unassigned;
 
-use crate::checks::connections::find_refusal;
+use crate::checks::connections::{connections_refused, find_refusal};
 use crate::checks::failover::{describe_outdated_epoch, failover_candidates, group_candidates};
 use crate::checks::impact::{confirmed_uncovered_slots, measure_impact, slots_failing_with};
 use crate::checks::membership::{has_dissolved, has_never_had_slots, is_being_created};
@@ -23,7 +23,7 @@ use crate::model::errors::ErrorCause;
 use crate::model::formats::format_percent;
 use crate::model::impact::Effect;
 
-pub(in crate::checks) static CHECK: Check = check! {
+pub(crate) static CHECK: Check = check! {
     code: "slots_uncovered",
     severity: Severity::P1,
     hold: seconds(30),
@@ -40,6 +40,10 @@ pub(in crate::checks) static CHECK: Check = check! {
         "ghost_nodes",
     ],
     required_replies: RequiredReplies::Majority,
+    // Nobody votes in a cluster that has dissolved, and its slots have no owner for certain.
+    reports_dissolved_cluster: true,
+    in_paste: Some((Reads::AllSlots, Clearing::Always)),
+    cluster_state: ClusterStateUse::ExplainsFailAndClearedByOk,
 };
 
 /// Why more commands fail than those on the uncovered slots.
@@ -81,7 +85,8 @@ fn build_findings(context: &Context<'_>, reason: &'static str, mut slots: SlotSe
         let finding = match reason {
             // The exporter has only lost its connection to a node that takes no new one.
             "owner_unresponsive" | "owner_unreachable"
-                if context.pages_for_refused_connections && find_refusal(context, owner).is_some() =>
+                if context.pages_for(&connections_refused::CHECK)
+                    && find_refusal(context, owner).is_some() =>
             {
                 slots = slots.difference(&owned);
                 continue;

@@ -30,6 +30,9 @@ pub(in crate::checks) static CHECK: Check = check! {
         "commands_refused",
     ],
     required_replies: RequiredReplies::Nothing,
+    ends_split_brain: true,
+    in_paste: Some((Reads::Rows, Clearing::WithAllTables)),
+    cluster_state: ClusterStateUse::ExplainsFail,
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {

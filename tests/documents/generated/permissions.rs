@@ -1,6 +1,6 @@
 //! Generated parts of `docs/redis-acl.md`: the ACL commands for each server version, and the table of all commands.
 
-use redis_cluster_exporter::checks::SETTINGS_USES;
+use redis_cluster_exporter::checks::CHECKS;
 use redis_cluster_exporter::commands::{COMMANDS, Command, Frequency, Need};
 use redis_cluster_exporter::generated::{ACL_SERVERS, acl_line, acl_line_without_settings};
 
@@ -17,13 +17,13 @@ pub(crate) fn update(document: &str) -> String {
         let block = format!("```\n{}\n```", acl_line_without_settings(since));
         text = replace_block(&text, &format!("### {servers}, without CONFIG GET"), &block);
     }
-    let costs = SETTINGS_USES.iter().map(|row| {
-        [
-            format!("[`{0}`](runbooks/{0}.md)", row.code),
-            row.still_finds.to_owned(),
-            row.unknown_when.to_owned(),
-        ]
-    });
+    let mut costs = Vec::new();
+    for check in CHECKS {
+        let Some(row) = check.without_settings else { continue };
+        let link = format!("[`{0}`](runbooks/{0}.md)", check.code);
+        costs.push([link, row.still_finds.to_owned(), row.unknown_when.to_owned()]);
+    }
+    costs.sort();
     let costs = table(["Check", "Still finds", "When its result is unknown"], costs);
     text = replace_block(&text, "## Without CONFIG GET", &costs);
     let head = ["Command", "Needed", "Sent", "Servers", "ACL rule", "Without it", "Label `probe`"];
