@@ -15,7 +15,7 @@ use redis_cluster_exporter::model::cluster_nodes::NodeId;
 use redis_cluster_exporter::model::cluster_view::SeedAddress;
 use redis_cluster_exporter::model::finding::{CheckState, EvidenceValue, Finding};
 use redis_cluster_exporter::model::node_snapshot::NodeSnapshot;
-use redis_cluster_exporter::model::time::MonotonicTime;
+use redis_cluster_exporter::model::time::{MonotonicTime, WallClock};
 use redis_cluster_exporter::model::write_pause::ListFailure;
 use redis_cluster_exporter::parse::parse_blocked_clients;
 use redis_cluster_exporter::poll_result::{self, AnalysisSettings, PollResult};
@@ -39,6 +39,8 @@ pub(crate) struct Analyzer {
     pub(crate) client_list: Result<String, ListFailure>,
     /// For how long the exporter does not run at the beginning of each poll.
     pub(crate) own_pause: Duration,
+    /// The wall clock of the exporter.
+    pub(crate) wall_clock: WallClock,
     replay: replay::Replay,
     /// The history of the same cluster with hostile names, and its number of polls.
     hostile: (History, usize),
@@ -64,6 +66,7 @@ impl Analyzer {
             history: History::default(),
             client_list: Ok(String::new()),
             own_pause: Duration::ZERO,
+            wall_clock: WallClock::default(),
             replay: Default::default(),
             hostile: Default::default(),
         }
@@ -74,7 +77,7 @@ impl Analyzer {
         let (mut history, polls) = std::mem::take(&mut self.hostile);
         if polls < HOSTILE_POLLS && self.seeds.is_none() {
             let replies = cluster.clone().with_hostile_names(hostile_names::HOSTILE).replies();
-            hostile_names::assert_names_stay_text(&self.analyze(&replies, &mut history));
+            hostile_names::assert_names_stay_text(&self.analyze(&replies, &|_| (), &mut history));
         }
         self.hostile = (history, polls + 1);
         self.replies(&cluster.replies())
@@ -82,9 +85,18 @@ impl Analyzer {
 
     /// Polls with recorded replies.
     pub(crate) fn replies(&mut self, replies: &[Replies]) -> CheckedPoll {
+        self.poll_with(replies, &|_| ())
+    }
+
+    /// The same, with a change to each snapshot of this poll.
+    pub(crate) fn poll_with(
+        &mut self,
+        replies: &[Replies],
+        change: &dyn Fn(&mut NodeSnapshot),
+    ) -> CheckedPoll {
         let (mut history, mut replay) = (std::mem::take(&mut self.history), std::mem::take(&mut self.replay));
-        let result = self.analyze(replies, &mut history);
-        replay.compare(&result, &history, |late| self.analyze(replies, late));
+        let result = self.analyze(replies, change, &mut history);
+        replay.compare(&result, &history, |late| self.analyze(replies, change, late));
         (self.history, self.replay) = (history, replay);
         assert_no_plural_after_one(&result);
         CheckedPoll(result)
@@ -96,12 +108,18 @@ impl Analyzer {
         self.replay = Default::default();
     }
 
-    fn analyze(&self, replies: &[Replies], history: &mut History) -> PollResult {
+    fn analyze(
+        &self,
+        replies: &[Replies],
+        change: &dyn Fn(&mut NodeSnapshot),
+        history: &mut History,
+    ) -> PollResult {
         let at = replies.iter().map(|replies| replies.queried_at).max().unwrap_or(START);
         let History { parse_cache, last_view, .. } = history;
         let mut nodes = poll_result::parse_all_nodes(replies, parse_cache, last_view.as_deref());
-        if let Some(add) = &self.add_to_snapshot {
-            nodes.iter_mut().for_each(|node| add(Arc::make_mut(node)));
+        for node in nodes.iter_mut().map(Arc::make_mut) {
+            self.add_to_snapshot.iter().for_each(|add| add(node));
+            change(node);
         }
         let snapshots = poll_result::Snapshots {
             nodes,
@@ -109,6 +127,7 @@ impl Analyzer {
             other_clusters: self.others.clone(),
             polled_at: at,
             duration: Duration::from_millis(5),
+            wall_clock: self.wall_clock,
             own_pauses: Vec::from([at..at.plus(self.own_pause)]),
             ..Default::default()
         };

@@ -1,0 +1,79 @@
+//! Findings, steps and pages name the pod or host of a node, also while it is down.
+
+use redis_cluster_exporter::status::check_report::TextOptions;
+use redis_cluster_exporter::status::{ClusterStatus, render_cluster_page};
+
+use crate::checks::timeline::{Timeline, failed};
+use crate::common::scenario::{CheckedPoll, steps};
+use crate::common::simulated_cluster::Cluster;
+
+const POD: &str = "redis-3.redis.shop.svc.cluster.local";
+
+fn look_up(timeline: &mut Timeline, node: &str, names: &[&str]) {
+    let names = names.iter().map(|name| (*name).to_owned()).collect();
+    timeline.analyzer.history.add_host_names(Cluster::healthy(3, 1).id(node), names);
+}
+
+/// What follows the address of the failed replica in its finding.
+fn find_remark(checked: &CheckedPoll) -> Option<String> {
+    let (_, rest) = checked.finding("node_failed").summary.split_once("10.0.0.4:6379").unwrap();
+    Some(rest.strip_prefix(" (")?.split([',', ')']).next()?.to_owned())
+}
+
+/// The name of the replica after it has failed, with the results of lookups before and after that.
+fn name_after(before: &[&[&str]], after: &[&str]) -> Option<String> {
+    let (mut timeline, healthy) = (Timeline::new(), Cluster::healthy(3, 1));
+    for names in before {
+        look_up(&mut timeline, "r1", names);
+        timeline.poll(&healthy, 1);
+    }
+    look_up(&mut timeline, "r1", after);
+    find_remark(&timeline.poll(&failed(healthy, "r1"), 2))
+}
+
+#[test]
+fn name_from_dns_is_kept_while_another_pod_has_the_address() {
+    let other = "web-1.web.shop.svc.cluster.local";
+    assert_eq!(name_after(&[&["10-0-0-4.redis.shop.svc.cluster.local", POD]], &[other]).unwrap(), "redis-3");
+    assert_eq!(name_after(&[&[POD], &[]], &[]).unwrap(), "redis-3");
+    assert_eq!(name_after(&[], &[other]), None);
+    assert_eq!(name_after(&[], &["db4.example.com"]).unwrap(), "db4");
+    assert_eq!(name_after(&[&["db4.example.com"], &[]], &[]), None);
+}
+
+#[test]
+fn names_that_say_nothing_or_are_no_names_are_left_out() {
+    for name in ["ip-10-0-0-4.ec2.internal", "localhost", "10.0.0.4", "a b", "`a`", "-a", ""] {
+        assert_eq!(name_after(&[&[name]], &[]), None, "{name}");
+    }
+}
+
+#[test]
+fn announced_name_comes_first_and_is_whole_where_the_first_part_is_ambiguous() {
+    let mut timeline = Timeline::new();
+    let cluster = failed(Cluster::healthy(3, 1).hostname("r1", "redis.east.example"), "r1");
+    look_up(&mut timeline, "r1", &["db4.example.com"]);
+    assert_eq!(find_remark(&timeline.poll(&cluster, 2)).unwrap(), "redis");
+    let ambiguous = cluster.hostname("r2", "redis.west.example");
+    assert_eq!(find_remark(&timeline.poll(&ambiguous, 1)).unwrap(), "redis.east.example");
+}
+
+#[test]
+fn name_survives_a_restart_and_is_in_steps_alerts_pages_and_reports() {
+    let (mut timeline, healthy) = (Timeline::new(), Cluster::healthy(3, 1));
+    look_up(&mut timeline, "r1", &[POD]);
+    timeline.poll(&healthy, 1);
+    timeline.restart(10);
+    let checked = timeline.poll(&failed(healthy, "r1"), 30);
+    assert_eq!(*checked.finding("node_failed").subject.nodes[0], *"10.0.0.4:6379");
+    assert!(
+        steps(&checked, "node_failed").iter().any(|step| step.text.contains("`10.0.0.4:6379` (`redis-3`)"))
+    );
+    let alert = checked.0.alerts.iter().find(|alert| alert.check == "node_failed" && alert.is_due).unwrap();
+    let options = TextOptions { has_colours: false, is_live: true, exporter_url: String::new() };
+    for text in [alert.text.as_deref().unwrap(), &options.render([&checked.0].into_iter())] {
+        assert!(text.contains("10.0.0.4:6379 (redis-3"), "{text}");
+    }
+    let status = ClusterStatus { name: "c", result: Some(&checked.0), now: checked.0.view.polled_at.into() };
+    assert!(render_cluster_page(&status).split("id=\"shards\"").nth(1).unwrap().contains("redis-3"));
+}

@@ -1,0 +1,62 @@
+//! A cluster whose nodes all have new addresses.
+
+use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
+
+use crate::common::scenario::{analyze, commands, evidence};
+use crate::common::simulated_cluster::Cluster;
+
+/// All nodes have new addresses, and only know their own.
+fn moved(cluster: &Cluster) -> Cluster {
+    let names = cluster.names();
+    let mut moved = cluster.clone();
+    for name in &names {
+        let old = cluster.address(name);
+        let new =
+            redis_cluster_exporter::model::address::Address::new(&old.host.replace("10.0.", "10.7."), 6379);
+        moved = moved.at(name, &new);
+        for viewer in names.iter().filter(|viewer| *viewer != name) {
+            moved = moved.told(viewer, name, |row| {
+                row.address = Some(old.clone());
+                row.health = FailureFlag::Pfail;
+                row.link_up = false;
+            });
+        }
+    }
+    moved
+}
+
+#[test]
+fn cluster_meet_is_recommended_when_all_nodes_have_new_addresses() {
+    let before = Cluster::healthy(3, 1);
+    let after = moved(&before);
+    let checked = analyze(&after);
+    let finding = checked.finding("address_lost");
+    let (old, new) = (before.address("m3"), after.address("m3"));
+    assert!(evidence(finding, "old_addresses").contains(&format!("{new}: {old} at 5 peers")), "{finding:#?}");
+    assert_eq!(
+        checked.unknown("quorum_lost"),
+        "3 live voting primaries have new addresses: see address_lost"
+    );
+    let commands = commands(&checked, "address_lost");
+    let meets: Vec<&String> = commands.iter().filter(|line| line.contains("CLUSTER MEET")).collect();
+    assert_eq!(meets.len(), 5, "{finding:#?}");
+    let meet = format!("grep -q {} && redis-cli -h", after.id("m3"));
+    assert!(
+        meets
+            .iter()
+            .any(|line| line.contains(&meet) && line.ends_with(&format!("MEET {} 6379 16379", new.host)))
+    );
+    // A primary that is really gone counts as missing.
+    let two_dead = after.clone().kill("m1").kill("m2");
+    assert!(!analyze(&two_dead).findings("quorum_lost").is_empty());
+    // Nodes with two addresses that are connected are fine.
+    let names = before.names();
+    let connected = names.iter().fold(before.clone(), |cluster, viewer| {
+        if viewer == "m1" {
+            cluster
+        } else {
+            cluster.told(viewer, "m1", |row| row.address = Some(old.clone()))
+        }
+    });
+    assert!(analyze(&connected).findings("address_lost").is_empty());
+}

@@ -1,0 +1,11 @@
+//! What holds for the checks of all subjects.
+
+mod healthy;
+mod hidden_values;
+mod interrupted_events;
+mod node_tables;
+mod plurals;
+mod recorded_findings;
+mod remembered_facts;
+mod restored_state;
+mod service_facts;

@@ -1,0 +1,42 @@
+//! Connections near `maxclients`.
+
+use redis_cluster_exporter::model::errors::QueryError;
+use redis_cluster_exporter::model::finding::EvidenceValue;
+
+use crate::checks::check_groups::NODE_CHECKS;
+use crate::checks::polls::{find_evidence, healthy, poll_once, poll_twice};
+
+#[test]
+fn clients_near_maxclients_are_reported() {
+    let crowded = healthy().info("m1", "connected_clients", "7990");
+    let checked = poll_once(&crowded);
+    assert_eq!(checked.firing_of(&NODE_CHECKS), ["clients_near_limit"]);
+    let finding = checked.finding("clients_near_limit");
+    assert_eq!(
+        finding.summary,
+        "8001 of 10000 connections of 10.0.0.1:6379 are in use (80 %), more than 80 %."
+    );
+    assert_eq!(
+        *find_evidence(finding, "connections"),
+        EvidenceValue::Count(8001),
+        "clients, one replica, ten bus links"
+    );
+    let rejecting = healthy().info("m1", "rejected_connections", "10");
+    let checked = poll_twice(&healthy(), &rejecting);
+    assert_eq!(checked.firing_of(&NODE_CHECKS), ["clients_near_limit"]);
+    assert_eq!(
+        *find_evidence(checked.finding("clients_near_limit"), "rejected"),
+        EvidenceValue::PerSecond(2.0)
+    );
+
+    assert!(
+        poll_twice(&rejecting, &rejecting).is_clear("clients_near_limit"),
+        "rejected before the previous poll"
+    );
+    let busy = healthy().info("m1", "connected_clients", "7989");
+    assert!(poll_twice(&busy, &busy).is_clear("clients_near_limit"));
+    assert!(poll_once(&healthy()).unknown("clients_near_limit").contains("earlier poll"));
+    let full = QueryError::Rejected("ERR max number of clients reached".to_owned());
+    let rejected = poll_once(&healthy().silent("m2", full));
+    assert!(rejected.finding("clients_near_limit").summary.contains("All connections of 10.0.0.2:6379"));
+}

@@ -1,0 +1,8 @@
+//! Keys that are lost, flushed or at risk.
+
+mod keys_flushed;
+mod lost_keys;
+mod lost_volume;
+mod orphaned_keys;
+mod persistence;
+mod unseen_copies;

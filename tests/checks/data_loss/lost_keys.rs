@@ -1,0 +1,176 @@
+//! Primaries that restart without their data, or that a node without it replaces.
+
+use std::time::Duration;
+
+use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
+
+use crate::checks::polls::poll_all;
+use crate::common::scenario::{Analyzer, analyze, evidence};
+use crate::common::simulated_cluster::{Cluster, Link};
+
+fn with_keys(cluster: Cluster, name: &str, keys: u64) -> Cluster {
+    cluster.info(name, "db0", &format!("keys={keys},expires=0,avg_ttl=0"))
+}
+
+/// Three shards with 1009 keys in the first.
+fn filled(replicas: u16) -> Cluster {
+    let names: &[&str] = match replicas {
+        0 => &["m1"],
+        1 => &["m1", "r1"],
+        _ => &["m1", "r1_1", "r1_2"],
+    };
+    names.iter().fold(Cluster::healthy(3, replicas), |cluster, name| with_keys(cluster, name, 1009))
+}
+
+fn restarted(cluster: Cluster, name: &str, keys: u64) -> Cluster {
+    let new_process = cluster.info(name, "run_id", "restarted").info(name, "uptime_in_seconds", "2");
+    with_keys(new_process, name, keys)
+}
+
+#[test]
+fn data_is_lost_when_a_primary_restarts_empty_and_its_replica_copies_that() {
+    let before = filled(1);
+    let emptied = with_keys(restarted(before.clone(), "m1", 0), "r1", 0);
+    let checked = poll_all(&[before.clone(), emptied.clone()]);
+    let finding = checked.finding("data_lost");
+    assert_eq!(
+        (evidence(finding, "keys_before"), evidence(finding, "keys_now")),
+        ("1009".into(), "0".into())
+    );
+    assert!(finding.summary.ends_with("only files or a backup."), "{finding:#?}");
+    assert!(evidence(finding, "emptied").contains("had 1009 until"), "{finding:#?}");
+    assert_eq!(finding.situation, "only_files_have_the_keys");
+    // It lasts while the exporter polls on, and until half of the keys are back.
+    let (few, half) = (with_keys(emptied.clone(), "m1", 504), with_keys(emptied.clone(), "m1", 505));
+    let polls = [before, emptied.clone(), emptied.clone(), emptied, few, half];
+    assert!(!poll_all(&polls[..5]).is_clear("data_lost"));
+    assert!(poll_all(&polls).is_clear("data_lost"));
+}
+
+#[test]
+fn lost_data_is_reported_for_a_day() {
+    let (before, mut analyzer) = (filled(0), Analyzer::new());
+    let emptied = restarted(before.clone(), "m1", 0).later(Duration::from_secs(5));
+    analyzer.poll(&before);
+    analyzer.poll(&emptied);
+    let hours = |hours: u64| emptied.clone().later(Duration::from_secs(3600 * hours));
+    assert!(!analyzer.poll(&hours(23)).is_clear("data_lost"));
+    assert!(analyzer.poll(&hours(24)).is_clear("data_lost"));
+}
+
+#[test]
+fn replica_that_still_has_the_keys_is_named_and_its_sync_is_stopped() {
+    let before = filled(1);
+    for link in [Link::Down { seconds: 3 }, Link::Syncing] {
+        let emptied = restarted(before.clone(), "m1", 0).link("r1", link);
+        let checked = poll_all(&[before.clone(), emptied]);
+        let finding = checked.finding("data_lost");
+        let r1 = before.address("r1");
+        assert!(
+            finding.summary.contains(&format!("{r1} still has 1009: promote it, before it copies this node")),
+            "{finding:#?}"
+        );
+        assert_eq!(finding.situation, "replica_has_the_keys");
+    }
+    // The exporter was started after the primary: only the replica shows what is missing.
+    let emptied = restarted(before, "m1", 0).link("r1", Link::Down { seconds: 3 });
+    assert_eq!(evidence(analyze(&emptied).finding("data_lost"), "keys_before"), "1009");
+}
+
+#[test]
+fn data_is_lost_when_a_replica_without_the_keys_takes_over() {
+    let before = with_keys(filled(1), "r1", 3);
+    let after = before.clone().kill("m1").promote("r1");
+    let checked = poll_all(&[before.clone(), before.clone().kill("m1"), after]);
+    let finding = checked.finding("data_lost");
+    assert_eq!(*finding.subject.nodes[0], *before.address("r1").to_string());
+    let kept = format!("{} does not reply and may still have them: do not let it sync", before.address("m1"));
+    assert!(finding.summary.contains(&kept), "{finding:#?}");
+    // With the keys it is an ordinary failover, also if the old primary comes back empty.
+    let after = restarted(filled(1), "m1", 0).promote("r1");
+    let polls = [filled(1), filled(1).kill("m1"), filled(1).kill("m1").promote("r1"), after];
+    for count in 1..=polls.len() {
+        assert!(poll_all(&polls[..count]).findings("data_lost").is_empty(), "{count} polls");
+    }
+}
+
+#[test]
+fn lost_data_stays_reported_when_the_emptied_shard_fails_over() {
+    let before = filled(1);
+    let emptied = with_keys(restarted(before.clone(), "m1", 0), "r1", 0);
+    let checked = poll_all(&[before.clone(), emptied.clone(), emptied.kill("m1").promote("r1")]);
+    assert_eq!(evidence(checked.finding("data_lost"), "keys_before"), "1009");
+}
+
+#[test]
+fn data_is_lost_when_other_nodes_get_the_slots_of_a_failed_shard() {
+    let before = filled(1);
+    let failed =
+        ["m1", "r1"].iter().fold(before.clone(), |c, name| c.kill(name).seen_by_all(name, FailureFlag::Fail));
+    // redis-cli --cluster fix --cluster-fix-with-unreachable-masters
+    let fixed = failed.clone().assign("m2", 0..=5460);
+    let polls = [before.clone(), failed.clone(), fixed.clone(), fixed.clone()];
+    let checked = poll_all(&polls);
+    let finding = checked.finding("data_lost");
+    assert_eq!(*finding.subject.nodes[0], *before.address("m1").to_string());
+    assert_eq!(evidence(finding, "keys_before"), "1009");
+    assert!(evidence(finding, "not_moved_from").contains("does not reply"), "{finding:#?}");
+    // The old primary returns and deletes its keys. The loss ends when they were restored.
+    let returned = with_keys(fixed.clone().started("m1").started("r1"), "m1", 0);
+    let restored = with_keys(returned.clone(), "m2", 100_000);
+    let polls = [&polls[..], &[returned, restored]].concat();
+    let checked = poll_all(&polls[..5]);
+    assert!(checked.finding("data_lost").summary.contains("only a backup"));
+    assert!(poll_all(&polls).is_clear("data_lost"));
+    // It loads its keys, and does not own their slots any more.
+    let loading = with_keys(fixed.clone().started("m1"), "m1", 1009);
+    poll_all(&[&polls[..4], &[loading]].concat()).finding("data_lost");
+    // The keys were restored while it stays down.
+    let restored = with_keys(fixed.clone(), "m2", 100_000);
+    assert!(
+        poll_all(&[&polls[..4], &[restored.clone(), restored.clone(), restored]].concat())
+            .is_clear("data_lost")
+    );
+    // A drained primary was stopped.
+    let drained = before.clone().assign("m2", 0..=5460);
+    let stopped = drained.clone().kill("m1").seen_by_all("m1", FailureFlag::Fail);
+    assert!(poll_all(&[before.clone(), drained, stopped.clone(), stopped.clone()]).is_clear("data_lost"));
+    assert!(poll_all(&[before.clone(), stopped.clone(), stopped.clone()]).is_clear("data_lost"));
+    // Later, the primary that got its slots fails over.
+    let failed = stopped.clone().kill("m2").seen_by_all("m2", FailureFlag::Fail);
+    let promoted = failed.clone().promote("r2");
+    assert!(poll_all(&[before, stopped, failed, promoted.clone(), promoted]).is_clear("data_lost"));
+}
+
+#[test]
+fn keys_that_were_deleted_moved_or_evicted_are_not_lost() {
+    let before = filled(1);
+    let is_clear = |polls: &[Cluster]| poll_all(polls).is_clear("data_lost");
+    // FLUSHALL, and a restart after it.
+    let flushed = with_keys(with_keys(before.clone(), "m1", 0), "r1", 0);
+    assert!(is_clear(&[before.clone(), flushed.clone()]));
+    assert!(is_clear(&[before.clone(), flushed.clone(), restarted(flushed, "m1", 0)]));
+    // Most slots moved away, and the primary was restarted.
+    let moved = restarted(before.clone(), "m1", 90).assign("m2", 500..=5460);
+    assert!(is_clear(&[before.clone(), moved]));
+    // A restart with the data, while it is loading and after it.
+    let back = restarted(before.clone(), "m1", 1005);
+    let loading = restarted(before.clone(), "m1", 10).loading("m1");
+    assert!(is_clear(&[before.clone(), before.clone().kill("m1"), loading, back]));
+    for (policy, keyspace) in [
+        ("allkeys-lru", "keys=1009,expires=0,avg_ttl=0"),
+        ("volatile-lru", "keys=1009,expires=1009,avg_ttl=86400000"),
+        ("noeviction", "keys=1009,expires=1009,avg_ttl=30000"),
+    ] {
+        let cache = before.clone().info("m1", "maxmemory_policy", policy).info("m1", "db0", keyspace);
+        assert!(is_clear(&[cache.clone(), restarted(cache, "m1", 0)]), "{policy}");
+    }
+    // Sessions, and keys that an eviction cannot remove.
+    for (policy, keyspace) in [
+        ("noeviction", "keys=1009,expires=1009,avg_ttl=1800000"),
+        ("volatile-lru", "keys=1009,expires=1,avg_ttl=1000"),
+    ] {
+        let store = before.clone().info("m1", "maxmemory_policy", policy).info("m1", "db0", keyspace);
+        assert!(!is_clear(&[store.clone(), restarted(store, "m1", 0)]), "{policy}");
+    }
+}

@@ -1,0 +1,82 @@
+//! Keys in slots that their node does not own.
+
+use redis_cluster_exporter::model::node_snapshot::{KeyCount, NodeSnapshot};
+use redis_cluster_exporter::model::slots::SlotSet;
+
+use crate::checks::check_groups::SETUP_CHECKS;
+use crate::checks::polls::{PollSequence, healthy, poll_once};
+use crate::common::scenario::{commands, evidence};
+
+#[test]
+fn keys_in_foreign_slots_are_reported_after_a_second_count() {
+    let counted = |keys: u64| {
+        move |name: &str, snapshot: &mut NodeSnapshot| {
+            let counts = if name == "m1" { vec![(0, 100), (6000, 40)] } else { vec![] };
+            let keys = if name == "m1" { keys } else { 0 };
+            if name.starts_with('m') {
+                snapshot.full_key_count =
+                    Ok(KeyCount { total_keys: keys, slots: SlotSet::all(), keys_by_slot: counts });
+            }
+        }
+    };
+    let cluster = healthy();
+    let alone = PollSequence::default().poll_with(&cluster, counted(140));
+    assert_eq!(alone.firing_of(&SETUP_CHECKS), ["orphaned_keys"]);
+    let finding = alone.finding("orphaned_keys");
+    assert_eq!((evidence(finding, "keys"), evidence(finding, "found_in")), ("40".into(), "6000".into()));
+    assert_eq!(finding.situation, "another_node_owns_the_slots");
+    assert!(commands(&alone, "orphaned_keys")[1].contains("0 5000\\n' 10.0.0.2 6379 \"$key\""));
+    assert_eq!(poll_once(&cluster).unknown("orphaned_keys"), "no node's keys have been counted yet");
+
+    let mut watch = PollSequence::default();
+    watch.poll_with(&cluster, counted(100));
+    assert!(watch.poll_with(&cluster, counted(140)).unknown("orphaned_keys").contains("confirm"));
+    assert_eq!(watch.poll_with(&cluster, counted(139)).firing_of(&SETUP_CHECKS), ["orphaned_keys"]);
+    assert!(watch.poll_with(&cluster, counted(100)).is_clear("orphaned_keys"));
+    let databases = cluster.clone().info("m2", "db1", "keys=7,expires=0");
+    let uncounted = watch.poll_with(&databases, counted(100));
+    assert!(uncounted.unknown("orphaned_keys").contains("outside the first database"));
+    // If slots changed during the count, total and counts per slot do not match.
+    let counted_up_to = |last: u16| {
+        move |name: &str, snapshot: &mut NodeSnapshot| {
+            let of: SlotSet = [(0, last)].into_iter().collect();
+            if name == "m1" {
+                snapshot.full_key_count =
+                    Ok(KeyCount { total_keys: 140, slots: of, keys_by_slot: vec![(0, 100)] });
+            }
+        }
+    };
+    for moved in [5459, 5461] {
+        let checked = PollSequence::default().poll_with(&cluster, counted_up_to(moved));
+        assert_eq!(checked.unknown("orphaned_keys"), "no node's keys have been counted yet");
+    }
+    let hidden = PollSequence::default().poll_with(&cluster, counted_up_to(5460));
+    assert_eq!(hidden.firing_of(&SETUP_CHECKS), ["orphaned_keys"]);
+    let trim = "timeout 5 redis-cli -h 10.0.0.1 -p 6379 -e TRIMSLOTS RANGES 1 5461 16383";
+    assert_eq!(commands(&hidden, "orphaned_keys").last().unwrap(), trim);
+
+    // Keys in a slot without an owner are reported after one count, and `slots_uncovered` shows which node has them.
+    let lost = healthy().unassign(400..=400).key_count("m1", 400, 40);
+    let checked = poll_once(&lost);
+    assert_eq!(checked.firing_of(&SETUP_CHECKS), ["orphaned_keys"]);
+    let finding = checked.finding("orphaned_keys");
+    assert_eq!((evidence(finding, "keys"), evidence(finding, "found_in")), ("40".into(), "400".into()));
+    let uncovered = checked.finding("slots_uncovered");
+    assert_eq!(evidence(uncovered, "keys_held_by"), format!("{}: 40", lost.address("m1")));
+    assert_eq!(commands(&checked, "orphaned_keys"), ["redis-cli -h 10.0.0.1 -p 6379 CLUSTER ADDSLOTS 400"]);
+    let kept = healthy().key_count("m1", 400, 40);
+    assert_eq!(poll_once(&kept).firing_of(&SETUP_CHECKS), [""; 0]);
+    // Not while the slot is being imported.
+    let importing = cluster.open_slot(6000, "m2", "m1");
+    assert!(PollSequence::default().poll_with(&importing, counted(140)).is_clear("orphaned_keys"));
+}
+
+#[test]
+fn slots_without_owner_are_given_to_one_node_only() {
+    let lost = healthy().unassign(400..=400).key_count("m1", 400, 40);
+    let contested = poll_once(&lost.clone().key_count("m2", 400, 41));
+    assert_eq!(commands(&contested, "orphaned_keys"), ["redis-cli -h 10.0.0.2 -p 6379 CLUSTER ADDSLOTS 400"]);
+    // Another owner may come back, and one of the two would delete its keys.
+    let claimed = lost.noaddr("m3").told("r3", "m3", |row| row.slots.insert(400));
+    assert!(poll_once(&claimed).findings("orphaned_keys").is_empty());
+}

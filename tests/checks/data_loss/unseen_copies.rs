@@ -1,0 +1,242 @@
+//! Steps protect a copy of the keys unless the exporter has seen that another node or file has them.
+
+use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
+
+use crate::checks::timeline::{Timeline, failed, restarted, with_keys};
+use crate::common::scenario::{CheckedPoll, analyze, commands};
+use crate::common::simulated_cluster::{Cluster, Link};
+
+const UNCOVERED: &str = "slots_uncovered";
+
+/// The beginnings of the steps that save the first replica.
+const SAVING: [&str; 2] = ["Save `10.0.0.4:6379`", "Copy the RDB file"];
+
+/// Those that let a stopped node rejoin, and those that also save it.
+const REJOINING: [&str; 3] = ["Start", "Wait", "Wait"];
+const COPYING: [&str; 6] = ["Copy the data directory", "Start", "Wait", "Wait", "Restore", "Prove"];
+
+/// A healthy cluster whose nodes save like this: `aof`, `rdb` or `nothing`.
+fn saving(how: &str) -> Cluster {
+    let cluster = Cluster::healthy(3, 1);
+    cluster.names().iter().fold(cluster, |cluster, name| {
+        let cluster = cluster.info(name, "aof_enabled", if how == "aof" { "1" } else { "0" });
+        cluster.setting(name, "save", if how == "rdb" { "3600 1" } else { "" })
+    })
+}
+
+/// The result for a broken cluster, of an exporter that has seen it healthy.
+fn watch(healthy: &Cluster, broken: &Cluster) -> CheckedPoll {
+    let mut timeline = Timeline::new();
+    timeline.poll(healthy, 2);
+    timeline.poll(broken, 3)
+}
+
+fn lose_quorum(cluster: Cluster) -> Cluster {
+    let cluster = cluster
+        .kill("m1")
+        .kill("m2")
+        .link("r1", Link::Down { seconds: 20 })
+        .link("r2", Link::Down { seconds: 20 });
+    cluster.seen_by_all("m1", FailureFlag::Pfail).seen_by_all("m2", FailureFlag::Pfail)
+}
+
+fn fail_primary(cluster: Cluster) -> Cluster {
+    failed(cluster, "m1").link("r1", Link::Down { seconds: 20 })
+}
+
+#[test]
+fn without_a_quorum_only_a_primary_that_was_seen_with_an_aof_is_started_first() {
+    for how in ["aof", "rdb", "nothing"] {
+        let (healthy, broken) = (saving(how), lose_quorum(saving(how)));
+        let promoting = [
+            "Make sure that `10.0.0.1",
+            "Promote `10.0.0.4",
+            "Make sure that `10.0.0.2",
+            "Promote `10.0.0.5",
+        ];
+        let (starting, restoring) = (["Start `10.0.0.1:6379`", "Wait", "Wait"], ["Restore", "Prove"]);
+        let copying = [&promoting[..], &["Copy the data"], &starting, &restoring].concat();
+        let expected = match how {
+            "aof" => [&SAVING[..], &starting[..2], &restoring].concat(),
+            "rdb" => copying.clone(),
+            _ => [&promoting[..], &starting].concat(),
+        };
+        watch(&healthy, &broken).assert_steps("quorum_lost", &expected);
+        analyze(&broken).assert_steps("quorum_lost", &copying);
+    }
+}
+
+#[test]
+fn aof_that_was_seen_long_before_the_failure_does_not_count() {
+    let mut timeline = Timeline::new();
+    timeline.poll(&saving("aof"), 2);
+    timeline.restart(3600);
+    let checked = timeline.poll(&lose_quorum(saving("aof")), 2);
+    assert!(checked.shown_steps("quorum_lost")[1].starts_with("Promote"));
+}
+
+#[test]
+fn silent_replica_comes_back_before_a_primary_that_may_be_empty() {
+    let mut steps = vec![
+        "Set `cluster-require-full-coverage` to `no`",
+        "Copy the data directory of `10.0.0.1:6379`",
+        "Copy the data directory of `10.0.0.4:6379`",
+        "Start `10.0.0.4:6379`",
+        "Wait",
+        "Promote",
+        "Start `10.0.0.1:6379`",
+        "Wait",
+        "Set `cluster-require-full-coverage` to `yes`",
+        "Restore",
+        "Prove",
+    ];
+    for how in ["rdb", "nothing"] {
+        watch(&saving(how), &failed(failed(saving(how), "m1"), "r1")).assert_steps(UNCOVERED, &steps);
+    }
+    steps.insert(3, "Look whether `10.0.0.1:6379` writes an AOF");
+    analyze(&failed(failed(saving("aof"), "m1"), "r1")).assert_steps(UNCOVERED, &steps);
+    let with_aof = watch(&saving("aof"), &failed(failed(saving("aof"), "m1"), "r1"));
+    assert_eq!(with_aof.finding(UNCOVERED).situation, "owner_has_the_keys");
+    let without_quorum = lose_quorum(saving("nothing")).kill("r1");
+    let steps = analyze(&without_quorum).shown_steps("quorum_lost");
+    assert!(
+        steps.iter().any(|step| step.starts_with("Copy the data directory of `10.0.0.4:6379`")),
+        "{steps:#?}"
+    );
+    assert!(steps.iter().all(|step| !step.starts_with("Start `10.0.0.1:6379`")), "{steps:#?}");
+}
+
+#[test]
+fn stopped_node_is_saved_first_unless_its_keys_are_known_to_be_elsewhere() {
+    let dead_replica = failed(saving("rdb"), "r1");
+    watch(&saving("rdb"), &dead_replica).assert_steps("node_failed", &REJOINING);
+    analyze(&dead_replica).assert_steps("node_failed", &COPYING);
+    // A primary that has loaded its RDB file lacks the last writes, although it has nearly as many keys.
+    let young_primary = restarted(dead_replica, "m1", 16_000);
+    watch(&saving("rdb"), &young_primary).assert_steps("node_failed", &COPYING);
+    let emptied = analyze(&with_keys(young_primary, &["m1"], 0));
+    emptied.assert_steps(
+        "node_failed",
+        &[
+            "Let `10.0.0.1:6379` hold back",
+            "Copy the data",
+            "Start",
+            "Wait",
+            "Promote",
+            "Allow",
+            "Restore",
+            "Prove",
+        ],
+    );
+    analyze(&saving("rdb").kill("m1").promote("r1")).assert_steps("node_failed", &COPYING);
+}
+
+#[test]
+fn replica_with_far_more_keys_is_saved_before_its_link_is_repaired() {
+    let cluster = with_keys(saving("rdb").link("r1", Link::Down { seconds: 30 }), &["m1"], 7);
+    analyze(&cluster).assert_steps(
+        "replica_link_down",
+        &["Read in the log", SAVING[0], SAVING[1], "Open the network", "Restore", "Prove"],
+    );
+}
+
+/// The primary has restarted empty, and its replica has copied that.
+fn lose_keys(healthy: &Cluster) -> (Timeline, Cluster) {
+    let (mut timeline, emptied) =
+        (Timeline::new(), with_keys(restarted(healthy.clone(), "m1", 0), &["r1"], 0));
+    timeline.poll(healthy, 2);
+    assert_eq!(timeline.poll(&emptied, 2).finding("data_lost").situation, "only_files_have_the_keys");
+    (timeline, emptied)
+}
+
+#[test]
+fn old_loss_withholds_only_the_steps_that_can_delete_its_copy() {
+    let (mut timeline, emptied) = lose_keys(&saving("rdb"));
+    let refusing = emptied.clone().info("m1", "errorstat_NOREPLICAS", "count=50");
+    timeline
+        .poll(&refusing, 1)
+        .assert_steps("commands_refused", &["Set `min-replicas", "Follow [data_lost]", "Set `min-replicas"]);
+    let not_saving = emptied.clone().info("m1", "rdb_last_bgsave_status", "err");
+    timeline.poll(&not_saving, 1).assert_steps("persistence_failing", &["Repair", "Follow [data_lost]"]);
+    let checked = timeline.poll(&failed(emptied, "r1"), 2);
+    assert_eq!(
+        checked.finding("data_lost").situation,
+        "only_files_have_the_keys",
+        "the replica was seen empty"
+    );
+    checked.assert_steps("node_failed", &REJOINING);
+}
+
+#[test]
+fn last_step_sets_back_the_value_that_the_first_one_has_changed() {
+    let (mut timeline, emptied) = lose_keys(&saving("rdb").setting("m1", "save", "86400 1"));
+    let checked = timeline.poll(&emptied.setting("m1", "save", ""), 2);
+    assert!(commands(&checked, "data_lost").last().unwrap().ends_with("CONFIG SET save '86400 1'"));
+    let (mut timeline, emptied) = lose_keys(&saving("nothing"));
+    assert!(commands(&timeline.poll(&emptied, 1), "data_lost").iter().all(|line| !line.contains("SET save")));
+
+    let (healthy, mut timeline) = (Cluster::healthy(3, 0), Timeline::new());
+    timeline.poll(&healthy, 1);
+    let down = failed(healthy, "m1");
+    timeline
+        .poll(&down, 2)
+        .assert_steps(UNCOVERED, &["Set", "Start", "Wait", "Set `cluster-require-full-coverage` to `yes`"]);
+    let relaxed =
+        ["m2", "m3"].iter().fold(down, |it, name| it.setting(name, "cluster-require-full-coverage", "no"));
+    timeline
+        .poll(&relaxed, 2)
+        .assert_steps(UNCOVERED, &["Start", "Wait", "Set `cluster-require-full-coverage` to `yes`"]);
+}
+
+#[test]
+fn replica_with_an_outdated_epoch_takes_over_only_with_its_keys_and_a_failed_primary() {
+    let outdated = |cluster: Cluster| cluster.epoch("m1", 9).told("r1", "m1", |row| row.epoch = 1);
+    let checked = analyze(&outdated(fail_primary(saving("nothing"))));
+    assert!(
+        checked
+            .finding(UNCOVERED)
+            .summary
+            .contains("outdated epoch 1 for its primary, and the voting primaries have 9")
+    );
+    assert!(checked.finding("failover_stalled").summary.contains("outdated epoch"));
+    checked.assert_steps(
+        UNCOVERED,
+        &[&["Make sure that `10.0.0.1:6379` is stopped", "Promote `10.0.0.4:6379`"][..], &COPYING].concat(),
+    );
+    assert!(commands(&checked, UNCOVERED)[1].contains("CLUSTER FAILOVER TAKEOVER"));
+
+    let suspected = fail_primary(saving("nothing")).seen_by_all("m1", FailureFlag::Pfail);
+    let empty = with_keys(fail_primary(saving("nothing")), &["r1"], 0);
+    for cluster in [suspected, empty] {
+        let checked = analyze(&outdated(cluster));
+        assert!(commands(&checked, UNCOVERED).iter().all(|line| !line.contains("FAILOVER")));
+    }
+    // The other four votes of five are enough.
+    let one_voter = fail_primary(Cluster::healthy(6, 1)).told("m2", "m1", |row| row.epoch = 9);
+    assert_eq!(analyze(&one_voter).finding(UNCOVERED).situation, "replica_has_the_keys");
+}
+
+#[test]
+fn promoted_replica_gets_the_slots_that_stayed_with_its_primary() {
+    let promoted = saving("nothing").kill("m1").promote("r1").cluster_info(
+        "r1",
+        "cluster_stats_messages_auth-req_sent",
+        "5",
+    );
+    let left_behind = promoted.clone().assign("m1", 100..=119);
+    let mut timeline = Timeline::new();
+    timeline.poll(&saving("nothing"), 1);
+    timeline.poll(&promoted, 1);
+    let checked = timeline.poll(&left_behind, 2);
+    assert!(checked.finding(UNCOVERED).summary.contains("10.0.0.4:6379, its former replica, has taken over"));
+    assert_eq!(checked.0.history.change_totals.failovers, 1);
+    let steps = [&["Give the slots to `10.0.0.4:6379`"][..], &COPYING].concat();
+    checked.assert_steps(UNCOVERED, &steps);
+    analyze(&left_behind)
+        .assert_steps(UNCOVERED, &[&["Confirm in the log of `10.0.0.4:6379`"][..], &steps].concat());
+
+    // A small shard without a replica has not failed over to another shard.
+    let small = promoted.join("m4").assign("m4", 100..=119);
+    let checked = watch(&small, &failed(small.clone(), "m4"));
+    assert!(checked.finding(UNCOVERED).summary.contains("has no replica"));
+}

@@ -1,0 +1,7 @@
+//! Failovers, and whether shards are ready for one.
+
+mod detection;
+mod failure_domains;
+mod progress;
+mod readiness;
+mod traffic;

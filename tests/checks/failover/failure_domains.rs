@@ -1,0 +1,70 @@
+//! Hosts and zones whose loss costs slots or the quorum.
+
+use std::sync::Arc;
+
+use crate::checks::check_groups::SETUP_CHECKS;
+use crate::checks::polls::{healthy, on_all, poll_once};
+use crate::common::scenario::{commands, evidence};
+use crate::common::simulated_cluster::Cluster;
+
+#[test]
+fn host_or_zone_whose_loss_costs_slots_or_quorum_is_reported() {
+    let at = |cluster: Cluster, name: &str, host: &str| {
+        let host = host.to_owned();
+        cluster.everywhere(name, move |row| {
+            let address = row.address.as_mut().unwrap();
+            address.host = Arc::from(host.as_str());
+        })
+    };
+    let port = |cluster: Cluster, name: &str| {
+        cluster.everywhere(name, |row| row.address.as_mut().unwrap().port = 6380)
+    };
+    let shared = poll_once(&port(at(healthy(), "r1", "10.0.0.1"), "r1"));
+    assert_eq!(shared.firing_of(&SETUP_CHECKS), ["failure_domain_risk"]);
+    let finding = shared.finding("failure_domain_risk");
+    assert_eq!(
+        (evidence(finding, "place"), evidence(finding, "slots_lost")),
+        ("10.0.0.1".into(), "0-5460".into())
+    );
+    let replica = |primary: &str| {
+        let add = "timeout 300 redis-cli --cluster add-node NEW_HOST:NEW_PORT 10.0.0.1:6379 --cluster-slave --cluster-master-id";
+        format!("{add} {}", healthy().id(primary))
+    };
+    assert_eq!(commands(&shared, "failure_domain_risk"), [replica("m1")]);
+    let quorum = port(at(healthy(), "m2", "10.0.0.1"), "m2");
+    let checked = poll_once(&quorum);
+    assert_eq!(evidence(checked.finding("failure_domain_risk"), "quorum_lost"), "yes");
+    let [failover, _proof] = &commands(&checked, "failure_domain_risk")[..] else {
+        panic!("one of the two is enough")
+    };
+    assert_eq!(failover, "timeout 5 redis-cli -h 10.0.0.4 -p 6379 -e CLUSTER FAILOVER");
+    // With two hosts only, a failover would move the problem to the other one.
+    let two = ["r1", "r2"].into_iter().zip(7001..).fold(quorum, |cluster, (name, port)| {
+        let cluster = at(cluster, name, "10.0.0.3");
+        cluster.everywhere(name, |row| row.address.as_mut().unwrap().port = port)
+    });
+    let commands = commands(&poll_once(&two), "failure_domain_risk");
+    assert_eq!(commands, [replica("m1"), replica("m2")]);
+    assert!(poll_once(&port(at(healthy(), "r2", "10.0.0.1"), "r2")).is_clear("failure_domain_risk"));
+
+    let zones =
+        |of: fn(&str) -> &str| on_all(healthy(), move |c, name| c.info(name, "availability_zone", of(name)));
+    let bad = poll_once(&zones(|name| if name.ends_with('1') { "a" } else { "b" }));
+    let places: Vec<String> = bad
+        .check_state("failure_domain_risk")
+        .findings()
+        .iter()
+        .map(|finding| evidence(finding, "place"))
+        .collect();
+    assert_eq!(places, ["a", "b"]);
+    let good = zones(|name| match name {
+        "m1" | "r3" => "a",
+        "m2" | "r1" => "b",
+        _ => "c",
+    });
+    assert!(poll_once(&good).is_clear("failure_domain_risk"));
+    assert!(poll_once(&zones(|_| "a")).is_clear("failure_domain_risk"));
+    let loopback = healthy().names().into_iter().fold(healthy(), |c, name| at(c, &name, "127.0.0.1"));
+    assert!(poll_once(&loopback).is_clear("failure_domain_risk"));
+    assert!(poll_once(&healthy().hide("m1").hide("m2")).unknown("failure_domain_risk").contains("voting"));
+}

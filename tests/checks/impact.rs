@@ -1,0 +1,3 @@
+//! What faults cost clients.
+
+pub(super) mod shares;

@@ -1,0 +1,7 @@
+//! The memory of nodes and hosts.
+
+mod caches_and_hosts;
+mod contents;
+mod fragmentation;
+mod full_memory;
+mod limits;

@@ -1,0 +1,229 @@
+//! The memory of caches, of containers and of nodes behind NAT.
+
+use redis_cluster_exporter::commands::CommandId;
+use redis_cluster_exporter::model::address::Address;
+
+use crate::checks::polls::{POLL, healthy, info_on_all, on_all};
+use crate::common::scenario::{Analyzer, analyze, analyze_second, evidence, steps};
+use crate::common::simulated_cluster::{Cluster, Server};
+
+/// A cache on hosts of 10 GB: policy, maxmemory, used and resident memory of every node.
+fn with_memory(policy: &str, maxmemory: &str, used: &str, resident: &str) -> Cluster {
+    let fields = [
+        ("total_system_memory", "10000000000"),
+        ("maxmemory_policy", policy),
+        ("maxmemory", maxmemory),
+        ("used_memory", used),
+        ("used_memory_rss", resident),
+        ("mem_fragmentation_ratio", "1.05"),
+    ];
+    let cluster = info_on_all(healthy(), &fields);
+    on_all(cluster, |cluster, name| {
+        cluster.setting(name, "maxmemory", maxmemory).setting(name, "maxmemory-policy", policy)
+    })
+}
+
+#[test]
+fn full_cache_within_the_memory_of_its_host_is_healthy() {
+    for policy in ["allkeys-lru", "allkeys-lfu", "allkeys-random"] {
+        let cache = with_memory(policy, "8000000000", "8000000000", "8500000000");
+        assert!(analyze(&cache).is_clear("memory_exhaustion"), "{policy}");
+        let mut configured = Analyzer::new();
+        configured.setup.limits.host_memory_bytes = Some(10_000_000_000);
+        let pod = info_on_all(cache, &[("total_system_memory", "256000000000")]);
+        assert!(configured.poll(&pod).is_clear("memory_exhaustion"), "{policy} in a container");
+    }
+    let unlimited = with_memory("allkeys-lru", "0", "8000000000", "8500000000");
+    assert_eq!(analyze(&unlimited).findings("memory_exhaustion").len(), 6, "nothing stops its growth");
+    let too_large = with_memory("allkeys-lru", "12000000000", "8000000000", "8500000000");
+    assert_eq!(analyze(&too_large).findings("memory_exhaustion").len(), 6, "maxmemory exceeds the host");
+    let fragmented = with_memory("allkeys-lru", "8000000000", "8000000000", "9700000000");
+    assert_eq!(analyze(&fragmented).findings("memory_exhaustion").len(), 6, "the host has no memory left");
+}
+
+#[test]
+fn few_keys_with_a_ttl_do_not_prevent_full_memory() {
+    let full = |keys: &str| {
+        let cluster = with_memory("volatile-lru", "1000000000", "997000000", "1000000000");
+        info_on_all(cluster, &[("db0", keys)])
+    };
+    let checked = analyze(&full("keys=40000000,expires=1"));
+    assert_eq!(checked.findings("memory_exhaustion").len(), 3, "one for each primary");
+    assert!(checked.findings("memory_exhaustion")[0].summary.contains("volatile-lru"));
+    let half = analyze(&full("keys=40000000,expires=20000000"));
+    assert!(half.is_clear("memory_exhaustion"), "half of the keys can be evicted");
+    let elsewhere = info_on_all(full("keys=10,expires=0"), &[("db3", "keys=40000000,expires=30000000")]);
+    assert!(analyze(&elsewhere).is_clear("memory_exhaustion"), "keys of all databases count");
+}
+
+#[test]
+fn buffers_that_displace_the_keys_of_a_cache_are_reported() {
+    let cache = |buffers: &str| {
+        let cluster = with_memory("allkeys-lru", "1000000000", "1000000000", "1050000000");
+        cluster.info("m1", "mem_clients_normal", buffers)
+    };
+    assert!(analyze(&cache("300000000")).is_clear("memory_exhaustion"), "most of the memory has keys");
+    let checked = analyze(&cache("850000000"));
+    let finding = checked.finding("memory_exhaustion");
+    assert!(finding.summary.contains("850.0 MB are buffers of clients"), "{}", finding.summary);
+    assert_eq!(evidence(finding, "client_buffers"), "850.0 MB");
+}
+
+#[test]
+fn memory_that_a_fork_copies_fills_the_host() {
+    let saving = |copied: &str| {
+        let cluster = with_memory("noeviction", "0", "5000000000", "5500000000");
+        analyze(&cluster.info("m1", "rdb_bgsave_in_progress", "1").info("m1", "current_cow_size", copied))
+    };
+    assert!(saving("500000000").is_clear("memory_exhaustion"));
+    assert_eq!(evidence(saving("4000000000").finding("memory_exhaustion"), "share"), "0.95");
+}
+
+#[test]
+fn maxmemory_that_the_host_does_not_have_is_risky() {
+    let limited = |limit: &str, resident: &str| with_memory("noeviction", limit, "4000000000", resident);
+    let too_much = analyze(&limited("64000000000", "6000000000"));
+    let settings = evidence(too_much.finding("config_risky"), "settings");
+    assert!(settings.contains("limits of 64.0 GB on a host of 10.0 GB"), "{settings}");
+    assert!(
+        analyze(&limited("64000000000", "4200000000")).is_clear_so_far("config_risky"),
+        "half of the host is free"
+    );
+    assert!(analyze(&limited("9000000000", "6000000000")).is_clear_so_far("config_risky"));
+    let together = at_one_address(limited("5000000000", "1000000000"), "10.1.0.1");
+    assert!(evidence(analyze(&together).finding("config_risky"), "settings").contains("limits of 30.0 GB"));
+}
+
+#[test]
+fn steady_eviction_with_steady_hit_rate_is_healthy() {
+    let poll = |hits: u64, misses: u64, evicted: u64| {
+        let counts = [hits, misses, evicted].map(|count| count.to_string());
+        let fields = [
+            ("maxmemory_policy", "allkeys-lru"),
+            ("db0", "keys=1000000,expires=0"),
+            ("keyspace_hits", &counts[0]),
+            ("keyspace_misses", &counts[1]),
+            ("evicted_keys", &counts[2]),
+        ];
+        info_on_all(healthy(), &fields)
+    };
+    let before = poll(900_000, 100_000, 5000);
+    for (hits, misses, what) in
+        [(9500, 500, "rises"), (9000, 1000, "is the same"), (8900, 1100, "fluctuates")]
+    {
+        let after = poll(900_000 + hits, 100_000 + misses, 6000);
+        assert!(analyze_second(&before, &after.later(POLL)).is_clear("eviction_pressure"), "hit rate {what}");
+    }
+    let checked = analyze_second(&before, &poll(906_000, 104_000, 6000).later(POLL));
+    assert_eq!(checked.findings("eviction_pressure").len(), 6, "fewer reads find their key");
+    let unread = analyze_second(&before, &poll(900_000, 100_000, 6000).later(POLL));
+    assert!(
+        unread.unknown("eviction_pressure").contains("no reads"),
+        "{:?}",
+        unread.check_state("eviction_pressure")
+    );
+}
+
+#[test]
+fn unknown_memory_limit_is_reported() {
+    let pod = with_memory("noeviction", "0", "4200000000", "4400000000");
+    let pod = info_on_all(pod, &[("total_system_memory", "256000000000")]);
+    let checked = analyze(&pod);
+    assert!(checked.findings("memory_exhaustion").is_empty(), "it may have 256 GB");
+    let finding = checked.finding("config_risky");
+    assert!(finding.summary.contains("no limit is known"), "{}", finding.summary);
+    assert!(steps(&checked, "config_risky")[0].text.contains("host_memory_bytes"), "{finding:?}");
+
+    let mut configured = Analyzer::new();
+    configured.setup.limits.host_memory_bytes = Some(16_000_000_000);
+    assert!(configured.poll(&pod).is_clear_so_far("config_risky"), "the limit is configured");
+    configured.setup.limits.host_memory_bytes = Some(4_294_967_296);
+    assert_eq!(configured.poll(&pod).findings("memory_exhaustion").len(), 6);
+    let limited = on_all(pod, |cluster, name| cluster.setting(name, "maxmemory", "5000000000"));
+    assert!(analyze(&limited).is_clear_so_far("config_risky"), "maxmemory is set");
+    let small = on_all(healthy(), |cluster, name| cluster.setting(name, "maxmemory", "0"));
+    assert!(analyze(&small).is_clear_so_far("config_risky"), "little data needs no limit");
+}
+
+/// Every node at the same address, with a port each.
+fn at_one_address(cluster: Cluster, host: &str) -> Cluster {
+    let names = cluster.names();
+    names
+        .iter()
+        .zip(7001..)
+        .fold(cluster, |cluster, (name, port)| cluster.at(name, &Address::new(host, port)))
+}
+
+#[test]
+fn impossible_memory_limits_do_not_hide_a_full_host() {
+    let fields = [
+        ("maxmemory", "9223372036854775807"),
+        ("used_memory_rss", "300000000"),
+        ("total_system_memory", "1000000000"),
+    ];
+    let cluster = info_on_all(at_one_address(Cluster::healthy(3, 0), "127.0.0.1"), &fields);
+    assert_eq!(evidence(analyze(&cluster).finding("memory_exhaustion"), "share"), "0.90");
+}
+
+#[test]
+fn machines_behind_one_nat_address_are_not_one_host() {
+    let busy = with_memory("noeviction", "0", "3000000000", "3000000000");
+    let one_address = at_one_address(busy, "203.0.113.7");
+    let forwarded = on_all(one_address.clone(), |cluster, name| {
+        cluster.setting(name, "cluster-announce-ip", "203.0.113.7")
+    });
+    let checked = analyze(&forwarded);
+    assert!(checked.findings("memory_exhaustion").is_empty(), "30 % of each machine");
+    assert!(
+        checked.unknown("memory_exhaustion").contains("203.0.113.7"),
+        "{:?}",
+        checked.check_state("memory_exhaustion")
+    );
+    assert!(checked.findings("failure_domain_risk").is_empty());
+    assert!(checked.unknown("failure_domain_risk").contains("203.0.113.7"));
+    let sizes = forwarded.clone().info("m1", "total_system_memory", "16000000000");
+    assert!(analyze(&sizes).is_clear("memory_exhaustion"), "one machine has one size");
+    let silent = on_all(one_address.clone(), |cluster, name| {
+        cluster.refuse(name, CommandId::ConfigGet, "NOPERM no permissions")
+    });
+    assert!(analyze(&silent).findings("memory_exhaustion").is_empty(), "settings are not known");
+    let full = info_on_all(forwarded, &[("used_memory_rss", "9000000000")]);
+    assert_eq!(analyze(&full).findings("memory_exhaustion").len(), 6, "each machine is full by itself");
+
+    // Without `cluster-announce-ip`, a node announces an address of its own machine.
+    let one_host = analyze(&one_address);
+    assert!(one_host.finding("memory_exhaustion").summary.contains("6 nodes on 203.0.113.7 use 18.0 GB"));
+    assert_eq!(one_host.findings("failure_domain_risk").len(), 1);
+}
+
+#[test]
+fn impossible_dataset_size_is_unknown() {
+    let underflow = healthy().info("m1", "used_memory_dataset", "18446744073709551000");
+    let large = on_all(underflow, |cluster, name| match name {
+        "m1" => cluster,
+        _ => cluster.info(name, "used_memory_dataset", "190000000"),
+    });
+    assert!(analyze(&large).is_clear_so_far("load_imbalanced"));
+    let beyond_used = healthy().info("m1", "used_memory_dataset", "900000000000");
+    assert!(analyze(&beyond_used).is_clear_so_far("load_imbalanced"));
+}
+
+#[test]
+fn keys_of_all_databases_count() {
+    let keys = |cluster: Cluster, name: &str, count: u64| {
+        cluster.info(name, "db0", "keys=5,expires=0").info(name, "db1", &format!("keys={count},expires=0"))
+    };
+    let even =
+        ["m1", "m2", "m3"].iter().fold(healthy().server(Server::Valkey9), |c, name| keys(c, name, 200_000));
+    assert!(analyze(&even).is_clear_so_far("load_imbalanced"));
+    let hot = analyze(&keys(even.clone(), "m2", 900_000));
+    assert!(hot.finding("load_imbalanced").summary.contains("keys"), "db1 of m2 has most of the keys");
+
+    // COUNTKEYSINSLOT counts one database: 0 keys of the slot in db0 do not mean that nothing is left to move.
+    let half = healthy().info("m2", "used_memory", "700000000").info("m1", "used_memory", "900000000");
+    let half = half.info("m1", "used_memory_dataset", "890000000").info("m1", "db0", "keys=0,expires=0");
+    let moving = (0..2000).fold(half, |cluster, slot| cluster.open_slot(slot, "m1", "m2"));
+    let moving = (0..2000).fold(moving, |cluster, slot| cluster.key_count("m1", slot, 0));
+    let moving = moving.info("m1", "db1", "keys=1000000,expires=0");
+    assert_eq!(analyze(&moving).findings("migration_unsafe").len(), 1);
+}

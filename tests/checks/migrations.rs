@@ -1,0 +1,7 @@
+//! Slot migrations.
+
+mod atomic_failures;
+mod atomic_without_log;
+mod open_slots;
+mod speed;
+mod stalled;

@@ -1,0 +1,183 @@
+//! Migrations with open slots that are slow, stalled or unsafe.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use redis_cluster_exporter::commands::CommandId;
+use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
+use redis_cluster_exporter::model::node_snapshot::NodeSnapshot;
+
+use crate::checks::check_groups::SETUP_CHECKS;
+use crate::checks::polls::{PollSequence, healthy, on_all, poll_once, poll_twice};
+use crate::common::scenario::{commands, evidence};
+use crate::common::simulated_cluster::{Cluster, START, Server};
+
+#[test]
+fn slot_that_waits_for_a_failed_node_is_reported_after_its_failover() {
+    let open = healthy().open_slot(300, "m1", "m2");
+    let failed = open.clone().kill("m1").seen_by_all("m1", FailureFlag::Fail);
+    let checked = poll_twice(&open, &failed);
+    assert!(checked.unknown("migration_stalled").contains("does not reply"));
+    let after = failed.promote("r1");
+    let checked = poll_twice(&after, &after);
+    let finding = checked.finding("migration_stalled");
+    assert_eq!(evidence(finding, "reasons"), "failed_over: 300");
+    let owner = format!("{}, id {}", after.address("r1"), after.id("r1"));
+    assert_eq!(evidence(finding, "owner"), owner);
+    // The new owner and the target go on where the failed node stopped.
+    let commands = commands(&checked, "migration_stalled");
+    assert!(
+        commands[0].contains(&format!("10.0.0.2 -p 6379 -e CLUSTER SETSLOT $slot NODE {}", after.id("r1")))
+    );
+    assert!(
+        commands[1]
+            .contains(&format!("10.0.0.2 -p 6379 -e CLUSTER SETSLOT $slot IMPORTING {}", after.id("r1")))
+    );
+    assert!(
+        commands[1]
+            .contains(&format!("10.0.0.4 -p 6379 -e CLUSTER SETSLOT $slot MIGRATING {}", after.id("m2")))
+    );
+    assert!(!commands.concat().contains("10.0.0.1"), "no command waits for the failed node");
+}
+
+#[test]
+fn slot_open_on_one_end_is_reported_as_stalled() {
+    let source = poll_once(&healthy().migrating("m1", 300, "m2"));
+    assert_eq!(source.firing_of(&SETUP_CHECKS), ["migration_stalled"]);
+    let finding = source.finding("migration_stalled");
+    assert_eq!(evidence(finding, "reasons"), "only_source_open: 300");
+    assert_eq!(
+        finding.summary,
+        "Slot migration stalled: slot 300 from 10.0.0.1:6379 to 10.0.0.2:6379: left open on 10.0.0.1:6379 only."
+    );
+    let target = poll_once(&healthy().importing("m2", 300, "m1").key_count("m2", 300, 7));
+    let finding = target.finding("migration_stalled");
+    assert_eq!(evidence(finding, "reasons"), "only_target_open: 300");
+    assert_eq!(evidence(finding, "keys_at_target"), "7");
+    // Replicas show the open slots of their primary too.
+    let open = healthy().open_slot(300, "m1", "m2").migrating("r1", 300, "m2");
+    assert_eq!(
+        poll_once(&open).unknown("migration_stalled"),
+        "slots were open in the first poll, and it is not known for how long"
+    );
+    assert!(poll_twice(&open, &open).unknown("migration_stalled").ends_with("not known for how long"));
+    assert!(poll_twice(&healthy(), &open.later(Duration::from_secs(5))).is_clear("migration_stalled"));
+}
+
+#[test]
+fn resharding_between_two_commands_is_not_stalled() {
+    let (first, second) = (healthy().importing("m2", 300, "m1"), healthy().migrating("m1", 301, "m2"));
+    assert!(poll_twice(&first, &second).is_clear("migration_stalled"));
+    assert_eq!(poll_twice(&second, &second).firing_of(&SETUP_CHECKS), ["migration_stalled"]);
+    let hidden = second.hide("m2");
+    assert_eq!(poll_once(&hidden).firing_of(&SETUP_CHECKS), [""; 0]);
+    assert!(poll_once(&hidden).unknown("migration_stalled").contains("does not reply"));
+}
+
+#[test]
+fn open_slot_on_a_former_owner_is_reported() {
+    let left = poll_once(&healthy().migrating("m1", 6000, "m2"));
+    let finding = left.finding("migration_stalled");
+    assert_eq!(evidence(finding, "reasons"), "left_on_former_owner: 6000");
+    assert_eq!(finding.impact, None);
+    let close =
+        "for slot in 6000; do timeout 10 redis-cli -h 10.0.0.1 -p 6379 -e CLUSTER SETSLOT $slot STABLE; done";
+    assert_eq!(commands(&left, "migration_stalled")[0], close);
+    let arrived = poll_once(&healthy().importing("m2", 6000, "m1"));
+    assert_eq!(evidence(arrived.finding("migration_stalled"), "reasons"), "left_on_owner: 6000");
+}
+
+#[test]
+fn slot_that_only_a_replica_shows_as_open_is_closed_on_its_primary() {
+    // Valkey reports its mode since it replicates SETSLOT.
+    let valkey = || healthy().server(Server::Valkey9).info("r2", "server_mode", "cluster");
+    let open = |cluster: Cluster| cluster.importing("r2", 6000, "m1").importing("r2", 6001, "m1");
+    let checked = poll_twice(&open(valkey()), &open(valkey()));
+    assert_eq!(checked.firing_of(&SETUP_CHECKS), ["migration_stalled"]);
+    let finding = checked.finding("migration_stalled");
+    assert_eq!((&*finding.subject.nodes[0], finding.impact), ("10.0.0.5:6379", None));
+    let [close, _] = &commands(&checked, "migration_stalled")[..] else { panic!("{finding:#?}") };
+    assert!(close.contains("in $(seq 6000 6001); do timeout 10 redis-cli -h 10.0.0.2 -p 6379"), "{close}");
+
+    let redis = commands(&poll_once(&open(healthy())), "migration_stalled");
+    assert!(redis[0].ends_with("-h 10.0.0.5 -p 6379 -e CLUSTER FAILOVER"), "{redis:?}");
+    assert!(redis[2].contains("-h 10.0.0.5 -p 6379 -e CLUSTER SETSLOT $slot STABLE"), "{redis:?}");
+    // Its primary may know of the migration.
+    assert!(poll_once(&open(healthy()).hang("m2")).findings("migration_stalled").is_empty());
+}
+
+#[test]
+fn progress_of_keys_that_are_not_counted_is_unknown() {
+    let open = healthy().open_slot(300, "m1", "m2").key_count("m1", 300, 0).key_count("m2", 300, 0);
+    let in_other_database = open.clone().info("m1", "db1", "keys=5000,expires=0");
+    let refused = on_all(open, |c, name| c.refuse(name, CommandId::CountKeysInSlot, "NOPERM no permissions"));
+    for open in [in_other_database, refused] {
+        let mut watch = PollSequence::default();
+        for minutes in [0, 10, 20, 30] {
+            let at = START.plus(Duration::from_secs(60 * minutes));
+            let checked = watch.poll_at(at, &open, |_, _| {});
+            assert!(checked.findings("migration_stalled").is_empty(), "after {minutes} min");
+            if minutes >= 20 {
+                assert!(checked.unknown("migration_stalled").contains("does not count all"));
+                assert_eq!(evidence(checked.finding("migration_slow"), "keys_remaining"), "");
+            }
+        }
+    }
+    // One end is open: the evidence must not say that the source is empty, since closing the slot would delete its keys.
+    let half =
+        healthy().migrating("m1", 300, "m2").key_count("m1", 300, 0).info("m1", "db1", "keys=5000,expires=0");
+    assert_eq!(evidence(poll_twice(&half, &half).finding("migration_stalled"), "keys_at_source"), "");
+}
+
+#[test]
+fn migration_is_reported_as_slow_and_without_progress_as_stalled() {
+    let minutes = |n: u64| START.plus(Duration::from_secs(60 * n));
+    let open = |keys| healthy().open_slot(300, "m1", "m2").key_count("m1", 300, keys);
+    let mut watch = PollSequence::default();
+    let keep = |_: &str, _: &mut NodeSnapshot| {};
+    let first = watch.poll_at(minutes(0), &open(1000), keep);
+    assert!(first.unknown("migration_slow").contains("first poll"));
+    assert_eq!(watch.poll_at(minutes(4), &open(900), keep).firing_of(&SETUP_CHECKS), [""; 0]);
+    let slow = watch.poll_at(minutes(6), &open(800), keep);
+    assert_eq!(slow.firing_of(&SETUP_CHECKS), ["migration_slow"]);
+    let finding = slow.finding("migration_slow");
+    assert_eq!(
+        (evidence(finding, "keys_remaining"), evidence(finding, "open_for")),
+        ("800".into(), "6 min".into())
+    );
+    let count = "redis-cli -h 10.0.0.1 -p 6379 CLUSTER COUNTKEYSINSLOT 300";
+    assert_eq!(commands(&slow, "migration_slow"), [count]);
+    // Open for long, but keys still move.
+    watch.poll_at(minutes(14), &open(700), keep);
+    assert_eq!(watch.poll_at(minutes(16), &open(700), keep).firing_of(&SETUP_CHECKS), ["migration_slow"]);
+    let stalled = watch.poll_at(minutes(20), &open(700), keep);
+    assert_eq!(stalled.firing_of(&SETUP_CHECKS), ["migration_stalled"]);
+    assert_eq!(evidence(stalled.finding("migration_stalled"), "reasons"), "no_progress: 300");
+    assert_eq!(evidence(stalled.finding("migration_stalled"), "keys_at_source"), "700");
+    assert_eq!(watch.poll_at(minutes(21), &healthy(), keep).firing_of(&SETUP_CHECKS), [""; 0]);
+}
+
+#[test]
+fn migration_into_a_nearly_full_node_is_reported() {
+    let open = || healthy().open_slot(300, "m1", "m2").key_count("m1", 300, 10);
+    let open = |used: &str| open().info("m2", "used_memory", used).info("m1", "db0", "keys=1000,expires=0");
+    let full = open("850000000");
+    let checked = poll_twice(&full, &full);
+    assert_eq!(checked.firing_of(&SETUP_CHECKS), ["migration_unsafe"]);
+    let finding = checked.finding("migration_unsafe");
+    assert_eq!(evidence(finding, "used_ratio"), "0.85");
+    assert_eq!(evidence(finding, "incoming"), "145.4 kB");
+    assert_eq!(finding.subject.nodes, [Arc::from("10.0.0.2:6379")]);
+    let plan = "redis-cluster-exporter plan rebalance --by memory 10.0.0.2:6379";
+    assert_eq!(commands(&checked, "migration_unsafe")[1], plan);
+    let roomy = open("700000000");
+    assert!(poll_twice(&roomy, &roomy).is_clear("migration_unsafe"));
+    let cache = full.clone().info("m2", "maxmemory_policy", "allkeys-lru");
+    assert!(poll_twice(&cache, &cache).is_clear("migration_unsafe"));
+    let hidden = full.hide("m2");
+    assert!(poll_once(&hidden).unknown("migration_unsafe").contains("10.0.0.2:6379"));
+    // The keys still to move need more than a quarter of the free memory.
+    let large = open("700000000").info("m1", "used_memory_dataset", "20000000000");
+    let large = large.info("m1", "used_memory", "21000000000");
+    assert_eq!(evidence(poll_twice(&large, &large).finding("migration_unsafe"), "free"), "300.0 MB");
+}

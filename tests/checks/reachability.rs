@@ -1,0 +1,6 @@
+//! Which nodes the exporter and their peers reach.
+
+mod cluster_bus;
+mod logins;
+mod missing_permissions;
+mod nodes;

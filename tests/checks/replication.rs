@@ -1,0 +1,7 @@
+//! Replication lag, links, full syncs and clocks.
+
+mod clocks;
+mod full_syncs;
+mod lag;
+mod links;
+mod replicas;

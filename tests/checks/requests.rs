@@ -1,0 +1,45 @@
+//! Which errors are failed requests, and how urgent they are.
+
+mod charts;
+mod cluster_state;
+mod errors;
+mod figures;
+mod logins;
+mod normal_operation;
+mod paused_writes;
+mod refusals;
+mod refused_pings;
+mod traffic;
+
+use crate::common::scenario::CheckedPoll;
+use traffic::{Each, Traffic};
+
+/// An application with 100 requests per second.
+const USUAL: [Each; 2] = [Each::Ok("get", 70.0), Each::Ok("set", 30.0)];
+
+/// The priority of the worst finding about requests; empty without one.
+fn priority(checked: &CheckedPoll) -> &'static str {
+    match checked.firing_of(&["commands_refused", "requests_failing", "client_errors"])[..] {
+        [] => "",
+        ["commands_refused", "requests_failing"] => "P1",
+        ["requests_failing"] => "P2",
+        ["client_errors"] => "P3",
+        ref other => panic!("{other:?}"),
+    }
+}
+
+/// The usual load, and more.
+fn usual_and(more: &[Each]) -> Vec<Each> {
+    [&USUAL, more].concat()
+}
+
+/// The result half a minute after the load has changed.
+fn change(before: &[Each], after: &[Each]) -> CheckedPoll {
+    Traffic::after(before, 5).poll(after, 6)
+}
+
+/// Situation and summary of the P2.
+fn describe(checked: &CheckedPoll) -> (&str, &str) {
+    let finding = checked.finding("requests_failing");
+    (finding.situation, &finding.summary)
+}

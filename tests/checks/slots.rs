@@ -1,0 +1,6 @@
+//! The owners of slots, and gaps in their service.
+
+mod balance;
+mod ownership;
+mod service_gaps;
+mod silent_owners;

@@ -1,0 +1,123 @@
+//! Which gaps in service add up to a page: those that did not page themselves, and that more than the exporter's path shows.
+
+use std::time::Duration;
+
+use redis_cluster_exporter::checks::CheckSettings;
+use redis_cluster_exporter::commands::CommandId;
+use redis_cluster_exporter::model::finding::Severity;
+use redis_cluster_exporter::model::reply::Reply;
+
+use crate::checks::timeline::{Timeline, failed};
+use crate::common::scenario::CheckedPoll;
+use crate::common::simulated_cluster::Cluster;
+
+#[test]
+fn three_outages_page_together_unless_each_has_paged() {
+    let healthy = Cluster::healthy(3, 1);
+    let lowered = CheckSettings { enabled: None, severity: Some(Severity::P2) };
+    // Polls until the peers flag the owner, and from then on.
+    for (unflagged, flagged, settings) in
+        [(1, 2, None), (8, 2, None), (20, 6, None), (1, 7, None), (1, 7, Some(lowered))]
+    {
+        let (mut timeline, mut pages) = (Timeline::new(), 0);
+        timeline
+            .analyzer
+            .setup
+            .overrides
+            .extend(settings.map(|settings| ("slots_uncovered".into(), settings)));
+        timeline.poll(&healthy, 1);
+        for _ in 0..3 {
+            timeline.poll(&healthy.clone().kill("m1"), unflagged);
+            let alerts = timeline.poll(&failed(healthy.clone(), "m1"), flagged).0.alerts;
+            let due = alerts.iter().filter(|alert| alert.is_due && alert.check == "slots_uncovered");
+            pages += due.filter(|alert| alert.severity == Severity::P1).count();
+            timeline.poll(&healthy, 2);
+        }
+        let is_flapping = timeline.poll(&healthy, 1).is_due("slots_flapping") == Some(true);
+        assert_eq!(is_flapping, pages == 0, "{unflagged} {flagged} {settings:?}");
+    }
+}
+
+/// What the first primary does while one of its replies is two seconds late.
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Delay {
+    /// It runs the commands at once, and the reply is held up.
+    OnTheWayBack,
+    /// It serves its clients as usual, and gets the commands late.
+    OnTheWayThere,
+    /// The same without clients. It is probed between all polls, and the delay holds up the probe, too.
+    WithProbes,
+    Sleeps,
+    Computes,
+    /// It has no clients, and runs a slow command.
+    SlowLog,
+}
+
+/// Polls a cluster whose first primary has so many late replies, with four normal ones before each.
+fn poll_with_delays(delay: Delay, count: u64) -> CheckedPoll {
+    const LATE: Duration = Duration::from_secs(2);
+    let (mut timeline, mut cycles, mut busy, mut last) = (Timeline::new(), 0, 0, None);
+    for poll in 1..=5 * count + 1 {
+        let is_late = poll % 5 == 0;
+        let seconds = if is_late {
+            7
+        } else if poll % 5 == 1 {
+            3
+        } else {
+            5
+        };
+        let blocked = if is_late && matches!(delay, Delay::Sleeps | Delay::Computes) { 2 } else { 0 };
+        cycles += match delay {
+            Delay::WithProbes => 1 + 4 * u64::from(!is_late),
+            Delay::Computes => seconds * 200,
+            _ => (seconds - blocked) * 200,
+        };
+        if delay == Delay::WithProbes {
+            timeline.analyzer.add_to_snapshot =
+                Some(Box::new(move |node| node.exporter_connections = poll - poll / 5));
+        }
+        busy += seconds * 100_000 + if delay == Delay::Computes { blocked * 1_000_000 } else { 0 };
+        let mut cluster = timeline.advance(&Cluster::healthy(3, 1));
+        cluster = cluster.info("m1", "eventloop_cycles", &cycles.to_string());
+        cluster = cluster.info("m1", "eventloop_duration_sum", &busy.to_string());
+        if is_late && delay != Delay::OnTheWayBack {
+            cluster = cluster.clock_ahead("m1", LATE);
+        }
+        let mut replies = cluster.replies();
+        let slow_commands = if delay == Delay::SlowLog { poll / 5 } else { 0 };
+        let wait = if is_late { LATE } else { Duration::ZERO };
+        replies[0].duration += wait;
+        replies[0].response_time = replies[0].response_time.map(|time| time + wait);
+        for reply in &mut replies[0].command_replies {
+            reply.duration += wait;
+            if reply.command == CommandId::SlowlogLen {
+                reply.reply = Reply::Int(slow_commands as i64).into();
+            }
+        }
+
+        last = Some(timeline.analyzer.replies(&replies));
+    }
+    last.unwrap()
+}
+
+#[test]
+fn late_replies_page_only_if_the_server_shows_that_it_was_blocked() {
+    for delay in [Delay::Sleeps, Delay::Computes, Delay::SlowLog] {
+        let checked = poll_with_delays(delay, 3);
+        // A longer slow log does not show when the node was blocked, or for how long.
+        let stall = (delay != Delay::SlowLog).then_some("node_stalled");
+        assert_eq!(
+            checked.firing(),
+            Vec::from_iter(["slots_flapping"].into_iter().chain(stall)),
+            "{delay:?}"
+        );
+        assert!(checked.finding("slots_flapping").summary.ends_with("was blocked."));
+    }
+    let unproven = poll_with_delays(Delay::OnTheWayThere, 5);
+    assert!(unproven.is_clear("slots_flapping"));
+    assert!(unproven.finding("slots_interrupted").summary.ends_with("replied late to the exporter."));
+    assert!(poll_with_delays(Delay::WithProbes, 5).is_clear("slots_flapping"));
+    let disproven = poll_with_delays(Delay::OnTheWayBack, 5);
+    // Replies of only one node are late, as with packet loss: that is worth a P2, but no slot was unserved.
+    assert_eq!((disproven.firing(), disproven.0.history.service.unserved), (vec!["node_slow"], [0.0; 4]));
+}

@@ -1,0 +1,8 @@
+//! The steps and texts of findings, whatever their subject is.
+
+mod already_so;
+mod calculated_settings;
+mod command_lines;
+mod first_steps;
+mod incident_reports;
+mod procedures;
