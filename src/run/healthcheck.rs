@@ -5,17 +5,19 @@ use std::io;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::time::Duration;
 
+use hyper::header::HOST;
+use hyper::{Request, Response, StatusCode, Version};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
-use super::http_client::exchange;
+use super::http_client::{RequestError, describe_too_large, exchange};
 use crate::config::Web;
 
 /// Time limit for connecting, request and response together.
 const TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Longest response that is read, in bytes.
-const MAX_RESPONSE_BYTES: u64 = 64 << 10;
+/// Longest body that is accepted, in bytes.
+const MAX_BODY_BYTES: usize = 64 << 10;
 
 /// Why the health check failed.
 #[derive(Debug, thiserror::Error)]
@@ -39,23 +41,31 @@ pub enum Unhealthy {
 pub async fn check_health(web: &Web) -> Result<(), Unhealthy> {
     let Some(address) = web.listen.first().map(|address| connect_address(*address)) else { return Ok(()) };
     let response = timeout(TIMEOUT, send_request(address, web.config_file.is_none())).await;
-    let response = response.map_err(|_| Unhealthy::Timeout(address))?;
-    match response.map_err(|error| Unhealthy::Connection(address, error))? {
-        Some(text) if !text.starts_with("HTTP/1.1 200 ") => {
-            Err(Unhealthy::BadResponse(address, summarize_response(&text)))
+    let answer = match response.map_err(|_| Unhealthy::Timeout(address))? {
+        Ok(None) => return Ok(()),
+        Ok(Some(response))
+            if (response.version(), response.status()) == (Version::HTTP_11, StatusCode::OK) =>
+        {
+            return Ok(());
         }
-        _ => Ok(()),
-    }
+        Ok(Some(response)) => format!("{:?} {}\n{}", response.version(), response.status(), response.body()),
+        Err(RequestError::NotHttp(text)) => text,
+        Err(RequestError::TooLarge(limit)) => describe_too_large(limit),
+        Err(RequestError::Connection(error)) => return Err(Unhealthy::Connection(address, error)),
+    };
+    Err(Unhealthy::BadResponse(address, join_lines(&answer)))
 }
 
 /// Connects, and returns the response to the request if the server speaks `plain_http`.
-async fn send_request(address: SocketAddr, plain_http: bool) -> io::Result<Option<String>> {
-    let stream = TcpStream::connect(address).await?;
+async fn send_request(
+    address: SocketAddr,
+    plain_http: bool,
+) -> Result<Option<Response<String>>, RequestError> {
+    let stream = TcpStream::connect(address).await.map_err(RequestError::Connection)?;
     if !plain_http {
         return Ok(None);
     }
-    let request = "GET /-/healthy HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n";
-    exchange(stream, request, MAX_RESPONSE_BYTES).await.map(Some)
+    exchange(stream, Request::get("/-/healthy").header(HOST, "localhost"), MAX_BODY_BYTES).await.map(Some)
 }
 
 /// The address to connect to. A server that listens on all addresses (`0.0.0.0` or `[::]`) is reached at 127.0.0.1.
@@ -64,10 +74,7 @@ fn connect_address(listen: SocketAddr) -> SocketAddr {
     SocketAddr::new(ip, listen.port())
 }
 
-/// Status line and body of a response, on one line.
-fn summarize_response(response: &str) -> String {
-    let (head, body) = response.split_once("\r\n\r\n").unwrap_or((response, ""));
-    let status = head.lines().next().unwrap_or_default();
-    let lines = std::iter::once(status).chain(body.lines());
-    lines.filter(|line| !line.is_empty()).collect::<Vec<_>>().join("; ")
+/// The text on one line.
+fn join_lines(text: &str) -> String {
+    text.lines().filter(|line| !line.is_empty()).collect::<Vec<_>>().join("; ")
 }

@@ -1,12 +1,22 @@
-//! A small HTTP client for commands that ask a running exporter.
+//! A small HTTP/1.1 client for commands that ask a running exporter.
 
+use std::error::Error;
 use std::io;
+use std::pin::pin;
 use std::time::Duration;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
+use bytes::Bytes;
+use futures_util::future::{maybe_done, select};
+use http_body_util::{BodyExt, Empty, LengthLimitError, Limited};
+use hyper::client::conn::http1::{self, SendRequest};
+use hyper::header::{ACCEPT, AUTHORIZATION, CONNECTION, HOST};
+use hyper::http::request::Builder;
+use hyper::{Request, Response};
+use hyper_util::rt::TokioIo;
 use percent_encoding::percent_decode_str;
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
+use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 use url::Url;
@@ -17,8 +27,8 @@ use crate::query::TlsClient;
 /// Time limit for connecting, request and response together.
 const TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Longest response that is read, in bytes.
-const MAX_RESPONSE_BYTES: u64 = 64 << 20;
+/// Longest body that is accepted, in bytes.
+const MAX_BODY_BYTES: usize = 64 << 20;
 
 /// A response.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -29,60 +39,121 @@ pub(super) struct HttpResponse {
     pub(super) body: String,
 }
 
+/// Why a request has no response.
+#[derive(Debug)]
+pub(super) enum RequestError {
+    /// The connection could not be made, or broke.
+    Connection(io::Error),
+    /// The server sent this text in place of a response. The text is empty if the server only closed the connection.
+    NotHttp(String),
+    /// The body has more than this number of bytes.
+    TooLarge(usize),
+}
+
+impl RequestError {
+    /// Keeps only the innermost cause: the errors of hyper around it name no reason.
+    fn from_cause(mut error: &dyn Error) -> Self {
+        while let Some(cause) = error.source() {
+            error = cause;
+        }
+        Self::from_message(error.to_string())
+    }
+
+    fn from_message(message: impl Into<String>) -> Self {
+        Self::Connection(io::Error::other(message.into()))
+    }
+}
+
 /// Requests a path below `base`, whose user name and password are sent if it has them. `accept` is the content type.
 pub(super) async fn get(base: &Url, path: &str, accept: &str) -> Result<HttpResponse, String> {
     // Without user name and password.
     let shown = base.origin().ascii_serialization();
     let response = timeout(TIMEOUT, send(base, path, accept)).await;
-    let response = response.map_err(|_| format!("{shown} did not answer within {TIMEOUT:?}"))?;
-    let text = response.map_err(|error| format!("{shown}: {error}"))?;
-    let status = text.strip_prefix("HTTP/1.").and_then(|rest| rest.get(2..5)?.parse().ok());
-    let status = status.ok_or_else(|| format!("{shown} does not speak HTTP: is it https?"))?;
-    let body = text.split_once("\r\n\r\n").map_or("", |(_, body)| body).to_owned();
-    Ok(HttpResponse { status, body })
+    match response.map_err(|_| format!("{shown} did not answer within {TIMEOUT:?}"))? {
+        Ok(response) => Ok(HttpResponse { status: response.status().as_u16(), body: response.into_body() }),
+        Err(RequestError::Connection(error)) => Err(format!("{shown}: {error}")),
+        Err(RequestError::NotHttp(_)) => Err(format!("{shown} does not speak HTTP: is it https?")),
+        Err(RequestError::TooLarge(limit)) => Err(format!("{shown} answered: {}", describe_too_large(limit))),
+    }
 }
 
-async fn send(base: &Url, path: &str, accept: &str) -> Result<String, String> {
-    let host = base.host_str().ok_or("the URL has no host")?;
-    let port = base.port_or_known_default().ok_or("the URL has no port")?;
+/// Describes a response whose body is above the limit.
+pub(super) fn describe_too_large(limit: usize) -> String {
+    format!("a body of more than {limit} bytes, which is too large")
+}
+
+async fn send(base: &Url, path: &str, accept: &str) -> Result<Response<String>, RequestError> {
+    let host = base.host_str().ok_or_else(|| RequestError::from_message("the URL has no host"))?;
+    let port =
+        base.port_or_known_default().ok_or_else(|| RequestError::from_message("the URL has no port"))?;
     let prefix = base.path().trim_end_matches('/');
-    // Without chunks, which a response to HTTP/1.1 may have.
-    let request = format!(
-        "GET {prefix}{path} HTTP/1.0\r\nHost: {host}:{port}\r\nAccept: {accept}\r\n{}\r\n",
-        authorization(base)
-    );
+    let mut request =
+        Request::get(format!("{prefix}{path}")).header(HOST, format!("{host}:{port}")).header(ACCEPT, accept);
+    if let Some(credentials) = encode_credentials(base) {
+        request = request.header(AUTHORIZATION, credentials);
+    }
     let address = host.trim_start_matches('[').trim_end_matches(']');
-    let stream = TcpStream::connect((address, port)).await.map_err(|error| error.to_string())?;
-    let response = match base.scheme() {
-        "http" => exchange(stream, &request, MAX_RESPONSE_BYTES).await,
+    let stream = TcpStream::connect((address, port)).await.map_err(RequestError::Connection)?;
+    match base.scheme() {
+        "http" => exchange(stream, request, MAX_BODY_BYTES).await,
         "https" => {
             let handshake = TlsClient::new(Tls::default(), &[]).handshake(stream, address).await;
-            let (stream, _) = handshake.map_err(|failure| failure.reason.error.to_string())?;
-            exchange(stream, &request, MAX_RESPONSE_BYTES).await
+            let (stream, _) =
+                handshake.map_err(|failure| RequestError::from_message(failure.reason.error.to_string()))?;
+            exchange(stream, request, MAX_BODY_BYTES).await
         }
-        other => return Err(format!("unknown scheme {other:?}, wanted http or https")),
-    };
-    response.map_err(|error| error.to_string())
+        other => Err(RequestError::from_message(format!("unknown scheme {other:?}, wanted http or https"))),
+    }
 }
 
-/// The header for the user name and password of a URL.
-fn authorization(base: &Url) -> String {
+/// The value of the header `Authorization` for the user name and password of a URL.
+fn encode_credentials(base: &Url) -> Option<String> {
     let [user, password] = [base.username(), base.password().unwrap_or_default()]
         .map(|text| percent_decode_str(text).decode_utf8_lossy());
-    if user.is_empty() && password.is_empty() {
-        return String::new();
-    }
-    format!("Authorization: Basic {}\r\n", BASE64.encode(format!("{user}:{password}")))
+    let has_credentials = !user.is_empty() || !password.is_empty();
+    has_credentials.then(|| format!("Basic {}", BASE64.encode(format!("{user}:{password}"))))
 }
 
-/// Sends a request and reads the response, until the server closes the connection.
+/// Sends a request without a body, reads the response, and closes the connection.
 pub(super) async fn exchange(
-    mut stream: impl AsyncRead + AsyncWrite + Unpin,
-    request: &str,
-    max_bytes: u64,
-) -> io::Result<String> {
-    stream.write_all(request.as_bytes()).await?;
-    let mut bytes = Vec::new();
-    stream.take(max_bytes).read_to_end(&mut bytes).await?;
-    Ok(String::from_utf8_lossy(&bytes).into_owned())
+    stream: impl AsyncRead + AsyncWrite + Unpin,
+    request: Builder,
+    max_body_bytes: usize,
+) -> Result<Response<String>, RequestError> {
+    let request = request.header(CONNECTION, "close").body(Empty::new());
+    let request = request.map_err(|error| RequestError::from_cause(&error))?;
+    let handshake = http1::handshake(TokioIo::new(stream)).await;
+    let (sender, mut connection) = handshake.map_err(|error| RequestError::from_cause(&error))?;
+    let mut response = pin!(maybe_done(read_response(sender, request, max_body_bytes)));
+    // The response reports the errors of the connection, too.
+    select(&mut response, &mut connection).await;
+    // This ends the connection, so that the response cannot wait for it.
+    let unparsed = connection.into_parts().read_buf;
+    (&mut response).await;
+    let response = response.take_output().unwrap_or(Ok(None));
+    response?.ok_or_else(|| RequestError::NotHttp(String::from_utf8_lossy(&unparsed).into_owned()))
+}
+
+/// Returns the whole response; `None` if the server sends something else, or nothing.
+async fn read_response(
+    mut sender: SendRequest<Empty<Bytes>>,
+    request: Request<Empty<Bytes>>,
+    max_body_bytes: usize,
+) -> Result<Option<Response<String>>, RequestError> {
+    let (head, body) = match sender.send_request(request).await {
+        Ok(response) => response.into_parts(),
+        Err(error)
+            if error.is_parse_too_large() || error.source().is_some_and(<dyn Error>::is::<io::Error>) =>
+        {
+            return Err(RequestError::from_cause(&error));
+        }
+        Err(_) => return Ok(None),
+    };
+    match Limited::new(body, max_body_bytes).collect().await {
+        Ok(body) => {
+            Ok(Some(Response::from_parts(head, String::from_utf8_lossy(&body.to_bytes()).into_owned())))
+        }
+        Err(error) if error.is::<LengthLimitError>() => Err(RequestError::TooLarge(max_body_bytes)),
+        Err(error) => Err(RequestError::from_cause(&*error)),
+    }
 }

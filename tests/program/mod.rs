@@ -5,6 +5,7 @@ mod command_line;
 mod config;
 mod export;
 mod export_again;
+mod exporter_behind_proxy;
 mod from_redis_exporter;
 mod log_output;
 mod logins_in_addresses;
