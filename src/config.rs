@@ -27,6 +27,7 @@ mod stray_characters;
 pub mod tls_files;
 mod tls_key;
 mod validate;
+mod value_reader;
 pub mod web_config;
 mod yaml;
 

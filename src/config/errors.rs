@@ -91,6 +91,8 @@ pub(super) struct KeyError {
     /// Bytes at the end of the path that are not printed, because they are no known key.
     pub(super) hidden: usize,
     pub(super) message: String,
+    /// The key is unknown, and resembles no key of its section.
+    pub(super) may_be_misplaced: bool,
 }
 
 /// Maps whose keys are free text: addresses, codes of checks, names of users.
@@ -103,7 +105,7 @@ impl KeyError {
         let free = free.and_then(|start| path.get(start..)).unwrap_or_default();
         let is_check = CHECKS.iter().any(|check| free.split('.').next() == Some(check.code));
         let hidden = if free.is_empty() || is_check { unknown } else { unknown.max(free.len() + 1) };
-        Self { path, hidden, message: message.into() }
+        Self { path, hidden, message: message.into(), may_be_misplaced: false }
     }
 }
 
@@ -131,6 +133,19 @@ impl Report {
         let path = join(section, key);
         self.errors.push(KeyError::new(path.clone(), path.len() - section.len(), message));
         self.mark_unreadable(path);
+    }
+
+    /// Adds an error about a key that a section does not have, with what to write instead.
+    pub(super) fn unknown_key_with_suggestion(
+        &mut self,
+        section: &str,
+        key: &str,
+        suggestion: &Suggestion<'_>,
+    ) {
+        self.unknown_key(section, key, format!("unknown key, {suggestion}"));
+        if let Some(error) = self.errors.last_mut() {
+            error.may_be_misplaced = matches!(suggestion, Suggestion::AnyOf(_));
+        }
     }
 
     /// Records that a value was not read, so that nothing in it or next to it is reported as missing.
@@ -192,9 +207,32 @@ pub(super) fn parent(path: &str) -> Option<&str> {
     if path.is_empty() { None } else { path.get(..path.rfind(['.', '[']).unwrap_or(0)) }
 }
 
+/// What to write instead of an unknown name.
+pub(super) enum Suggestion<'a> {
+    /// A space after the colon that follows this name.
+    SpaceAfter(&'a str),
+    /// A colon and a space after this name.
+    ColonAfter(&'a str),
+    /// This name, which is similar.
+    Similar(&'a str),
+    /// One of these names, none of which is similar.
+    AnyOf(Vec<&'a str>),
+}
+
+impl fmt::Display for Suggestion<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::SpaceAfter(name) => write!(f, "a space is missing after `{name}:`"),
+            Self::ColonAfter(name) => write!(f, "wanted a colon and a space after `{name}`"),
+            Self::Similar(name) => write!(f, "did you mean `{name}`?"),
+            Self::AnyOf(names) => write!(f, "known are {}", names.join(", ")),
+        }
+    }
+}
+
 /// What to write instead of an unknown key: the known name that is at most two edits away, else all that are known. Names
 /// what is missing between a key and its value, if both are in the text.
-pub(super) fn suggest<'a>(found: &str, known: impl IntoIterator<Item = &'a str> + Clone) -> String {
+pub(super) fn suggest<'a>(found: &str, known: impl IntoIterator<Item = &'a str> + Clone) -> Suggestion<'a> {
     let end = found.find(|c: char| !c.is_alphanumeric() && !matches!(c, '_' | '-' | '.'));
     let (name, rest) = found.split_at(end.unwrap_or(found.len()));
     let name = name.to_lowercase();
@@ -204,9 +242,9 @@ pub(super) fn suggest<'a>(found: &str, known: impl IntoIterator<Item = &'a str> 
         .map(|known| (strsim::levenshtein(&name, &known.to_lowercase()), known))
         .min();
     match nearest {
-        Some((0..=2, name)) if rest.starts_with(':') => format!("a space is missing after `{name}:`"),
-        Some((0..=2, name)) if !rest.is_empty() => format!("wanted a colon and a space after `{name}`"),
-        Some((0..=2, name)) => format!("did you mean `{name}`?"),
-        _ => format!("known are {}", known.into_iter().collect::<Vec<_>>().join(", ")),
+        Some((0..=2, name)) if rest.starts_with(':') => Suggestion::SpaceAfter(name),
+        Some((0..=2, name)) if !rest.is_empty() => Suggestion::ColonAfter(name),
+        Some((0..=2, name)) => Suggestion::Similar(name),
+        _ => Suggestion::AnyOf(known.into_iter().collect()),
     }
 }

@@ -24,10 +24,9 @@ pub(super) fn explain_misplaced_keys(report: &mut Report) {
         ("below `web`", list_keys::<Web>()),
         ("below `log`", list_keys::<Log>()),
     ];
-    for error in report.errors.iter_mut().filter(|error| error.message.starts_with("unknown key, known are"))
-    {
+    for error in report.errors.iter_mut().filter(|error| error.may_be_misplaced) {
         let key = error.path.split_at(error.path.len() - error.hidden).1.trim_start_matches('.');
-        if let Some((place, _)) = sections.iter().find(|(_, keys)| keys.iter().any(|known| known == key)) {
+        if let Some((place, _)) = sections.iter().find(|(_, keys)| keys.contains(&key)) {
             error.message =
                 format!("unknown key here, `{key}` belongs {place}: check its place and indentation");
         }

@@ -60,7 +60,7 @@ struct Origins<'a> {
 impl Origins<'_> {
     /// Returns the origin of an error's key, or of the nearest one around it; the part of its path that is printed; and its
     /// message. A value that a cluster has from `defaults` is found there.
-    fn locate(&self, KeyError { path, hidden, message }: KeyError) -> (Place, String, String) {
+    fn locate(&self, KeyError { path, hidden, message, .. }: KeyError) -> (Place, String, String) {
         let in_cluster = path.strip_prefix("clusters[").and_then(|path| path.split_once("]."));
         let path = match in_cluster.map(|(_, key)| format!("defaults.{key}")) {
             Some(shared) if self.get(&path).is_none() && self.get(&shared).is_some() => shared,

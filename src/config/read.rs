@@ -4,13 +4,14 @@ use std::fmt;
 use std::marker::PhantomData;
 use std::path::{Path, PathBuf};
 
-use config::{ConfigError, Value, ValueKind};
-use serde::de::value::{self, MapAccessDeserializer, MapDeserializer};
+use config::{Value, ValueKind};
+use serde::de::value::{MapAccessDeserializer, MapDeserializer};
 use serde::de::{Deserialize, DeserializeOwned, Deserializer, Error, MapAccess, Visitor};
 
 use super::errors::{MAX_SHOWN, Report, join, suggest};
 use super::paths::{NO_PATH, can_be_path};
 use super::ratios::normalize_ratio;
+use super::value_reader::{Mismatch, ReadError, ValueReader};
 
 /// Keys that take a list; or one text with commas, as environment variables and flags give it.
 const LISTS: [&str; 8] = [
@@ -111,15 +112,16 @@ impl<'de, T: Deserialize<'de>> Visitor<'de> for KeysVisitor<T> {
 
 /// The error about text in place of a section. It is often a key without a space after its colon.
 pub(super) fn explain_text<'de, T: Deserialize<'de>>(text: &str, wanted: &str) -> String {
-    let remedy = suggest(text, list_keys::<T>().iter().map(String::as_str));
+    let remedy = suggest(text, list_keys::<T>().iter().copied());
     format!("found text, wanted {wanted}: {remedy}")
 }
 
 /// The keys of a section, from the error about an unknown one.
-pub(super) fn list_keys<'de, T: Deserialize<'de>>() -> Vec<String> {
-    let unknown = MapDeserializer::<_, value::Error>::new(std::iter::once(("", ())));
-    let message = T::deserialize(unknown).err().map_or(String::new(), |error| error.to_string());
-    find_known_keys(&message).into_iter().flatten().map(str::to_owned).collect()
+pub(super) fn list_keys<'de, T: Deserialize<'de>>() -> &'static [&'static str] {
+    match T::deserialize(MapDeserializer::new(std::iter::once(("", ())))) {
+        Err(ReadError { mismatch: Mismatch::UnknownKey(known), .. }) => known,
+        _ => &[],
+    }
 }
 
 /// Deserialises the values under `path`. One that does not fit is reported and removed, and the rest is read again,
@@ -131,22 +133,24 @@ pub(super) fn read<T: DeserializeOwned + Default>(values: &mut Value, path: &str
             report.mark_unreadable(path.to_owned());
             break;
         }
-        let (key, message) = match values.clone().try_deserialize() {
+        let ReadError { key, mismatch } = match Keys::deserialize(ValueReader(values)) {
             Ok(Keys(read)) => return read,
-            Err(ConfigError::At { error, key, .. }) => (key.unwrap_or_default(), error.to_string()),
-            Err(other) => (String::new(), other.to_string()),
+            Err(error) => error,
         };
-        let is_removed = if let Some(known) = find_known_keys(&message) {
-            failures += 1;
-            remove_unknown_keys(find(values, &key), &known, &join(path, &key), report)
-        } else {
-            let removed = remove(values, &key);
-            // A known key without value counts as absent.
-            if removed.as_ref().is_none_or(|value| value.kind != ValueKind::Nil) {
-                report.unreadable(join(path, &key), explain(message));
+        let is_removed = match mismatch {
+            Mismatch::UnknownKey(known) => {
                 failures += 1;
+                remove_unknown_keys(find(values, &key), known, &join(path, &key), report)
             }
-            removed.is_some()
+            Mismatch::Invalid(message) => {
+                let removed = remove(values, &key);
+                // A known key without value counts as absent.
+                if removed.as_ref().is_none_or(|value| value.kind != ValueKind::Nil) {
+                    report.unreadable(join(path, &key), message);
+                    failures += 1;
+                }
+                removed.is_some()
+            }
         };
         if !is_removed {
             break;
@@ -162,7 +166,7 @@ fn remove_unknown_keys(section: Option<&mut Value>, known: &[&str], path: &str, 
         unknown.extend(table.extract_if(|key, _| !known.contains(&key.as_str())));
     }
     for (key, _) in &unknown {
-        report.unknown_key(path, key, format!("unknown key, {}", suggest(key, known.iter().copied())));
+        report.unknown_key_with_suggestion(path, key, &suggest(key, known.iter().copied()));
     }
     if unknown.is_empty() {
         report.unreadable(path.to_owned(), "has an unknown key");
@@ -182,36 +186,6 @@ fn find<'a>(values: &'a mut Value, path: &str) -> Option<&'a mut Value> {
     table
         .iter_mut()
         .find_map(|(name, value)| find(value, path.strip_prefix(name.as_str())?.strip_prefix('.')?))
-}
-
-/// The known keys in a message of serde about an unknown one, which can hold any text, quotes included.
-fn find_known_keys(message: &str) -> Option<Vec<&str>> {
-    let (_, known) = message.strip_prefix("unknown field `")?.rsplit_once("`, expected ")?;
-    Some(known.split('`').skip(1).step_by(2).collect())
-}
-
-/// What was found and wanted, without the value that was found.
-fn explain(message: String) -> String {
-    match message.strip_prefix("invalid ").and_then(|rest| rest.rsplit_once(", expected ")) {
-        Some((found, wanted)) => {
-            let found = found.split_once(": ").map_or(found, |(_, found)| found);
-            format!("found {}, wanted {}", plain(found), plain(wanted))
-        }
-        None => message,
-    }
-}
-
-/// Serde's names of types in the words of the documentation.
-fn plain(kind: &str) -> &str {
-    match kind {
-        "sequence" | "a sequence" => "a list",
-        "map" => "a map",
-        "unit value" => "nothing",
-        _ if kind.starts_with("string ") => "text",
-        _ if kind.starts_with("boolean ") => "true or false",
-        _ if kind.contains('`') => "a number",
-        other => other,
-    }
 }
 
 /// Removes the value of a key. An item of a list leaves a gap, so that the others keep their numbers.

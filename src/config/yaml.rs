@@ -3,33 +3,17 @@
 use std::ops::Range;
 
 use config::{Value, ValueKind};
-use serde_saphyr::granit_parser::{Event, Parser, ScalarStyle};
+use serde_saphyr::granit_parser::{ErrorKind, Event, Parser, ScalarStyle};
 use serde_saphyr::options::NonFiniteFloatPolicy;
-use serde_saphyr::{Error, MessageFormatter, UserMessageFormatter};
+use serde_saphyr::{Error, ExternalMessageSource, MessageFormatter, UserMessageFormatter};
 
 use super::errors::position;
 
-/// Parts of the parser's messages, and what they mean for the author of the file.
-const PLAIN_MESSAGES: [(&[&str], &str); 5] = [
-    (&["tabs ", "tab cannot", "a tab"], "a tab, which YAML does not allow here: use spaces"),
-    (&["multiline quoted scalar"], "a quote in this line or one before it is not closed"),
-    (
-        &["while parsing a quoted scalar"],
-        "a backslash between double quotes begins an escape sequence: use single quotes",
-    ),
-    (
-        &["mapping values are not allowed", "simple key"],
-        "wrong indentation, or a colon is missing or too many, in this line or the one before it: use spaces to begin the keys \
-         of a section in the same column",
-    ),
-    (
-        &["while parsing a block", "invalid indentation", "block sequence entries"],
-        "wrong indentation: use spaces to begin the keys of a section, and the dashes of a list, in the same column",
-    ),
-];
-
 /// Maximum number of keys and values, with those that aliases repeat.
 const MAX_VALUES: usize = 500_000;
+
+/// The message for an error of any other kind.
+const NO_YAML: &str = "no valid YAML: quote it to have it as text";
 
 /// An error and its place, from line 1 and column 1.
 pub(super) struct YamlError {
@@ -80,17 +64,54 @@ fn describe(error: &Error) -> String {
         Error::UnknownAnchor { .. } => "what begins with * refers to an anchor: quote it to have it as text",
         Error::DuplicateMappingKey { .. } => "this key is there twice",
         Error::SerdeInvalidType { .. } => "number is too large: quote it to have it as text",
-        Error::ExternalMessage { .. } | Error::MultipleDocuments { .. } | Error::Eof { .. } => {
-            let text = UserMessageFormatter.format_message(error);
-            if let Some((_, plain)) =
-                PLAIN_MESSAGES.iter().find(|(parts, _)| parts.iter().any(|part| text.contains(part)))
-            {
-                return (*plain).to_owned();
-            }
-            let needs_quotes = text.starts_with("unexpected character") || text.contains("block scalar");
-            return format!("{text}{}", if needs_quotes { ": quote it to have it as text" } else { "" });
+        Error::ExternalMessage { source, .. } => match &**source {
+            ExternalMessageSource::Parser(error) => return describe_syntax_error(error.kind()),
+            _ => NO_YAML,
+        },
+        Error::MultipleDocuments { .. } | Error::Eof { .. } => {
+            return UserMessageFormatter.format_message(error).into_owned();
         }
-        _ => "no valid YAML: quote it to have it as text",
+        _ => NO_YAML,
+    };
+    text.to_owned()
+}
+
+/// Describes what an error of the parser means for the author of the file.
+fn describe_syntax_error(kind: &ErrorKind) -> String {
+    let text = match kind {
+        ErrorKind::TabNotAllowed
+        | ErrorKind::TabInBlockIndentation
+        | ErrorKind::TabAtBlockScalarStart
+        | ErrorKind::TabInIndentation
+        | ErrorKind::TabInPlainScalar => "a tab, which YAML does not allow here: use spaces",
+        ErrorKind::InvalidQuotedScalarIndent => "a quote in this line or one before it is not closed",
+        ErrorKind::UnknownQuotedScalarEscape
+        | ErrorKind::InvalidQuotedScalarHexEscape
+        | ErrorKind::InvalidLowSurrogateHexEscape
+        | ErrorKind::InvalidLowSurrogate
+        | ErrorKind::MissingLowSurrogate
+        | ErrorKind::UnpairedLowSurrogate
+        | ErrorKind::InvalidUnicodeEscape => {
+            "a backslash between double quotes begins an escape sequence: use single quotes"
+        }
+        ErrorKind::MappingValueNotAllowed | ErrorKind::SimpleKeyExpected | ErrorKind::InvalidSimpleKey => {
+            "wrong indentation, or a colon is missing or too many, in this line or the one before it: use spaces to begin the keys \
+             of a section in the same column"
+        }
+        ErrorKind::ExpectedBlockMappingKey
+        | ErrorKind::ExpectedBlockSequenceEntry
+        | ErrorKind::UnexpectedEofBlockMapping
+        | ErrorKind::UnexpectedEofBlockSequence
+        | ErrorKind::InvalidIndentation
+        | ErrorKind::InvalidFlowScalarIndent
+        | ErrorKind::BlockSequenceEntryNotAllowed => {
+            "wrong indentation: use spaces to begin the keys of a section, and the dashes of a list, in the same column"
+        }
+        ErrorKind::UnexpectedCharacter { .. }
+        | ErrorKind::ZeroBlockScalarIndent
+        | ErrorKind::InvalidBlockScalarHeader
+        | ErrorKind::InvalidBlockScalarIndent => return format!("{kind}: quote it to have it as text"),
+        _ => return kind.to_string(),
     };
     text.to_owned()
 }

@@ -8,7 +8,7 @@ use secrecy::{ExposeSecret, SecretString};
 
 use crate::checks::{CHECKS, CheckSettings};
 use crate::config::credentials::is_command_line;
-use crate::config::errors::{Section, suggest};
+use crate::config::errors::{Section, Suggestion, suggest};
 use crate::config::raw::RawCluster;
 use crate::config::read::Keys;
 use crate::config::seed::{self, Seed};
@@ -207,8 +207,10 @@ fn check_size(section: &mut Section<'_>, expect: Expect) {
 fn check_codes(section: &mut Section<'_>, checks: &BTreeMap<String, CheckSettings>) {
     let codes = CHECKS.iter().map(|check| check.code);
     for code in checks.keys().filter(|code| !codes.clone().any(|known| known == **code)) {
-        let hint = suggest(code, codes.clone());
-        let hint = if hint.starts_with("did you mean") { format!(", {hint}") } else { String::new() };
-        section.invalid(&format!("checks.{code}"), format!("unknown check{hint}"));
+        let message = match suggest(code, codes.clone()) {
+            similar @ Suggestion::Similar(_) => format!("unknown check, {similar}"),
+            _ => "unknown check".to_owned(),
+        };
+        section.invalid(&format!("checks.{code}"), message);
     }
 }
