@@ -66,6 +66,19 @@ impl Setup {
         self.run(&format!("redis-cluster-exporter {arguments} 'rediss://{seed}' {}", self.options)).1
     }
 
+    /// Repeats [`Self::print`] until the output contains `wanted`. On a busy machine a node can miss the timeout of the one poll.
+    /// The exporter then rightly leaves out the commands for its shard.
+    fn print_until(&self, arguments: &str, wanted: &str) -> String {
+        let mut printed = String::new();
+        await_that(&format!("`{arguments}` prints {wanted}"), || {
+            printed = self.print(arguments);
+            // The test runner shows it only if the test fails.
+            eprintln!("{printed}");
+            printed.contains(wanted)
+        });
+        printed
+    }
+
     /// Runs the printed commands that begin with `program`, and returns their output.
     fn follow(&self, printed: &str, program: &str) -> String {
         let lines = printed.lines().filter_map(|line| line.trim_start().strip_prefix("$ "));
@@ -85,13 +98,14 @@ fn handover_of_ok_to_stop_and_plan_of_a_restart_work() {
     let Some(setup) = Setup::boot() else { return };
     let role = |node| setup.cluster.myself(node)[2].clone();
     let primary = setup.cluster.primary(1);
-    setup.follow(&setup.print(&format!("ok-to-stop '{primary}' --seed")), "");
+    setup.follow(&setup.print_until(&format!("ok-to-stop '{primary}' --seed"), "CLUSTER FAILOVER"), "");
     assert_eq!(role(setup.cluster.replica(1)), "myself,master");
 
     await_that("the previous primary is in sync", || {
         setup.cluster.cli(primary, &["INFO"]).contains("link_status:up")
     });
-    let plan: serde_json::Value = serde_json::from_str(&setup.print("plan restart --format json")).unwrap();
+    let plan = setup.print_until("plan restart --format json", r#""complete": "yes""#);
+    let plan: serde_json::Value = serde_json::from_str(&plan).unwrap();
     let list = |step: &serde_json::Value, key: &str| -> Vec<String> {
         serde_json::from_value(step[key].clone()).unwrap()
     };
