@@ -1,4 +1,4 @@
-//! The table of checks. Each file defines one check: its module documentation describes the condition, `CHECK` is its row in
+//! The table of checks. Each subject has a folder, in which each check has a file: its module documentation describes the condition, `CHECK` is its row in
 //! the table, and a function evaluates it. The code of a check is also the name of its file and of its runbook, and its
 //! label value.
 //!
@@ -33,20 +33,17 @@ pub(crate) mod replication;
 mod requests;
 mod row;
 mod setting_change;
-mod settings;
+pub(crate) mod settings;
 mod slots;
 mod source;
 
 pub use context::Context;
 pub use evaluation::{CheckResult, evaluate_all};
 pub use failover::Redundancy;
-pub(crate) use failover::{DOMAINS, Promotion, link_down_reason};
-pub(crate) use migrations::MigrationMemory;
 pub use notes::notes;
 pub(crate) use paste_use::{Clearing, ClusterStateUse, Reads};
 pub use row::{Check, CheckSettings, RequiredReplies};
 pub(crate) use row::{ExtraQuery, POLL_JITTER};
-pub(crate) use settings::find_handover_risks;
 pub use source::Source;
 
 // The checks for which `paste` has code of its own.
@@ -178,6 +175,16 @@ mod tests {
         assert!(explains("quorum_lost", "", "node_unreachable", "s2"));
         assert!(!explains("quorum_lost", "", "big_keys", ""));
         assert!(CHECKS.iter().all(|check| !check.is_cluster_wide || !check.explains.is_empty()));
+    }
+
+    /// The steps name what the query has found, such as a hot slot.
+    #[test]
+    fn checks_that_share_steps_have_the_same_extra_query() {
+        for check in CHECKS {
+            if let Some(other) = check.shares_steps_of.and_then(find_check) {
+                assert_eq!(check.extra_query, other.extra_query, "{}", check.code);
+            }
+        }
     }
 
     #[test]

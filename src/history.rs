@@ -27,7 +27,7 @@ use crate::trackers::Trackers;
 use crate::trackers::failover::ClientListResult;
 use crate::trackers::load::HotSlot;
 use crate::trackers::membership::IdsByCluster;
-use crate::trackers::previous_poll::{PreviousPoll, find_previous_poll};
+use crate::trackers::previous_poll::PreviousPoll;
 
 pub(crate) use state_file::StateIdentity;
 #[doc(hidden)]
@@ -71,7 +71,7 @@ impl History {
             self.forget_cluster();
         }
         self.last_view = Some(Arc::clone(view));
-        let previous = find_previous_poll(view, last);
+        let previous = self.trackers.last_replies.find_previous_poll(view, last);
         let mut summary = self.trackers.update(view, &previous, &self.resolved_names, interval, limits);
         summary.hot_slots.clone_from(&self.hot_slots);
         (previous, summary)

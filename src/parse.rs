@@ -38,6 +38,8 @@ use crate::model::errors::{
 };
 use crate::model::info::Info;
 use crate::model::migration::MigrationLogEntry;
+use crate::model::node_snapshot::command_counts::CommandCounts;
+use crate::model::node_snapshot::error_counts::ErrorCounts;
 use crate::model::node_snapshot::new_connections::ConnectionProbe;
 use crate::model::node_snapshot::{CommandExecution, DeniedCommand, NodeSnapshot};
 use crate::model::reply::Reply;
@@ -80,6 +82,7 @@ pub(crate) fn parse_replies_with_cause(
         query_result: Ok(()),
         error_cause: None,
         databases: info.as_deref().map(info::parse_databases).unwrap_or_default(),
+        error_counts: info.as_deref().map(ErrorCounts::from_info).unwrap_or_default(),
         replication,
         cluster_info: parser.parse(CommandId::ClusterInfo, |reply| {
             cluster_info::parse_cluster_info(reply, |text| {
@@ -99,6 +102,7 @@ pub(crate) fn parse_replies_with_cause(
         slowlog_length: parser.parse(CommandId::SlowlogLen, scalars::parse_count),
         latency_events: parser.parse(CommandId::LatencyLatest, latency_latest::parse_latency_events),
         command_stats_at: command_stats.is_ok().then_some(replies.queried_at),
+        command_counts: command_stats.as_deref().ok().map(|stats| Arc::new(CommandCounts::from_info(stats))),
         command_stats,
         latency_stats: parser.parse(CommandId::LatencyStats, |reply| info::parse_info(reply, Info::parse)),
         slot_key_counts: counts.filter_map(|(slot, reply)| Some((*slot, reply.unsigned()?))).collect(),
@@ -193,6 +197,7 @@ fn add_previous_results(snapshot: &mut NodeSnapshot, previous: &NodeSnapshot) {
     let stats = reuse(&mut snapshot.command_stats, &previous.command_stats);
     if stats {
         snapshot.command_stats_at = previous.command_stats_at;
+        snapshot.command_counts.clone_from(&previous.command_counts);
     }
     let users = reuse(&mut snapshot.user_names, &previous.user_names);
     let reused = [table, links, settings, stats, users];

@@ -6,7 +6,8 @@ pub(crate) mod model;
 pub(crate) mod poll_result;
 pub(crate) mod service_actions;
 
-use crate::model::info::Info;
+use crate::model::info::{Info, sub_value};
+use crate::model::node_snapshot::NodeSnapshot;
 
 // Version 0.2.0 had them in `config` and in `query`.
 pub use crate::config::credentials::strip_newline;
@@ -17,5 +18,18 @@ impl Info {
     #[doc(hidden)]
     pub fn get(&self, field: &str) -> Option<&str> {
         self.text(field)
+    }
+}
+
+impl NodeSnapshot {
+    /// Number of error replies of one kind (`errorstat_…` in INFO); 0 if there is no such line. `None` if the server
+    /// does not count them.
+    pub fn count_error_replies(&self, kind: &str) -> Option<u64> {
+        self.text("total_error_replies")?;
+        match self.text(kind) {
+            _ if self.has_stopped_counting_errors() => None,
+            Some(counts) => sub_value(counts, "count")?.parse().ok(),
+            None => Some(0),
+        }
     }
 }

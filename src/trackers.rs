@@ -5,6 +5,7 @@
 pub(crate) mod addresses;
 pub(crate) mod connections;
 pub(crate) mod counter_rates;
+pub(crate) mod counters;
 pub(crate) mod data_loss;
 pub(crate) mod failover;
 pub(crate) mod forecasts;
@@ -49,7 +50,7 @@ use membership::{ForgottenNodes, SeparateClusters};
 use memory::FullestSlotTracker;
 use migrations::{MigrationTracker, SlotTransferTracker, update_statuses};
 use node_states::NodeStateTracker;
-use previous_poll::PreviousPoll;
+use previous_poll::{LastReplies, PreviousPoll};
 use replication::{FullSyncTracker, ReplicationTracker};
 use requests::{HealthyRates, PauseTracker, RequestTracker, WritePauses};
 use settings::SettingTracker;
@@ -98,6 +99,8 @@ pub(crate) struct Trackers {
     #[serde(default)]
     pub(crate) host_names: HostNameTracker,
     pub(crate) separate_clusters: SeparateClusters,
+    #[serde(skip)]
+    pub(crate) last_replies: LastReplies,
     #[serde(skip)]
     observed_since: Option<MonotonicTime>,
     #[serde(skip)]
@@ -165,7 +168,7 @@ impl Trackers {
         // Migrations, and where the keys are.
         let migrations = self.migration_progress.update(view);
         update_statuses(&mut self.migration_statuses, view);
-        let transfers = self.slot_transfers.update(view, last, &migrations);
+        let transfers = self.slot_transfers.update(view, previous, &migrations);
         update_key_histories(&mut self.key_histories, view);
         update_orphaned_keys(&mut self.orphaned_keys, view);
         let (moved_losses, nodes_with_moves) = self.moves.update(view, changes, &self.orphaned_keys);
@@ -175,7 +178,7 @@ impl Trackers {
 
         // The service that clients get.
         let counter_rates = self.counter_rates.update(view);
-        let write_pauses = self.write_pauses.update(view, previous);
+        let write_pauses = self.write_pauses.update(view);
         let max_response = limits.node_response_seconds;
         let blocked = last_with_slots
             .map(|last| self.gaps.update(view, last, &clock_offsets, &write_pauses, interval, max_response));
@@ -230,6 +233,7 @@ impl Trackers {
             requests,
             healthy_rates: Arc::clone(&self.healthy_rates.owners),
             failover_traffic,
+            is_traffic_returning: self.traffic.is_any_returning(),
             forecasts,
             growing_buffers: self.forecasts.growing_buffers.clone(),
             shard_series,

@@ -1,17 +1,28 @@
 //! Keeps a finding about a node open while that node does not reply, until a majority flags it as FAIL. Otherwise a problem
 //! that also blocks its node would start its hold again and again. A carried finding is no observation: it expires, and no hold
 //! ends while it is carried.
+//!
+//! Other findings that concern such a node cannot be carried, because the replies of its peers are a part of them. Their check is
+//! unknown where it would be clear.
+
+use std::collections::BTreeMap;
 
 use super::lasting::MAX_GAP;
 use crate::checks::{CheckResult, RequiredReplies};
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::ClusterView;
-use crate::model::finding::{CheckState, Finding};
+use crate::model::finding::{CheckState, Finding, Subject};
 use crate::model::time::MonotonicTime;
 
-/// The findings about single nodes, from the last poll in which these replied.
+/// What the checks found about each node in the last poll in which it replied.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct CarriedFindings(Vec<LastFinding>);
+pub(crate) struct CarriedFindings {
+    /// The findings about single nodes.
+    findings: Vec<LastFinding>,
+    /// The checks that had any finding about a node, with the time of that poll.
+    reported: BTreeMap<(&'static str, NodeId), MonotonicTime>,
+    polled_at: MonotonicTime,
+}
 
 #[derive(Clone, Debug)]
 struct LastFinding {
@@ -26,9 +37,13 @@ struct LastFinding {
 impl CarriedFindings {
     /// Adds the last findings about silent nodes to the results, and stores those about the others.
     pub(crate) fn complete(&mut self, results: &mut [CheckResult], view: &ClusterView) {
-        self.0.retain(|last| {
-            is_silent(view, last.node) && view.polled_at.duration_since(last.seen_at) <= MAX_GAP
-        });
+        let is_kept =
+            |node, seen_at| is_silent(view, node) && view.polled_at.duration_since(seen_at) <= MAX_GAP;
+        self.findings.retain(|last| is_kept(last.node, last.seen_at));
+        // The poll interval can be longer than that time.
+        let last_poll = std::mem::replace(&mut self.polled_at, view.polled_at);
+        self.reported
+            .retain(|(_, node), at| is_kept(*node, *at) || (*at == last_poll && is_silent(view, *node)));
         // The other checks judge silent nodes themselves, by the replies of peers.
         for result in results.iter_mut().filter(|it| it.check.required_replies == RequiredReplies::AnyNode) {
             let missing = self.find_missing(result);
@@ -39,18 +54,40 @@ impl CarriedFindings {
                 CheckState::Unknown(_) | CheckState::NotApplicable(_) => {}
             }
         }
+        for (code, member) in self.reported.keys().filter_map(|(code, id)| Some((code, view.member(*id)?))) {
+            if let Some(result) =
+                results.iter_mut().find(|it| it.check.code == *code && it.state == CheckState::Clear)
+            {
+                result.state =
+                    CheckState::Unknown(format!("{member} has not replied since it had this problem"));
+            }
+        }
+        results.iter().for_each(|result| self.store_reported(result, view));
+    }
+
+    /// Stores the nodes that the findings of a check name, and that have replied. Its owners stand for a shard.
+    fn store_reported(&mut self, result: &CheckResult, view: &ClusterView) {
+        for Subject { nodes, shard, .. } in result.state.findings().iter().map(|finding| &finding.subject) {
+            let mut members = Vec::from_iter(nodes.iter().filter_map(|label| view.member_by_label(label)));
+            if nodes.is_empty() {
+                members.extend(view.owners().filter(|owner| shard.as_ref() == Some(&owner.shard)));
+            }
+            for member in members.into_iter().filter(|member| member.info().is_some()) {
+                self.reported.insert((result.check.code, member.id), view.polled_at);
+            }
+        }
     }
 
     /// Whether a finding of this poll was carried, and not observed.
     pub(super) fn contains(&self, check: &str, finding: &Finding) -> bool {
-        self.0
+        self.findings
             .iter()
             .any(|last| last.is_carried && last.check == check && last.finding.subject == finding.subject)
     }
 
     fn find_missing(&mut self, result: &CheckResult) -> Vec<Finding> {
         let mut missing = Vec::new();
-        for last in self.0.iter_mut().filter(|last| last.check == result.check.code) {
+        for last in self.findings.iter_mut().filter(|last| last.check == result.check.code) {
             let nodes = &last.finding.subject.nodes;
             last.is_carried = result.state.findings().iter().all(|finding| finding.subject.nodes != *nodes);
             if last.is_carried {
@@ -66,7 +103,7 @@ impl CarriedFindings {
             if let [label] = &finding.subject.nodes[..]
                 && let Some(node) = view.member_by_label(label).filter(|node| node.info().is_some())
             {
-                self.0.push(LastFinding {
+                self.findings.push(LastFinding {
                     check: result.check.code,
                     node: node.id,
                     finding: finding.clone(),

@@ -176,26 +176,42 @@ impl<'a> Context<'a> {
         CheckState::combine(self.replying_nodes().map(|node| evaluate(self, node)))
     }
 
-    /// Growth of an INFO field per second, since the previous poll. `None` as in [`PreviousPoll::growth`].
+    /// The same for a check that compares counters. The other nodes do not make it clear while the counters of one node cannot be
+    /// compared yet, as after its restart or a `CONFIG RESETSTAT`.
+    pub(super) fn evaluate_counters(&self, evaluate: impl Fn(&Self, Node<'a>) -> CheckState) -> CheckState {
+        let (mut states, mut pending) = (Vec::new(), None);
+        for node in self.replying_nodes() {
+            let state = evaluate(self, node);
+            if let Unknown(why) = &state
+                && !self.has_rates(node)
+            {
+                pending.get_or_insert_with(|| why.clone());
+            }
+            states.push(state);
+        }
+        CheckState::combine(states).or_unknown(pending)
+    }
+
+    fn has_rates(&self, node: Node<'_>) -> bool {
+        self.previous.growth(node.index, node.snapshot, |_| Some(0)).is_some()
+            && self.rate_of_last_minute(node, Counter::ExporterCommands).is_some()
+    }
+
+    /// Growth of an INFO field per second, since the previous reply. `None` as in [`PreviousPoll::growth`].
     pub(super) fn rate_since_last_poll(&self, node: Node<'_>, field: &str) -> Option<f64> {
         self.previous.rate(node.index, node.snapshot, |snapshot| snapshot.unsigned(field))
     }
 
-    /// Growth of an INFO field since the previous poll. `None` as in [`PreviousPoll::growth`].
+    /// Growth of an INFO field since the previous reply. `None` as in [`PreviousPoll::growth`].
     pub(super) fn growth_since_last_poll(&self, node: Node<'_>, field: &str) -> Option<u64> {
         Some(self.previous.growth(node.index, node.snapshot, |snapshot| snapshot.unsigned(field))?.0)
     }
 
-    /// Error replies of a kind (`errorstat_…` of INFO) that a node sent since the previous poll, and the seconds between the
-    /// two polls. `None` as in [`PreviousPoll::growth_since_reset`] and [`NodeSnapshot::count_error_replies`].
-    pub(super) fn new_errors(&self, node: Node<'_>, kind: &str) -> Option<(u64, f64)> {
-        match node.snapshot.count_error_replies(kind)? {
-            // The usual case: if there are none now, there were none before.
-            0 => self.previous.growth(node.index, node.snapshot, |_| Some(0)),
-            _ => {
-                self.previous.growth_since_reset(node.index, node.snapshot, |at| at.count_error_replies(kind))
-            }
-        }
+    /// Error replies with a code that a node sent since its previous reply, and the seconds between the two. `None` as in
+    /// [`PreviousPoll::growth_since_reset`], and if the node does not count them.
+    pub(super) fn new_errors(&self, node: Node<'_>, code: &str) -> Option<(u64, f64)> {
+        self.previous
+            .growth_since_reset(node.index, node.snapshot, |snapshot| snapshot.error_counts.get(code))
     }
 
     /// Growth of a counter per second, over the last minute; `None` until there are some seconds of history.

@@ -49,6 +49,7 @@ fn evaluate_check(check: &Check, context: &Context<'_>) -> CheckState {
     };
     let state = missing_replies.map_or_else(|| (check.evaluate)(context), CheckState::Unknown);
     let state = state.or_unknown(denied_settings::find_unseen_settings(check, context.view));
+    let state = state.or_unknown(check.needs_two_polls.then(|| find_missed_poll(context)).flatten());
     match state {
         CheckState::Unknown(_) => {
             source::find_missing_source(check, context).map_or(state, CheckState::NotApplicable)
@@ -58,4 +59,13 @@ fn evaluate_check(check: &Check, context: &Context<'_>) -> CheckState {
         ),
         _ => state,
     }
+}
+
+/// Why this poll cannot confirm what the previous one showed: a node that replies now did not reply then.
+fn find_missed_poll(context: &Context<'_>) -> Option<String> {
+    let last = context.previous.view.as_ref()?;
+    let node = context
+        .replying_nodes()
+        .find(|node| last.member(node.member.id).is_none_or(|before| before.info().is_none()))?;
+    Some(format!("{node} did not reply in the previous poll"))
 }

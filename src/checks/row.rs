@@ -61,6 +61,9 @@ pub struct Check {
     /// node that saves its dataset.
     #[doc(hidden)]
     pub min_clear_time: Duration,
+    /// Whether a problem counts only if two polls in a row show it. The check is then not clear after a poll that a node has missed.
+    #[doc(hidden)]
+    pub needs_two_polls: bool,
     /// Whether its alert fires only while no other exporter finds it clear.
     #[doc(hidden)]
     pub needs_all_exporters: bool,
@@ -168,6 +171,7 @@ macro_rules! check {
                 has_local_causes: false,
                 inhibits: &[],
                 min_clear_time: std::time::Duration::ZERO,
+                needs_two_polls: false,
                 needs_all_exporters: false,
                 reports_dissolved_cluster: false,
                 ends_split_brain: false,

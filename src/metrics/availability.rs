@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::SampleSource::{Cluster, ClusterBy, KnownNode, KnownNodeBy};
 use super::{EmitSample, Metric, SampleValue};
-use crate::checks::DOMAINS;
+use crate::checks::failover::DOMAINS;
 use crate::model::cluster_view::Member;
 use crate::poll_result::PollResult;
 use crate::trackers::requests::NodeRequests;

@@ -3,8 +3,9 @@
 use super::SampleSource::{KnownNodeBy, NodeBy};
 use super::{EmitSample, Metric, SampleValue};
 use crate::model::cluster_view::Member;
-use crate::model::info::{parse_number, sub_value};
+use crate::model::info::parse_number;
 use crate::model::node_snapshot::NodeSnapshot;
+use crate::model::node_snapshot::command_counts::CallField;
 use crate::poll_result::PollResult;
 
 pub(super) static METRICS: &[Metric] = &[
@@ -12,14 +13,14 @@ pub(super) static METRICS: &[Metric] = &[
         "node_command_calls_total",
         "Calls by command; only with command_stats enabled (INFO commandstats calls)",
         KnownNodeBy(&["command"], |result, member, emit| {
-            emit_command_stats(result, member, "calls", 1.0, emit);
+            emit_command_stats(result, member, CallField::Calls, 1.0, emit);
         }),
     ),
     Metric::counter(
         "node_command_duration_seconds_total",
         "Execution time by command; only with command_stats enabled (INFO commandstats usec)",
         KnownNodeBy(&["command"], |result, member, emit| {
-            emit_command_stats(result, member, "usec", 1e-6, emit);
+            emit_command_stats(result, member, CallField::Micros, 1e-6, emit);
         }),
     ),
     Metric::counter(
@@ -27,7 +28,7 @@ pub(super) static METRICS: &[Metric] = &[
         "Calls rejected before execution, by command; only with command_stats enabled (INFO commandstats \
          rejected_calls)",
         KnownNodeBy(&["command"], |result, member, emit| {
-            emit_command_stats(result, member, "rejected_calls", 1.0, emit);
+            emit_command_stats(result, member, CallField::Rejected, 1.0, emit);
         }),
     ),
     Metric::counter(
@@ -35,7 +36,7 @@ pub(super) static METRICS: &[Metric] = &[
         "Calls that failed during execution, by command; only with command_stats enabled (INFO commandstats \
          failed_calls)",
         KnownNodeBy(&["command"], |result, member, emit| {
-            emit_command_stats(result, member, "failed_calls", 1.0, emit);
+            emit_command_stats(result, member, CallField::Failed, 1.0, emit);
         }),
     ),
     Metric::gauge(
@@ -46,20 +47,17 @@ pub(super) static METRICS: &[Metric] = &[
     ),
 ];
 
-/// Emits the value of `key` in INFO commandstats for every command, multiplied by `scale`.
+/// Emits a field of INFO commandstats for every command, multiplied by `scale`.
 fn emit_command_stats(
     result: &PollResult,
     member: &Member,
-    key: &str,
+    field: CallField,
     scale: f64,
     emit: &mut EmitSample<'_>,
 ) {
     let Some(snapshot) = member.snapshot.as_ref().filter(|_| !result.hides_command_stats) else { return };
-    let Ok(stats) = &snapshot.command_stats else { return };
-    for (command, value) in stats.with_prefix("cmdstat_") {
-        let Some(number) = sub_value(value, key).and_then(|number| number.parse::<u64>().ok()) else {
-            continue;
-        };
+    for (command, counts) in snapshot.command_counts.iter().flat_map(|all| all.iter()) {
+        let Some(number) = counts.get(field) else { continue };
         let number = if scale == 1.0 { number.into() } else { SampleValue::Float(number as f64 * scale) };
         emit(&[("command", command)], number);
     }

@@ -4,7 +4,6 @@
 use super::SampleSource::{Node, NodeBy};
 use super::{EmitSample, Metric, SampleValue, from_info, from_info_micro, from_info_milli};
 use crate::model::error_codes::is_server_error_code;
-use crate::model::info::sub_value;
 use crate::model::node_snapshot::{Database, NodeSnapshot};
 
 pub(super) static METRICS: &[Metric] = &[
@@ -190,13 +189,12 @@ const ALWAYS_EXPORTED: [&str; 8] =
 
 /// Emits the error replies by error code.
 fn emit_errors(snapshot: &NodeSnapshot, emit: &mut EmitSample<'_>) {
-    let Ok(info) = &snapshot.info else { return };
+    if snapshot.info.is_err() {
+        return;
+    }
     let mut other = 0_u64;
     let mut always = [0u64; ALWAYS_EXPORTED.len()];
-    for (error, value) in info.with_prefix("errorstat_") {
-        let Some(count) = sub_value(value, "count").and_then(|count| count.parse::<u64>().ok()) else {
-            continue;
-        };
+    for (error, count) in snapshot.error_counts.iter() {
         if let Ok(index) = ALWAYS_EXPORTED.binary_search(&error) {
             always[index] = count;
         } else if is_server_error_code(error) {

@@ -98,12 +98,18 @@ impl InfoLayout {
     }
 
     /// The number of the first line with this key.
-    fn find_line(&self, name: &str) -> Option<usize> {
+    pub(super) fn find_line(&self, name: &str) -> Option<usize> {
         let line = self.lines.find(self.hasher.hash_one(name), |line| self.name_at(*line) == name)?;
         Some(*line as usize)
     }
 
-    fn name_at(&self, line: u32) -> &str {
+    /// Number of lines with a key.
+    pub(super) fn count_lines(&self) -> usize {
+        self.keys.len()
+    }
+
+    /// The key of a line.
+    pub(super) fn name_at(&self, line: u32) -> &str {
         self.key_name(self.keys[line as usize])
     }
 
@@ -215,23 +221,6 @@ impl Info {
         })
     }
 
-    /// The lines whose values differ from those of an earlier reply: the key, the value, and the earlier value, which is empty for a
-    /// new key.
-    pub(crate) fn changes_since<'a, 'b>(
-        &'a self,
-        earlier: &'b Self,
-    ) -> impl Iterator<Item = (&'a str, &'a str, &'b str)> {
-        let has_same_layout = Arc::ptr_eq(&self.layout, &earlier.layout);
-        self.layout.keys.iter().enumerate().filter_map(move |(line, key)| {
-            let old = match has_same_layout {
-                true => earlier.value_at(line),
-                false => earlier.text(self.layout.key_name(*key)).unwrap_or_default(),
-            };
-            let new = self.value_at(line);
-            (new != old).then(|| (self.layout.key_name(*key), new, old))
-        })
-    }
-
     /// Whether the text has the heading `# name`, even without lines below it.
     pub fn has_section(&self, name: &str) -> bool {
         let text = self.layout.text.as_bytes();
@@ -279,11 +268,6 @@ pub fn sub_value<'a>(value: &'a str, key: &str) -> Option<&'a str> {
     value.split(',').find_map(|pair| pair.strip_prefix(key)?.strip_prefix('='))
 }
 
-/// The same for a counter, which is 0 if it is missing.
-pub(crate) fn read_count(counts: &str, key: &str) -> u64 {
-    sub_value(counts, key).and_then(|count| count.parse().ok()).unwrap_or(0)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -301,16 +285,6 @@ mod tests {
         let underflow = Info::parse("used_memory_dataset:18446744073709551000");
         let field = "used_memory_dataset";
         assert_eq!((underflow.unsigned(field), underflow.number(field)), (None, None));
-    }
-
-    #[test]
-    fn lists_changed_lines_with_and_without_the_same_layout() {
-        let first = Info::parse("a:1\r\nb:2\r\n");
-        let same = Info::parse_with_layout(first.layout(), "a:1\r\nb:3\r\n").unwrap();
-        assert!(same.changes_since(&first).eq([("b", "3", "2")]));
-        assert!(
-            Info::parse("c:4\r\na:1\r\nb:3\r\n").changes_since(&first).eq([("c", "4", ""), ("b", "3", "2")])
-        );
     }
 
     #[test]

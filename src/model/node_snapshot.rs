@@ -1,6 +1,8 @@
 //! [`NodeSnapshot`]: all parsed replies of one node in one poll. Where a result is missing, the reason is stored.
 
 mod alternative_sources;
+pub(crate) mod command_counts;
+pub(crate) mod error_counts;
 pub(crate) mod new_connections;
 mod values;
 
@@ -16,6 +18,8 @@ use super::info::Info;
 use super::migration::MigrationLogEntry;
 use super::slots::SlotSet;
 use super::time::{MonotonicTime, WallTime};
+use command_counts::CommandCounts;
+use error_counts::ErrorCounts;
 use new_connections::ConnectionProbe;
 
 /// All parsed replies of one node in one poll.
@@ -39,6 +43,9 @@ pub struct NodeSnapshot {
     pub info: CommandResult<Arc<Info>>,
     /// The databases that have keys (keyspace section of `INFO`)
     pub databases: Vec<Database>,
+    /// Errorstats section of `INFO`
+    #[doc(hidden)]
+    pub error_counts: ErrorCounts,
     /// Replication section of `INFO`
     pub replication: CommandResult<Replication>,
     /// `CLUSTER INFO`
@@ -63,6 +70,9 @@ pub struct NodeSnapshot {
     pub latency_events: CommandResult<Vec<LatencyEvent>>,
     /// `INFO commandstats`; not queried with every poll
     pub command_stats: CommandResult<Arc<Info>>,
+    /// The numbers in them; `None` if they are missing.
+    #[doc(hidden)]
+    pub command_counts: Option<Arc<CommandCounts>>,
     /// `queried_at` of the poll that read them; `None` if they are missing.
     #[doc(hidden)]
     pub command_stats_at: Option<MonotonicTime>,

@@ -43,7 +43,7 @@ impl Signs {
     fn from_snapshot(snapshot: &NodeSnapshot) -> Option<Self> {
         let (keys, _) = snapshot.count_keys()?;
         let count = |field| snapshot.unsigned(field).unwrap_or(0);
-        let redirects = REDIRECTS.iter().filter_map(|code| snapshot.count_errors(code));
+        let redirects = REDIRECTS.iter().filter_map(|code| snapshot.error_counts.get(code));
         Some(Self {
             at: snapshot.queried_at,
             errors: redirects.fold(count("total_error_replies"), u64::saturating_sub),

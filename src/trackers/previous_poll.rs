@@ -1,34 +1,43 @@
-//! Finds the snapshots of the previous poll with which those of the current one can be compared.
+//! The previous poll, and the previous reply of each node, with which checks compare the current ones. It is dropped after the checks:
+//! a poll result that kept it would hold every node twice.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crate::model::cluster_view::{ClusterView, Member};
+use super::RATE_WINDOW;
+use super::counters::{Process, Span};
+use crate::model::cluster_nodes::NodeId;
+use crate::model::cluster_view::ClusterView;
 use crate::model::node_snapshot::NodeSnapshot;
 
-/// Pairs the members of a view with their snapshots in the `last` one.
-pub(crate) fn find_previous_poll(view: &ClusterView, last: Option<Arc<ClusterView>>) -> PreviousPoll {
-    let mut snapshots = Vec::new();
-    if let Some(last) = &last {
-        snapshots.extend(view.members.iter().map(|member| snapshot_of_same_process(last, member)));
-    }
-    PreviousPoll { view: last, snapshots }
-}
+/// The last replies of the nodes that did not reply in the last poll.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct LastReplies(BTreeMap<NodeId, Arc<NodeSnapshot>>);
 
-/// The snapshot of a member in the `last` view; `None` if the server was restarted since.
-fn snapshot_of_same_process(last: &ClusterView, member: &Member) -> Option<Arc<NodeSnapshot>> {
-    let (now, previous) = (member.snapshot.as_ref()?, last.member(member.id)?.snapshot.as_ref()?);
-    is_same_process(now, previous).then(|| Arc::clone(previous))
-}
-
-/// Whether the server was not restarted between two snapshots. Some services report no `run_id`: there the uptime decides, and
-/// counters that went down are ignored anyway.
-fn is_same_process(now: &NodeSnapshot, previous: &NodeSnapshot) -> bool {
-    match (now.run_id(), previous.run_id()) {
-        (Some(now), Some(previous)) => now == previous,
-        (None, None) => {
-            now.info.is_ok() && previous.info.is_ok() && now.uptime_seconds() >= previous.uptime_seconds()
+impl LastReplies {
+    /// Pairs the members of a view with their previous replies. A reply is dropped when its node has been silent for
+    /// [`RATE_WINDOW`]: what the counters show since then need not be recent.
+    pub(crate) fn find_previous_poll(
+        &mut self,
+        view: &ClusterView,
+        last: Option<Arc<ClusterView>>,
+    ) -> PreviousPoll {
+        let mut silent = std::mem::take(&mut self.0);
+        let Some(last) = last else { return PreviousPoll::default() };
+        silent.retain(|_, reply| last.polled_at.seconds_since(reply.queried_at) <= RATE_WINDOW);
+        let mut snapshots = Vec::with_capacity(view.members.len());
+        for member in &view.members {
+            let in_last_poll = last.member(member.id).and_then(|before| before.snapshot.clone());
+            let before =
+                in_last_poll.filter(|before| before.info.is_ok()).or_else(|| silent.remove(&member.id));
+            let Some(now) = member.snapshot_with_info() else {
+                self.0.extend(before.map(|before| (member.id, before)));
+                snapshots.push(None);
+                continue;
+            };
+            snapshots.push(before.filter(|before| Process::from_snapshot(before).has_sent(now)));
         }
-        _ => false,
+        PreviousPoll { view: Some(last), snapshots }
     }
 }
 
@@ -37,8 +46,8 @@ fn is_same_process(now: &NodeSnapshot, previous: &NodeSnapshot) -> bool {
 pub struct PreviousPoll {
     /// The previous view; `None` in the first poll.
     pub view: Option<Arc<ClusterView>>,
-    /// Previous snapshot of each member, by index in the current view; `None` if the server was restarted since then.
-    /// Empty in the first poll.
+    /// Previous snapshot of each member, by index in the current view; `None` if the server was restarted since then. If the member
+    /// did not reply in the previous poll, it is that of its last reply in the minute before. Empty in the first poll.
     pub snapshots: Vec<Option<Arc<NodeSnapshot>>>,
 }
 
@@ -54,19 +63,17 @@ impl PreviousPoll {
         Some(growth as f64 / seconds)
     }
 
-    /// Calculates by how much a counter grew since the previous poll, and in how many seconds. `member` is the index of
+    /// Calculates by how much a counter grew since the previous reply, and in how many seconds. `member` is the index of
     /// the member, `now` its current snapshot. `None` in the first poll, if one of the replies is missing, and after a
-    /// restart: a counter that went down has no negative rate.
+    /// restart or a reset: a counter that went down has no negative rate.
     pub fn growth(
         &self,
         member: usize,
         now: &NodeSnapshot,
         count: impl Fn(&NodeSnapshot) -> Option<u64>,
     ) -> Option<(u64, f64)> {
-        let previous = self.snapshots.get(member)?.as_ref()?;
-        let growth = count(now)?.checked_sub(count(previous)?)?;
-        let seconds = now.queried_at.seconds_since(previous.queried_at);
-        (seconds > 0.0).then_some((growth, seconds))
+        let (span, previous) = self.find_span(member, now)?;
+        Some((span.growth(count(now)?, count(previous)?)?, span.seconds))
     }
 
     /// Like [`PreviousPoll::growth`], but the whole count if it went down or was not reported before: then the counters were
@@ -77,9 +84,12 @@ impl PreviousPoll {
         now: &NodeSnapshot,
         count: impl Fn(&NodeSnapshot) -> Option<u64>,
     ) -> Option<(u64, f64)> {
-        self.growth(member, now, &count).or_else(|| {
-            let (_, seconds) = self.growth(member, now, |_| Some(0))?;
-            Some((count(now)?, seconds))
-        })
+        let (span, previous) = self.find_span(member, now)?;
+        Some((span.count(count(now)?, count(previous).unwrap_or(0)), span.seconds))
+    }
+
+    fn find_span(&self, member: usize, now: &NodeSnapshot) -> Option<(Span, &NodeSnapshot)> {
+        let previous = self.snapshots.get(member)?.as_deref()?;
+        Some((Span::between(previous, now), previous)).filter(|(span, _)| span.seconds > 0.0)
     }
 }

@@ -50,6 +50,9 @@ pub struct HistorySummary {
     pub failovers: Vec<Failover>,
     /// The traffic of shards that have failed over lately, and had enough commands before to tell.
     pub failover_traffic: Vec<FailoverTraffic>,
+    /// Whether further polls must show that the missing commands of such a shard are back.
+    #[doc(hidden)]
+    pub is_traffic_returning: bool,
     /// The limits that nodes will reach, the earliest first; up to a minute old.
     pub forecasts: Arc<[Forecast]>,
     /// Open migrations, with the times when they were first seen and last made progress.

@@ -1,5 +1,6 @@
 //! What holds for the checks of all subjects.
 
+mod counters;
 mod healthy;
 mod hidden_values;
 mod interrupted_events;

@@ -1,7 +1,8 @@
 //! Runs simulated clusters through the checks and returns which of them fire, with what evidence. Each scenario is also
-//! replayed without its history, and with hostile names.
+//! replayed without its history, with a missed poll, and with hostile names.
 
 pub(crate) mod hostile_names;
+mod missed_poll;
 pub(crate) mod replay;
 
 use std::collections::BTreeSet;
@@ -9,6 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use redis_cluster_exporter::advice::{self, Step};
+use redis_cluster_exporter::checks::CHECKS;
 use redis_cluster_exporter::commands::Replies;
 use redis_cluster_exporter::history::History;
 use redis_cluster_exporter::model::cluster_nodes::NodeId;
@@ -42,6 +44,7 @@ pub(crate) struct Analyzer {
     /// The wall clock of the exporter.
     pub(crate) wall_clock: WallClock,
     replay: replay::Replay,
+    missed_polls: missed_poll::MissedPolls,
     /// The history of the same cluster with hostile names, and its number of polls.
     hostile: (History, usize),
 }
@@ -68,6 +71,7 @@ impl Analyzer {
             own_pause: Duration::ZERO,
             wall_clock: WallClock::default(),
             replay: Default::default(),
+            missed_polls: Default::default(),
             hostile: Default::default(),
         }
     }
@@ -95,17 +99,21 @@ impl Analyzer {
         change: &dyn Fn(&mut NodeSnapshot),
     ) -> CheckedPoll {
         let (mut history, mut replay) = (std::mem::take(&mut self.history), std::mem::take(&mut self.replay));
+        let (before, mut missed_polls) = (history.clone(), std::mem::take(&mut self.missed_polls));
         let result = self.analyze(replies, change, &mut history);
+        missed_polls
+            .compare(&result, &before, replies, |replies, other| self.analyze(replies, change, other));
         replay.compare(&result, &history, |late| self.analyze(replies, change, late));
-        (self.history, self.replay) = (history, replay);
+        (self.history, self.replay, self.missed_polls) = (history, replay, missed_polls);
         assert_no_plural_after_one(&result);
+        assert_causes_exist(&result);
         CheckedPoll(result)
     }
 
     /// Continues as an exporter that starts at this time with the state file of this one.
     pub(crate) fn restart(&mut self, now: MonotonicTime) {
         self.history = replay::restart(&self.history, now).expect("a state");
-        self.replay = Default::default();
+        (self.replay, self.missed_polls) = Default::default();
     }
 
     fn analyze(
@@ -271,6 +279,14 @@ impl CheckedPoll {
             CheckState::NotApplicable(why) => why,
             _ => "",
         }
+    }
+}
+
+/// Fails if a finding names a check as its cause that does not exist.
+fn assert_causes_exist(result: &PollResult) {
+    let findings = result.check_results.iter().flat_map(|check_result| check_result.state.findings());
+    for cause in findings.filter_map(|finding| finding.caused_by) {
+        assert!(CHECKS.iter().any(|check| check.code == cause), "no check {cause}");
     }
 }
 

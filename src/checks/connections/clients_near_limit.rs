@@ -25,9 +25,10 @@ pub(in crate::checks) static CHECK: Check = check! {
 const DEFAULT_MAXCLIENTS: u64 = 10_000;
 
 fn evaluate(context: &Context<'_>) -> CheckState {
-    let replying = context.replying_nodes().map(|node| evaluate_node(context, node));
+    let replying = context.evaluate_counters(evaluate_node);
     let rejecting = context.view.members.iter().filter_map(|member| build_rejection_finding(context, member));
-    CheckState::combine(replying.chain(rejecting.map(CheckState::from))).or_unknown(context.find_no_reply())
+    CheckState::combine(std::iter::once(replying).chain(rejecting.map(CheckState::from)))
+        .or_unknown(context.find_no_reply())
 }
 
 /// The finding for a node that rejected the exporter's own connection.

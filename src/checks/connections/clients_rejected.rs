@@ -10,7 +10,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     severity: Severity::P2,
     hold: minutes(5),
     summary: "Clients rejected: a node closes their connections or refuses their reads.",
-    evaluate: |context| context.evaluate_nodes(evaluate_node),
+    evaluate: |context| context.evaluate_counters(evaluate_node),
 };
 
 fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {

@@ -1,5 +1,5 @@
 //! FLUSHALL or FLUSHDB emptied a primary that is no cache within the last `flush_recent_seconds`: most of the removed keys had no
-//! time to live, and its policy is not `allkeys-*`. The condition is in the module `trackers::flushes`.
+//! time to live, and its policy is not `allkeys-*`. The condition is in the module `trackers::data_loss`.
 //!
 //! Primaries that need the same steps share one finding, so that a flush of the whole cluster is one alert. The hold waits for
 //! those that the next poll shows. A shard for which `data_lost` fires is left to that check.

@@ -6,7 +6,7 @@ use crate::checks::prelude::*;
 use crate::checks::remembered::{failed_save, last_key_loss, last_keys, last_persistence};
 use crate::model::cluster_view::Presence;
 use crate::model::finding::{FAILED_SAVE, LOST_KEYS, Placeholder, UNSAVED};
-use crate::model::info::sub_value;
+use crate::model::node_snapshot::command_counts::CallField;
 use crate::model::persistence::Persistence;
 use crate::trackers::data_loss::is_most_lost;
 
@@ -182,9 +182,11 @@ fn follows_history_of(primary: &Member, replica: &Member) -> bool {
 
 /// Whether a node has run FLUSHALL or FLUSHDB since it was started.
 fn has_run_flush(node: &Member) -> bool {
-    let Some(Ok(stats)) = node.snapshot.as_ref().map(|snapshot| &snapshot.command_stats) else {
+    let Some(all) = node.snapshot.as_ref().and_then(|snapshot| snapshot.command_counts.as_ref()) else {
         return false;
     };
-    let lines = ["cmdstat_flushall", "cmdstat_flushdb"].into_iter().filter_map(|field| stats.text(field));
-    lines.filter_map(|line| sub_value(line, "calls")).any(|calls| calls != "0")
+    ["flushall", "flushdb"]
+        .into_iter()
+        .filter_map(|name| all.find(name))
+        .any(|counts| counts.count(CallField::Calls) > 0)
 }

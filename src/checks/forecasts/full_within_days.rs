@@ -1,5 +1,5 @@
 //! A resource of a node reaches its limit within a week, or the writes during a full sync exceed the output buffer already. The
-//! method is that of `model/usage_series.rs`. Without enough history or certainty the check is clear.
+//! method is that of `trackers/forecasts/usage_series.rs`. Without enough history or certainty the check is clear.
 
 use crate::checks::memory::{find_much_data, with_large_data, with_steps_for_buffer};
 use crate::checks::prelude::*;

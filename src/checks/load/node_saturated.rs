@@ -25,7 +25,7 @@ pub(super) fn evaluate_saturation(
     context: &Context<'_>,
     is_reported: fn(Node<'_>, &NodeLoad) -> bool,
 ) -> CheckState {
-    context.evaluate_nodes(|context, node| {
+    context.evaluate_counters(|context, node| {
         let Some((load, busy)) = find_load(context, node).and_then(|load| Some((load, load.busy?))) else {
             return Unknown(format!("the busy time of {node} cannot be compared with an earlier poll"));
         };

@@ -45,7 +45,7 @@ const RECENT_STALL: std::time::Duration = minutes(1);
 fn evaluate(context: &Context<'_>) -> CheckState {
     let is_slow = |node: &Node<'_>| is_late(context, *node) || find_slow_replies(context, *node).is_some();
     let slow = context.replying_nodes().filter(is_slow).count();
-    context.evaluate_nodes(|context, node| evaluate_node(context, node, slow))
+    context.evaluate_counters(|context, node| evaluate_node(context, node, slow))
 }
 
 fn is_late(context: &Context<'_>, node: Node<'_>) -> bool {
@@ -72,7 +72,11 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>, slow: usize) -> CheckSta
     };
     let slow_replies = find_slow_replies(context, node);
     if !is_late(context, node) && slow_replies.is_none() {
-        return Clear;
+        let may_wait = node.unsigned(DELAYED_FSYNCS) > Some(0)
+            && context.rate_since_last_poll(node, DELAYED_FSYNCS).is_none();
+        return Clear.or_unknown(
+            may_wait.then(|| format!("{node} has waited for its disk, and it is not known when")),
+        );
     }
     let (took, limit) = (response.as_secs_f64(), context.limits.node_response_seconds);
     let cause =

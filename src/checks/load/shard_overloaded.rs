@@ -13,6 +13,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     sources: SOURCES,
     explains: &["node_saturated", "node_slow", "node_stalled", "node_unreachable", "slots_flapping", "slots_interrupted"],
     shares_steps_of: Some("node_saturated"),
+    extra_query: Some(ExtraQuery::HotSlots),
 };
 
 /// Share of the replies that must be slow.

@@ -12,7 +12,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     severity: Severity::P2,
     hold: minutes(15),
     summary: "Eviction pressure: a node evicts keys that clients still need.",
-    evaluate: |context| context.evaluate_nodes(evaluate_node),
+    evaluate: |context| context.evaluate_counters(evaluate_node),
     shares_steps_of: Some("memory_exhaustion"),
     sources: &[Source::Info("maxmemory"), Source::Info("maxmemory_policy")],
     min_clear_time: minutes(5),

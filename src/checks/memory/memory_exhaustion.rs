@@ -84,7 +84,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     };
     let client_buffers = Some(node.measure_buffer(BufferKind::Clients));
     let client_buffers = client_buffers.filter(|size| *size as f64 > limit as f64 * LARGE_SHARE);
-    let state = match rate_of_refusals(context, node, "errorstat_OOM").filter(|rate| *rate > 0.0) {
+    let state = match rate_of_refusals(context, node, "OOM").filter(|rate| *rate > 0.0) {
         Some(rate) => format!("{node} is out of memory and refuses {rate:.1} writes/s: it"),
         None => format!("Memory {:.0} % full, more than {:.0} %: {node}", share * 100.0, allowed * 100.0),
     };

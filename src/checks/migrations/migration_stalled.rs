@@ -30,6 +30,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     evaluate: evaluate,
     explains: &["migration_slow"],
     in_paste: Some((Reads::AllRows, Clearing::WithAllTables)),
+    needs_two_polls: true,
 };
 
 /// Source and target of a migration.
@@ -83,7 +84,8 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     findings.extend(by_ends.iter().map(|(ends, stalled)| build_finding(context, *ends, stalled)));
     let why_unknown = setslot::find_missing_reply(context.view)
         .or(why_unlisted_unknown)
-        .or_else(|| setslot::find_unknown_progress(context));
+        .or_else(|| setslot::find_unknown_progress(context))
+        .or_else(|| atomic::find_silence_of_unknown_age(context));
     CheckState::from_findings(findings).or_unknown(why_unknown)
 }
 

@@ -14,19 +14,22 @@ pub(in crate::checks) static CHECK: Check = check! {
     severity: Severity::P2,
     hold: minutes(5),
     summary: "Cluster bus saturated: send buffers are almost full, and messages between nodes get lost.",
-    evaluate: |context| context.evaluate_nodes(evaluate_node),
+    evaluate: |context| context.evaluate_counters(evaluate_node),
     sources: &[Source::Gossip, Source::Command(CommandId::ClusterLinks)],
     without_settings: Some(SettingsUse::new(
         "It finds cluster bus links that a node has closed because their send buffer was full.",
     )),
 };
 
+fn count_closed_links(snapshot: &NodeSnapshot) -> Option<u64> {
+    snapshot.cluster_info.as_ref().ok()?.lines.unsigned("total_cluster_links_buffer_limit_exceeded")
+}
+
 fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     let limit = node.snapshot.bus_link_buffer_limit();
     let used = node.snapshot.bus_links.as_ref().ok().map(|links| links.buffer_used_max);
-    let closed = context.previous.rate(node.index, node.snapshot, |snapshot| {
-        snapshot.cluster_info.as_ref().ok()?.lines.unsigned("total_cluster_links_buffer_limit_exceeded")
-    });
+    let closed = context.previous.rate(node.index, node.snapshot, count_closed_links);
+    let may_close = closed.is_none() && count_closed_links(node.snapshot) > Some(0);
     // Without CONFIG GET and CLUSTER LINKS, the counter of closed links is all that shows the problem.
     let is_counter_enough = closed.is_some()
         && context.lacks_command(node, CommandId::ConfigGet)
@@ -45,6 +48,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         _ if full == Some(true) || closed.is_some() => {
             build_finding(context, node, used.zip(limit), closed.unwrap_or(0.0)).into()
         }
+        _ if may_close => Unknown(format!("{node} has closed full bus links, and it is not known when")),
         Some(_) => Clear,
         None if is_counter_enough => Clear,
         None => Unknown(format!("{node} does not report its bus links and their limit")),

@@ -14,7 +14,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     severity: Severity::P3,
     hold: minutes(30),
     summary: "High gossip rate: a node sends more cluster bus messages than a stable cluster needs.",
-    evaluate: |context| context.evaluate_nodes(evaluate_node),
+    evaluate: |context| context.evaluate_counters(evaluate_node),
     sources: &[Source::Gossip],
     min_clear_time: minutes(10),
     without_settings: Some(SettingsUse {

@@ -17,6 +17,7 @@ pub(crate) static CHECK: Check = check! {
     evaluate: evaluate,
     sources: &[Source::Gossip],
     in_paste: Some((Reads::Rows, Clearing::Always)),
+    needs_two_polls: true,
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {

@@ -100,8 +100,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
 }
 
 fn is_login_refused(context: &Context<'_>, primary: &Member) -> bool {
-    let errors =
-        context.replying_node(primary.id).and_then(|node| context.new_errors(node, "errorstat_NOAUTH"));
+    let errors = context.replying_node(primary.id).and_then(|node| context.new_errors(node, "NOAUTH"));
     errors.is_some_and(|(count, seconds)| count as f64 / seconds >= LOGIN_ATTEMPTS)
 }
 

@@ -17,6 +17,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     evaluate: |context| context.evaluate_nodes(evaluate_node),
     explains: &["replica_link_down"],
     required_replies: RequiredReplies::Majority,
+    needs_two_polls: true,
 };
 
 fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {

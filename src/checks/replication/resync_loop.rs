@@ -46,7 +46,7 @@ fn evaluate_shard(context: &Context<'_>, shard: &Arc<str>, recent: &[&FullSyncs]
     for syncs in recent {
         all = all.saturating_add(syncs.count);
         unexplained = unexplained.saturating_add(syncs.count.saturating_sub(syncs.expected));
-        if recent.iter().any(|back| is_followed_by_full_sync(context, syncs, back)) {
+        if recent.iter().any(|back| is_followed_by_full_sync(syncs, back)) {
             cut_off = cut_off.saturating_add(syncs.buffer_disconnections);
         }
     }
@@ -155,8 +155,8 @@ fn counts_cut_off_clients(node: Node<'_>) -> bool {
 }
 
 /// Whether a client was disconnected for its output buffer and a full sync followed, in the same poll or the next one.
-fn is_followed_by_full_sync(context: &Context<'_>, cut: &FullSyncs, back: &FullSyncs) -> bool {
-    let polls =
-        back.seen_at.seconds_since(cut.seen_at) / context.interval.as_secs_f64().max(f64::MIN_POSITIVE);
-    cut.buffer_disconnections > 0 && back.count > back.expected && (0.0..2.0).contains(&polls)
+fn is_followed_by_full_sync(cut: &FullSyncs, back: &FullSyncs) -> bool {
+    cut.buffer_disconnections > 0
+        && back.count > back.expected
+        && (back.after..=back.seen_at).contains(&cut.seen_at)
 }

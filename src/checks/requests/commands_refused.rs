@@ -35,7 +35,7 @@ pub(crate) static CHECK: Check = check! {
 
 fn evaluate(context: &Context<'_>) -> CheckState {
     let mut findings = cluster_state::find_refusing_primaries(context);
-    let state = context.evaluate_nodes(evaluate_node);
+    let state = context.evaluate_counters(evaluate_node);
     findings.extend_from_slice(state.findings());
     findings.extend(paused_writes::find_paused_owners(context));
     if !findings.is_empty() {
@@ -49,8 +49,8 @@ fn evaluate(context: &Context<'_>) -> CheckState {
 
 fn evaluate_node<'a>(context: &Context<'a>, node: Node<'a>) -> CheckState {
     let mut refused = Vec::new();
-    for (kind, field, situation, _) in REFUSALS.into_iter().filter(|row| node.member.owns_slots() || !row.3) {
-        let Some(rate) = rate_of_refusals(context, node, field) else {
+    for (kind, situation, _) in REFUSALS.into_iter().filter(|row| node.member.owns_slots() || !row.2) {
+        let Some(rate) = rate_of_refusals(context, node, kind) else {
             return Unknown(format!("error counts of {node} cannot be compared with an earlier poll"));
         };
         if rate > 0.0 {

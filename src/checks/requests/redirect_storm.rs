@@ -13,7 +13,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     severity: Severity::P2,
     hold: minutes(5),
     summary: "Redirect storm: clients send many commands to the wrong node and need a second round trip.",
-    evaluate: |context| context.evaluate_nodes(evaluate_node),
+    evaluate: |context| context.evaluate_counters(evaluate_node),
     sources: &[Source::Info("total_error_replies")],
     min_clear_time: minutes(2),
 };

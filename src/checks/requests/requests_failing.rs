@@ -20,7 +20,7 @@ pub(in crate::checks) static CHECK: Check = check! {
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {
-    let state = context.evaluate_nodes(evaluate_node).or_unknown(find_unjudged_errors(context));
+    let state = context.evaluate_counters(evaluate_node).or_unknown(find_unjudged_errors(context));
     match evaluate_minimum_of_cluster(context) {
         Some(missing) if state.findings().is_empty() && missing != Clear => missing,
         _ => state,

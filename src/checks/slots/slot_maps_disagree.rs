@@ -18,6 +18,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     evaluate: evaluate,
     explains: &["epoch_collision"],
     in_paste: Some((Reads::AllSlots, Clearing::WithAllTables)),
+    needs_two_polls: true,
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {

@@ -1,4 +1,4 @@
-//! The same slots have been without service three times in ten minutes: see `trackers::service_gaps`. Only gaps count for
+//! The same slots have been without service three times in ten minutes: see `trackers::slots`. Only gaps count for
 //! which `slots_uncovered` did not page. A late reply counts only if the server or its peers show that it was blocked: the delay
 //! may have been on the exporter's own path.
 

@@ -45,7 +45,10 @@ fn evaluate(context: &Context<'_>) -> CheckState {
         let pair = (context.view.member(one)?, context.view.member(other)?);
         Some(build_finding(context, pair, &slots, polls))
     });
-    context.clear_only_with_majority(findings.chain(find_duplicates(context, true)))
+    let has_conflict = !context.history.slot_conflicts.pairs.is_empty();
+    context.clear_only_with_majority(findings.chain(find_duplicates(context, true))).or_unknown(
+        has_conflict.then_some("two primaries claim the same slots, and further polls must confirm it"),
+    )
 }
 
 fn build_finding(context: &Context<'_>, pair: (&Member, &Member), slots: &SlotSet, polls: usize) -> Finding {

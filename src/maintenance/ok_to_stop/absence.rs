@@ -5,9 +5,8 @@ use std::sync::Arc;
 
 use super::{Handover, MAX_HANDOVER_LAG, Reason, ShardRoles, StopAnswer, StopSimulation};
 use crate::advice::{write_handover, write_wait_for_demotion};
-use crate::checks::failover::check_promotion;
+use crate::checks::failover::{Promotion, check_promotion, link_down_reason};
 use crate::checks::replication::find_replication_lag;
-use crate::checks::{Promotion, link_down_reason};
 use crate::model::cluster_view::Member;
 use crate::model::finding::{EvidenceValue, Finding, Subject};
 use crate::model::formats::format_seconds;

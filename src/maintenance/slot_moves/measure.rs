@@ -4,12 +4,13 @@
 use std::collections::BTreeMap;
 
 use super::{FreeMemory, Load, Measure, MovePlan, NodeLoad};
-use crate::checks::migrations::estimate_migration_memory;
-use crate::checks::{Context, MigrationMemory};
+use crate::checks::Context;
+use crate::checks::migrations::{MigrationMemory, estimate_migration_memory};
 use crate::model::address::Target;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::node_snapshot::{NodeSnapshot, SlotStat};
 use crate::model::plural::format_count_with;
+use crate::trackers::counters::measure_growth;
 use crate::trackers::requests::NodeRequests;
 use crate::trackers::statistics::lower_median;
 
@@ -172,7 +173,7 @@ fn weigh_slots(snapshot: &NodeSnapshot, statistics: &SlotStatistics, seconds: f6
         first.filter_map(|stat| Some((stat.slot, stat.network_bytes?))).collect();
     let mut traffic = BTreeMap::new();
     for stat in statistics.last.get(&snapshot.target).into_iter().flatten() {
-        let growth = before.get(&stat.slot).and_then(|before| stat.network_bytes?.checked_sub(*before));
+        let growth = before.get(&stat.slot).and_then(|before| measure_growth(stat.network_bytes?, *before));
         traffic.extend(growth.filter(|bytes| *bytes > 0).map(|bytes| (stat.slot, bytes as f64)));
     }
     if traffic.is_empty() { work } else { traffic }
@@ -188,7 +189,7 @@ fn work_by_slot(snapshot: &NodeSnapshot, statistics: &SlotStatistics) -> BTreeMa
     }
     let mut work = BTreeMap::new();
     for (slot, counters) in counters {
-        let growths = counters.windows(2).filter_map(|pair| pair[1].checked_sub(pair[0]));
+        let growths = counters.windows(2).filter_map(|pair| measure_growth(pair[1], pair[0]));
         let growths: Vec<f64> = growths.map(|micros| micros as f64).collect();
         let Some(median) = lower_median(growths.clone()) else { continue };
         let limit = (median * MAX_TIME_FACTOR).max(ALWAYS_COUNTED_MICROS);

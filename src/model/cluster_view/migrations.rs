@@ -81,9 +81,7 @@ impl ClusterView {
     /// Bytes that a primary has received by atomic migrations since it was started. Redis counts them as replication, of
     /// which a primary receives nothing else; Valkey on their own.
     pub fn migration_bytes_received(&self, target: NodeId) -> Option<u64> {
-        let info = self.member(target)?.info()?;
-        info.unsigned("total_net_cluster_slot_import_bytes")
-            .or_else(|| info.unsigned("total_net_repl_input_bytes"))
+        self.member(target)?.snapshot.as_ref()?.count_imported_bytes()
     }
 
     /// Number of keys in these slots on a node; `None` if none of the slots was counted there, or not in all databases: slots

@@ -1,10 +1,10 @@
 //! Values that are computed from the replies of a node.
 
 use super::NodeSnapshot;
+use super::error_counts::STOPPED;
 use crate::model::clock_offset::ClockReading;
 use crate::model::cluster_nodes::{NodeId, NodeRow};
 use crate::model::errors::QueryError;
-use crate::model::info::sub_value;
 use crate::model::slots::SlotSet;
 use crate::model::time::{WallClock, WallTime};
 
@@ -71,25 +71,15 @@ impl NodeSnapshot {
         self.databases.iter().any(|database| database.number > 0 && database.keys > 0)
     }
 
-    /// Number of error replies of one kind (`errorstat_…` in INFO); 0 if there is no such line. `None` if the server
-    /// does not count them.
-    pub fn count_error_replies(&self, kind: &str) -> Option<u64> {
-        self.text("total_error_replies")?;
-        match self.text(kind) {
-            _ if self.has_stopped_counting_errors() => None,
-            Some(counts) => sub_value(counts, "count")?.parse().ok(),
-            None => Some(0),
-        }
-    }
-
-    /// The same by the code of the error.
-    pub(crate) fn count_errors(&self, code: &str) -> Option<u64> {
-        self.count_error_replies(&format!("errorstat_{code}"))
+    /// Bytes that the node has received by atomic migrations. Redis counts them with those of replication.
+    pub(crate) fn count_imported_bytes(&self) -> Option<u64> {
+        self.unsigned("total_net_cluster_slot_import_bytes")
+            .or_else(|| self.unsigned("total_net_repl_input_bytes"))
     }
 
     /// Whether the server has stopped counting errors by code. Redis does so after 128 codes, 7.4 and later.
     pub fn has_stopped_counting_errors(&self) -> bool {
-        self.text("errorstat_ERRORSTATS_DISABLED").is_some()
+        self.text(STOPPED).is_some()
     }
 
     /// Server time in this poll, from INFO. If it is missing: the exporter's wall-clock time when the query was sent.

@@ -8,6 +8,7 @@ use crate::model::cluster_view::ClusterView;
 use crate::model::node_snapshot::NodeSnapshot;
 use crate::model::time::MonotonicTime;
 use crate::trackers::MIN_RATE_WINDOW;
+use crate::trackers::counters::{Continuity, Readings, Span, Window, count_growth};
 use crate::trackers::statistics::lower_median;
 
 /// Shortest time between two samples that are kept, in seconds: a little less than five, because polls start early or late.
@@ -25,7 +26,6 @@ const MAX_SPANS: usize = 7;
 
 #[derive(Clone, Copy, Debug)]
 struct Sample {
-    at: MonotonicTime,
     accepted: u64,
     rejected: u64,
     /// Connections that this exporter has opened, whether they were accepted or not.
@@ -35,12 +35,12 @@ struct Sample {
 /// The counters of one process of a node.
 #[derive(Clone, Debug, Default)]
 struct Series {
-    run_id: String,
-    /// The samples of the window for rejections, oldest first.
-    recent: VecDeque<Sample>,
-    /// Samples of polls before which a connection was accepted, oldest first.
-    growing: VecDeque<Sample>,
-    last: Option<Sample>,
+    /// The samples of the window for rejections.
+    recent: Readings<Sample>,
+    /// Samples of polls before which a connection was accepted.
+    growing: Readings<Sample>,
+    /// The rates of accepted connections between these samples, without those of exporters. Oldest first.
+    usual_rates: VecDeque<f64>,
     /// The last poll before which any connection was accepted.
     accepted_at: MonotonicTime,
     /// The same for connections of other clients.
@@ -78,29 +78,29 @@ impl NewConnectionTracker {
 impl Sample {
     fn from_snapshot(snapshot: &NodeSnapshot) -> Option<Self> {
         Some(Self {
-            at: snapshot.queried_at,
             accepted: snapshot.unsigned("total_connections_received")?,
             rejected: snapshot.unsigned("rejected_connections").unwrap_or(0),
             own: snapshot.exporter_connections,
         })
     }
 
-    fn has_decreased_since(self, earlier: Self) -> bool {
-        self.accepted < earlier.accepted || self.rejected < earlier.rejected || self.own < earlier.own
+    /// Connections per second that were accepted since an earlier sample, without those of so many exporters like this one.
+    fn rate_of_accepted(self, earlier: Self, span: Span, exporters: u64) -> Option<f64> {
+        let own = count_growth(self.own, earlier.own).saturating_mul(exporters);
+        Some(span.growth(self.accepted, earlier.accepted)?.saturating_sub(own) as f64 / span.seconds)
     }
 
-    /// Connections per second that were accepted since an earlier sample, without those of so many exporters like this one.
-    fn rate_of_accepted(self, earlier: Self, exporters: u64) -> f64 {
-        let own = (self.own - earlier.own).saturating_mul(exporters);
-        (self.accepted - earlier.accepted).saturating_sub(own) as f64 / self.at.seconds_since(earlier.at)
+    /// Connections per second that were rejected since an earlier sample, without those of this exporter.
+    fn rate_of_rejected(self, earlier: Self, span: Span) -> Option<f64> {
+        let own = count_growth(self.own, earlier.own);
+        Some(span.growth(self.rejected, earlier.rejected)?.saturating_sub(own) as f64 / span.seconds)
     }
 }
 
 impl Series {
     fn add(&mut self, snapshot: &NodeSnapshot) {
-        let (run_id, sample) = (snapshot.run_id().unwrap_or_default(), Sample::from_snapshot(snapshot));
-        if self.run_id != run_id {
-            *self = Self { run_id: run_id.to_owned(), ..Self::default() };
+        if self.recent.follow(snapshot) == Continuity::Restarted {
+            *self = Self::default();
         }
         self.has_reported_memory |= snapshot.unsigned("used_memory_rss") > Some(0);
         self.summary = NewConnections {
@@ -108,61 +108,47 @@ impl Series {
             process_id: snapshot.unsigned("process_id"),
             ..NewConnections::default()
         };
-        let Some(now) = sample else { return };
-        self.add_sample(now);
-        self.summary.rejected_per_second = self.measure_rejections(now);
-        self.summary.has_full_window =
-            self.recent.front().is_some_and(|first| now.at.seconds_since(first.at) >= REJECTION_WINDOW);
+        let (Some(sample), now) = (Sample::from_snapshot(snapshot), snapshot.queried_at) else { return };
+        self.add_sample(snapshot, sample);
+        if let Some((span, first)) =
+            self.recent.since_first().filter(|(span, _)| span.seconds >= MIN_RATE_WINDOW)
+        {
+            self.summary.rejected_per_second = sample.rate_of_rejected(*first, span);
+            self.summary.has_full_window = span.seconds >= REJECTION_WINDOW;
+        }
         self.summary.standstill = self.find_standstill(now);
         self.summary.accepts_others =
-            self.accepted_other_at.is_some_and(|at| now.at.seconds_since(at) < MIN_STANDSTILL);
+            self.accepted_other_at.is_some_and(|at| now.seconds_since(at) < MIN_STANDSTILL);
     }
 
-    fn add_sample(&mut self, now: Sample) {
-        let last = self.last.replace(now).filter(|last| !now.has_decreased_since(*last));
-        if last.is_none() {
-            self.recent.clear();
-            self.growing.clear();
+    fn add_sample(&mut self, snapshot: &NodeSnapshot, sample: Sample) {
+        let (now, window) =
+            (snapshot.queried_at, Window { seconds: REJECTION_WINDOW, spacing: SAMPLE_INTERVAL });
+        let step = self.recent.add(snapshot, now, sample, window);
+        if step.and_then(|(span, last)| sample.rate_of_accepted(last, span, 1)) > Some(0.0) {
+            self.accepted_other_at = Some(now);
         }
-        if last.is_some_and(|last| now.rate_of_accepted(last, 1) > 0.0) {
-            self.accepted_other_at = Some(now.at);
+        match step.and_then(|(span, last)| span.growth(sample.accepted, last.accepted)) {
+            Some(0) => return,
+            Some(_) => {}
+            None => (self.growing, self.usual_rates) = Default::default(),
         }
-        if last.is_none_or(|last| now.accepted > last.accepted) {
-            self.accepted_at = now.at;
-            push_if_due(&mut self.growing, now);
-            self.growing.drain(..self.growing.len().saturating_sub(MAX_SPANS + 1));
+        self.accepted_at = now;
+        if self.growing.since_last(now).is_none_or(|(span, _)| span.seconds >= SAMPLE_INTERVAL)
+            && let Some((span, last)) = self.growing.add(snapshot, now, sample, Window::PREVIOUS)
+        {
+            self.usual_rates.extend(sample.rate_of_accepted(last, span, 1 + OTHER_EXPORTERS));
+            self.usual_rates.drain(..self.usual_rates.len().saturating_sub(MAX_SPANS));
         }
-        push_if_due(&mut self.recent, now);
-        while self.recent.get(1).is_some_and(|next| now.at.seconds_since(next.at) >= REJECTION_WINDOW) {
-            self.recent.pop_front();
-        }
-    }
-
-    fn measure_rejections(&self, now: Sample) -> Option<f64> {
-        let first = self.recent.front()?;
-        let seconds = now.at.seconds_since(first.at);
-        let rejected = (now.rejected - first.rejected).saturating_sub(now.own - first.own);
-        (seconds >= MIN_RATE_WINDOW).then(|| rejected as f64 / seconds)
     }
 
     /// The usual rate is the median, so that one peak does not count. Clients that had stopped connecting earlier show nothing.
-    fn find_standstill(&self, now: Sample) -> Option<Standstill> {
-        let seconds = now.at.seconds_since(self.accepted_at);
-        if seconds < MIN_STANDSTILL {
+    fn find_standstill(&self, now: MonotonicTime) -> Option<Standstill> {
+        let (seconds, rates) = (now.seconds_since(self.accepted_at), &self.usual_rates);
+        if seconds < MIN_STANDSTILL || rates.len() < MIN_SPANS || rates.back() == Some(&0.0) {
             return None;
         }
-        let spans = self.growing.iter().zip(self.growing.iter().skip(1));
-        let rates = Vec::from_iter(spans.map(|(from, to)| to.rate_of_accepted(*from, 1 + OTHER_EXPORTERS)));
-        if rates.len() < MIN_SPANS || rates.last() == Some(&0.0) {
-            return None;
-        }
-        Some(Standstill { seconds, usual_per_second: lower_median(rates)? })
-    }
-}
-
-fn push_if_due(samples: &mut VecDeque<Sample>, sample: Sample) {
-    if samples.back().is_none_or(|last| sample.at.seconds_since(last.at) >= SAMPLE_INTERVAL) {
-        samples.push_back(sample);
+        Some(Standstill { seconds, usual_per_second: lower_median(rates.clone().into())? })
     }
 }
 

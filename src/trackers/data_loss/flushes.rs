@@ -17,9 +17,10 @@ use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::event_log::Event;
 use crate::model::event_log::flush_command::FlushCommand;
-use crate::model::info::{Info, sub_value};
 use crate::model::node_snapshot::NodeSnapshot;
+use crate::model::node_snapshot::command_counts::{CallField, CommandCounts};
 use crate::model::time::MonotonicTime;
+use crate::trackers::counters::{Process, Span, Totals, as_run_id};
 use aof::AofState;
 use facts::{Flush, Flushes};
 use removal::{Reading, Removal};
@@ -33,22 +34,21 @@ struct Calls {
 }
 
 impl Calls {
-    fn from_stats(stats: &Info, field: &str) -> Self {
-        let count =
-            |key| stats.text(field).and_then(|line| sub_value(line, key)?.parse().ok()).unwrap_or(0u64);
-        let failed = count("failed_calls");
-        Self { succeeded: count("calls").saturating_sub(failed), failed, usec: count("usec") }
+    fn from_counts(all: &CommandCounts, command: &str) -> Self {
+        let counts = all.find(command).unwrap_or_default();
+        let [calls, failed, usec] =
+            [CallField::Calls, CallField::Failed, CallField::Micros].map(|field| counts.count(field));
+        Self { succeeded: calls.saturating_sub(failed), failed, usec }
     }
 
     /// Successful calls since an earlier reading. After a reset that no poll has shown, the same number of calls has taken
     /// another time.
-    fn count_since(self, before: Self, was_reset: bool) -> u64 {
-        let has_same_numbers = (self.succeeded, self.failed) == (before.succeeded, before.failed);
-        match self.succeeded.checked_sub(before.succeeded) {
-            _ if self == before => 0,
-            Some(growth) if !was_reset && !has_same_numbers => growth,
-            _ => self.succeeded,
+    fn count_since(self, before: Self, span: Span) -> u64 {
+        if self == before {
+            return 0;
         }
+        let has_same_numbers = (self.succeeded, self.failed) == (before.succeeded, before.failed);
+        Span { was_reset: span.was_reset || has_same_numbers, ..span }.count(self.succeeded, before.succeeded)
     }
 }
 
@@ -66,7 +66,8 @@ struct Window {
 /// One process of a node.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct NodeState {
-    run_id: Option<String>,
+    #[serde(rename = "run_id", default, with = "as_run_id")]
+    process: Process,
     last: Reading,
     /// FLUSHALL and FLUSHDB, and when they were read.
     calls: Option<([Calls; 2], MonotonicTime)>,
@@ -107,17 +108,20 @@ impl FlushTracker {
 
     fn update_node(&mut self, view: &ClusterView, member: &Member, snapshot: &NodeSnapshot) {
         let now = Reading::new(member, snapshot, view.polled_at);
-        let mut state = match self.nodes.remove(&member.id) {
-            Some(known) if known.run_id.as_deref() == snapshot.run_id() => known.with_reading(now, view),
-            _ => {
-                let run_id = snapshot.run_id().map(str::to_owned);
-                NodeState { run_id, last: now, calls: None, window: Window::default() }
-            }
+        let mut known = self.nodes.remove(&member.id);
+        let mut state = match known.take_if(|known| known.process.follow(snapshot)) {
+            Some(known) => known.with_reading(now, view),
+            None => NodeState {
+                process: Process::from_snapshot(snapshot),
+                last: now,
+                calls: None,
+                window: Window::default(),
+            },
         };
-        if let (Ok(stats), Some(read_at)) = (&snapshot.command_stats, snapshot.command_stats_at)
+        if let (Some(counts), Some(read_at)) = (&snapshot.command_counts, snapshot.command_stats_at)
             && state.calls.is_none_or(|(_, before)| before != read_at)
         {
-            let calls = ["cmdstat_flushall", "cmdstat_flushdb"].map(|field| Calls::from_stats(stats, field));
+            let calls = ["flushall", "flushdb"].map(|command| Calls::from_counts(counts, command));
             let window = std::mem::take(&mut state.window);
             if let Some(before) = state.calls.replace((calls, read_at)) {
                 self.add_calls(member, before, calls, &window, view.polled_at);
@@ -136,7 +140,8 @@ impl FlushTracker {
         now: MonotonicTime,
     ) {
         let Some(removal) = window.removal.as_ref().filter(|_| window.was_primary) else { return };
-        let [all, database] = [0, 1].map(|index| calls[index].count_since(before[index], window.was_reset));
+        let span = Span { seconds: now.seconds_since(since), was_reset: window.was_reset };
+        let [all, database] = [0, 1].map(|index| calls[index].count_since(before[index], span));
         let command = match (all, database) {
             (1.., _) => FlushCommand::FlushAll,
             (0, 1..) => FlushCommand::FlushDb,
@@ -184,8 +189,9 @@ impl NodeState {
         let (before, window) = (&self.last, &mut self.window);
         window.was_primary |= before.is_primary || now.is_primary;
         window.was_replica |= !before.is_primary || !now.is_primary;
-        // Without a run id, a restart looks the same.
-        window.was_reset |= now.commands < before.commands && self.run_id.is_some();
+        let is_reset =
+            Totals::from_commands(now.commands).were_reset_since(Totals::from_commands(before.commands));
+        window.was_reset |= is_reset && self.process.has_run_id();
         window.removal = match now.has_left_shard(before) && view.coverage.unassigned.is_empty() {
             // Its keys are on other nodes. Scripts flush such a node before they remove it.
             true => None,

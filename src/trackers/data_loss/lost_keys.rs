@@ -21,6 +21,7 @@ use crate::model::event_log::{NodeChange, TopologyChange};
 use crate::model::node_snapshot::NodeSnapshot;
 use crate::model::slots::SlotSet;
 use crate::model::time::MonotonicTime;
+use crate::trackers::counters::Process;
 use crate::trackers::previous_poll::PreviousPoll;
 use facts::{DataLoss, KeyHistory, KeyLoss, LossCause, is_loss, is_most_lost};
 
@@ -96,25 +97,6 @@ enum Holder {
     PreviousPrimary(NodeId),
 }
 
-#[derive(Clone, Debug, Serialize, Deserialize)]
-struct Process {
-    run_id: Option<String>,
-    uptime: u64,
-}
-
-impl Process {
-    fn from_snapshot(snapshot: &NodeSnapshot) -> Self {
-        let uptime = snapshot.uptime_seconds().unwrap_or(0);
-        Self { run_id: snapshot.run_id().map(str::to_owned), uptime }
-    }
-
-    /// Whether this process was started after the other one replied. The uptime decides only where servers report no run id:
-    /// it becomes smaller if the clock of the server is set back, too.
-    fn is_newer_than(&self, other: &Self) -> bool {
-        self.run_id != other.run_id || (self.run_id.is_none() && self.uptime < other.uptime)
-    }
-}
-
 /// The owners of slots, with the losses that are not restored yet.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(in crate::trackers) struct DataLossTracker {
@@ -172,11 +154,10 @@ impl DataLossTracker {
         }
         let (Some(snapshot), Some(total)) = (&member.snapshot, count_keys(member)) else { return };
         let Some(keys) = KeyCounts::from_snapshot(snapshot) else { return };
-        let process = Process::from_snapshot(snapshot);
         let last = self.owners.remove(&member.id);
         let possible_loss = match &last {
-            Some(last) => last.possible_loss(view, member, &process),
-            None => keys_on_cut_off_replica(view, member, &process).map(|keys_before| DataLoss {
+            Some(last) => last.possible_loss(view, member, snapshot),
+            None => keys_on_cut_off_replica(view, member, snapshot).map(|keys_before| DataLoss {
                 keys_before,
                 held_until: None,
                 seen_at: view.polled_at,
@@ -197,7 +178,7 @@ impl DataLossTracker {
             is_most_lost(loss.keys_before, held.saturating_add_signed(moved_in.saturating_neg()))
         });
         let owner = SlotOwner {
-            holder: Holder::Process(process),
+            holder: Holder::Process(Process::from_snapshot(snapshot)),
             slots: member.slots.clone(),
             replied_at: view.polled_at,
             moved_in: if open_loss.is_some() { moved_in } else { 0 },
@@ -215,15 +196,13 @@ fn count_expired(snapshot: &NodeSnapshot, cause: LossCause, last: Option<&SlotOw
     if cause != LossCause::Restart {
         return 0;
     }
-    let at_load = match (snapshot.unsigned(EXPIRED_AT_LOAD), last) {
-        (Some(expired), _) => expired,
-        // Redis 6.2 does not count them. If it has loaded any keys, all with a time to live may have expired.
-        (None, Some(last)) if total > 0 => {
-            last.keys.with_ttl.iter().map(|(keys, _)| *keys).fold(0, u64::saturating_add)
-        }
-        (None, _) => 0,
-    };
-    at_load.saturating_add(snapshot.unsigned("expired_keys").unwrap_or(0))
+    let with_ttl =
+        last.map(|last| last.keys.with_ttl.iter().map(|(keys, _)| *keys).fold(0, u64::saturating_add));
+    // Redis 6.2 does not count them. If it has loaded any keys, all with a time to live may have expired.
+    let at_load = snapshot.unsigned(EXPIRED_AT_LOAD).or(with_ttl.filter(|_| total > 0)).unwrap_or(0);
+    // The others that have expired since are new keys.
+    let since = snapshot.unsigned("expired_keys").unwrap_or(0).min(with_ttl.unwrap_or(u64::MAX));
+    at_load.saturating_add(since)
 }
 
 /// Whether slots move to or from a node that had these slots in the last poll. Its number of keys then changes with them.
@@ -244,9 +223,14 @@ impl SlotOwner {
     }
 
     /// What is lost if the process that owns the slots now has no keys. `None` if it is the same as before.
-    fn possible_loss(&self, view: &ClusterView, member: &Member, process: &Process) -> Option<DataLoss> {
+    fn possible_loss(
+        &self,
+        view: &ClusterView,
+        member: &Member,
+        snapshot: &NodeSnapshot,
+    ) -> Option<DataLoss> {
         let cause = match &self.holder {
-            Holder::Process(before) if !process.is_newer_than(before) => return None,
+            Holder::Process(before) if before.has_sent(snapshot) => return None,
             Holder::Process(_) => LossCause::Restart,
             Holder::PreviousPrimary(id) => LossCause::Failover(*id),
         };
@@ -264,11 +248,12 @@ impl SlotOwner {
 
 /// Number of keys of a replica that has not been connected to its primary since that was restarted: what the primary had
 /// before, if no earlier poll shows it.
-fn keys_on_cut_off_replica(view: &ClusterView, primary: &Member, process: &Process) -> Option<u64> {
+fn keys_on_cut_off_replica(view: &ClusterView, primary: &Member, own: &NodeSnapshot) -> Option<u64> {
+    let uptime = own.uptime_seconds().unwrap_or(0);
     let keys = view.followers(primary.id).filter_map(|replica| {
         let snapshot = replica.snapshot.as_deref()?;
         let link = replica.link().filter(|link| !link.up)?;
-        let is_restarted = link.down_seconds? >= process.uptime;
+        let is_restarted = link.down_seconds? >= uptime;
         is_restarted.then(|| KeyCounts::from_snapshot(snapshot)).flatten()
     });
     keys.map(|keys| keys.remaining_after(0.0)).max()

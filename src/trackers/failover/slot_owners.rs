@@ -11,6 +11,7 @@ use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::slots::SlotSet;
 use crate::model::time::MonotonicTime;
+use crate::trackers::counters::{Process, as_run_id};
 
 /// Longest silence of a node that its peers do not flag, as a multiple of the node timeout: they send a ping after half of
 /// it, and wait for the reply for all of it.
@@ -31,7 +32,8 @@ struct Owner {
     served_at: MonotonicTime,
     /// Whether it did not reply in a later poll.
     is_silent: bool,
-    run_id: Option<String>,
+    #[serde(rename = "run_id", default, with = "as_run_id")]
+    process: Process,
 }
 
 /// Slots that have another owner than before.
@@ -111,7 +113,7 @@ impl SlotOwnerTracker {
             slots: SlotSet::new(),
             served_at: view.polled_at,
             is_silent: false,
-            run_id: None,
+            process: Process::default(),
         });
         owner.slots = owner.slots.union(&slots);
     }
@@ -121,7 +123,7 @@ impl Owner {
     /// Seconds without an owner that serves clients, if the slots have a new one in this view.
     fn gap_seconds(&self, view: &ClusterView, member: Option<&Member>) -> f64 {
         let snapshot = member.and_then(Member::snapshot_with_info);
-        let is_same_process = snapshot.is_some_and(|snapshot| snapshot.run_id() == self.run_id.as_deref());
+        let is_same_process = snapshot.is_some_and(|snapshot| self.process.has_sent(snapshot));
         let gap = view.polled_at.seconds_since(self.served_at);
         let served_in_last_poll = !self.is_silent;
         if served_in_last_poll && (is_same_process || gap > MAX_UNOBSERVED_GAP) { 0.0 } else { gap }
@@ -147,7 +149,7 @@ impl Owner {
         let snapshot = member.and_then(Member::snapshot_with_info).filter(|snapshot| !snapshot.is_loading());
         if let Some(snapshot) = snapshot.filter(|_| !is_down) {
             (self.served_at, self.is_silent) = (view.polled_at, false);
-            self.run_id = snapshot.run_id().map(str::to_owned);
+            self.process.follow(snapshot);
             return;
         }
         self.is_silent = true;

@@ -15,6 +15,7 @@ use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::event_log::{Event, NodeChange, TopologyChange};
 use crate::model::impact::COMMANDS_OF_REPLICA;
 use crate::model::time::MonotonicTime;
+use crate::trackers::counters::{Readings, Span, Window, count_growth};
 use crate::trackers::requests::NodeRequests;
 use crate::trackers::statistics::lower_median;
 use facts::{ClientListResult, FailoverTraffic};
@@ -74,19 +75,18 @@ impl Reading {
             exporter_commands: snapshot.exporter_commands,
             replicas: member.replication()?.replicas.len(),
             lookups: hits.saturating_add(misses),
-            redirects: snapshot.count_error_replies("errorstat_MOVED"),
+            redirects: snapshot.error_counts.get("MOVED"),
             slots: if cluster_info.state_ok { member.slots.len() } else { 0 },
         })
     }
 
     /// `None` if the counters were reset, or the node has changed its role or slots.
-    fn rates_since(&self, earlier: &Self) -> Option<Rates> {
-        let seconds = self.at.seconds_since(earlier.at);
-        if seconds <= 0.0 || self.slots != earlier.slots {
+    fn rates_since(&self, earlier: &Self, span: Span) -> Option<Rates> {
+        if self.slots != earlier.slots {
             return None;
         }
-        let rate = |now: u64, before: u64| Some(now.checked_sub(before)? as f64 / seconds);
-        let exporter = rate(self.exporter_commands, earlier.exporter_commands).unwrap_or(0.0);
+        let rate = |now, before| span.rate(now, before);
+        let exporter = count_growth(self.exporter_commands, earlier.exporter_commands) as f64 / span.seconds;
         let replicas = self.replicas as f64 * COMMANDS_OF_REPLICA;
         let processed = (rate(self.commands, earlier.commands)? - exporter - replicas).max(0.0);
         let successful = self.successful.zip(earlier.successful).and_then(|(now, before)| rate(now, before));
@@ -103,7 +103,7 @@ impl Reading {
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 struct NodeTraffic {
     #[serde(skip)]
-    reading: Option<Reading>,
+    readings: Readings<Reading>,
     latest: Rates,
     /// Commands per second of its shard while it is the primary, oldest first. A failover passes them on.
     commands: VecDeque<f64>,
@@ -125,6 +125,9 @@ struct WatchedFailover {
     /// The first poll since which there have been enough commands.
     enough_since: Option<MonotonicTime>,
     has_returned: bool,
+    /// Whether commands were missing, and further polls must show whether they are back.
+    #[serde(skip)]
+    is_returning: bool,
     slots: u32,
     /// Keys per second that clients read from the replicas of the shard before.
     replica_lookups: f64,
@@ -132,7 +135,7 @@ struct WatchedFailover {
     other_commands: f64,
     /// The readings of the last window, of each node of the shard.
     #[serde(skip)]
-    readings: BTreeMap<NodeId, VecDeque<Reading>>,
+    readings: BTreeMap<NodeId, Readings<Reading>>,
 }
 
 /// The traffic of all nodes, and the recent failovers.
@@ -174,6 +177,9 @@ impl TrafficTracker {
             failover.measure(view, requests, limits.failover_traffic_seconds);
             self.events.extend(failover.detect_return(new, limits));
             let age = view.polled_at.seconds_since(failover.traffic.promoted_at);
+            let was_missing = failover.traffic.is_missing || failover.is_returning;
+            let is_enough = failover.enough_since.is_some() || failover.traffic.now.is_none();
+            failover.is_returning = was_missing && is_enough && !failover.has_returned;
             failover.traffic.is_missing = failover.is_missing(age, self.sum_other_shards(view, id), limits);
             let max_age = if failover.has_returned { limits.failover_recent_seconds } else { MAX_AGE };
             if age <= max_age || (failover.traffic.is_missing && failover.traffic.is_redirected()) {
@@ -181,6 +187,11 @@ impl TrafficTracker {
             }
         }
         self.failovers.values().map(|failover| failover.traffic.clone()).collect()
+    }
+
+    /// Whether further polls must show that the missing commands of a shard are back.
+    pub(in crate::trackers) fn is_any_returning(&self) -> bool {
+        self.failovers.values().any(|failover| failover.is_returning)
     }
 
     /// Stores the clients that a previous primary redirects.
@@ -195,9 +206,17 @@ impl TrafficTracker {
         self.nodes.retain(|id, _| view.member(*id).is_some());
         for (member, requests) in view.members.iter().zip(requests) {
             let node = self.nodes.entry(member.id).or_default();
-            let earlier = std::mem::replace(&mut node.reading, Reading::from_member(member, requests));
-            let Some((now, earlier)) = node.reading.zip(earlier) else { continue };
-            let Some(rates) = now.rates_since(&earlier) else { continue };
+            let Some((snapshot, now)) =
+                member.snapshot_with_info().zip(Reading::from_member(member, requests))
+            else {
+                // The time of an outage is no usual traffic.
+                node.readings.clear();
+                continue;
+            };
+            let step = node.readings.add(snapshot, now.at, now, Window::PREVIOUS);
+            let Some(rates) = step.and_then(|(span, earlier)| now.rates_since(&earlier, span)) else {
+                continue;
+            };
             node.latest = rates;
             // Otherwise an outage would be the usual traffic for the next failover.
             if now.slots > 0 && self.failovers.get(&member.id).is_none_or(|it| it.has_returned) {
@@ -229,6 +248,7 @@ impl TrafficTracker {
         Some(WatchedFailover {
             enough_since: None,
             has_returned: false,
+            is_returning: false,
             slots: view.member(change.id)?.slots.len(),
             replica_lookups: replicas.map(|node| node.latest.lookups).sum(),
             other_commands: self.sum_other_shards(view, change.id),
@@ -262,27 +282,24 @@ impl WatchedFailover {
         let mut earlier = std::mem::take(&mut self.readings);
         self.traffic.redirects = None;
         for member in nodes_of_shard(view, &self.traffic) {
-            let requests = view.index_of(member.id).and_then(|index| requests.get(index));
-            let Some(now) = requests.and_then(|requests| Reading::from_member(member, requests)) else {
-                continue;
-            };
             let readings =
                 self.readings.entry(member.id).or_insert(earlier.remove(&member.id).unwrap_or_default());
-            if readings.back().is_some_and(|last| now.rates_since(last).is_none()) {
+            let requests = view.index_of(member.id).and_then(|index| requests.get(index));
+            let now = requests.and_then(|requests| Reading::from_member(member, requests));
+            let Some((snapshot, now)) = member.snapshot_with_info().zip(now) else { continue };
+            if readings.last().is_some_and(|last| last.slots != now.slots) {
                 readings.clear();
             }
-            readings.push_back(now);
-            while readings.len() > 2 && now.at.seconds_since(readings[1].at) >= window {
-                readings.pop_front();
-            }
-            let Some(rates) = now.rates_since(&readings[0]) else { continue };
+            readings.add(snapshot, now.at, now, Window { seconds: window, spacing: 0.0 });
+            let Some((span, first)) = readings.since_first() else { continue };
+            let Some(rates) = now.rates_since(first, span) else { continue };
             if member.id == self.traffic.old_primary {
                 (self.traffic.redirects, old) = (rates.redirects, rates);
             }
             if !member.is_primary() {
                 replica_lookups += rates.lookups;
             } else if member.id == self.traffic.new_primary && now.slots > 0 {
-                commands = (now.at.seconds_since(readings[0].at) >= window).then_some(rates.commands);
+                commands = (span.seconds >= window).then_some(rates.commands);
             }
         }
         if self.traffic.is_redirected() {
@@ -299,9 +316,10 @@ impl WatchedFailover {
     /// Commands per second of the new primary in the median poll of the window. Somebody who runs `check` during the incident adds
     /// thousands of commands to one poll.
     fn median_commands(&self) -> Option<f64> {
-        let readings = self.readings.get(&self.traffic.new_primary)?;
-        let polls = readings.iter().skip(1).zip(readings);
-        lower_median(polls.filter_map(|(poll, last)| Some(poll.rates_since(last)?.commands)).collect())
+        let polls = self.readings.get(&self.traffic.new_primary)?.list_steps();
+        lower_median(
+            polls.filter_map(|(span, poll, last)| Some(poll.rates_since(last, span)?.commands)).collect(),
+        )
     }
 
     /// The event, once the commands have sufficed for [`CONFIRMING_WINDOWS`].
@@ -311,10 +329,11 @@ impl WatchedFailover {
             return None;
         }
         let readings = self.readings.get(&new.id)?;
-        let now = readings.back()?.at;
-        let mut polls = readings.iter().skip(1).zip(readings);
-        let first = polls.find(|(poll, last)| poll.rates_since(last).is_some_and(|it| it.commands >= enough));
-        let since = *self.enough_since.insert(known.or(first.map(|(poll, _)| poll.at)).unwrap_or(now));
+        let now = readings.last()?.at;
+        let first = readings
+            .list_steps()
+            .find(|(span, poll, last)| poll.rates_since(last, *span).is_some_and(|it| it.commands >= enough));
+        let since = *self.enough_since.insert(known.or(first.map(|(_, poll, _)| poll.at)).unwrap_or(now));
         self.has_returned = now.seconds_since(since) >= CONFIRMING_WINDOWS * limits.failover_traffic_seconds;
         let seconds = since.seconds_since(self.traffic.promoted_at);
         self.has_returned.then(|| Event::TrafficReturned { node: new.label.clone(), id: new.id, seconds })

@@ -1,4 +1,4 @@
-//! How busy the main thread of a node is, what it spends its time on, and how fast the node replies. `trackers::load` measures it.
+//! How busy the main thread of a node is, what it spends its time on, and how fast the node replies.
 //! All shares are shares of the elapsed time, so 1 is one thread that never rests.
 
 use std::sync::Arc;

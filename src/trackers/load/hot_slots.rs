@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::model::node_snapshot::SlotStat;
+use crate::trackers::counters::measure_growth;
 
 /// Number of slots that are reported of each kind: by CPU time, and by network traffic.
 const SLOTS_OF_KIND: usize = 5;
@@ -23,7 +24,7 @@ pub struct HotSlot {
 /// Finds the slots with the most CPU time and network traffic between two readings of CLUSTER SLOT-STATS, which are this many
 /// seconds apart. Empty if the server measures neither.
 pub fn find_hot_slots(first: &[SlotStat], last: &[SlotStat], seconds: f64) -> Vec<HotSlot> {
-    let rate = |now: Option<u64>, before: Option<u64>| Some(now?.checked_sub(before?)? as f64 / seconds);
+    let rate = |now: Option<u64>, before: Option<u64>| Some(measure_growth(now?, before?)? as f64 / seconds);
     let mut slots = Vec::new();
     let first = BTreeMap::from_iter(first.iter().map(|stat| (stat.slot, stat)));
     for stat in last {

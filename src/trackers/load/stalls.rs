@@ -17,6 +17,7 @@ use crate::model::event_log::Event;
 use crate::model::event_log::stall::{Stall, StallCause};
 use crate::model::node_snapshot::NodeSnapshot;
 use crate::model::time::MonotonicTime;
+use crate::trackers::counters::Span;
 
 /// Seconds in which further stalls of a node with the same cause are no new event, unless they are twice as long.
 const EVENT_INTERVAL: f64 = 60.0;
@@ -54,30 +55,30 @@ impl Wait {
 pub(super) fn find_stall(
     member: &Member,
     now: &CommandReading,
-    last: &CommandReading,
+    (span, last): (Span, &CommandReading),
     earlier_use: Option<&TimeUse>,
     wait: Wait,
     limits: &Limits,
 ) -> Option<Stall> {
     let limit = limits.node_response_seconds;
     let waited = wait.longest.map(|(seconds, _)| seconds);
-    let passed = now.reading.at.seconds_since(last.reading.at);
+    let growth = |counter| now.counters.growth_since(&last.counters, counter, span);
     let mut causes = Vec::new();
-    for calls in now.list_calls_since(last) {
-        let seconds = measure_blocking(&calls, earlier_use, passed, waited, limit);
+    for calls in now.list_calls_since(last, span) {
+        let seconds = measure_blocking(&calls, earlier_use, span.seconds, waited, limit);
         // The command inside a script says more than the script.
-        let weight = if CommandKind::from_name(calls.name) == CommandKind::Script { 0.5 } else { 1.0 };
+        let weight = if calls.kind == CommandKind::Script { 0.5 } else { 1.0 };
         causes.extend(
             seconds.map(|seconds| (seconds * weight, seconds, StallCause::Command(calls.name.into()))),
         );
     }
-    if now.counters.growth_since(&last.counters, Counter::Forks) > 0.0 && now.fork_seconds >= limit {
+    if growth(Counter::Forks) > 0.0 && now.fork_seconds >= limit {
         // BGSAVE and PSYNC have the fork in their own time.
         causes.push((now.fork_seconds * 2.0, now.fork_seconds, StallCause::Fork));
     }
     // Removing many small keys takes its time in slices, and blocks nobody for long.
-    let expiry = now.counters.growth_since(&last.counters, Counter::ExpiryMillis) / 1e3;
-    let expired = now.counters.growth_since(&last.counters, Counter::ExpiredKeys);
+    let expiry = growth(Counter::ExpiryMillis) / 1e3;
+    let expired = growth(Counter::ExpiredKeys);
     if expiry >= limit
         && ((1.0..=expiry / limit).contains(&expired) || waited.is_some_and(|waited| expiry >= waited / 2.0))
     {

@@ -6,6 +6,7 @@
 use super::facts::{Activity, CommandTime, TimeUse, Traffic};
 use super::reading::{Calls, CommandReading, Counter};
 use crate::model::command_kinds::{CommandKind, is_callable_in_scripts};
+use crate::trackers::counters::Span;
 
 /// Microseconds for each of these.
 const PER_EVICTED_KEY: f64 = 2.5;
@@ -20,9 +21,9 @@ const MAX_DEFRAGMENTATION: f64 = 0.25;
 /// Share from which a command is listed that is no request. This exporter's own commands stay far below it.
 const MIN_OVERHEAD_SHARE: f64 = 0.05;
 
-pub(super) fn measure_time_use(now: &CommandReading, earlier: &CommandReading) -> TimeUse {
-    let seconds = now.reading.at.seconds_since(earlier.reading.at);
-    let rate = |counter| now.counters.growth_since(&earlier.counters, counter) / seconds;
+pub(super) fn measure_time_use(now: &CommandReading, earlier: &CommandReading, span: Span) -> TimeUse {
+    let seconds = span.seconds;
+    let rate = |counter| now.counters.growth_since(&earlier.counters, counter, span) / seconds;
     let traffic = Traffic {
         commands: rate(Counter::Commands),
         connections: rate(Counter::Connections),
@@ -33,8 +34,8 @@ pub(super) fn measure_time_use(now: &CommandReading, earlier: &CommandReading) -
         expired_keys: rate(Counter::ExpiredKeys),
         evicted_keys: rate(Counter::EvictedKeys),
     };
-    let calls = now.list_calls_since(earlier);
-    let busy = now.reading.measure_busy_since(&earlier.reading).unwrap_or_default();
+    let calls = now.list_calls_since(earlier, span);
+    let busy = now.reading.measure_busy_since(&earlier.reading, span).unwrap_or_default();
     let mut time = TimeUse { busy, traffic, commands: list_longest(&calls, seconds), ..TimeUse::default() };
     // A command that starts a child process has the fork in its own time.
     let forks = rate(Counter::Forks) * now.fork_seconds;
@@ -53,9 +54,8 @@ pub(super) fn measure_time_use(now: &CommandReading, earlier: &CommandReading) -
 }
 
 fn list_longest(calls: &[Calls<'_>], seconds: f64) -> Vec<CommandTime> {
-    let is_listed = |calls: &&Calls<'_>| {
-        calls.seconds >= MIN_OVERHEAD_SHARE * seconds || CommandKind::from_name(calls.name).is_request()
-    };
+    let is_listed =
+        |calls: &&Calls<'_>| calls.seconds >= MIN_OVERHEAD_SHARE * seconds || calls.kind.is_request();
     let mut listed = Vec::from_iter(calls.iter().filter(is_listed));
     listed.sort_by(|one, other| other.seconds.total_cmp(&one.seconds));
     let longest = listed.into_iter().take(TimeUse::MAX_COMMANDS);
@@ -73,7 +73,7 @@ fn list_longest(calls: &[Calls<'_>], seconds: f64) -> Vec<CommandTime> {
 fn sum_commands(calls: &[Calls<'_>], reads: f64) -> f64 {
     let (mut scripts, mut script_calls, mut callable, mut callable_calls) = (0.0, 0.0, 0.0, 0.0);
     for it in calls {
-        match CommandKind::from_name(it.name) {
+        match it.kind {
             CommandKind::Script => (scripts, script_calls) = (scripts + it.seconds, script_calls + it.count),
             CommandKind::Request if is_callable_in_scripts(it.name) => {
                 (callable, callable_calls) = (callable + it.seconds, callable_calls + it.count);

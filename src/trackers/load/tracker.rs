@@ -1,7 +1,7 @@
 //! Measures how busy each node is, with what, and how fast it replies. Reported by `shard_overloaded`, `node_saturated`,
 //! `node_slow` and `node_stalled`.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -20,11 +20,10 @@ use crate::model::event_log::stall::Stall;
 use crate::model::node_snapshot::NodeSnapshot;
 use crate::model::time::MonotonicTime;
 use crate::parse::slow_log::SlowLog;
+use crate::trackers::counters::{Continuity, Readings, Window};
 
-/// Seconds over which the load is measured, at least.
-const WINDOW: f64 = 15.0;
-/// Shortest time between two readings that are kept, in seconds.
-const READING_INTERVAL: f64 = 3.0;
+/// The load is measured over 15 seconds. Polls start a little early or late.
+const WINDOW: Window = Window { seconds: 14.7, spacing: 3.0 };
 /// Shortest time that shows a load, in seconds.
 const MIN_SECONDS: f64 = 0.9;
 /// By how much the busy share must fall below its limit to end a saturation.
@@ -39,12 +38,8 @@ const SLOW_LOG_INTERVAL: Duration = Duration::from_secs(30);
 /// One process of a node.
 #[derive(Clone, Debug, Default)]
 struct Process {
-    run_id: Option<String>,
-    /// Oldest first.
-    readings: VecDeque<Reading>,
-    command_readings: VecDeque<CommandReading>,
-    /// The newest of them, even if it came too soon to be kept there.
-    last_commands: Option<CommandReading>,
+    readings: Readings<Reading>,
+    command_readings: Readings<CommandReading>,
     /// The next usual time use, and when it was measured.
     next_usual: Option<(Arc<TimeUse>, MonotonicTime)>,
     replies: ReplyTimes,
@@ -112,8 +107,10 @@ impl LoadTracker {
 impl Process {
     /// Forgets what another process has done. Loading data keeps a thread busy by design, so that time is forgotten, too.
     fn follow_restart(&mut self, snapshot: &NodeSnapshot) {
-        if snapshot.is_loading() || (snapshot.info.is_ok() && self.run_id.as_deref() != snapshot.run_id()) {
-            *self = Self { run_id: snapshot.run_id().map(str::to_owned), ..Self::default() };
+        if snapshot.is_loading()
+            || (snapshot.info.is_ok() && self.readings.follow(snapshot) == Continuity::Restarted)
+        {
+            *self = Self::default();
         }
     }
 
@@ -122,17 +119,17 @@ impl Process {
         let Some(reading) = Reading::from_snapshot(snapshot).filter(|_| !snapshot.is_loading()) else {
             return Vec::new();
         };
-        if self.readings.back().is_some_and(|last| reading.was_reset_since(last)) {
-            self.readings.clear();
-            self.command_readings.clear();
-            self.last_commands = None;
-        }
-        let first = advance(&mut self.readings, &reading, |it| it.at);
-        self.load.busy = first.and_then(|first| reading.measure_busy_since(&first));
+        self.readings.add(snapshot, reading.at, reading, WINDOW);
+        let first = self.readings.since_first().filter(|(span, _)| span.seconds >= MIN_SECONDS);
+        self.load.busy = first.and_then(|(span, first)| reading.measure_busy_since(first, span));
+        self.command_readings.follow(snapshot);
         let Some(now) = CommandReading::from_snapshot(snapshot, reading) else { return Vec::new() };
         let earlier_use = self.load.time_use.clone();
-        if let Some(first) = advance(&mut self.command_readings, &now, |it| it.reading.at) {
-            self.load.time_use = Some(Arc::new(measure_time_use(&now, &first)));
+        let step = self.command_readings.add(snapshot, reading.at, now.clone(), WINDOW);
+        if let Some((span, first)) =
+            self.command_readings.since_first().filter(|(span, _)| span.seconds >= MIN_SECONDS)
+        {
+            self.load.time_use = Some(Arc::new(measure_time_use(&now, first, span)));
         }
         // Where only CPU time is reported, the time of commands also shows the waiting for a processor.
         if let (Some(busy), Some(time)) = (&mut self.load.busy, &self.load.time_use)
@@ -141,11 +138,11 @@ impl Process {
             busy.share = busy.share.max(time.total()).min(1.0);
         }
         let wait = std::mem::take(&mut self.wait);
-        let Some(last) = self.last_commands.replace(now.clone()) else {
+        let Some((span, last)) = step.filter(|(span, _)| !span.was_reset) else {
             self.load.needs_slow_log = now.has_slow_command(limits.node_response_seconds);
             return Vec::new();
         };
-        Vec::from_iter(find_stall(member, &now, &last, earlier_use.as_deref(), wait, limits))
+        Vec::from_iter(find_stall(member, &now, (span, &last), earlier_use.as_deref(), wait, limits))
     }
 
     /// Decides whether the node is saturated, and what is usual for it.
@@ -171,17 +168,4 @@ impl Process {
             load.usual_time_use = Some(older.map_or(time_use, |(older, _)| older));
         }
     }
-}
-
-/// Adds a reading to those of the window, and returns the one with which the window begins.
-fn advance<T: Clone>(readings: &mut VecDeque<T>, now: &T, time: fn(&T) -> MonotonicTime) -> Option<T> {
-    let age = |reading: &T| time(now).seconds_since(time(reading));
-    while readings.get(1).is_some_and(|second| age(second) >= WINDOW - READING_INTERVAL / 10.0) {
-        readings.pop_front();
-    }
-    let first = readings.front().filter(|first| age(first) >= MIN_SECONDS).cloned();
-    if readings.back().is_none_or(|last| age(last) >= READING_INTERVAL) {
-        readings.push_back(now.clone());
-    }
-    first
 }

@@ -9,6 +9,7 @@ use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::ClusterView;
 use crate::model::migration::{MigrationMechanism, MigrationStatus, OpenMigration};
 use crate::model::time::MonotonicTime;
+use crate::trackers::counters::measure_growth;
 
 /// Identifies a migration by mechanism, first slot and source, because one by `CLUSTER SETSLOT` has no name. If the slots are
 /// not known: by the target, or else by the source.
@@ -27,7 +28,7 @@ struct MigrationProgress {
     progressed_at: MonotonicTime,
 }
 
-/// The migrations that were open in the last poll.
+/// The migrations that were open in the last poll, and those that may still be.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(in crate::trackers) struct MigrationTracker {
     #[serde(with = "crate::model::stored::pairs")]
@@ -54,7 +55,8 @@ impl MigrationTracker {
             };
             let mut seen = previous.get(&key).copied().unwrap_or(new);
             let was_paused = view.polled_at.seconds_since(seen.last_seen) > MAX_PAUSE;
-            if was_paused || has_decreased(seen.keys, keys) || has_decreased(received, seen.received) {
+            let new_bytes = received.zip(seen.received).and_then(|(now, before)| measure_growth(now, before));
+            if was_paused || has_decreased(seen.keys, keys) || new_bytes > Some(0) {
                 seen.progressed_at = view.polled_at;
             }
             seen.last_seen = view.polled_at;
@@ -63,6 +65,14 @@ impl MigrationTracker {
             migration.started_at = migration.started_at.or(Some(seen.first_seen));
             migration.progressed_at = Some(seen.progressed_at);
             self.open.insert(key, seen);
+        }
+        // A node that does not reply may be the only one that shows a migration.
+        if view.members.iter().any(|member| member.cluster_nodes().is_none() && !member.is_failed) {
+            for (key, seen) in previous {
+                if view.polled_at.seconds_since(seen.last_seen) <= MAX_PAUSE {
+                    self.open.entry(key).or_insert(seen);
+                }
+            }
         }
         open
     }

@@ -13,8 +13,10 @@ use std::sync::Arc;
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::migration::{MigrationMechanism, OpenMigration};
+use crate::model::node_snapshot::NodeSnapshot;
 use crate::model::slots::SlotSet;
 use crate::model::time::MonotonicTime;
+use crate::trackers::previous_poll::PreviousPoll;
 use crate::trackers::{MIN_RATE_WINDOW, RATE_WINDOW};
 use facts::{Reshard, SlotTransfer, TransferTotals};
 
@@ -63,9 +65,10 @@ impl SlotTransferTracker {
     pub(in crate::trackers) fn update(
         &mut self,
         view: &ClusterView,
-        previous: Option<&ClusterView>,
+        replies: &PreviousPoll,
         migrations: &[OpenMigration],
     ) -> Vec<SlotTransfer> {
+        let previous = replies.view.as_deref();
         let mut open: BTreeMap<(NodeId, NodeId), Vec<&OpenMigration>> = BTreeMap::new();
         for migration in migrations {
             if let (Some(source), Some(target)) = (migration.source, migration.target) {
@@ -80,6 +83,7 @@ impl SlotTransferTracker {
             let step = TransferStep {
                 view,
                 previous,
+                replies,
                 source: pair.0,
                 target: pair.1,
                 sources_of_target: pairs.iter().filter(|other| other.1 == pair.1).count(),
@@ -150,6 +154,7 @@ fn find_moved_slots(previous: &ClusterView, view: &ClusterView) -> BTreeMap<(Nod
 struct TransferStep<'a> {
     view: &'a ClusterView,
     previous: Option<&'a ClusterView>,
+    replies: &'a PreviousPoll,
     source: NodeId,
     target: NodeId,
     /// Number of nodes that give slots to the target now.
@@ -200,12 +205,13 @@ impl TransferStep<'_> {
         Some(now.iter().filter_map(|(slot, keys)| Some(before.get(slot)?.saturating_sub(*keys) as f64)).sum())
     }
 
-    /// Bytes that the target has received by atomic migrations since the previous poll. It counts them together, so several
+    /// Bytes that the target has received by atomic migrations since its previous reply. It counts them together, so several
     /// sources get equal parts.
     fn received_bytes(&self) -> Option<f64> {
-        let now = self.view.migration_bytes_received(self.target)?;
-        let before = self.previous?.migration_bytes_received(self.target)?;
-        Some(now.checked_sub(before)? as f64 / self.sources_of_target.max(1) as f64)
+        let target = self.view.replying_node(self.target)?;
+        let (bytes, _) =
+            self.replies.growth(target.index, target.snapshot, NodeSnapshot::count_imported_bytes)?;
+        Some(bytes as f64 / self.sources_of_target.max(1) as f64)
     }
 
     /// Size of the data in the slots of open atomic migrations. It stays at the source until the end.

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use crate::model::cluster_nodes::{NodeId, Role};
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::time::MonotonicTime;
+use crate::trackers::counters::{Process, Readings, Window, as_run_id_text};
 
 /// How long a full sync is kept, in seconds. In this time, restarts of a replica can explain only one.
 const MAX_SYNC_AGE: f64 = 3600.0;
@@ -18,12 +19,23 @@ const MAX_SYNC_AGE: f64 = 3600.0;
 pub(in crate::trackers) struct FullSyncTracker {
     full_syncs: Vec<FullSyncs>,
     replicas: BTreeMap<NodeId, ReplicaState>,
+    #[serde(skip)]
+    counters: BTreeMap<NodeId, Readings<Reading>>,
+}
+
+/// The counters of a node in one poll; `None` if it does not report one.
+#[derive(Clone, Copy, Debug)]
+struct Reading {
+    polled_at: MonotonicTime,
+    full_syncs: Option<u64>,
+    buffer_disconnections: Option<u64>,
 }
 
 /// Whether a replica can still explain a full sync.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 struct ReplicaState {
-    run_id: String,
+    #[serde(rename = "run_id", with = "as_run_id_text")]
+    process: Process,
     primary: Option<NodeId>,
     /// When it joined, was restarted or changed its primary; `None` once it has explained a full sync or was in sync.
     new_since: Option<MonotonicTime>,
@@ -50,8 +62,7 @@ impl ReplicaState {
 }
 
 impl FullSyncTracker {
-    /// Adds the full syncs since the previous poll, and returns those of the last hour. The counters of a restarted server
-    /// start at 0.
+    /// Adds the full syncs since the previous reply of each node, and returns those of the last hour.
     pub(in crate::trackers) fn update(
         &mut self,
         view: &ClusterView,
@@ -61,33 +72,46 @@ impl FullSyncTracker {
             self.update_replica(view, member, previous);
         }
         for member in &view.members {
-            let Some(previous) = previous else { break };
-            let count = measure_growth(previous, member, "sync_full").unwrap_or(0);
-            let buffer_disconnections =
-                measure_growth(previous, member, "client_output_buffer_limit_disconnections").unwrap_or(0);
-            if count > 0 || buffer_disconnections > 0 {
-                let expected = self.count_expected(view, member, count);
-                self.full_syncs.push(FullSyncs {
-                    seen_at: view.polled_at,
-                    after: previous.polled_at,
-                    shard: member.shard.clone(),
-                    count,
-                    expected,
-                    buffer_disconnections,
-                });
-            }
+            self.add_counters(view, member);
         }
         for member in view.members.iter().filter(|member| member.is_link_up()) {
-            // In the poll that shows its new primary, the link may still be that to the old one.
+            // In the poll that shows its new primary, the link may still be that to the old one. A primary that does not reply
+            // shows the full sync later.
             if let Some(replica) = self.replicas.get_mut(&member.id)
+                && view.primary_of(member).is_none_or(|primary| primary.info().is_some())
                 && replica.new_since.is_some_and(|since| since < view.polled_at)
             {
                 replica.new_since = None;
             }
         }
+        self.counters.retain(|id, _| view.member(*id).is_some());
         self.replicas.retain(|id, _| view.member(*id).is_some());
         self.full_syncs.retain(|resync| view.polled_at.seconds_since(resync.seen_at) < MAX_SYNC_AGE);
         self.full_syncs.clone()
+    }
+
+    fn add_counters(&mut self, view: &ClusterView, member: &Member) {
+        let Some(snapshot) = member.snapshot_with_info() else { return };
+        let now = Reading {
+            polled_at: view.polled_at,
+            full_syncs: snapshot.unsigned("sync_full"),
+            buffer_disconnections: snapshot.unsigned("client_output_buffer_limit_disconnections"),
+        };
+        let readings = self.counters.entry(member.id).or_default();
+        let Some((span, before)) = readings.add(snapshot, snapshot.queried_at, now, Window::PREVIOUS) else {
+            return;
+        };
+        let [count, buffer_disconnections] = [
+            now.full_syncs.zip(before.full_syncs),
+            now.buffer_disconnections.zip(before.buffer_disconnections),
+        ]
+        .map(|pair| pair.map_or(0, |(now, before)| span.count(now, before)));
+        // After a longer silence, they need not be those of the last hour.
+        if (count > 0 || buffer_disconnections > 0) && span.seconds < MAX_SYNC_AGE {
+            let expected = self.count_expected(view, member, count);
+            let (seen_at, after, shard) = (view.polled_at, before.polled_at, member.shard.clone());
+            self.full_syncs.push(FullSyncs { seen_at, after, shard, count, expected, buffer_disconnections });
+        }
     }
 
     /// Marks a replica that joined, was restarted or changed its primary. In the first view none is marked: nothing is known
@@ -97,9 +121,8 @@ impl FullSyncTracker {
             return;
         };
         let primary = member.primary.filter(|_| member.role == Some(Role::Replica));
-        let run_id = snapshot.run_id().unwrap_or_default();
         let replica = self.replicas.entry(member.id).or_default();
-        if replica.run_id == run_id && replica.primary == primary {
+        if replica.process.follow(snapshot) && replica.primary == primary {
             return;
         }
         replica.is_restarted = replica.primary == primary;
@@ -107,7 +130,6 @@ impl FullSyncTracker {
             // Roles change in each rolling restart, but not when a replica crashes.
             replica.restart_explained_at = None;
         }
-        run_id.clone_into(&mut replica.run_id);
         replica.primary = primary;
         replica.new_since = previous.and(primary).map(|_| view.polled_at);
         // If the primary replied later than the replica, the previous poll already counted the full sync.
@@ -137,17 +159,12 @@ impl FullSyncTracker {
     }
 }
 
-/// By how much a field of INFO grew since the previous poll.
-fn measure_growth(previous: &ClusterView, member: &Member, field: &str) -> Option<u64> {
-    member.info()?.unsigned(field)?.checked_sub(previous.member(member.id)?.info()?.unsigned(field)?)
-}
-
 /// Full syncs of a primary between two polls, and output buffers that exceeded their limit.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct FullSyncs {
     /// Time of the poll that showed them.
     pub seen_at: MonotonicTime,
-    /// Time of the poll before: they happened after it.
+    /// Time of the poll with the previous reply of the primary: they happened after it.
     pub after: MonotonicTime,
     /// Shard of the primary.
     pub shard: Arc<str>,

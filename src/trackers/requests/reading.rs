@@ -8,9 +8,9 @@ use crate::model::cluster_view::Member;
 use crate::model::command_kinds::CommandKind;
 use crate::model::error_codes::to_public_code;
 use crate::model::impact::COMMANDS_OF_REPLICA;
-use crate::model::info::{Info, read_count, sub_value};
-use crate::model::node_snapshot::NodeSnapshot;
-use crate::model::time::MonotonicTime;
+use crate::model::node_snapshot::command_counts::{CallField, CommandCounts};
+use crate::model::node_snapshot::error_counts::ErrorCounts;
+use crate::trackers::counters::{Span, count_growth};
 
 /// Stands for the codes that the configuration ignores.
 pub(super) const IGNORED: &str = "ignored";
@@ -21,12 +21,10 @@ const SEGMENT_BYTES: f64 = 1400.0;
 /// The counters in one reply.
 #[derive(Clone, Debug)]
 pub(super) struct Reading {
-    pub(super) at: MonotonicTime,
     is_primary: bool,
     /// `None` if the node does not report its commands, or not how many of them failed.
-    commands: Option<Arc<Info>>,
-    /// `None` if the node does not count errors by code.
-    errors: Option<BTreeMap<&'static str, u64>>,
+    commands: Option<Arc<CommandCounts>>,
+    errors: ErrorCounts,
     processed: u64,
     exporter_commands: u64,
     exporter_failed_logins: u64,
@@ -73,15 +71,14 @@ pub(super) struct Growth<'a> {
 
 impl Reading {
     /// `None` if the node has not replied.
-    pub(super) fn from_member(member: &Member, ignored_codes: &[String]) -> Option<Self> {
+    pub(super) fn from_member(member: &Member) -> Option<Self> {
         let snapshot = member.snapshot_with_info()?;
         let count = |field| snapshot.unsigned(field).unwrap_or(0);
         let (mut sent, ping) = (snapshot.executed_commands.iter(), CommandId::Ping.definition().name);
         Some(Self {
-            at: snapshot.queried_at,
             is_primary: member.is_primary(),
-            commands: snapshot.command_stats.clone().ok().filter(|stats| counts_failures(stats)),
-            errors: read_errors(snapshot, ignored_codes),
+            commands: snapshot.command_counts.clone().filter(|counts| counts.has_failures()),
+            errors: snapshot.error_counts.clone(),
             processed: snapshot.unsigned("total_commands_processed")?,
             exporter_commands: snapshot.exporter_commands,
             exporter_failed_logins: snapshot.exporter_failed_logins,
@@ -104,102 +101,76 @@ impl Reading {
         self.is_primary == earlier.is_primary && self.has_commands() == earlier.has_commands()
     }
 
-    /// Whether the counters were reset since an earlier reply, as by `CONFIG RESETSTAT`.
-    pub(super) fn was_reset_since(&self, earlier: &Self) -> bool {
-        let count_errors =
-            |it: &Self| it.errors.iter().flat_map(BTreeMap::values).copied().fold(0, u64::saturating_add);
-        self.processed < earlier.processed || count_errors(self) < count_errors(earlier)
-    }
-
-    /// The counters after a reset at the time of this reply.
-    pub(super) fn to_reset(&self) -> Self {
-        let commands = self.commands.as_ref().map(|_| Arc::new(Info::parse("")));
-        Self {
-            commands,
-            errors: Some(BTreeMap::new()),
-            processed: 0,
-            lookups: 0,
-            connections: 0,
-            reads: 0,
-            bytes_read: 0,
-            ..*self
-        }
-    }
-
     /// The commands of others than this exporter and the replicas since an earlier reply. On a replica, the keys that were read.
-    pub(super) fn estimate_requests_since(&self, earlier: &Self) -> f64 {
+    pub(super) fn estimate_requests_since(&self, earlier: &Self, span: Span) -> f64 {
         if !self.is_primary {
-            return subtract(self.lookups, earlier.lookups);
+            return span.count(self.lookups, earlier.lookups) as f64;
         }
-        let own = subtract(self.exporter_commands, earlier.exporter_commands);
-        let of_replicas = self.replicas as f64 * COMMANDS_OF_REPLICA * self.at.seconds_since(earlier.at);
-        (subtract(self.processed, earlier.processed) - own - of_replicas).max(0.0)
+        let own = count_growth(self.exporter_commands, earlier.exporter_commands) as f64;
+        let of_replicas = self.replicas as f64 * COMMANDS_OF_REPLICA * span.seconds;
+        (span.count(self.processed, earlier.processed) as f64 - own - of_replicas).max(0.0)
     }
 
-    pub(super) fn measure_growth_since<'a>(&'a self, earlier: &Self) -> Growth<'a> {
-        let own_commands = subtract(self.exporter_commands, earlier.exporter_commands);
-        let connections = subtract(self.connections, earlier.connections);
+    /// What the node has counted since an earlier reply. Errors with the `ignored` codes count as [`IGNORED`].
+    pub(super) fn measure_growth_since<'a>(
+        &'a self,
+        earlier: &Self,
+        span: Span,
+        ignored: &[String],
+    ) -> Growth<'a> {
+        let own_commands = count_growth(self.exporter_commands, earlier.exporter_commands) as f64;
+        let connections = span.count(self.connections, earlier.connections) as f64;
         // A connection that is closed takes one read, and a long command takes several.
-        let further_reads = connections + subtract(self.bytes_read, earlier.bytes_read) / SEGMENT_BYTES;
+        let further_reads =
+            connections + span.count(self.bytes_read, earlier.bytes_read) as f64 / SEGMENT_BYTES;
+        let commands = self.commands.as_deref().zip(earlier.commands.as_deref());
         Growth {
-            seconds: self.at.seconds_since(earlier.at),
+            seconds: span.seconds,
             is_primary: self.is_primary,
-            commands: self
-                .commands
-                .as_deref()
-                .zip(earlier.commands.as_deref())
-                .map(|(now, before)| list_calls(now, before)),
-            errors: self.errors.as_ref().zip(earlier.errors.as_ref()).map(|(now, before)| {
-                now.iter()
-                    .map(|(code, count)| (*code, subtract(*count, before.get(code).copied().unwrap_or(0))))
-                    .collect()
-            }),
-            estimated_requests: self.estimate_requests_since(earlier),
+            commands: commands.map(|(now, before)| list_calls(now, before, span)),
+            errors: count_errors(&self.errors, &earlier.errors, span, ignored),
+            estimated_requests: self.estimate_requests_since(earlier, span),
             own_refused_pings: if self.refuses_pings { own_commands.max(1.0) } else { 0.0 },
             own_unknown_commands: earlier.own_unknown_commands as f64,
-            exporter_failed_logins: subtract(self.exporter_failed_logins, earlier.exporter_failed_logins),
+            exporter_failed_logins: count_growth(self.exporter_failed_logins, earlier.exporter_failed_logins)
+                as f64,
             connections,
-            min_direct_commands: (subtract(self.reads, earlier.reads) - further_reads).max(0.0),
+            min_direct_commands: (span.count(self.reads, earlier.reads) as f64 - further_reads).max(0.0),
         }
     }
 }
 
-fn subtract(now: u64, before: u64) -> f64 {
-    now.saturating_sub(before) as f64
-}
-
-/// Whether INFO commandstats has the failures of commands, as it does from Redis 6.2 on.
-fn counts_failures(stats: &Info) -> bool {
-    stats
-        .with_prefix("cmdstat_")
-        .next()
-        .is_some_and(|(_, counts)| sub_value(counts, "rejected_calls").is_some())
-}
-
-/// Counts the errors by the code that may be shown.
-fn read_errors(snapshot: &NodeSnapshot, ignored_codes: &[String]) -> Option<BTreeMap<&'static str, u64>> {
-    let mut errors = BTreeMap::new();
-    if snapshot.has_stopped_counting_errors() {
+/// Counts the new errors by the code that may be shown; `None` if the node does not count them.
+fn count_errors(
+    now: &ErrorCounts,
+    before: &ErrorCounts,
+    span: Span,
+    ignored: &[String],
+) -> Option<BTreeMap<&'static str, f64>> {
+    if !now.is_complete() || !(before.is_complete() || span.was_reset) {
         return None;
     }
-    snapshot.text("total_error_replies")?;
-    for (code, counts) in snapshot.info.as_ref().ok()?.with_prefix("errorstat_") {
+    let mut errors = BTreeMap::new();
+    for (code, count) in now.iter() {
         let public = to_public_code(code);
-        let is_ignored = ignored_codes.iter().any(|ignored| ignored == code || ignored == public);
-        let sum: &mut u64 = errors.entry(if is_ignored { IGNORED } else { public }).or_default();
-        *sum = sum.saturating_add(read_count(counts, "count"));
+        let is_ignored = ignored.iter().any(|ignored| ignored == code || ignored == public);
+        let sum: &mut f64 = errors.entry(if is_ignored { IGNORED } else { public }).or_default();
+        *sum += span.count(count, before.get(code).unwrap_or(0)) as f64;
     }
     Some(errors)
 }
 
 /// The commands that were called between two replies to INFO commandstats.
-fn list_calls<'a>(now: &'a Info, before: &Info) -> Vec<Calls<'a>> {
+fn list_calls<'a>(now: &'a CommandCounts, before: &CommandCounts, span: Span) -> Vec<Calls<'a>> {
     let mut calls = Vec::new();
-    for (field, counts, old_counts) in now.changes_since(before) {
-        let Some(name) = field.strip_prefix("cmdstat_") else { continue };
-        let [executed, failed, rejected] = ["calls", "failed_calls", "rejected_calls"]
-            .map(|key| subtract(read_count(counts, key), read_count(old_counts, key)));
-        let has_ever_succeeded = read_count(counts, "calls") > read_count(counts, "failed_calls");
+    for (name, now, before) in now.iter_with(before) {
+        let counts = [CallField::Calls, CallField::Failed, CallField::Rejected]
+            .map(|field| span.count(now.count(field), before.count(field)));
+        if counts == [0; 3] {
+            continue;
+        }
+        let [executed, failed, rejected] = counts.map(|count| count as f64);
+        let has_ever_succeeded = now.count(CallField::Calls) > now.count(CallField::Failed);
         calls.push(Calls {
             name,
             kind: CommandKind::from_name(name),

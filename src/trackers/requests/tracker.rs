@@ -3,7 +3,7 @@
 //!
 //! What is usual belongs to the role in a shard: after a failover, the new primary is compared with the previous one.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
@@ -17,12 +17,12 @@ use crate::model::check_limits::Limits;
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::event_log::{NodeChange, TopologyChange};
+use crate::model::node_snapshot::NodeSnapshot;
 use crate::model::time::MonotonicTime;
+use crate::trackers::counters::{Continuity, Readings, Span, Window};
 
-/// Seconds over which requests are judged, at least. Without errors, the counts by command are read only by slow polls.
-const WINDOW: f64 = 15.0;
-/// Shortest time between two readings that are kept, in seconds.
-const READING_INTERVAL: f64 = 3.0;
+/// Requests are judged over 15 seconds, at least. Without errors, the counts by command are read only by slow polls.
+const WINDOW: Window = Window { seconds: 15.0, spacing: 3.0 };
 /// Usual requests per second of a shard whose stop is worth a note.
 const MIN_STOPPED_REQUESTS: f64 = 10.0;
 /// Share of the requests before a stop at which they are back.
@@ -33,9 +33,8 @@ const MAX_STOP_SECONDS: f64 = 3600.0;
 /// The counters of one process of a node.
 #[derive(Clone, Debug, Default)]
 struct Counters {
-    run_id: String,
-    /// Those with counts by command, if the node reports them. Oldest first.
-    readings: VecDeque<Reading>,
+    /// Those with counts by command, if the node reports them.
+    readings: Readings<Reading>,
     /// The successful requests up to the last of them.
     counted: f64,
     requests: NodeRequests,
@@ -123,62 +122,61 @@ impl Counters {
     /// Adds the reply of a node, and returns whether there is one. With new counts by command, the rates are measured again.
     fn add_reply(&mut self, member: &Member, baseline: &Baseline, limits: &Limits) -> bool {
         self.requests.latest = None;
-        let (Some(snapshot), Some(reading)) =
-            (&member.snapshot, Reading::from_member(member, &limits.ignored_error_codes))
-        else {
+        let (Some(snapshot), Some(reading)) = (&member.snapshot, Reading::from_member(member)) else {
             return false;
         };
-        self.drop_outdated_readings(&reading, snapshot.run_id().unwrap_or_default());
+        self.drop_outdated_readings(snapshot, &reading);
         if reading.has_commands() && snapshot.command_stats_at != Some(snapshot.queried_at) {
-            self.estimate_total(&reading);
-        } else if self.readings.back().is_none_or(|last| last.at < reading.at) {
-            self.add_reading(reading, baseline);
+            self.estimate_total(&reading, snapshot.queried_at);
+        } else if self.readings.since_last(snapshot.queried_at).is_none_or(|(span, _)| span.seconds > 0.0) {
+            self.add_reading(snapshot, &reading, baseline, limits);
         }
         true
     }
 
     /// Drops the readings with which a new one cannot be compared. What a new process counted while it loaded its data is left out.
-    fn drop_outdated_readings(&mut self, reading: &Reading, run_id: &str) {
-        let last = self.readings.back().filter(|last| self.run_id == run_id && reading.is_comparable(last));
-        if last.is_some_and(|last| !reading.was_reset_since(last)) {
+    fn drop_outdated_readings(&mut self, snapshot: &NodeSnapshot, reading: &Reading) {
+        let continuity = self.readings.follow(snapshot);
+        if self.readings.last().is_none_or(|last| !reading.is_comparable(last)) {
+            self.readings.clear();
+            (self.requests.recent, self.requests.errors) = (None, None);
+        } else if continuity == Continuity::Continued {
             return;
         }
-        self.readings = last.map(Reading::to_reset).into_iter().collect();
-        run_id.clone_into(&mut self.run_id);
         self.counted = self.requests.successful_total;
-        if self.readings.is_empty() {
-            (self.requests.recent, self.requests.errors) = (None, None);
-        }
     }
 
     /// Lets the total grow as before, unless the node has processed less. A burst may be the key count of another exporter.
-    fn estimate_total(&mut self, reading: &Reading) {
-        let (Some(last), Some(recent)) = (self.readings.back(), &self.requests.recent) else { return };
-        let estimate =
-            reading.estimate_requests_since(last).min(recent.successful * reading.at.seconds_since(last.at));
+    fn estimate_total(&mut self, reading: &Reading, at: MonotonicTime) {
+        let (Some((span, last)), Some(recent)) = (self.readings.since_last(at), &self.requests.recent) else {
+            return;
+        };
+        let estimate = reading.estimate_requests_since(last, span).min(recent.successful * span.seconds);
         self.requests.successful_total = self.requests.successful_total.max(self.counted + estimate.floor());
     }
 
-    fn add_reading(&mut self, reading: Reading, baseline: &Baseline) {
-        while self.readings.get(1).is_some_and(|second| reading.at.seconds_since(second.at) >= WINDOW) {
-            self.readings.pop_front();
-        }
-        if let (Some(first), Some(last)) = (self.readings.front(), self.readings.back()) {
-            let measure_since = |earlier| {
-                Arc::new(measure_requests(&reading.measure_growth_since(earlier), &baseline.commands))
-            };
-            let latest = measure_since(last);
-            self.counted += (latest.successful * latest.seconds).round();
-            self.requests.successful_total = self.requests.successful_total.max(self.counted);
-            self.requests.recent =
-                Some(if first.at == last.at { Arc::clone(&latest) } else { measure_since(first) });
-            self.requests.latest = Some(latest);
-        }
-        let last_but_one = self.readings.len().checked_sub(2).map(|index| self.readings[index].at);
-        if last_but_one.is_some_and(|at| reading.at.seconds_since(at) < READING_INTERVAL) {
-            self.readings.pop_back();
-        }
-        self.readings.push_back(reading);
+    fn add_reading(
+        &mut self,
+        snapshot: &NodeSnapshot,
+        reading: &Reading,
+        baseline: &Baseline,
+        limits: &Limits,
+    ) {
+        let Some((step, last)) = self.readings.add(snapshot, snapshot.queried_at, reading.clone(), WINDOW)
+        else {
+            return;
+        };
+        let measure_since = |earlier, span: Span| {
+            let growth = reading.measure_growth_since(earlier, span, &limits.ignored_error_codes);
+            Arc::new(measure_requests(&growth, &baseline.commands))
+        };
+        let latest = measure_since(&last, step);
+        self.counted += (latest.successful * latest.seconds).round();
+        self.requests.successful_total = self.requests.successful_total.max(self.counted);
+        let first = self.readings.since_first().filter(|(window, _)| window.seconds > step.seconds);
+        self.requests.recent =
+            Some(first.map_or_else(|| Arc::clone(&latest), |(window, first)| measure_since(first, window)));
+        self.requests.latest = Some(latest);
     }
 
     /// Adds the latest failures to their total. While applications are locked out, each wrong login stands for a request.

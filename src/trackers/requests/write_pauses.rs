@@ -13,7 +13,7 @@ use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::time::MonotonicTime;
 use crate::parse::blocked_clients::{BlockedClients, ListFailure};
-use crate::trackers::previous_poll::PreviousPoll;
+use crate::trackers::counters::{Continuity, Readings, Span, Window};
 use facts::{Suspicion, WritePauses};
 
 /// How long a number of workers counts as usual.
@@ -76,7 +76,7 @@ struct Pause {
 
 #[derive(Clone, Debug, Default)]
 struct OwnerState {
-    last: Option<Reading>,
+    readings: Readings<Reading>,
     /// The list that was read since then.
     new_list: Option<Result<BlockedClients, ListFailure>>,
     /// The poll of the last list without a pause, with the blocked clients that it explained.
@@ -107,15 +107,20 @@ impl PauseTracker {
     }
 
     /// Adds a view.
-    pub(in crate::trackers) fn update(&mut self, view: &ClusterView, previous: &PreviousPoll) -> WritePauses {
+    pub(in crate::trackers) fn update(&mut self, view: &ClusterView) -> WritePauses {
         let (mut pauses, mut known) = (WritePauses::default(), std::mem::take(&mut self.owners));
-        for (index, owner) in view.members.iter().enumerate().filter(|(_, member)| member.owns_slots()) {
+        for owner in view.owners() {
+            let Some(snapshot) = owner.snapshot_with_info() else {
+                self.owners.extend(known.remove_entry(&owner.id));
+                continue;
+            };
             let Some(now) = Reading::from_member(owner, view.polled_at) else { continue };
             let mut state = known.remove(&owner.id).unwrap_or_default();
-            if previous.snapshots.get(index).is_none_or(Option::is_none) {
+            if state.readings.follow(snapshot) == Continuity::Restarted {
                 state = OwnerState { failure: state.failure, ..OwnerState::default() };
             }
-            state.update(owner.id, now, &mut pauses);
+            let step = state.readings.add(snapshot, now.at, now, Window::PREVIOUS);
+            state.update(owner.id, now, step, &mut pauses);
             self.owners.insert(owner.id, state);
         }
         pauses
@@ -123,9 +128,12 @@ impl PauseTracker {
 }
 
 impl OwnerState {
-    fn update(&mut self, id: NodeId, now: Reading, pauses: &mut WritePauses) {
-        let before = self.last.replace(now);
-        if now.is_migrating || before.is_some_and(|before| now.handovers > before.handovers) {
+    /// `step` has the previous reading.
+    fn update(&mut self, id: NodeId, now: Reading, step: Option<(Span, Reading)>, pauses: &mut WritePauses) {
+        let before = step.map(|(_, before)| before);
+        if now.is_migrating
+            || step.is_some_and(|(span, before)| span.growth(now.handovers, before.handovers) > Some(0))
+        {
             self.planned_at = Some(now.at);
         }
         self.usual.take_if(|(_, at)| now.at.duration_since(*at) >= USUAL_TIME);
@@ -138,7 +146,9 @@ impl OwnerState {
                 self.blocked_while_writing = now.blocked;
             }
         }
-        let has_new_call = now.pause_calls > before.map_or(0, |before| before.pause_calls);
+        let has_new_call = step
+            .map_or(now.pause_calls, |(span, before)| span.count(now.pause_calls, before.pause_calls))
+            > 0;
         let is_likely = self.pause.is_some() || (has_new_call && (has_stopped || before.is_none()));
         if self.may_list(now.at) && (is_likely || self.has_unexplained_clients(now, has_stopped)) {
             pauses.to_list.insert(id);

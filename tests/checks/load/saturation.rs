@@ -113,7 +113,7 @@ fn time_of_commands_counts_where_only_cpu_time_is_reported() {
         let lines =
             node.info.iter().flat_map(|info| info.iter()).filter(|(key, _)| !key.starts_with("eventloop"));
         let text: String = lines.map(|(key, value)| format!("{key}:{value}\r\n")).collect();
-        node.info = Ok(Arc::new(Info::parse(&text)));
+        node.info = node.info.clone().map(|_| Arc::new(Info::parse(&text)));
     }));
     let checked = workload.poll(&[Calls("eval", 10.0, 0.98), Cpu(0.8)], 5);
     assert!(describe(&checked, "node_saturated").1.starts_with("10.0.0.1:6379 is 98 % busy: EVAL"));

@@ -35,9 +35,10 @@ fn cancelled_atomic_migration_has_not_failed_when_a_node_is_restarted() {
         let restarted = cluster.clone().migration_log(knows, None);
         assert!(poll_once(&restarted).is_clear("migration_stalled"), "the exporter was started later");
         let mut watch = PollSequence::default();
-        for state in [cluster.clone(), cluster.kill(knows), restarted] {
-            assert!(watch.poll(&state).is_clear("migration_stalled"));
+        for state in [cluster.clone(), cluster.kill(knows), restarted.clone()] {
+            assert!(watch.poll(&state).findings("migration_stalled").is_empty());
         }
+        assert!(watch.poll(&restarted).is_clear("migration_stalled"));
     }
 }
 

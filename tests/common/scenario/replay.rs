@@ -12,6 +12,8 @@ use redis_cluster_exporter::model::finding::{CheckState, Finding, Placeholder};
 use redis_cluster_exporter::model::time::MonotonicTime;
 use redis_cluster_exporter::poll_result::PollResult;
 
+use super::evidence;
+
 /// Number of polls for which each exporter that starts is followed. Most checks need two.
 const FOLLOWED_POLLS: usize = 3;
 
@@ -153,6 +155,26 @@ fn is_shown(code: &str, finding: &Finding, full: &PollResult, late: &PollResult)
     }
     // A load is measured over 15 seconds, and slow replies are compared with earlier ones.
     if finding.evidence.iter().any(|(name, _)| *name == "busy") {
+        return false;
+    }
+    // A slow reply shows a clock too roughly, and the exporter with the history knows it from a fast one.
+    let is_slow = |member: &Member| member.snapshot.as_ref().is_some_and(|it| it.duration.as_secs() > 0);
+    if code == "clock_skew" && full.view.members.iter().any(is_slow) {
+        return false;
+    }
+    // Only the log of the other end showed that the migration was not cancelled, and that node has lost it in a restart.
+    let has_lost_log = |member: &Member| {
+        member.snapshot.as_ref().is_some_and(|it| {
+            it.migration_log
+                .as_ref()
+                .is_ok_and(|log| log.iter().all(|entry| entry.node_of(entry.side) != Some(member.id)))
+        })
+    };
+    let mut ends = finding.subject.nodes.iter().filter_map(|label| full.view.member_by_label(label));
+    if code == "migration_stalled"
+        && evidence(finding, "reasons").starts_with("failed:")
+        && ends.any(has_lost_log)
+    {
         return false;
     }
     // Nothing shows a pause whose clients cannot be listed.

@@ -13,8 +13,11 @@
 
 use super::{SourceAndTarget, StalledSlots, find_owner, find_successor};
 use crate::checks::prelude::*;
+use crate::checks::remembered::may_be_older;
 use crate::model::errors::find_denied_user;
-use crate::model::migration::{MigrationLogEntry, MigrationMechanism, MigrationSide, MigrationStatus};
+use crate::model::migration::{
+    MigrationLogEntry, MigrationMechanism, MigrationSide, MigrationStatus, OpenMigration,
+};
 use crate::model::time::WallTime;
 
 /// State of a migration while its source, a Redis server, writes an RDB file: only then it can begin to send.
@@ -83,8 +86,15 @@ fn evaluate_migration(context: &Context<'_>, entries: &[LogEntry<'_>]) -> Option
 fn evaluate_failure(context: &Context<'_>, ends: SourceAndTarget, log: LogEntry<'_>) -> Option<StalledSlots> {
     let (member, entry) = log;
     let mut owners = context.view.members.iter().filter(|owner| !owner.slots.is_disjoint(&entry.slots));
-    let source = ends.0.and_then(|id| context.view.member(id));
-    let has_left_source = source.is_some_and(|source| !owners.any(|owner| owner.shard == source.shard));
+    let [source, target] = [ends.0, ends.1].map(|end| context.view.member(end?));
+    let has_left_source = match source {
+        // Without an earlier poll, nothing shows which shard a dead source was in before its failover.
+        Some(source) if source.is_up() || source.owns_slots() => {
+            !owners.any(|owner| owner.shard == source.shard)
+        }
+        Some(_) => target.is_some_and(|target| owners.any(|owner| owner.shard == target.shard)),
+        None => false,
+    };
     let (now, limits) = (member.snapshot.as_ref()?.server_time(context.view.wall_clock), context.limits);
     let updated_at = entry.updated_at.or(entry.requested_at);
     let is_old = updated_at.is_some_and(|at| now.seconds_since(at) > limits.migration_failed_seconds);
@@ -121,8 +131,31 @@ fn seconds_without_data(context: &Context<'_>, entry: &MigrationLogEntry) -> Opt
             && open.source == entry.source
             && open.slots == entry.slots
     })?;
-    let counts = open.received_bytes.is_some() || !context.view.member(open.target?)?.is_up();
-    counts.then_some(context.view.polled_at.seconds_since(open.progressed_at?))
+    shows_progress(context, open).then_some(context.view.polled_at.seconds_since(open.progressed_at?))
+}
+
+/// Whether the target of an atomic migration counts the bytes that it receives, or receives none because it is down.
+fn shows_progress(context: &Context<'_>, open: &OpenMigration) -> bool {
+    let is_down = open.target.and_then(|id| context.view.member(id)).is_some_and(|target| !target.is_up());
+    open.mechanism == MigrationMechanism::Atomic && (open.received_bytes.is_some() || is_down)
+}
+
+/// Why it is unknown whether a migration is silent: only its target shows progress, and has shown none since the first poll.
+pub(super) fn find_silence_of_unknown_age(context: &Context<'_>) -> Option<String> {
+    let is_timed =
+        |entry: &MigrationLogEntry| entry.side == MigrationSide::Source && entry.updated_at.is_some();
+    for open in context.history.migrations.iter().filter(|open| shows_progress(context, open)) {
+        let source = open.source.and_then(|id| context.replying_node(id));
+        let log = source.and_then(|source| source.snapshot.migration_log.as_ref().ok());
+        if open.progressed_at.is_some_and(|at| may_be_older(context, at))
+            && log.is_some_and(|log| !log.iter().any(is_timed))
+        {
+            return Some(
+                "the target of an atomic migration has received nothing since the first poll".to_owned(),
+            );
+        }
+    }
+    None
 }
 
 /// Adds the steps that remove the cause and start a failed migration again: Valkey does that on the source, Redis on the target.
@@ -159,8 +192,7 @@ pub(super) fn add_remedy(
 /// Whether the target refused a command of the migration because its user has no permission. Valkey writes that into the log
 /// of migrations only if the first command was refused.
 fn lacks_permission(target: &Member, stalled: &[StalledSlots]) -> bool {
-    let refused =
-        target.snapshot.as_ref().and_then(|snapshot| snapshot.count_error_replies("errorstat_NOPERM"));
+    let refused = target.snapshot.as_ref().and_then(|snapshot| snapshot.error_counts.get("NOPERM"));
     let mut texts = stalled.iter().map(|part| &part.description);
     texts.any(|text| {
         text.contains("NOPERM") || (text.contains("Failed to process command") && refused > Some(0))

@@ -6,8 +6,8 @@ use crate::checks::migrations::long_migrations::{
 };
 use crate::checks::prelude::*;
 use crate::model::cluster_nodes::{OpenSlot, SlotDirection};
-use crate::model::info::read_count;
 use crate::model::migration::MigrationMechanism;
+use crate::model::node_snapshot::command_counts::CallField;
 
 /// A slot that only one node shows as open: source and target, reason, slot.
 type InconsistentSlot = (SourceAndTarget, &'static str, u16);
@@ -142,10 +142,10 @@ pub(super) fn add_failed_calls(
 ) -> Finding {
     let mut failed = Vec::new();
     for node in [ends.0, ends.1].into_iter().flatten().filter_map(|id| context.replying_node(id)) {
-        let stats = node.snapshot.command_stats.as_ref().ok().and_then(|stats| stats.text("cmdstat_migrate"));
+        let stats = node.snapshot.command_counts.as_ref().and_then(|all| all.find("migrate"));
         // The errors are in every poll, and only MIGRATE replies with IOERR.
-        let timeouts = node.snapshot.count_errors("IOERR").unwrap_or(0);
-        let calls = stats.map_or(0, |stats| read_count(stats, "failed_calls")).max(timeouts);
+        let timeouts = node.snapshot.error_counts.get("IOERR").unwrap_or(0);
+        let calls = stats.map_or(0, |stats| stats.count(CallField::Failed)).max(timeouts);
         if calls > 0 {
             failed.push((node.member, Count(calls)));
         }

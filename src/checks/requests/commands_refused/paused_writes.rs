@@ -1,4 +1,4 @@
-//! Primaries that have paused writes. Valkey 8.1 and later report that; for other servers see `trackers::write_pauses`.
+//! Primaries that have paused writes. Valkey 8.1 and later report that; for other servers see `trackers::requests`.
 
 use crate::checks::note::Note;
 use crate::checks::prelude::*;

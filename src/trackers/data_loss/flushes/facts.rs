@@ -1,4 +1,4 @@
-//! FLUSHALL and FLUSHDB that removed keys. `trackers::flushes` detects them.
+//! FLUSHALL and FLUSHDB that removed keys.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

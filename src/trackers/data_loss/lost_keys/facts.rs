@@ -1,4 +1,4 @@
-//! When keys count as lost, and what is known of a loss. `trackers::data_loss` detects it.
+//! When keys count as lost, and what is known of a loss.
 
 use std::sync::Arc;
 

@@ -1,11 +1,10 @@
-//! Paused writes on servers that do not report them: all versions of Redis, and Valkey before 8.1. `trackers::write_pauses` detects
-//! them.
+//! Paused writes on servers that do not report them: all versions of Redis, and Valkey before 8.1.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::model::cluster_nodes::NodeId;
-use crate::model::info::sub_value;
 use crate::model::node_snapshot::NodeSnapshot;
+use crate::model::node_snapshot::command_counts::CallField;
 use crate::parse::blocked_clients::ListFailure;
 
 /// What is known about pauses in one poll, by owner of slots. Those of handovers, shutdowns and atomic migrations are left out.
@@ -35,10 +34,10 @@ pub(crate) struct Suspicion {
 impl NodeSnapshot {
     /// Calls of CLIENT PAUSE; `None` if the server does not count subcommands, as before Redis 7.0.
     pub(crate) fn count_pause_calls(&self) -> Option<u64> {
-        let stats = self.command_stats.as_ref().ok()?;
-        match stats.text("cmdstat_client|pause") {
-            Some(counts) => sub_value(counts, "calls")?.parse().ok(),
-            None => stats.text("cmdstat_cluster|info").map(|_| 0),
+        let all = self.command_counts.as_ref()?;
+        match all.find("client|pause") {
+            Some(counts) => counts.get(CallField::Calls),
+            None => all.find("cluster|info").map(|_| 0),
         }
     }
 

@@ -1,4 +1,4 @@
-//! Times in which slots were not served. `trackers::service_gaps` measures them.
+//! Times in which slots were not served.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -12,6 +12,7 @@ use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::info::Number;
 use crate::model::node_snapshot::NodeSnapshot;
 use crate::model::time::MonotonicTime;
+use crate::trackers::counters::{Continuity, Readings, Window, count_growth};
 use crate::trackers::load::ThreadTime;
 
 /// Number of times between two polls that show what is usual: at least, and at most.
@@ -46,13 +47,14 @@ impl Activity {
 
 #[derive(Clone, Debug, Default)]
 struct OwnerActivity {
-    /// The counters in its last reply, and when that arrived.
-    last: Option<(Activity, MonotonicTime)>,
+    /// Its counters, with the connections that this exporter has opened.
+    readings: Readings<(Activity, u64)>,
+    /// When its last reply arrived.
+    replied_at: Option<MonotonicTime>,
     /// Whether a reply has been missing since then.
     has_missed_reply: bool,
     usual: VecDeque<Activity>,
     slow_log_length: Option<u64>,
-    exporter_connections: u64,
 }
 
 /// Owners that show a stall, each with the time after which it began.
@@ -90,19 +92,24 @@ impl OwnerActivity {
         let response = snapshot.response_time.unwrap_or_default();
         let is_late = std::mem::take(&mut self.has_missed_reply) || response.as_secs_f64() > max_response;
         let replied_at = snapshot.queried_at.plus(response);
-        let earlier_connections =
-            std::mem::replace(&mut self.exporter_connections, snapshot.exporter_connections);
-        let (before, before_at) = self.last.replace((now, replied_at))?;
-        let seconds = replied_at.seconds_since(before_at);
-        let growth = Activity { busy: now.busy - before.busy, wake_ups: now.wake_ups - before.wake_ups };
+        let is_restarted = self.readings.follow(snapshot) == Continuity::Restarted;
+        let step =
+            self.readings.add(snapshot, replied_at, (now, snapshot.exporter_connections), Window::PREVIOUS);
+        let before_at = self.replied_at.replace(replied_at)?;
+        if is_restarted {
+            return is_late.then_some(before_at);
+        }
+        let (span, (before, earlier_connections)) = step?;
+        let (busy, wake_ups) =
+            span.growth(now.busy, before.busy).zip(span.growth(now.wake_ups, before.wake_ups))?;
+        let (growth, seconds) = (Activity { busy, wake_ups }, span.seconds);
         if is_late {
             let delay = response.as_secs_f64().max(max_response);
-            // Counters that have gone down are those of a new process.
-            return (growth.wake_ups < 0.0 || self.is_stall(growth, seconds, delay)).then_some(before_at);
+            return self.is_stall(growth, seconds, delay).then_some(before_at);
         }
-        if seconds > 0.0 && growth.wake_ups >= 0.0 {
+        if seconds > 0.0 {
             // A delay on the exporter's path holds up its probes, too, so their wake-ups must not be missed then.
-            let connections = snapshot.exporter_connections.saturating_sub(earlier_connections);
+            let connections = count_growth(snapshot.exporter_connections, earlier_connections);
             let wake_ups = (growth.wake_ups - connections as f64 * WAKE_UPS_PER_CONNECTION).max(0.0);
             self.usual.push_back(Activity { busy: growth.busy / seconds, wake_ups: wake_ups / seconds });
             self.usual.drain(..self.usual.len().saturating_sub(MAX_USUAL));

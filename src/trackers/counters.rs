@@ -1,0 +1,20 @@
+//! Compares the counters in two replies of a node. No other code decides whether the replies are from the same process, and by how
+//! much a counter has grown.
+//!
+//! | between two replies | result |
+//! |---|---|
+//! | polls without a reply | The replies are compared, over the longer time. |
+//! | a restart | They are not compared. |
+//! | `CONFIG RESETSTAT` | No rate is known. Events are counted from zero. |
+//!
+//! A tracker keeps its counters in [`Readings`]. A check compares with the previous reply through `PreviousPoll`. Both give a
+//! [`Span`], which computes the growth.
+
+mod growth;
+mod process;
+mod readings;
+
+pub(super) use growth::Totals;
+pub(crate) use growth::{Span, count_growth, measure_growth};
+pub(super) use process::{Process, as_run_id, as_run_id_text};
+pub(super) use readings::{Continuity, Readings, Window};

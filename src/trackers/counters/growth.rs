@@ -1,0 +1,70 @@
+//! By how much a counter has grown between two replies of the same process.
+
+use std::ops::Sub;
+
+use crate::model::node_snapshot::NodeSnapshot;
+
+/// The growth of a counter; `None` if it has gone down.
+pub(crate) fn measure_growth<T: PartialOrd + Sub<Output = T>>(now: T, before: T) -> Option<T> {
+    (now >= before).then(|| now - before)
+}
+
+/// The growth of a counter, or all of it if it has gone down: it has then begun again at zero. This is for the exporter's own
+/// counters, which `CONFIG RESETSTAT` does not touch.
+pub(crate) fn count_growth(now: u64, before: u64) -> u64 {
+    measure_growth(now, before).unwrap_or(now)
+}
+
+/// The counters that show a `CONFIG RESETSTAT`, because they go down only then.
+#[derive(Clone, Copy, Debug, Default)]
+pub(in crate::trackers) struct Totals {
+    commands: Option<u64>,
+    errors: Option<u64>,
+}
+
+impl Totals {
+    pub(super) fn from_snapshot(snapshot: &NodeSnapshot) -> Self {
+        Self { commands: snapshot.unsigned("total_commands_processed"), errors: snapshot.error_counts.sum() }
+    }
+
+    /// Creates them from the number of commands, which is all that state files have.
+    pub(in crate::trackers) fn from_commands(commands: u64) -> Self {
+        Self { commands: Some(commands), errors: None }
+    }
+
+    pub(in crate::trackers) fn were_reset_since(self, earlier: Self) -> bool {
+        let pairs = [self.commands.zip(earlier.commands), self.errors.zip(earlier.errors)];
+        pairs.into_iter().flatten().any(|(now, before)| measure_growth(now, before).is_none())
+    }
+}
+
+/// The time between two replies of the same process.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) struct Span {
+    pub(crate) seconds: f64,
+    /// Whether the counters of the server were reset in this time.
+    pub(crate) was_reset: bool,
+}
+
+impl Span {
+    /// The time between two queries of the same process.
+    pub(in crate::trackers) fn between(earlier: &NodeSnapshot, now: &NodeSnapshot) -> Self {
+        let was_reset = Totals::from_snapshot(now).were_reset_since(Totals::from_snapshot(earlier));
+        Self { seconds: now.queried_at.seconds_since(earlier.queried_at), was_reset }
+    }
+
+    /// The growth of a counter in the whole span; `None` after a reset.
+    pub(crate) fn growth<T: PartialOrd + Sub<Output = T>>(self, now: T, before: T) -> Option<T> {
+        measure_growth(now, before).filter(|_| !self.was_reset)
+    }
+
+    /// The same per second; `None` also if no time has passed.
+    pub(crate) fn rate(self, now: u64, before: u64) -> Option<f64> {
+        self.growth(now, before).filter(|_| self.seconds > 0.0).map(|growth| growth as f64 / self.seconds)
+    }
+
+    /// The events that a counter of the server shows in the span. After a reset, those before it are missing.
+    pub(crate) fn count(self, now: u64, before: u64) -> u64 {
+        self.growth(now, before).unwrap_or(now)
+    }
+}

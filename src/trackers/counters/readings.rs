@@ -1,0 +1,218 @@
+//! The recent readings of some counters of one node.
+
+use std::collections::VecDeque;
+
+use super::growth::{Span, Totals};
+use super::process::Process;
+use crate::model::node_snapshot::NodeSnapshot;
+use crate::model::time::MonotonicTime;
+
+/// Which readings are kept.
+#[derive(Clone, Copy, Debug)]
+pub(in crate::trackers) struct Window {
+    /// The oldest reading is at least so old, once there is such a one.
+    pub(in crate::trackers) seconds: f64,
+    /// Shortest time between two readings, in seconds. It limits their number, whatever the poll interval. The newest reading is
+    /// always kept.
+    pub(in crate::trackers) spacing: f64,
+}
+
+impl Window {
+    /// Keeps no more than a comparison with the previous reading needs.
+    pub(in crate::trackers) const PREVIOUS: Self = Self { seconds: 0.0, spacing: 0.0 };
+}
+
+/// What has happened to the counters of a node since its previous reply.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::trackers) enum Continuity {
+    Continued,
+    Reset,
+    /// The reply is from another process.
+    Restarted,
+}
+
+/// Readings of one process, oldest first, without a reset between them. A poll without a reply changes nothing.
+#[derive(Clone, Debug)]
+pub(in crate::trackers) struct Readings<T> {
+    process: Process,
+    totals: Totals,
+    /// Whether a reply since the last reading has shown a reset.
+    was_reset: bool,
+    all: VecDeque<(MonotonicTime, T)>,
+}
+
+impl<T> Default for Readings<T> {
+    fn default() -> Self {
+        Self {
+            process: Process::default(),
+            totals: Totals::default(),
+            was_reset: false,
+            all: VecDeque::new(),
+        }
+    }
+}
+
+impl<T> Readings<T> {
+    /// Compares a reply to INFO with the previous one, and drops the readings of another process. Call it also for replies that
+    /// give no reading: a counter can pass its old value soon after a reset.
+    pub(in crate::trackers) fn follow(&mut self, snapshot: &NodeSnapshot) -> Continuity {
+        let earlier = std::mem::replace(&mut self.totals, Totals::from_snapshot(snapshot));
+        if !self.process.follow(snapshot) {
+            self.clear();
+            return Continuity::Restarted;
+        }
+        let is_reset = self.totals.were_reset_since(earlier);
+        self.was_reset |= is_reset;
+        if is_reset { Continuity::Reset } else { Continuity::Continued }
+    }
+
+    /// The newest reading, and the span from it to a reply that [`Self::follow`] has seen.
+    pub(in crate::trackers) fn since_last(&self, at: MonotonicTime) -> Option<(Span, &T)> {
+        let (last_at, last) = self.all.back()?;
+        Some((Span { seconds: at.seconds_since(*last_at), was_reset: self.was_reset }, last))
+    }
+
+    /// Adds the reading of a reply to INFO, made at this time. Returns the previous reading, and the span since then.
+    pub(in crate::trackers) fn add(
+        &mut self,
+        snapshot: &NodeSnapshot,
+        at: MonotonicTime,
+        reading: T,
+        window: Window,
+    ) -> Option<(Span, T)>
+    where
+        T: Clone,
+    {
+        self.follow(snapshot);
+        let previous = self.since_last(at).map(|(span, last)| (span, last.clone()));
+        if self.was_reset {
+            self.clear();
+        }
+        let mut times = self.all.iter().rev().map(|(at, _)| *at);
+        if times
+            .next()
+            .zip(times.next())
+            .is_some_and(|(last, before)| last.seconds_since(before) < window.spacing)
+        {
+            self.all.pop_back();
+        }
+        while self.all.get(1).is_some_and(|(second, _)| at.seconds_since(*second) >= window.seconds) {
+            self.all.pop_front();
+        }
+        // Doubling the capacity would leave half of it unused on each node.
+        self.all.reserve_exact(1);
+        self.all.push_back((at, reading));
+        previous
+    }
+
+    /// The oldest reading, and the span from it to the newest; `None` unless there are two.
+    pub(in crate::trackers) fn since_first(&self) -> Option<(Span, &T)> {
+        let ((first_at, first), (last_at, _)) =
+            self.all.front().zip(self.all.back()).filter(|_| self.all.len() > 1)?;
+        Some((Span { seconds: last_at.seconds_since(*first_at), was_reset: false }, first))
+    }
+
+    /// Each reading with the one before it, and the span between them.
+    pub(in crate::trackers) fn list_steps(&self) -> impl Iterator<Item = (Span, &T, &T)> {
+        let pairs = self.all.iter().skip(1).zip(&self.all);
+        pairs.map(|((at, now), (before_at, before))| {
+            (Span { seconds: at.seconds_since(*before_at), was_reset: false }, now, before)
+        })
+    }
+
+    /// The newest reading.
+    pub(in crate::trackers) fn last(&self) -> Option<&T> {
+        self.all.back().map(|(_, last)| last)
+    }
+
+    /// Drops all readings, because later ones count something else.
+    pub(in crate::trackers) fn clear(&mut self) {
+        self.all.clear();
+        self.was_reset = false;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::commands::Replies;
+    use crate::model::address::Target;
+    use crate::model::info::Info;
+    use crate::parse::{ParseCache, parse_replies};
+
+    const MINUTE: Window = Window { seconds: 60.0, spacing: 5.0 };
+
+    fn reply(info: &str) -> NodeSnapshot {
+        let replies = Replies::new(Target::Unix("/node".into()), MonotonicTime(0));
+        NodeSnapshot {
+            info: Ok(Info::parse(info).into()),
+            ..parse_replies(&replies, &mut ParseCache::default())
+        }
+    }
+
+    /// Adds a reply with these lines, whose counter of commands is the reading.
+    fn add(readings: &mut Readings<u64>, second: u64, lines: &str, count: u64) -> Option<(Span, u64)> {
+        let snapshot = reply(&format!("{lines}\r\ntotal_commands_processed:{count}\r\n"));
+        readings.add(&snapshot, MonotonicTime(second * 1_000_000), count, MINUTE)
+    }
+
+    fn read(counts: impl IntoIterator<Item = (u64, u64)>) -> Readings<u64> {
+        let mut readings = Readings::default();
+        for (second, count) in counts {
+            add(&mut readings, second, "run_id:a", count);
+        }
+        readings
+    }
+
+    fn rate(readings: &Readings<u64>) -> Option<f64> {
+        let (span, first) = readings.since_first()?;
+        span.rate(*readings.last()?, *first)
+    }
+
+    #[test]
+    fn rate_does_not_depend_on_the_poll_interval() {
+        let polls = |step| (0..=60).step_by(step).map(|at| (at, if at >= 30 { 600 } else { 0 }));
+        assert_eq!([1, 5, 60].map(|step| rate(&read(polls(step)))), [Some(10.0); 3]);
+        assert_eq!(rate(&read([(0, 0), (300, 600), (600, 900)])), Some(1.0));
+    }
+
+    #[test]
+    fn keeps_few_readings_and_drops_those_before_the_window() {
+        let readings = read((0..=300).map(|at| (at, if at < 200 { 0 } else { 600 })));
+        assert!(readings.all.len() <= 15, "{}", readings.all.len());
+        assert_eq!(rate(&readings), Some(0.0));
+    }
+
+    #[test]
+    fn counts_from_zero_and_has_no_rate_over_a_reset() {
+        let mut readings = read([(0, 900)]);
+        let (span, before) = add(&mut readings, 5, "run_id:a", 20).unwrap();
+        assert_eq!((span.count(20, before), span.rate(20, before), rate(&readings)), (20, None, None));
+        add(&mut readings, 10, "run_id:a", 70);
+        assert_eq!(rate(&readings), Some(10.0));
+    }
+
+    #[test]
+    fn remembers_a_reset_in_a_reply_without_a_reading() {
+        let mut readings = read([(0, 900)]);
+        assert_eq!(readings.follow(&reply("run_id:a\r\ntotal_commands_processed:5")), Continuity::Reset);
+        let (span, before) = add(&mut readings, 10, "run_id:a", 1000).unwrap();
+        assert_eq!(span.count(1000, before), 1000);
+    }
+
+    #[test]
+    fn finds_restarts_by_the_run_id_and_without_one_by_the_uptime() {
+        let is_compared = |first, second| {
+            let mut readings = Readings::default();
+            add(&mut readings, 0, first, 10);
+            add(&mut readings, 5, second, 20).is_some()
+        };
+        assert!(!is_compared("run_id:a", "run_id:b"));
+        assert!(!is_compared("uptime_in_seconds:90", "uptime_in_seconds:3"));
+        assert!(is_compared("uptime_in_seconds:90", "uptime_in_seconds:95"));
+        assert!(
+            is_compared("run_id:a\r\nuptime_in_seconds:90", "run_id:a\r\nuptime_in_seconds:3"),
+            "the clock was set back"
+        );
+    }
+}
