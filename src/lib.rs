@@ -28,6 +28,7 @@
 //! | [`http`] | HTTP server |
 //! | [`systemd`], [`log`] | notifications to systemd; log lines |
 //! | [`mod@run`], [`cli`] | starts everything; command line |
+//! | `released` | what exists only for released versions of the library |
 
 pub mod advice;
 mod alerts;

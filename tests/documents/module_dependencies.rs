@@ -1,8 +1,11 @@
 //! Dependencies between modules have one direction, and the pure modules use no clock, socket, file, environment or task.
 
+mod source_file;
+mod subjects;
+
 use std::collections::BTreeSet;
-use std::fs;
-use std::path::{Path, PathBuf};
+
+use source_file::{SourceFile, read_sources};
 
 /// Layers of modules. A module may use only those of the lines above its own.
 const LAYERS: [&[&str]; 20] = [
@@ -25,7 +28,7 @@ const LAYERS: [&[&str]; 20] = [
     &["poll", "storage"],
     &["http"],
     &["systemd", "log"],
-    &["cli", "run", "lib", "main"],
+    &["cli", "run", "lib", "main", "released"],
 ];
 
 /// The last layer: its modules may use each other.
@@ -56,128 +59,53 @@ fn layer_of(module: &str) -> Option<usize> {
     LAYERS.iter().position(|names| names.contains(&module))
 }
 
-/// The top-level module of a file: `parse` for `src/parse/info.rs`.
-fn module_of(path: &Path) -> String {
-    let inside = path.strip_prefix("src").unwrap();
-    let first = inside.components().next().unwrap().as_os_str().to_string_lossy();
-    first.trim_end_matches(".rs").to_owned()
-}
-
-/// The source without comments. Each `use` statement is on one line, with its line number.
-fn statements(source: &str) -> Vec<(usize, String)> {
-    let mut out: Vec<(usize, String)> = Vec::new();
-    let mut open = false;
-    for (number, line) in source.lines().enumerate() {
-        let code = line.split("//").next().unwrap_or_default().trim();
-        match out.last_mut() {
-            Some((_, statement)) if open => statement.push_str(code),
-            _ => out.push((number + 1, code.to_owned())),
-        }
-        let statement = &out[out.len() - 1].1;
-        let is_use = statement.starts_with("use ") || statement.starts_with("pub use ");
-        open = is_use && !statement.contains(';');
-    }
-    out
-}
-
-/// The modules after these beginnings of a path, those in braces included.
-fn used_modules(statement: &str, roots: [&str; 2]) -> Vec<String> {
-    let mut names = Vec::new();
-    for root in roots {
-        for rest in statement.split(root).skip(1) {
-            match rest.strip_prefix('{') {
-                Some(group) => names.extend(top_level(group)),
-                None => names.push(first_name(rest)),
-            }
-        }
-    }
-    names.retain(|name| !name.is_empty());
-    names
-}
-
-/// The first names of the items in a brace group: `a::{b, c}, d}` gives `a` and `d`.
-fn top_level(group: &str) -> Vec<String> {
-    let mut names = Vec::new();
-    let (mut depth, mut start) = (0, 0);
-    for (at, c) in group.char_indices() {
-        match c {
-            '{' => depth += 1,
-            ',' | '}' if depth == 0 => {
-                names.push(first_name(group.get(start..at).unwrap().trim()));
-                start = at + 1;
-                if c == '}' {
-                    break;
-                }
-            }
-            '}' => depth -= 1,
-            _ => {}
-        }
-    }
-    names
-}
-
-fn first_name(path: &str) -> String {
-    path.chars().take_while(|c| c.is_alphanumeric() || *c == '_').collect()
-}
-
 /// All violations in one file.
-fn violations(path: &Path, source: &str) -> Vec<String> {
-    let module = module_of(path);
-    let Some(own) = layer_of(&module) else {
-        return vec![format!("{}: module {module} is not in the list of layers", path.display())];
+fn find_violations(file: &SourceFile) -> Vec<String> {
+    let (name, module) = (&file.name, &file.module[0]);
+    let Some(own) = layer_of(module) else {
+        return vec![format!("{name}: module {module} is not in the list of layers")];
     };
     let mut violations = Vec::new();
-    for (line, statement) in statements(source) {
-        // The tests of a module may use everything; they are at its end.
-        if statement == "#[cfg(test)]" {
-            break;
-        }
-        let at = format!("{}:{line}", path.display());
-        let modules = used_modules(&statement, ["crate::", "redis_cluster_exporter::"]);
-        for used in modules.into_iter().filter(|used| *used != module) {
-            match layer_of(&used) {
-                Some(other) if other < own || own == LAST_LAYER => {}
-                Some(_) => violations
-                    .push(format!("{at}: {module} uses {used}, which is in the same or a later layer")),
-                None if own == LAST_LAYER || used.starts_with(char::is_uppercase) => {}
-                None => violations.push(format!("{at}: {used} is not in the list of layers")),
+    for (line, path) in file.list_own_paths().into_iter().filter(|(_, path)| path[0] != *module) {
+        let (at, used) = (format!("{name}:{line}"), &path[0]);
+        match layer_of(used) {
+            _ if used == "released" && !only_passes_on_released(file) => {
+                violations.push(format!("{at}: released is only for `pub use`"));
             }
+            Some(other) if other < own || own == LAST_LAYER || used == "released" => {}
+            Some(_) => {
+                violations.push(format!("{at}: {module} uses {used}, which is in the same or a later layer"))
+            }
+            None if own == LAST_LAYER || used.starts_with(char::is_uppercase) => {}
+            None => violations.push(format!("{at}: {used} is not in the list of layers")),
         }
-        let impure = IMPURE.iter().filter(|name| own <= LAST_PURE_LAYER && statement.contains(*name));
-        violations.extend(impure.map(|name| format!("{at}: {module} is pure and must not use {name}")));
+    }
+    for (line, path) in file.paths.iter().filter(|_| own <= LAST_PURE_LAYER) {
+        let impure = IMPURE.iter().find(|impure| path.join("::").contains(*impure));
+        violations.extend(
+            impure.map(|impure| format!("{name}:{line}: {module} is pure and must not use {impure}")),
+        );
     }
     violations
 }
 
-fn sources(dir: &Path) -> Vec<PathBuf> {
-    let mut files = Vec::new();
-    for path in fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path()) {
-        if path.is_dir() {
-            files.extend(sources(&path));
-        } else if path.extension().is_some_and(|ending| ending == "rs") {
-            files.push(path);
-        }
-    }
-    files.sort();
-    files
+/// Whether a file names the module `released` only to give its items their released paths.
+fn only_passes_on_released(file: &SourceFile) -> bool {
+    file.code.matches("crate::released").count() == file.code.matches("pubusecrate::released").count()
 }
 
 #[test]
 fn modules_depend_only_on_earlier_layers_and_the_core_is_pure() {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let files = sources(&root.join("src"));
-    assert!(files.len() > 20, "only {} source files found", files.len());
-    let violations: Vec<_> = files
-        .iter()
-        .filter(|path| path.file_name().is_some_and(|name| name != "tests.rs"))
-        .flat_map(|path| violations(path.strip_prefix(root).unwrap(), &fs::read_to_string(path).unwrap()))
-        .collect();
+    let violations = Vec::from_iter(read_sources().iter().flat_map(find_violations));
     assert!(violations.is_empty(), "\n{}", violations.join("\n"));
+}
+
+fn check(name: &str, source: &str) -> Vec<String> {
+    find_violations(&SourceFile::parse(name, source))
 }
 
 #[test]
 fn violations_are_reported_with_file_and_line() {
-    let check = |path: &str, source: &str| violations(Path::new(path), source);
     assert_eq!(
         check("src/parse/info.rs", "use crate::model::cluster_nodes::NodeId;\nuse super::x;\n"),
         [""; 0]
@@ -188,27 +116,56 @@ fn violations_are_reported_with_file_and_line() {
     );
     assert_eq!(
         check("src/poll_result.rs", "use crate::{\n    model::{a, b},\n    poll,\n};\n"),
-        ["src/poll_result.rs:1: poll_result uses poll, which is in the same or a later layer"]
+        ["src/poll_result.rs:3: poll_result uses poll, which is in the same or a later layer"]
     );
     assert_eq!(
-        check("src/metrics.rs", "fn f() -> crate::status::Page {}\n"),
+        check("src/metrics.rs", "fn f() -> super::status::Page {}\n"),
         ["src/metrics.rs:1: metrics uses status, which is in the same or a later layer"]
     );
-    assert_eq!(check("src/history.rs", "// std::fs\nlet now = std::time::Instant::now();\n").len(), 2);
     assert_eq!(check("src/query.rs", "use std::net::TcpStream;\nuse crate::config::Tls;\n"), [""; 0]);
     assert_eq!(check("src/utils.rs", ""), ["src/utils.rs: module utils is not in the list of layers"]);
     assert_eq!(check("src/main.rs", "use redis_cluster_exporter::{cli, poll};\n"), [""; 0]);
-    assert_eq!(check("src/poll_result.rs", "#[cfg(test)]\nmod tests { use crate::poll; }\n"), [""; 0]);
+    assert_eq!(check("src/model.rs", "pub use crate::released::model::note;"), [""; 0]);
+    assert_eq!(check("src/model.rs", "use crate::released::model::note;").len(), 1);
+}
+
+#[test]
+fn impure_names_are_found_in_braces_and_macros_but_not_in_comments() {
+    assert_eq!(
+        check("src/history.rs", "// std::fs\n/// std::env\nconst URL: &str = \"http://tokio\";"),
+        [""; 0]
+    );
+    assert_eq!(
+        check("src/history.rs", "use std::{fmt, fs};"),
+        ["src/history.rs:1: history is pure and must not use std::fs"]
+    );
+    assert_eq!(check("src/history.rs", "fn f() { format!(\"http://{:?}\", Instant::now()); }").len(), 1);
+}
+
+#[test]
+fn only_the_items_of_tests_are_left_out() {
+    for tests in [
+        "mod tests;",
+        "mod tests { use crate::poll; }",
+        "#[derive(Debug)] struct A { at: std::time::Instant }",
+    ] {
+        let source = format!("#[cfg(test)]\n{tests}\nuse std::fs;\n");
+        assert_eq!(
+            check("src/history.rs", &source),
+            ["src/history.rs:3: history is pure and must not use std::fs"]
+        );
+    }
 }
 
 /// The imports between the files of a module that are part of a circle. A file counts together with its directory.
-fn circular_imports(module: &str, files: &[(PathBuf, String)]) -> BTreeSet<(String, String)> {
+fn find_circular_imports(module: &[String], files: &[SourceFile]) -> BTreeSet<(String, String)> {
     let mut imports = BTreeSet::new();
-    for (path, source) in files {
-        let file = first_name(&path.to_string_lossy());
-        let roots = [&*format!("crate::{module}::"), &*"super::".repeat(path.components().count())];
-        for (_, statement) in statements(source.split("#[cfg(test)]\nmod tests {").next().unwrap()) {
-            imports.extend(used_modules(&statement, roots).into_iter().map(|used| (file.clone(), used)));
+    for file in files {
+        let Some([own, ..]) = file.module.strip_prefix(module) else { continue };
+        for (_, path) in file.list_own_paths() {
+            imports.extend(
+                path.strip_prefix(module).and_then(<[_]>::first).map(|used| (own.clone(), used.clone())),
+            );
         }
     }
     // A prelude only passes names on.
@@ -224,78 +181,19 @@ fn circular_imports(module: &str, files: &[(PathBuf, String)]) -> BTreeSet<(Stri
 
 #[test]
 fn files_of_a_module_do_not_import_each_other_in_a_circle() {
-    for module in LAYERS.concat() {
-        let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("src").join(module);
-        if !dir.is_dir() {
-            continue;
-        }
-        let mut files = Vec::new();
-        for path in sources(&dir) {
-            files.push((path.strip_prefix(&dir).unwrap().to_owned(), fs::read_to_string(&path).unwrap()));
-        }
-        assert_eq!(circular_imports(module, &files), BTreeSet::new(), "in {module}");
-    }
+    let files = read_sources();
+    let mut circles =
+        Vec::from_iter(files.iter().map(|file| (&file.name, find_circular_imports(&file.module, &files))));
+    circles.retain(|(_, imports)| !imports.is_empty());
+    assert_eq!(circles, []);
 }
 
 #[test]
 fn circle_through_three_files_is_found() {
-    let files = [
-        ("a.rs", "use super::{b, d};"),
-        ("b/inner.rs", "use crate::model::c::C;"),
-        ("c.rs", "use super::a::A;"),
-    ];
-    let files = files.map(|(path, source)| (PathBuf::from(path), source.to_owned()));
-    assert_eq!(circular_imports("model", &files).len(), 3);
-    assert_eq!(circular_imports("model", &files[..2]), BTreeSet::new());
-}
-
-/// Fields of the history that checks may read directly.
-const DIRECT_FIELDS: [&str; 29] = [
-    // Measured up to the current poll.
-    "clock_offsets",
-    "counter_rates",
-    "forecasts",
-    "growing_buffers",
-    "hot_slots",
-    "loads",
-    "migration_statuses",
-    "replication_lags",
-    "requests",
-    "resolved_names",
-    "slot_conflicts",
-    "write_pauses",
-    "write_rates",
-    // Events and states that contain their times.
-    "data_losses",
-    "failover_traffic",
-    "failovers",
-    "flushes",
-    "full_syncs",
-    "migrations",
-    "moved_losses",
-    "orphaned_keys",
-    "reshards",
-    "returned_at",
-    "service",
-    "stalls",
-    "state_failures",
-    // Without it, a failed node is reported.
-    "removed",
-    // Measured up to the last reply of each node. Without it, nothing is confirmed.
-    "new_connections",
-    // Dropped when the number of keys has changed. Without it, no slot is named and no plan is recommended.
-    "fullest_slots",
-];
-
-#[test]
-fn checks_read_remembered_facts_only_with_their_age_or_as_never_seen() {
-    let mut read = BTreeSet::new();
-    for path in sources(Path::new("src")) {
-        if module_of(&path) == "checks" && !path.ends_with("context/remembered.rs") {
-            let code: String =
-                statements(&fs::read_to_string(&path).unwrap()).into_iter().map(|(_, line)| line).collect();
-            read.extend(code.split(".history").skip(1).map(|rest| first_name(&rest[1..])));
-        }
-    }
-    assert_eq!(read, DIRECT_FIELDS.map(str::to_owned).into());
+    let files =
+        [("a", "use super::{b, d};"), ("b/inner", "use crate::model::c::C;"), ("c", "use super::a::A;")];
+    let files = files.map(|(name, source)| SourceFile::parse(&format!("src/model/{name}.rs"), source));
+    let model = ["model".to_owned()];
+    assert_eq!(find_circular_imports(&model, &files).len(), 3);
+    assert_eq!(find_circular_imports(&model, &files[..2]), BTreeSet::new());
 }

@@ -1,0 +1,177 @@
+//! The subjects of `checks` and `trackers` depend on each other in one direction, and some facts have only one place.
+
+use std::collections::BTreeSet;
+
+use redis_cluster_exporter::checks::CHECKS;
+
+use super::source_file::{SourceFile, read_sources};
+
+/// The subjects in the table of docs/development/architecture.md, each with its rank. A subject of `checks` may use only those
+/// with a lower rank.
+fn read_ranks() -> Vec<(&'static str, u32)> {
+    let (_, section) =
+        include_str!("../../../docs/development/architecture.md").split_once("## Subjects\n").unwrap();
+    let mut ranks = Vec::new();
+    for row in section.split("\n## ").next().unwrap().lines() {
+        if let [_, rank, subject, ..] =
+            Vec::from_iter(row.split('|').map(|cell| cell.trim_matches([' ', '`'])))[..]
+        {
+            ranks.extend(rank.parse().map(|rank| (subject, rank)));
+        }
+    }
+    ranks
+}
+
+/// The files of `checks` that run all checks, or ask all subjects. The other files outside of the subjects are below all of them.
+const ABOVE_SUBJECTS: [&str; 3] = ["cluster_impact", "evaluation", "notes"];
+
+fn find_violations(file: &SourceFile) -> Vec<String> {
+    let ranks = read_ranks();
+    let find_rank = |name: &str| match ranks.iter().find(|(subject, _)| *subject == name) {
+        Some((_, rank)) => *rank,
+        None if ABOVE_SUBJECTS.contains(&name) => u32::MAX,
+        None => 0,
+    };
+    let [layer, own, ..] = &file.module[..] else { return Vec::new() };
+    let mut violations = Vec::new();
+    for (line, path) in
+        file.list_own_paths().into_iter().filter(|(_, path)| layer == "checks" && path[0] == *layer)
+    {
+        if let Some(used) =
+            path.get(1).filter(|used| *used != own && find_rank(used) >= find_rank(own).max(1))
+        {
+            violations.push(format!("{}:{line}: {own} uses {used}, whose rank is not lower", file.name));
+        }
+    }
+    violations
+}
+
+#[test]
+fn subjects_of_checks_use_only_those_of_a_lower_rank() {
+    let violations = Vec::from_iter(read_sources().iter().flat_map(find_violations));
+    assert!(violations.is_empty(), "\n{}", violations.join("\n"));
+    let count = |name, source| find_violations(&SourceFile::parse(name, source)).len();
+    assert_eq!(
+        count("src/checks/load/a.rs", "use crate::checks::{failover::b, prelude::*};\nuse super::c;"),
+        0
+    );
+    assert_eq!(
+        count("src/checks/failover/a.rs", "use crate::checks::load::b;\nuse super::super::migrations::c;"),
+        2
+    );
+    assert_eq!(count("src/checks/context.rs", "use super::impact::a;"), 1);
+}
+
+#[test]
+fn table_has_the_folders_of_checks_and_trackers_and_each_check_is_in_one() {
+    let (files, listed) =
+        (read_sources(), BTreeSet::from_iter(read_ranks().into_iter().map(|(subject, _)| subject)));
+    let list_folders = |layer: &str| {
+        let inside = files.iter().filter(|file| file.module.len() > 2 && file.module[0] == layer);
+        BTreeSet::from_iter(inside.map(|file| &*file.module[1]))
+    };
+    assert_eq!(list_folders("checks"), listed);
+    assert!(list_folders("trackers").difference(&listed).eq(&["counters"]));
+    for check in CHECKS {
+        let has_file = |file: &SourceFile| matches!(&file.module[..], [layer, _, name] if layer == "checks" && name == check.code);
+        assert!(files.iter().any(has_file), "{}", check.code);
+    }
+}
+
+/// The files whose names begin like this, and that match.
+fn list_files(beginning: &str, matches: impl Fn(&SourceFile) -> bool) -> Vec<String> {
+    let files = read_sources().into_iter().filter(|file| file.name.starts_with(beginning) && matches(file));
+    files.map(|file| file.name).collect()
+}
+
+#[test]
+fn helpers_of_subjects_are_no_methods_of_the_context() {
+    // `Context::cluster_impact` is released.
+    let files = list_files("src/", |file| {
+        file.code.contains("implContext<") || file.code.contains("impl<'a>Context<")
+    });
+    assert_eq!(files, ["src/checks/cluster_impact.rs", "src/checks/context.rs"]);
+}
+
+#[test]
+fn no_tracker_gets_the_summary() {
+    assert_eq!(
+        list_files("src/trackers/", |file| file.code.contains("HistorySummary")),
+        ["src/trackers/summary.rs"]
+    );
+}
+
+#[test]
+fn one_file_decides_whether_a_process_is_the_same() {
+    let files =
+        ["src/trackers", "src/checks"].map(|layer| list_files(layer, |file| file.code.contains(".run_id()")));
+    assert_eq!(files.concat(), ["src/trackers/counters/process.rs"]);
+}
+
+#[test]
+fn only_checks_quote_the_codes_of_checks() {
+    let is_code = |text: &str| CHECKS.iter().any(|check| text.trim_matches('"') == check.code);
+    let files = list_files("src/", |file| {
+        let is_in_subject = file.module.len() > 2 && file.module[0] == "checks";
+        // The reasons of `ok-to-stop` have codes of their own.
+        let has_reasons = file.name.starts_with("src/maintenance/ok_to_stop");
+        !is_in_subject && !has_reasons && file.texts.iter().any(|(_, text)| is_code(text))
+    });
+    // A metric and two kinds of events have the same names as checks.
+    assert_eq!(files, ["src/metrics/cluster.rs", "src/model/event_log.rs"]);
+}
+
+/// Fields of the history that checks may read directly.
+const DIRECT_FIELDS: [&str; 30] = [
+    // Measured up to the current poll.
+    "clock_offsets",
+    "counter_rates",
+    "forecasts",
+    "growing_buffers",
+    "hot_slots",
+    "is_traffic_returning",
+    "loads",
+    "migration_statuses",
+    "replication_lags",
+    "requests",
+    "resolved_names",
+    "slot_conflicts",
+    "write_pauses",
+    "write_rates",
+    // Events and states that contain their times.
+    "data_losses",
+    "failover_traffic",
+    "failovers",
+    "flushes",
+    "full_syncs",
+    "migrations",
+    "moved_losses",
+    "orphaned_keys",
+    "reshards",
+    "returned_at",
+    "service",
+    "stalls",
+    "state_failures",
+    // Without it, a failed node is reported.
+    "removed",
+    // Measured up to the last reply of each node. Without it, nothing is confirmed.
+    "new_connections",
+    // Dropped when the number of keys has changed. Without it, no slot is named and no plan is recommended.
+    "fullest_slots",
+];
+
+#[test]
+fn checks_read_remembered_facts_only_with_their_age_or_as_never_seen() {
+    let mut read = BTreeSet::new();
+    for file in read_sources()
+        .iter()
+        .filter(|file| file.module[0] == "checks" && file.name != "src/checks/remembered.rs")
+    {
+        for ((_, path), (_, field)) in file.paths.iter().zip(&file.paths[1..]) {
+            if *path == ["history"] && file.code.contains(&format!(".history.{}", field[0])) {
+                read.insert(field[0].clone());
+            }
+        }
+    }
+    assert_eq!(read, DIRECT_FIELDS.map(str::to_owned).into());
+}
