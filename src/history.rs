@@ -98,7 +98,7 @@ impl History {
 
     /// Adds the last findings about nodes that do not reply now.
     pub fn add_last_findings(&mut self, check_results: &mut [CheckResult], view: &ClusterView) {
-        self.alerts.carried.complete(check_results, view);
+        self.alerts.carried.complete(check_results, view, self.trackers.reset_nodes());
     }
 
     /// Stores the clients that a previous primary redirects, for the next polls.

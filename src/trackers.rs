@@ -291,6 +291,11 @@ impl Trackers {
         }
     }
 
+    /// The nodes whose counters were reset a moment ago.
+    pub(crate) fn reset_nodes(&self) -> &BTreeSet<NodeId> {
+        &self.counter_rates.reset_nodes
+    }
+
     /// Stores the clients that a previous primary redirects, for the next polls.
     pub(crate) fn add_redirected_clients(&mut self, old_primary: NodeId, clients: ClientListResult) {
         self.traffic.add_clients(old_primary, clients);

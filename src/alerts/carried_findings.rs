@@ -3,15 +3,17 @@
 //! ends while it is carried.
 //!
 //! Other findings that concern such a node cannot be carried, because the replies of its peers are a part of them. Their check is
-//! unknown where it would be clear.
+//! unknown where it would be clear. The same holds for a node whose counters were reset a moment ago.
 
-use std::collections::BTreeMap;
+use std::cell::LazyCell;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::lasting::MAX_GAP;
 use crate::checks::{CheckResult, RequiredReplies};
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::ClusterView;
 use crate::model::finding::{CheckState, Finding, Subject};
+use crate::model::grouping::group_by;
 use crate::model::time::MonotonicTime;
 
 /// What the checks found about each node in the last poll in which it replied.
@@ -35,15 +37,21 @@ struct LastFinding {
 }
 
 impl CarriedFindings {
-    /// Adds the last findings about silent nodes to the results, and stores those about the others.
-    pub(crate) fn complete(&mut self, results: &mut [CheckResult], view: &ClusterView) {
-        let is_kept =
-            |node, seen_at| is_silent(view, node) && view.polled_at.duration_since(seen_at) <= MAX_GAP;
-        self.findings.retain(|last| is_kept(last.node, last.seen_at));
+    /// Adds the last findings about silent nodes to the results, and stores those about the others. The counters of the `reset`
+    /// nodes show no rates yet.
+    pub(crate) fn complete(
+        &mut self,
+        results: &mut [CheckResult],
+        view: &ClusterView,
+        reset: &BTreeSet<NodeId>,
+    ) {
+        let is_recent = |seen_at| view.polled_at.duration_since(seen_at) <= MAX_GAP;
+        self.findings.retain(|last| is_silent(view, last.node) && is_recent(last.seen_at));
         // The poll interval can be longer than that time.
         let last_poll = std::mem::replace(&mut self.polled_at, view.polled_at);
-        self.reported
-            .retain(|(_, node), at| is_kept(*node, *at) || (*at == last_poll && is_silent(view, *node)));
+        self.reported.retain(|(_, node), at| {
+            (is_silent(view, *node) || reset.contains(node)) && (is_recent(*at) || *at == last_poll)
+        });
         // The other checks judge silent nodes themselves, by the replies of peers.
         for result in results.iter_mut().filter(|it| it.check.required_replies == RequiredReplies::AnyNode) {
             let missing = self.find_missing(result);
@@ -54,26 +62,31 @@ impl CarriedFindings {
                 CheckState::Unknown(_) | CheckState::NotApplicable(_) => {}
             }
         }
-        for (code, member) in self.reported.keys().filter_map(|(code, id)| Some((code, view.member(*id)?))) {
-            if let Some(result) =
-                results.iter_mut().find(|it| it.check.code == *code && it.state == CheckState::Clear)
-            {
-                result.state =
-                    CheckState::Unknown(format!("{member} has not replied since it had this problem"));
+        for (code, id) in self.reported.keys() {
+            let result =
+                results.iter_mut().find(|it| it.check.code == *code && it.state == CheckState::Clear);
+            if let Some((result, member)) = result.zip(view.member(*id)) {
+                let what = if reset.contains(id) { "has reset its counters" } else { "has not replied" };
+                result.state = CheckState::Unknown(format!("{member} {what} since it had this problem"));
             }
         }
-        results.iter().for_each(|result| self.store_reported(result, view));
+        self.store_reported(results, view);
     }
 
-    /// Stores the nodes that the findings of a check name, and that have replied. Its owners stand for a shard.
-    fn store_reported(&mut self, result: &CheckResult, view: &ClusterView) {
-        for Subject { nodes, shard, .. } in result.state.findings().iter().map(|finding| &finding.subject) {
-            let mut members = Vec::from_iter(nodes.iter().filter_map(|label| view.member_by_label(label)));
-            if nodes.is_empty() {
-                members.extend(view.owners().filter(|owner| shard.as_ref() == Some(&owner.shard)));
-            }
-            for member in members.into_iter().filter(|member| member.info().is_some()) {
-                self.reported.insert((result.check.code, member.id), view.polled_at);
+    /// Stores the nodes that findings name, and that have replied. Its owners stand for a shard.
+    fn store_reported(&mut self, results: &[CheckResult], view: &ClusterView) {
+        let owners = LazyCell::new(|| group_by(view.owners(), |owner| &owner.shard));
+        for result in results {
+            for Subject { nodes, shard, .. } in result.state.findings().iter().map(|finding| &finding.subject)
+            {
+                let mut members =
+                    Vec::from_iter(nodes.iter().filter_map(|label| view.member_by_label(label)));
+                if let Some(shard) = shard.as_ref().filter(|_| nodes.is_empty()) {
+                    members.extend(owners.get(shard).into_iter().flatten());
+                }
+                for member in members.into_iter().filter(|member| member.info().is_some()) {
+                    self.reported.insert((result.check.code, member.id), view.polled_at);
+                }
             }
         }
     }

@@ -100,6 +100,13 @@ impl<'a> Context<'a> {
         Self::new(view, previous, history, limits, expect, Duration::ZERO, &[])
     }
 
+    /// The same context with another previous poll.
+    pub(super) fn with_previous<'b>(&'b self, previous: &'b PreviousPoll) -> Context<'b> {
+        let Self { view, history, limits, expect, interval, other_clusters, overrides, .. } = *self;
+        Context::new(view, previous, history, limits, expect, interval, other_clusters)
+            .with_overrides(overrides)
+    }
+
     /// Why results about the cluster are unknown; `None` if a majority of the voting primaries replied to CLUSTER NODES. Where
     /// nodes do not vote, one is enough: its table comes from the service. Pasted text is judged as the view of its nodes.
     pub(crate) fn find_no_majority(&self) -> Option<String> {
@@ -176,14 +183,14 @@ impl<'a> Context<'a> {
         CheckState::combine(self.replying_nodes().map(|node| evaluate(self, node)))
     }
 
-    /// The same for a check that compares counters. The other nodes do not make it clear while the counters of one node cannot be
-    /// compared yet, as after its restart or a `CONFIG RESETSTAT`.
+    /// The same for a check that compares counters. The other nodes do not make it clear while one node has no earlier reply to
+    /// compare with, as after its restart.
     pub(super) fn evaluate_counters(&self, evaluate: impl Fn(&Self, Node<'a>) -> CheckState) -> CheckState {
         let (mut states, mut pending) = (Vec::new(), None);
         for node in self.replying_nodes() {
             let state = evaluate(self, node);
             if let Unknown(why) = &state
-                && !self.has_rates(node)
+                && self.previous.snapshots.get(node.index).is_none_or(Option::is_none)
             {
                 pending.get_or_insert_with(|| why.clone());
             }
@@ -192,19 +199,9 @@ impl<'a> Context<'a> {
         CheckState::combine(states).or_unknown(pending)
     }
 
-    fn has_rates(&self, node: Node<'_>) -> bool {
-        self.previous.growth(node.index, node.snapshot, |_| Some(0)).is_some()
-            && self.rate_of_last_minute(node, Counter::ExporterCommands).is_some()
-    }
-
     /// Growth of an INFO field per second, since the previous reply. `None` as in [`PreviousPoll::growth`].
     pub(super) fn rate_since_last_poll(&self, node: Node<'_>, field: &str) -> Option<f64> {
         self.previous.rate(node.index, node.snapshot, |snapshot| snapshot.unsigned(field))
-    }
-
-    /// Growth of an INFO field since the previous reply. `None` as in [`PreviousPoll::growth`].
-    pub(super) fn growth_since_last_poll(&self, node: Node<'_>, field: &str) -> Option<u64> {
-        Some(self.previous.growth(node.index, node.snapshot, |snapshot| snapshot.unsigned(field))?.0)
     }
 
     /// Error replies with a code that a node sent since its previous reply, and the seconds between the two. `None` as in

@@ -7,6 +7,7 @@ use super::membership::has_dissolved;
 use super::{CHECKS, Check, CheckSettings, Context, RequiredReplies, denied_settings, source};
 use crate::model::finding::{CheckState, Severity};
 use crate::model::time::MonotonicTime;
+use crate::trackers::previous_poll::PreviousPoll;
 
 /// The result of one check in one poll.
 #[derive(Clone, Debug)]
@@ -49,7 +50,8 @@ fn evaluate_check(check: &Check, context: &Context<'_>) -> CheckState {
     };
     let state = missing_replies.map_or_else(|| (check.evaluate)(context), CheckState::Unknown);
     let state = state.or_unknown(denied_settings::find_unseen_settings(check, context.view));
-    let state = state.or_unknown(check.needs_two_polls.then(|| find_missed_poll(context)).flatten());
+    let is_in_doubt = check.needs_two_polls && state == CheckState::Clear;
+    let state = state.or_unknown(is_in_doubt.then(|| find_unconfirmed_problem(check, context)).flatten());
     match state {
         CheckState::Unknown(_) => {
             source::find_missing_source(check, context).map_or(state, CheckState::NotApplicable)
@@ -61,11 +63,12 @@ fn evaluate_check(check: &Check, context: &Context<'_>) -> CheckState {
     }
 }
 
-/// Why this poll cannot confirm what the previous one showed: a node that replies now did not reply then.
-fn find_missed_poll(context: &Context<'_>) -> Option<String> {
+/// Why a check cannot be clear: this poll alone shows a problem, and a node did not reply in the poll that would confirm it.
+fn find_unconfirmed_problem(check: &Check, context: &Context<'_>) -> Option<String> {
     let last = context.previous.view.as_ref()?;
     let node = context
         .replying_nodes()
         .find(|node| last.member(node.member.id).is_none_or(|before| before.info().is_none()))?;
-    Some(format!("{node} did not reply in the previous poll"))
+    let alone = (check.evaluate)(&context.with_previous(&PreviousPoll::default()));
+    (alone != CheckState::Clear).then(|| format!("{node} did not reply in the previous poll"))
 }

@@ -61,7 +61,7 @@ pub struct Check {
     /// node that saves its dataset.
     #[doc(hidden)]
     pub min_clear_time: Duration,
-    /// Whether a problem counts only if two polls in a row show it. The check is then not clear after a poll that a node has missed.
+    /// Whether a problem counts only if two polls in a row show it. The check is unknown if a node has missed the first of them.
     #[doc(hidden)]
     pub needs_two_polls: bool,
     /// Whether its alert fires only while no other exporter finds it clear.

@@ -6,6 +6,7 @@ use std::time::Duration;
 use crate::model::error_codes::REDIRECTS;
 use crate::model::node_snapshot::NodeSnapshot;
 use crate::model::time::MonotonicTime;
+use crate::trackers::counters::{count_growth, measure_growth};
 use crate::trackers::load::ThreadTime;
 
 /// Time for which the counts are read after the last error, and after the first reply of a node. It exceeds the window in which
@@ -31,8 +32,9 @@ struct Signs {
     /// Error replies, without redirects.
     errors: u64,
     keys: u64,
-    /// Commands of others than this exporter.
     commands: u64,
+    /// Those of them that this exporter has sent.
+    own_commands: u64,
     /// Seconds in which the main thread has worked.
     busy: f64,
     /// The response time in seconds.
@@ -48,7 +50,8 @@ impl Signs {
             at: snapshot.queried_at,
             errors: redirects.fold(count("total_error_replies"), u64::saturating_sub),
             keys,
-            commands: count("total_commands_processed").wrapping_sub(snapshot.exporter_commands),
+            commands: count("total_commands_processed"),
+            own_commands: snapshot.exporter_commands,
             busy: ThreadTime::from_snapshot(snapshot).map_or(0.0, |time| time.seconds()),
             response: snapshot.response_time.unwrap_or_default().as_secs_f64(),
         })
@@ -77,7 +80,7 @@ impl CommandStatsSchedule {
 
     fn add_signs(&mut self, now: Signs) {
         let last = self.last.replace(now);
-        let has_new_errors = last.is_none_or(|last| last.errors != now.errors);
+        let has_new_errors = last.is_none_or(|last| measure_growth(now.errors, last.errors) != Some(0));
         if has_new_errors {
             self.read_until = now.at.plus(READING_TIME);
         }
@@ -86,13 +89,21 @@ impl CommandStatsSchedule {
             self.next_reading = now.at.plus(QUIET_INTERVAL);
         }
         let Some(last) = last.filter(|last| last.at < now.at) else { return };
+        let seconds = now.at.seconds_since(last.at);
+        let Some((commands, busy)) =
+            measure_growth(now.commands, last.commands).zip(measure_growth(now.busy, last.busy))
+        else {
+            // The counters have begun again.
+            self.is_due = true;
+            return;
+        };
         let rate =
-            now.commands.wrapping_sub(last.commands).cast_signed() as f64 / now.at.seconds_since(last.at);
+            commands.saturating_sub(count_growth(now.own_commands, last.own_commands)) as f64 / seconds;
         let has_other_load = self.rate.replace(rate).is_some_and(|before| {
             let (low, high) = (before.min(rate), before.max(rate));
             high > 2.0 * low && high - low > MIN_RATE_CHANGE
         });
-        let is_busy = now.busy - last.busy >= MIN_BUSY * now.at.seconds_since(last.at);
+        let is_busy = busy >= MIN_BUSY * seconds;
         let is_late = now.response > 2.0 * last.response + MIN_DELAY;
         self.is_due |= has_other_load || is_busy || is_late || now.keys < last.keys / 2;
     }

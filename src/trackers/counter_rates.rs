@@ -3,9 +3,9 @@
 //! `gossip_rate_high`, `load_imbalanced` and
 //! `redirect_storm`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use super::counters::{Readings, Window, count_growth};
+use super::counters::{Readings, Window};
 use super::{MIN_RATE_WINDOW, RATE_WINDOW};
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::ClusterView;
@@ -28,6 +28,8 @@ type Counts = [Option<u64>; Counter::ALL.len()];
 #[derive(Clone, Debug, Default)]
 pub(super) struct CounterRateTracker {
     counters: BTreeMap<NodeId, Readings<Counts>>,
+    /// The nodes that have no rates, because their counters were reset a moment ago.
+    pub(super) reset_nodes: BTreeSet<NodeId>,
 }
 
 impl CounterRateTracker {
@@ -36,18 +38,22 @@ impl CounterRateTracker {
         if self.counters.len() > view.members.len() {
             self.counters.retain(|id, _| view.member(*id).is_some());
         }
+        let were_reset = std::mem::take(&mut self.reset_nodes);
         let rates = view.members.iter().map(|member| {
             let snapshot = member.snapshot_with_info()?;
             let readings = self.counters.entry(member.id).or_default();
             let counts = Counter::ALL.map(|counter| read_counter(snapshot, counter));
-            readings.add(snapshot, snapshot.queried_at, counts, WINDOW);
-            let (span, first) = readings.since_first().filter(|(span, _)| span.seconds >= MIN_RATE_WINDOW)?;
+            let step = readings.add(snapshot, snapshot.queried_at, counts, WINDOW);
+            let window = readings.since_first().filter(|(span, _)| span.seconds >= MIN_RATE_WINDOW);
+            if window.is_none()
+                && step.is_some_and(|(span, _)| span.was_reset || were_reset.contains(&member.id))
+            {
+                self.reset_nodes.insert(member.id);
+            }
+            let (span, first) = window?;
             Some(CounterRates::from_fn(|counter| {
                 let (now, before) = counts[counter as usize].zip(first[counter as usize])?;
-                match counter {
-                    Counter::ExporterCommands => Some(count_growth(now, before) as f64 / span.seconds),
-                    _ => span.rate(now, before),
-                }
+                span.rate(now, before)
             }))
         });
         rates.map(Option::unwrap_or_default).collect()

@@ -5,7 +5,7 @@
 //! |---|---|
 //! | polls without a reply | The replies are compared, over the longer time. |
 //! | a restart | They are not compared. |
-//! | `CONFIG RESETSTAT` | No rate is known. Events are counted from zero. |
+//! | `CONFIG RESETSTAT` | [`Span::rate`] is unknown, and [`Span::count`] counts from zero. |
 //!
 //! A tracker keeps its counters in [`Readings`]. A check compares with the previous reply through `PreviousPoll`. Both give a
 //! [`Span`], which computes the growth.

@@ -5,18 +5,19 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::RATE_WINDOW;
-use super::counters::{Process, Span};
+use super::counters::{Process, Span, measure_growth};
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::ClusterView;
 use crate::model::node_snapshot::NodeSnapshot;
+use crate::model::replying_node::Node;
 
-/// The last replies of the nodes that did not reply in the last poll.
+/// The last replies of the nodes that did not reply in the last poll, each with whether that was the only poll that it missed.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct LastReplies(BTreeMap<NodeId, Arc<NodeSnapshot>>);
+pub(crate) struct LastReplies(BTreeMap<NodeId, (Arc<NodeSnapshot>, bool)>);
 
 impl LastReplies {
-    /// Pairs the members of a view with their previous replies. A reply is dropped when its node has been silent for
-    /// [`RATE_WINDOW`]: what the counters show since then need not be recent.
+    /// Pairs the members of a view with their previous replies. A reply is dropped when its node has missed several
+    /// polls and [`RATE_WINDOW`]: what the counters show since then need not be recent.
     pub(crate) fn find_previous_poll(
         &mut self,
         view: &ClusterView,
@@ -24,14 +25,19 @@ impl LastReplies {
     ) -> PreviousPoll {
         let mut silent = std::mem::take(&mut self.0);
         let Some(last) = last else { return PreviousPoll::default() };
-        silent.retain(|_, reply| last.polled_at.seconds_since(reply.queried_at) <= RATE_WINDOW);
+        silent.retain(|_, (reply, is_only_miss)| {
+            *is_only_miss || last.polled_at.seconds_since(reply.queried_at) <= RATE_WINDOW
+        });
         let mut snapshots = Vec::with_capacity(view.members.len());
         for member in &view.members {
-            let in_last_poll = last.member(member.id).and_then(|before| before.snapshot.clone());
-            let before =
-                in_last_poll.filter(|before| before.info.is_ok()).or_else(|| silent.remove(&member.id));
+            let in_last_poll = last
+                .member(member.id)
+                .and_then(|before| before.snapshot.clone())
+                .filter(|before| before.info.is_ok());
+            let has_replied = in_last_poll.is_some();
+            let before = in_last_poll.or_else(|| Some(silent.remove(&member.id)?.0));
             let Some(now) = member.snapshot_with_info() else {
-                self.0.extend(before.map(|before| (member.id, before)));
+                self.0.extend(before.map(|before| (member.id, (before, has_replied))));
                 snapshots.push(None);
                 continue;
             };
@@ -47,7 +53,7 @@ pub struct PreviousPoll {
     /// The previous view; `None` in the first poll.
     pub view: Option<Arc<ClusterView>>,
     /// Previous snapshot of each member, by index in the current view; `None` if the server was restarted since then. If the member
-    /// did not reply in the previous poll, it is that of its last reply in the minute before. Empty in the first poll.
+    /// did not reply in the previous poll, it is that of its last reply, unless that is old. Empty in the first poll.
     pub snapshots: Vec<Option<Arc<NodeSnapshot>>>,
 }
 
@@ -86,6 +92,12 @@ impl PreviousPoll {
     ) -> Option<(u64, f64)> {
         let (span, previous) = self.find_span(member, now)?;
         Some((span.count(count(now)?, count(previous).unwrap_or(0)), span.seconds))
+    }
+
+    /// Whether a value that shows the progress of some work has grown. `CONFIG RESETSTAT` does not touch such values.
+    pub(crate) fn has_advanced(&self, node: Node<'_>, read: impl Fn(&NodeSnapshot) -> Option<u64>) -> bool {
+        let before = self.find_span(node.index, node.snapshot).and_then(|(_, previous)| read(previous));
+        read(node.snapshot).zip(before).and_then(|(now, before)| measure_growth(now, before)) > Some(0)
     }
 
     fn find_span(&self, member: usize, now: &NodeSnapshot) -> Option<(Span, &NodeSnapshot)> {

@@ -74,7 +74,7 @@ fn find_violations(file: &SourceFile) -> Vec<String> {
             }
             Some(other) if other < own || own == LAST_LAYER || used == "released" => {}
             Some(_) => {
-                violations.push(format!("{at}: {module} uses {used}, which is in the same or a later layer"))
+                violations.push(format!("{at}: {module} uses {used}, which is in the same or a later layer"));
             }
             None if own == LAST_LAYER || used.starts_with(char::is_uppercase) => {}
             None => violations.push(format!("{at}: {used} is not in the list of layers")),

@@ -70,8 +70,9 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
 
 /// Hit rates of reads: since the previous poll, and before it; `None` without reads.
 fn hit_rates(context: &Context<'_>, node: Node<'_>) -> Option<(f64, f64)> {
-    let hits = context.growth_since_last_poll(node, HITS)?;
-    let misses = context.growth_since_last_poll(node, MISSES)?;
+    let growth =
+        |field| context.previous.growth(node.index, node.snapshot, |snapshot| snapshot.unsigned(field));
+    let ((hits, _), (misses, _)) = growth(HITS).zip(growth(MISSES))?;
     let before = hit_rate(node.unsigned(HITS)? - hits, node.unsigned(MISSES)? - misses)?;
     Some((hit_rate(hits, misses)?, before))
 }

@@ -122,16 +122,16 @@ fn describe_sync(node: Node<'_>, link: &PrimaryLink) -> String {
 /// Whether the primary has accepted the full sync and still writes the RDB file, which takes minutes for a large dataset.
 fn is_waiting_for_rdb_file(context: &Context<'_>, node: Node<'_>) -> bool {
     let primary = node.member.primary.and_then(|id| context.replying_node(id));
-    primary.and_then(|node| context.growth_since_last_poll(node, "rdb_current_bgsave_time_sec")) > Some(0)
-        && connection_at_primary(context, node.member).is_some_and(|line| line.state == "wait_bgsave")
+    primary.is_some_and(|node| {
+        context.previous.has_advanced(node, |it| it.unsigned("rdb_current_bgsave_time_sec"))
+    }) && connection_at_primary(context, node.member).is_some_and(|line| line.state == "wait_bgsave")
 }
 
 /// Whether a full sync has received or loaded more bytes since the previous poll.
 fn is_sync_progressing(context: &Context<'_>, node: Node<'_>) -> bool {
-    let read = context.previous.growth(node.index, node.snapshot, |snapshot| {
+    let is_reading = context.previous.has_advanced(node, |snapshot| {
         let link = snapshot.replication.as_ref().ok()?.link.as_ref()?;
         link.sync_in_progress.then_some(link.sync_read_bytes)
     });
-    read.is_some_and(|(bytes, _)| bytes > 0)
-        || context.growth_since_last_poll(node, "loading_loaded_bytes") > Some(0)
+    is_reading || context.previous.has_advanced(node, |it| it.unsigned("loading_loaded_bytes"))
 }

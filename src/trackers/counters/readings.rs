@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use super::growth::{Span, Totals};
+use super::growth::{Span, Totals, measure_growth};
 use super::process::Process;
 use crate::model::node_snapshot::NodeSnapshot;
 use crate::model::time::MonotonicTime;
@@ -36,6 +36,7 @@ pub(in crate::trackers) enum Continuity {
 pub(in crate::trackers) struct Readings<T> {
     process: Process,
     totals: Totals,
+    exporter_commands: u64,
     /// Whether a reply since the last reading has shown a reset.
     was_reset: bool,
     all: VecDeque<(MonotonicTime, T)>,
@@ -46,6 +47,7 @@ impl<T> Default for Readings<T> {
         Self {
             process: Process::default(),
             totals: Totals::default(),
+            exporter_commands: 0,
             was_reset: false,
             all: VecDeque::new(),
         }
@@ -57,9 +59,15 @@ impl<T> Readings<T> {
     /// give no reading: a counter can pass its old value soon after a reset.
     pub(in crate::trackers) fn follow(&mut self, snapshot: &NodeSnapshot) -> Continuity {
         let earlier = std::mem::replace(&mut self.totals, Totals::from_snapshot(snapshot));
+        let own_before = std::mem::replace(&mut self.exporter_commands, snapshot.exporter_commands);
         if !self.process.follow(snapshot) {
             self.clear();
             return Continuity::Restarted;
+        }
+        // After a reload, the exporter counts its own commands and connections from zero. The earlier ones would seem to be those
+        // of clients.
+        if measure_growth(snapshot.exporter_commands, own_before).is_none() {
+            self.clear();
         }
         let is_reset = self.totals.were_reset_since(earlier);
         self.was_reset |= is_reset;

@@ -178,8 +178,8 @@ impl TrafficTracker {
             self.events.extend(failover.detect_return(new, limits));
             let age = view.polled_at.seconds_since(failover.traffic.promoted_at);
             let was_missing = failover.traffic.is_missing || failover.is_returning;
-            let is_enough = failover.enough_since.is_some() || failover.traffic.now.is_none();
-            failover.is_returning = was_missing && is_enough && !failover.has_returned;
+            let may_be_enough = failover.enough_since.is_some() || (new.info().is_none() && !new.is_failed);
+            failover.is_returning = was_missing && may_be_enough && !failover.has_returned;
             failover.traffic.is_missing = failover.is_missing(age, self.sum_other_shards(view, id), limits);
             let max_age = if failover.has_returned { limits.failover_recent_seconds } else { MAX_AGE };
             if age <= max_age || (failover.traffic.is_missing && failover.traffic.is_redirected()) {

@@ -43,6 +43,10 @@ impl Reading {
         let share =
             |now: Option<f64>, then: Option<f64>| Some((span.growth(now?, then?)? / span.seconds).min(1.0));
         let (cpu, elapsed) = (share(now.cpu, then.cpu), share(now.elapsed, then.elapsed));
+        // It has gone down in a reset that no other counter shows, and the CPU time would overstate the load.
+        if elapsed.is_none() && now.elapsed.and(then.elapsed).is_some() {
+            return None;
+        }
         let has_spun = span.growth(self.awaited_reads, earlier.awaited_reads) > Some(0);
         let share = match (elapsed, cpu) {
             (Some(elapsed), _) if has_spun => elapsed,

@@ -26,6 +26,9 @@ struct MigrationProgress {
     keys: Option<u64>,
     received: Option<u64>,
     progressed_at: MonotonicTime,
+    /// Source and target.
+    #[serde(skip)]
+    ends: [Option<NodeId>; 2],
 }
 
 /// The migrations that were open in the last poll, and those that may still be.
@@ -52,6 +55,7 @@ impl MigrationTracker {
                 keys,
                 received,
                 progressed_at: view.polled_at,
+                ends: [migration.source, migration.target],
             };
             let mut seen = previous.get(&key).copied().unwrap_or(new);
             let was_paused = view.polled_at.seconds_since(seen.last_seen) > MAX_PAUSE;
@@ -59,19 +63,20 @@ impl MigrationTracker {
             if was_paused || has_decreased(seen.keys, keys) || new_bytes > Some(0) {
                 seen.progressed_at = view.polled_at;
             }
-            seen.last_seen = view.polled_at;
+            (seen.last_seen, seen.ends) = (view.polled_at, new.ends);
             seen.keys = keys.or(seen.keys);
             seen.received = received.or(seen.received);
             migration.started_at = migration.started_at.or(Some(seen.first_seen));
             migration.progressed_at = Some(seen.progressed_at);
             self.open.insert(key, seen);
         }
-        // A node that does not reply may be the only one that shows a migration.
-        if view.members.iter().any(|member| member.cluster_nodes().is_none() && !member.is_failed) {
-            for (key, seen) in previous {
-                if view.polled_at.seconds_since(seen.last_seen) <= MAX_PAUSE {
-                    self.open.entry(key).or_insert(seen);
-                }
+        // An end that does not reply may be the only node that shows a migration.
+        for (key, seen) in previous {
+            let mut ends = seen.ends.iter().chain([&key.2]).filter_map(|id| view.member((*id)?));
+            if view.polled_at.seconds_since(seen.last_seen) <= MAX_PAUSE
+                && ends.any(|end| end.cluster_nodes().is_none() && !end.is_failed)
+            {
+                self.open.entry(key).or_insert(seen);
             }
         }
         open

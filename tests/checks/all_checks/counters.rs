@@ -1,7 +1,9 @@
 //! Counters are compared over missed polls, and never over a restart. `CONFIG RESETSTAT` hides no growth after it.
 
-use crate::checks::polls::{healthy, poll_all};
-use crate::common::simulated_cluster::Cluster;
+use std::time::Duration;
+
+use crate::checks::polls::{PollSequence, healthy, poll_all};
+use crate::common::simulated_cluster::{Cluster, Link, START};
 
 /// The first primary has given so many full syncs.
 fn with_syncs(count: u64) -> Cluster {
@@ -54,7 +56,7 @@ fn rate_of_the_last_minute_goes_on_after_a_missed_poll() {
 #[test]
 fn rate_of_the_last_minute_is_unknown_for_one_poll_after_a_reset() {
     let mut polls = Vec::from_iter([7, 8, 9, 1].map(with_redirects));
-    assert!(poll_all(&polls).unknown("redirect_storm").contains("not observed for long enough"));
+    assert!(poll_all(&polls).unknown("redirect_storm").contains("has reset its counters"));
     polls.push(with_redirects(2));
     assert!(poll_all(&polls).finding("redirect_storm").summary.starts_with("2000 redirects/s"));
 }
@@ -75,4 +77,54 @@ fn errors_before_a_long_silence_are_not_reported_as_new() {
     let refused = |count: u64| healthy().info("m1", "errorstat_OOM", &format!("count={count}"));
     let polls = [vec![refused(0)], vec![refused(0).hang("m1"); 15], vec![refused(50_000)]].concat();
     assert!(poll_all(&polls).unknown("commands_refused").contains("cannot be compared"));
+}
+
+/// Unknown polls do not interrupt a hold, so they would join separate short problems.
+#[test]
+fn resets_and_missed_polls_of_a_node_without_a_problem_make_no_check_unknown() {
+    let commands = |count: &str| healthy().info("r2", "total_commands_processed", count);
+    let list_unknown = |last_two: [Cluster; 2]| {
+        let checked = poll_all(&[vec![commands("900"); 3], last_two.to_vec()].concat());
+        let codes = checked.0.check_results.iter().map(|result| result.check.code);
+        Vec::from_iter(codes.filter(|code| !checked.unknown(code).is_empty()))
+    };
+    let usual = list_unknown([commands("900"), commands("900")]);
+    assert_eq!(list_unknown([commands("900"), commands("5")]), usual);
+    assert_eq!(list_unknown([commands("900").hang("r2"), commands("900")]), usual);
+}
+
+#[test]
+fn reset_does_not_hide_the_progress_of_a_full_sync() {
+    let syncing = |bytes: &str, commands: &str| {
+        let cluster = healthy().link("r1", Link::Syncing);
+        cluster.info("r1", "master_sync_read_bytes", bytes).info("r1", "total_commands_processed", commands)
+    };
+    let first = syncing("1000", "900");
+    assert!(poll_all(&[first.clone(), syncing("2000", "5")]).is_clear("replica_link_down"));
+    assert!(!poll_all(&[first, syncing("1000", "905")]).is_clear("replica_link_down"));
+}
+
+#[test]
+fn migration_that_is_started_again_is_new_although_another_node_is_silent() {
+    let (closed, mut sequence) = (healthy().hide("r3"), PollSequence::default());
+    let open = closed.clone().open_slot(300, "m1", "m2");
+    let mut poll = |minute: u64, cluster| {
+        sequence.poll_at(START.plus(Duration::from_secs(60 * minute)), cluster, |_, _| ())
+    };
+    for (minute, cluster) in [(0, &closed), (1, &open), (4, &open), (5, &closed)] {
+        poll(minute, cluster);
+    }
+    assert!(poll(7, &open).is_clear("migration_slow"));
+}
+
+#[test]
+fn reply_before_one_missed_poll_is_kept_whatever_the_interval_is() {
+    let refused = |count: u64| healthy().info("m1", "errorstat_OOM", &format!("count={count}"));
+    let mut sequence = PollSequence::default();
+    let mut poll = |minute: u64, cluster| {
+        sequence.poll_at(START.plus(Duration::from_secs(60 * minute)), &cluster, |_, _| ())
+    };
+    poll(0, refused(0));
+    poll(5, refused(0).hang("m1"));
+    assert!(poll(10, refused(60_000)).finding("commands_refused").summary.contains("100.0/s OOM"));
 }
