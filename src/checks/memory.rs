@@ -4,14 +4,14 @@ pub(super) mod big_keys;
 pub(super) mod eviction_pressure;
 pub(super) mod fragmentation_elevated;
 pub(super) mod fragmentation_high;
-mod full_memory;
 mod large_buffers;
-mod large_data;
+mod large_keys_and_slots;
 pub(super) mod lua_memory_high;
 pub(super) mod memory_exhaustion;
 pub(super) mod memory_swapping;
+mod steps_for_full_memory;
 
 pub(super) use fragmentation_high::is_loading_or_forking;
-pub(super) use full_memory::{find_much_data, with_plan};
 pub(super) use large_buffers::{find_slow_peer, with_steps_for_buffer};
-pub(super) use large_data::{find_plan_for_data, owners_measure, with_large_data};
+pub(super) use large_keys_and_slots::{find_plan_for_data, owners_measure, with_large_data};
+pub(super) use steps_for_full_memory::{find_much_data, with_plan};

@@ -1,15 +1,15 @@
 //! Where the keys are: keys that were lost in a restart, a failover or a slot migration, flushed keys, and orphaned keys.
 
 mod flushes;
+mod loss_threshold;
 mod lost_keys;
 mod orphaned_keys;
 
 pub(super) use flushes::FlushTracker;
 pub(crate) use flushes::facts::Flush;
 pub(super) use flushes::facts::Flushes;
-pub use lost_keys::facts::{
-    DataLoss, KeyHistory, KeyLoss, LossCause, MIN_LOST_KEYS, MovedLoss, is_loss, is_most_lost,
-};
+pub use loss_threshold::{MIN_LOST_KEYS, is_loss, is_most_lost};
+pub use lost_keys::facts::{DataLoss, KeyHistory, KeyLoss, LossCause, MovedLoss};
 pub(super) use lost_keys::moved_slots::MoveTracker;
 pub(super) use lost_keys::{DataLossTracker, update_key_histories};
 pub use orphaned_keys::OrphanedKeys;

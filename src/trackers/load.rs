@@ -1,10 +1,10 @@
 //! How busy each node is, with what, and how fast it replies. It also has the stalls, the hot slots, and the series for the
 //! charts of the status page.
 
+mod busy_time;
 mod facts;
 mod hot_slots;
-mod reading;
-mod replies;
+mod reply_times;
 mod shard_series;
 mod stalls;
 mod time_use;

@@ -2,7 +2,7 @@
 
 mod attribution;
 mod baseline;
-mod error_level;
+mod error_priority;
 mod facts;
 mod healthy_rates;
 mod reading;

@@ -4,7 +4,7 @@
 //! differences are ignored. Without reads the hit rate is unknown. A node that cannot evict (`maxmemory 0`, `noeviction`) is
 //! clear without a second poll.
 
-use super::full_memory::with_steps_for_full_memory;
+use super::steps_for_full_memory::with_steps_for_full_memory;
 use crate::checks::prelude::*;
 
 pub(in crate::checks) static CHECK: Check = check! {

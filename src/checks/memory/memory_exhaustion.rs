@@ -12,8 +12,8 @@
 //! In a container INFO reports the memory of the machine, so `host_memory_bytes` must be set to the limit of the pod;
 //! `config_risky` reports nodes whose limit is not known.
 
-use super::full_memory::{with_steps_for_full_host, with_steps_for_full_memory};
 use super::large_buffers::LARGE_SHARE;
+use super::steps_for_full_memory::{with_steps_for_full_host, with_steps_for_full_memory};
 use crate::checks::prelude::*;
 use crate::checks::requests::rate_of_refusals;
 use crate::model::hosts::Host;

@@ -1,6 +1,6 @@
 //! The commands that nodes have refused since the previous poll, by their error counts (INFO errorstats).
 
-use super::request_errors::find_requests;
+use super::error_descriptions::find_requests;
 use crate::checks::prelude::*;
 
 /// Code of the error, the situation in the runbook, and whether only writes get the error.

@@ -1,12 +1,12 @@
 //! Detects FLUSHALL and FLUSHDB that removed keys. Each is an event, and `keys_flushed` reports those that emptied a primary.
 //!
 //! INFO commandstats counts the commands, but is not read in every poll. So the numbers of keys between two readings decide what a
-//! flush has removed: see `removal`. A full sync empties a replica without a command. Replicas do count the flush of their primary,
+//! flush has removed: see `removed_keys`. A full sync empties a replica without a command. Replicas do count the flush of their primary,
 //! so they are followed only for the case that they are promoted.
 
 mod aof;
 pub(super) mod facts;
-mod removal;
+mod removed_keys;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -23,7 +23,7 @@ use crate::model::time::MonotonicTime;
 use crate::trackers::counters::{Process, Span, Totals, as_run_id};
 use aof::AofState;
 use facts::{Flush, Flushes};
-use removal::{Reading, Removal};
+use removed_keys::{Reading, Removal};
 
 /// The counters of one command in INFO commandstats.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

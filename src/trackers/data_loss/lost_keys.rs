@@ -15,6 +15,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use super::loss_threshold::{is_loss, is_most_lost};
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::event_log::{NodeChange, TopologyChange};
@@ -23,7 +24,7 @@ use crate::model::slots::SlotSet;
 use crate::model::time::MonotonicTime;
 use crate::trackers::counters::Process;
 use crate::trackers::previous_poll::PreviousPoll;
-use facts::{DataLoss, KeyHistory, KeyLoss, LossCause, is_loss, is_most_lost};
+use facts::{DataLoss, KeyHistory, KeyLoss, LossCause};
 
 /// How long a loss is reported, in seconds, if the keys do not return. After a day they have been restored from a backup or
 /// written again, or the application lives without them.

@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::busy_time::{Calls, CommandReading, Counter};
 use super::facts::{NodeLoad, TimeUse};
-use super::reading::{Calls, CommandReading, Counter};
 use crate::model::check_limits::Limits;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::command_kinds::CommandKind;

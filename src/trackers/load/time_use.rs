@@ -3,8 +3,8 @@
 //! Servers measure commands, expiry and forks. The remaining CPU time is divided by what the node has handled, with the weights below.
 //! Only their ratios matter. They are rough costs from `redis-benchmark` on Redis 7.0 and Valkey 9, without TLS.
 
+use super::busy_time::{Calls, CommandReading, Counter};
 use super::facts::{Activity, CommandTime, TimeUse, Traffic};
-use super::reading::{Calls, CommandReading, Counter};
 use crate::model::command_kinds::{CommandKind, is_callable_in_scripts};
 use crate::trackers::counters::Span;
 

@@ -7,9 +7,9 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::busy_time::{CommandReading, Reading};
 use super::facts::{Activity, NodeLoad, TimeUse};
-use super::reading::{CommandReading, Reading};
-use super::replies::{ReplyTimes, Surroundings};
+use super::reply_times::{ReplyTimes, Surroundings};
 use super::stalls::{RecentStalls, Wait, find_stall};
 use super::time_use::measure_time_use;
 use crate::model::check_limits::Limits;

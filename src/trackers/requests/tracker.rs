@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::attribution::measure_requests;
 use super::baseline::{Baseline, Level};
-use super::error_level::{COLLAPSED, NodeRates};
+use super::error_priority::{COLLAPSED, NodeRates};
 use super::facts::{ErrorLevel, NodeRequests, RequestErrors, RequestRates, TrafficStop};
 use super::reading::Reading;
 use crate::model::check_limits::Limits;

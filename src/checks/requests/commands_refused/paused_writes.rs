@@ -3,7 +3,6 @@
 use crate::checks::note::Note;
 use crate::checks::prelude::*;
 use crate::checks::redis_cli::format_redis_cli;
-use crate::checks::requests::paused_owners::owners_with_paused_writes;
 
 /// One finding for each owner of slots with paused writes.
 pub(super) fn find_paused_owners(context: &Context<'_>) -> Vec<Finding> {
@@ -54,4 +53,16 @@ pub(in crate::checks) fn note_possible_pauses(context: &Context<'_>) -> Option<N
     let shell_commands =
         vec![format_redis_cli(context, first.member, "CLIENT LIST | grep -E ' flags=[a-zA-Z]*b'")];
     Some(Note { code: "writes_may_be_paused", content, shell_commands })
+}
+
+/// The owners on which a client has paused writes, by INFO or by their blocked clients. The losing side of a split brain is left
+/// out: it is paused on purpose.
+fn owners_with_paused_writes<'a>(context: &Context<'a>) -> Vec<&'a Member> {
+    let mut owners = context.view.owners().collect_vec();
+    owners.retain(|owner| {
+        let is_paused = owner.pause_reason() == Some("client_pause")
+            || context.history.write_pauses.paused.contains_key(&owner.id);
+        is_paused && owner.slots.is_disjoint(&context.view.coverage.conflicting)
+    });
+    owners
 }

@@ -1,4 +1,4 @@
-//! When keys count as lost, and what is known of a loss.
+//! What is known of a loss of keys.
 
 use std::sync::Arc;
 
@@ -8,20 +8,6 @@ use crate::model::cluster_nodes::NodeId;
 use crate::model::formats::format_seconds;
 use crate::model::slots::SlotSet;
 use crate::model::time::MonotonicTime;
-
-/// Whether fewer than half of the keys are left. This one rule decides when a loss begins, when it is restored, and which node
-/// still has a copy.
-pub fn is_most_lost(keys_before: u64, keys_now: u64) -> bool {
-    keys_now < keys_before.div_ceil(2)
-}
-
-/// Fewer missing keys are no loss: clients delete as many between two polls.
-pub const MIN_LOST_KEYS: u64 = 100;
-
-/// Whether so few keys after a change of their holder are a loss.
-pub fn is_loss(keys_before: u64, keys_now: u64) -> bool {
-    is_most_lost(keys_before, keys_now) && keys_before - keys_now >= MIN_LOST_KEYS
-}
 
 /// Number of keys of a node over several polls (INFO keyspace).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::facts::{MIN_LOST_KEYS, MovedLoss, is_loss, is_most_lost};
+use super::facts::MovedLoss;
 use super::restored_slots::OpenLoss;
 use super::{KeyCounts, count_keys};
 use crate::model::cluster_nodes::NodeId;
@@ -17,6 +17,7 @@ use crate::model::event_log::{NodeChange, TopologyChange};
 use crate::model::node_snapshot::NodeSnapshot;
 use crate::model::slots::{SLOT_COUNT, SlotSet};
 use crate::model::time::MonotonicTime;
+use crate::trackers::data_loss::loss_threshold::{MIN_LOST_KEYS, is_loss, is_most_lost};
 use crate::trackers::data_loss::orphaned_keys::OrphanedKeys;
 
 /// Polls after which moved slots are counted, if no more have followed.

@@ -5,12 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::facts::{MovedLoss, is_most_lost};
+use super::facts::MovedLoss;
 use super::{MAX_LOSS_AGE, count_keys, is_resharded, subtract};
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::slots::SlotSet;
 use crate::model::time::MonotonicTime;
+use crate::trackers::data_loss::loss_threshold::is_most_lost;
 
 /// Seconds after which the totals decide, if the keys have not been counted.
 const MAX_COUNT_TIME: f64 = 300.0;

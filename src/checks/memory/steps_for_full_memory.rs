@@ -3,7 +3,7 @@
 use super::large_buffers::{
     LARGE_SHARE, MemoryLimit, find_large_buffers, with_buffer_sizes, with_steps_for_buffer,
 };
-use super::large_data::{find_plan_for_data, with_large_data};
+use super::large_keys_and_slots::{find_plan_for_data, with_large_data};
 use crate::checks::prelude::*;
 use crate::checks::redis_cli::format_seed;
 use crate::checks::setting_change::{SettingChange, change_on_all, with_changes};

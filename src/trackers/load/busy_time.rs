@@ -1,4 +1,4 @@
-//! The counters of a node that show its load.
+//! The counters of a node that show its load, and the share of the time in which its main thread was busy.
 
 use std::sync::Arc;
 
