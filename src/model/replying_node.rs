@@ -1,9 +1,9 @@
 //! [`Node`]: a member that replied to INFO, and how much of its memory and connections it uses.
 
+pub(crate) mod buffer_kinds;
 mod connections;
 mod key_sizes;
 mod memory;
-pub(crate) mod memory_contents;
 mod replica_buffers;
 
 use super::cluster_nodes::NodeId;

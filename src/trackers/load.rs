@@ -3,15 +3,16 @@
 
 mod busy_time;
 mod facts;
-mod hot_slots;
 mod reply_times;
+mod saturation;
 mod shard_series;
+mod slot_rates;
 mod stalls;
 mod time_use;
 mod tracker;
 
 pub(crate) use facts::{Activity, CommandTime, NodeLoad, SlowReplies, ThreadTime, TimeUse};
-pub use hot_slots::{HotSlot, find_hot_slots};
 pub(super) use shard_series::SeriesTracker;
 pub(crate) use shard_series::facts::{Figure, Point, STEP_SECONDS, ShardSeries};
+pub use slot_rates::{HotSlot, find_hot_slots};
 pub(super) use tracker::LoadTracker;

@@ -2,4 +2,5 @@
 
 mod fullest_slots;
 
+pub(crate) use fullest_slots::FullestSlot;
 pub(super) use fullest_slots::FullestSlotTracker;

@@ -7,8 +7,9 @@ use super::connections::NewConnections;
 use super::counter_rates::CounterRates;
 use super::data_loss::{DataLoss, Flushes, KeyHistory, MovedLoss, OrphanedKeys};
 use super::failover::{ChangeTotals, Failover, FailoverTraffic};
-use super::forecasts::Forecast;
+use super::forecasts::{Forecast, NodeBuffer};
 use super::load::{HotSlot, NodeLoad, ShardSeries};
+use super::memory::FullestSlot;
 use super::migrations::{Reshard, SlotTransfer, TransferTotals};
 use super::node_states::{ChangedSetting, StateFailure};
 use super::replication::{FullSyncs, ReplicationLag};
@@ -21,7 +22,6 @@ use crate::model::event_log::stall::Stall;
 use crate::model::event_log::{EventLog, NodeChange};
 use crate::model::migration::{MigrationStatus, OpenMigration};
 use crate::model::persistence::Persistence;
-use crate::model::replying_node::memory_contents::{FullestSlot, NodeBuffer};
 use crate::model::slots::SlotSet;
 use crate::model::time::MonotonicTime;
 

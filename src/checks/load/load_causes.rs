@@ -1,11 +1,11 @@
 //! Names what keeps the main thread of a node busy. The situations are those of the runbook of `node_saturated`.
 
+use super::hot_slot_share::{ONE_SLOT, SMALL_SLOT, describe_hot_slot, find_hottest_slot};
 use crate::checks::prelude::*;
 use crate::checks::setting_change::with_expiry_roles;
 use crate::model::command_kinds::format_command;
 use crate::model::formats::{format_byte_rate, format_percent, format_rate, format_short_time};
 use crate::trackers::load::{Activity, CommandTime, NodeLoad, TimeUse};
-use crate::trackers::requests::divide;
 
 /// Factor by which a rate or a time must have grown to be a cause.
 const GROWTH: f64 = 2.0;
@@ -13,10 +13,6 @@ const GROWTH: f64 = 2.0;
 const SLOW_CALL: f64 = 0.002;
 /// Seconds from which a call is the cause even if the thread waits during it.
 const LONG_CALL: f64 = 0.01;
-/// Share of the time of all commands that one slot must take to be named.
-const ONE_SLOT: f64 = 0.7;
-/// The same share below which moving slots can spread the load.
-const SMALL_SLOT: f64 = 0.3;
 /// Busy share from which a primary has no room for the slots of another.
 const NO_ROOM: f64 = 0.7;
 /// Bytes per read or write from which the size of requests or replies costs more than their number.
@@ -176,20 +172,6 @@ fn find_situation_of_calls(context: &Context<'_>, node: Node<'_>, time: &TimeUse
     }
 }
 
-/// The slot of a node with the most CPU time, and its share of the time of requests; `None` if that was not measured.
-fn find_hottest_slot(context: &Context<'_>, node: Node<'_>, time: &TimeUse) -> Option<(u16, f64)> {
-    let slots = context.history.hot_slots.get(&node.snapshot.target)?.iter();
-    let measured = slots.filter_map(|slot| Some((slot.slot, slot.cpu_ratio?)));
-    let (slot, share) = measured.max_by(|one, other| one.1.total_cmp(&other.1))?;
-    let listed: f64 = time.commands.iter().map(|command| command.share).sum();
-    Some((slot, divide(share, listed.min(time.share_of(Activity::Commands)))))
-}
-
-fn describe_hot_slot(context: &Context<'_>, node: Node<'_>, time: &TimeUse) -> Option<String> {
-    let (slot, share) = find_hottest_slot(context, node, time)?;
-    (share >= ONE_SLOT).then(|| format!(", nearly all in slot {slot}"))
-}
-
 /// The activity that has grown most, or else the largest. Commands count as one only if a single command takes most of their time.
 fn find_main_activity(time: &TimeUse, usual: Option<&TimeUse>) -> Activity {
     let command = time.commands.first();
@@ -237,7 +219,7 @@ fn describe_waiting(node: Node<'_>, time: &TimeUse) -> String {
 }
 
 /// Writes `950/s, before 20/s`. The earlier value is left out if it is about the same.
-pub(in crate::checks) fn compare_rates(now: f64, before: Option<f64>, format: fn(f64) -> String) -> String {
+pub(super) fn compare_rates(now: f64, before: Option<f64>, format: fn(f64) -> String) -> String {
     match before.filter(|before| (before - now).abs() > now / 4.0) {
         Some(0.0) => format!("{}, before none", format(now)),
         Some(before) => format!("{}, before {}", format(now), format(before)),

@@ -2,9 +2,8 @@
 //! not saturated, unless replies are slow, too. `shard_overloaded` pages for a saturated primary with slow replies.
 
 use super::load_causes::{find_load, find_load_cause, list_busy_peers, with_roles_for_load};
-use super::reply_and_slow_log_evidence::{
-    RECENT_ENTRIES, describe_slow_replies, with_load_evidence, with_slow_clients,
-};
+use super::load_evidence::{RECENT_ENTRIES, with_load_evidence, with_slow_clients};
+use super::slow_reply_sentence::describe_slow_replies;
 use crate::checks::prelude::*;
 use crate::checks::redis_cli::format_seed;
 use crate::model::formats::format_busy;

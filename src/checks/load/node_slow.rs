@@ -8,10 +8,9 @@
 //! wait for that. PING rarely meets such a pause. While a child process writes a file, a busy disk is normal.
 
 use super::load_causes::{LoadCause, compare_rates, find_load, find_load_cause, with_roles_for_load};
-use super::reply_and_slow_log_evidence::{
-    RECENT_ENTRIES, describe_slow_replies, with_load_evidence, with_slow_clients,
-};
+use super::load_evidence::{RECENT_ENTRIES, with_load_evidence, with_slow_clients};
 use super::shard_overloaded;
+use super::slow_reply_sentence::describe_slow_replies;
 use crate::checks::failover::replicas_for_handover;
 use crate::checks::memory::is_loading_or_forking;
 use crate::checks::prelude::*;

@@ -4,12 +4,12 @@ use crate::checks::prelude::*;
 use crate::checks::replication::bytes_written;
 use crate::checks::setting_change::{SettingChange, change_on_all, read_size, with_changes};
 use crate::model::check_limits::risky_settings::BACKLOG_SIZE;
-use crate::model::replying_node::memory_contents::BufferKind;
+use crate::model::replying_node::buffer_kinds::BufferKind;
 
 const LINK_LIMIT: &str = "cluster-link-sendbuf-limit";
 
 /// Share of the memory above which one kind of buffer is the reason why it is full. Several kinds need twice as much.
-pub(in crate::checks) const LARGE_SHARE: f64 = 0.2;
+pub(super) const LARGE_SHARE: f64 = 0.2;
 
 /// Share of the memory above which other kinds are named, too.
 const NAMED_SHARE: f64 = 0.05;

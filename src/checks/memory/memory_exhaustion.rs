@@ -17,7 +17,7 @@ use super::steps_for_full_memory::{with_steps_for_full_host, with_steps_for_full
 use crate::checks::prelude::*;
 use crate::checks::requests::rate_of_refusals;
 use crate::model::hosts::Host;
-use crate::model::replying_node::memory_contents::BufferKind;
+use crate::model::replying_node::buffer_kinds::BufferKind;
 
 pub(crate) static CHECK: Check = check! {
     code: "memory_exhaustion",

@@ -3,7 +3,7 @@
 //!
 //! A replica with a wrong password tries to log in every second. `replica_link_down` reports that.
 
-use super::error_descriptions::{evaluate_requests, find_requests, find_unjudged_errors};
+use super::failure_causes::{evaluate_requests, find_requests, find_unjudged_errors};
 use crate::checks::prelude::*;
 use crate::trackers::requests::{ErrorLevel, Failure, NodeRequests};
 

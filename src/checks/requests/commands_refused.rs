@@ -13,7 +13,7 @@
 mod cluster_state;
 pub(super) mod paused_writes;
 
-use super::error_descriptions::{evaluate_requests, find_uncounted_errors};
+use super::failure_causes::{evaluate_requests, find_uncounted_errors};
 use super::refusal_rates::{REFUSALS, rate_of_refusals};
 use crate::checks::data_loss::find_replicas_that_cannot_save;
 use crate::checks::prelude::*;

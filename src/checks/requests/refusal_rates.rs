@@ -1,10 +1,10 @@
 //! The commands that nodes have refused since the previous poll, by their error counts (INFO errorstats).
 
-use super::error_descriptions::find_requests;
+use super::failure_causes::find_requests;
 use crate::checks::prelude::*;
 
 /// Code of the error, the situation in the runbook, and whether only writes get the error.
-pub(in crate::checks) const REFUSALS: [(&str, &str, bool); 4] = [
+pub(super) const REFUSALS: [(&str, &str, bool); 4] = [
     ("CLUSTERDOWN", "slots_have_no_live_owner", false),
     ("OOM", "memory_is_full", true),
     ("MISCONF", "saving_fails", true),

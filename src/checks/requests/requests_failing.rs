@@ -4,7 +4,7 @@
 //! Or fewer requests succeed than `expect` demands. Without that key, traffic that stops is only a note: an application may be
 //! quiet.
 
-use super::error_descriptions::{evaluate_requests, find_request_rates, find_requests, find_unjudged_errors};
+use super::failure_causes::{evaluate_requests, find_request_rates, find_requests, find_unjudged_errors};
 use crate::checks::note::Note;
 use crate::checks::prelude::*;
 use crate::model::formats::format_rate;

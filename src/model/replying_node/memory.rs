@@ -1,7 +1,7 @@
 //! The memory of a node: its limit, and the parts that eviction cannot free.
 
 use super::Node;
-use super::memory_contents::BufferKind;
+use super::buffer_kinds::BufferKind;
 
 impl Node<'_> {
     /// The `maxmemory` of the node, in bytes; `None` if it has no limit.

@@ -9,7 +9,7 @@ use super::usage_series::{SAMPLE_SECONDS, Trend};
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::ClusterView;
 use crate::model::replying_node::Node;
-use crate::model::replying_node::memory_contents::{BufferKind, NodeBuffer};
+use crate::model::replying_node::buffer_kinds::BufferKind;
 
 /// The times over which the means are taken, in seconds: for forecasts of hours, and of days.
 const WINDOWS: [f64; 2] = [900.0, 86_400.0];
@@ -52,4 +52,11 @@ impl BufferGrowth {
         }
         fastest
     }
+}
+
+/// One kind of buffer on one node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct NodeBuffer {
+    pub(crate) node: NodeId,
+    pub(crate) kind: BufferKind,
 }

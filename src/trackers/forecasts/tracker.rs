@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::buffer_growth::BufferGrowth;
+use super::buffer_growth::{BufferGrowth, NodeBuffer};
 use super::facts::{Forecast, Resource, Usage, UsageDetail};
 use super::sync_durations::SyncDurations;
 use super::usage::measure_usage;
@@ -17,7 +17,7 @@ use crate::model::check_limits::Limits;
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::hosts::Hosts;
-use crate::model::replying_node::memory_contents::{BufferKind, NodeBuffer};
+use crate::model::replying_node::buffer_kinds::BufferKind;
 use crate::model::time::MonotonicTime;
 use crate::trackers::load::NodeLoad;
 

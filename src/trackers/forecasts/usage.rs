@@ -6,7 +6,7 @@ use crate::model::check_limits::Limits;
 use crate::model::cluster_view::ClusterView;
 use crate::model::hosts::Hosts;
 use crate::model::replying_node::Node;
-use crate::model::replying_node::memory_contents::BufferKind;
+use crate::model::replying_node::buffer_kinds::BufferKind;
 use crate::trackers::load::NodeLoad;
 
 /// Busy share below which a main thread is not sampled. That saves the memory for the samples of idle nodes.

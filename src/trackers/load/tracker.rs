@@ -8,8 +8,9 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::busy_time::{CommandReading, Reading};
-use super::facts::{Activity, NodeLoad, TimeUse};
+use super::facts::{NodeLoad, TimeUse};
 use super::reply_times::{ReplyTimes, Surroundings};
+use super::saturation::{find_busy_limit, is_saturated};
 use super::stalls::{RecentStalls, Wait, find_stall};
 use super::time_use::measure_time_use;
 use crate::model::check_limits::Limits;
@@ -26,10 +27,6 @@ use crate::trackers::counters::{Continuity, Readings, Window};
 const WINDOW: Window = Window { seconds: 14.7, spacing: 3.0 };
 /// Shortest time that shows a load, in seconds.
 const MIN_SECONDS: f64 = 0.9;
-/// By how much the busy share must fall below its limit to end a saturation.
-const HYSTERESIS: f64 = 0.05;
-/// Share of the time that commands must take where the busy share is overstated.
-const MIN_COMMAND_SHARE: f64 = 0.7;
 /// Seconds after which another measurement becomes the usual one.
 const USUAL_INTERVAL: f64 = 300.0;
 /// Time between two readings of the slow log of a node that stays saturated or slow.
@@ -148,12 +145,8 @@ impl Process {
     /// Decides whether the node is saturated, and what is usual for it.
     fn judge(&mut self, now: MonotonicTime, limits: &Limits) {
         let load = &mut self.load;
-        let limit = limits.busy_ratio - if load.is_saturated { HYSTERESIS } else { 0.0 };
-        let commands = load.time_use.as_ref().map_or(0.0, |time| time.share_of(Activity::Commands));
-        load.is_saturated = load.busy.is_some_and(|busy| {
-            let works = !busy.is_waiting() && (!busy.is_overstated || commands >= MIN_COMMAND_SHARE);
-            busy.share >= limit && (works || load.slow_replies.is_some())
-        });
+        let limit = find_busy_limit(load, limits);
+        load.is_saturated = is_saturated(load, limit);
         if load.is_saturated || load.slow_replies.is_some() {
             if self.slow_log_due_at <= now {
                 self.slow_log_due_at = now.plus(SLOW_LOG_INTERVAL);

@@ -6,7 +6,6 @@ use crate::model::check_limits::Limits;
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::ClusterView;
 use crate::model::replying_node::Node;
-use crate::model::replying_node::memory_contents::FullestSlot;
 use crate::model::time::MonotonicTime;
 
 /// Share by which the number of keys of a node may change until a count is outdated.
@@ -83,4 +82,14 @@ fn is_almost_full(node: Node<'_>, limits: &Limits) -> bool {
     };
     let (_, kept) = node.measure_kept_memory(used, node.evictable_share(policy));
     kept > limit as f64 * limits.memory_used_ratio
+}
+
+/// The slot of a node that has most keys.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct FullestSlot {
+    pub(crate) slot: u16,
+    /// Number of its keys.
+    pub(crate) keys: u64,
+    /// Number of all keys of the node at that time.
+    pub(crate) node_keys: u64,
 }

@@ -1,6 +1,4 @@
-//! What fills the memory of a node: buffers of some kind, or the keys of one slot.
-
-use crate::model::cluster_nodes::NodeId;
+//! The kinds of buffers in the memory of a node, and their fields in INFO.
 
 /// Memory of a node that is no data. The kinds do not overlap.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -63,21 +61,4 @@ impl BufferKind {
             Self::Aof => "the AOF buffer",
         }
     }
-}
-
-/// One kind of buffer on one node.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct NodeBuffer {
-    pub(crate) node: NodeId,
-    pub(crate) kind: BufferKind,
-}
-
-/// The slot of a node that has most keys.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct FullestSlot {
-    pub(crate) slot: u16,
-    /// Number of its keys.
-    pub(crate) keys: u64,
-    /// Number of all keys of the node at that time.
-    pub(crate) node_keys: u64,
 }

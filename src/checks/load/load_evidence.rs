@@ -1,20 +1,18 @@
-//! What findings about busy, slow or blocked nodes have in common: sentences about replies and stalls, and their evidence.
+//! The evidence that findings about busy, slow or blocked nodes have in common: the use of time, and the slow log.
 
 use super::load_causes::find_load;
 use crate::checks::prelude::*;
 use crate::model::command_kinds::format_command;
-use crate::model::formats::{format_percent, format_short_time};
+use crate::model::formats::format_short_time;
 use crate::parse::slow_log::{SlowCommand, SlowLogFailure};
-use crate::trackers::load::{Activity, SlowReplies};
+use crate::trackers::load::Activity;
 
 /// Number of commands in the evidence, and of clients that send slow ones.
 const MAX_LISTED: usize = 5;
-/// Share from which all replies count as slow.
-const ALL_REPLIES: f64 = 0.9;
 /// Share of the time from which an activity is in the evidence.
 const MIN_SHARE: f64 = 0.005;
 /// Seconds in which entries of the slow log explain a present load.
-pub(in crate::checks) const RECENT_ENTRIES: f64 = 300.0;
+pub(super) const RECENT_ENTRIES: f64 = 300.0;
 
 /// Adds how a node spends its time, and how fast it replies.
 pub(super) fn with_load_evidence(context: &Context<'_>, mut finding: Finding, node: Node<'_>) -> Finding {
@@ -63,17 +61,6 @@ pub(super) fn with_slow_clients(
         SlowCommand::EVIDENCE,
         (!lines.is_empty()).then(|| EvidenceValue::list(lines)),
     )
-}
-
-/// A sentence: `Replies take 280 ms instead of 1.0 ms.`
-pub(in crate::checks) fn describe_slow_replies(slow: &SlowReplies) -> String {
-    let which = match slow.share {
-        ALL_REPLIES.. => "Replies".to_owned(),
-        share => format!("{} of its replies", format_percent(share)),
-    };
-    let usual =
-        (slow.usual_seconds > 0.0).then(|| format!(" instead of {}", format_short_time(slow.usual_seconds)));
-    format!("{which} take {}{}.", format_short_time(slow.seconds), usual.unwrap_or_default())
 }
 
 /// Describes entries with the same command and client, newest first.

@@ -1,21 +1,15 @@
-//! Describes the requests that fail on a node, and their cause as far as it is known. `trackers::requests` has judged them; the
-//! three checks that report them differ only in how much harm they need.
+//! Builds the finding about the requests that fail on a node, with their cause as far as it is known. `trackers::requests` has
+//! judged them; the three checks that report them differ only in how much harm they need.
 
+use super::failing_request_sentences::{
+    describe_errors, describe_logins, find_code_of, find_main_command, list_failing_commands,
+};
 use crate::checks::impact::find_usual_requests;
 use crate::checks::prelude::*;
 use crate::model::command_kinds::format_command;
-use crate::model::error_codes::{NOAUTH, OTHER};
-use crate::model::formats::{format_number, format_percent, format_rate};
-use crate::trackers::requests::{
-    CommandRates, ErrorLevel, Failure, NodeRequests, RequestErrors, RequestRates,
-};
+use crate::model::formats::{format_number, format_rate};
+use crate::trackers::requests::{ErrorLevel, Failure, NodeRequests, RequestErrors, RequestRates};
 
-/// Share of the calls from which all of them count as failing. The others began before the fault.
-const EVERY: f64 = 0.97;
-/// Share by which the errors of a command and those with a code may differ, and still be the same errors.
-const TOLERANCE: f64 = 0.1;
-/// Number of codes, and of commands, that a summary names.
-const MAX_NAMED: usize = 3;
 /// Seconds from which the age of a problem is worth naming.
 const MIN_AGE: f64 = 10.0;
 
@@ -157,125 +151,4 @@ fn add_missing_functions<'a>(context: &Context<'a>, mut finding: Finding, node: 
     };
     finding.summary += &cause;
     finding.in_situation(situation).with_nodes("SOURCE", source.map(|source| source.member))
-}
-
-fn describe_logins(
-    finding: Finding,
-    node: Node<'_>,
-    rates: &RequestRates,
-    level: ErrorLevel,
-    duration: &str,
-) -> Finding {
-    let mut refused = Vec::new();
-    if rates.wrong_logins > 0.0 {
-        refused.push(format!(
-            "{} logins/s with a wrong user or password (WRONGPASS)",
-            format_number(rates.wrong_logins)
-        ));
-    }
-    if rates.failed_with(NOAUTH) > 0.0 {
-        refused.push(format!(
-            "{} requests/s without a login (NOAUTH)",
-            format_number(rates.failed_with(NOAUTH))
-        ));
-    }
-    let (start, end) = match level {
-        ErrorLevel::Severe => ("Applications are locked out", ""),
-        ErrorLevel::Notable => {
-            ("Logins of applications fail", " Connections that were open before may still work.")
-        }
-        ErrorLevel::Tolerated if !node.member.owns_slots() => ("Refused logins", ""),
-        ErrorLevel::Tolerated if rates.successful < rates.refused_logins() => (
-            "Refused logins",
-            " Hardly any request succeeds: the applications are idle, or they are locked out.",
-        ),
-        ErrorLevel::Tolerated => ("Refused logins", " Other clients are served."),
-    };
-    let summary = format!("{start}: {node} has refused {}{duration}.{end}", refused.join(" and "));
-    Finding { summary, ..finding }.in_situation("logins_are_refused")
-}
-
-fn describe_errors(
-    finding: Finding,
-    node: Node<'_>,
-    rates: &RequestRates,
-    failure: &Failure,
-    duration: &str,
-) -> Finding {
-    let all: f64 = rates.own_errors().map(|(_, rate)| rate).sum();
-    let command = find_main_command(rates, failure);
-    let code = command.and_then(|command| find_code_of(command, rates));
-    let is_alone = command.is_some_and(|command| are_equal(command.failed, all));
-    let scripts = rates.sum_scripts();
-    let (what, rate, code) = match command {
-        Some(command) if is_alone || matches!(failure, Failure::Command(_)) => {
-            let name = format_command(&command.name);
-            let what = match command.failed_share() {
-                EVERY.. => format!("Every {name} on {node} has"),
-                share => format!("{} of the {name} calls on {node} have", format_percent(share)),
-            };
-            (what, command.failed, code)
-        }
-        _ if *failure == Failure::Scripts => (
-            format!("{} of the scripts on {node} have", format_percent(scripts.failed_share())),
-            scripts.failed,
-            find_only_code(rates),
-        ),
-        _ => (
-            format!("{} of the requests on {node} have", format_percent(rates.share(all))),
-            all,
-            find_only_code(rates),
-        ),
-    };
-    let with_code = code.map(|code| format!(" with {}", format_code(code))).unwrap_or_default();
-    let mut summary = format!("{what} failed{with_code}{duration} ({}).", format_rate(rate));
-    if code.is_none() || !are_equal(rate, all) {
-        let errors =
-            rates.own_errors().take(MAX_NAMED).map(|(code, rate)| format!("{code} {}", format_rate(rate)));
-        summary += &format!(" Errors: {}.", errors.format(", "));
-    }
-    let failing = list_failing_commands(rates);
-    if !is_alone && !failing.is_empty() {
-        let named = failing
-            .iter()
-            .take(MAX_NAMED)
-            .map(|it| format!("{} {}", format_command(&it.name), format_rate(it.failed)));
-        summary += &format!(" Failing commands: {}.", named.format(", "));
-    }
-    Finding { summary, ..finding }
-}
-
-/// The commands that fail, most first. A script precedes the command inside it that fails as often.
-fn list_failing_commands(rates: &RequestRates) -> Vec<&CommandRates> {
-    let weigh =
-        |command: &CommandRates| command.failed * if command.is_script() { 1.0 + TOLERANCE } else { 1.0 };
-    let failing = rates.commands.iter().filter(|command| command.failed > 0.0);
-    failing.sorted_by(|a, b| weigh(b).total_cmp(&weigh(a))).collect()
-}
-
-fn find_main_command<'a>(rates: &'a RequestRates, failure: &Failure) -> Option<&'a CommandRates> {
-    list_failing_commands(rates).into_iter().find(|command| match failure {
-        Failure::Command(name) => command.name == *name,
-        Failure::Scripts => command.is_script(),
-        Failure::Requests | Failure::Logins => true,
-    })
-}
-
-/// The code with which a command fails. INFO does not link the two, so it must be the only code, or the only one with that rate.
-fn find_code_of(command: &CommandRates, rates: &RequestRates) -> Option<&'static str> {
-    let matching = rates.own_errors().filter(|(_, rate)| are_equal(*rate, command.failed));
-    find_only_code(rates).or(matching.exactly_one().ok().map(|(code, _)| code))
-}
-
-fn find_only_code(rates: &RequestRates) -> Option<&'static str> {
-    let (code, rate) = rates.own_errors().next()?;
-    are_equal(rate, rates.own_errors().map(|(_, rate)| rate).sum()).then_some(code)
-}
-
-fn are_equal(one: f64, other: f64) -> bool {
-    (one - other).abs() <= one.max(other) * TOLERANCE
-}
-
-fn format_code(code: &str) -> &str {
-    if code == OTHER { "an error code of a script or module" } else { code }
 }

@@ -1,0 +1,24 @@
+//! Decides from poll to poll whether the main thread of a node is saturated.
+
+use super::facts::{Activity, NodeLoad};
+use crate::model::check_limits::Limits;
+
+/// By how much the busy share must fall below its limit to end a saturation.
+const HYSTERESIS: f64 = 0.05;
+
+/// Share of the time that commands must take where the busy share is overstated.
+const MIN_COMMAND_SHARE: f64 = 0.7;
+
+/// The busy share from which a node is saturated. It is lower for a node that was saturated in the last poll.
+pub(super) fn find_busy_limit(load: &NodeLoad, limits: &Limits) -> f64 {
+    limits.busy_ratio - if load.is_saturated { HYSTERESIS } else { 0.0 }
+}
+
+/// A thread that mostly waits is saturated only if its replies are slow.
+pub(super) fn is_saturated(load: &NodeLoad, limit: f64) -> bool {
+    let commands = load.time_use.as_ref().map_or(0.0, |time| time.share_of(Activity::Commands));
+    load.busy.is_some_and(|busy| {
+        let works = !busy.is_waiting() && (!busy.is_overstated || commands >= MIN_COMMAND_SHARE);
+        busy.share >= limit && (works || load.slow_replies.is_some())
+    })
+}
