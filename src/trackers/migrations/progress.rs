@@ -26,9 +26,18 @@ struct MigrationProgress {
     keys: Option<u64>,
     received: Option<u64>,
     progressed_at: MonotonicTime,
-    /// Source and target.
+    /// Source and target; `None` after a restart of the exporter, until a poll shows them.
     #[serde(skip)]
-    ends: [Option<NodeId>; 2],
+    ends: Option<[Option<NodeId>; 2]>,
+}
+
+impl MigrationProgress {
+    /// Whether its source or its target does not reply. That may be the only node that shows the migration.
+    fn has_silent_end(&self, view: &ClusterView) -> bool {
+        let mut silent =
+            view.members.iter().filter(|member| member.cluster_nodes().is_none() && !member.is_failed);
+        silent.any(|member| self.ends.is_none_or(|ends| ends.contains(&Some(member.id))))
+    }
 }
 
 /// The migrations that were open in the last poll, and those that may still be.
@@ -55,7 +64,7 @@ impl MigrationTracker {
                 keys,
                 received,
                 progressed_at: view.polled_at,
-                ends: [migration.source, migration.target],
+                ends: Some([migration.source, migration.target]),
             };
             let mut seen = previous.get(&key).copied().unwrap_or(new);
             let was_paused = view.polled_at.seconds_since(seen.last_seen) > MAX_PAUSE;
@@ -70,12 +79,8 @@ impl MigrationTracker {
             migration.progressed_at = Some(seen.progressed_at);
             self.open.insert(key, seen);
         }
-        // An end that does not reply may be the only node that shows a migration.
         for (key, seen) in previous {
-            let mut ends = seen.ends.iter().chain([&key.2]).filter_map(|id| view.member((*id)?));
-            if view.polled_at.seconds_since(seen.last_seen) <= MAX_PAUSE
-                && ends.any(|end| end.cluster_nodes().is_none() && !end.is_failed)
-            {
+            if view.polled_at.seconds_since(seen.last_seen) <= MAX_PAUSE && seen.has_silent_end(view) {
                 self.open.entry(key).or_insert(seen);
             }
         }

@@ -99,9 +99,10 @@ fn reset_does_not_hide_the_progress_of_a_full_sync() {
         let cluster = healthy().link("r1", Link::Syncing);
         cluster.info("r1", "master_sync_read_bytes", bytes).info("r1", "total_commands_processed", commands)
     };
-    let first = syncing("1000", "900");
-    assert!(poll_all(&[first.clone(), syncing("2000", "5")]).is_clear("replica_link_down"));
-    assert!(!poll_all(&[first, syncing("1000", "905")]).is_clear("replica_link_down"));
+    let is_clear =
+        |last| poll_all(&[syncing("500", "895"), syncing("1000", "900"), last]).is_clear("replica_link_down");
+    assert!(is_clear(syncing("2000", "5")));
+    assert!(!is_clear(syncing("1000", "905")));
 }
 
 #[test]

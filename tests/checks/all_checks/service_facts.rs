@@ -206,5 +206,6 @@ fn rates_are_measured_where_info_has_no_run_id() {
     let busy = poll(5, "50000");
     assert!(busy.finding("load_imbalanced").summary.contains("commands 10000.0/s"));
     // After a restart the count begins again.
-    assert!(poll(10, "100").is_clear("load_imbalanced"));
+    assert!(poll(10, "100").unknown("load_imbalanced").contains("has reset its counters"));
+    assert!(poll(15, "105").is_clear("load_imbalanced"));
 }
