@@ -8,7 +8,7 @@
 
 mod blocked_clients;
 mod change_log;
-mod concurrency_limit;
+pub(crate) mod concurrency_limit;
 mod connection_probes;
 mod endpoint_names;
 mod host_names;
@@ -42,12 +42,12 @@ use crate::model::cluster_view::ClusterView;
 use crate::model::cluster_view::tls_options::TlsOptions;
 use crate::poll_result::{self, AnalysisSettings, PollResult, Snapshots};
 use crate::query::{Connector, find_hidden_lack_of_files};
+#[doc(hidden)]
+pub use crate::released::PERMIT_TIMEOUT_DIVISOR;
 use crate::schedule::Schedule;
 use crate::system_clock::{self, now};
 use blocked_clients::BlockedClientReader;
 pub use concurrency_limit::ConcurrencyLimit;
-#[doc(hidden)]
-pub use concurrency_limit::PERMIT_TIMEOUT_DIVISOR;
 use connection_probes::Prober;
 use endpoint_names::EndpointNames;
 use host_names::HostNameReader;

@@ -9,8 +9,9 @@ pub(crate) mod service_actions;
 use crate::model::info::{Info, sub_value};
 use crate::model::node_snapshot::NodeSnapshot;
 
-// Version 0.2.0 had them in `config` and in `query`.
+// Version 0.2.0 had them in `config`, `poll` and `query`.
 pub use crate::config::credentials::strip_newline;
+pub use crate::poll::concurrency_limit::PERMIT_TIMEOUT_DIVISOR;
 pub use crate::schedule::QueryOptions;
 
 impl Info {

@@ -1,4 +1,6 @@
 //! The addresses of nodes: whether peers and clients are directed to an address at which the node listens.
+//!
+//! Other subjects may ask whether the address of a node is wrong, outdated or internal.
 
 pub(super) mod address_lost;
 pub(super) mod hostname_unresolved;

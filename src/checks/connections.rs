@@ -1,4 +1,6 @@
 //! Connections of clients: whether a node accepts new ones, and keeps the open ones.
+//!
+//! Other subjects may ask whether a node refuses new connections, and which certificates expire.
 
 pub(super) mod cert_expiring;
 pub(super) mod clients_near_limit;

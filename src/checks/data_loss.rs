@@ -1,4 +1,6 @@
 //! Keys that are lost or flushed, or that are at risk because they cannot be saved or are on the wrong node.
+//!
+//! Other subjects may ask which nodes may have the last copy of some keys, and to which node unassigned slots belong.
 
 pub(super) mod data_lost;
 mod former_owner;

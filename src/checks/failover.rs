@@ -1,4 +1,6 @@
 //! Failovers: whether a replica can take over, whether it does so in time, and how many failures a shard survives.
+//!
+//! Other modules may ask which replicas can take over, whether a failover is under way, and how redundant a shard is.
 
 pub(super) mod failover_happened;
 pub(super) mod failover_not_ready;

@@ -1,4 +1,6 @@
 //! What a fault costs clients: the slots on which commands fail, and their share of all commands. This subject has no check.
+//!
+//! Other subjects may compute the impact of their findings, and ask which primaries refuse all commands.
 
 mod failing_slots;
 mod refusing_primaries;

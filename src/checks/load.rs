@@ -1,4 +1,6 @@
 //! How busy the main thread of each node is, with what, and how fast the node replies.
+//!
+//! Other subjects call nothing here. They find the stalls of a node in `remembered`.
 
 mod hot_slot_share;
 mod load_causes;

@@ -1,4 +1,6 @@
 //! Which nodes belong to the cluster, and whether all nodes agree about that.
+//!
+//! Other subjects may ask whether a cluster is new or has dissolved, and which nodes are duplicates or were forgotten.
 
 mod cluster_formation;
 pub(super) mod cluster_not_formed;

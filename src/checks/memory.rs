@@ -1,4 +1,6 @@
 //! The memory of nodes and hosts: how full it is, what fills it, and fragmentation.
+//!
+//! Other subjects may add what fills a node to their findings, with the steps for buffers, big keys and slot moves.
 
 pub(super) mod big_keys;
 pub(super) mod eviction_pressure;

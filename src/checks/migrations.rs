@@ -1,4 +1,6 @@
 //! Slot migrations that are slow, stalled or unsafe.
+//!
+//! Other modules may estimate how much memory a migration needs on its target.
 
 mod long_migrations;
 mod migration_memory;

@@ -1,4 +1,6 @@
 //! Which nodes the exporter reaches, and which nodes reach each other on the cluster bus.
+//!
+//! Other modules may call only its notes.
 
 mod bus_links;
 pub(super) mod bus_links_saturated;

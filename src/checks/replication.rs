@@ -1,4 +1,6 @@
 //! Replication from a primary to its replicas: lag, broken links and full syncs.
+//!
+//! Other modules may ask for the lag of a replica, and for replication buffers that fit the writes of a shard.
 
 pub(super) mod clock_skew;
 pub(super) mod replica_link_down;

@@ -1,4 +1,6 @@
 //! Requests of applications that fail, are refused, are redirected or wait in a pause.
+//!
+//! Other subjects may ask for the requests of a node, and for the rate at which it refuses them.
 
 pub(super) mod client_errors;
 pub(super) mod commands_refused;

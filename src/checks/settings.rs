@@ -1,4 +1,6 @@
 //! Settings, versions, users, modules and functions that are risky, or that differ between nodes.
+//!
+//! Other modules may ask which differences between two nodes endanger a handover.
 
 pub(super) mod config_drift;
 pub(super) mod config_risky;

@@ -1,4 +1,6 @@
 //! Slot ownership: slots without an owner, with two owners, or with repeated short outages.
+//!
+//! Other subjects call nothing here.
 
 pub(super) mod epoch_collision;
 pub(super) mod slot_maps_disagree;

@@ -1,4 +1,6 @@
 //! The host names of nodes.
+//!
+//! Only `Trackers` and `History` use it.
 
 mod host_names;
 

@@ -1,4 +1,6 @@
 //! The connections that each node accepts and rejects.
+//!
+//! Checks may read `NewConnections`.
 
 mod new_connections;
 

@@ -1,4 +1,6 @@
 //! Where the keys are: keys that were lost in a restart, a failover or a slot migration, flushed keys, and orphaned keys.
+//!
+//! Checks may read the losses, the flushes and the orphaned keys, and apply the threshold of a loss.
 
 mod flushes;
 mod loss_threshold;

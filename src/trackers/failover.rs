@@ -1,4 +1,6 @@
 //! Changes of the topology, the owners of slots over time, and whether clients follow a failover.
+//!
+//! Other modules may read the failovers and the traffic after them.
 
 mod slot_owners;
 mod topology;

@@ -1,4 +1,6 @@
 //! When memory, connections and the time of the main thread will reach their limits.
+//!
+//! Other modules may read the forecasts and their trends.
 
 mod buffer_growth;
 mod facts;

@@ -1,5 +1,7 @@
 //! How busy each node is, with what, and how fast it replies. It also has the stalls, the hot slots, and the series for the
 //! charts of the status page.
+//!
+//! Other modules may read `NodeLoad` and the series, and find hot slots.
 
 mod busy_time;
 mod facts;

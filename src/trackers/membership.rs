@@ -1,4 +1,6 @@
 //! Nodes that were forgotten and returned, and the nodes of other clusters.
+//!
+//! Checks read the results as fields of the `HistorySummary`.
 
 mod forgotten_nodes;
 mod other_clusters;

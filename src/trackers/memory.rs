@@ -1,4 +1,6 @@
 //! The slot with most keys on each node.
+//!
+//! Checks may read `FullestSlot`.
 
 mod fullest_slots;
 

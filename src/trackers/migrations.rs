@@ -1,4 +1,6 @@
 //! The progress and the speed of slot migrations.
+//!
+//! Other modules may read the transfers and the reshards.
 
 mod progress;
 mod transfers;

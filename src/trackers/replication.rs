@@ -1,4 +1,6 @@
 //! Replication lag and full syncs.
+//!
+//! Other modules may read the lag and the full syncs.
 
 mod full_syncs;
 mod lag;

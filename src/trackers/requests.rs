@@ -1,4 +1,6 @@
 //! The requests of applications: how many succeed, how many fail and with which error, what is usual, and paused writes.
+//!
+//! Other modules may read `NodeRequests` and `WritePauses`.
 
 mod attribution;
 mod baseline;

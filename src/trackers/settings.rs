@@ -1,4 +1,6 @@
 //! Settings that change while the exporter watches.
+//!
+//! Each change becomes an event.
 
 mod changes;
 

@@ -1,4 +1,6 @@
 //! Slots that two primaries claim, and the times in which slots were not served.
+//!
+//! Other modules may read the conflicts and the gaps.
 
 mod conflicts;
 mod service_gaps;
