@@ -17,6 +17,10 @@ const FOLLOWED_POLLS: usize = 4;
 /// A problem is replayed with its first poll missing, and with its second one.
 const MISSED_POLLS: usize = 2;
 
+/// The checks that count gaps in service. Their first poll shows the end of a gap. Without that poll, this gap and the next one
+/// are a single gap, and no later reply shows otherwise.
+const GAP_COUNTS: [&str; 2] = ["slots_flapping", "slots_interrupted"];
+
 /// An exporter that has missed one reply.
 struct MissingExporter {
     history: History,
@@ -63,7 +67,9 @@ impl MissedPolls {
         self.exporters.retain(|exporter| exporter.polls < FOLLOWED_POLLS && !exporter.checks.is_empty());
         for node in self.choose_nodes() {
             let of_node = Vec::from_iter(self.problems.iter().filter(|((_, other), _)| *other == node));
-            let checks = of_node.iter().map(|((code, _), _)| *code).collect();
+            let lasting =
+                of_node.iter().filter(|((code, _), polls)| *polls > 1 || !GAP_COUNTS.contains(code));
+            let checks = lasting.map(|((code, _), _)| *code).collect();
             let mut exporter = MissingExporter { history: before.clone(), node, checks, polls: 1 };
             let result = poll(&drop_reply(replies, &exporter.node), &mut exporter.history);
             // Without seeds, a server that no other node lists is known only while it replies.
