@@ -1,6 +1,6 @@
-//! The table of checks. Each subject has a folder, in which each check has a file: its module documentation describes the condition, `CHECK` is its row in
-//! the table, and a function evaluates it. The code of a check is also the name of its file and of its runbook, and its
-//! label value.
+//! The table of checks. Each subject has a folder, and each check has a file in it. The module documentation of that file describes
+//! the condition, `CHECK` is its row in the table, and a function evaluates it. The code of a check is also the name of its file and
+//! of its runbook, and its label value.
 //!
 //! A check reads one cluster view, the history that concerns it and the configured limits; it cannot fail. Which nodes must
 //! have replied before its result counts is part of the row, so that this rule is applied in one place: without replies of a

@@ -47,7 +47,7 @@ impl CarriedFindings {
     ) {
         let is_recent = |seen_at| view.polled_at.duration_since(seen_at) <= MAX_GAP;
         self.findings.retain(|last| is_silent(view, last.node) && is_recent(last.seen_at));
-        // The poll interval can be longer than that time.
+        // One missed poll always counts, because the poll interval can be longer than `MAX_GAP`.
         let last_poll = std::mem::replace(&mut self.polled_at, view.polled_at);
         self.reported.retain(|(_, node), at| {
             (is_silent(view, *node) || reset.contains(node)) && (is_recent(*at) || *at == last_poll)
@@ -73,7 +73,7 @@ impl CarriedFindings {
         self.store_reported(results, view);
     }
 
-    /// Stores the nodes that findings name, and that have replied. Its owners stand for a shard.
+    /// Stores the nodes that findings name, and that have replied. A finding about a shard concerns its owners.
     fn store_reported(&mut self, results: &[CheckResult], view: &ClusterView) {
         let owners = LazyCell::new(|| group_by(view.owners(), |owner| &owner.shard));
         for result in results {

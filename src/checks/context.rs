@@ -200,7 +200,7 @@ impl<'a> Context<'a> {
     }
 
     /// Growth of an INFO field per second, since the previous reply. `None` as in [`PreviousPoll::growth`].
-    pub(super) fn rate_since_last_poll(&self, node: Node<'_>, field: &str) -> Option<f64> {
+    pub(super) fn rate_since_last_reply(&self, node: Node<'_>, field: &str) -> Option<f64> {
         self.previous.rate(node.index, node.snapshot, |snapshot| snapshot.unsigned(field))
     }
 

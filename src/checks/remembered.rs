@@ -1,4 +1,5 @@
-//! The questions that checks ask about earlier polls. Each answer is [`Remembered`]: it has an age, or was never seen.
+//! The questions that checks ask about earlier polls. A fact from such a poll is [`Remembered`]: it has an age, or was
+//! never seen.
 
 use crate::checks::prelude::*;
 use crate::model::event_log::stall::{Stall, StallCause};

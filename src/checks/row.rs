@@ -147,7 +147,7 @@ impl Check {
     }
 }
 
-/// Creates a row of the table. The first five fields are required. Unless further ones say otherwise, a check explains no
+/// Creates a row of the table. The first five fields are required. By default, a check explains no
 /// other, needs the reply of any node, and applies to all servers. The build fails if its runbook is missing.
 macro_rules! check {
     (

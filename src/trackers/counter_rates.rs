@@ -11,7 +11,7 @@ use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::ClusterView;
 use crate::model::node_snapshot::{ClusterInfo, NodeSnapshot};
 
-/// The readings of a minute: 14 for each node, at most.
+/// The readings of a minute, five seconds apart.
 const WINDOW: Window = Window { seconds: RATE_WINDOW, spacing: RATE_WINDOW / 12.0 };
 
 /// Cluster bus messages that are sent during failovers and configuration changes.

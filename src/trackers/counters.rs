@@ -1,11 +1,5 @@
-//! Compares the counters in two replies of a node. No other code decides whether the replies are from the same process, and by how
-//! much a counter has grown.
-//!
-//! | between two replies | result |
-//! |---|---|
-//! | polls without a reply | The replies are compared, over the longer time. |
-//! | a restart | They are not compared. |
-//! | `CONFIG RESETSTAT` | [`Span::rate`] is unknown, and [`Span::count`] counts from zero. |
+//! Compares the counters in two replies of a node: whether they are from the same process, and by how much a counter has grown.
+//! The section *Counters* of docs/development/architecture.md has the rules for restarts, missed polls and `CONFIG RESETSTAT`.
 //!
 //! A tracker keeps its counters in [`Readings`]. A check compares with the previous reply through `PreviousPoll`. Both give a
 //! [`Span`], which computes the growth.

@@ -16,8 +16,8 @@ use crate::model::replying_node::Node;
 pub(crate) struct LastReplies(BTreeMap<NodeId, (Arc<NodeSnapshot>, bool)>);
 
 impl LastReplies {
-    /// Pairs the members of a view with their previous replies. A reply is dropped when its node has missed several
-    /// polls and [`RATE_WINDOW`]: what the counters show since then need not be recent.
+    /// Pairs the members of a view with their previous replies. A reply is dropped when its node has missed more than one
+    /// poll, and has been silent for longer than [`RATE_WINDOW`]. What the counters show since then need not be recent.
     pub(crate) fn find_previous_poll(
         &mut self,
         view: &ClusterView,

@@ -59,7 +59,7 @@ pub(super) fn with_higher_limit(context: &Context<'_>, finding: Finding, member:
 
 /// Connections per second that a node has rejected since the previous poll, without the exporter's own.
 fn measure_rejections(context: &Context<'_>, node: Node<'_>) -> Option<f64> {
-    let rejected = context.rate_since_last_poll(node, "rejected_connections")?;
+    let rejected = context.rate_since_last_reply(node, "rejected_connections")?;
     let own =
         context.previous.rate(node.index, node.snapshot, |snapshot| Some(snapshot.exporter_connections));
     Some((rejected - own.filter(|_| node.snapshot.has_failed_probe()).unwrap_or(0.0)).max(0.0))

@@ -1,4 +1,4 @@
-//! Unassigned slots whose former owner can be told, because it still has their keys.
+//! Unassigned slots whose former owner is known, because it still has their keys.
 
 use crate::checks::prelude::*;
 

@@ -182,7 +182,7 @@ fn find_main_activity(time: &TimeUse, usual: Option<&TimeUse>) -> Activity {
     }
     let weigh = |activity: &Activity| {
         let growth = time.share_of(*activity) - usual.map_or(0.0, |usual| usual.share_of(*activity));
-        // These two grow with any other, so an activity that is nearly as large says more.
+        // These two grow with any other, so an activity that is nearly as large is the more likely cause.
         let weight = if matches!(activity, Activity::Network | Activity::Waiting) { 0.5 } else { 1.0 };
         (growth.max(0.0) + time.share_of(*activity) / 4.0) * weight
     };

@@ -74,7 +74,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>, slow: usize) -> CheckSta
     let slow_replies = find_slow_replies(context, node);
     if !is_late(context, node) && slow_replies.is_none() {
         let may_wait = node.unsigned(DELAYED_FSYNCS) > Some(0)
-            && context.rate_since_last_poll(node, DELAYED_FSYNCS).is_none();
+            && context.rate_since_last_reply(node, DELAYED_FSYNCS).is_none();
         return Clear.or_unknown(
             may_wait.then(|| format!("{node} has waited for its disk, and it is not known when")),
         );
@@ -180,7 +180,7 @@ fn describe_unusual_traffic(time: &TimeUse, usual: Option<&TimeUse>) -> Option<S
 }
 
 fn find_slow_disk(context: &Context<'_>, node: Node<'_>) -> Option<Finding> {
-    let delayed = context.rate_since_last_poll(node, DELAYED_FSYNCS).filter(|delayed| *delayed > 0.0)?;
+    let delayed = context.rate_since_last_reply(node, DELAYED_FSYNCS).filter(|delayed| *delayed > 0.0)?;
     let summary =
         format!("Slow disk of {node}: it takes more than 2 s to write the AOF, and clients wait for it.");
     let finding = Finding::new(Subject::node(node.member), summary)

@@ -33,7 +33,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     if maxmemory == 0 || policy == "noeviction" {
         return Clear;
     }
-    let Some(evicted) = context.rate_since_last_poll(node, "evicted_keys") else {
+    let Some(evicted) = context.rate_since_last_reply(node, "evicted_keys") else {
         return Unknown(format!("evictions of {node} cannot be compared with an earlier poll"));
     };
     if evicted <= 0.0 {

@@ -77,7 +77,7 @@ pub(in crate::checks) fn find_plan_for_data(
     if is_about_memory && owners_measure(context, |stat| stat.memory_bytes.is_some()) {
         return Some("memory");
     }
-    // The number of keys says nothing about memory where a few keys take most of it.
+    // The number of keys does not show the memory if a few keys take most of it.
     let is_counted = context.history.fullest_slots.contains_key(&node.member.id);
     let keys = context.view.primaries().filter_map(Member::keys).map(|keys| keys as f64).collect_vec();
     let limit = keys.iter().sum::<f64>() / keys.len() as f64 * (1.0 + context.limits.load_imbalance_ratio);
