@@ -208,6 +208,9 @@ defaults:
     # requests_failing, client_errors: error codes that your applications expect and the checks ignore, such as WRONGTYPE. The
     # code `other` stands for all codes of scripts and modules.
     ignored_error_codes: []
+    # requests_failing, client_errors: commands whose errors your applications expect and the checks ignore, such as RENAME.
+    # Refusals such as NOPERM or OOM still count.
+    ignored_error_commands: []
     # clients_near_limit: allowed number of connected clients, as a share of maxclients.
     clients_ratio: 0.8
     # connections_refused: number of new connections per second that health probes and other monitoring tools open to one

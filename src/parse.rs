@@ -115,6 +115,7 @@ pub(crate) fn parse_replies_with_cause(
         exporter_commands: replies.exporter_commands,
         exporter_connections: 0,
         exporter_failed_logins: 0,
+        exporter_denials: 0,
         connection_probe: ConnectionProbe::NotRecorded,
         is_excerpt: false,
         executed_commands: parser.list_executed_commands(),

@@ -184,7 +184,7 @@ impl Trackers {
             .map(|last| self.gaps.update(view, last, &clock_offsets, &write_pauses, interval, max_response));
         let loads = self.load.update(view, &clock_offsets, &blocked.unwrap_or_default(), limits);
         let impaired = self.find_impaired_owners(view, &write_pauses, &loads, &counter_rates);
-        let requests = self.requests.update(view, changes, &impaired, limits);
+        let requests = self.requests.update(view, changes, &impaired, &write_pauses, limits);
         self.healthy_rates.update(view, &requests);
         let failover_traffic = self.traffic.update(view, changes, &requests, limits);
         let forecasts = self.forecasts.update(view, limits, &loads, &write_rates);

@@ -14,9 +14,10 @@ use super::ratios::normalize_ratio;
 use super::value_reader::{Mismatch, ReadError, ValueReader};
 
 /// Keys that take a list; or one text with commas, as environment variables and flags give it.
-const LISTS: [&str; 8] = [
+const LISTS: [&str; 9] = [
     "seeds",
     "ignored_error_codes",
+    "ignored_error_commands",
     "ignored_risky_settings",
     "password_command",
     "listen_address",

@@ -147,6 +147,10 @@ pub struct Limits {
     /// `requests_failing`, `client_errors`: codes of errors that applications expect.
     #[serde(deserialize_with = "units::error_codes")]
     pub ignored_error_codes: Vec<String>,
+    /// `requests_failing`, `client_errors`: commands whose errors applications expect, with their names in INFO commandstats.
+    #[doc(hidden)]
+    #[serde(deserialize_with = "units::command_names")]
+    pub ignored_error_commands: Vec<String>,
     /// `clients_near_limit`: connected clients as a share of `maxclients`.
     #[serde(deserialize_with = "units::number")]
     pub clients_ratio: f64,
@@ -250,6 +254,7 @@ impl Default for Limits {
             fallen_requests_ratio: 0.7,
             errors_per_second: 0.5,
             ignored_error_codes: Vec::new(),
+            ignored_error_commands: Vec::new(),
             clients_ratio: 0.8,
             monitoring_connections_per_second: 1.0,
             bus_link_buffer_ratio: 0.8,

@@ -41,7 +41,13 @@ pub(crate) const REPORTED_ELSEWHERE: [&str; 7] =
     ["BUSY", "CLUSTERDOWN", "LOADING", "MASTERDOWN", "MISCONF", "NOREPLICAS", "OOM"];
 
 /// The codes that no application expects: the server refuses a request that it will never run.
-pub(crate) const PERMANENT_REFUSALS: [&str; 2] = ["CROSSSLOT", "NOPERM"];
+pub(crate) const PERMANENT_REFUSALS: [&str; 2] = ["CROSSSLOT", NOPERM];
+
+/// The code of a call of a script that the node lacks.
+pub(crate) const NOSCRIPT: &str = "NOSCRIPT";
+
+/// The code of a command that the user may not run.
+pub(crate) const NOPERM: &str = "NOPERM";
 
 /// The code of requests without a login.
 pub(crate) const NOAUTH: &str = "NOAUTH";

@@ -100,6 +100,9 @@ pub struct NodeSnapshot {
     /// Number of connections of this exporter whose login the node has refused, or from which it demanded one.
     #[doc(hidden)]
     pub exporter_failed_logins: u64,
+    /// Number of commands of this exporter to which the node has replied with `NOPERM`.
+    #[doc(hidden)]
+    pub exporter_denials: u64,
     /// The result of the newest probe with a new connection.
     #[doc(hidden)]
     pub connection_probe: ConnectionProbe,

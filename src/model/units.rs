@@ -208,6 +208,20 @@ pub(crate) fn error_codes<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<Stri
     Ok(codes)
 }
 
+/// Commands such as `RENAME` or `XGROUP CREATE`. Returns their names in INFO commandstats, such as `xgroup|create`.
+pub(crate) fn command_names<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<String>, D::Error> {
+    let mut names = Vec::new();
+    for Text(command) in Vec::<Option<Text>>::deserialize(from)?.into_iter().flatten() {
+        let words = Vec::from_iter(command.split([' ', '|']).filter(|word| !word.is_empty()));
+        let is_name = |word: &&str| word.chars().all(|c| c.is_ascii_alphanumeric() || "._-".contains(c));
+        if !(1..=2).contains(&words.len()) || !words.iter().all(is_name) {
+            return Err(D::Error::custom("wanted the name of a command, such as RENAME or XGROUP CREATE"));
+        }
+        names.push(words.join("|").to_ascii_lowercase());
+    }
+    Ok(names)
+}
+
 /// The severity of a check: `P1`, `P2` or `P3`.
 ///
 /// # Errors

@@ -70,6 +70,7 @@ impl Prober {
             let totals = self.connector.totals.get(&snapshot.target);
             snapshot.exporter_connections = totals.connections;
             snapshot.exporter_failed_logins = totals.failed_logins;
+            snapshot.exporter_denials = totals.denials;
             snapshot.exporter_commands += totals.probe_commands;
             snapshot.certificate_expiry = totals.certificate_expiry;
         }

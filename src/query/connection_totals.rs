@@ -5,7 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use crate::model::address::Target;
+use crate::model::error_codes::NOPERM;
 use crate::model::node_snapshot::CertificateExpiry;
+use crate::model::reply::Reply;
 
 /// The totals of one node.
 #[derive(Clone, Copy, Debug, Default)]
@@ -14,6 +16,8 @@ pub(crate) struct NodeTotals {
     pub(crate) connections: u64,
     /// Logins that the node has refused.
     pub(crate) failed_logins: u64,
+    /// Commands to which the node has replied with `NOPERM`.
+    pub(crate) denials: u64,
     /// Commands of probes that the node has replied to.
     pub(crate) probe_commands: u64,
     /// When the certificates of the newest handshake expire.
@@ -37,6 +41,16 @@ impl ConnectionTotals {
     /// Changes the totals of one node.
     pub(super) fn update(&self, target: &Target, change: impl FnOnce(&mut NodeTotals)) {
         change(self.lock().entry(target.clone()).or_default());
+    }
+
+    /// Counts the replies of a node that deny a command.
+    pub(super) fn count_denials(&self, target: &Target, replies: &[Reply]) {
+        let denials =
+            replies.iter().filter(|reply| matches!(reply, Reply::Error { code, .. } if code == NOPERM));
+        match denials.count() as u64 {
+            0 => {}
+            count => self.update(target, |totals| totals.denials += count),
+        }
     }
 
     /// Removes all other nodes.

@@ -287,6 +287,7 @@ impl NodeClient {
         let request = connection.next_request(commands);
         let (replies, timing) = connection.exchange(&request, deadline).await?;
         self.commands += replies.len() as u64;
+        self.connector.totals.count_denials(&self.target, &replies);
         let responses = request.assign(replies, timing);
         self.connection = responses.is_ok().then_some(connection);
         responses.map_err(|reason| QueryFailure { reason, response_time: timing.response_time })

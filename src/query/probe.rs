@@ -70,6 +70,7 @@ impl Probe {
 
         let recording = std::mem::take(&mut *recording.lock().unwrap_or_else(PoisonError::into_inner));
         let commands = recording.replies.len().min(1 + usize::from(login.is_some())) as u64;
+        self.connector.totals.count_denials(&self.target, &recording.replies);
         let mut result = check_replies(recording, has_reply, login.is_some());
         if let Err(reason) = &mut result {
             self.connector.record_failed_login(&self.target, login, reason);

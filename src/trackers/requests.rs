@@ -5,9 +5,13 @@
 mod attribution;
 mod baseline;
 mod error_priority;
+mod explained_fall;
 mod facts;
 mod healthy_rates;
+mod ignored_commands;
+mod old_errors;
 mod reading;
+mod role_history;
 mod tracker;
 mod write_pauses;
 

@@ -3,12 +3,15 @@
 mod charts;
 mod cluster_state;
 mod errors;
+mod expected_errors;
+mod explained_falls;
 mod figures;
 mod logins;
 mod normal_operation;
 mod paused_writes;
 mod refusals;
 mod refused_pings;
+mod stopped_traffic;
 mod traffic;
 
 use crate::common::scenario::CheckedPoll;
@@ -26,6 +29,11 @@ fn priority(checked: &CheckedPoll) -> &'static str {
         ["client_errors"] => "P3",
         ref other => panic!("{other:?}"),
     }
+}
+
+/// The worst priority in some polls.
+fn worst_priority(polls: &[CheckedPoll]) -> &'static str {
+    polls.iter().map(priority).filter(|priority| !priority.is_empty()).min().unwrap_or_default()
 }
 
 /// The usual load, and more.

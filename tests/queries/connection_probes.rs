@@ -129,8 +129,9 @@ fn probe_does_not_send_ping_to_a_node_that_denies_it() {
     let settled = watched.until(|snapshot| snapshot.exporter_connections >= denied + 2).exporter_connections;
     let pings = watched.count("PING");
     watched.until(|snapshot| snapshot.exporter_connections >= settled + 3);
-    watched.until_probed();
+    let denials = watched.until_probed().exporter_denials;
     assert_eq!(watched.count("PING"), pings);
+    assert!((1..=pings as u64).contains(&denials), "{denials}");
 }
 
 /// Starts with a password command that prints the file `token`, and counts its runs in the file `runs`.

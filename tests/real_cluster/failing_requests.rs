@@ -46,7 +46,7 @@ fn failed_requests_are_reported_and_normal_errors_are_not() {
         Application::start(healthy, &[&["SET", "a", "text"]]),
     ];
     let exporter = Exporter::with_file(&format!("clusters: [{{name: e2e, seeds: ['{healthy}']}}]"));
-    // Errors of the first ten seconds count as old.
+    // The first ten seconds show the usual load.
     exporter.fresh();
     sleep(Duration::from_secs(11));
 
@@ -81,4 +81,42 @@ fn failed_requests_are_reported_and_normal_errors_are_not() {
         failed(healthy)
             < samples.value("rediscluster_node_requests_total", &[("redis_node", healthy)]) / 50.0
     );
+}
+
+#[test]
+fn old_errors_and_those_of_ignored_commands_are_not_urgent() {
+    if !available(&server()) {
+        return;
+    }
+    let cluster = Cluster::of(3, 0).boot();
+    let [earlier, later, ignoring] = [0, 1, 2].map(|shard| cluster.primary(shard));
+    for (node, key) in [(earlier, "b"), (later, "c"), (ignoring, "a")] {
+        assert_eq!(cluster.cli(node, &["SET", key, "text"]), "OK");
+    }
+    for _ in 0..10 {
+        assert!(cluster.cli(earlier, &["PFCOUNT", "b"]).contains("WRONGTYPE"));
+    }
+    let limits = "{ignored_error_commands: [RENAME, Eval]}";
+    let exporter =
+        Exporter::with_file(&format!("clusters: [{{name: e2e, seeds: ['{earlier}'], limits: {limits}}}]"));
+    exporter.fresh();
+
+    let drain = "return redis.call('RENAMENX', KEYS[1], KEYS[2])";
+    let _clients = [
+        Application::start(later, &[&["PFCOUNT", "c"]]),
+        Application::start(ignoring, &[&["RENAME", "{a}1", "{a}2"], &["EVAL", drain, "2", "{a}1", "{a}2"]]),
+        Application::start(earlier, &[&["INCR", "b"]]),
+    ];
+    let expected = [
+        format!("client_errors: Every PFCOUNT on {later} has failed with WRONGTYPE"),
+        format!("requests_failing: Every INCR on {earlier} has failed with ERR"),
+    ];
+    await_that("the old errors are a P3, and the new ones a P2", || {
+        let findings = list_findings(&exporter);
+        let is_expected = |line: &String| expected.iter().any(|start| line.starts_with(start));
+        assert!(findings.iter().all(is_expected), "{findings:#?}");
+        findings.len() == expected.len()
+    });
+    let samples = exporter.scrape();
+    assert_eq!(samples.value("rediscluster_node_requests_failed_total", &[("redis_node", ignoring)]), 0.0);
 }

@@ -1,4 +1,4 @@
-//! Some client keeps getting errors, but applications may not suffer: the errors were there from the exporter's first polls, are a
+//! Some client keeps getting errors, but applications may not suffer: the errors are older than the exporter, are a
 //! small share from a command that never worked, or are refused logins next to the usual traffic. See `trackers::requests`.
 //!
 //! A replica with a wrong password tries to log in every second. `replica_link_down` reports that.

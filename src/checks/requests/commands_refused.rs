@@ -1,7 +1,8 @@
 //! Clients get the errors CLUSTERDOWN, OOM, MISCONF or NOREPLICAS: the error counts of a node (INFO errorstats) grew since
 //! the previous poll. A failover causes CLUSTERDOWN for some seconds, which the hold covers.
 //!
-//! Or about half of the requests of a primary fail with any other error, and fewer succeed than usual: see `trackers::requests`.
+//! Or about half of the requests of a primary fail with any other error, which explains that fewer succeed than usual: see
+//! `trackers::requests`.
 //!
 //! Or primaries refuse all commands, whether clients try or not: see the module `cluster_state`. Or they have paused writes.
 //!

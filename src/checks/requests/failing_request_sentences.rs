@@ -58,11 +58,11 @@ pub(super) fn describe_errors(
     failure: &Failure,
     duration: &str,
 ) -> Finding {
-    let all: f64 = rates.own_errors().map(|(_, rate)| rate).sum();
+    let all = rates.sum_own_errors();
     let command = find_main_command(rates, failure);
     let code = command.and_then(|command| find_code_of(command, rates));
     let is_alone = command.is_some_and(|command| are_equal(command.failed, all));
-    let scripts = rates.sum_scripts();
+    let scripts = CommandRates::sum_scripts(&rates.commands);
     let (what, rate, code) = match command {
         Some(command) if is_alone || matches!(failure, Failure::Command(_)) => {
             let name = format_command(&command.name);
@@ -125,7 +125,7 @@ pub(super) fn find_code_of(command: &CommandRates, rates: &RequestRates) -> Opti
 
 fn find_only_code(rates: &RequestRates) -> Option<&'static str> {
     let (code, rate) = rates.own_errors().next()?;
-    are_equal(rate, rates.own_errors().map(|(_, rate)| rate).sum()).then_some(code)
+    are_equal(rate, rates.sum_own_errors()).then_some(code)
 }
 
 fn are_equal(one: f64, other: f64) -> bool {

@@ -117,6 +117,9 @@ fn add_cause<'a>(
     let code = command
         .and_then(|command| find_code_of(command, rates))
         .or(rates.own_errors().next().map(|(code, _)| code));
+    let name =
+        command.map_or_else(|| "the failing command".to_owned(), |command| format_command(&command.name));
+    finding = finding.with_word("FAILING_COMMAND", name);
     let calls_functions = command.is_some_and(|command| command.name.starts_with("fcall"));
     let (situation, cause) = match code.unwrap_or_default() {
         "NOPERM" => ("permission_is_missing", " The user lacks a permission."),

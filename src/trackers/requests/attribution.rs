@@ -8,8 +8,10 @@ use std::collections::BTreeMap;
 
 use super::facts::{CommandRates, RequestRates, is_own_error};
 use super::reading::{Calls, Growth, IGNORED};
-use crate::model::command_kinds::{CommandKind, is_callable_in_scripts, is_sent_to_replicas_by_clients};
-use crate::model::error_codes::{NOAUTH, OTHER, PERMANENT_REFUSALS, REDIRECTS, REPORTED_ELSEWHERE};
+use crate::model::command_kinds::{CommandKind, is_sent_to_replicas_by_clients};
+use crate::model::error_codes::{
+    NOAUTH, NOPERM, NOSCRIPT, OTHER, PERMANENT_REFUSALS, REDIRECTS, REPORTED_ELSEWHERE,
+};
 
 /// Commands that a library sends on each new connection, although the server may lack them: `HELLO`, `CLIENT SETINFO` and others.
 const GREETINGS_PER_CONNECTION: f64 = 5.0;
@@ -26,7 +28,7 @@ const TOLERANCE: f64 = 0.1;
 const CODES_OF_LOGINS: [&str; 3] = ["NOPROTO", NOAUTH, "ERR"];
 const CODES_OF_FAILED_OVERHEAD: [&str; 6] = ["NOTBUSY", "UNKILLABLE", "INPROG", "IOERR", "BUSYKEY", "ERR"];
 const CODES_OF_REJECTED_OVERHEAD: [&str; 7] =
-    [NOAUTH, "NOPERM", "MISCONF", "LOADING", "BUSY", "MASTERDOWN", "ERR"];
+    [NOAUTH, NOPERM, "MISCONF", "LOADING", "BUSY", "MASTERDOWN", "ERR"];
 const CODES_IN_SCRIPTS: [&str; 5] = ["WRONGTYPE", "NOGROUP", "BUSYKEY", "ERR", OTHER];
 
 /// Errors by code that are not explained yet.
@@ -75,12 +77,14 @@ pub(super) fn measure_requests(growth: &Growth<'_>, usual: &BTreeMap<Box<str>, f
         None => measure_without_commands(growth, wrong_logins, &mut errors),
     };
     rates.wrong_logins = (wrong_logins - growth.exporter_failed_logins).max(0.0) / growth.seconds;
+    rates.reads = growth.reads / growth.seconds;
     RequestRates { seconds: growth.seconds, errors: errors.into_rates(growth.seconds), ..rates }
 }
 
 /// Without the counts by command, only the codes count that no script handles and no library ignores.
 fn measure_without_commands(growth: &Growth<'_>, wrong_logins: f64, errors: &mut Errors) -> RequestRates {
     errors.take(growth.own_refused_pings, &["MISCONF"]);
+    errors.take(growth.own_denials, &[NOPERM]);
     errors.take_all(&[NOAUTH]);
     let expected = errors.take_all(&["BUSYGROUP", "EXECABORT", IGNORED]);
     let is_doubtful = |code: &&str| !REPORTED_ELSEWHERE.contains(code) && !PERMANENT_REFUSALS.contains(code);
@@ -122,9 +126,12 @@ struct Explained {
 impl Attribution<'_> {
     fn measure(&self, errors: &mut Errors) -> RequestRates {
         let seconds = self.growth.seconds;
-        let failed_scripts = self.sum(CommandKind::Script, |calls| calls.failed) - errors.sum(&["NOSCRIPT"]);
+        let missing_scripts = errors.sum(&[NOSCRIPT]);
+        let failed_scripts = self.sum(CommandKind::Script, |calls| calls.failed) - missing_scripts;
         // A script that fails by one of its commands is one error, and two failed calls.
-        let in_failed_scripts = failed_scripts.clamp(0.0, self.count_errors_possibly_in_scripts());
+        let in_failed_scripts = (failed_scripts + self.growth.in_ignored_scripts)
+            .clamp(0.0, self.count_errors_possibly_in_scripts())
+            .max(self.growth.in_ignored_scripts);
         let by_command: f64 = self.commands.iter().map(|calls| calls.failed + calls.rejected).sum();
         let mut unknown = (self.all_errors - by_command + in_failed_scripts).clamp(0.0, errors.sum(&["ERR"]));
 
@@ -140,21 +147,33 @@ impl Attribution<'_> {
 
         let own_errors: f64 =
             errors.0.iter().filter(|(code, _)| is_own_error(code)).map(|(_, count)| count).sum();
+        let failed_functions = self.commands.iter().filter(|calls| calls.name.starts_with("fcall"));
+        let missing_functions = match self.growth.lacks_functions {
+            true => errors.sum(&["ERR"]).min(failed_functions.map(|calls| calls.failed).sum()),
+            false => 0.0,
+        };
         let mut commands = Vec::new();
         for calls in self.commands.iter().filter(|calls| calls.kind.is_request()) {
             let is_from_clients = self.growth.is_primary || is_sent_to_replicas_by_clients(calls.name);
             let successful = if is_from_clients { (calls.executed - calls.failed).max(0.0) } else { 0.0 };
             let failed = self.count_certain_failures(calls, &explained).min(own_errors);
+            let missing = match calls.name {
+                "evalsha" | "evalsha_ro" => missing_scripts,
+                "fcall" | "fcall_ro" => missing_functions,
+                _ => 0.0,
+            };
             commands.push(CommandRates {
                 name: calls.name.into(),
                 successful: successful / seconds,
                 failed: failed / seconds,
+                failed_calls: (calls.failed - missing).max(0.0) / seconds,
                 has_ever_succeeded: calls.has_ever_succeeded,
             });
         }
         RequestRates {
             successful: commands.iter().fold(0.0, |sum, command| sum + command.successful),
             unknown_commands: unknown.min(errors.sum(&["ERR"])) / seconds,
+            missing_functions: missing_functions / seconds,
             commands,
             logins: self.sum(CommandKind::Login, |calls| (calls.executed - calls.failed).max(0.0)) / seconds,
             ..RequestRates::default()
@@ -177,10 +196,11 @@ impl Attribution<'_> {
         errors.take(self.sum(CommandKind::Overhead, |calls| calls.failed), &CODES_OF_FAILED_OVERHEAD);
         errors.take(self.sum(CommandKind::Overhead, |calls| calls.rejected), &CODES_OF_REJECTED_OVERHEAD);
         // A command of this exporter that is denied after INFO and before INFO commandstats appears in the two counts at different
-        // times. So only as many denials count as requests have got errors.
-        let of_requests = self.commands.iter().filter(|calls| calls.kind.is_request());
-        let most: f64 = of_requests.map(|calls| calls.failed + calls.rejected).sum();
-        errors.take(errors.sum(&["NOPERM"]) - most, &["NOPERM"]);
+        // times. So only as many denials count as requests were rejected. EXEC fails if a permission was removed after MULTI.
+        let requests = self.commands.iter().filter(|calls| calls.kind.is_request());
+        let rejected: f64 = requests.clone().map(|calls| calls.rejected).sum();
+        let failed: f64 = requests.filter(|calls| calls.name == "exec").map(|calls| calls.failed).sum();
+        errors.take(errors.sum(&[NOPERM]) - (rejected - self.redirects).max(0.0) - failed, &[NOPERM]);
     }
 
     fn take_expected_errors(&self, errors: &mut Errors) -> Explained {
@@ -190,7 +210,7 @@ impl Attribution<'_> {
             .filter(|calls| ["eval", "eval_ro", "script", "script|load"].contains(&calls.name));
         let loads: f64 = loading.map(|calls| calls.executed).sum();
         Explained {
-            missed_scripts: errors.take(MISSES_PER_LOAD * loads, &["NOSCRIPT"]),
+            missed_scripts: errors.take(MISSES_PER_LOAD * loads, &[NOSCRIPT]),
             existing_groups: errors.take_all(&["BUSYGROUP"]),
             aborted_transactions: errors.take_all(&["EXECABORT"]),
             handled_by_scripts: 0.0,
@@ -210,7 +230,7 @@ impl Attribution<'_> {
     /// than one for each script.
     fn may_be_in_scripts(&self, calls: &Calls<'_>) -> bool {
         let errors = calls.failed + calls.rejected;
-        if errors == 0.0 || calls.kind != CommandKind::Request || !is_callable_in_scripts(calls.name) {
+        if errors == 0.0 || !calls.is_callable_in_scripts() {
             return false;
         }
         let usual = self.usual.get(calls.name).map_or(0.0, |rate| f64::from(*rate) * self.growth.seconds);
@@ -229,8 +249,8 @@ impl Attribution<'_> {
         let handled =
             errors.take(most.min(errors.sum(&CODES_IN_SCRIPTS) - failed_scripts.max(0.0)), &CODES_IN_SCRIPTS);
         // Scripts rarely try a forbidden command, so that must show in the counts.
-        let is_once_per_script = (errors.sum(&["NOPERM"]) - scripts).abs() <= scripts * TOLERANCE;
-        handled + if is_once_per_script { errors.take(most - handled, &["NOPERM"]) } else { 0.0 }
+        let is_once_per_script = (errors.sum(&[NOPERM]) - scripts).abs() <= scripts * TOLERANCE;
+        handled + if is_once_per_script { errors.take(most - handled, &[NOPERM]) } else { 0.0 }
     }
 
     /// The errors of a command that remain, even if it got as many of the explained errors as it can have.
@@ -242,7 +262,8 @@ impl Attribution<'_> {
             _ => 0.0,
         };
         let handled = if self.may_be_in_scripts(calls) { explained.handled_by_scripts } else { 0.0 };
-        (calls.failed + (calls.rejected - self.redirects).max(0.0) - expected - handled - explained.anywhere)
-            .max(0.0)
+        let ignored = if calls.is_callable_in_scripts() { self.growth.in_ignored_scripts } else { 0.0 };
+        let errors = calls.failed + (calls.rejected - self.redirects).max(0.0);
+        (errors - expected - handled - ignored - explained.anywhere).max(0.0)
     }
 }

@@ -10,20 +10,26 @@ use super::facts::RequestRates;
 use crate::model::time::MonotonicTime;
 use crate::trackers::statistics::lower_median;
 
-/// Seconds after the first reply in which errors count as older than the exporter's knowledge.
+/// Seconds after the first reply in which errors may be older than the exporter's knowledge.
 const LEARNING_SECONDS: f64 = 10.0;
 /// Seconds between two levels, and their number.
 const LEVEL_SECONDS: f64 = 30.0;
 const MAX_LEVELS: usize = 10;
 /// Seconds before the last measurement in which a level may already contain the beginning of a fault.
 const DOUBTFUL_SECONDS: f64 = 45.0;
-/// Seconds without an old error after which it would be new again.
-const OLD_ERROR_SECONDS: f64 = 86_400.0;
-/// Number of errors by which chance may exceed twice the old rate.
+/// Seconds for which one lowest usual rate stands, and their number: the oldest began an hour ago.
+const LOWEST_SECONDS: f64 = 600.0;
+const MAX_LOWEST: usize = 7;
+/// Seconds without an error with an old code after which it would be new again.
+const OLD_CODE_SECONDS: f64 = 86_400.0;
+/// Number of errors by which chance may exceed twice the rate of an old code.
 const CHANCE_ERRORS: f64 = 5.0;
 /// Share of its calls that must succeed for a command to count as working.
 const WORKING_SHARE: f64 = 0.9;
 const MAX_COMMANDS: usize = 200;
+
+/// Usual requests per second below which it means nothing that they fall.
+pub(super) const MIN_USUAL_REQUESTS: f64 = 2.0;
 
 /// The load of a node. All but `clients` are per second.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
@@ -32,11 +38,34 @@ pub(super) struct Level {
     pub(super) logins: f64,
     pub(super) refused_logins: f64,
     pub(super) clients: f64,
+    /// Errors that concern the request itself.
+    #[serde(default)]
+    pub(super) errors: f64,
+    /// Reads from the network.
+    #[serde(default)]
+    pub(super) reads: f64,
+    /// The successful requests of all other owners of slots.
+    #[serde(default)]
+    pub(super) elsewhere: f64,
 }
 
-/// An error that was there from the start.
+impl Level {
+    pub(super) fn new(rates: &RequestRates, clients: f64, elsewhere: f64) -> Self {
+        Self {
+            successful: rates.successful,
+            logins: rates.logins,
+            refused_logins: rates.refused_logins(),
+            clients,
+            errors: rates.sum_own_errors(),
+            reads: rates.reads,
+            elsewhere,
+        }
+    }
+}
+
+/// An error code that version 0.4.0 has found to be old.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-struct OldError {
+struct OldCode {
     per_second: f64,
     share: f64,
     seen_at: MonotonicTime,
@@ -52,8 +81,11 @@ pub(super) struct Baseline {
     levels: VecDeque<(MonotonicTime, Level)>,
     /// The commands that have worked, with their last successful calls per second.
     pub(super) commands: BTreeMap<Box<str>, f32>,
-    /// By code.
-    old_errors: BTreeMap<Box<str>, OldError>,
+    /// By code. Only state files of version 0.4.0 fill it.
+    old_errors: BTreeMap<Box<str>, OldCode>,
+    /// The lowest usual rate of successful requests since each of these times. Oldest first.
+    #[serde(default)]
+    lowest: VecDeque<(MonotonicTime, f64)>,
 }
 
 impl Baseline {
@@ -61,36 +93,37 @@ impl Baseline {
         self.began_at.is_none_or(|began_at| now.seconds_since(began_at) <= LEARNING_SECONDS)
     }
 
-    /// Records the errors of the first measurements as old. Returns whether this is one of them.
-    pub(super) fn add_errors(&mut self, rates: &RequestRates, now: MonotonicTime) -> bool {
+    /// Records a measurement, and returns whether it is one of the first.
+    pub(super) fn add_measurement(&mut self, rates: &RequestRates, now: MonotonicTime) -> bool {
         let is_learning = self.is_learning(now);
         self.began_at.get_or_insert(now.minus(Duration::from_secs_f64(rates.seconds)));
-        self.old_errors.retain(|_, old| now.seconds_since(old.seen_at) < OLD_ERROR_SECONDS);
-        for (code, per_second) in rates.own_errors() {
-            if is_learning {
-                self.old_errors.insert(
-                    code.into(),
-                    OldError { per_second, share: rates.share(per_second), seen_at: now },
-                );
-            } else if let Some(old) = self.old_errors.get_mut(code) {
+        self.old_errors.retain(|code, old| {
+            let is_recent = now.seconds_since(old.seen_at) < OLD_CODE_SECONDS;
+            if rates.failed_with(code) > 0.0 {
                 old.seen_at = now;
             }
-        }
+            is_recent
+        });
         is_learning
     }
 
-    /// Whether errors with this code were there from the start. They are not if both their rate and their share have doubled:
-    /// either one changes with the load.
-    pub(super) fn is_old(&self, code: &str, rates: &RequestRates) -> bool {
-        let per_second = rates.failed_with(code);
-        self.old_errors.get(code).is_some_and(|old| {
-            per_second <= 2.0 * old.per_second + CHANCE_ERRORS / rates.seconds
+    /// The errors per second with old codes. A code is not old if both its rate and its share have doubled: either one changes
+    /// with the load.
+    pub(super) fn sum_old_codes(&self, rates: &RequestRates) -> f64 {
+        let mut sum = 0.0;
+        for (code, old) in &self.old_errors {
+            let per_second = rates.failed_with(code);
+            if per_second <= 2.0 * old.per_second + CHANCE_ERRORS / rates.seconds
                 || rates.share(per_second) <= 2.0 * old.share
-        })
+            {
+                sum += per_second;
+            }
+        }
+        sum
     }
 
     /// Learns from a measurement of a node that serves its requests.
-    pub(super) fn add_level(&mut self, rates: &RequestRates, clients: f64, now: MonotonicTime) {
+    pub(super) fn add_level(&mut self, rates: &RequestRates, level: Level, now: MonotonicTime) {
         self.learned_at = Some(now);
         if self.is_learning(now) {
             // The first measurements begin at the same time, and the longest is the best.
@@ -100,14 +133,11 @@ impl Baseline {
         if self.levels.back().is_some_and(|(at, _)| now.seconds_since(*at) < LEVEL_SECONDS - 1.0) {
             return;
         }
-        let level = Level {
-            successful: rates.successful,
-            logins: rates.logins,
-            refused_logins: rates.refused_logins(),
-            clients,
-        };
         self.levels.push_back((now, level));
         self.levels.drain(..self.levels.len().saturating_sub(MAX_LEVELS));
+        if let Some(usual) = self.usual().filter(|_| !self.is_learning(now)) {
+            self.add_lowest(usual.successful, now);
+        }
         self.commands.values_mut().for_each(|rate| *rate = 0.0);
         for command in
             rates.commands.iter().filter(|it| it.successful > 0.0 && it.failed_share() <= 1.0 - WORKING_SHARE)
@@ -127,16 +157,39 @@ impl Baseline {
             .take_while(|(at, _)| learned_at.seconds_since(*at) >= DOUBTFUL_SECONDS)
             .count();
         let levels = self.levels.iter().take(certain.max(1)).map(|(_, level)| level);
+        let median = |value: fn(&Level) -> f64| lower_median(levels.clone().map(value).collect());
         Some(Level {
-            successful: lower_median(levels.clone().map(|level| level.successful).collect())?,
+            successful: median(|level| level.successful)?,
             logins: levels.clone().map(|level| level.logins).reduce(f64::min)?,
             refused_logins: levels.clone().map(|level| level.refused_logins).reduce(f64::max)?,
-            clients: lower_median(levels.map(|level| level.clients).collect())?,
+            clients: median(|level| level.clients)?,
+            errors: median(|level| level.errors)?,
+            reads: median(|level| level.reads)?,
+            elsewhere: median(|level| level.elsewhere)?,
         })
+    }
+
+    fn add_lowest(&mut self, successful: f64, now: MonotonicTime) {
+        match self.lowest.back_mut().filter(|(since, _)| now.seconds_since(*since) < LOWEST_SECONDS) {
+            Some((_, lowest)) => *lowest = lowest.min(successful),
+            None => self.lowest.push_back((now, successful)),
+        }
+        self.lowest.drain(..self.lowest.len().saturating_sub(MAX_LOWEST));
+    }
+
+    /// The lowest usual rate of successful requests in the last hour. A shorter job does not raise it.
+    pub(super) fn find_lowest(&self) -> Option<f64> {
+        Some(self.lowest.iter().map(|(_, lowest)| *lowest).fold(self.usual()?.successful, f64::min))
+    }
+
+    /// Whether the load was measured for an hour.
+    pub(super) fn has_full_hour(&self) -> bool {
+        self.lowest.len() == MAX_LOWEST
     }
 
     /// Forgets the load, which changes with the time of day.
     pub(super) fn forget_levels(&mut self) {
         self.levels.clear();
+        self.lowest.clear();
     }
 }

@@ -1,16 +1,16 @@
 //! Judges how much applications suffer from the errors of one node.
 
-use super::baseline::{Baseline, Level};
+use super::baseline::{Baseline, Level, MIN_USUAL_REQUESTS};
+use super::explained_fall::Fall;
 use super::facts::{CommandRates, ErrorLevel, Failure, RequestRates, divide};
+use super::old_errors::NewErrors;
 use crate::model::check_limits::Limits;
-use crate::model::error_codes::{NOAUTH, PERMANENT_REFUSALS};
+use crate::model::error_codes::NOAUTH;
 
 /// Errors in one measurement that cannot be chance, whatever their rate.
 const MIN_ERRORS: f64 = 5.0;
 /// The same for refused logins while the requests have collapsed: libraries wait for seconds between their attempts.
 const MIN_LOGINS: f64 = 2.0;
-/// Usual requests per second below which it means nothing that they fall.
-const MIN_USUAL_REQUESTS: f64 = 2.0;
 /// Share of the usual requests below which they have collapsed.
 pub(super) const COLLAPSED: f64 = 0.1;
 /// Share of the usual clients below which connections were closed.
@@ -19,7 +19,10 @@ const FEWER_CLIENTS: f64 = 0.75;
 /// What is known about one node.
 pub(super) struct NodeRates<'a> {
     pub(super) rates: &'a RequestRates,
-    pub(super) clients: f64,
+    pub(super) new_errors: NewErrors,
+    /// The present load.
+    pub(super) level: Level,
+    pub(super) has_paused_writes: bool,
     pub(super) baseline: &'a Baseline,
     /// The usual load, with the most refused logins that are usual on any node: a forgotten client follows failovers.
     pub(super) usual: Option<Level>,
@@ -45,32 +48,41 @@ impl NodeRates<'_> {
     }
 
     fn rate_errors(&self) -> Option<(ErrorLevel, Failure)> {
-        let (rates, limits) = (self.rates, self.limits);
-        let all: f64 = rates.own_errors().map(|(_, rate)| rate).sum();
-        let is_new = |code| PERMANENT_REFUSALS.contains(&code) || !self.baseline.is_old(code, rates);
-        let new = rates.own_errors().filter(|(code, _)| is_new(code)).map(|(_, rate)| rate).sum();
+        let (rates, limits, new) = (self.rates, self.limits, &self.new_errors);
+        let all = rates.sum_own_errors();
         // A command such as SUBSCRIBE may have run only before the first poll.
-        let has_worked = |it: &&CommandRates| {
-            self.baseline.commands.contains_key(&it.name) || (it.has_ever_succeeded && it.failed <= new)
-        };
-        let broken = self.find_failing_command(rates.commands.iter().filter(has_worked));
-        let Some(failure) = self.find_notable_share(new).or(broken) else {
-            let failure =
-                self.find_notable_share(all).or_else(|| self.find_failing_command(rates.commands.iter()))?;
+        let has_worked =
+            |it: &&CommandRates| self.baseline.commands.contains_key(&it.name) || it.has_ever_succeeded;
+        let broken = self.find_failing_command(new.commands.iter().filter(has_worked));
+        // A share of all requests would be mostly old errors.
+        let named = broken.clone().filter(|_| new.sum < all / 2.0);
+        let Some(failure) = named.or_else(|| self.find_notable_share(new.sum, &new.commands)).or(broken)
+        else {
+            let failure = self
+                .find_notable_share(all, &rates.commands)
+                .or_else(|| self.find_failing_command(rates.commands.iter()))?;
             return Some((ErrorLevel::Tolerated, failure));
         };
         let is_severe = rates.share(all) >= limits.failed_requests_critical_ratio
-            && self.has_fallen_to(limits.fallen_requests_ratio);
+            && self.has_fallen_to(limits.fallen_requests_ratio)
+            && (self.has_paused_writes || self.do_errors_explain_fall());
         Some((if is_severe { ErrorLevel::Severe } else { ErrorLevel::Notable }, failure))
+    }
+
+    fn do_errors_explain_fall(&self) -> bool {
+        let Some(usual) = self.usual else { return false };
+        let usual_commands = &self.baseline.commands;
+        Fall { rates: self.rates, new_errors: &self.new_errors, now: self.level, usual, usual_commands }
+            .is_explained()
     }
 
     /// Whether so many errors per second are a notable share of the requests, or of the scripts. The commands inside scripts
     /// count as requests, and would hide that most scripts fail.
-    fn find_notable_share(&self, errors: f64) -> Option<Failure> {
+    fn find_notable_share(&self, errors: f64, commands: &[CommandRates]) -> Option<Failure> {
         if self.is_frequent(errors) && self.rates.share(errors) >= self.limits.failed_requests_ratio {
             return Some(Failure::Requests);
         }
-        let scripts = self.rates.sum_scripts();
+        let scripts = CommandRates::sum_scripts(commands);
         let failed = scripts.failed.min(errors);
         let is_notable =
             divide(failed, scripts.failed + scripts.successful) >= self.limits.failed_requests_ratio;
@@ -93,7 +105,7 @@ impl NodeRates<'_> {
             |usual: &Level| refused > 2.0 * usual.refused_logins && refused * rates.seconds >= MIN_LOGINS;
         let Some(usual) = self.usual.filter(has_risen) else { return tolerated };
         let lacks_logins = self.is_frequent(usual.logins) && rates.logins <= usual.logins / 2.0;
-        let lacks_clients = self.clients <= FEWER_CLIENTS * usual.clients;
+        let lacks_clients = self.level.clients <= FEWER_CLIENTS * usual.clients;
         let replaces_requests = rates.failed_with(NOAUTH) >= (usual.successful - rates.successful) / 2.0;
         let has_fallen = self.has_fallen_to(self.limits.fallen_requests_ratio);
         let is_most =

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use crate::model::command_kinds::CommandKind;
-use crate::model::error_codes::{NOAUTH, REPORTED_ELSEWHERE, WRONGPASS};
+use crate::model::error_codes::{NOAUTH, NOSCRIPT, PERMANENT_REFUSALS, REPORTED_ELSEWHERE, WRONGPASS};
 use crate::model::time::MonotonicTime;
 
 /// Shortest time that shows the load of a node.
@@ -25,6 +25,8 @@ pub(crate) struct RequestRates {
     pub(crate) errors: Vec<(&'static str, f64)>,
     /// The part of the code `ERR` that answered commands which the server does not have.
     pub(crate) unknown_commands: f64,
+    /// The part of the code `ERR` that answered calls of functions, on a node that lacks a function library.
+    pub(crate) missing_functions: f64,
     /// The requests by command; empty if the node does not report them.
     pub(crate) commands: Vec<CommandRates>,
     /// Logins that succeeded.
@@ -33,6 +35,8 @@ pub(crate) struct RequestRates {
     pub(crate) wrong_logins: f64,
     /// Errors of which it is not known whether they are failed requests.
     pub(crate) unattributed_errors: f64,
+    /// Reads from the network. They grow with the commands that clients send, and not with those inside scripts.
+    pub(crate) reads: f64,
 }
 
 /// The calls of one command per second.
@@ -43,6 +47,8 @@ pub(crate) struct CommandRates {
     pub(crate) successful: f64,
     /// Those that have certainly failed with one of the [`RequestRates::own_errors`].
     pub(crate) failed: f64,
+    /// Those that ran and returned an error, except for a missing script or function. Some may be no failed requests.
+    pub(crate) failed_calls: f64,
     /// Whether any call has succeeded since the server started.
     pub(crate) has_ever_succeeded: bool,
 }
@@ -54,6 +60,16 @@ impl CommandRates {
 
     pub(crate) fn failed_share(&self) -> f64 {
         divide(self.failed, self.failed + self.successful)
+    }
+
+    /// All scripts and functions among some commands together.
+    pub(crate) fn sum_scripts(commands: &[Self]) -> Self {
+        let mut sum = Self::default();
+        for script in commands.iter().filter(|command| command.is_script()) {
+            sum.successful += script.successful;
+            sum.failed += script.failed;
+        }
+        sum
     }
 }
 
@@ -83,19 +99,27 @@ impl RequestRates {
         self.errors.iter().copied().filter(|(code, _)| is_own_error(code))
     }
 
+    /// The sum of the [`Self::own_errors`].
+    pub(crate) fn sum_own_errors(&self) -> f64 {
+        self.own_errors().map(|(_, rate)| rate).sum()
+    }
+
+    /// Requests that failed with a code that proves a refusal.
+    pub(crate) fn refused_permanently(&self) -> f64 {
+        PERMANENT_REFUSALS.iter().map(|code| self.failed_with(code)).sum()
+    }
+
+    /// Requests that were refused, or that need a script, function or command which the node lacks.
+    pub(crate) fn failed_with_known_cause(&self) -> f64 {
+        self.refused_permanently()
+            + self.failed_with(NOSCRIPT)
+            + self.missing_functions
+            + self.unknown_commands
+    }
+
     /// Requests that the node refused because of its state, such as full memory.
     pub(crate) fn refused_by_state(&self) -> f64 {
         REPORTED_ELSEWHERE.iter().map(|code| self.failed_with(code)).sum()
-    }
-
-    /// All scripts and functions together.
-    pub(crate) fn sum_scripts(&self) -> CommandRates {
-        let mut sum = CommandRates::default();
-        for script in self.commands.iter().filter(|command| command.is_script()) {
-            sum.successful += script.successful;
-            sum.failed += script.failed;
-        }
-        sum
     }
 
     /// Wrong logins, and requests without a login.
@@ -121,7 +145,7 @@ pub(crate) enum ErrorLevel {
     Tolerated,
     /// A notable share of the requests fails, or a command that worked.
     Notable,
-    /// About half of the requests fail, and fewer succeed than usual.
+    /// About half of the requests fail, which explains that fewer succeed than usual.
     Severe,
 }
 

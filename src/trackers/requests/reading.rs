@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use crate::commands::CommandId;
 use crate::model::cluster_view::Member;
-use crate::model::command_kinds::CommandKind;
+use crate::model::command_kinds::{CommandKind, is_callable_in_scripts};
 use crate::model::error_codes::to_public_code;
 use crate::model::impact::COMMANDS_OF_REPLICA;
 use crate::model::node_snapshot::command_counts::{CallField, CommandCounts};
@@ -18,20 +18,30 @@ pub(super) const IGNORED: &str = "ignored";
 /// Bytes in a full TCP segment. A server may need a separate read for each segment.
 const SEGMENT_BYTES: f64 = 1400.0;
 
+/// The counters in one reply that show how many requests ran, as far as INFO alone does.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Processed {
+    is_primary: bool,
+    commands: u64,
+    exporter_commands: u64,
+    replicas: usize,
+    lookups: u64,
+}
+
 /// The counters in one reply.
 #[derive(Clone, Debug)]
 pub(super) struct Reading {
-    is_primary: bool,
+    pub(super) processed: Processed,
     /// `None` if the node does not report its commands, or not how many of them failed.
     commands: Option<Arc<CommandCounts>>,
     errors: ErrorCounts,
-    processed: u64,
-    exporter_commands: u64,
     exporter_failed_logins: u64,
+    exporter_denials: u64,
     refuses_pings: bool,
+    /// Whether the node has no function library, or fewer than a primary.
+    lacks_functions: bool,
     own_unknown_commands: usize,
-    replicas: usize,
-    lookups: u64,
+    own_denied_commands: usize,
     connections: u64,
     reads: u64,
     bytes_read: u64,
@@ -51,6 +61,12 @@ pub(super) struct Calls<'a> {
     pub(super) has_ever_succeeded: bool,
 }
 
+impl Calls<'_> {
+    pub(super) fn is_callable_in_scripts(&self) -> bool {
+        self.kind == CommandKind::Request && is_callable_in_scripts(self.name)
+    }
+}
+
 /// What a node has counted between two replies.
 pub(super) struct Growth<'a> {
     pub(super) seconds: f64,
@@ -63,29 +79,56 @@ pub(super) struct Growth<'a> {
     pub(super) own_refused_pings: f64,
     /// Commands that the server lacks, and that this exporter has sent after the earlier INFO.
     pub(super) own_unknown_commands: f64,
+    /// The most commands that this exporter can have had denied.
+    pub(super) own_denials: f64,
     pub(super) exporter_failed_logins: f64,
+    pub(super) lacks_functions: bool,
+    /// Failed calls of other commands that may have been those of ignored scripts.
+    pub(super) in_ignored_scripts: f64,
     pub(super) connections: f64,
+    pub(super) reads: f64,
     /// The least number of commands that came over the network, and not from scripts.
     pub(super) min_direct_commands: f64,
 }
 
+impl Processed {
+    /// The commands of others than this exporter and the replicas since an earlier reply. On a replica, the keys that were read.
+    pub(super) fn estimate_requests_since(self, earlier: Self, span: Span) -> f64 {
+        if !self.is_primary {
+            return span.count(self.lookups, earlier.lookups) as f64;
+        }
+        let of_replicas = self.replicas as f64 * COMMANDS_OF_REPLICA * span.seconds;
+        let commands = span.count(self.commands, earlier.commands) as f64;
+        (commands - self.count_own_commands_since(earlier) - of_replicas).max(0.0)
+    }
+
+    fn count_own_commands_since(self, earlier: Self) -> f64 {
+        count_growth(self.exporter_commands, earlier.exporter_commands) as f64
+    }
+}
+
 impl Reading {
-    /// `None` if the node has not replied.
-    pub(super) fn from_member(member: &Member) -> Option<Self> {
+    /// `None` if the node has not replied. `libraries` is the most function libraries that a primary has.
+    pub(super) fn from_member(member: &Member, libraries: u64) -> Option<Self> {
         let snapshot = member.snapshot_with_info()?;
         let count = |field| snapshot.unsigned(field).unwrap_or(0);
         let (mut sent, ping) = (snapshot.executed_commands.iter(), CommandId::Ping.definition().name);
         Some(Self {
-            is_primary: member.is_primary(),
+            processed: Processed {
+                is_primary: member.is_primary(),
+                commands: snapshot.unsigned("total_commands_processed")?,
+                exporter_commands: snapshot.exporter_commands,
+                replicas: member.replication().map_or(0, |replication| replication.replicas.len()),
+                lookups: count("keyspace_hits").saturating_add(count("keyspace_misses")),
+            },
             commands: snapshot.command_counts.clone().filter(|counts| counts.has_failures()),
             errors: snapshot.error_counts.clone(),
-            processed: snapshot.unsigned("total_commands_processed")?,
-            exporter_commands: snapshot.exporter_commands,
             exporter_failed_logins: snapshot.exporter_failed_logins,
+            exporter_denials: snapshot.exporter_denials,
             own_unknown_commands: sent.clone().filter(|sent| sent.succeeded.is_none()).count(),
+            own_denied_commands: sent.clone().filter(|sent| sent.succeeded != Some(true)).count(),
             refuses_pings: sent.any(|sent| sent.command == ping && sent.succeeded == Some(false)),
-            replicas: member.replication().map_or(0, |replication| replication.replicas.len()),
-            lookups: count("keyspace_hits").saturating_add(count("keyspace_misses")),
+            lacks_functions: member.count_function_libraries().is_some_and(|own| own < libraries.max(1)),
             connections: count("total_connections_received"),
             reads: count("total_reads_processed"),
             bytes_read: count("total_net_input_bytes"),
@@ -98,17 +141,13 @@ impl Reading {
 
     /// Whether it counts the same things as an earlier reply. A replica also counts the writes of its primary.
     pub(super) fn is_comparable(&self, earlier: &Self) -> bool {
-        self.is_primary == earlier.is_primary && self.has_commands() == earlier.has_commands()
+        self.processed.is_primary == earlier.processed.is_primary
+            && self.has_commands() == earlier.has_commands()
     }
 
-    /// The commands of others than this exporter and the replicas since an earlier reply. On a replica, the keys that were read.
-    pub(super) fn estimate_requests_since(&self, earlier: &Self, span: Span) -> f64 {
-        if !self.is_primary {
-            return span.count(self.lookups, earlier.lookups) as f64;
-        }
-        let own = count_growth(self.exporter_commands, earlier.exporter_commands) as f64;
-        let of_replicas = self.replicas as f64 * COMMANDS_OF_REPLICA * span.seconds;
-        (span.count(self.processed, earlier.processed) as f64 - own - of_replicas).max(0.0)
+    /// What the node has counted since its start or its last `CONFIG RESETSTAT`, as if that had taken a second.
+    pub(super) fn measure_lifetime(&self) -> Growth<'_> {
+        self.measure_growth_since(self, Span { seconds: 1.0, was_reset: true }, &[])
     }
 
     /// What the node has counted since an earlier reply. Errors with the `ignored` codes count as [`IGNORED`].
@@ -118,24 +157,31 @@ impl Reading {
         span: Span,
         ignored: &[String],
     ) -> Growth<'a> {
-        let own_commands = count_growth(self.exporter_commands, earlier.exporter_commands) as f64;
+        let own_commands = self.processed.count_own_commands_since(earlier.processed);
         let connections = span.count(self.connections, earlier.connections) as f64;
+        let reads = span.count(self.reads, earlier.reads) as f64;
         // A connection that is closed takes one read, and a long command takes several.
         let further_reads =
             connections + span.count(self.bytes_read, earlier.bytes_read) as f64 / SEGMENT_BYTES;
         let commands = self.commands.as_deref().zip(earlier.commands.as_deref());
         Growth {
             seconds: span.seconds,
-            is_primary: self.is_primary,
+            is_primary: self.processed.is_primary,
             commands: commands.map(|(now, before)| list_calls(now, before, span)),
             errors: count_errors(&self.errors, &earlier.errors, span, ignored),
-            estimated_requests: self.estimate_requests_since(earlier, span),
+            estimated_requests: self.processed.estimate_requests_since(earlier.processed, span),
             own_refused_pings: if self.refuses_pings { own_commands.max(1.0) } else { 0.0 },
             own_unknown_commands: earlier.own_unknown_commands as f64,
+            // The commands that followed the earlier INFO in its pipeline are not in its counts.
+            own_denials: count_growth(self.exporter_denials, earlier.exporter_denials) as f64
+                + earlier.own_denied_commands as f64,
             exporter_failed_logins: count_growth(self.exporter_failed_logins, earlier.exporter_failed_logins)
                 as f64,
+            lacks_functions: self.lacks_functions,
+            in_ignored_scripts: 0.0,
             connections,
-            min_direct_commands: (span.count(self.reads, earlier.reads) as f64 - further_reads).max(0.0),
+            reads,
+            min_direct_commands: (reads - further_reads).max(0.0),
         }
     }
 }

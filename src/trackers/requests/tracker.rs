@@ -9,10 +9,13 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::attribution::measure_requests;
-use super::baseline::{Baseline, Level};
-use super::error_priority::{COLLAPSED, NodeRates};
-use super::facts::{ErrorLevel, NodeRequests, RequestErrors, RequestRates, TrafficStop};
-use super::reading::Reading;
+use super::baseline::Baseline;
+use super::facts::{NodeRequests, RequestErrors, divide};
+use super::ignored_commands::remove_ignored_errors;
+use super::old_errors::OldErrors;
+use super::reading::{Processed, Reading};
+use super::role_history::{RoleHistory, Surroundings};
+use super::write_pauses::facts::WritePauses;
 use crate::model::check_limits::Limits;
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
@@ -23,12 +26,8 @@ use crate::trackers::counters::{Continuity, Readings, Span, Window};
 
 /// Requests are judged over 15 seconds, at least. Without errors, the counts by command are read only by slow polls.
 const WINDOW: Window = Window { seconds: 15.0, spacing: 3.0 };
-/// Usual requests per second of a shard whose stop is worth a note.
-const MIN_STOPPED_REQUESTS: f64 = 10.0;
-/// Share of the requests before a stop at which they are back.
-const RETURNED: f64 = 0.3;
-/// Seconds after which a stop is the new normal.
-const MAX_STOP_SECONDS: f64 = 3600.0;
+/// The load of the other shards must be known sooner than that, and in every poll.
+const SHORT_WINDOW: Window = Window { seconds: 8.0, spacing: 4.0 };
 
 /// The counters of one process of a node.
 #[derive(Clone, Debug, Default)]
@@ -37,22 +36,17 @@ struct Counters {
     readings: Readings<Reading>,
     /// The successful requests up to the last of them.
     counted: f64,
+    /// Those of every reply.
+    processed: Readings<Processed>,
     requests: NodeRequests,
-}
-
-/// What is remembered about the requests to the primary of a shard, or to one replica.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
-struct RoleHistory {
-    baseline: Baseline,
-    /// The first poll of the present trouble, and whether the trouble was seen to begin.
-    trouble_since: Option<(MonotonicTime, bool)>,
-    stop: Option<TrafficStop>,
 }
 
 /// The requests of all nodes.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(in crate::trackers) struct RequestTracker {
     roles: BTreeMap<NodeId, RoleHistory>,
+    #[serde(default)]
+    old_errors: OldErrors,
     #[serde(skip)]
     counters: BTreeMap<NodeId, Box<Counters>>,
 }
@@ -64,6 +58,7 @@ impl RequestTracker {
         view: &ClusterView,
         changes: &[NodeChange],
         impaired: &BTreeSet<NodeId>,
+        pauses: &WritePauses,
         limits: &Limits,
     ) -> Vec<NodeRequests> {
         self.follow_failovers(changes);
@@ -72,19 +67,25 @@ impl RequestTracker {
         let usual_levels = self.roles.values().filter_map(|role| role.baseline.usual());
         let refused_logins = usual_levels.map(|usual| usual.refused_logins).fold(0.0, f64::max);
         let is_any_locked_out = self.counters.values().any(|counters| counters.requests.is_locked_out());
+        let replied = self.add_replies(view, limits);
+        let loads = view.owners().filter_map(|owner| self.counters.get(&owner.id));
+        let total: f64 = loads.map(|counters| counters.estimate_load()).sum();
         let mut all = Vec::with_capacity(view.members.len());
-        for member in &view.members {
+        for (member, has_replied) in view.members.iter().zip(replied) {
             let (counters, role) =
                 (self.counters.entry(member.id).or_default(), self.roles.entry(member.id).or_default());
-            let has_replied = counters.add_reply(member, &role.baseline, limits);
             let (usual, is_impaired) = (role.baseline.usual(), impaired.contains(&member.id));
             if let Some(rates) =
                 counters.requests.recent.clone().filter(|_| counters.requests.latest.is_some())
             {
-                let usual = usual.map(|usual| Level { refused_logins, ..usual });
-                // Applications that are locked out try other nodes, too. There, their logins must not become the usual ones.
-                let is_abnormal = is_impaired || (is_any_locked_out && rates.refused_logins() > 0.0);
-                let errors = role.judge(member, &rates, usual, is_abnormal, limits);
+                let surroundings = Surroundings {
+                    refused_logins,
+                    elsewhere: if member.owns_slots() { total - counters.estimate_load() } else { total },
+                    has_paused_writes: pauses.is_paused_by_client(member),
+                    // Applications that are locked out try other nodes, too. There, their logins must not become the usual ones.
+                    is_abnormal: is_impaired || (is_any_locked_out && rates.refused_logins() > 0.0),
+                };
+                let errors = role.judge(member, &rates, &surroundings, &mut self.old_errors, limits);
                 counters.count_failures(errors);
             }
             let requests = &mut counters.requests;
@@ -99,6 +100,27 @@ impl RequestTracker {
         all
     }
 
+    /// Adds the replies of all members, and returns for each whether there is one.
+    fn add_replies(&mut self, view: &ClusterView, limits: &Limits) -> Vec<bool> {
+        self.old_errors.update(view);
+        let primaries = view.members.iter().filter(|member| member.is_primary());
+        let libraries = primaries.filter_map(Member::count_function_libraries).max().unwrap_or(0);
+        let mut replied = Vec::with_capacity(view.members.len());
+        for member in &view.members {
+            let (counters, role) =
+                (self.counters.entry(member.id).or_default(), self.roles.entry(member.id).or_default());
+            counters.requests.latest = None;
+            let reply = member.snapshot.as_deref().zip(Reading::from_member(member, libraries));
+            replied.push(reply.is_some());
+            let Some((snapshot, reading)) = reply else { continue };
+            if self.old_errors.take_unread(member.id, &reading) && !role.has_seen_errors_begin() {
+                self.old_errors.add_lifetime(&reading, view.polled_at);
+            }
+            counters.add_reply(snapshot, &reading, &role.baseline, limits);
+        }
+        replied
+    }
+
     /// Lets both primaries of a failover exchange what is usual for them.
     fn follow_failovers(&mut self, changes: &[NodeChange]) {
         for change in changes {
@@ -109,8 +131,9 @@ impl RequestTracker {
         }
     }
 
-    /// Forgets the load before a long absence of the exporter.
+    /// Forgets the load before a long absence of the exporter. Errors that began in the absence can become old.
     pub(in crate::trackers) fn forget_levels(&mut self) {
+        self.old_errors.read_again();
         for role in self.roles.values_mut() {
             role.baseline.forget_levels();
             role.stop = None;
@@ -119,19 +142,30 @@ impl RequestTracker {
 }
 
 impl Counters {
-    /// Adds the reply of a node, and returns whether there is one. With new counts by command, the rates are measured again.
-    fn add_reply(&mut self, member: &Member, baseline: &Baseline, limits: &Limits) -> bool {
-        self.requests.latest = None;
-        let (Some(snapshot), Some(reading)) = (&member.snapshot, Reading::from_member(member)) else {
-            return false;
-        };
-        self.drop_outdated_readings(snapshot, &reading);
+    /// Adds the reply of a node. With new counts by command, the rates are measured again.
+    fn add_reply(
+        &mut self,
+        snapshot: &NodeSnapshot,
+        reading: &Reading,
+        baseline: &Baseline,
+        limits: &Limits,
+    ) {
+        self.drop_outdated_readings(snapshot, reading);
+        self.processed.add(snapshot, snapshot.queried_at, reading.processed, SHORT_WINDOW);
         if reading.has_commands() && snapshot.command_stats_at != Some(snapshot.queried_at) {
-            self.estimate_total(&reading, snapshot.queried_at);
+            self.estimate_total(reading, snapshot.queried_at);
         } else if self.readings.since_last(snapshot.queried_at).is_none_or(|(span, _)| span.seconds > 0.0) {
-            self.add_reading(snapshot, &reading, baseline, limits);
+            self.add_reading(snapshot, reading, baseline, limits);
         }
-        true
+    }
+
+    /// The successful requests per second. The last counts by command may be older than a fall, which INFO shows at once.
+    fn estimate_load(&self) -> f64 {
+        let measured = self.requests.recent.as_ref().map_or(0.0, |rates| rates.successful);
+        let Some(((span, first), last)) = self.processed.since_first().zip(self.processed.last()) else {
+            return measured;
+        };
+        measured.min(divide(last.estimate_requests_since(*first, span), span.seconds))
     }
 
     /// Drops the readings with which a new one cannot be compared. What a new process counted while it loaded its data is left out.
@@ -139,6 +173,7 @@ impl Counters {
         let continuity = self.readings.follow(snapshot);
         if self.readings.last().is_none_or(|last| !reading.is_comparable(last)) {
             self.readings.clear();
+            self.processed.clear();
             (self.requests.recent, self.requests.errors) = (None, None);
         } else if continuity == Continuity::Continued {
             return;
@@ -151,7 +186,10 @@ impl Counters {
         let (Some((span, last)), Some(recent)) = (self.readings.since_last(at), &self.requests.recent) else {
             return;
         };
-        let estimate = reading.estimate_requests_since(last, span).min(recent.successful * span.seconds);
+        let estimate = reading
+            .processed
+            .estimate_requests_since(last.processed, span)
+            .min(recent.successful * span.seconds);
         self.requests.successful_total = self.requests.successful_total.max(self.counted + estimate.floor());
     }
 
@@ -167,7 +205,8 @@ impl Counters {
             return;
         };
         let measure_since = |earlier, span: Span| {
-            let growth = reading.measure_growth_since(earlier, span, &limits.ignored_error_codes);
+            let mut growth = reading.measure_growth_since(earlier, span, &limits.ignored_error_codes);
+            remove_ignored_errors(&mut growth, &limits.ignored_error_commands);
             Arc::new(measure_requests(&growth, &baseline.commands))
         };
         let latest = measure_since(&last, step);
@@ -186,53 +225,5 @@ impl Counters {
         let Some(latest) = &self.requests.latest else { return };
         let failed = latest.failed() + self.requests.count_failed_logins(latest);
         self.requests.failed_total += (failed * latest.seconds).round();
-    }
-}
-
-impl RoleHistory {
-    /// Judges new rates, and learns from them if the node serves its requests.
-    fn judge(
-        &mut self,
-        member: &Member,
-        rates: &RequestRates,
-        usual: Option<Level>,
-        is_abnormal: bool,
-        limits: &Limits,
-    ) -> Option<RequestErrors> {
-        let snapshot = member.snapshot.as_ref()?;
-        let (now, clients) =
-            (snapshot.queried_at, snapshot.unsigned("connected_clients").unwrap_or(0) as f64);
-        let is_learning = self.baseline.add_errors(rates, now);
-        let found = NodeRates { rates, clients, baseline: &self.baseline, usual, limits }.find_level();
-        let is_refusing = rates.refused_by_state() >= limits.errors_per_second;
-        if !is_abnormal
-            && !is_refusing
-            && found.as_ref().is_none_or(|(level, _)| *level == ErrorLevel::Tolerated)
-        {
-            self.baseline.add_level(rates, clients, now);
-        }
-        self.stop = self.find_stop(rates, usual, now).filter(|_| member.owns_slots());
-        let Some((level, failure)) = found else {
-            self.trouble_since = None;
-            return None;
-        };
-        let (since, was_seen) = *self.trouble_since.get_or_insert((now, !is_learning));
-        Some(RequestErrors { level, failure, since: was_seen.then_some(since) })
-    }
-
-    fn find_stop(
-        &self,
-        rates: &RequestRates,
-        usual: Option<Level>,
-        now: MonotonicTime,
-    ) -> Option<TrafficStop> {
-        if let Some(stop) = self.stop {
-            let lasts = rates.successful < RETURNED * stop.before
-                && now.seconds_since(stop.seen_at) < MAX_STOP_SECONDS;
-            return lasts.then_some(stop);
-        }
-        let before = usual?.successful;
-        (before >= MIN_STOPPED_REQUESTS && rates.successful <= COLLAPSED * before)
-            .then_some(TrafficStop { seen_at: now, before })
     }
 }

@@ -62,24 +62,6 @@ fn error_that_was_seen_to_begin_stays_urgent_also_after_a_restart() {
 }
 
 #[test]
-fn error_from_the_start_is_a_ticket_unless_it_proves_a_refusal() {
-    for (code, expected) in [("WRONGTYPE", "P3"), ("ERR", "P3"), ("NOPERM", "P2"), ("CROSSSLOT", "P2")] {
-        let load = usual_and(&[Rejected("mget", code, 200.0)]);
-        let checked = Traffic::after(&load, 1).poll(&load, 1);
-        assert_eq!(priority(&checked), expected, "{code}");
-        let code = if expected == "P2" { "requests_failing" } else { "client_errors" };
-        assert!(checked.finding(code).summary.ends_with("The exporter has not seen when this began."));
-    }
-}
-
-#[test]
-fn old_error_is_new_only_if_its_rate_and_its_share_grow() {
-    let load = |requests, errors| [Ok("get", requests), Failed("incr", "WRONGTYPE", errors)];
-    let after = |requests, errors| priority(&change(&load(100.0, 10.0), &load(requests, errors)));
-    assert_eq!([after(10.0, 10.0), after(1000.0, 100.0), after(100.0, 40.0)], ["P3", "P3", "P2"]);
-}
-
-#[test]
 fn scripts_are_judged_by_their_own_failures() {
     let working = [Ok("evalsha", 10.0), Ok("hget", 210.0)];
     let broken = [Failed("evalsha", "WRONGTYPE", 10.0), Ok("hget", 200.0), Failed("hget", "", 10.0)];
@@ -141,18 +123,6 @@ fn code_of_a_script_appears_nowhere() {
     let checked = change(&USUAL, &usual_and(&[Failed("eval", "alice@example.com", 20.0)]));
     assert!(describe(&checked).1.contains("with an error code of a script or module"));
     assert!(!format!("{:?}", checked.0.check_results).contains("alice"));
-}
-
-#[test]
-fn ignored_codes_do_not_count() {
-    let load = usual_and(&[Failed("eval", "LIMITED", 20.0), Failed("incr", "WRONGTYPE", 20.0)]);
-    for (ignored, expected) in
-        [(["WRONGTYPE", "other"], ""), (["WRONGTYPE", "LIMITED"], ""), (["ERR", "LIMITED"], "P2")]
-    {
-        let mut traffic = Traffic::after(&usual_and(&[Ok("incr", 20.0)]), 5);
-        traffic.timeline.analyzer.setup.limits.ignored_error_codes = ignored.map(str::to_owned).into();
-        assert_eq!(priority(&traffic.poll(&load, 6)), expected, "{ignored:?}");
-    }
 }
 
 #[test]

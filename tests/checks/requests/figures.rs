@@ -5,7 +5,7 @@ use std::sync::Arc;
 use redis_cluster_exporter::model::impact::{Effect, Impact};
 
 use super::traffic::Each::{Counter, Failed, Ok, Rejected};
-use super::{Traffic, USUAL, change, describe, priority, usual_and};
+use super::{Traffic, USUAL, change, usual_and};
 use crate::common::analyzed_replies::samples;
 use crate::common::scenario::CheckedPoll;
 
@@ -20,7 +20,7 @@ fn read_counters_of(checked: &CheckedPoll, node: &str) -> (u64, u64) {
     (read("rediscluster_node_requests_total"), read("rediscluster_node_requests_failed_total"))
 }
 
-fn find_impact(checked: &CheckedPoll) -> Impact {
+pub(super) fn find_impact(checked: &CheckedPoll) -> Impact {
     checked.0.impact.unwrap().into_iter().find(|impact| impact.effect == Effect::CommandsFail).unwrap()
 }
 
@@ -102,34 +102,8 @@ fn share_is_unknown_while_a_node_closes_connections() {
 
 #[test]
 fn share_is_unknown_if_a_busy_primary_is_not_measured() {
-    let mut traffic = Traffic::after(&USUAL, 5);
-    traffic.node = "m2";
-    traffic.poll(&USUAL, 200);
-    traffic.node = "m1";
+    let mut traffic = Traffic::with_past(&[]);
+    traffic.poll_shards(&USUAL, &USUAL, 20);
     let refused = [Ok("get", 70.0), Rejected("set", "NOPERM", 30.0)];
-    assert_eq!(find_impact(&traffic.poll(&refused, 6)).commands, None, "the requests to m2 have stopped");
-}
-
-#[test]
-fn traffic_that_stops_is_a_note_unless_a_minimum_is_expected() {
-    let mut traffic = Traffic::after(&USUAL, 5);
-    let checked = traffic.poll(&[Ok("get", 1.0), Ok("ping", 50.0)], 100);
-    let summary = "requests to 10.0.0.1:6379 fell from 100/s to 1.0/s about 8 min ago";
-    assert!(checked.0.notes[0].content.summary.starts_with(summary), "{:?}", checked.0.notes);
-    assert_eq!((priority(&checked), find_impact(&checked).commands), ("", None));
-
-    traffic.timeline.analyzer.setup.expect.requests_per_second = Some(50);
-    let checked = traffic.poll(&[Ok("get", 1.0)], 1);
-    assert_eq!(
-        describe(&checked).1,
-        "Too few requests: 1.0/s succeed in the cluster, expected at least 50/s."
-    );
-    let checked = traffic.poll(&USUAL, 4);
-    assert_eq!((priority(&checked), checked.0.notes.len()), ("", 0));
-
-    traffic.timeline.analyzer.setup.expect.requests_per_second_per_shard = Some(10);
-    let idle = Vec::from_iter(
-        traffic.poll(&USUAL, 1).findings("requests_failing").iter().map(|it| it.subject.to_string()),
-    );
-    assert_eq!(idle, ["10.0.0.2:6379", "10.0.0.3:6379"]);
+    assert_eq!(find_impact(&traffic.poll(&refused, 6)).commands, None, "the other requests have stopped");
 }

@@ -35,10 +35,30 @@ pub(super) struct Traffic {
 impl Traffic {
     /// A cluster whose first primary has 50 clients, and has had this load for some polls.
     pub(super) fn after(load: &[Each], polls: usize) -> Self {
-        let cluster = Cluster::healthy(3, 1).info("m1", "connected_clients", "50");
-        let mut traffic = Self { timeline: Timeline::new(), cluster, node: "m1", counts: BTreeMap::new() };
+        let mut traffic = Self::with_past(&[]);
         traffic.poll(load, polls);
         traffic
+    }
+
+    /// A cluster whose nodes have had these loads for so many polls before the exporter starts.
+    pub(super) fn with_past(past: &[(&'static str, &[Each], usize)]) -> Self {
+        let cluster = Cluster::healthy(3, 1).info("m1", "connected_clients", "50");
+        let mut traffic = Self { timeline: Timeline::new(), cluster, node: "m1", counts: BTreeMap::new() };
+        for (node, load, polls) in past {
+            (0..*polls).for_each(|_| traffic.count_on(node, load));
+        }
+        traffic
+    }
+
+    /// Polls so many times while the first primary has one load and the other primaries have another. Returns all results.
+    pub(super) fn poll_shards(&mut self, first: &[Each], others: &[Each], polls: usize) -> Vec<CheckedPoll> {
+        let mut results = Vec::new();
+        for _ in 0..polls {
+            self.count_on("m2", others);
+            self.count_on("m3", others);
+            results.push(self.poll(first, 1));
+        }
+        results
     }
 
     /// Sets a field of INFO on a node.

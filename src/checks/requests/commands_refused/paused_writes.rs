@@ -60,9 +60,8 @@ pub(in crate::checks) fn note_possible_pauses(context: &Context<'_>) -> Option<N
 fn owners_with_paused_writes<'a>(context: &Context<'a>) -> Vec<&'a Member> {
     let mut owners = context.view.owners().collect_vec();
     owners.retain(|owner| {
-        let is_paused = owner.pause_reason() == Some("client_pause")
-            || context.history.write_pauses.paused.contains_key(&owner.id);
-        is_paused && owner.slots.is_disjoint(&context.view.coverage.conflicting)
+        context.history.write_pauses.is_paused_by_client(owner)
+            && owner.slots.is_disjoint(&context.view.coverage.conflicting)
     });
     owners
 }

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::model::cluster_nodes::NodeId;
+use crate::model::cluster_view::Member;
 use crate::model::node_snapshot::NodeSnapshot;
 use crate::model::node_snapshot::command_counts::CallField;
 use crate::parse::blocked_clients::ListFailure;
@@ -20,6 +21,13 @@ pub struct WritePauses {
     pub(crate) ended: BTreeSet<NodeId>,
     /// The owners on which writes have stopped and more clients wait than usual, without a list that shows why.
     pub(crate) suspected: BTreeMap<NodeId, Suspicion>,
+}
+
+impl WritePauses {
+    /// Whether a client has paused the writes of an owner, by its INFO or by its blocked clients.
+    pub(crate) fn is_paused_by_client(&self, owner: &Member) -> bool {
+        owner.pause_reason() == Some("client_pause") || self.paused.contains_key(&owner.id)
+    }
 }
 
 /// Clients that may be held up by a pause.

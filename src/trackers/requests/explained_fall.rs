@@ -1,0 +1,68 @@
+//! Decides whether errors explain that fewer requests succeed than usual. At night, a worker that finds nothing to do gets most
+//! of the replies, and they are errors. But the requests have fallen because the visitors have left.
+
+use std::collections::BTreeMap;
+
+use super::baseline::{Level, MIN_USUAL_REQUESTS};
+use super::facts::{CommandRates, RequestRates};
+use super::old_errors::NewErrors;
+
+/// Missing requests that one error explains.
+const REQUESTS_PER_ERROR: f64 = 2.0;
+/// Missing reads from the network that one failed script explains: those of the requests that would have followed it.
+const READS_PER_FAILED_SCRIPT: f64 = 3.0;
+/// Standard deviations by which chance may lower the calls of a command.
+const CHANCE_DEVIATIONS: f64 = 3.0;
+
+/// A node on which fewer requests succeed than usual.
+pub(super) struct Fall<'a> {
+    pub(super) rates: &'a RequestRates,
+    pub(super) new_errors: &'a NewErrors,
+    pub(super) now: Level,
+    pub(super) usual: Level,
+    /// The usual successful calls per second of each command.
+    pub(super) usual_commands: &'a BTreeMap<Box<str>, f32>,
+}
+
+impl Fall<'_> {
+    pub(super) fn is_explained(&self) -> bool {
+        if self.is_most(self.rates.refused_permanently()) {
+            return true;
+        }
+        // Errors that were as frequent next to the usual load cannot have lowered it.
+        self.is_most(self.now.errors - self.usual.errors)
+            && (self.is_most(self.rates.failed_with_known_cause())
+                || self.have_errors_replaced_requests()
+                || self.is_alone()
+                || self.new_errors.commands.iter().any(|command| self.do_clients_back_off(command)))
+    }
+
+    /// Whether so many errors per second are at least half of the new ones.
+    fn is_most(&self, errors: f64) -> bool {
+        errors >= self.new_errors.sum / 2.0
+    }
+
+    /// The commands inside a script count as requests, and may be any number. So a failing script is compared with what clients
+    /// send.
+    fn have_errors_replaced_requests(&self) -> bool {
+        let failed_scripts = CommandRates::sum_scripts(&self.new_errors.commands).failed;
+        self.usual.successful - self.now.successful <= REQUESTS_PER_ERROR * self.new_errors.sum
+            || (self.is_most(failed_scripts)
+                && self.usual.reads - self.now.reads <= READS_PER_FAILED_SCRIPT * failed_scripts)
+    }
+
+    /// Whether the other shards still have most of the requests that they had next to the usual load of this one.
+    fn is_alone(&self) -> bool {
+        self.usual.elsewhere >= MIN_USUAL_REQUESTS && self.now.elsewhere > self.usual.elsewhere / 2.0
+    }
+
+    /// Whether a failing command is called less than half as often as usual. Idle workers call theirs as often as before.
+    fn do_clients_back_off(&self, command: &CommandRates) -> bool {
+        let usual = self.usual_commands.get(&command.name).map_or(0.0, |rate| f64::from(*rate));
+        let [usual, calls] =
+            [usual, command.failed + command.successful].map(|rate| rate * self.rates.seconds);
+        self.is_most(command.failed)
+            && calls <= usual / 2.0
+            && usual - calls > CHANCE_DEVIATIONS * (usual + calls).sqrt()
+    }
+}

@@ -1,0 +1,96 @@
+//! What is remembered about the requests to the primary of a shard, or to one replica.
+
+use serde::{Deserialize, Serialize};
+
+use super::baseline::{Baseline, Level, MIN_USUAL_REQUESTS};
+use super::error_priority::{COLLAPSED, NodeRates};
+use super::facts::{ErrorLevel, RequestErrors, RequestRates, TrafficStop};
+use super::old_errors::OldErrors;
+use crate::model::check_limits::Limits;
+use crate::model::cluster_view::Member;
+use crate::model::time::MonotonicTime;
+
+/// Usual requests per second of a shard whose stop is worth a note.
+const MIN_STOPPED_REQUESTS: f64 = 10.0;
+/// Share of the requests before a stop at which they are back.
+const RETURNED: f64 = 0.3;
+/// Seconds after which a stop is the new normal.
+const MAX_STOP_SECONDS: f64 = 3600.0;
+
+/// What the other nodes and the other trackers show about a node.
+pub(super) struct Surroundings {
+    /// The most refused logins per second that are usual on any node: a forgotten client follows failovers.
+    pub(super) refused_logins: f64,
+    /// The successful requests per second of all other owners of slots.
+    pub(super) elsewhere: f64,
+    pub(super) has_paused_writes: bool,
+    /// Whether its load must not become the usual one.
+    pub(super) is_abnormal: bool,
+}
+
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(super) struct RoleHistory {
+    pub(super) baseline: Baseline,
+    /// The first poll of the present trouble, and whether the trouble was seen to begin.
+    trouble_since: Option<(MonotonicTime, bool)>,
+    pub(super) stop: Option<TrafficStop>,
+}
+
+impl RoleHistory {
+    /// Whether the node has errors that were seen to begin.
+    pub(super) fn has_seen_errors_begin(&self) -> bool {
+        self.trouble_since.is_some_and(|(_, was_seen)| was_seen)
+    }
+
+    /// Judges new rates, and learns from them if the node serves its requests.
+    pub(super) fn judge(
+        &mut self,
+        member: &Member,
+        rates: &RequestRates,
+        surroundings: &Surroundings,
+        old_errors: &mut OldErrors,
+        limits: &Limits,
+    ) -> Option<RequestErrors> {
+        let snapshot = member.snapshot.as_ref()?;
+        let (now, clients) =
+            (snapshot.queried_at, snapshot.unsigned("connected_clients").unwrap_or(0) as f64);
+        let is_learning = self.baseline.add_measurement(rates, now);
+        let level = Level::new(rates, clients, surroundings.elsewhere);
+        let mut new_errors = old_errors.find_new_errors(rates, now);
+        new_errors.limit_to(
+            (level.errors - self.baseline.sum_old_codes(rates)).max(rates.failed_with_known_cause()),
+        );
+        let usual =
+            self.baseline.usual().map(|usual| Level { refused_logins: surroundings.refused_logins, ..usual });
+        let (baseline, has_paused_writes) = (&self.baseline, surroundings.has_paused_writes);
+        let found =
+            NodeRates { rates, new_errors, level, has_paused_writes, baseline, usual, limits }.find_level();
+        self.stop = self.find_stop(rates, now).filter(|_| member.owns_slots());
+        let is_refusing = rates.refused_by_state() >= limits.errors_per_second;
+        if !surroundings.is_abnormal
+            && !is_refusing
+            && found.as_ref().is_none_or(|(level, _)| *level == ErrorLevel::Tolerated)
+        {
+            self.baseline.add_level(rates, level, now);
+        }
+        let Some((level, failure)) = found else {
+            self.trouble_since = None;
+            return None;
+        };
+        let (since, was_seen) = *self.trouble_since.get_or_insert((now, !is_learning));
+        Some(RequestErrors { level, failure, since: was_seen.then_some(since) })
+    }
+
+    /// In the first hour, all that the exporter has seen may have been a job. Then almost no request may remain.
+    fn find_stop(&self, rates: &RequestRates, now: MonotonicTime) -> Option<TrafficStop> {
+        let has_too_many = !self.baseline.has_full_hour() && rates.successful >= MIN_USUAL_REQUESTS;
+        if let Some(stop) = self.stop {
+            let lasts = rates.successful < RETURNED * stop.before
+                && now.seconds_since(stop.seen_at) < MAX_STOP_SECONDS;
+            return lasts.then_some(stop);
+        }
+        let before = self.baseline.find_lowest()?;
+        (before >= MIN_STOPPED_REQUESTS && rates.successful <= COLLAPSED * before && !has_too_many)
+            .then_some(TrafficStop { seen_at: now, before })
+    }
+}
