@@ -13,10 +13,6 @@ use crate::model::error_codes::{
     NOAUTH, NOPERM, NOSCRIPT, OTHER, PERMANENT_REFUSALS, REDIRECTS, REPORTED_ELSEWHERE,
 };
 
-/// Commands that a library sends on each new connection, although the server may lack them: `HELLO`, `CLIENT SETINFO` and others.
-const GREETINGS_PER_CONNECTION: f64 = 5.0;
-/// Commands per second that the server lacks, and that monitoring tools may send over open connections.
-const UNKNOWN_COMMANDS_OF_TOOLS: f64 = 2.0;
 /// `NOSCRIPT` errors that one loaded script explains.
 const MISSES_PER_LOAD: f64 = 2.0;
 /// Errors that one script may handle with `redis.pcall`.
@@ -136,9 +132,7 @@ impl Attribution<'_> {
         let mut unknown = (self.all_errors - by_command + in_failed_scripts).clamp(0.0, errors.sum(&["ERR"]));
 
         self.take_errors_of_overhead(errors);
-        let of_tools = GREETINGS_PER_CONNECTION * self.growth.connections
-            + (UNKNOWN_COMMANDS_OF_TOOLS * seconds).max(self.growth.own_unknown_commands);
-        unknown -= errors.take(unknown.min(of_tools), &["ERR"]);
+        unknown -= errors.take(unknown.min(self.growth.count_tolerated_unknown_commands()), &["ERR"]);
         let mut explained = self.take_expected_errors(errors);
         let candidates = self.count_errors_possibly_in_scripts() - in_failed_scripts + unknown;
         explained.handled_by_scripts = self.take_handled_errors(errors, candidates, failed_scripts);

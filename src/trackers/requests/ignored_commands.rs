@@ -11,41 +11,64 @@ use crate::model::error_codes::{NOSCRIPT, PERMANENT_REFUSALS, REDIRECTS, WRONGPA
 
 /// Removes the errors of the `ignored` commands. Their refusals stay, and so do the errors about the state of the server.
 pub(super) fn remove_ignored_errors(growth: &mut Growth<'_>, ignored: &[String]) {
+    let unknown_commands = growth.count_tolerated_unknown_commands();
     let (Some(commands), Some(errors)) = (&mut growth.commands, &mut growth.errors) else { return };
     if ignored.is_empty() {
         return;
     }
     // A script that fails by one of its commands is one error, and two failed calls.
     let by_command: f64 = commands.iter().map(|calls| calls.failed + calls.rejected).sum();
-    let counted_twice = (by_command - errors.values().sum::<f64>()).max(0.0);
+    let counted_twice = by_command - errors.values().sum::<f64>();
     let refusals: f64 = errors.iter().filter(|(code, _)| !can_be_ignored(code)).map(|(_, count)| count).sum();
     let missing_scripts = errors.get(NOSCRIPT).copied().unwrap_or(0.0);
+    let (listed, others): (Vec<_>, Vec<_>) =
+        commands.iter_mut().partition(|calls| is_ignored(calls, ignored));
+    let failed_others: f64 =
+        others.iter().filter(|calls| calls.is_callable_in_scripts()).map(|calls| calls.failed).sum();
+    let (scripts, requests): (Vec<_>, Vec<_>) =
+        listed.into_iter().partition(|calls| calls.kind == CommandKind::Script);
 
-    let mut in_scripts = 0.0_f64;
-    for kind in [CommandKind::Script, CommandKind::Request] {
-        for calls in commands.iter_mut().filter(|calls| calls.kind == kind && is_ignored(calls, ignored)) {
-            let kept = if calls.name.starts_with("evalsha") { missing_scripts } else { 0.0 };
-            let failed = (calls.failed - kept).max(0.0);
-            let rejected = (calls.rejected - refusals).max(0.0);
-            let of_scripts = if calls.is_callable_in_scripts() { failed.min(in_scripts) } else { 0.0 };
-            let taken = take_best_fit(errors, failed - of_scripts + rejected);
-            in_scripts = match kind {
-                CommandKind::Script => counted_twice.min(in_scripts + taken),
-                _ => in_scripts - of_scripts,
-            };
-            calls.executed -= failed;
-            calls.failed -= failed;
-            calls.rejected -= rejected;
-            growth.min_direct_commands = (growth.min_direct_commands - failed - rejected).max(0.0);
-        }
+    let (mut failed_scripts, mut removed) = (0.0, 0.0);
+    for calls in scripts {
+        let kept = if calls.name.starts_with("evalsha") { missing_scripts } else { 0.0 };
+        let count = remove_errors(calls, kept, refusals);
+        failed_scripts += take_best_fit(errors, count);
+        removed += count;
     }
-    growth.in_ignored_scripts = in_scripts;
+    // If the other commands have failed often enough, the scripts may have failed by them.
+    let in_scripts = counted_twice.clamp(0.0, failed_scripts);
+    let in_listed = if failed_others < in_scripts { in_scripts } else { 0.0 };
+    let mut found = 0.0;
+    for calls in requests {
+        let count = remove_errors(calls, 0.0, refusals);
+        let of_scripts = if calls.is_callable_in_scripts() { count.min(in_listed - found) } else { 0.0 };
+        take_best_fit(errors, count - of_scripts);
+        found += of_scripts;
+        removed += count;
+    }
+    // Each unknown command is one error and no call, so it hides a call that was counted twice.
+    let most = (counted_twice + unknown_commands).min(failed_scripts);
+    growth.in_ignored_scripts = (most - found).clamp(0.0, failed_others);
+    growth.min_direct_commands = (growth.min_direct_commands - removed).max(0.0);
 }
 
-/// Whether the command is listed, with or without its subcommand.
+/// Removes all but so many failed and rejected calls of a command, and returns how many it has removed.
+fn remove_errors(calls: &mut Calls<'_>, kept_failed: f64, kept_rejected: f64) -> f64 {
+    let (failed, rejected) =
+        ((calls.failed - kept_failed).max(0.0), (calls.rejected - kept_rejected).max(0.0));
+    calls.executed -= failed;
+    calls.failed -= failed;
+    calls.rejected -= rejected;
+    failed + rejected
+}
+
+/// Whether a request is listed, with or without its subcommand.
 fn is_ignored(calls: &Calls<'_>, ignored: &[String]) -> bool {
     let command = calls.name.split_once('|').map_or(calls.name, |(command, _)| command);
-    ignored.iter().any(|name| name.eq_ignore_ascii_case(calls.name) || name.eq_ignore_ascii_case(command))
+    calls.kind.is_request()
+        && ignored
+            .iter()
+            .any(|name| name.eq_ignore_ascii_case(calls.name) || name.eq_ignore_ascii_case(command))
 }
 
 fn can_be_ignored(code: &str) -> bool {

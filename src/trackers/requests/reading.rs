@@ -15,6 +15,11 @@ use crate::trackers::counters::{Span, count_growth};
 /// Stands for the codes that the configuration ignores.
 pub(super) const IGNORED: &str = "ignored";
 
+/// Commands that a library sends on each new connection, although the server may lack them: `HELLO`, `CLIENT SETINFO` and others.
+const GREETINGS_PER_CONNECTION: f64 = 5.0;
+/// Commands per second that the server lacks, and that monitoring tools may send over open connections.
+const UNKNOWN_COMMANDS_OF_TOOLS: f64 = 2.0;
+
 /// Bytes in a full TCP segment. A server may need a separate read for each segment.
 const SEGMENT_BYTES: f64 = 1400.0;
 
@@ -78,17 +83,25 @@ pub(super) struct Growth<'a> {
     /// The most PINGs that this exporter can have had refused.
     pub(super) own_refused_pings: f64,
     /// Commands that the server lacks, and that this exporter has sent after the earlier INFO.
-    pub(super) own_unknown_commands: f64,
+    own_unknown_commands: f64,
     /// The most commands that this exporter can have had denied.
     pub(super) own_denials: f64,
     pub(super) exporter_failed_logins: f64,
     pub(super) lacks_functions: bool,
     /// Failed calls of other commands that may have been those of ignored scripts.
     pub(super) in_ignored_scripts: f64,
-    pub(super) connections: f64,
+    connections: f64,
     pub(super) reads: f64,
     /// The least number of commands that came over the network, and not from scripts.
     pub(super) min_direct_commands: f64,
+}
+
+impl Growth<'_> {
+    /// The most commands that the server lacks, and that libraries and tools may have sent.
+    pub(super) fn count_tolerated_unknown_commands(&self) -> f64 {
+        GREETINGS_PER_CONNECTION * self.connections
+            + (UNKNOWN_COMMANDS_OF_TOOLS * self.seconds).max(self.own_unknown_commands)
+    }
 }
 
 impl Processed {

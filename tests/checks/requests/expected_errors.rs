@@ -193,6 +193,17 @@ fn ignored_script_includes_the_command_that_makes_it_fail() {
 }
 
 #[test]
+fn ignored_script_and_another_ignored_command_are_both_ignored() {
+    let expected = [
+        Failed("eval", "ERR", 30.0),
+        Failed("renamenx", "", 30.0),
+        Failed("rename", "ERR", 30.0),
+        Unknown(1.0),
+    ];
+    assert_eq!(priority(&ignoring(&["eval", "rename"], &USUAL).poll(&usual_and(&expected), 6)), "");
+}
+
+#[test]
 fn advice_offers_to_ignore_the_command_and_not_its_code() {
     let checked = super::change(&USUAL, &usual_and(&[Failed("rename", "ERR", 20.0)]));
     let steps = steps(&checked, "requests_failing");
