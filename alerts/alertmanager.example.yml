@@ -10,6 +10,9 @@ route:
   receiver: default
   group_by: [redis_cluster]
   routes:
+    # A confirmed handover needs nobody. Remove this route to get a ticket for each of them.
+    - matchers: [alertname="RedisClusterFailoverHappened", planned="true"]
+      receiver: planned-work
     - matchers: [priority="P1"]
       receiver: pager
       # Pages are not delayed: the alerts that they explain have a lower priority or fire later, and a second problem of a
@@ -52,6 +55,8 @@ receivers:
   - name: ticket
     webhook_configs:
       - url: http://tickets.example/p3
+  # Notifies nobody.
+  - name: planned-work
 
 # Alerts whose cause is known are not sent. A cause inhibits alerts about its own shard and alerts without a shard, which are
 # about the whole cluster. Only causes that concern the whole cluster inhibit alerts about every shard. No cause inhibits an

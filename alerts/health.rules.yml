@@ -4,7 +4,7 @@
 #   rediscluster_alert   1: the problem has lasted for the hold of its check.   0: it is over, or there is none.
 #                        Absent: the hold is running, or the result is unknown.
 #
-# All rules but RedisClusterClusterUnreachable have the same three lines. An alert fires
+# All rules but RedisClusterClusterUnreachable are made of the same three lines. An alert fires
 #   1. if it is due for any exporter of the cluster, even if a scrape has just failed,
 #   2. or if it was due when an exporter last decided, so that it survives restarts and longer gaps,
 #   3. unless the newest decision about the cluster is that all is well.
@@ -489,10 +489,17 @@ groups:
         labels: { check: versions_mixed }
         annotations: { summary: "Mixed versions: some commands work on some shards only, and a failover may break replication.", <<: *shared }
       - alert: RedisClusterFailoverHappened
+        # The same lines twice: the alert has the label planned only if no exporter reports anything but planned work.
         expr: |
-          max by (redis_cluster, redis_shard, redis_node, check, priority, severity) (last_over_time(rediscluster_alert{check="failover_happened"}[40s])
+          max by (redis_cluster, redis_shard, redis_node, check, priority, severity) ((last_over_time(rediscluster_alert{check="failover_happened"}[40s])
             or last_over_time(rediscluster_alert{check="failover_happened"}[10m])
-            unless on (redis_cluster) last_over_time(max by (redis_cluster) (rediscluster_alert{check="failover_happened"})[10m:1m]) == 0) == 1
+            unless on (redis_cluster) last_over_time(max by (redis_cluster) (rediscluster_alert{check="failover_happened"})[10m:1m]) == 0)
+            unless last_over_time(rediscluster_alert_planned{check="failover_happened"}[10m]) == 1) == 1
+          or ignoring (planned) label_replace(
+            max by (redis_cluster, redis_shard, redis_node, check, priority, severity) (last_over_time(rediscluster_alert{check="failover_happened"}[40s])
+            or last_over_time(rediscluster_alert{check="failover_happened"}[10m])
+            unless on (redis_cluster) last_over_time(max by (redis_cluster) (rediscluster_alert{check="failover_happened"})[10m:1m]) == 0) == 1,
+            "planned", "true", "check", ".*")
         labels: { check: failover_happened }
         annotations: { summary: "Failover: a replica took over the slots of its primary.", <<: *shared }
       - alert: RedisClusterClockSkew

@@ -147,7 +147,7 @@ impl Trackers {
         self.observed_since = self.observed_since.or(replied_at);
 
         // Nodes, slots and replication.
-        let topology = self.topology.update(view);
+        let topology = self.topology.update(view, last, interval);
         let (changes, had_slots) = (&topology.changes, topology.slots_served_at.is_some());
         let last_with_slots = last.filter(|_| had_slots);
         if !had_slots {

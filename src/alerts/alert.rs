@@ -20,6 +20,9 @@ pub struct Alert {
     /// What is wrong and what to do. Only an alert that is due can have it. Steps that do not fit into one label of a
     /// metric are a second line.
     pub text: Option<Arc<str>>,
+    /// Whether it is due for nothing but planned work; `None` if its check never reports such work.
+    #[doc(hidden)]
+    pub is_planned: Option<bool>,
 }
 
 impl Alert {

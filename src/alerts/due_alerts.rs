@@ -21,7 +21,7 @@ use super::text::{AlertText, Description};
 use crate::advice::Causes;
 use crate::checks::{CHECKS, Check, CheckResult, find_check};
 use crate::model::cluster_view::ClusterView;
-use crate::model::finding::{CheckState, Finding, Severity};
+use crate::model::finding::{CheckState, Finding, Planning, Severity};
 use crate::model::time::MonotonicTime;
 use crate::trackers::SHORT_ABSENCE;
 
@@ -87,6 +87,10 @@ struct DueAlert {
     /// it was.
     #[serde(skip)]
     is_confirmed: bool,
+    /// Whether all its findings so far have reported planned work. It never becomes true again: a new label would resolve the
+    /// notification of an alert that goes on.
+    #[serde(default)]
+    is_planned: bool,
 }
 
 impl AlertTracker {
@@ -127,7 +131,7 @@ impl AlertTracker {
                     tracked.write_texts(result, &places, &causes, view);
                 }
             }
-            tracked.report(check.code, result, &mut alerts);
+            tracked.report(check, result, &mut alerts);
         }
         alerts.sort_by_key(|alert| alert.severity);
         for alert in alerts.iter_mut().filter(|alert| alert.text.is_some()).skip(MAX_TEXTS) {
@@ -175,8 +179,9 @@ impl CheckAlerts {
             let (Some(last_seen), finding) = (times.last_seen(), places.findings.get(place)) else {
                 continue;
             };
+            let planning = finding.map(|finding| finding.planning);
             let has_lasted = match check.severity {
-                _ if places.observed.is_empty() => false,
+                _ if places.observed.is_empty() || planning == Some(Planning::Undecided) => false,
                 // While a cluster recovers, its problem can move for a moment. That must not page again.
                 Severity::P1 if is_any_due && times.are_brief(check) => false,
                 Severity::P1 => self.anywhere.have_lasted(check) && now.duration_since(last_seen) <= RECENT,
@@ -186,8 +191,17 @@ impl CheckAlerts {
             let key = (result.severity, place.clone());
             if has_lasted || (finding.is_some() && self.due.contains_key(&key)) {
                 self.ended.remove(&key);
-                let due =
-                    self.due.entry(key).or_insert(DueAlert { last_seen, text: None, is_confirmed: true });
+                let is_planned = planning == Some(Planning::Planned);
+                let due = self.due.entry(key).or_insert(DueAlert {
+                    last_seen,
+                    text: None,
+                    is_confirmed: true,
+                    is_planned,
+                });
+                if due.is_planned && planning == Some(Planning::Unplanned) {
+                    // The notification that is now sent must not have the text of the planned work.
+                    (due.is_planned, due.text) = (false, None);
+                }
                 (due.last_seen, due.is_confirmed) = (finding.map_or(last_seen, |_| now), true);
             }
         }
@@ -216,8 +230,8 @@ impl CheckAlerts {
         view: &ClusterView,
     ) {
         for ((_, place), due) in &mut self.due {
-            let description =
-                places.findings.get(place).map(|finding| Description::new(result, finding, causes, view));
+            let finding = places.findings.get(place).filter(|it| it.planning != Planning::Undecided);
+            let description = finding.map(|finding| Description::new(result, finding, causes, view));
             match (&mut due.text, description) {
                 (Some(text), Some(description)) => text.renew(&description),
                 (Some(text), None) => text.drop_steps(due.last_seen, view.polled_at),
@@ -226,18 +240,20 @@ impl CheckAlerts {
         }
     }
 
-    fn report(&self, check: &'static str, result: Option<&CheckResult>, alerts: &mut Vec<Alert>) {
+    fn report(&self, check: &Check, result: Option<&CheckResult>, alerts: &mut Vec<Alert>) {
         let not_due = |(severity, place): &(Severity, AlertPlace)| Alert {
-            check,
+            check: check.code,
             severity: *severity,
             place: place.clone(),
             is_due: false,
             text: None,
+            is_planned: check.reports_planned_work.then_some(false),
         };
         for (key, due) in self.due.iter().filter(|(_, due)| due.is_confirmed) {
             alerts.push(Alert {
                 is_due: true,
                 text: due.text.as_ref().and_then(AlertText::current),
+                is_planned: check.reports_planned_work.then_some(due.is_planned),
                 ..not_due(key)
             });
         }

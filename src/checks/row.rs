@@ -67,6 +67,9 @@ pub struct Check {
     /// Whether its alert fires only while no other exporter finds it clear.
     #[doc(hidden)]
     pub needs_all_exporters: bool,
+    /// Whether some of its findings report only planned work. Their alerts have the label `planned`.
+    #[doc(hidden)]
+    pub reports_planned_work: bool,
     /// Whether it needs no majority once the cluster has dissolved.
     #[doc(hidden)]
     pub reports_dissolved_cluster: bool,
@@ -173,6 +176,7 @@ macro_rules! check {
                 min_clear_time: std::time::Duration::ZERO,
                 needs_two_polls: false,
                 needs_all_exporters: false,
+                reports_planned_work: false,
                 reports_dissolved_cluster: false,
                 ends_split_brain: false,
                 restores_votes: false,

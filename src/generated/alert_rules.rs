@@ -16,7 +16,7 @@ const FILE_HEADER: &str = "\
 #   rediscluster_alert   1: the problem has lasted for the hold of its check.   0: it is over, or there is none.
 #                        Absent: the hold is running, or the result is unknown.
 #
-# All rules but RedisClusterClusterUnreachable have the same three lines. An alert fires
+# All rules but RedisClusterClusterUnreachable are made of the same three lines. An alert fires
 #   1. if it is due for any exporter of the cluster, even if a scrape has just failed,
 #   2. or if it was due when an exporter last decided, so that it survives restarts and longer gaps,
 #   3. unless the newest decision about the cluster is that all is well.
@@ -114,11 +114,24 @@ fn format_expression(check: &Check) -> String {
     let series = format!("rediscluster_alert{{check=\"{}\"}}", check.code);
     let window = format_duration(bridged_time(check));
     let step = if check.severity == Severity::P1 { "15s" } else { "1m" };
-    format!(
-        "expr: |
-          max by (redis_cluster, redis_shard, redis_node, check, priority, severity) (last_over_time({series}[40s])
+    let combine = "max by (redis_cluster, redis_shard, redis_node, check, priority, severity)";
+    let decisions = format!(
+        "(last_over_time({series}[40s])
             or last_over_time({series}[{window}])
-            unless on (redis_cluster) last_over_time(max by (redis_cluster) ({series})[{window}:{step}]) == 0) == 1"
+            unless on (redis_cluster) last_over_time(max by (redis_cluster) ({series})[{window}:{step}]) == 0)"
+    );
+    if !check.reports_planned_work {
+        return format!("expr: |\n          {combine} {decisions} == 1");
+    }
+    let planned = format!("rediscluster_alert_planned{{check=\"{}\"}}", check.code);
+    format!(
+        "# The same lines twice: the alert has the label planned only if no exporter reports anything but planned work.
+        expr: |
+          {combine} ({decisions}
+            unless last_over_time({planned}[{window}]) == 1) == 1
+          or ignoring (planned) label_replace(
+            {combine} {decisions} == 1,
+            \"planned\", \"true\", \"check\", \".*\")"
     )
 }
 

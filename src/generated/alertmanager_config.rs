@@ -31,6 +31,9 @@ route:
   receiver: default
   group_by: [redis_cluster]
   routes:
+    # A confirmed handover needs nobody. Remove this route to get a ticket for each of them.
+    - matchers: [alertname=\"RedisClusterFailoverHappened\", planned=\"true\"]
+      receiver: planned-work
     - matchers: [priority=\"P1\"]
       receiver: pager
       # Pages are not delayed: the alerts that they explain have a lower priority or fire later, and a second problem of a
@@ -77,6 +80,9 @@ const RECEIVERS: [(&str, &str, &str); 3] = [
         "http://tickets.example/p3",
     ),
 ];
+
+/// The last receiver, which has no integration.
+const EMPTY_RECEIVER: &str = "  # Notifies nobody.\n  - name: planned-work\n";
 
 /// The labels that a cause and an inhibited alert have in common.
 const SAME_CLUSTER: &str = "redis_cluster";
@@ -126,6 +132,7 @@ fn format_receivers(configs: [String; 3]) -> String {
     let receivers = RECEIVERS.iter().zip(configs);
     receivers
         .map(|((name, purpose, _), config)| format!("  # {purpose}\n  - name: {name}\n{config}"))
+        .chain([EMPTY_RECEIVER.to_owned()])
         .collect()
 }
 

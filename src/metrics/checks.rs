@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use super::SampleSource::{Cluster, ClusterBy};
 use super::{EmitSample, Metric, SampleValue};
+use crate::alerts::Alert;
 use crate::model::finding::CheckState;
 use crate::poll_result::PollResult;
 
@@ -55,18 +56,13 @@ pub(super) static METRICS: &[Metric] = &[
         "1 if the alert of the check is due, because its problem has lasted long enough. 0 if the check is \
          clear, and for ten minutes after an alert has ended. Otherwise absent, for example while a problem \
          is too recent",
-        ClusterBy(&["check", "priority", "severity", "redis_shard", "redis_node"], |result, emit| {
-            for alert in &result.alerts {
-                let labels = [
-                    ("check", alert.check),
-                    ("priority", alert.severity.as_str()),
-                    ("severity", alert.severity.alert_severity()),
-                    ("redis_shard", &*alert.place.shard),
-                    ("redis_node", &*alert.place.node),
-                ];
-                emit(&labels, alert.is_due.into());
-            }
-        }),
+        ClusterBy(ALERT_LABELS, |result, emit| emit_alerts(result, emit, |alert| Some(alert.is_due))),
+    ),
+    Metric::gauge(
+        "alert_planned",
+        "1 if the alert is due for nothing but planned work, such as a confirmed handover, else 0. Present for \
+         each series of rediscluster_alert whose check can report planned work",
+        ClusterBy(ALERT_LABELS, |result, emit| emit_alerts(result, emit, |alert| alert.is_planned)),
     ),
     Metric::gauge(
         "alert_text",
@@ -94,6 +90,24 @@ pub(super) static METRICS: &[Metric] = &[
         Cluster(|result| Some(emit_findings(result, &mut |_, _| ()).into())),
     ),
 ];
+
+/// The labels of an alert. The alert rules match the series of both metrics by them.
+const ALERT_LABELS: &[&str] = &["check", "priority", "severity", "redis_shard", "redis_node"];
+
+/// Emits one sample for each alert that has a value.
+fn emit_alerts(result: &PollResult, emit: &mut EmitSample<'_>, read: fn(&Alert) -> Option<bool>) {
+    for alert in &result.alerts {
+        let Some(value) = read(alert) else { continue };
+        let labels = [
+            ("check", alert.check),
+            ("priority", alert.severity.as_str()),
+            ("severity", alert.severity.alert_severity()),
+            ("redis_shard", &*alert.place.shard),
+            ("redis_node", &*alert.place.node),
+        ];
+        emit(&labels, value.into());
+    }
+}
 
 /// Maximum number of series for the findings of one cluster.
 const MAX_FINDING_SERIES: usize = 200;

@@ -102,6 +102,22 @@ pub struct Finding {
     /// check. Its steps are shown. Alertmanager does not inhibit the alert, but a P2 or P3 does not begin while the
     /// alert of the cause is due.
     pub caused_by: Option<&'static str>,
+    /// Whether it reports nothing but planned work.
+    #[doc(hidden)]
+    pub planning: Planning,
+}
+
+/// Whether a finding reports nothing but planned work, for which nobody needs a notification.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Planning {
+    /// It reports a problem, or may do so.
+    #[default]
+    Unplanned,
+    /// One of the next polls decides that. Until then its alert neither begins nor changes.
+    Undecided,
+    /// It reports only work that is confirmed as planned.
+    Planned,
 }
 
 /// The role of nodes that may have keys which no other node has. A step that saves them precedes one that can delete them.

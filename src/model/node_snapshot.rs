@@ -285,6 +285,11 @@ impl ClusterInfo {
         lines.iter().filter_map(|line| self.lines.unsigned(line)).fold(0, u64::saturating_add)
     }
 
+    /// Handovers that the node has requested from its primary. `FORCE` and `TAKEOVER` send no request.
+    pub(crate) fn count_handover_requests(&self) -> u64 {
+        self.sum_lines(&["cluster_stats_messages_mfstart_sent"])
+    }
+
     /// Bus messages sent since the server started, without those published by applications.
     pub fn gossip_messages_sent(&self) -> Option<u64> {
         Some(

@@ -3,8 +3,9 @@
 
 use std::time::Duration;
 
+use crate::model::cluster_nodes::Role;
 use crate::model::error_codes::REDIRECTS;
-use crate::model::node_snapshot::NodeSnapshot;
+use crate::model::node_snapshot::{ClusterInfo, NodeSnapshot};
 use crate::model::time::MonotonicTime;
 use crate::trackers::counters::{count_growth, measure_growth};
 use crate::trackers::load::ThreadTime;
@@ -39,6 +40,9 @@ struct Signs {
     busy: f64,
     /// The response time in seconds.
     response: f64,
+    /// The handovers that the node has requested.
+    handover_requests: u64,
+    is_replica: bool,
 }
 
 impl Signs {
@@ -54,6 +58,8 @@ impl Signs {
             own_commands: snapshot.exporter_commands,
             busy: ThreadTime::from_snapshot(snapshot).map_or(0.0, |time| time.seconds()),
             response: snapshot.response_time.unwrap_or_default().as_secs_f64(),
+            handover_requests: snapshot.cluster_info.as_ref().map_or(0, ClusterInfo::count_handover_requests),
+            is_replica: snapshot.replication.as_ref().is_ok_and(|it| it.role == Role::Replica),
         })
     }
 }
@@ -89,6 +95,9 @@ impl CommandStatsSchedule {
             self.next_reading = now.at.plus(QUIET_INTERVAL);
         }
         let Some(last) = last.filter(|last| last.at < now.at) else { return };
+        // The calls of CLUSTER FAILOVER show whether a promotion was a handover.
+        self.is_due |=
+            now.handover_requests != last.handover_requests || (last.is_replica && !now.is_replica);
         let seconds = now.at.seconds_since(last.at);
         let Some((commands, busy)) =
             measure_growth(now.commands, last.commands).zip(measure_growth(now.busy, last.busy))
@@ -160,6 +169,17 @@ mod tests {
             due.extend(schedule.is_due.then_some(poll));
         }
         assert_eq!(due[4..], [9, 10, 15]);
+    }
+
+    #[test]
+    fn is_due_once_after_a_request_for_a_handover_and_after_a_promotion() {
+        let mut schedule = CommandStatsSchedule::default();
+        let due = (0..20).filter(|poll| {
+            let (at, handover_requests) = (MonotonicTime(poll * 5_000_000), u64::from(*poll >= 10));
+            schedule.add_signs(Signs { at, handover_requests, is_replica: *poll < 15, ..Signs::default() });
+            schedule.is_due
+        });
+        assert!(due.skip(4).eq([10, 15]));
     }
 
     #[test]

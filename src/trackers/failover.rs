@@ -2,6 +2,7 @@
 //!
 //! Other modules may read the failovers and the traffic after them.
 
+mod handovers;
 mod slot_owners;
 mod topology;
 mod traffic;

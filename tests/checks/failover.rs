@@ -2,6 +2,7 @@
 
 mod detection;
 mod failure_domains;
+mod handovers;
 mod progress;
 mod readiness;
 mod traffic;

@@ -88,7 +88,8 @@ fn health_rules_are_short_enough_to_read() {
     assert!(text.lines().count() <= 50 + 7 * CHECKS.len());
     assert_eq!(text.lines().find(|line| line.len() > 160), None);
     for alert in alerts().iter().filter(|alert| alert["labels"]["check"].is_string()) {
-        assert!(alert["expr"].as_str().unwrap().lines().count() <= 3, "{alert}");
+        let expression = alert["expr"].as_str().unwrap();
+        assert!(expression.lines().count() <= if expression.contains("planned") { 9 } else { 3 }, "{alert}");
         assert!(alert["for"].is_null(), "{alert}");
     }
 }
@@ -203,6 +204,10 @@ fn every_priority_is_routed_to_its_receiver() {
         (&["priority=P2", "alertname=RedisClusterExporterAbsent"], "within-the-hour"),
         (&["priority=P2", "alertname=RedisClusterNotWatched"], "within-the-hour"),
         (&["alertname=SomethingElse"], "default"),
+        (&["priority=P3", "alertname=RedisClusterFailoverHappened"], "ticket"),
+        (&["priority=P3", "alertname=RedisClusterFailoverHappened", "planned=true"], "planned-work"),
+        (&["priority=P1", "alertname=RedisClusterFailoverHappened", "planned=true"], "planned-work"),
+        (&["priority=P1", "alertname=SomethingElse", "planned=true"], "pager"),
     ] {
         let file = format!("--config.file={example}");
         let wanted = format!("--verify.receivers={receiver}");

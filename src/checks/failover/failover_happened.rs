@@ -3,6 +3,7 @@
 
 use crate::checks::prelude::*;
 use crate::checks::remembered::find_stall_since;
+use crate::model::finding::Planning;
 use crate::trackers::failover::Failover;
 
 pub(in crate::checks) static CHECK: Check = check! {
@@ -11,7 +12,11 @@ pub(in crate::checks) static CHECK: Check = check! {
     hold: seconds(0),
     summary: "Failover: a replica took over the slots of its primary.",
     evaluate: evaluate,
+    reports_planned_work: true,
 };
+
+/// Most handovers of a shard that count as planned work: one before a restart, and one back.
+const MAX_PLANNED_HANDOVERS: usize = 2;
 
 fn evaluate(context: &Context<'_>) -> CheckState {
     let (failovers, now) = (&context.history.failovers, context.view.polled_at);
@@ -24,30 +29,66 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     CheckState::from_findings(by_shard.values().filter_map(|all| build_finding(context, all)))
 }
 
-/// One finding per shard, about its last failover: a shard may fail over several times.
+/// One finding per shard, about its last failover: a shard may fail over several times. The steps are for the last one that was
+/// no handover, so that a handover back to the old primary does not hide its failure.
 fn build_finding(context: &Context<'_>, all: &[&Failover]) -> Option<Finding> {
-    let last = all.last()?;
-    let ago = context.view.polled_at.seconds_since(last.seen_at);
-    let uncovered = last.uncovered_seconds;
-    let impact = if uncovered > 0.0 {
-        format!("its slots had no live owner for up to {}", format_seconds(uncovered))
-    } else {
-        "its slots had a live owner in every poll".to_owned()
-    };
-    let when = if ago < 1.0 { "just now".to_owned() } else { format!("{} ago", format_seconds(ago)) };
-    let mut summary =
-        format!("Failover {when}: {} took over from {}; {impact}.", last.new_primary, last.old_primary);
-    let old = context.view.member_by_label(&last.old_primary);
-    let stall = old.and_then(|old| find_stall_since(context, old.id, last.seen_at.minus(minutes(1))));
-    summary.extend(stall.filter(|it| it.explains(last.seen_at)).map(|it| format!(" {}.", it.describe())));
-    let finding = Finding::new(Subject::shard(&last.shard), summary)
+    let last = *all.last()?;
+    let mut finding = Finding::new(Subject::shard(&last.shard), describe(context, last))
         .with_evidence("before", &last.old_primary)
         .with_evidence("after", &last.new_primary)
         .with_evidence("at", context.time(last.seen_at))
-        .with_evidence("uncovered", Seconds(uncovered))
-        .with_evidence("failovers", Count(all.len() as u64))
-        .with_nodes("PRIMARY", context.view.member_by_label(&last.new_primary))
+        .with_evidence("uncovered", Seconds(last.uncovered_seconds))
+        .with_evidence("failovers", Count(all.len() as u64));
+    if let Some(failover) = all.iter().rfind(|it| !it.is_handover && it.awaited_node.is_none()) {
+        if *failover != last {
+            finding.summary += &format!(" {}", describe(context, failover));
+        }
+        return Some(choose_steps(context, finding, failover));
+    }
+    if all.iter().any(|failover| !failover.is_handover) {
+        return Some(Finding { planning: Planning::Undecided, ..finding.in_situation("may_be_handover") });
+    }
+    if all.len() > MAX_PLANNED_HANDOVERS {
+        let window = format_seconds(context.limits.failover_recent_seconds);
+        finding.summary += &format!(" The shard had {} handovers within {window}.", all.len());
+        return Some(finding.in_situation("repeated_handovers"));
+    }
+    Some(Finding { planning: Planning::Planned, ..finding.in_situation("confirmed_handover") })
+}
+
+fn describe(context: &Context<'_>, failover: &Failover) -> String {
+    let Failover { seen_at, old_primary, new_primary, uncovered_seconds, .. } = failover;
+    let ago = context.view.polled_at.seconds_since(*seen_at);
+    let when = if ago < 1.0 { "just now".to_owned() } else { format!("{} ago", format_seconds(ago)) };
+    let change = format!("{when}: {new_primary} took over from {old_primary}");
+    if failover.is_handover {
+        return format!("Planned handover {change}, as requested with CLUSTER FAILOVER.");
+    }
+    let impact = if *uncovered_seconds > 0.0 {
+        format!("its slots had no live owner for up to {}", format_seconds(*uncovered_seconds))
+    } else {
+        "its slots had a live owner in every poll".to_owned()
+    };
+    let mut text = format!("Failover {change}; {impact}.");
+    let old = context.view.member_by_label(old_primary);
+    let stall = old.and_then(|old| find_stall_since(context, old.id, seen_at.minus(minutes(1))));
+    text.extend(stall.filter(|it| it.explains(*seen_at)).map(|it| format!(" {}.", it.describe())));
+    text
+}
+
+/// Sets the situation and the nodes for a failover that is no confirmed handover.
+fn choose_steps(context: &Context<'_>, finding: Finding, failover: &Failover) -> Finding {
+    let old = context.view.member_by_label(&failover.old_primary);
+    // The state files of 0.4.0 have only the seconds.
+    let has_replied = failover.has_old_primary_replied || failover.uncovered_seconds == 0.0;
+    let has_kept_replying = has_replied && old.is_none_or(Member::is_up);
+    finding
+        .in_situation(if has_kept_replying {
+            "old_primary_kept_replying"
+        } else {
+            "old_primary_did_not_reply"
+        })
+        .with_nodes("PRIMARY", context.view.member_by_label(&failover.new_primary))
         .with_nodes("STOPPED", old.filter(|old| !old.is_up()))
-        .with_nodes("RUNNING", old.filter(|old| old.is_up()));
-    Some(finding)
+        .with_nodes("RUNNING", old.filter(|old| old.is_up()))
 }

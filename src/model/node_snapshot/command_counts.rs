@@ -53,6 +53,11 @@ impl CallCounts {
     pub(crate) fn count(self, field: CallField) -> u64 {
         self.get(field).unwrap_or(0)
     }
+
+    /// The calls that ran without an error.
+    pub(crate) fn count_successes(self) -> u64 {
+        self.count(CallField::Calls).saturating_sub(self.count(CallField::Failed))
+    }
 }
 
 /// The counters of all commands that a node has run. The names stay in the layout of the reply, which later replies share.

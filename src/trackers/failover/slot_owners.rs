@@ -32,6 +32,9 @@ struct Owner {
     served_at: MonotonicTime,
     /// Whether it did not reply in a later poll.
     is_silent: bool,
+    /// Whether a later poll had no reply from it at all. A node that replies need not serve clients.
+    #[serde(default)]
+    has_missed_poll: bool,
     #[serde(rename = "run_id", default, with = "as_run_id")]
     process: Process,
 }
@@ -51,6 +54,8 @@ pub(super) struct Takeover {
     pub(super) new_owner: NodeId,
     /// Seconds from the last reply of the old owner to this poll; 0 if it replied in every poll.
     pub(super) gap_seconds: f64,
+    /// Whether the old owner has replied in every poll since it last served clients, this poll included.
+    pub(super) has_replied: bool,
 }
 
 /// The last known owners of all slots.
@@ -104,6 +109,7 @@ impl SlotOwnerTracker {
                     had_slots,
                     new_owner: member.id,
                     gap_seconds: owner.gap_seconds(view, view.member(*id)),
+                    has_replied: !owner.has_missed_poll && view.member(*id).and_then(Member::info).is_some(),
                 });
             }
         }
@@ -113,6 +119,7 @@ impl SlotOwnerTracker {
             slots: SlotSet::new(),
             served_at: view.polled_at,
             is_silent: false,
+            has_missed_poll: false,
             process: Process::default(),
         });
         owner.slots = owner.slots.union(&slots);
@@ -148,11 +155,12 @@ impl Owner {
             || member.is_some_and(|member| self.has_resigned(view, member));
         let snapshot = member.and_then(Member::snapshot_with_info).filter(|snapshot| !snapshot.is_loading());
         if let Some(snapshot) = snapshot.filter(|_| !is_down) {
-            (self.served_at, self.is_silent) = (view.polled_at, false);
+            (self.served_at, self.is_silent, self.has_missed_poll) = (view.polled_at, false, false);
             self.process.follow(snapshot);
             return;
         }
         self.is_silent = true;
+        self.has_missed_poll |= member.and_then(Member::info).is_none();
         // Perhaps only the exporter does not reach it: then it cannot have been silent for longer than this.
         if !is_down && member.is_some_and(|member| view.is_reported_healthy(member)) {
             let silence = MAX_UNFLAGGED_SILENCE * view.node_timeout();

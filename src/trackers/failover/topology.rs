@@ -3,9 +3,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::handovers::HandoverTracker;
 use super::slot_owners::{SlotOwnerTracker, Takeover};
 use crate::model::address::Address;
 use crate::model::cluster_nodes::{NodeId, Role};
@@ -43,6 +45,8 @@ pub(in crate::trackers) struct TopologyTracker {
     /// Failed nodes that were taken out of the cluster.
     removed: BTreeSet<NodeId>,
     slot_owners: SlotOwnerTracker,
+    #[serde(skip)]
+    handovers: HandoverTracker,
     /// Whether the known topology is so old that a failover since then need not be recent.
     #[serde(skip)]
     pub(in crate::trackers) is_outdated: bool,
@@ -73,9 +77,16 @@ pub(in crate::trackers) struct Topology {
 }
 
 impl TopologyTracker {
-    /// Adds a view.
-    pub(in crate::trackers) fn update(&mut self, view: &ClusterView) -> Topology {
-        let changes = self.add_view(view);
+    /// Adds a view. `last` is that of the previous poll, and `interval` the configured time between polls.
+    pub(in crate::trackers) fn update(
+        &mut self,
+        view: &ClusterView,
+        last: Option<&ClusterView>,
+        interval: Duration,
+    ) -> Topology {
+        self.handovers.update(view);
+        let changes = self.add_view(view, last);
+        self.confirm_handovers(view, interval);
         let is_complete = view.coverage.unassigned.is_empty();
         Topology {
             changes,
@@ -89,8 +100,22 @@ impl TopologyTracker {
         }
     }
 
+    /// Decides for each failover that may be a handover whether it is one, as soon as the counters show that.
+    fn confirm_handovers(&mut self, view: &ClusterView, interval: Duration) {
+        for failover in &mut self.failovers {
+            let Some(new) = failover.awaited_node else { continue };
+            let decision = self.handovers.was_requested_once(view, new, failover.seen_at, interval);
+            let Some(is_handover) = decision else { continue };
+            (failover.is_handover, failover.awaited_node) = (is_handover, None);
+            if is_handover {
+                // The old primary may have stopped since, but not while it owned the slots.
+                failover.uncovered_seconds = 0.0;
+            }
+        }
+    }
+
     /// Returns what has changed. The first view with nodes is the baseline: it has no changes.
-    fn add_view(&mut self, view: &ClusterView) -> Vec<NodeChange> {
+    fn add_view(&mut self, view: &ClusterView, last: Option<&ClusterView>) -> Vec<NodeChange> {
         if view.node_tables.is_empty() {
             return Vec::new();
         }
@@ -101,7 +126,7 @@ impl TopologyTracker {
             self.detect_changes(member, |change| events.push(NodeChange::new(member, change)));
         }
         let known_failovers = self.failovers.len();
-        events.extend(self.detect_failovers(view));
+        events.extend(self.detect_failovers(view, last));
         if std::mem::take(&mut self.is_outdated) {
             self.failovers.truncate(known_failovers);
         }
@@ -163,7 +188,7 @@ impl TopologyTracker {
     }
 
     /// Detects slots that a replica has taken over from its primary, or from a primary before that one.
-    fn detect_failovers(&mut self, view: &ClusterView) -> Vec<NodeChange> {
+    fn detect_failovers(&mut self, view: &ClusterView, last: Option<&ClusterView>) -> Vec<NodeChange> {
         let mut events: Vec<NodeChange> = Vec::new();
         for takeover in self.slot_owners.update(view) {
             let Some(member) = view.member(takeover.new_owner) else { continue };
@@ -171,13 +196,18 @@ impl TopologyTracker {
             {
                 continue;
             }
-            let Takeover { old_owner, old_label, gap_seconds, .. } = takeover;
+            let Takeover { old_owner, old_label, gap_seconds, has_replied, .. } = takeover;
+            let may_be_handover =
+                last.is_some_and(|last| self.handovers.has_kept_replying(view, last, old_owner, member.id));
             self.failovers.push(Failover {
                 seen_at: view.polled_at,
                 shard: member.shard.clone(),
                 old_primary: old_label.clone(),
                 new_primary: member.label.clone(),
                 uncovered_seconds: gap_seconds,
+                has_old_primary_replied: has_replied,
+                is_handover: false,
+                awaited_node: may_be_handover.then_some(member.id),
             });
             let change = TopologyChange::Failover { before: old_label, before_id: old_owner };
             events.push(NodeChange::new(member, change));
@@ -263,6 +293,18 @@ pub struct Failover {
     /// Label of the new primary.
     pub new_primary: Arc<str>,
     /// Seconds from the last reply of the previous primary to the first poll that showed the new one; 0 if the previous one
-    /// replied in every poll.
+    /// served clients in every poll, or has handed its slots over.
     pub uncovered_seconds: f64,
+    /// Whether the previous primary replied in every poll up to this failover, even if it served no clients.
+    #[doc(hidden)]
+    #[serde(default)]
+    pub has_old_primary_replied: bool,
+    /// Whether it is a confirmed handover.
+    #[doc(hidden)]
+    #[serde(default)]
+    pub is_handover: bool,
+    /// The new primary, while its counters must still show whether this is a handover.
+    #[doc(hidden)]
+    #[serde(skip)]
+    pub awaited_node: Option<NodeId>,
 }

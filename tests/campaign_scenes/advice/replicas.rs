@@ -48,7 +48,7 @@ pub(super) static SCENES: &[Scene] = &[
         bus.reconnect();
         stage.finish()
     }),
-    Scene("failover_happened", |name| {
+    Scene("failover_happened old_primary_did_not_reply", |name| {
         let mut stage = Stage::new(name, in_memory());
         stage.cluster.kill(&stage.primary);
         stage.check_without_history = Some("node_failed");

@@ -2,7 +2,7 @@
 //!
 //! A timeline has one character for each minute; the last one goes on. Of a series: `0` and `1` are its value, `-` is absent,
 //! and `!` is one failed scrape followed by the value of before. Of an alert: `F` fires at every evaluation, `.` at none, and
-//! `?` depends on the interval.
+//! `?` depends on the interval. `P` is a `1` of an exporter that also reports the alert as planned.
 
 use std::fs;
 
@@ -14,59 +14,93 @@ use super::{alerts, installed_program, run};
 const MINUTES: usize = 18;
 
 /// Name, checks, and rows of `SOURCE[/SHARD] TIMELINE`. The source is `alert`, the exporter `a` or `b` with its
-/// `rediscluster_alert`, or a version of an exporter with its `rediscluster_up`.
+/// `rediscluster_alert`, or a version of an exporter with its `rediscluster_up`. The source `planned` is the alert with that label,
+/// and `old` is an exporter without `rediscluster_alert_planned`.
 type Case = (&'static str, &'static [&'static str], &'static [&'static str]);
 
-const P1_AND_P2: &[&str] = &["slots_uncovered", "node_failed"];
+const ORDINARY: &[&str] = &["slots_uncovered", "node_failed", "failover_happened"];
+const FAILOVER: &[&str] = &["failover_happened"];
 const UNREACHABLE: &[&str] = &["cluster_unreachable"];
 
 #[rustfmt::skip]
 const CASES: &[Case] = &[
-    ("two exporters make one alert", P1_AND_P2, &[
+    ("two exporters make one alert", ORDINARY, &[
         "a/s     --110",
         "b/s     --1110",
         "a       0---0",
         "alert/s ..FFF."]),
-    ("the only exporter restarts and counts the hold again", P1_AND_P2, &[
+    ("the only exporter restarts and counts the hold again", ORDINARY, &[
         "a/s     11---10",
         "alert/s FFFFFF."]),
-    ("the exporter returns with another address", P1_AND_P2, &[
+    ("the exporter returns with another address", ORDINARY, &[
         "a/s     11-",
         "b/s     ----10",
         "alert/s FFFFF."]),
-    ("the problem ends during a restart, and later gaps do not bring the alert back", P1_AND_P2, &[
+    ("the problem ends during a restart, and later gaps do not bring the alert back", ORDINARY, &[
         "a/s     11-",
         "a       ---0!0---0",
         "alert/s FFF."]),
-    ("one of two exporters dies or stops polling, and the other sees the end", P1_AND_P2, &[
+    ("one of two exporters dies or stops polling, and the other sees the end", ORDINARY, &[
         "a/s     11-",
         "b/s     1110!0--0",
         "alert/s FFF."]),
-    ("only one of two exporters sees the problem", P1_AND_P2, &[
+    ("only one of two exporters sees the problem", ORDINARY, &[
         "a/s     -110",
         "b       0",
         "alert/s .FF."]),
-    ("one shard recovers before another", P1_AND_P2, &[
+    ("one shard recovers before another", ORDINARY, &[
         "a/s     10",
         "a/t     1110",
         "alert/s F.",
         "alert/t FFF."]),
-    ("scrapes fail", P1_AND_P2, &[
+    ("scrapes fail", ORDINARY, &[
         "a       0!1!!10!0",
         "alert   ..FFFF."]),
-    ("no decision any more: no exporter, unknown results, or a removed cluster", P1_AND_P2, &[
+    ("no decision any more: no exporter, unknown results, or a removed cluster", ORDINARY, &[
         "a/s     1-",
         "alert/s FFFFFFFFFF?."]),
-    ("a hold that runs or an unknown result starts no alert", P1_AND_P2, &[
+    ("a hold that runs or an unknown result starts no alert", ORDINARY, &[
         "a       0---0-",
         "alert   ."]),
-    ("a pair of an old and a new exporter", P1_AND_P2, &[
+    ("a pair of an old and a new exporter", ORDINARY, &[
         "0.2.0   1",
         "a/s     -110",
         "alert/s .FF."]),
     ("a long hold is counted again after a restart", &["fragmentation_high"], &[
         "a/s     1---------------10",
         "alert/s FFFFFFFFFFFFFFFFF."]),
+    ("a handover keeps its label through failed scrapes and a restart", FAILOVER, &[
+        "a/s       -P!P--P0",
+        "planned/s .FFFFFF.",
+        "alert/s   ."]),
+    ("a handover keeps its label when its exporter is gone", FAILOVER, &[
+        "a/s       P-",
+        "planned/s FFFFFFFFFF?.",
+        "alert/s   ."]),
+    ("a failure follows a handover, and another shard has only a handover", FAILOVER, &[
+        "a/s       PP110",
+        "a/t       PPPP0",
+        "planned/s FF.",
+        "alert/s   ..FF.",
+        "planned/t FFFF.",
+        "alert/t   ."]),
+    ("only one of two exporters confirms a handover", FAILOVER, &[
+        "a/s       PPP0",
+        "b/s       1110",
+        "planned/s .",
+        "alert/s   FFF."]),
+    ("one exporter confirms a handover and dies, and the other sees a failure", FAILOVER, &[
+        "a/s       P-",
+        "b/s       PP1111111111110",
+        "planned/s FF.",
+        "alert/s   ..FFFFFFFFFFFF."]),
+    ("an old exporter confirms nothing", FAILOVER, &[
+        "old/s     110",
+        "a/s       PP0",
+        "old/t     110",
+        "planned/s .",
+        "alert/s   FF.",
+        "alert/t   FF."]),
     ("one exporter is cut off, and the other ends later", UNREACHABLE, &[
         "a       111111110",
         "b       00!0-",
@@ -88,7 +122,7 @@ const CASES: &[Case] = &[
 /// With one scrape a minute, the exporter that sees nothing has the only recent decision.
 #[rustfmt::skip]
 const WITH_FREQUENT_SCRAPES: Case =
-    ("a scrape of the only exporter that sees the problem fails", P1_AND_P2, &[
+    ("a scrape of the only exporter that sees the problem fails", ORDINARY, &[
         "a/s     1!10",
         "b       0",
         "alert/s FFF."]);
@@ -103,7 +137,7 @@ fn format_samples(timeline: &str, per_minute: usize) -> String {
     for minute in minutes(timeline) {
         value = match minute {
             '0' => "0",
-            '1' => "1",
+            '1' | 'P' => "1",
             '!' => value,
             _ => "stale",
         };
@@ -128,8 +162,11 @@ impl PromtoolTest {
         let place = format!("redis_cluster={cluster:?},check={check:?}{shard}");
         let instance = format!("instance=\"{source}, {cluster}\"");
         let names = match source {
-            "alert" => return self.expect(&place, timeline.trim(), per_minute),
-            "a" | "b" => vec![format!("rediscluster_alert{{{instance},{place}}}")],
+            "alert" => return self.expect(&format!("{place},planned=\"\""), timeline.trim(), per_minute),
+            "planned" => {
+                return self.expect(&format!("{place},planned=\"true\""), timeline.trim(), per_minute);
+            }
+            "a" | "b" | "old" => vec![format!("rediscluster_alert{{{instance},{place}}}")],
             version => vec![
                 format!("rediscluster_up{{{instance},redis_cluster={cluster:?}}}"),
                 format!("rediscluster_exporter_build_info{{{instance},version={version:?}}}"),
@@ -137,6 +174,11 @@ impl PromtoolTest {
         };
         let values = format_samples(timeline.trim(), per_minute);
         self.series.extend(names.iter().map(|name| json!({ "series": name, "values": values })));
+        if FAILOVER.contains(&check) && ["a", "b"].contains(&source) {
+            let name = format!("rediscluster_alert_planned{{{instance},{place}}}");
+            let values = format_samples(&timeline.trim().replace('1', "0"), per_minute);
+            self.series.push(json!({ "series": name, "values": values }));
+        }
     }
 
     fn expect(&mut self, place: &str, timeline: &str, per_minute: usize) {

@@ -31,7 +31,7 @@ fn routes_and_inhibition_rules_are_those_of_the_example() {
     });
     assert_eq!(Value::from_iter(rules), example["inhibit_rules"]);
     let routes = list(at(spec, "/route/routes"));
-    assert_eq!(routes.len(), 3);
+    assert_eq!(routes.len(), 4);
     for (route, wanted) in routes.iter().zip(list(at(&example, "/route/routes"))) {
         assert_eq!(format_matchers(&route["matchers"]), wanted["matchers"]);
         for (key, wanted_key) in
@@ -57,8 +57,9 @@ fn each_priority_has_its_receivers_with_their_secrets() {
         assert_eq!(*at(spec, pointer), json!({ "name": "redis-alerts", "key": key }));
     }
     let sizes = list(&spec["receivers"]).iter().map(|receiver| receiver.as_object().unwrap().len() - 1);
-    assert_eq!(Vec::from_iter(sizes), [0, 2, 1, 2]);
-    assert_eq!(*at(spec, "/route/routes/1/groupBy"), json!(["redis_cluster", "alertname"]));
+    assert_eq!(Vec::from_iter(sizes), [0, 2, 1, 2, 0]);
+    assert_eq!(at(spec, "/receivers/4/name"), at(spec, "/route/routes/0/receiver"));
+    assert_eq!(*at(spec, "/route/routes/2/groupBy"), json!(["redis_cluster", "alertname"]));
     // The operator loads no file with templates.
     let text = as_text(at(spec, "/receivers/1/slackConfigs/0/text"));
     assert!(

@@ -21,7 +21,12 @@
 {{- end }}
 {{- end }}
 {{- $receivers := list (dict "name" $file.route.receiver) }}
+{{- /* Only the routes by priority notify somebody. */}}
+{{- $empty := list }}
 {{- range $route := $file.route.routes }}
+{{- if ne (first $route.matchers).name "priority" }}
+{{- $empty = append $empty (dict "name" $route.receiver) }}
+{{- else }}
 {{- $priority := (first $route.matchers).value }}
 {{- $receiver := dict "name" $route.receiver }}
 {{- range $serviceName := get $chosen $priority | default (get $chosen "") | default list }}
@@ -40,6 +45,7 @@
 {{- end }}
 {{- $receivers = append $receivers $receiver }}
 {{- end }}
+{{- end }}
 apiVersion: monitoring.coreos.com/v1alpha1
 kind: AlertmanagerConfig
 metadata:
@@ -48,5 +54,5 @@ metadata:
   labels:
     {{- include "redis-cluster-exporter.labels" (list . $values.labels) | nindent 4 }}
 spec:
-  {{- toYaml (dict "route" $file.route "receivers" $receivers "inhibitRules" $file.inhibitRules) | nindent 2 }}
+  {{- toYaml (dict "route" $file.route "receivers" (concat $receivers $empty) "inhibitRules" $file.inhibitRules) | nindent 2 }}
 {{- end }}

@@ -1,0 +1,159 @@
+//! Confirms that a failover was a handover, which loses no writes. Reported by `failover_happened`. Three conditions must hold:
+//!
+//! 1. The roles changed within one poll of a request, which the new primary counts as a message `mfstart`.
+//! 2. The old primary kept replying until then. It may be stopped at once afterwards, as in a rolling restart.
+//! 3. The new primary counted exactly one `CLUSTER FAILOVER`. A request that timed out, followed by `FORCE`, counts two.
+//!
+//! INFO commandstats is read one poll after a request, so the third condition is often decided one poll after the others.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use crate::model::cluster_nodes::{NodeId, Role};
+use crate::model::cluster_view::{ClusterView, Member};
+use crate::model::node_snapshot::NodeSnapshot;
+use crate::model::time::MonotonicTime;
+use crate::trackers::counters::{Continuity, Readings, Window, measure_growth};
+
+/// Longest time from the last reply before a request to the poll that shows the new roles, in poll intervals: one until a poll shows
+/// the request, one more for the roles, and half of one because polls start late.
+const MAX_REQUEST_AGE: f64 = 2.5;
+
+/// How long the count of the new primary may take, in poll intervals. That allows for one missed poll.
+const MAX_WAIT: f64 = 2.5;
+
+/// The messages that announce a failed node. Every automatic failover follows one of them.
+const FAIL_MESSAGES: [&str; 2] = ["cluster_stats_messages_fail_sent", "cluster_stats_messages_fail_received"];
+
+/// The counters of a node at one reply.
+#[derive(Clone, Copy, Debug)]
+struct Reading {
+    at: MonotonicTime,
+    requests: u64,
+    fail_messages: u64,
+    /// Accepted calls of `CLUSTER FAILOVER` when they were last read; `None` if they never were. An outdated number makes
+    /// a handover seem to have more calls, and so confirms nothing.
+    calls: Option<u64>,
+}
+
+impl Reading {
+    /// The counters of a process when it started; `None` if it does not report its uptime.
+    fn from_start(snapshot: &NodeSnapshot, now: MonotonicTime) -> Option<Self> {
+        let at = now.minus(Duration::from_secs(snapshot.uptime_seconds()?));
+        Some(Self { at, requests: 0, fail_messages: 0, calls: Some(0) })
+    }
+}
+
+/// What the counters of one process show about handovers.
+#[derive(Clone, Debug, Default)]
+struct NodeCounters {
+    readings: Readings<Reading>,
+    /// The last reading before its latest request; `None` if there was no request since the counters began.
+    before_request: Option<Reading>,
+    /// The last poll that showed a new message about a failed node.
+    failure_seen_at: Option<MonotonicTime>,
+}
+
+impl NodeCounters {
+    fn add_reply(&mut self, member: &Member, at: MonotonicTime) {
+        let Some((snapshot, cluster)) = member.snapshot_with_info().zip(member.cluster_info()) else {
+            return;
+        };
+        let continuity = self.readings.follow(snapshot);
+        let before = match continuity {
+            Continuity::Continued => self.readings.last().copied(),
+            // A replica may take over before the first poll after its restart.
+            Continuity::Restarted => Reading::from_start(snapshot, at),
+            Continuity::Reset => None,
+        };
+        let earlier_calls =
+            if continuity == Continuity::Reset { Some(0) } else { before.and_then(|it| it.calls) };
+        let now = Reading {
+            at,
+            requests: cluster.count_handover_requests(),
+            fail_messages: cluster.sum_lines(&FAIL_MESSAGES),
+            calls: count_calls(snapshot).or(earlier_calls),
+        };
+        self.readings.add(snapshot, at, now, Window::PREVIOUS);
+        if continuity != Continuity::Continued {
+            self.before_request = None;
+        }
+        let Some(before) = before else { return };
+        if measure_growth(now.requests, before.requests) > Some(0) {
+            self.before_request = Some(before);
+        }
+        if measure_growth(now.fail_messages, before.fail_messages) > Some(0) {
+            self.failure_seen_at = Some(at);
+        }
+    }
+}
+
+/// The calls of `CLUSTER FAILOVER` that a node has accepted; `None` unless this poll has read them. They are always 0 on servers
+/// that do not count subcommands.
+fn count_calls(snapshot: &NodeSnapshot) -> Option<u64> {
+    let is_current = snapshot.command_stats_at == Some(snapshot.queried_at);
+    let counts = snapshot.command_counts.as_ref().filter(|_| is_current)?;
+    Some(counts.find("cluster|failover").unwrap_or_default().count_successes())
+}
+
+/// The requests for handovers of all members.
+#[derive(Clone, Debug, Default)]
+pub(super) struct HandoverTracker {
+    nodes: BTreeMap<NodeId, NodeCounters>,
+}
+
+impl HandoverTracker {
+    /// Adds a view.
+    pub(super) fn update(&mut self, view: &ClusterView) {
+        self.nodes.retain(|id, _| view.member(*id).is_some());
+        for member in &view.members {
+            self.nodes.entry(member.id).or_default().add_reply(member, view.polled_at);
+        }
+    }
+
+    /// Whether the old primary kept replying until a failover that this view is the first to show. `last` is the view before it.
+    pub(super) fn has_kept_replying(
+        &self,
+        view: &ClusterView,
+        last: &ClusterView,
+        old: NodeId,
+        new: NodeId,
+    ) -> bool {
+        let Some((before, now)) = last.member(old).zip(view.member(old)) else { return false };
+        // A node that has failed since then does not know of its new role.
+        let has_failed_as_primary = now.is_failed && now.primary != Some(new);
+        // Between slow polls, a primary can fail, be replaced and return.
+        let may_have_returned = now.is_up()
+            && view.polled_at.seconds_since(last.polled_at) > view.node_timeout()
+            && self.nodes.get(&new).is_some_and(|node| node.failure_seen_at == Some(view.polled_at));
+        before.is_up() && !before.is_failed && !has_failed_as_primary && !may_have_returned
+    }
+
+    /// Whether a single `CLUSTER FAILOVER` on the `new` primary has caused the failover that the poll at `seen_at` showed. `None`
+    /// if a later poll must decide that.
+    pub(super) fn was_requested_once(
+        &self,
+        view: &ClusterView,
+        new: NodeId,
+        seen_at: MonotonicTime,
+        interval: Duration,
+    ) -> Option<bool> {
+        let undecided =
+            (view.polled_at.duration_since(seen_at) > interval.mul_f64(MAX_WAIT)).then_some(false);
+        let member = view.member(new).filter(|member| member.is_up());
+        let Some(snapshot) = member.and_then(Member::snapshot_with_info) else { return undecided };
+        // Its peers can show the promotion in a poll in which it has replied just before.
+        let role = snapshot.replication.as_ref().map(|replication| replication.role);
+        if seen_at == view.polled_at && matches!(role, Ok(Role::Replica)) {
+            return undecided;
+        }
+        let earliest = seen_at.minus(interval.mul_f64(MAX_REQUEST_AGE));
+        let before = self.nodes.get(&new).and_then(|node| node.before_request);
+        let calls_before = before.filter(|it| (earliest..=seen_at).contains(&it.at)).and_then(|it| it.calls);
+        match (calls_before, count_calls(snapshot)) {
+            (Some(before), Some(now)) => Some(measure_growth(now, before) == Some(1)),
+            (Some(_), None) if snapshot.command_counts.is_some() => undecided,
+            _ => Some(false),
+        }
+    }
+}
