@@ -77,6 +77,8 @@ fn needs_no_flags_again_and_loses_no_cluster() {
         let receiver = config["receivers"][index].as_object().unwrap();
         assert!(receiver.len() == 2 && receiver.contains_key(key), "{receiver:?}");
     }
+    assert_eq!(config["route"]["routes"][0]["receiver"], "planned-work");
+    assert_eq!(config["receivers"][4], serde_json::json!({ "name": "planned-work" }));
 
     let output = export(dir.path(), ". 127.0.0.1:2 --receiver P1=teams").1;
     assert!(

@@ -64,6 +64,9 @@ fn describe(context: &Context<'_>, failover: &Failover) -> String {
     if failover.is_handover {
         return format!("Planned handover {change}, as requested with CLUSTER FAILOVER.");
     }
+    if failover.awaited_node.is_some() {
+        return format!("Failover {change}; it may be a planned handover.");
+    }
     let impact = if *uncovered_seconds > 0.0 {
         format!("its slots had no live owner for up to {}", format_seconds(*uncovered_seconds))
     } else {

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use redis_cluster_exporter::commands::CommandId;
 use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
+use redis_cluster_exporter::model::finding::Severity;
 
 use crate::checks::polls::{POLL, PollSequence, healthy, later, poll_all};
 use crate::common::analyzed_replies::samples;
@@ -154,7 +155,18 @@ fn poll_in_the_middle_of_a_handover_does_not_hide_it() {
         row.primary = Some("m1".to_owned());
         row.slots = [(0, 0); 0].into_iter().collect();
     });
-    assert_confirmed(&poll_all(&[healthy(), halfway, handed_over()]));
+    // The old primary can also be queried first, so that both claim the slots.
+    let both = requested().claims("r1", 0..=5460);
+    for middle in [halfway, both] {
+        let during = poll_all(&[healthy(), middle.clone()]);
+        let problems = during.0.check_results.iter().filter(|it| !it.state.findings().is_empty());
+        let pages = problems.filter(|it| it.severity == Severity::P1).map(|it| it.check.code);
+        assert_eq!(Vec::from_iter(pages), [""; 0]);
+        assert!(during.0.alerts.iter().all(|alert| !alert.is_due || alert.is_planned == Some(true)));
+        let after = poll_all(&[healthy(), middle, handed_over()]);
+        assert_confirmed(&after);
+        assert_eq!((after.firing(), after.0.history.service.gaps.len()), (vec![CHECK], 0));
+    }
     assert_confirmed(&poll_all(&[healthy(), handed_over().hide("r1"), handed_over()]));
 }
 
