@@ -15,7 +15,6 @@ use std::path::Path;
 
 use crate::common::golden::golden;
 use redis_cluster_exporter::cli::Cli;
-use redis_cluster_exporter::generated;
 
 #[test]
 fn generated_tables_are_up_to_date() {
@@ -51,9 +50,9 @@ fn file_names(dir: &Path) -> BTreeSet<String> {
 }
 
 #[test]
-fn readme_shows_the_minimal_acl() {
-    // Servers before 7.0 accept rules for subcommands that they do not have, so that one line fits all.
-    let (_, servers) = generated::ACL_SERVERS[1];
-    let line = generated::acl_line(servers);
-    assert!(include_str!("../../README.md").lines().any(|shown| shown == line), "wanted: {line}");
+fn readme_leads_to_the_acl_line_of_each_version() {
+    // One line for all versions would lack permissions on most of them.
+    let readme = include_str!("../../README.md");
+    assert!(!readme.contains("ACL SETUSER monitor"));
+    assert!(readme.contains("(docs/redis-acl.md#acl-setuser-by-version)"));
 }

@@ -2,6 +2,7 @@
 
 use std::process::Command;
 
+use redis_cluster_exporter::generated::{ACL_SERVERS, acl_line};
 use serde_json::{Value, json};
 
 use crate::common::exporter::Exporter;
@@ -152,16 +153,16 @@ fn refused_key_count_is_logged_once_by_each_primary() {
 }
 
 #[test]
-fn healthy_cluster_is_ok_with_the_user_of_the_readme() {
+fn healthy_cluster_has_no_note_with_the_newest_acl_line_that_its_servers_accept() {
     if !available(&server()) {
         return;
     }
-    let readme = include_str!("../../README.md");
-    let line = readme.lines().find(|line| line.starts_with("ACL SETUSER ")).expect("a line ACL SETUSER");
-    let line = line.replace(">PASSWORD", ">pw");
-    let words: Vec<&str> = line.split(' ').collect();
     let cluster = Cluster::of(3, 1).boot();
+    let lines = ACL_SERVERS.map(|(_, since)| acl_line(since).replace(">PASSWORD", ">pw"));
+    let mut commands = lines.iter().rev().map(|line| Vec::from_iter(line.split(' ')));
+    let words = commands.find(|words| cluster.cli(cluster.primary(0), words) == "OK").expect("a line");
     cluster.all(&words);
     let report = check_report(&seed_url(words[2], "pw", cluster.primary(0)));
     assert_eq!((&report["verdict"], &report["findings"]), (&json!("ok"), &json!([])), "{report:#}");
+    assert!(!report.to_string().contains("optional_rights_missing"), "{report:#}");
 }

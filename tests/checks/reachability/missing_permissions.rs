@@ -178,10 +178,10 @@ fn acl_line_of_every_recorded_server_contains_exactly_its_commands() {
 }
 
 #[test]
-fn healthy_cluster_of_every_recorded_version_is_ok_with_the_user_of_the_readme() {
-    let readme =
-        include_str!("../../../README.md").lines().find(|line| line.starts_with("ACL SETUSER ")).unwrap();
-    let granted = acl_rules(readme);
+fn healthy_cluster_of_every_recorded_version_is_ok_with_the_rules_that_all_versions_accept() {
+    let (_, redis_7_0) = ACL_SERVERS[1];
+    let line = acl_line(redis_7_0);
+    let granted = acl_rules(&line);
     let mut noted = BTreeSet::new();
     for state in healthy_states() {
         let mut nodes: Vec<Replies> = state.nodes().into_iter().map(|(_, replies)| replies).collect();
