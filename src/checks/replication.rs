@@ -3,6 +3,7 @@
 //! Other modules may ask for the lag of a replica, and for replication buffers that fit the writes of a shard.
 
 pub(super) mod clock_skew;
+mod full_sync_estimate;
 pub(super) mod replica_link_down;
 pub(super) mod replica_orphaned;
 mod replica_state;
@@ -11,5 +12,6 @@ pub(super) mod replication_lag;
 pub(super) mod replication_lag_critical;
 pub(super) mod resync_loop;
 
+pub(super) use full_sync_estimate::estimate_full_sync;
 pub(crate) use replica_state::find_replication_lag;
-pub(super) use replication_buffers::{bytes_written, enlarge_replication_buffers};
+pub(super) use replication_buffers::{bytes_written, enlarge_buffers_for_sync};

@@ -24,10 +24,20 @@ pub(in crate::checks) fn bytes_written(context: &Context<'_>, node: Node<'_>) ->
 
 /// Enlarges the backlog and the output buffers of a shard so that they hold twice these bytes. The backlog counts towards
 /// `maxmemory`: where that has no room, it is raised by as much. Empty if the memory of a host does not suffice.
-pub(in crate::checks) fn enlarge_replication_buffers<'a>(
+pub(super) fn enlarge_replication_buffers<'a>(
     context: &Context<'a>,
     primary: &Member,
     bytes: u64,
+) -> Vec<SettingChange<'a>> {
+    enlarge_buffers_for_sync(context, primary, bytes, 0)
+}
+
+/// Like [`enlarge_replication_buffers`], and the output buffers also hold twice the bytes that are written during a full sync.
+pub(in crate::checks) fn enlarge_buffers_for_sync<'a>(
+    context: &Context<'a>,
+    primary: &Member,
+    bytes: u64,
+    during_sync: u64,
 ) -> Vec<SettingChange<'a>> {
     let nodes = context.nodes_of_shard(primary);
     let wanted = (bytes * 2).next_multiple_of(MIB);
@@ -35,7 +45,7 @@ pub(in crate::checks) fn enlarge_replication_buffers<'a>(
     let backlog = sizes.clone().fold(wanted, u64::max);
     let growths = nodes.iter().zip(sizes.map(|size| backlog - size));
     // Redis 6.2 keeps what a replica has not received yet in addition to the backlog.
-    let buffer = (backlog + backlog / 2).next_multiple_of(MIB);
+    let buffer = (backlog + backlog / 2).max(during_sync.min(u64::MAX / 4) * 2).next_multiple_of(MIB);
     if !nodes.iter().all(|node| context.free_memory(node.member) > Some(buffer)) {
         return Vec::new();
     }

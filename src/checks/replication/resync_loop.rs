@@ -155,7 +155,7 @@ fn counts_cut_off_clients(node: Node<'_>) -> bool {
 }
 
 /// Whether a client was disconnected for its output buffer and a full sync followed, in the same poll or the next one.
-fn is_followed_by_full_sync(cut: &FullSyncs, back: &FullSyncs) -> bool {
+pub(super) fn is_followed_by_full_sync(cut: &FullSyncs, back: &FullSyncs) -> bool {
     cut.buffer_disconnections > 0
         && back.count > back.expected
         && (back.after..=back.seen_at).contains(&cut.seen_at)

@@ -2,7 +2,7 @@
 
 use crate::checks::check_groups::SETUP_CHECKS;
 use crate::checks::polls::{PollSequence, healthy, on_all, poll_twice};
-use crate::common::scenario::evidence;
+use crate::common::scenario::{CheckedPoll, commands, evidence};
 use crate::common::simulated_cluster::Cluster;
 
 #[test]
@@ -48,4 +48,50 @@ fn backlog_smaller_than_recent_writes_is_reported() {
             .summary
             .contains("repl-backlog-size on 10.0.0.1:6379 (1.0 MB hold less than 60 s of writes, 6.0 MB)")
     );
+}
+
+/// Polls a shard with so many bytes of data and a backlog of 256 MiB, to which 14 MB/s are written.
+fn poll_written_shard(dataset: u64, change: impl Fn(Cluster, u64) -> Cluster) -> CheckedPoll {
+    let mut watch = PollSequence::default();
+    watch.analyzer.setup.limits.ignored_risky_settings = vec!["repl-backlog-size".to_owned()];
+    let polls = (0..25).map(|poll| {
+        let cluster = ["m1", "r1"].iter().fold(healthy(), |cluster, name| {
+            cluster
+                .offset(name, poll * 70_000_000)
+                .setting(name, "repl-backlog-size", "268435456")
+                .setting(name, "maxmemory", "9000000000")
+                .info(name, "maxmemory", "9000000000")
+                .info(name, "used_memory", &(dataset + 270_000_000).to_string())
+                .info(name, "used_memory_dataset", &dataset.to_string())
+        });
+        watch.poll(&change(cluster, poll))
+    });
+    polls.reduce(|_, last| last).unwrap()
+}
+
+#[test]
+fn output_buffer_must_hold_the_writes_of_a_full_sync_of_this_dataset() {
+    assert!(poll_written_shard(25_000_000, |cluster, _| cluster).is_clear("config_risky"));
+    let large = poll_written_shard(2_000_000_000, |cluster, _| cluster);
+    let summary = &large.finding("config_risky").summary;
+    assert!(summary.contains("cut off at 268.4 MB, a full sync of about 40"), "{summary}");
+    let commands = commands(&large, "config_risky").join("\n");
+    assert!(commands.contains("client-output-buffer-limit"), "{commands}");
+    assert!(!commands.contains("maxmemory") && !commands.contains("repl-backlog-size"), "{commands}");
+    let slow = poll_written_shard(25_000_000, |it, _| it.info("m1", "rdb_last_bgsave_time_sec", "30"));
+    assert!(slow.finding("config_risky").summary.contains("a full sync of about 30"));
+}
+
+#[test]
+fn output_buffer_that_has_overflowed_is_reported_whatever_the_dataset_is() {
+    let checked = poll_written_shard(25_000_000, |cluster, poll| {
+        let count = u64::from(poll >= 3).to_string();
+        cluster.info("m1", "sync_full", &count).info(
+            "m1",
+            "client_output_buffer_limit_disconnections",
+            &count,
+        )
+    });
+    assert!(checked.finding("config_risky").summary.contains("client-output-buffer-limit"));
+    assert_eq!(checked.finding("resync_loop").situation, "buffers_too_small");
 }

@@ -2,7 +2,7 @@
 
 use crate::checks::failover::replicas_of;
 use crate::checks::prelude::*;
-use crate::checks::replication::{bytes_written, enlarge_replication_buffers};
+use crate::checks::replication::{bytes_written, enlarge_buffers_for_sync, estimate_full_sync};
 use crate::checks::setting_change::{SettingChange, change_on_all};
 use crate::model::check_limits::risky_settings::{
     BACKLOG_SIZE, MAXMEMORY, MIN_REPLICAS, NODE_TIMEOUT, OUTPUT_BUFFER_LIMIT,
@@ -112,7 +112,11 @@ fn find_backlog_risk<'a>(context: &Context<'a>, node: Node<'a>) -> Option<Risk<'
     if written > node.counted_memory()? {
         return None;
     }
-    let changes = enlarge_replication_buffers(context, node.member, written);
+    let during_sync = estimate_full_sync(context, node).map_or(0, |sync| sync.written);
+    let mut changes = enlarge_buffers_for_sync(context, node.member, written, during_sync);
+    if changes.is_empty() {
+        changes = enlarge_buffers_for_sync(context, node.member, written, 0);
+    }
     let (size, written, seconds) =
         (format_bytes(size), format_bytes(written), context.limits.backlog_write_seconds);
     let why = format!("{size} hold less than {seconds:.0} s of writes, {written}");
@@ -122,13 +126,15 @@ fn find_backlog_risk<'a>(context: &Context<'a>, node: Node<'a>) -> Option<Risk<'
 fn find_output_buffer_risk<'a>(context: &Context<'a>, node: Node<'a>) -> Option<Risk<'a>> {
     let limit = node.replica_buffer_limits()?.hard?;
     let backlog = node.snapshot.unsigned_setting(BACKLOG_SIZE).unwrap_or(0);
-    let written = bytes_written(context, node).unwrap_or(0);
-    let (what, needed) =
-        if backlog < written { ("a minute's full sync", written) } else { ("the backlog", backlog) };
+    let sync = estimate_full_sync(context, node).filter(|sync| backlog < sync.written);
+    let needed = sync.map_or(backlog, |sync| sync.written);
     if limit >= needed {
         return None;
     }
-    let changes = enlarge_replication_buffers(context, node.member, written);
+    let what = sync.map_or("the backlog".to_owned(), |sync| {
+        format!("a full sync of about {}", format_seconds(sync.seconds))
+    });
+    let changes = enlarge_buffers_for_sync(context, node.member, 0, sync.map_or(0, |sync| sync.written));
     let why =
         format!("replicas are cut off at {}, {what} takes {}", format_bytes(limit), format_bytes(needed));
     (!changes.is_empty()).then_some(Risk { why, changes })
