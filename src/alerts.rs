@@ -1,9 +1,10 @@
-//! Follows the results of the checks over time: which findings are open, which are carried for nodes that do not reply, which
-//! alerts are due, and what their notifications say. No check reads any of it.
+//! Follows the results of the checks over time: which findings are confirmed and open, which are carried for nodes that do not
+//! reply, which alerts are due, and what their notifications say. No check reads any of it.
 
 mod alert;
 mod carried_findings;
 mod due_alerts;
+mod fluctuating_findings;
 mod lasting;
 mod open_findings;
 mod text;
@@ -23,6 +24,8 @@ pub(crate) use text::{FIRST_STEP, MORE_STEPS, NEXT_STEP};
 pub(crate) struct Alerts {
     #[serde(skip)]
     pub(crate) carried: carried_findings::CarriedFindings,
+    #[serde(skip)]
+    pub(crate) fluctuating: fluctuating_findings::FluctuatingFindings,
     pub(crate) open: open_findings::FindingTracker,
     due: due_alerts::AlertTracker,
 }

@@ -51,11 +51,18 @@ pub struct History {
     event_log: Arc<EventLog>,
     /// Time between polls.
     interval: Duration,
+    /// Whether the polls are read from captures, so that no further poll can follow.
+    is_from_captures: bool,
     /// What is left to do with a state file.
     restore: restore::Progress,
 }
 
 impl History {
+    /// Creates the history for polls that are read from captures.
+    pub(crate) fn for_captures() -> Self {
+        Self { is_from_captures: true, ..Self::default() }
+    }
+
     /// Adds the view of a new poll. Returns the previous poll, and what the checks need to know of all earlier ones.
     pub fn add_view(
         &mut self,
@@ -74,6 +81,7 @@ impl History {
         let previous = self.trackers.last_replies.find_previous_poll(view, last);
         let mut summary = self.trackers.update(view, &previous, &self.resolved_names, interval, limits);
         summary.hot_slots.clone_from(&self.hot_slots);
+        summary.is_from_captures = self.is_from_captures;
         (previous, summary)
     }
 
@@ -132,6 +140,18 @@ impl History {
     /// Decides which alerts are due.
     pub fn decide_alerts(&mut self, check_results: &[CheckResult], view: &ClusterView) -> Vec<Alert> {
         self.alerts.decide(check_results, view, self.interval)
+    }
+
+    /// Holds back the findings about fluctuating values until several polls confirm them, and keeps those open that keep returning.
+    pub(crate) fn smooth_findings(
+        &mut self,
+        check_results: &mut [CheckResult],
+        alerts: &[Alert],
+        view: &ClusterView,
+    ) {
+        if !self.is_from_captures {
+            self.alerts.fluctuating.smooth(check_results, alerts, view);
+        }
     }
 
     /// Sets since when each finding has been open. Adds the topology changes in `summary`, and the findings that opened or

@@ -189,8 +189,9 @@ pub fn analyze_snapshots(
     history.add_last_findings(&mut check_results, &view);
     let redundancy = count_survived_failures(&context);
     let (impact, notes) = (context.cluster_impact(), checks::notes(&context));
-    summary.event_log = history.record_findings(&mut check_results, &summary, view.polled_at);
     let alerts = history.decide_alerts(&check_results, &view);
+    history.smooth_findings(&mut check_results, &alerts, &view);
+    summary.event_log = history.record_findings(&mut check_results, &summary, view.polled_at);
     PollResult {
         cluster: cluster.clone(),
         interval: *interval,

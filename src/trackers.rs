@@ -47,7 +47,7 @@ use failover::{ClientListResult, TopologyTracker, TrafficTracker};
 use forecasts::ForecastTracker;
 use load::{LoadTracker, NodeLoad, SeriesTracker};
 use membership::{ForgottenNodes, SeparateClusters};
-use memory::FullestSlotTracker;
+use memory::{FullestSlotTracker, HitRateTracker};
 use migrations::{MigrationTracker, SlotTransferTracker, update_statuses};
 use node_states::NodeStateTracker;
 use previous_poll::{LastReplies, PreviousPoll};
@@ -96,6 +96,8 @@ pub(crate) struct Trackers {
     flushes: FlushTracker,
     #[serde(default)]
     load: LoadTracker,
+    #[serde(default)]
+    hit_rates: HitRateTracker,
     #[serde(default)]
     pub(crate) host_names: HostNameTracker,
     pub(crate) separate_clusters: SeparateClusters,
@@ -178,6 +180,7 @@ impl Trackers {
 
         // The service that clients get.
         let counter_rates = self.counter_rates.update(view);
+        let hit_rates = self.hit_rates.update(view, previous);
         let write_pauses = self.write_pauses.update(view);
         let max_response = limits.node_response_seconds;
         let blocked = last_with_slots
@@ -226,6 +229,7 @@ impl Trackers {
             fullest_slots,
             flushes,
             counter_rates,
+            hit_rates,
             write_pauses,
             service: self.gaps.record.clone(),
             loads,
@@ -248,7 +252,8 @@ impl Trackers {
                 enlarged_buffers: self.settings.enlarged_buffers.clone(),
                 healthy_rates: self.healthy_rates.seen_at,
             },
-            // `History` has these two.
+            // `History` has these three.
+            is_from_captures: false,
             event_log: Arc::default(),
             hot_slots: BTreeMap::new(),
         }
@@ -280,6 +285,7 @@ impl Trackers {
             self.orphaned_keys.clear();
             self.migration_progress = MigrationTracker::default();
             self.traffic = TrafficTracker::default();
+            self.hit_rates = HitRateTracker::default();
             self.gaps.forget_open_gaps();
             self.requests.forget_levels();
         }

@@ -1,6 +1,7 @@
 //! Results of checks. They are typed: text, JSON and metrics are generated from them and never parsed again.
 
 mod evidence;
+mod fluctuation;
 
 use std::fmt;
 use std::sync::Arc;
@@ -17,6 +18,8 @@ use super::slots::SlotSet;
 pub use super::formats::{format_bytes, format_seconds};
 pub use super::severity::Severity;
 pub use evidence::EvidenceValue;
+#[doc(hidden)]
+pub use fluctuation::Fluctuation;
 
 /// Result of one check in one poll. A check cannot fail, and *unknown* is never treated as *clear*.
 #[derive(Clone, Debug, PartialEq)]
@@ -102,6 +105,9 @@ pub struct Finding {
     /// check. Its steps are shown. Alertmanager does not inhibit the alert, but a P2 or P3 does not begin while the
     /// alert of the cause is due.
     pub caused_by: Option<&'static str>,
+    /// How its value fluctuates, if a healthy cluster can cross the limit for a moment. Several polls must then confirm it.
+    #[doc(hidden)]
+    pub fluctuation: Option<Fluctuation>,
 }
 
 /// The role of nodes that may have keys which no other node has. A step that saves them precedes one that can delete them.
@@ -182,6 +188,12 @@ impl Finding {
     /// The evidence that people are shown: all but empty lists and texts. JSON has these, too.
     pub(crate) fn shown_evidence(&self) -> impl Iterator<Item = &(&'static str, EvidenceValue)> {
         self.evidence.iter().filter(|(_, value)| !value.to_string().is_empty())
+    }
+
+    /// Marks it as a finding about a fluctuating value, which several polls must confirm.
+    #[must_use]
+    pub(crate) fn with_fluctuation(self, fluctuation: impl Into<Option<Fluctuation>>) -> Self {
+        Self { fluctuation: fluctuation.into(), ..self }
     }
 
     /// Sets the situation, which selects the steps of the runbook.

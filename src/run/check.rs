@@ -53,7 +53,7 @@ pub fn check_captures(
     settings: &AnalysisSettings,
     directories: &[PathBuf],
 ) -> Result<Option<PollResult>, CaptureError> {
-    let mut history = History::default();
+    let mut history = History::for_captures();
     let mut last = None;
     for directory in directories {
         let recorded = capture::read_with_causes(directory)?;

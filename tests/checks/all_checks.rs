@@ -1,6 +1,7 @@
 //! What holds for the checks of all subjects.
 
 mod counters;
+mod fluctuating_values;
 mod healthy;
 mod hidden_values;
 mod interrupted_events;

@@ -29,7 +29,7 @@ fn describe<'a>(checked: &'a CheckedPoll, code: &str) -> (&'a str, &'a str) {
     (finding.situation, &finding.summary)
 }
 
-/// The result 25 seconds after the first primary has got this work.
+/// The result 50 seconds after the first primary has got this work.
 fn change(work: &[Work]) -> CheckedPoll {
-    Workload::new().poll(work, 5)
+    Workload::new().poll(work, 10)
 }

@@ -4,4 +4,5 @@ mod caches_and_hosts;
 mod contents;
 mod fragmentation;
 mod full_memory;
+mod hit_rates;
 mod limits;

@@ -16,6 +16,7 @@ mod membership;
 mod memory;
 mod migrations;
 mod move_plans;
+mod noise;
 mod polls;
 mod reachability;
 mod released_state;

@@ -95,7 +95,9 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         }
     }
     summary.push('.');
+    let is_harmless = rejected.is_none_or(|rejected| rejected <= 0.0) && in_use < limit;
     let finding = Finding::new(Subject::node(node.member), summary)
+        .with_fluctuation(is_harmless.then_some(Gauge))
         .with_evidence("connections", Count(in_use))
         .with_evidence("maxclients", Count(maxclients))
         .with_optional_evidence("reserved", reserved.map(Count))

@@ -148,6 +148,7 @@ fn build_finding(context: &Context<'_>, node: Node<'_>, found: &[HighLoad<'_>]) 
     let fullest = fullest.map(|stat| (stat.slot.to_string(), Count(stat.keys))).collect_vec();
     let hot_keys: Vec<_> = node.snapshot.hot_keys.iter().flatten().map(describe_hot_key).collect();
     let finding = Finding::new(Subject::node(node.member), summary)
+        .with_fluctuation(if data.is_some() { Gauge } else { MinuteRate })
         .with_map("loads", loads)
         .with_evidence("limit", Ratio(context.limits.load_imbalance_ratio))
         .with_evidence("slots", node.member.slots.clone())

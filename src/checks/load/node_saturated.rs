@@ -46,6 +46,7 @@ fn build_finding(context: &Context<'_>, node: Node<'_>, load: &NodeLoad, busy: f
     summary.extend(describe_peers(context, node));
     summary.extend(load.slow_replies.map(|slow| format!(" {}", describe_slow_replies(&slow))));
     let finding = Finding::new(Subject::node(node.member), summary)
+        .with_fluctuation(load.slow_replies.is_none().then_some(Gauge))
         .in_situation(cause.map_or("cause_is_unknown", |cause| cause.situation))
         .with_word("SEED", format_seed(context, node.member))
         .with_evidence("limit", Ratio(context.limits.busy_ratio));

@@ -1,30 +1,50 @@
-//! A node evicts keys that are still needed: while it evicts, fewer reads find their key than before.
+//! A primary evicts keys that are still needed: it evicts, and the hit rate of its shard has been lower than in the recent past for
+//! minutes. `trackers::memory` decides what counts as lower.
 //!
-//! A cache that evicts and keeps its hit rate is healthy, whether its keys have a TTL or not. Hit rates fluctuate, so small
-//! differences are ignored. Without reads the hit rate is unknown. A node that cannot evict (`maxmemory 0`, `noeviction`) is
+//! A cache that evicts and keeps its hit rate is healthy, whether its keys have a TTL or not. While a primary evicts, the result is
+//! unknown without reads, and until the exporter has observed some minutes. A node that cannot evict (`maxmemory 0`, `noeviction`) is
 //! clear without a second poll.
+//!
+//! Captures rarely cover minutes, and no further poll follows them. In them, a collapse below the hit rate since the start of the
+//! node counts, too.
 
 use super::steps_for_full_memory::with_steps_for_full_memory;
 use crate::checks::prelude::*;
+use crate::trackers::memory::HitRate;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "eviction_pressure",
     severity: Severity::P2,
     hold: minutes(15),
     summary: "Eviction pressure: a node evicts keys that clients still need.",
-    evaluate: |context| context.evaluate_counters(evaluate_node),
+    evaluate: evaluate,
     shares_steps_of: Some("memory_exhaustion"),
     sources: &[Source::Info("maxmemory"), Source::Info("maxmemory_policy")],
     min_clear_time: minutes(5),
 };
 
-/// How much lower the share of reads that find their key must be than before.
-const MIN_DECREASE: f64 = 0.05;
+/// By how much the hit rate in captures must be lower than since the start of the node, and in how many reads. That is seven
+/// standard deviations.
+const COLLAPSE: (f64, f32) = (0.25, 200.0);
 
-const HITS: &str = "keyspace_hits";
-const MISSES: &str = "keyspace_misses";
+/// A shard that is not measured yet keeps the check from being clear. A shard without reads does not, because that can last.
+fn evaluate(context: &Context<'_>) -> CheckState {
+    let (mut states, mut pending) = (Vec::new(), None);
+    for node in context.replying_primaries() {
+        let rates = context.history.hit_rates.get(&node.member.shard);
+        let state = evaluate_primary(context, node, rates);
+        if let Unknown(why) = &state
+            && rates.is_none_or(|rates| !rates.is_measured || rates.evicted.is_none())
+        {
+            pending.get_or_insert_with(|| why.clone());
+        }
+        states.push(state);
+    }
+    let no_primary = states.is_empty().then_some("no primary replies");
+    CheckState::combine(states).or_unknown(pending).or_unknown(no_primary)
+}
 
-fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
+fn evaluate_primary(context: &Context<'_>, node: Node<'_>, rates: Option<&HitRate>) -> CheckState {
     let maxmemory = node.unsigned("maxmemory");
     let policy = node.text("maxmemory_policy");
     let (Some(maxmemory), Some(policy)) = (maxmemory, policy) else {
@@ -33,26 +53,18 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     if maxmemory == 0 || policy == "noeviction" {
         return Clear;
     }
-    let Some(evicted) = context.rate_since_last_reply(node, "evicted_keys") else {
+    let Some((rates, evicted)) = rates.and_then(|rates| Some((rates, rates.evicted?))) else {
         return Unknown(format!("evictions of {node} cannot be compared with an earlier poll"));
     };
-    if evicted <= 0.0 {
-        return Clear;
-    }
-    // If clients read from replicas, the primary evicts and its replicas count the reads.
-    let replicas = context.view.followers(node.member.id);
-    let replicas = replicas.filter_map(|member| context.replying_node(member.id));
-    let mut readers = std::iter::once(node).chain(replicas);
-    let Some((hit_rate, before)) = readers.find_map(|reader| hit_rates(context, reader)) else {
-        return Unknown(format!("{node} evicts keys, and had no reads that show whether they are needed"));
+    let decrease = rates.decrease.map(|it| (f64::from(it.hit_rate), f64::from(it.usual), "before"));
+    let decrease = decrease.or_else(|| find_collapse_in_captures(context, node, rates));
+    let Some((hit_rate, before, when)) = decrease.filter(|_| evicted > 0.0) else {
+        return Clear.or_unknown(find_doubt(node, rates, evicted));
     };
-    if before - hit_rate < MIN_DECREASE {
-        return Clear;
-    }
     let (keys, with_ttl) = node.snapshot.count_keys().unwrap_or_default();
     let summary = format!(
         "{evicted:.1} keys/s evicted by {node}, at its maxmemory of {}: {:.1} % of reads find their key, {:.1} % did \
-         before.",
+         {when}.",
         format_bytes(maxmemory),
         hit_rate * 100.0,
         before * 100.0
@@ -64,20 +76,40 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         .with_optional_evidence("used", node.unsigned("used_memory").map(Bytes))
         .with_evidence("hit_rate", Ratio(hit_rate))
         .with_evidence("hit_rate_before", Ratio(before))
+        .with_optional_evidence("hit_rate_fell_at", rates.decrease.map(|it| context.time(it.since)))
         .with_evidence("keys_without_ttl", Count(keys.saturating_sub(with_ttl)));
     with_steps_for_full_memory(context, finding, node).into()
 }
 
-/// Hit rates of reads: since the previous poll, and before it; `None` without reads.
-fn hit_rates(context: &Context<'_>, node: Node<'_>) -> Option<(f64, f64)> {
-    let growth =
-        |field| context.previous.growth(node.index, node.snapshot, |snapshot| snapshot.unsigned(field));
-    let ((hits, _), (misses, _)) = growth(HITS).zip(growth(MISSES))?;
-    let before = hit_rate(node.unsigned(HITS)? - hits, node.unsigned(MISSES)? - misses)?;
-    Some((hit_rate(hits, misses)?, before))
+/// The present hit rate, the one that it is compared with, and the words for the time of that one.
+fn find_collapse_in_captures(
+    context: &Context<'_>,
+    node: Node<'_>,
+    rates: &HitRate,
+) -> Option<(f64, f64, &'static str)> {
+    let hit_rate = rates.share.filter(|_| context.history.is_from_captures && !rates.is_measured)?;
+    let [hits, misses] = ["keyspace_hits", "keyspace_misses"].map(|field| node.amount(field) as f64);
+    let (before, (decrease, reads)) = (hits / (hits + misses).max(1.0), COLLAPSE);
+    (before - hit_rate >= decrease && rates.reads >= reads).then_some((
+        hit_rate,
+        before,
+        "since the node started",
+    ))
 }
 
-fn hit_rate(hits: u64, misses: u64) -> Option<f64> {
-    let reads = hits.saturating_add(misses);
-    (reads > 0).then(|| hits as f64 / reads as f64)
+/// Why a primary without a finding is not clear.
+fn find_doubt(node: Node<'_>, rates: &HitRate, evicted: f64) -> Option<String> {
+    if evicted <= 0.0 {
+        let may_go_on = rates.decrease.is_some() && !rates.is_measured;
+        return may_go_on.then(|| format!("further polls must show whether {node} still evicts keys"));
+    }
+    let Some(share) = rates.share else {
+        return Some(format!("{node} evicts keys, and had no reads that show whether they are needed"));
+    };
+    (!rates.is_measured).then(|| {
+        format!(
+            "{node} evicts {evicted:.1} keys/s, and {:.0} % of reads find their key; a hit rate is judged over minutes",
+            share * 100.0
+        )
+    })
 }

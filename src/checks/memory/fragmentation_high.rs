@@ -71,6 +71,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>, limit: f64) -> CheckStat
         split.remedy()
     );
     let finding = Finding::new(Subject::node(node.member), summary)
+        .with_fluctuation(Gauge)
         .with_evidence("ratio", Ratio(ratio))
         .with_evidence("limit", Ratio(limit))
         .with_evidence("lost", Bytes(lost))

@@ -42,6 +42,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         format_bytes(limit)
     );
     Finding::new(Subject::node(node.member), summary)
+        .with_fluctuation(Gauge)
         .in_situation(situation)
         .with_evidence("memory", Bytes(total))
         .with_evidence("limit", Bytes(limit))

@@ -94,6 +94,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         format_bytes(limit)
     );
     let finding = Finding::new(Subject::node(node.member), summary)
+        .with_fluctuation(Gauge)
         .with_evidence("used", Bytes(used))
         .with_evidence("maxmemory", Bytes(limit))
         .with_evidence("share", Ratio(share))
@@ -150,6 +151,7 @@ fn evaluate_machine(context: &Context<'_>, host: &Host<'_>, nodes: &[Node<'_>]) 
     let nodes = used.iter().map(|(node, _)| *node).collect_vec();
     let each = used.iter().map(|(node, rss)| (node, Bytes(*rss)));
     let finding = Finding::new(Subject::nodes(&nodes), summary)
+        .with_fluctuation(Gauge)
         .with_evidence("host", host.name)
         .with_evidence("rss", Bytes(rss))
         .with_evidence("host_memory", Bytes(memory))

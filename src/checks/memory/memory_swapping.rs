@@ -38,6 +38,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         format_bytes(used)
     );
     let finding = Finding::new(Subject::node(node.member), summary)
+        .with_fluctuation(Gauge)
         .with_evidence("ratio", Ratio(ratio))
         .with_evidence("limit", Ratio(limit))
         .with_evidence("used", Bytes(used))

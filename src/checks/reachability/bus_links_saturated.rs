@@ -66,6 +66,7 @@ fn build_finding(context: &Context<'_>, node: Node<'_>, buffer: Option<(u64, u64
     }
     let summary = format!("Cluster bus saturated on {node}: {}.", problems.join(", "));
     let finding = Finding::new(Subject::node(node.member), summary)
+        .with_fluctuation((closed <= 0.0).then_some(Gauge))
         .with_optional_evidence("buffer_used", buffer.map(|(used, _)| Bytes(used)))
         .with_optional_evidence("buffer_limit", buffer.map(|(_, limit)| Bytes(limit)))
         .with_evidence("limit_ratio", Ratio(context.limits.bus_link_buffer_ratio))

@@ -72,6 +72,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     // Half of what the size of the cluster does not explain.
     let is_changing = topology_changes.unwrap_or(0.0) > (rate - bound) / 2.0;
     Finding::new(Subject::node(node.member), summary)
+        .with_fluctuation(MinuteRate)
         .with_evidence("rate", PerSecond(rate))
         .with_evidence("limit", PerSecond(limit))
         .with_evidence("bound", PerSecond(bound))

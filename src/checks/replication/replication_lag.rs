@@ -64,6 +64,7 @@ pub(super) fn start_finding(
     let primary = context.end_label(replica.primary);
     let summary = format!("Replica {replica} {state} {lag} behind its primary {primary}. {ending}");
     Finding::new(Subject::node(replica), summary)
+        .with_fluctuation((lag.source == LagSource::ReplicaOffset).then_some(Gauge))
         .in_situation(situation)
         .with_nodes("PRIMARY", context.view.primary_of(replica))
         .with_evidence("lag", Bytes(lag.bytes))

@@ -38,6 +38,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     let summary = format!("{redirects:.0} redirects/s from {role} {node}, more than {limit:.0}/s.");
     let situation = if node.member.is_primary() { "outdated_slot_map" } else { "reads_from_a_replica" };
     let finding = Finding::new(Subject::node(node.member), summary)
+        .with_fluctuation(MinuteRate)
         .in_situation(situation)
         .with_evidence("moved", PerSecond(moved))
         .with_evidence("ask", PerSecond(ask))

@@ -6,7 +6,7 @@
 //!   is nothing to limit, and 0 is the default. Limits that add up to more than the host has are as good as none.
 //! - `repl-backlog-size`: only if it holds less than the configured seconds of the shard's writes. An interruption of the
 //!   link that lasts longer than the backlog costs a full sync.
-//! - `client-output-buffer-limit` of replicas: only if a replica exceeds it during a full sync of as many seconds, or (before
+//! - `client-output-buffer-limit` of replicas: only if a replica exceeds it during a full sync of this dataset, or (before
 //!   Redis 7.0) with a full backlog. It is disconnected then, and starts again.
 //!
 //!   Both only if the hosts have the memory for larger buffers.
@@ -114,6 +114,8 @@ fn build_finding(mut risky: Vec<RiskySetting<'_>>, situation: &'static str) -> O
     let noun = if settings.len() == 1 { "setting" } else { "settings" };
     let summary = format!("{} risky {noun}: {}.", settings.len(), settings.join("; "));
     let evidence: Vec<_> = risky.iter().map(list_nodes).collect();
+    let needs_rates =
+        risky.iter().all(|risky| [BACKLOG_SIZE, OUTPUT_BUFFER_LIMIT].contains(&risky.rule.setting));
     let mut changes: Vec<SettingChange<'_>> = Vec::new();
     for change in risky.into_iter().flat_map(|setting| setting.nodes).flat_map(|(_, (_, risk))| risk.changes)
     {
@@ -122,7 +124,9 @@ fn build_finding(mut risky: Vec<RiskySetting<'_>>, situation: &'static str) -> O
             changes.push(change);
         }
     }
-    let finding = Finding::new(Subject::nodes(labels), summary).with_evidence("settings", evidence);
+    let finding = Finding::new(Subject::nodes(labels), summary)
+        .with_evidence("settings", evidence)
+        .with_fluctuation(needs_rates.then_some(MinuteRate));
     Some(with_changes(finding, &changes).in_situation(situation))
 }
 

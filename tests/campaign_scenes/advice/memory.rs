@@ -2,6 +2,8 @@
 
 use std::io::{BufRead, BufReader, Write};
 use std::net::TcpStream;
+use std::thread::sleep;
+use std::time::Duration;
 
 use redis::cmd;
 
@@ -220,7 +222,12 @@ fn evict<T>(name: &'static str, fault: fn(&mut Stage) -> T) -> Outcome {
     let mut read_all =
         move || cmd("EVAL").arg(script).arg(1).arg("{06S}").arg("x".repeat(10_000)).exec(&mut client);
     (0..100).for_each(|_| read_all().expect("enough memory"));
-    let _cause = fault(&mut stage);
     let _client = repeat(300, move || drop(read_all()));
+    // A hit rate is judged over two minutes, against the time before. That is longer than a stage waits.
+    sleep(Duration::from_secs(45));
+    let _cause = fault(&mut stage);
+    sleep(Duration::from_secs(90));
+    stage.follow_all();
+    sleep(Duration::from_secs(90));
     stage.finish()
 }

@@ -56,11 +56,11 @@ fn saturated_replica_does_not_page() {
 #[test]
 fn hot_shard_is_told_from_a_small_cluster_and_from_busy_slots() {
     let mut workload = Workload::new();
-    assert_eq!(describe(&workload.poll(&HOT, 5), "node_saturated").0, "shard_is_hot");
+    assert_eq!(describe(&workload.poll(&HOT, 10), "node_saturated").0, "shard_is_hot");
     measure_slots(&mut workload, &[0.05, 0.04, 0.04]);
     assert_eq!(describe(&workload.poll(&HOT, 1), "node_saturated").0, "many_slots_are_busy");
     workload.nodes = vec!["m1", "m2", "m3"];
-    assert_eq!(workload.poll(&HOT, 5).findings("node_saturated")[0].situation, "cluster_is_too_small");
+    assert_eq!(workload.poll(&HOT, 10).findings("node_saturated")[0].situation, "cluster_is_too_small");
 }
 
 #[test]
@@ -91,7 +91,7 @@ fn steady_load_and_waiting_for_the_disk_are_healthy() {
 fn saturation_ends_only_clearly_below_the_limit() {
     let mut workload = Workload::new();
     assert_eq!(firing(&workload.poll(&[Cpu(0.88)], 5)), [""; 0]);
-    workload.poll(&HOT, 5);
+    workload.poll(&HOT, 10);
     assert_eq!(firing(&workload.poll(&[Cpu(0.88)], 5)), ["node_saturated"]);
     assert_eq!(firing(&workload.poll(&[Cpu(0.8)], 5)), [""; 0]);
 }

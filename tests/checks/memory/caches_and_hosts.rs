@@ -3,8 +3,8 @@
 use redis_cluster_exporter::commands::CommandId;
 use redis_cluster_exporter::model::address::Address;
 
-use crate::checks::polls::{POLL, healthy, info_on_all, on_all};
-use crate::common::scenario::{Analyzer, analyze, analyze_second, evidence, steps};
+use crate::checks::polls::{healthy, info_on_all, on_all};
+use crate::common::scenario::{Analyzer, analyze, evidence, steps};
 use crate::common::simulated_cluster::{Cluster, Server};
 
 /// A cache on hosts of 10 GB: policy, maxmemory, used and resident memory of every node.
@@ -92,36 +92,6 @@ fn maxmemory_that_the_host_does_not_have_is_risky() {
     assert!(analyze(&limited("9000000000", "6000000000")).is_clear_so_far("config_risky"));
     let together = at_one_address(limited("5000000000", "1000000000"), "10.1.0.1");
     assert!(evidence(analyze(&together).finding("config_risky"), "settings").contains("limits of 30.0 GB"));
-}
-
-#[test]
-fn steady_eviction_with_steady_hit_rate_is_healthy() {
-    let poll = |hits: u64, misses: u64, evicted: u64| {
-        let counts = [hits, misses, evicted].map(|count| count.to_string());
-        let fields = [
-            ("maxmemory_policy", "allkeys-lru"),
-            ("db0", "keys=1000000,expires=0"),
-            ("keyspace_hits", &counts[0]),
-            ("keyspace_misses", &counts[1]),
-            ("evicted_keys", &counts[2]),
-        ];
-        info_on_all(healthy(), &fields)
-    };
-    let before = poll(900_000, 100_000, 5000);
-    for (hits, misses, what) in
-        [(9500, 500, "rises"), (9000, 1000, "is the same"), (8900, 1100, "fluctuates")]
-    {
-        let after = poll(900_000 + hits, 100_000 + misses, 6000);
-        assert!(analyze_second(&before, &after.later(POLL)).is_clear("eviction_pressure"), "hit rate {what}");
-    }
-    let checked = analyze_second(&before, &poll(906_000, 104_000, 6000).later(POLL));
-    assert_eq!(checked.findings("eviction_pressure").len(), 6, "fewer reads find their key");
-    let unread = analyze_second(&before, &poll(900_000, 100_000, 6000).later(POLL));
-    assert!(
-        unread.unknown("eviction_pressure").contains("no reads"),
-        "{:?}",
-        unread.check_state("eviction_pressure")
-    );
 }
 
 #[test]

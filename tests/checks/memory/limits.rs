@@ -1,11 +1,11 @@
-//! Memory near its limit, swapped memory, and eviction.
+//! Memory near its limit, and swapped memory.
 
 use redis_cluster_exporter::model::address::Address;
 use redis_cluster_exporter::model::check_limits::Limits;
 use redis_cluster_exporter::model::finding::EvidenceValue;
 
 use crate::checks::check_groups::NODE_CHECKS;
-use crate::checks::polls::{find_evidence, healthy, poll_all_with, poll_once, poll_twice, setup};
+use crate::checks::polls::{find_evidence, healthy, poll_all_with, poll_once, setup};
 use crate::common::simulated_cluster::Cluster;
 
 #[test]
@@ -108,45 +108,4 @@ fn swapped_memory_is_reported() {
     };
     assert_eq!(with_backlog("1000").firing_of(&NODE_CHECKS), [""; 0]);
     assert_eq!(with_backlog("2000000000").firing_of(&NODE_CHECKS), ["memory_swapping"]);
-}
-
-/// A cluster with m1 as a cache: policy, evicted keys, hits, misses.
-fn with_cache(policy: &str, evicted: u64, hits: u64, misses: u64) -> Cluster {
-    let cluster = healthy().info("m1", "maxmemory_policy", policy);
-    let cluster = cluster.info("m1", "evicted_keys", &evicted.to_string());
-    let cluster = cluster.info("m1", "keyspace_hits", &hits.to_string());
-    cluster.info("m1", "keyspace_misses", &misses.to_string())
-}
-
-#[test]
-fn eviction_of_needed_keys_is_reported() {
-    let lru = |evicted, hits, misses| with_cache("volatile-lru", evicted, hits, misses);
-    let checked = poll_twice(&lru(0, 900, 100), &lru(50, 950, 150));
-    assert_eq!(checked.firing_of(&NODE_CHECKS), ["eviction_pressure"]);
-    let finding = checked.finding("eviction_pressure");
-    assert_eq!(
-        finding.summary,
-        "10.0 keys/s evicted by 10.0.0.1:6379, at its maxmemory of 1.0 GB: 50.0 % of reads find their key, 90.0 % did \
-         before."
-    );
-    assert_eq!(*find_evidence(finding, "hit_rate"), EvidenceValue::Ratio(0.5));
-    assert!(
-        poll_twice(&lru(0, 900, 100), &lru(50, 990, 110)).is_clear("eviction_pressure"),
-        "the same hit rate as before"
-    );
-    assert!(
-        poll_twice(&lru(50, 900, 100), &lru(50, 950, 150)).is_clear("eviction_pressure"),
-        "no key evicted"
-    );
-
-    let allkeys = |hits, misses| {
-        poll_twice(&with_cache("allkeys-lru", 0, 900, 100), &with_cache("allkeys-lru", 50, hits, misses))
-    };
-    assert!(allkeys(990, 110).is_clear("eviction_pressure"), "a cache whose keys have no TTL");
-    let allkeys = allkeys(950, 150);
-    let finding = allkeys.finding("eviction_pressure");
-    assert_eq!(*find_evidence(finding, "keys_without_ttl"), EvidenceValue::Count(16727 - 1654));
-    let first = Cluster::healthy(1, 0).info("m1", "maxmemory_policy", "allkeys-lru");
-    assert!(poll_once(&first).unknown("eviction_pressure").contains("earlier poll"));
-    assert!(poll_once(&first.info("m1", "maxmemory", "0")).is_clear("eviction_pressure"), "it never evicts");
 }

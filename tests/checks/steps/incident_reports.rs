@@ -136,7 +136,7 @@ fn reshard_is_one_line_and_no_gossip_warning() {
     assert!(!headline(&after).contains("Reshard"));
     let events = events(&after);
     assert!(events.contains(line) && !events.contains("gained") && !events.contains("gossip"), "{events}");
-    assert!(poll_until(140, resharding).firing().contains(&"gossip_rate_high"));
+    assert!(poll_until(225, resharding).firing().contains(&"gossip_rate_high"));
 }
 
 #[test]

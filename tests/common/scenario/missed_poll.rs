@@ -11,15 +11,17 @@ use redis_cluster_exporter::model::errors::QueryError;
 use redis_cluster_exporter::model::finding::CheckState;
 use redis_cluster_exporter::poll_result::PollResult;
 
+use super::replay::is_repeated;
+
 /// Number of polls for which each replay is followed, the missed one included.
 const FOLLOWED_POLLS: usize = 4;
 
 /// A problem is replayed with its first poll missing, and with its second one.
 const MISSED_POLLS: usize = 2;
 
-/// The checks that count gaps in service. Their first poll shows the end of a gap. Without that poll, this gap and the next one
-/// are a single gap, and no later reply shows otherwise.
-const GAP_COUNTS: [&str; 2] = ["slots_flapping", "slots_interrupted"];
+/// The checks whose problem begins later without its first poll. Two of them count gaps in service, and that poll shows the end of a
+/// gap. Without it, this gap and the next one are a single gap. For a hit rate, that poll completes a step.
+const NEED_FIRST_POLL: [&str; 3] = ["slots_flapping", "slots_interrupted", "eviction_pressure"];
 
 /// An exporter that has missed one reply.
 struct MissingExporter {
@@ -68,7 +70,7 @@ impl MissedPolls {
         for node in self.choose_nodes() {
             let of_node = Vec::from_iter(self.problems.iter().filter(|((_, other), _)| *other == node));
             let lasting =
-                of_node.iter().filter(|((code, _), polls)| *polls > 1 || !GAP_COUNTS.contains(code));
+                of_node.iter().filter(|((code, _), polls)| *polls > 1 || !NEED_FIRST_POLL.contains(code));
             let checks = lasting.map(|((code, _), _)| *code).collect();
             let mut exporter = MissingExporter { history: before.clone(), node, checks, polls: 1 };
             let result = poll(&drop_reply(replies, &exporter.node), &mut exporter.history);
@@ -111,7 +113,9 @@ impl MissingExporter {
 fn list_problems(result: &PollResult) -> Vec<Problem> {
     let mut problems = Vec::new();
     for check_result in &result.check_results {
-        for subject in check_result.state.findings().iter().map(|finding| &finding.subject) {
+        for subject in
+            check_result.state.findings().iter().filter(|it| !is_repeated(it)).map(|it| &it.subject)
+        {
             for member in result.view.members.iter().filter(|member| can_miss_a_poll(member)) {
                 let is_owner = member.owns_slots() && subject.shard.as_ref() == Some(&member.shard);
                 let is_affected =

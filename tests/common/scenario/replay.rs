@@ -21,7 +21,7 @@ const FOLLOWED_POLLS: usize = 3;
 const MAX_EQUAL_POLLS: usize = 4;
 
 /// Findings about the past, which no reply shows any more: the check, and the situation if it is only one.
-const PAST_EVENTS: [(&str, &str); 18] = [
+const PAST_EVENTS: [(&str, &str); 19] = [
     ("node_stalled", ""),
     ("keys_flushed", ""),
     ("failover_happened", ""),
@@ -38,6 +38,8 @@ const PAST_EVENTS: [(&str, &str); 18] = [
     ("nodes_misplaced", "forgotten_node_is_back"),
     // Its counter has grown before the first poll.
     ("clients_rejected", ""),
+    // A hit rate is low only in comparison with earlier polls.
+    ("eviction_pressure", ""),
     // A replica for which another has joined is a failed node instead.
     ("ghost_nodes", "may_return"),
     // A name that has never resolved is a note.
@@ -149,6 +151,13 @@ fn is_shown(code: &str, finding: &Finding, full: &PollResult, late: &PollResult)
     if finding.summary.ends_with("It has not replied since.") || (is_about_identity && !is_same_cluster) {
         return false;
     }
+    if is_repeated(finding) {
+        return false;
+    }
+    // Only earlier polls show that an output buffer has overflowed.
+    if code == "config_risky" && list_findings(full).any(|(other, _)| other == "resync_loop") {
+        return false;
+    }
     // These cover the last 15 seconds, and errors whose beginning was not seen have a lower priority.
     if finding.evidence.iter().any(|(name, _)| *name == "successful") {
         return false;
@@ -191,6 +200,11 @@ fn is_shown(code: &str, finding: &Finding, full: &PollResult, late: &PollResult)
     !PAST_EVENTS
         .iter()
         .any(|(check, situation)| *check == code && ["", finding.situation].contains(situation))
+}
+
+/// Whether a finding is open only because it keeps returning. The replies of this poll do not show it.
+pub(super) fn is_repeated(finding: &Finding) -> bool {
+    finding.summary.ends_with("the last poll did not show it.")
 }
 
 /// Whether a replica with the keys has had no link since its primary started.

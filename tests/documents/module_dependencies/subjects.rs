@@ -122,13 +122,15 @@ fn only_checks_quote_the_codes_of_checks() {
 }
 
 /// Fields of the history that checks may read directly.
-const DIRECT_FIELDS: [&str; 30] = [
+const DIRECT_FIELDS: [&str; 32] = [
     // Measured up to the current poll.
     "clock_offsets",
     "counter_rates",
     "forecasts",
     "growing_buffers",
+    "hit_rates",
     "hot_slots",
+    "is_from_captures",
     "is_traffic_returning",
     "loads",
     "migration_statuses",

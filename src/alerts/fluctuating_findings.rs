@@ -1,0 +1,132 @@
+//! Keeps findings about fluctuating values from opening and closing with each poll. A check marks such a finding with a
+//! [`Fluctuation`].
+//!
+//! The finding opens when enough polls in a row have shown it. Until then its check is unknown. It opens at once if it is a P1, if its
+//! alert is due, or if it may be older than the first result of its check. It closes with the first poll that does not show it. But
+//! if it has returned before, it stays open for a minute after each poll that shows it.
+//!
+//! Alerts are decided before this, so their holds count only the polls that show a problem, and all of these polls.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use super::alert::Alert;
+use crate::checks::{CheckResult, POLL_JITTER};
+use crate::model::cluster_view::ClusterView;
+use crate::model::finding::{CheckState, Finding, Fluctuation, Severity};
+use crate::model::time::MonotonicTime;
+
+/// The default time between polls. With a longer time, fewer polls confirm a finding.
+const USUAL_INTERVAL: Duration = Duration::from_secs(5);
+
+/// How long a problem is remembered after the last poll that has shown it.
+const RETURN_TIME: Duration = Duration::from_secs(60);
+
+/// The recent findings about fluctuating values.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct FluctuatingFindings {
+    /// By code of the check, and by subject.
+    problems: BTreeMap<&'static str, BTreeMap<String, Problem>>,
+    /// The checks that have had a known result.
+    judged: BTreeSet<&'static str>,
+}
+
+#[derive(Clone, Debug, Default)]
+struct Problem {
+    /// The finding of the last poll that has shown it.
+    finding: Finding,
+    seen_at: MonotonicTime,
+    /// The first of the polls in a row that have shown it, and their number; `None` after a poll that has not.
+    row: Option<(MonotonicTime, u32)>,
+    /// Whether the first result of the check has shown it, and every poll since then.
+    may_be_old: bool,
+    is_confirmed: bool,
+    /// Whether it has come back after it was confirmed.
+    has_returned: bool,
+}
+
+impl FluctuatingFindings {
+    /// Removes the findings that are not confirmed from the results, and adds those that keep returning.
+    pub(crate) fn smooth(&mut self, results: &mut [CheckResult], alerts: &[Alert], view: &ClusterView) {
+        for result in results {
+            let findings = match &mut result.state {
+                CheckState::Firing(findings) => std::mem::take(findings),
+                CheckState::Clear => Vec::new(),
+                CheckState::Unknown(_) | CheckState::NotApplicable(_) => continue,
+            };
+            result.state = self.smooth_check(result, findings, alerts, view);
+        }
+    }
+
+    fn smooth_check(
+        &mut self,
+        result: &CheckResult,
+        findings: Vec<Finding>,
+        alerts: &[Alert],
+        view: &ClusterView,
+    ) -> CheckState {
+        let (code, now) = (result.check.code, view.polled_at);
+        let may_be_old = self.judged.insert(code);
+        let problems = self.problems.entry(code).or_default();
+        let mut absent = std::mem::take(problems);
+        let (mut open, mut unconfirmed) = (Vec::new(), None);
+        for finding in findings {
+            let (key, fluctuation) = (finding.subject.key(), finding.fluctuation);
+            let known = absent.remove(&key);
+            let Some(fluctuation) = fluctuation else {
+                open.push(finding);
+                continue;
+            };
+            let mut problem = known.unwrap_or(Problem { may_be_old, ..Problem::default() });
+            problem.add_poll(&finding, fluctuation, now);
+            problem.is_confirmed |= result.severity == Severity::P1 || is_due(code, &finding, alerts);
+            if problem.is_confirmed || problem.may_be_old {
+                open.push(finding);
+            } else {
+                unconfirmed.get_or_insert(finding.subject);
+            }
+            problems.insert(key, problem);
+        }
+        for (key, problem) in absent {
+            if problem.is_remembered(view) {
+                open.extend(problem.has_returned.then(|| problem.repeat_finding()));
+                problems.insert(key, Problem { row: None, ..problem });
+            }
+        }
+        CheckState::from_findings(open).or_unknown(
+            unconfirmed
+                .map(|subject| format!("further polls must show whether a problem of {subject} lasts")),
+        )
+    }
+}
+
+impl Problem {
+    fn add_poll(&mut self, finding: &Finding, fluctuation: Fluctuation, now: MonotonicTime) {
+        self.has_returned |= self.is_confirmed && self.row.is_none();
+        let (since, polls) = self.row.get_or_insert((now, 0));
+        *polls = polls.saturating_add(1);
+        let needed = fluctuation.polls_to_confirm();
+        self.is_confirmed |=
+            *polls >= needed || now.duration_since(*since) + POLL_JITTER >= USUAL_INTERVAL * (needed - 1);
+        (self.finding, self.seen_at) = (finding.clone(), now);
+    }
+
+    /// Whether the problem may still return: it is confirmed and recent, and its nodes are in the cluster.
+    fn is_remembered(&self, view: &ClusterView) -> bool {
+        self.is_confirmed
+            && view.polled_at.duration_since(self.seen_at) <= RETURN_TIME
+            && self.finding.subject.nodes.iter().all(|label| view.member_by_label(label).is_some())
+    }
+
+    fn repeat_finding(&self) -> Finding {
+        let summary =
+            format!("{} This comes and goes, and the last poll did not show it.", self.finding.summary);
+        Finding { summary, ..self.finding.clone() }
+    }
+}
+
+/// Whether the alert of a finding is due. An alert about several nodes names none of them.
+fn is_due(code: &str, finding: &Finding, alerts: &[Alert]) -> bool {
+    let mut due = alerts.iter().filter(|alert| alert.is_due && alert.check == code);
+    due.any(|alert| alert.place.node.is_empty() || finding.subject.nodes.contains(&alert.place.node))
+}

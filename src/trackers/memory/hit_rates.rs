@@ -1,0 +1,73 @@
+//! Compares the hit rate of each shard with its recent past. Reported by `eviction_pressure`.
+//!
+//! The counters of all nodes of a shard are added up, so a failover, a restart and reads from replicas change nothing. The counters
+//! since the start of a server are not used: they may show a workload that has been over for weeks.
+
+mod counts;
+mod search;
+mod series;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use crate::model::cluster_view::ClusterView;
+use crate::model::grouping::group_by;
+use crate::model::replying_node::Node;
+use crate::trackers::previous_poll::PreviousPoll;
+use counts::Counts;
+use series::Series;
+
+pub(crate) use series::HitRate;
+
+/// The reads of all shards.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(in crate::trackers) struct HitRateTracker {
+    shards: BTreeMap<Arc<str>, Series>,
+}
+
+impl HitRateTracker {
+    /// Adds a view, and returns the hit rate of each shard.
+    pub(in crate::trackers) fn update(
+        &mut self,
+        view: &ClusterView,
+        previous: &PreviousPoll,
+    ) -> BTreeMap<Arc<str>, HitRate> {
+        // Without any reply, the view does not show which shards exist.
+        if !view.has_reply() {
+            return BTreeMap::new();
+        }
+        let last = previous.view.as_deref();
+        let shards = group_by(&view.members, |member| &member.shard);
+        // A shard without an id gets another name when the node that it is named after leaves.
+        for member in view.members.iter().filter(|member| member.owns_slots()) {
+            if let Some(before) = last.and_then(|last| last.member(member.id))
+                && !shards.contains_key(&before.shard)
+                && let Some(series) = self.shards.remove(&before.shard)
+            {
+                self.shards.insert(Arc::clone(&member.shard), series);
+            }
+        }
+        self.shards.retain(|name, _| shards.contains_key(name));
+        let seconds = last.map_or(0.0, |last| view.polled_at.seconds_since(last.polled_at).max(0.0) as f32);
+        for (name, members) in shards {
+            let (mut sum, mut has_primary) = (Counts { seconds, ..Counts::default() }, false);
+            for node in members.iter().filter_map(|member| view.replying_node(member.id)) {
+                let Some(counts) = count_since_last_reply(node, previous) else { continue };
+                sum = sum.plus(counts);
+                has_primary |= node.member.is_primary();
+            }
+            self.shards.entry(Arc::clone(name)).or_default().add_poll(sum, has_primary, view.polled_at);
+        }
+        self.shards.iter().map(|(name, series)| (Arc::clone(name), series.summarize())).collect()
+    }
+}
+
+/// `None` if the node has no earlier reply of the same process.
+fn count_since_last_reply(node: Node<'_>, previous: &PreviousPoll) -> Option<Counts> {
+    let count = |field| previous.growth_since_reset(node.index, node.snapshot, |it| it.unsigned(field));
+    let [hits, misses, evicted] =
+        ["keyspace_hits", "keyspace_misses", "evicted_keys"].map(|field| Some(count(field)?.0 as f32));
+    Some(Counts { seconds: 0.0, hits: hits.unwrap_or(0.0), misses: misses.unwrap_or(0.0), evicted: evicted? })
+}

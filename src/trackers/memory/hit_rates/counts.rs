@@ -1,0 +1,72 @@
+//! The reads and evictions of a shard in some time, and whether two hit rates differ by more than chance.
+
+use serde::{Deserialize, Serialize};
+
+/// The reads and evictions of a shard in some time. The numbers have single precision, because each shard keeps hundreds of them.
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+pub(super) struct Counts {
+    pub(super) seconds: f32,
+    pub(super) hits: f32,
+    pub(super) misses: f32,
+    pub(super) evicted: f32,
+}
+
+impl Counts {
+    /// Adds up the newest steps until the sum is enough, or all of them. Returns the older steps, too.
+    pub(super) fn sum_newest(mut steps: &[Self], is_enough: impl Fn(Self) -> bool) -> (&[Self], Self) {
+        let mut sum = Self::default();
+        while let Some((newest, older)) = steps.split_last().filter(|_| !is_enough(sum)) {
+            (steps, sum) = (older, sum.plus(*newest));
+        }
+        (steps, sum)
+    }
+
+    pub(super) fn plus(self, other: Self) -> Self {
+        Self {
+            seconds: self.seconds + other.seconds,
+            hits: self.hits + other.hits,
+            misses: self.misses + other.misses,
+            evicted: self.evicted + other.evicted,
+        }
+    }
+
+    /// Whether the counts are those of at least so many seconds. Polls start a little early or late.
+    pub(super) fn covers(self, seconds: f32) -> bool {
+        self.seconds >= seconds * 0.97
+    }
+
+    pub(super) fn reads(self) -> f32 {
+        self.hits + self.misses
+    }
+
+    /// The share of the reads that found their key; `None` without reads.
+    pub(super) fn hit_rate(self) -> Option<f32> {
+        (self.reads() > 0.0).then(|| self.hits / self.reads())
+    }
+
+    /// The counts of an average second; `None` if no time has passed.
+    pub(super) fn per_second(self) -> Option<Self> {
+        let Self { seconds, hits, misses, evicted } = self;
+        (seconds > 0.0).then(|| Self {
+            seconds: 1.0,
+            hits: hits / seconds,
+            misses: misses / seconds,
+            evicted: evicted / seconds,
+        })
+    }
+
+    /// The statistic of a G-test of two hit rates. For independent reads with one hit rate it follows the chi-squared
+    /// distribution with one degree of freedom. Unlike a z-test, it also does so if misses are rare.
+    pub(super) fn measure_difference(self, other: Self) -> f64 {
+        let rows = [self, other].map(|counts| [f64::from(counts.hits), f64::from(counts.misses)]);
+        let total: f64 = rows.as_flattened().iter().sum();
+        let mut sum = 0.0;
+        for row in rows {
+            for (column, observed) in row.into_iter().enumerate().filter(|(_, observed)| *observed > 0.0) {
+                let expected = (row[0] + row[1]) * (rows[0][column] + rows[1][column]) / total;
+                sum += observed * (observed / expected).ln();
+            }
+        }
+        2.0 * sum
+    }
+}

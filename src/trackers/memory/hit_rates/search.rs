@@ -1,0 +1,116 @@
+//! Finds the moment at which the hit rate of a shard has fallen. Each step of the last minutes is tried as that moment, so a
+//! collapse is found soon, and a small decrease once there are enough reads.
+
+use super::counts::Counts;
+use crate::trackers::statistics::lower_median;
+
+/// Shortest time over which a hit rate is judged, in seconds.
+pub(super) const MIN_SECONDS: f32 = 120.0;
+/// Longest time that a decrease may take to show, in seconds.
+const MAX_SECONDS: f32 = 2400.0;
+/// Time before a decrease that shows the usual hit rate, in seconds. It is longer if the decrease has lasted longer.
+pub(super) const USUAL_SECONDS: f32 = 600.0;
+
+/// How much lower the hit rate must be than before.
+const MIN_DECREASE: f32 = 0.05;
+/// Share of the time in which it must have been lower. One bad minute can spoil the average of many.
+const MIN_LOW_SHARE: f32 = 0.72;
+/// Smallest statistic of a significant difference: six standard deviations. Each shard is tested thousands of times a day.
+const MIN_DIFFERENCE: f64 = 36.0;
+/// Median of that statistic for independent reads.
+const MEDIAN_BY_CHANCE: f64 = 0.455;
+
+/// Additional reads count if they lower the hit rate to this share of the usual one, for so many seconds.
+const LASTING_LOAD: (f32, f32) = (2.0 / 3.0, 1800.0);
+
+/// The steps since a moment, compared with those before it.
+pub(super) struct Comparison {
+    /// Index of the first step after the moment.
+    pub(super) start: usize,
+    pub(super) usual: f32,
+    pub(super) hit_rate: f32,
+    recent: Counts,
+    difference: f64,
+}
+
+impl Comparison {
+    /// Whether there are reads, and their hit rate is nearer to the lower one than to the usual one.
+    pub(super) fn is_low(&self, counts: Counts) -> bool {
+        counts.hit_rate().is_some_and(|hit_rate| hit_rate < (self.usual + self.hit_rate) / 2.0)
+    }
+}
+
+/// Finds a decrease of the hit rate that has come with evictions, and that lasts. `earlier` is the time before the first step.
+pub(super) fn find_decrease(earlier: Counts, steps: &[Counts]) -> Option<Comparison> {
+    let (mut recent, mut best) = (Counts::default(), None::<Comparison>);
+    for (start, step) in steps.iter().enumerate().rev() {
+        if recent.covers(MAX_SECONDS) {
+            break;
+        }
+        recent = recent.plus(*step);
+        if recent.covers(MIN_SECONDS)
+            && recent.evicted > 0.0
+            && let Some(found) = compare(earlier, steps, start, recent)
+            && found.difference >= best.as_ref().map_or(MIN_DIFFERENCE, |best| best.difference)
+            && has_stayed_low(&found, &steps[start..])
+        {
+            best = Some(found);
+        }
+    }
+    best.filter(|best| {
+        let before = sum_past(earlier, &steps[..best.start], best.recent.seconds);
+        best.difference >= MIN_DIFFERENCE * measure_dispersion(steps) && is_harmful(best, before)
+    })
+}
+
+/// Adds up the newest steps of so many seconds, and `earlier` if the steps are too few.
+pub(super) fn sum_past(earlier: Counts, steps: &[Counts], seconds: f32) -> Counts {
+    let (_, sum) = Counts::sum_newest(steps, |sum| sum.covers(seconds));
+    if sum.covers(seconds) { sum } else { sum.plus(earlier) }
+}
+
+/// By which factor the hit rate varies more from step to step than that of independent reads would. For example, one `MGET` may
+/// find all of its keys or none. The median ignores the steps at which the hit rate has really changed.
+pub(super) fn measure_dispersion(steps: &[Counts]) -> f64 {
+    let with_reads = Vec::from_iter(steps.iter().filter(|step| step.reads() > 0.0));
+    let differences = Vec::from_iter(with_reads.windows(2).map(|pair| pair[0].measure_difference(*pair[1])));
+    // The median of a few values may be the real change.
+    let median = lower_median(differences).filter(|_| with_reads.len() > 2);
+    median.map_or(1.0, |median| (median / MEDIAN_BY_CHANCE).max(1.0))
+}
+
+fn compare(earlier: Counts, steps: &[Counts], start: usize, recent: Counts) -> Option<Comparison> {
+    let past = sum_past(earlier, &steps[..start], recent.seconds.max(USUAL_SECONDS));
+    let (usual, hit_rate) = (past.hit_rate()?, recent.hit_rate()?);
+    (usual - hit_rate >= MIN_DECREASE).then(|| Comparison {
+        start,
+        usual,
+        hit_rate,
+        recent,
+        difference: recent.measure_difference(past),
+    })
+}
+
+/// Whether the hit rate was low for most of the time with reads, and still is.
+fn has_stayed_low(found: &Comparison, steps: &[Counts]) -> bool {
+    let (mut low, mut all) = (0.0, 0.0);
+    for step in steps.iter().filter(|step| step.reads() > 0.0) {
+        low += if found.is_low(*step) { step.seconds } else { 0.0 };
+        all += step.seconds;
+    }
+    let (_, newest) = Counts::sum_newest(steps, |sum| sum.covers(MIN_SECONDS));
+    low >= all * MIN_LOW_SHARE && found.is_low(newest)
+}
+
+/// Whether reads miss that would have found their key before. The hit rate also falls if a batch job adds reads of cold keys,
+/// but then the hits go on. It also falls if the reads of hot keys end at night, but then the misses do not grow. So both counters
+/// must have moved by half of what the decrease means for unchanged traffic.
+fn is_harmful(found: &Comparison, before: Counts) -> bool {
+    let Some((now, before)) = found.recent.per_second().zip(before.per_second()) else { return false };
+    let half = (found.usual - found.hit_rate) / 2.0;
+    let has_more_misses = now.misses - before.misses >= half * now.reads().min(before.reads());
+    let has_fewer_hits = before.hits - now.hits >= half * before.reads();
+    let (share, seconds) = LASTING_LOAD;
+    has_more_misses
+        && (has_fewer_hits || (found.hit_rate <= found.usual * share && found.recent.covers(seconds)))
+}

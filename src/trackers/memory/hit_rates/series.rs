@@ -1,0 +1,137 @@
+//! The reads of one shard in the last hour, and a decrease of its hit rate from its beginning to its end.
+
+use serde::{Deserialize, Serialize};
+
+use super::counts::Counts;
+use super::search::{MIN_SECONDS, USUAL_SECONDS, find_decrease, measure_dispersion, sum_past};
+use crate::model::time::MonotonicTime;
+
+/// Shortest length of a step, in seconds.
+const STEP_SECONDS: f32 = 15.0;
+/// Number of steps that are kept.
+const MAX_STEPS: usize = 240;
+
+/// A decrease ends when the hit rate is so close to the usual one.
+const MAX_REMAINING_DECREASE: f32 = 0.03;
+/// Seconds after which a lower hit rate is the usual one.
+const MAX_DECREASE_SECONDS: f64 = 6.0 * 3600.0;
+/// Longest time over which the hit rate during a decrease is measured, in seconds.
+const MAX_RECENT_SECONDS: f32 = 1200.0;
+
+/// The hit rate and the evictions of a shard in the last minutes.
+#[derive(Clone, Copy, Debug)]
+pub struct HitRate {
+    /// Evicted keys per second; `None` before the second poll.
+    pub(crate) evicted: Option<f64>,
+    /// The share of the reads that found their key; `None` without reads.
+    pub(crate) share: Option<f64>,
+    /// The number of these reads.
+    pub(crate) reads: f32,
+    /// Whether the shard was observed for long enough to show a decrease, or its end.
+    pub(crate) is_measured: bool,
+    /// A decrease that has come with evictions. It lasts even if the evictions have ended.
+    pub(crate) decrease: Option<Decrease>,
+}
+
+/// A hit rate that is lower than it was in the recent past.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(crate) struct Decrease {
+    /// When it has fallen.
+    pub(crate) since: MonotonicTime,
+    /// The hit rate before that. It does not change while the decrease lasts.
+    pub(crate) usual: f32,
+    /// The hit rate of the last minutes with reads.
+    pub(crate) hit_rate: f32,
+    /// Number of reads whose hit rate varies by only an eighth of the decrease, so that chance does not end it.
+    min_reads: f32,
+}
+
+/// The reads of one shard.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(super) struct Series {
+    /// Oldest first. During a decrease, the steps before it are left out.
+    #[serde(skip)]
+    steps: Vec<Counts>,
+    /// The step that is not complete yet.
+    #[serde(skip)]
+    current: Counts,
+    /// The time before the first step: `usual` as it was then.
+    #[serde(skip)]
+    earlier: Counts,
+    /// The sum of the recent past. State files have it in place of the steps.
+    usual: Counts,
+    decrease: Option<Decrease>,
+}
+
+impl Series {
+    /// Adds the counts since the previous poll. A step ends only in a poll that has the counters of the primary, because the next
+    /// reply of a silent node has the reads of the time between.
+    pub(super) fn add_poll(&mut self, counts: Counts, has_primary: bool, now: MonotonicTime) {
+        self.current = self.current.plus(counts);
+        if self.steps.is_empty() {
+            self.earlier = self.usual;
+        }
+        if !has_primary || !self.current.covers(STEP_SECONDS) {
+            return;
+        }
+        if self.steps.len() == MAX_STEPS {
+            self.steps.remove(0);
+            self.earlier = Counts::default();
+        }
+        self.steps.push(std::mem::take(&mut self.current));
+        match self.decrease {
+            Some(decrease) => self.follow_decrease(decrease, now),
+            None => self.look_for_decrease(now),
+        }
+    }
+
+    pub(super) fn summarize(&self) -> HitRate {
+        let recent = self.sum_recent().plus(self.current);
+        let has_past = self.decrease.is_none() && self.usual.seconds > 0.0;
+        HitRate {
+            evicted: recent.per_second().map(|rates| f64::from(rates.evicted)),
+            share: recent.hit_rate().map(f64::from),
+            reads: recent.reads(),
+            is_measured: has_past || (self.decrease.is_some() && recent.covers(MIN_SECONDS)),
+            decrease: self.decrease,
+        }
+    }
+
+    fn look_for_decrease(&mut self, now: MonotonicTime) {
+        let (past, _) = Counts::sum_newest(&self.steps, |sum| sum.covers(MIN_SECONDS));
+        self.usual = sum_past(self.earlier, past, USUAL_SECONDS);
+        let Some(found) = find_decrease(self.earlier, &self.steps) else { return };
+        let min_reads =
+            16.0 * measure_dispersion(&self.steps) as f32 / (found.usual - found.hit_rate).powi(2);
+        self.steps.drain(..found.start);
+        self.steps.drain(..self.steps.iter().position(|step| found.is_low(*step)).unwrap_or(0));
+        let seconds: f32 = self.steps.iter().map(|step| step.seconds).sum();
+        // The first low step also has reads and evictions of the time before the decrease.
+        self.steps.drain(..usize::from(self.steps.len() > 1));
+        let hit_rate = Counts::sum_newest(&self.steps, |_| false).1.hit_rate().unwrap_or(found.hit_rate);
+        let since = now.minus(std::time::Duration::from_secs(seconds as u64));
+        self.decrease = Some(Decrease { since, usual: found.usual, hit_rate, min_reads });
+    }
+
+    fn follow_decrease(&mut self, decrease: Decrease, now: MonotonicTime) {
+        let recent = self.sum_recent();
+        let hit_rate = recent.hit_rate().filter(|_| recent.covers(MIN_SECONDS)).unwrap_or(decrease.hit_rate);
+        let is_back = self.is_enough(recent) && decrease.usual - hit_rate < MAX_REMAINING_DECREASE;
+        if is_back || now.seconds_since(decrease.since) > MAX_DECREASE_SECONDS {
+            // The low steps would otherwise be found again, or hide the next decrease.
+            *self = Self { usual: recent, ..Self::default() };
+        } else {
+            self.decrease = Some(Decrease { hit_rate, ..decrease });
+        }
+    }
+
+    /// Adds up the steps that show the present hit rate.
+    fn sum_recent(&self) -> Counts {
+        Counts::sum_newest(&self.steps, |sum| self.is_enough(sum)).1
+    }
+
+    fn is_enough(&self, sum: Counts) -> bool {
+        let min_reads = self.decrease.map_or(1.0, |decrease| decrease.min_reads);
+        sum.covers(MAX_RECENT_SECONDS) || (sum.covers(MIN_SECONDS) && sum.reads() >= min_reads)
+    }
+}

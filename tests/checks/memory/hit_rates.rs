@@ -1,0 +1,230 @@
+//! `eviction_pressure`: the hit rate of a shard over minutes, against its recent past.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use redis_cluster_exporter::poll_result;
+
+use crate::checks::noise::Noise;
+use crate::checks::polls::{healthy, info_on_all, label};
+use crate::checks::timeline::Timeline;
+use crate::common::scenario::{Analyzer, CheckedPoll, analyze, evidence};
+use crate::common::simulated_cluster::Cluster;
+
+const CODE: &str = "eviction_pressure";
+
+/// Requests per second, and the share of them that find their keys.
+type Reads = (f64, f64);
+
+/// A full cache of one shard. Each miss evicts a key.
+struct Cache {
+    timeline: Timeline,
+    cluster: Cluster,
+    noise: Noise,
+    primary: &'static str,
+    reader: &'static str,
+    /// A request finds all of its keys, or none.
+    keys_per_request: u64,
+    evicts: bool,
+    /// Whether the polls are replayed, as those of other scenarios are. That is too slow for hours of polls.
+    is_replayed: bool,
+    counters: BTreeMap<(&'static str, &'static str), u64>,
+}
+
+impl Cache {
+    fn new(seed: u64) -> Self {
+        // The counters since the start of the server show a hit rate that has been over for a long time.
+        let counters = BTreeMap::from([(("m1", "keyspace_hits"), 50_000_000)]);
+        Self {
+            timeline: Timeline::new(),
+            cluster: info_on_all(Cluster::healthy(1, 1), &[("maxmemory_policy", "allkeys-lru")]),
+            noise: Noise(seed),
+            primary: "m1",
+            reader: "m1",
+            keys_per_request: 1,
+            evicts: true,
+            is_replayed: false,
+            counters,
+        }
+    }
+
+    /// A cache that was watched for five minutes with 100 reads per second and a hit rate of 90 %.
+    fn warm() -> Self {
+        let mut cache = Self::new(1);
+        cache.assert_quiet(300, &[(100.0, 0.9)]);
+        cache
+    }
+
+    fn poll(&mut self, applications: &[Reads]) -> CheckedPoll {
+        for (rate, hit_rate) in applications {
+            let requests = self.noise.count((rate * 20.0) as u64, 0.25);
+            let hits = self.noise.count(requests, *hit_rate);
+            for (counter, growth) in [
+                ((self.reader, "keyspace_hits"), hits),
+                ((self.reader, "keyspace_misses"), requests - hits),
+                ((self.primary, "evicted_keys"), if self.evicts { requests - hits } else { 0 }),
+            ] {
+                *self.counters.entry(counter).or_default() += growth * self.keys_per_request;
+            }
+        }
+        let mut cluster = self.cluster.clone();
+        for ((name, field), count) in &self.counters {
+            cluster = cluster.info(name, field, &count.to_string());
+        }
+        if self.is_replayed {
+            return self.timeline.poll(&cluster, 1);
+        }
+        let cluster = self.timeline.advance(&cluster);
+        let Analyzer { setup, history, .. } = &mut self.timeline.analyzer;
+        CheckedPoll(poll_result::analyze(setup, &cluster.replies(), history, cluster.time(), Duration::ZERO))
+    }
+
+    /// Polls for so many seconds, and fails unless each poll has a finding, or none.
+    #[track_caller]
+    fn assert_findings(&mut self, count: usize, seconds: u64, applications: &[Reads]) -> CheckedPoll {
+        let end = self.timeline.seconds + seconds;
+        loop {
+            let checked = self.poll(applications);
+            let (at, state) = (self.timeline.seconds, checked.check_state(CODE));
+            assert_eq!(state.findings().len(), count, "{applications:?}, after {at} s: {state:?}");
+            if at >= end {
+                return checked;
+            }
+        }
+    }
+
+    #[track_caller]
+    fn assert_quiet(&mut self, seconds: u64, applications: &[Reads]) -> CheckedPoll {
+        self.assert_findings(0, seconds, applications)
+    }
+
+    /// Polls until there are so many findings, for so many seconds at most.
+    #[track_caller]
+    fn await_findings(&mut self, count: usize, seconds: u64, applications: &[Reads]) -> CheckedPoll {
+        let found =
+            (0..seconds / 5).map(|_| self.poll(applications)).find(|it| it.findings(CODE).len() == count);
+        found.unwrap_or_else(|| panic!("{applications:?}: not {count} findings within {seconds} s"))
+    }
+}
+
+#[test]
+fn chance_opens_no_finding_at_any_rate_of_reads() {
+    for (seed, reads) in (1..).zip([(0.1, 0.6), (1.0, 0.95), (15.0, 0.6), (500.0, 0.8)]) {
+        assert!(Cache::new(seed).assert_quiet(1800, &[reads]).is_clear(CODE), "{reads:?}");
+    }
+}
+
+#[test]
+fn requests_for_many_keys_are_not_taken_for_independent_reads() {
+    for seed in 1..=3 {
+        let mut cache = Cache { keys_per_request: 200, ..Cache::new(seed) };
+        cache.assert_quiet(1800, &[(0.5, 0.7)]);
+        cache.await_findings(1, 600, &[(0.5, 0.05)]);
+    }
+}
+
+#[test]
+fn collapse_is_found_within_two_minutes_and_lasts_until_the_hit_rate_is_back() {
+    let mut cache = Cache::warm();
+    cache.await_findings(1, 120, &[(100.0, 0.4)]);
+    let checked = cache.assert_findings(1, 4500, &[(100.0, 0.4)]);
+    assert_eq!(checked.is_due(CODE), Some(true));
+    let finding = checked.finding(CODE);
+    assert!(finding.summary.contains("keys/s evicted by 10.0.0.1:6379, at its maxmemory of 1.0 GB"));
+    let ratio = |name| evidence(finding, name).parse::<f64>().unwrap();
+    assert!((ratio("hit_rate") - 0.4).abs() < 0.02 && (ratio("hit_rate_before") - 0.9).abs() < 0.02);
+    cache.await_findings(0, 150, &[(100.0, 0.9)]);
+    cache.assert_quiet(600, &[(100.0, 0.9)]);
+    cache.await_findings(1, 120, &[(100.0, 0.4)]);
+}
+
+#[test]
+fn small_decrease_and_few_reads_take_longer_and_do_not_flap() {
+    for (rate, after, seconds) in [(30.0, 0.82, 300), (0.2, 0.3, 600)] {
+        let mut cache = Cache::new(7);
+        cache.assert_quiet(900, &[(rate, 0.9)]);
+        cache.await_findings(1, seconds, &[(rate, after)]);
+        assert_eq!(cache.assert_findings(1, 1200, &[(rate, after)]).is_due(CODE), Some(true));
+    }
+}
+
+#[test]
+fn collapse_is_found_although_clients_slow_down() {
+    Cache::warm().await_findings(1, 135, &[(30.0, 0.3)]);
+}
+
+#[test]
+fn dip_of_a_minute_is_no_finding() {
+    let mut cache = Cache::warm();
+    cache.assert_quiet(60, &[(100.0, 0.1)]);
+    cache.assert_quiet(600, &[(100.0, 0.9)]);
+}
+
+#[test]
+fn night_with_few_reads_and_a_lower_hit_rate_is_no_finding() {
+    let mut cache = Cache::warm();
+    cache.assert_quiet(2400, &[(5.0, 0.5)]);
+    cache.assert_quiet(600, &[(100.0, 0.9)]);
+}
+
+#[test]
+fn batch_job_that_reads_cold_keys_is_a_finding_only_if_other_reads_suffer_or_it_never_ends() {
+    let with_job = [(100.0, 0.9), (400.0, 0.0)];
+    let mut cache = Cache::warm();
+    cache.assert_quiet(1200, &with_job);
+    cache.assert_quiet(900, &[(100.0, 0.9)]);
+    Cache::warm().await_findings(1, 1900, &with_job);
+    Cache::warm().await_findings(1, 135, &[(100.0, 0.2), (400.0, 0.0)]);
+}
+
+#[test]
+fn lower_hit_rate_without_evictions_is_no_finding() {
+    let mut cache = Cache { evicts: false, ..Cache::warm() };
+    assert!(cache.assert_quiet(300, &[(100.0, 0.4)]).is_clear(CODE));
+}
+
+#[test]
+fn reads_from_a_replica_count_for_its_primary() {
+    let mut cache = Cache { reader: "r1", ..Cache::warm() };
+    let checked = cache.await_findings(1, 120, &[(100.0, 0.4)]);
+    assert_eq!(*checked.finding(CODE).subject.nodes[0], label(&cache.cluster, "m1"));
+}
+
+#[test]
+fn past_of_the_shard_survives_a_failover_and_a_restart_of_its_primary() {
+    let mut cache = Cache { is_replayed: true, ..Cache::warm() };
+    (cache.cluster, cache.primary, cache.reader) = (cache.cluster.promote("r1"), "r1", "r1");
+    let checked = cache.await_findings(1, 120, &[(100.0, 0.4)]);
+    assert_eq!(*checked.finding(CODE).subject.nodes[0], label(&cache.cluster, "r1"));
+    cache.cluster = cache.cluster.info("r1", "run_id", "restarted");
+    cache.counters.retain(|(name, _), _| *name != "r1");
+    cache.assert_findings(1, 300, &[(100.0, 0.4)]);
+}
+
+#[test]
+fn state_file_keeps_the_usual_hit_rate_and_an_open_finding() {
+    let mut cache = Cache::warm();
+    cache.timeline.restart(30);
+    cache.await_findings(1, 135, &[(100.0, 0.4)]);
+    cache.timeline.restart(30);
+    cache.await_findings(1, 10, &[(100.0, 0.4)]);
+    assert_eq!(cache.assert_findings(1, 900, &[(100.0, 0.4)]).is_due(CODE), Some(true));
+    cache.timeline.restart(3600);
+    cache.assert_quiet(300, &[(100.0, 0.4)]);
+}
+
+#[test]
+fn result_is_unknown_until_minutes_of_an_evicting_shard_were_seen() {
+    let mut cache = Cache::new(1);
+    assert!(cache.poll(&[(100.0, 0.4)]).unknown(CODE).contains("earlier poll"));
+    assert!(cache.poll(&[(100.0, 0.4)]).unknown(CODE).contains("judged over minutes"));
+    assert!(cache.assert_quiet(150, &[(100.0, 0.4)]).is_clear(CODE));
+    assert!(analyze(&healthy()).is_clear(CODE), "noeviction needs no second poll");
+}
+
+#[test]
+fn collapse_soon_after_the_start_of_the_exporter_is_found() {
+    let mut cache = Cache::new(1);
+    cache.assert_quiet(20, &[(50.0, 0.95)]);
+    cache.await_findings(1, 135, &[(50.0, 0.3)]);
+}
