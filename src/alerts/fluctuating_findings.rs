@@ -29,6 +29,8 @@ pub(crate) struct FluctuatingFindings {
     problems: BTreeMap<&'static str, BTreeMap<String, Problem>>,
     /// The checks that have had a known result.
     judged: BTreeSet<&'static str>,
+    /// The polls so far.
+    polls: u32,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -48,6 +50,7 @@ struct Problem {
 impl FluctuatingFindings {
     /// Removes the findings that are not confirmed from the results, and adds those that keep returning.
     pub(crate) fn smooth(&mut self, results: &mut [CheckResult], alerts: &[Alert], view: &ClusterView) {
+        self.polls = self.polls.saturating_add(1);
         for result in results {
             let findings = match &mut result.state {
                 CheckState::Firing(findings) => std::mem::take(findings),
@@ -66,17 +69,19 @@ impl FluctuatingFindings {
         view: &ClusterView,
     ) -> CheckState {
         let (code, now) = (result.check.code, view.polled_at);
-        let may_be_old = self.judged.insert(code);
+        let is_first_result = self.judged.insert(code);
         let problems = self.problems.entry(code).or_default();
         let mut absent = std::mem::take(problems);
         let (mut open, mut unconfirmed) = (Vec::new(), None);
         for finding in findings {
             let (key, fluctuation) = (finding.subject.key(), finding.fluctuation);
-            let known = absent.remove(&key);
+            let known = absent.remove(&key).or_else(|| take_overlapping(&mut absent, &finding));
             let Some(fluctuation) = fluctuation else {
                 open.push(finding);
                 continue;
             };
+            // A check can have a result in the first poll, but no rate.
+            let may_be_old = is_first_result || (fluctuation == Fluctuation::MinuteRate && self.polls <= 2);
             let mut problem = known.unwrap_or(Problem { may_be_old, ..Problem::default() });
             problem.add_poll(&finding, fluctuation, now);
             problem.is_confirmed |= result.severity == Severity::P1 || is_due(code, &finding, alerts);
@@ -123,6 +128,16 @@ impl Problem {
             format!("{} This comes and goes, and the last poll did not show it.", self.finding.summary);
         Finding { summary, ..self.finding.clone() }
     }
+}
+
+/// Takes the problem that a finding continues, although nodes have joined or left its subject.
+fn take_overlapping(problems: &mut BTreeMap<String, Problem>, finding: &Finding) -> Option<Problem> {
+    let overlaps = |problem: &Problem| {
+        problem.finding.situation == finding.situation
+            && problem.finding.subject.nodes.iter().any(|node| finding.subject.nodes.contains(node))
+    };
+    let key = problems.iter().find(|(_, problem)| overlaps(problem))?.0.clone();
+    problems.remove(&key)
 }
 
 /// Whether the alert of a finding is due. An alert about several nodes names none of them.

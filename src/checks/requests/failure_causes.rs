@@ -7,6 +7,7 @@ use super::failing_request_sentences::{
 use crate::checks::impact::find_usual_requests;
 use crate::checks::prelude::*;
 use crate::model::command_kinds::format_command;
+use crate::model::finding::Fluctuation;
 use crate::model::formats::{format_number, format_rate};
 use crate::trackers::requests::{ErrorLevel, Failure, NodeRequests, RequestErrors, RequestRates};
 
@@ -94,6 +95,7 @@ fn build_finding<'a>(
     }
     let failing = list_failing_commands(rates);
     finding
+        .with_fluctuation((errors.level < ErrorLevel::Severe).then_some(Fluctuation::Errors))
         .with_map("errors", rates.errors.iter().map(|(code, rate)| (code, PerSecond(*rate))))
         .with_map(
             "failing_commands",

@@ -113,11 +113,11 @@ pub(in crate::checks) fn note_stopped_requests(context: &Context<'_>) -> Option<
         [one] => one.to_string(),
         _ => format!("{} primaries", stopped.len()),
     };
+    let when = if age < 1.0 { "just now".to_owned() } else { format!("about {} ago", format_seconds(age)) };
     let summary = format!(
-        "requests to {who} fell from {} to {} about {} ago: the applications are quiet, or they do not reach the cluster",
+        "requests to {who} fell from {} to {} {when}: the applications are quiet, or they do not reach the cluster",
         format_rate(before),
-        format_rate(now),
-        format_seconds(age)
+        format_rate(now)
     );
     let content = Finding::new(Subject::nodes(stopped), summary)
         .with_evidence("before", PerSecond(before))

@@ -152,6 +152,38 @@ fn burst_opens_no_finding_about_a_rate_and_a_lasting_rate_does() {
 }
 
 #[test]
+fn finding_stays_open_when_more_nodes_get_its_problem() {
+    let written = |polls: u64, shards: &[[&str; 2]]| {
+        let offset = 900_000_000 + polls * 5_000_000;
+        shards.as_flattened().iter().fold(calm(), |cluster, name| cluster.offset(name, offset))
+    };
+    let mut timeline = Timeline::new();
+    let idle = written(0, &[["m1", "r1"], ["m2", "r2"]]);
+    timeline.poll(&idle, 15);
+    let (mut counts, first) = (Vec::new(), [["m1", "r1"]]);
+    for poll in 1..=30_u64 {
+        let second = 900_000_000 + poll.saturating_sub(20) * 5_000_000;
+        let checked = timeline.poll(&written(poll, &first).offset("m2", second).offset("r2", second), 1);
+        counts.push(checked.findings("config_risky").first().map_or(0, |it| it.subject.nodes.len()));
+    }
+    counts.dedup();
+    assert_eq!(counts, [0, 1, 2]);
+}
+
+#[test]
+fn two_polls_report_a_rate() {
+    let served = |calls: u64| {
+        let mut cluster = calm();
+        for (name, count) in [("m1", calls * 10), ("m2", calls), ("m3", calls)] {
+            cluster = cluster.info(name, "total_commands_processed", &count.to_string());
+        }
+        cluster
+    };
+    let checked = analyze_second(&served(0), &served(10_000).later(std::time::Duration::from_secs(5)));
+    assert!(is_open(&checked, "load_imbalanced"));
+}
+
+#[test]
 fn main_thread_that_is_busy_for_twenty_seconds_is_not_saturated() {
     let count_open_polls = |busy_polls: u64| {
         let mut timeline = Timeline::new();

@@ -244,3 +244,16 @@ fn denied_commands_of_the_exporter_are_no_errors_without_the_counts_by_command()
     assert_eq!(priority(&traffic.timeline.poll(&counted(5), 1)), "");
     assert_eq!(priority(&traffic.timeline.poll(&counted(500), 1)), "P2");
 }
+
+#[test]
+fn errors_of_a_tool_that_runs_once_a_minute_stay_one_finding() {
+    let with_tool = usual_and(&[Failed("pfcount", "WRONGTYPE", 30.0)]);
+    let mut traffic = Traffic::with_past(&[("m1", &with_tool, 1)]);
+    let mut priorities = Vec::new();
+    for _ in 0..4 {
+        priorities.extend(traffic.poll_shards(&USUAL, &[], 11).iter().map(priority));
+        priorities.push(priority(&traffic.poll(&with_tool, 1)));
+    }
+    priorities.dedup();
+    assert_eq!(priorities, ["", "P3", "", "P3"]);
+}
