@@ -81,7 +81,7 @@ impl FluctuatingFindings {
                 continue;
             };
             // A check can have a result in the first poll, but no rate.
-            let may_be_old = is_first_result || (fluctuation == Fluctuation::MinuteRate && self.polls <= 2);
+            let may_be_old = is_first_result || (fluctuation.is_rate() && self.polls <= 2);
             let mut problem = known.unwrap_or(Problem { may_be_old, ..Problem::default() });
             problem.add_poll(&finding, fluctuation, now);
             problem.is_confirmed |= result.severity == Severity::P1 || is_due(code, &finding, alerts);

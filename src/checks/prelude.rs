@@ -15,7 +15,7 @@ pub(super) use crate::model::cluster_nodes::{FailureFlag, NodeId, NodeRow, Role}
 pub(super) use crate::model::cluster_view::{ClusterView, Member};
 pub(super) use crate::model::finding::CheckState::{self, Clear, Unknown};
 pub(super) use crate::model::finding::EvidenceValue::{self, Bytes, Count, PerSecond, Ratio, Seconds};
-pub(super) use crate::model::finding::Fluctuation::{Gauge, MinuteRate};
+pub(super) use crate::model::finding::Fluctuation::{self, Gauge, MinuteRate};
 pub(super) use crate::model::finding::{Finding, Severity, Subject};
 pub(super) use crate::model::formats::{format_bytes, format_seconds};
 pub(super) use crate::model::grouping::group_by;

@@ -71,8 +71,11 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     let topology_changes = context.rate_of_last_minute(node, Counter::TopologyMessages);
     // Half of what the size of the cluster does not explain.
     let is_changing = topology_changes.unwrap_or(0.0) > (rate - bound) / 2.0;
+    let latest = context.previous.rate(node.index, node.snapshot, |snapshot| {
+        snapshot.cluster_info.as_ref().ok()?.gossip_messages_sent()
+    });
     Finding::new(Subject::node(node.member), summary)
-        .with_fluctuation(MinuteRate)
+        .with_fluctuation(Fluctuation::from_rates(rate, latest))
         .with_evidence("rate", PerSecond(rate))
         .with_evidence("limit", PerSecond(limit))
         .with_evidence("bound", PerSecond(bound))

@@ -7,7 +7,6 @@ use super::failing_request_sentences::{
 use crate::checks::impact::find_usual_requests;
 use crate::checks::prelude::*;
 use crate::model::command_kinds::format_command;
-use crate::model::finding::Fluctuation;
 use crate::model::formats::{format_number, format_rate};
 use crate::trackers::requests::{ErrorLevel, Failure, NodeRequests, RequestErrors, RequestRates};
 

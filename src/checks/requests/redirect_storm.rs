@@ -4,6 +4,7 @@
 //! The rate covers the last minute. After a change of the topology the check is clear for as long as its hold. While slots
 //! are open, ASK is normal and only MOVED counts.
 
+use super::refusal_rates::rate_of_refusals;
 use crate::checks::prelude::*;
 use crate::checks::remembered::last_topology_change;
 use crate::trackers::counter_rates::Counter;
@@ -37,8 +38,9 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     let role = node.member.role.map_or("node", |role| role.as_str());
     let summary = format!("{redirects:.0} redirects/s from {role} {node}, more than {limit:.0}/s.");
     let situation = if node.member.is_primary() { "outdated_slot_map" } else { "reads_from_a_replica" };
+    let latest = ["MOVED", "ASK"].map(|code| rate_of_refusals(context, node, code)).into_iter().sum();
     let finding = Finding::new(Subject::node(node.member), summary)
-        .with_fluctuation(MinuteRate)
+        .with_fluctuation(Fluctuation::from_rates(moved + ask, latest))
         .in_situation(situation)
         .with_evidence("moved", PerSecond(moved))
         .with_evidence("ask", PerSecond(ask))

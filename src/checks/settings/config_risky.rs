@@ -100,11 +100,19 @@ fn evaluate(context: &Context<'_>) -> CheckState {
         settings.push(RiskySetting { rule, nodes: known });
         without_limit.push(RiskySetting { rule, nodes: unknown });
     }
-    let known = build_finding(settings, "better_values_known");
-    CheckState::from_findings(known.into_iter().chain(build_finding(without_limit, "memory_limit_not_known")))
+    let known = build_finding(context, settings, "better_values_known");
+    CheckState::from_findings(known.into_iter().chain(build_finding(
+        context,
+        without_limit,
+        "memory_limit_not_known",
+    )))
 }
 
-fn build_finding(mut risky: Vec<RiskySetting<'_>>, situation: &'static str) -> Option<Finding> {
+fn build_finding(
+    context: &Context<'_>,
+    mut risky: Vec<RiskySetting<'_>>,
+    situation: &'static str,
+) -> Option<Finding> {
     risky.retain(|setting| !setting.nodes.is_empty());
     if risky.is_empty() {
         return None;
@@ -116,6 +124,7 @@ fn build_finding(mut risky: Vec<RiskySetting<'_>>, situation: &'static str) -> O
     let evidence: Vec<_> = risky.iter().map(list_nodes).collect();
     let needs_rates =
         risky.iter().all(|risky| [BACKLOG_SIZE, OUTPUT_BUFFER_LIMIT].contains(&risky.rule.setting));
+    let fluctuation = needs_rates.then(|| classify_write_rate(context, &labels));
     let mut changes: Vec<SettingChange<'_>> = Vec::new();
     for change in risky.into_iter().flat_map(|setting| setting.nodes).flat_map(|(_, (_, risk))| risk.changes)
     {
@@ -126,8 +135,18 @@ fn build_finding(mut risky: Vec<RiskySetting<'_>>, situation: &'static str) -> O
     }
     let finding = Finding::new(Subject::nodes(labels), summary)
         .with_evidence("settings", evidence)
-        .with_fluctuation(needs_rates.then_some(MinuteRate));
+        .with_fluctuation(fluctuation);
     Some(with_changes(finding, &changes).in_situation(situation))
+}
+
+/// Whether the writes of the last minute to these nodes go on.
+fn classify_write_rate(context: &Context<'_>, labels: &BTreeSet<Arc<str>>) -> Fluctuation {
+    let (mut last_minute, mut latest) = (0.0, 0.0);
+    for node in context.replying_primaries().filter(|node| labels.contains(&node.member.label)) {
+        last_minute += context.history.write_rates.get(node.index).copied().flatten().unwrap_or(0.0);
+        latest += context.rate_since_last_reply(node, "master_repl_offset").unwrap_or(0.0);
+    }
+    Fluctuation::from_rates(last_minute, Some(latest))
 }
 
 fn describe(setting: &RiskySetting<'_>) -> Option<String> {

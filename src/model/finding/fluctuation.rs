@@ -9,14 +9,30 @@ pub enum Fluctuation {
     Gauge,
     /// A rate over the last minute. One burst keeps it high for that minute.
     MinuteRate,
+    /// A rate over the last minute that has gone on since the previous poll, so it is not the trace of an earlier burst.
+    OngoingRate,
 }
 
 impl Fluctuation {
+    /// The kind of a rate over the last minute, by the same rate since the previous reply.
+    pub(crate) fn from_rates(last_minute: f64, latest: Option<f64>) -> Self {
+        if latest.is_some_and(|latest| latest >= last_minute / 2.0) {
+            Self::OngoingRate
+        } else {
+            Self::MinuteRate
+        }
+    }
+
+    /// Whether the value needs two replies.
+    pub(crate) fn is_rate(self) -> bool {
+        matches!(self, Self::MinuteRate | Self::OngoingRate)
+    }
+
     /// The number of polls in a row that must show the problem.
     pub(crate) fn polls_to_confirm(self) -> u32 {
         match self {
             Self::Errors => 1,
-            Self::Gauge => 6,
+            Self::Gauge | Self::OngoingRate => 6,
             Self::MinuteRate => 18,
         }
     }

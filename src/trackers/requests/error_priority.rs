@@ -23,6 +23,8 @@ pub(super) struct NodeRates<'a> {
     /// The present load.
     pub(super) level: Level,
     pub(super) has_paused_writes: bool,
+    /// Failed scripts per second on all other owners of slots.
+    pub(super) failed_scripts_elsewhere: f64,
     pub(super) baseline: &'a Baseline,
     /// The usual load, with the most refused logins that are usual on any node: a forgotten client follows failovers.
     pub(super) usual: Option<Level>,
@@ -71,9 +73,15 @@ impl NodeRates<'_> {
 
     fn do_errors_explain_fall(&self) -> bool {
         let Some(usual) = self.usual else { return false };
-        let usual_commands = &self.baseline.commands;
-        Fall { rates: self.rates, new_errors: &self.new_errors, now: self.level, usual, usual_commands }
-            .is_explained()
+        let fall = Fall {
+            rates: self.rates,
+            new_errors: &self.new_errors,
+            now: self.level,
+            usual,
+            failed_scripts_elsewhere: self.failed_scripts_elsewhere,
+            usual_commands: &self.baseline.commands,
+        };
+        fall.is_explained()
     }
 
     /// Whether so many errors per second are a notable share of the requests, or of the scripts. The commands inside scripts

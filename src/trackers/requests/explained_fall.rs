@@ -11,6 +11,8 @@ use super::old_errors::NewErrors;
 const REQUESTS_PER_ERROR: f64 = 2.0;
 /// Missing reads from the network that one failed script explains: those of the requests that would have followed it.
 const READS_PER_FAILED_SCRIPT: f64 = 3.0;
+/// The same if scripts fail on the other shards, too. Then no shard shows whether the load would have fallen without errors.
+const READS_PER_SCRIPT_FAILING_EVERYWHERE: f64 = 10.0;
 /// Standard deviations by which chance may lower the calls of a command.
 const CHANCE_DEVIATIONS: f64 = 3.0;
 
@@ -20,6 +22,8 @@ pub(super) struct Fall<'a> {
     pub(super) new_errors: &'a NewErrors,
     pub(super) now: Level,
     pub(super) usual: Level,
+    /// Failed scripts per second on all other owners of slots.
+    pub(super) failed_scripts_elsewhere: f64,
     /// The usual successful calls per second of each command.
     pub(super) usual_commands: &'a BTreeMap<Box<str>, f32>,
 }
@@ -34,7 +38,7 @@ impl Fall<'_> {
             && (self.is_most(self.rates.failed_with_known_cause())
                 || self.have_errors_replaced_requests()
                 || self.is_alone()
-                || self.new_errors.commands.iter().any(|command| self.do_clients_back_off(command)))
+                || self.do_clients_back_off())
     }
 
     /// Whether so many errors per second are at least half of the new ones.
@@ -46,9 +50,12 @@ impl Fall<'_> {
     /// send.
     fn have_errors_replaced_requests(&self) -> bool {
         let failed_scripts = CommandRates::sum_scripts(&self.new_errors.commands).failed;
+        let reads = match self.is_most(self.failed_scripts_elsewhere) {
+            true => READS_PER_SCRIPT_FAILING_EVERYWHERE,
+            false => READS_PER_FAILED_SCRIPT,
+        };
         self.usual.successful - self.now.successful <= REQUESTS_PER_ERROR * self.new_errors.sum
-            || (self.is_most(failed_scripts)
-                && self.usual.reads - self.now.reads <= READS_PER_FAILED_SCRIPT * failed_scripts)
+            || (self.is_most(failed_scripts) && self.usual.reads - self.now.reads <= reads * failed_scripts)
     }
 
     /// Whether the other shards still have most of the requests that they had next to the usual load of this one.
@@ -56,13 +63,17 @@ impl Fall<'_> {
         self.usual.elsewhere >= MIN_USUAL_REQUESTS && self.now.elsewhere > self.usual.elsewhere / 2.0
     }
 
-    /// Whether a failing command is called less than half as often as usual. Idle workers call theirs as often as before.
-    fn do_clients_back_off(&self, command: &CommandRates) -> bool {
-        let usual = self.usual_commands.get(&command.name).map_or(0.0, |rate| f64::from(*rate));
-        let [usual, calls] =
-            [usual, command.failed + command.successful].map(|rate| rate * self.rates.seconds);
-        self.is_most(command.failed)
-            && calls <= usual / 2.0
-            && usual - calls > CHANCE_DEVIATIONS * (usual + calls).sqrt()
+    /// Whether most errors are those of commands that are called less than half as often as usual.
+    fn do_clients_back_off(&self) -> bool {
+        let (mut usual, mut calls, mut failed) = (0.0, 0.0, 0.0);
+        for command in self.new_errors.commands.iter().filter(|command| command.failed > 0.0) {
+            let before = self.usual_commands.get(&command.name).map_or(0.0, |rate| f64::from(*rate));
+            if command.failed + command.successful <= before / 2.0 {
+                usual += before * self.rates.seconds;
+                calls += (command.failed + command.successful) * self.rates.seconds;
+                failed += command.failed;
+            }
+        }
+        self.is_most(failed) && usual - calls > CHANCE_DEVIATIONS * (usual + calls).sqrt()
     }
 }

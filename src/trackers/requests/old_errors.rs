@@ -1,7 +1,8 @@
 //! The errors that applications got before the exporter first saw the cluster, and probably expect.
 //!
 //! The counters of a server since its start show which share of the calls of each command has failed. They do not show when, so
-//! errors are old only up to twice that share. Keys move between shards, so the highest share of any node counts for all nodes.
+//! errors are old only up to twice that share. Keys move between shards, so one share counts for all nodes: that of the whole cluster, or
+//! a higher one of a node with many errors.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,8 +15,12 @@ use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::ClusterView;
 use crate::model::time::MonotonicTime;
 
-/// Failed calls on one node from which their share counts. Fewer may have been typed by hand.
+/// Failed calls in the cluster from which their share counts. Fewer may have been typed by hand.
 const MIN_FAILED_CALLS: f64 = 5.0;
+/// Failed calls from which the share of a single node counts.
+const MIN_FAILED_CALLS_OF_NODE: f64 = 20.0;
+/// Share of its calls from which a command always fails.
+const ALWAYS: f64 = 0.9;
 /// Standard deviations by which chance may raise the errors among few calls.
 const CHANCE_DEVIATIONS: f64 = 4.0;
 /// Seconds without an old error after which it would be new again. A weekly job returns in time.
@@ -36,6 +41,30 @@ pub(super) struct OldErrors {
     unread: Option<BTreeSet<NodeId>>,
     /// By command.
     shares: BTreeMap<Box<str>, OldShare>,
+}
+
+/// What some nodes have counted since they started, by command.
+#[derive(Default)]
+pub(super) struct Lifetimes(BTreeMap<Box<str>, Lifetime>);
+
+#[derive(Default)]
+struct Lifetime {
+    calls: f64,
+    failed: f64,
+    highest_share: f64,
+}
+
+impl Lifetimes {
+    pub(super) fn add(&mut self, reading: &Reading) {
+        for command in measure_requests(&reading.measure_lifetime(), &BTreeMap::new()).commands {
+            let share =
+                if command.failed_calls >= MIN_FAILED_CALLS_OF_NODE { find_share(&command) } else { 0.0 };
+            let sum = self.0.entry(command.name).or_default();
+            sum.calls += command.failed_calls + command.successful;
+            sum.failed += command.failed_calls;
+            sum.highest_share = sum.highest_share.max(share);
+        }
+    }
 }
 
 /// The errors of a node that are not old, per second.
@@ -74,23 +103,31 @@ impl OldErrors {
         reading.has_commands() && self.unread.as_mut().is_some_and(|unread| unread.remove(&id))
     }
 
-    /// Learns from all that a node has counted.
-    pub(super) fn add_lifetime(&mut self, reading: &Reading, now: MonotonicTime) {
-        let lifetime = measure_requests(&reading.measure_lifetime(), &BTreeMap::new());
-        for command in lifetime.commands.into_iter().filter(|it| it.failed_calls >= MIN_FAILED_CALLS) {
-            let known = self.shares.get(&command.name).map(|old| old.share);
+    /// Learns from all that some nodes have counted.
+    pub(super) fn learn(&mut self, lifetimes: Lifetimes, now: MonotonicTime) {
+        for (name, sum) in lifetimes.0.into_iter().filter(|(_, sum)| sum.failed >= MIN_FAILED_CALLS) {
+            let known = self.shares.get(&name).map(|old| old.share);
             if known.is_some() || self.shares.len() < MAX_COMMANDS {
-                let share = find_share(&command).max(known.unwrap_or(0.0));
-                self.shares.insert(command.name, OldShare { share, seen_at: now });
+                let share = divide(sum.failed, sum.calls).max(sum.highest_share).max(known.unwrap_or(0.0));
+                self.shares.insert(name, OldShare { share, seen_at: now });
             }
         }
     }
 
-    /// Records which old errors still occur, and returns the errors that are not old.
-    pub(super) fn find_new_errors(&mut self, rates: &RequestRates, now: MonotonicTime) -> NewErrors {
+    /// Records which old errors still occur, and returns the errors that are not old. Those of a command that was seen `working` on
+    /// this node, and now always fails, are never old.
+    pub(super) fn find_new_errors(
+        &mut self,
+        rates: &RequestRates,
+        working: &BTreeMap<Box<str>, f32>,
+        now: MonotonicTime,
+    ) -> NewErrors {
         let (mut commands, mut old_calls) = (rates.commands.clone(), 0.0);
         for command in commands.iter_mut().filter(|command| command.failed_calls > 0.0) {
             let Some(old) = self.shares.get_mut(&command.name) else { continue };
+            if working.contains_key(&command.name) && find_share(command) >= ALWAYS {
+                continue;
+            }
             if find_share(command) >= old.share / 2.0 {
                 old.seen_at = now;
             }

@@ -23,6 +23,8 @@ pub(super) struct Surroundings {
     pub(super) refused_logins: f64,
     /// The successful requests per second of all other owners of slots.
     pub(super) elsewhere: f64,
+    /// Their failed scripts per second.
+    pub(super) failed_scripts_elsewhere: f64,
     pub(super) has_paused_writes: bool,
     /// Whether its load must not become the usual one.
     pub(super) is_abnormal: bool,
@@ -56,16 +58,24 @@ impl RoleHistory {
             (snapshot.queried_at, snapshot.unsigned("connected_clients").unwrap_or(0) as f64);
         let is_learning = self.baseline.add_measurement(rates, now);
         let level = Level::new(rates, clients, surroundings.elsewhere);
-        let mut new_errors = old_errors.find_new_errors(rates, now);
+        let mut new_errors = old_errors.find_new_errors(rates, &self.baseline.commands, now);
         new_errors.limit_to(
             (level.errors - self.baseline.sum_old_codes(rates)).max(rates.failed_with_known_cause()),
         );
         let usual =
             self.baseline.usual().map(|usual| Level { refused_logins: surroundings.refused_logins, ..usual });
-        let (baseline, has_paused_writes) = (&self.baseline, surroundings.has_paused_writes);
-        let found =
-            NodeRates { rates, new_errors, level, has_paused_writes, baseline, usual, limits }.find_level();
-        self.stop = self.find_stop(rates, now).filter(|_| member.owns_slots());
+        let node = NodeRates {
+            rates,
+            new_errors,
+            level,
+            has_paused_writes: surroundings.has_paused_writes,
+            failed_scripts_elsewhere: surroundings.failed_scripts_elsewhere,
+            baseline: &self.baseline,
+            usual,
+            limits,
+        };
+        let found = node.find_level();
+        self.stop = self.find_stop(level, now).filter(|_| member.owns_slots());
         let is_refusing = rates.refused_by_state() >= limits.errors_per_second;
         if !surroundings.is_abnormal
             && !is_refusing
@@ -81,16 +91,20 @@ impl RoleHistory {
         Some(RequestErrors { level, failure, since: was_seen.then_some(since) })
     }
 
-    /// In the first hour, all that the exporter has seen may have been a job. Then almost no request may remain.
-    fn find_stop(&self, rates: &RequestRates, now: MonotonicTime) -> Option<TrafficStop> {
-        let has_too_many = !self.baseline.has_full_hour() && rates.successful >= MIN_USUAL_REQUESTS;
+    fn find_stop(&self, level: Level, now: MonotonicTime) -> Option<TrafficStop> {
         if let Some(stop) = self.stop {
-            let lasts = rates.successful < RETURNED * stop.before
+            let lasts = level.successful < RETURNED * stop.before
                 && now.seconds_since(stop.seen_at) < MAX_STOP_SECONDS;
             return lasts.then_some(stop);
         }
         let before = self.baseline.find_lowest()?;
-        (before >= MIN_STOPPED_REQUESTS && rates.successful <= COLLAPSED * before && !has_too_many)
+        // In the first hour, all that the exporter has seen may have been a job. So the remaining requests must be almost none, and
+        // far fewer than those of the other shards, unless these have fallen, too.
+        let is_like_others = level.elsewhere > self.baseline.usual()?.elsewhere / 2.0
+            && level.successful >= COLLAPSED * level.elsewhere;
+        let may_be_usual =
+            !self.baseline.has_full_hour() && (level.successful >= MIN_USUAL_REQUESTS || is_like_others);
+        (before >= MIN_STOPPED_REQUESTS && level.successful <= COLLAPSED * before && !may_be_usual)
             .then_some(TrafficStop { seen_at: now, before })
     }
 }

@@ -10,9 +10,9 @@ use serde::{Deserialize, Serialize};
 
 use super::attribution::measure_requests;
 use super::baseline::Baseline;
-use super::facts::{NodeRequests, RequestErrors, divide};
+use super::facts::{CommandRates, NodeRequests, RequestErrors, divide};
 use super::ignored_commands::remove_ignored_errors;
-use super::old_errors::OldErrors;
+use super::old_errors::{Lifetimes, OldErrors};
 use super::reading::{Processed, Reading};
 use super::role_history::{RoleHistory, Surroundings};
 use super::write_pauses::facts::WritePauses;
@@ -68,8 +68,10 @@ impl RequestTracker {
         let refused_logins = usual_levels.map(|usual| usual.refused_logins).fold(0.0, f64::max);
         let is_any_locked_out = self.counters.values().any(|counters| counters.requests.is_locked_out());
         let replied = self.add_replies(view, limits);
-        let loads = view.owners().filter_map(|owner| self.counters.get(&owner.id));
-        let total: f64 = loads.map(|counters| counters.estimate_load()).sum();
+        let owners = view.owners().filter_map(|owner| self.counters.get(&owner.id));
+        let (load, failed_scripts) = owners.fold((0.0, 0.0), |sum, counters| {
+            (sum.0 + counters.estimate_load(), sum.1 + counters.sum_failed_scripts())
+        });
         let mut all = Vec::with_capacity(view.members.len());
         for (member, has_replied) in view.members.iter().zip(replied) {
             let (counters, role) =
@@ -78,9 +80,11 @@ impl RequestTracker {
             if let Some(rates) =
                 counters.requests.recent.clone().filter(|_| counters.requests.latest.is_some())
             {
+                let subtract_own = |sum: f64, own: f64| if member.owns_slots() { sum - own } else { sum };
                 let surroundings = Surroundings {
                     refused_logins,
-                    elsewhere: if member.owns_slots() { total - counters.estimate_load() } else { total },
+                    elsewhere: subtract_own(load, counters.estimate_load()),
+                    failed_scripts_elsewhere: subtract_own(failed_scripts, counters.sum_failed_scripts()),
                     has_paused_writes: pauses.is_paused_by_client(member),
                     // Applications that are locked out try other nodes, too. There, their logins must not become the usual ones.
                     is_abnormal: is_impaired || (is_any_locked_out && rates.refused_logins() > 0.0),
@@ -105,7 +109,7 @@ impl RequestTracker {
         self.old_errors.update(view);
         let primaries = view.members.iter().filter(|member| member.is_primary());
         let libraries = primaries.filter_map(Member::count_function_libraries).max().unwrap_or(0);
-        let mut replied = Vec::with_capacity(view.members.len());
+        let (mut replied, mut lifetimes) = (Vec::with_capacity(view.members.len()), Lifetimes::default());
         for member in &view.members {
             let (counters, role) =
                 (self.counters.entry(member.id).or_default(), self.roles.entry(member.id).or_default());
@@ -114,10 +118,11 @@ impl RequestTracker {
             replied.push(reply.is_some());
             let Some((snapshot, reading)) = reply else { continue };
             if self.old_errors.take_unread(member.id, &reading) && !role.has_seen_errors_begin() {
-                self.old_errors.add_lifetime(&reading, view.polled_at);
+                lifetimes.add(&reading);
             }
             counters.add_reply(snapshot, &reading, &role.baseline, limits);
         }
+        self.old_errors.learn(lifetimes, view.polled_at);
         replied
     }
 
@@ -166,6 +171,10 @@ impl Counters {
             return measured;
         };
         measured.min(divide(last.estimate_requests_since(*first, span), span.seconds))
+    }
+
+    fn sum_failed_scripts(&self) -> f64 {
+        self.requests.recent.as_ref().map_or(0.0, |rates| CommandRates::sum_scripts(&rates.commands).failed)
     }
 
     /// Drops the readings with which a new one cannot be compared. What a new process counted while it loaded its data is left out.

@@ -148,7 +148,7 @@ fn burst_opens_no_finding_about_a_rate_and_a_lasting_rate_does() {
         (code, (1..=30).filter(|poll| is_open(&timeline.poll(&burst(polls.min(*poll)), 1), code)).count())
     };
     assert_eq!(RATES.map(|rate| count_open_polls(rate, 3)), RATES.map(|(code, _)| (code, 0)));
-    assert_eq!(RATES.map(|rate| count_open_polls(rate, 30)), RATES.map(|(code, _)| (code, 13)));
+    assert_eq!(RATES.map(|rate| count_open_polls(rate, 30)), RATES.map(|(code, _)| (code, 25)));
 }
 
 #[test]

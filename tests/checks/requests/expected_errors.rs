@@ -69,6 +69,22 @@ fn single_mistyped_command_makes_no_errors_old() {
 }
 
 #[test]
+fn few_errors_of_one_node_count_next_to_the_calls_of_all_nodes() {
+    let working = usual_and(&[Ok("incr", 20.0)]);
+    let mut traffic = Traffic::with_past(&[("m1", &working, 100), ("m3", &[Failed("incr", "ERR", 1.2)], 1)]);
+    let half = usual_and(&[Ok("incr", 10.0), Failed("incr", "ERR", 10.0)]);
+    assert_eq!(priority(&traffic.poll(&half, 6)), "P2");
+}
+
+#[test]
+fn command_that_was_seen_working_and_always_fails_is_not_old() {
+    let broken = [Failed("fcall", "ERR", 40.0)];
+    let mut traffic = Traffic::with_past(&[("m1", &broken, 100)]);
+    traffic.poll(&[Ok("fcall", 40.0)], 5);
+    assert_eq!(priority(&traffic.poll(&broken, 6)), "P1");
+}
+
+#[test]
 fn old_errors_do_not_hide_new_errors_with_the_same_code() {
     let old = usual_and(&[Failed("pfcount", "WRONGTYPE", 500.0), Ok("incr", 2.0)]);
     let mut traffic = Traffic::with_past(&[("m1", &old, 100)]);

@@ -34,6 +34,8 @@ fn idle_script_does_not_page_when_fewer_commands_arrive() {
     let day = [Ok("get", 60.0), Ok("eval", 2.0), Ok("rename", 2.0), Counter("total_reads_processed", 62.0)];
     let night = [Failed("eval", "ERR", 2.0), Counter("total_reads_processed", 2.0)];
     assert_eq!(worst_after([&day, &day], [&night, &night]), "P2");
+    let day = [Ok("get", 12.0), Ok("eval", 2.0), Ok("rename", 2.0), Counter("total_reads_processed", 14.0)];
+    assert_eq!(worst_after([&day, &VISITS], [&night, &[]]), "P2");
 }
 
 #[test]
@@ -49,8 +51,8 @@ fn function_that_is_broken_on_all_shards_pages() {
         ([Ok("fcall", 10.0), Ok("hget", 200.0), reads], [Failed("fcall", "ERR", 10.0), reads]);
     assert_eq!(worst_after([&working, &working], [&broken, &broken]), "P1");
 
-    // The application sends two more commands after each call that succeeds.
-    let working = [&working[..], &[Ok("set", 20.0), reads, reads]].concat();
+    // The application sends six more commands after each call that succeeds.
+    let working = [&working[..], &[Ok("set", 60.0), Counter("total_reads_processed", 60.0)]].concat();
     assert_eq!(worst_after([&working, &working], [&broken, &broken]), "P1");
 }
 
@@ -59,6 +61,11 @@ fn clients_that_back_off_page() {
     let (working, broken) = ([Ok("hincrby", 20.0), Ok("get", 20.0)], [Failed("hincrby", "ERR", 1.0)]);
     assert_eq!(worst_after([&working, &working], [&broken, &broken]), "P1");
     assert_eq!(worst_after([&working, &VISITS], [&broken, &[]]), "P1");
+
+    let commands = ["hget", "hset", "hincrby"];
+    let working = commands.map(|command| Ok(command, 13.0));
+    let broken = commands.map(|command| Failed(command, "WRONGTYPE", 1.1));
+    assert_eq!(worst_after([&working, &working], [&broken, &broken]), "P1");
 }
 
 #[test]

@@ -51,6 +51,14 @@ fn end_of_a_job_that_began_before_the_exporter_is_no_note() {
 }
 
 #[test]
+fn few_requests_that_are_like_those_of_the_other_shards_are_no_note() {
+    let (few, mut traffic) = ([Ok("get", 1.4)], Traffic::with_past(&[]));
+    traffic.poll_shards(&WITH_JOB, &few, 20);
+    assert!(traffic.poll_shards(&few, &few, 12).iter().all(|checked| checked.0.notes.is_empty()));
+    assert_eq!(traffic.poll_shards(&[], &few, 6)[5].0.notes.len(), 1);
+}
+
+#[test]
 fn application_that_stops_after_a_job_is_compared_with_its_own_rate() {
     let mut traffic = Traffic::after(&APPLICATION, 20);
     traffic.poll(&WITH_JOB, 100);
