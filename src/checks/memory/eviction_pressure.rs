@@ -1,5 +1,5 @@
 //! A primary evicts keys that are still needed: it evicts, and the hit rate of its shard has been lower than in the recent past for
-//! minutes. `trackers::memory` decides what counts as lower.
+//! minutes. Or it has evicted most of its keys at once, and the hit rate is lower since then. `trackers::memory` decides what counts as lower.
 //!
 //! A cache that evicts and keeps its hit rate is healthy, whether its keys have a TTL or not. While a primary evicts, the result is
 //! unknown without reads, and until the exporter has observed some minutes. A node that cannot evict (`maxmemory 0`, `noeviction`) is
@@ -10,6 +10,7 @@
 
 use super::steps_for_full_memory::with_steps_for_full_memory;
 use crate::checks::prelude::*;
+use crate::model::formats::format_percent;
 use crate::trackers::memory::HitRate;
 
 pub(in crate::checks) static CHECK: Check = check! {
@@ -58,13 +59,17 @@ fn evaluate_primary(context: &Context<'_>, node: Node<'_>, rates: Option<&HitRat
     };
     let decrease = rates.decrease.map(|it| (f64::from(it.hit_rate), f64::from(it.usual), "before"));
     let decrease = decrease.or_else(|| find_collapse_in_captures(context, node, rates));
-    let Some((hit_rate, before, when)) = decrease.filter(|_| evicted > 0.0) else {
+    let lost_keys = rates.decrease.and_then(|it| it.lost_keys).map(f64::from);
+    let Some((hit_rate, before, when)) = decrease.filter(|_| evicted > 0.0 || lost_keys.is_some()) else {
         return Clear.or_unknown(find_doubt(node, rates, evicted));
     };
     let (keys, with_ttl) = node.snapshot.count_keys().unwrap_or_default();
+    let amount = match lost_keys {
+        Some(share) => format!("{} of the keys", format_percent(share)),
+        None => format!("{evicted:.1} keys/s"),
+    };
     let summary = format!(
-        "{evicted:.1} keys/s evicted by {node}, at its maxmemory of {}: {:.1} % of reads find their key, {:.1} % did \
-         {when}.",
+        "{amount} evicted by {node}, at its maxmemory of {}: {:.1} % of reads find their key, {:.1} % did {when}.",
         format_bytes(maxmemory),
         hit_rate * 100.0,
         before * 100.0

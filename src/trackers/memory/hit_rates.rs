@@ -4,6 +4,7 @@
 //! since the start of a server are not used: they may show a workload that has been over for weeks.
 
 mod counts;
+mod mass_eviction;
 mod search;
 mod series;
 
@@ -52,13 +53,15 @@ impl HitRateTracker {
         self.shards.retain(|name, _| shards.contains_key(name));
         let seconds = last.map_or(0.0, |last| view.polled_at.seconds_since(last.polled_at).max(0.0) as f32);
         for (name, members) in shards {
-            let (mut sum, mut has_primary) = (Counts { seconds, ..Counts::default() }, false);
+            let (mut sum, mut keys) = (Counts { seconds, ..Counts::default() }, None);
             for node in members.iter().filter_map(|member| view.replying_node(member.id)) {
                 let Some(counts) = count_since_last_reply(node, previous) else { continue };
                 sum = sum.plus(counts);
-                has_primary |= node.member.is_primary();
+                if node.member.is_primary() {
+                    keys = keys.max(Some(node.snapshot.count_keys().unwrap_or_default().0));
+                }
             }
-            self.shards.entry(Arc::clone(name)).or_default().add_poll(sum, has_primary, view.polled_at);
+            self.shards.entry(Arc::clone(name)).or_default().add_poll(sum, keys, view.polled_at);
         }
         self.shards.iter().map(|(name, series)| (Arc::clone(name), series.summarize())).collect()
     }

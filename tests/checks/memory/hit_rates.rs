@@ -7,7 +7,7 @@ use redis_cluster_exporter::poll_result;
 
 use crate::checks::noise::Noise;
 use crate::checks::polls::{healthy, info_on_all, label};
-use crate::checks::timeline::Timeline;
+use crate::checks::timeline::{Timeline, with_keys};
 use crate::common::scenario::{Analyzer, CheckedPoll, analyze, evidence};
 use crate::common::simulated_cluster::Cluster;
 
@@ -227,4 +227,29 @@ fn collapse_soon_after_the_start_of_the_exporter_is_found() {
     let mut cache = Cache::new(1);
     cache.assert_quiet(20, &[(50.0, 0.95)]);
     cache.await_findings(1, 135, &[(50.0, 0.3)]);
+}
+
+/// A cache with 10,000 keys that was watched for 20 seconds, and has then lost 7,000 of them, with so many evictions.
+fn lose_keys(evictions: u64) -> Cache {
+    let mut cache = Cache { evicts: false, ..Cache::new(1) };
+    cache.cluster = with_keys(cache.cluster, &["m1", "r1"], 10_000);
+    cache.assert_quiet(20, &[(20.0, 0.99)]);
+    cache.cluster = with_keys(cache.cluster, &["m1", "r1"], 3_000);
+    *cache.counters.entry(("m1", "evicted_keys")).or_default() += evictions;
+    cache
+}
+
+#[test]
+fn mass_eviction_is_found_within_seconds_and_stays_while_the_hit_rate_suffers() {
+    let mut cache = lose_keys(7_000);
+    let checked = cache.await_findings(1, 15, &[(20.0, 0.3)]);
+    assert!(checked.finding(CODE).summary.starts_with("70 % of the keys evicted by 10.0.0.1:6379"));
+    assert_eq!(cache.assert_findings(1, 960, &[(20.0, 0.3)]).is_due(CODE), Some(true));
+    cache.await_findings(0, 180, &[(20.0, 0.99)]);
+}
+
+#[test]
+fn loss_of_keys_is_no_finding_without_evictions_or_without_misses() {
+    lose_keys(0).assert_quiet(300, &[(20.0, 0.3)]);
+    lose_keys(7_000).assert_quiet(300, &[(20.0, 0.99)]);
 }

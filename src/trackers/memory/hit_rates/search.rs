@@ -6,6 +6,8 @@ use crate::trackers::statistics::lower_median;
 
 /// Shortest time over which a hit rate is judged, in seconds.
 pub(super) const MIN_SECONDS: f32 = 120.0;
+/// The same after a mass eviction.
+const MIN_SECONDS_AFTER_LOSS: f32 = 10.0;
 /// Longest time that a decrease may take to show, in seconds.
 const MAX_SECONDS: f32 = 2400.0;
 /// Time before a decrease that shows the usual hit rate, in seconds. It is longer if the decrease has lasted longer.
@@ -41,15 +43,18 @@ impl Comparison {
 }
 
 /// Finds a decrease of the hit rate that has come with evictions, and that lasts. `earlier` is the time before the first step.
-pub(super) fn find_decrease(earlier: Counts, steps: &[Counts]) -> Option<Comparison> {
+pub(super) fn find_decrease(earlier: Counts, steps: &[Counts], has_lost_keys: bool) -> Option<Comparison> {
     let (mut recent, mut best) = (Counts::default(), None::<Comparison>);
     for (start, step) in steps.iter().enumerate().rev() {
         if recent.covers(MAX_SECONDS) {
             break;
         }
         recent = recent.plus(*step);
-        if recent.covers(MIN_SECONDS)
-            && recent.evicted > 0.0
+        let may_count = match has_lost_keys {
+            true => recent.covers(MIN_SECONDS_AFTER_LOSS),
+            false => recent.covers(MIN_SECONDS) && recent.evicted > 0.0,
+        };
+        if may_count
             && let Some(found) = compare(earlier, steps, start, recent)
             && found.difference >= best.as_ref().map_or(MIN_DIFFERENCE, |best| best.difference)
             && has_stayed_low(&found, &steps[start..])

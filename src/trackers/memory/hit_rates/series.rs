@@ -3,11 +3,14 @@
 use serde::{Deserialize, Serialize};
 
 use super::counts::Counts;
+use super::mass_eviction::MassEviction;
 use super::search::{MIN_SECONDS, USUAL_SECONDS, find_decrease, measure_dispersion, sum_past};
 use crate::model::time::MonotonicTime;
 
 /// Shortest length of a step, in seconds.
 const STEP_SECONDS: f32 = 15.0;
+/// The same after a mass eviction.
+const SHORT_STEP_SECONDS: f32 = 5.0;
 /// Number of steps that are kept.
 const MAX_STEPS: usize = 240;
 
@@ -42,6 +45,8 @@ pub(crate) struct Decrease {
     pub(crate) usual: f32,
     /// The hit rate of the last minutes with reads.
     pub(crate) hit_rate: f32,
+    /// The share of the keys that a mass eviction has removed when it fell; `None` without one.
+    pub(crate) lost_keys: Option<f32>,
     /// Number of reads whose hit rate varies by only an eighth of the decrease, so that chance does not end it.
     min_reads: f32,
 }
@@ -58,6 +63,8 @@ pub(super) struct Series {
     /// The time before the first step: `usual` as it was then.
     #[serde(skip)]
     earlier: Counts,
+    #[serde(skip)]
+    mass_eviction: MassEviction,
     /// The sum of the recent past. State files have it in place of the steps.
     usual: Counts,
     decrease: Option<Decrease>,
@@ -65,13 +72,16 @@ pub(super) struct Series {
 
 impl Series {
     /// Adds the counts since the previous poll. A step ends only in a poll that has the counters of the primary, because the next
-    /// reply of a silent node has the reads of the time between.
-    pub(super) fn add_poll(&mut self, counts: Counts, has_primary: bool, now: MonotonicTime) {
+    /// reply of a silent node has the reads of the time between. `keys` is `None` in other polls.
+    pub(super) fn add_poll(&mut self, counts: Counts, keys: Option<u64>, now: MonotonicTime) {
         self.current = self.current.plus(counts);
         if self.steps.is_empty() {
             self.earlier = self.usual;
         }
-        if !has_primary || !self.current.covers(STEP_SECONDS) {
+        let Some(keys) = keys else { return };
+        self.mass_eviction.add_poll(keys as f32, counts.evicted, now);
+        let is_urgent = self.decrease.is_none() && self.mass_eviction.lost_share().is_some();
+        if !self.current.covers(if is_urgent { SHORT_STEP_SECONDS } else { STEP_SECONDS }) {
             return;
         }
         if self.steps.len() == MAX_STEPS {
@@ -100,7 +110,8 @@ impl Series {
     fn look_for_decrease(&mut self, now: MonotonicTime) {
         let (past, _) = Counts::sum_newest(&self.steps, |sum| sum.covers(MIN_SECONDS));
         self.usual = sum_past(self.earlier, past, USUAL_SECONDS);
-        let Some(found) = find_decrease(self.earlier, &self.steps) else { return };
+        let lost_keys = self.mass_eviction.lost_share();
+        let Some(found) = find_decrease(self.earlier, &self.steps, lost_keys.is_some()) else { return };
         let min_reads =
             16.0 * measure_dispersion(&self.steps) as f32 / (found.usual - found.hit_rate).powi(2);
         self.steps.drain(..found.start);
@@ -110,7 +121,7 @@ impl Series {
         self.steps.drain(..usize::from(self.steps.len() > 1));
         let hit_rate = Counts::sum_newest(&self.steps, |_| false).1.hit_rate().unwrap_or(found.hit_rate);
         let since = now.minus(std::time::Duration::from_secs(seconds as u64));
-        self.decrease = Some(Decrease { since, usual: found.usual, hit_rate, min_reads });
+        self.decrease = Some(Decrease { since, usual: found.usual, hit_rate, lost_keys, min_reads });
     }
 
     fn follow_decrease(&mut self, decrease: Decrease, now: MonotonicTime) {
