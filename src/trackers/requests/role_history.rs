@@ -62,6 +62,11 @@ impl RoleHistory {
         new_errors.limit_to(
             (level.errors - self.baseline.sum_old_codes(rates)).max(rates.failed_with_known_cause()),
         );
+        // Without any application, unknown commands are those of monitors, such as other exporters.
+        let served = self.baseline.usual().map_or(0.0, |usual| usual.successful).max(level.successful);
+        if served < limits.errors_per_second {
+            new_errors.limit_to((level.errors - rates.unknown_commands).max(0.0));
+        }
         let usual =
             self.baseline.usual().map(|usual| Level { refused_logins: surroundings.refused_logins, ..usual });
         let node = NodeRates {
