@@ -1,5 +1,5 @@
 //! Follows the results of the checks over time: which findings are confirmed and open, which are carried for nodes that do not
-//! reply, which alerts are due, and what their notifications say. No check reads any of it.
+//! reply, which alerts are due, and the texts of their notifications. No check reads any of it.
 
 mod alert;
 mod carried_findings;

@@ -40,7 +40,7 @@ struct Problem {
     seen_at: MonotonicTime,
     /// The first of the polls in a row that have shown it, and their number; `None` after a poll that has not.
     row: Option<(MonotonicTime, u32)>,
-    /// Whether the first result of the check has shown it, and every poll since then.
+    /// Whether the first poll that could show it has done so, and every poll since then.
     may_be_old: bool,
     is_confirmed: bool,
     /// Whether it has come back after it was confirmed.

@@ -15,7 +15,7 @@ pub(in crate::checks) struct FullSync {
 }
 
 /// Estimates a full sync from the size of the dataset. It takes at least as long as the last RDB save. If an output buffer has
-/// overflowed within the last hour, the size says too little, and the sync takes at least `backlog_write_seconds`. `None` for
+/// overflowed within the last hour, the estimate has been too low, so the sync takes at least `backlog_write_seconds`. `None` for
 /// replicas, and without a rate of writes.
 pub(in crate::checks) fn estimate_full_sync(context: &Context<'_>, node: Node<'_>) -> Option<FullSync> {
     let rate = (*context.history.write_rates.get(node.index)?).filter(|_| node.member.is_primary())?;
