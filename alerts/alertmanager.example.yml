@@ -32,6 +32,9 @@ route:
         # An exporter that fails concerns all its clusters.
         - matchers: [alertname=~"RedisClusterNotWatched|RedisClusterExportersDisagree|RedisClusterFrameStale|RedisClusterExporterOutdated"]
           group_by: [alertname]
+        # Harm to clients does not wait for the next notification about another problem.
+        - matchers: [alertname=~"RedisCluster(SlotsUncovered|SplitBrain|QuorumLost|FailoverStalled|CommandsRefused|MemoryExhaustion|ClusterUnreachable|ClustersMerged|AddressLost|ConnectionsRefused|DataLost|SlotsFlapping|ShardOverloaded|Partitioned|SlotMapsDisagree|NodeSlow|MemorySwapping|EvictionPressure|MigrationStalled|OrphanedKeys|RedirectStorm|ClusterNotFormed|SlotsInterrupted|HostnameUnresolved|ClientsRejected|FailoverTrafficMissing|RequestsFailing|KeysFlushed)"]
+          group_by: [redis_cluster, alertname]
     - matchers: [priority="P3"]
       receiver: ticket
       group_by: [redis_cluster, alertname]

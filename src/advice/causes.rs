@@ -67,7 +67,7 @@ impl<'a> Causes<'a> {
                 guarded_nodes: guarded.flat_map(|finding| list_guarded_nodes(finding, view)).collect(),
             });
         }
-        firing.sort_by_key(|check| check.check_result.severity);
+        firing.sort_by_key(|check| check.check_result.rank());
         Self { view, firing }
     }
 

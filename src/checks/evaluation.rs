@@ -22,6 +22,13 @@ pub struct CheckResult {
     pub since: Vec<MonotonicTime>,
 }
 
+impl CheckResult {
+    /// A key that sorts the most urgent results first: by priority, and harm to clients before lost redundancy and other risks.
+    pub(crate) fn rank(&self) -> (Severity, bool) {
+        (self.severity, !self.check.hurts_clients)
+    }
+}
+
 /// Evaluates all enabled checks.
 pub fn evaluate_all(context: &Context<'_>, overrides: &BTreeMap<String, CheckSettings>) -> Vec<CheckResult> {
     let mut results = Vec::with_capacity(CHECKS.len());

@@ -46,6 +46,9 @@ pub struct Check {
     pub sources: &'static [Source],
     /// Evaluates the check.
     pub evaluate: fn(&Context<'_>) -> CheckState,
+    /// Whether commands of clients fail or wait while it fires. Among checks of one priority, these come first.
+    #[doc(hidden)]
+    pub hurts_clients: bool,
     /// Whether it explains findings in every shard.
     #[doc(hidden)]
     pub is_cluster_wide: bool,
@@ -170,6 +173,7 @@ macro_rules! check {
                 shares_steps_of: None,
                 required_replies: RequiredReplies::AnyNode,
                 sources: &[],
+                hurts_clients: matches!($severity, Severity::P1),
                 is_cluster_wide: false,
                 has_local_causes: false,
                 inhibits: &[],

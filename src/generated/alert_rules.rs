@@ -91,6 +91,12 @@ pub fn alert_name(check: &Check) -> String {
     format!("RedisCluster{}", super::to_pascal_case(check.code))
 }
 
+/// A regular expression for the names of the alerts whose checks report harm to clients.
+pub(super) fn format_client_alerts() -> String {
+    let checks = CHECKS.into_iter().filter(|check| check.hurts_clients);
+    format!("RedisCluster({})", Vec::from_iter(checks.map(|it| super::to_pascal_case(it.code))).join("|"))
+}
+
 /// Formats a rule that defines the shared annotations, or else refers to them.
 fn format_rule(check: &Check, shared: Option<String>) -> String {
     let Check { code, summary, .. } = check;

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use super::alert_rules::alert_name;
+use super::alert_rules::{alert_name, format_client_alerts};
 use super::receivers::Receivers;
 use crate::checks::{CHECKS, Check, find_check};
 use crate::model::finding::Severity;
@@ -53,6 +53,9 @@ route:
         # An exporter that fails concerns all its clusters.
         - matchers: [alertname=~\"RedisClusterNotWatched|RedisClusterExportersDisagree|RedisClusterFrameStale|RedisClusterExporterOutdated\"]
           group_by: [alertname]
+        # Harm to clients does not wait for the next notification about another problem.
+        - matchers: [alertname=~\"CLIENT_ALERTS\"]
+          group_by: [redis_cluster, alertname]
     - matchers: [priority=\"P3\"]
       receiver: ticket
       group_by: [redis_cluster, alertname]
@@ -109,12 +112,12 @@ const EXPORTER_INHIBIT_RULES: &str = "\
 /// The example configuration of Alertmanager: `alerts/alertmanager.example.yml`.
 pub fn alertmanager_example() -> String {
     let webhooks = RECEIVERS.map(|(.., url)| format!("    webhook_configs:\n      - url: {url}\n"));
-    format!("{EXAMPLE_HEADER}{ROUTES}{}{}", format_receivers(webhooks), format_inhibit_rules())
+    format!("{EXAMPLE_HEADER}{}{}{}", format_routes(), format_receivers(webhooks), format_inhibit_rules())
 }
 
 /// The configuration for these receivers, whose secrets are files in `secrets`. Alertmanager needs an absolute path for them.
 pub(crate) fn configure_alertmanager(receivers: &Receivers, secrets: &Path) -> String {
-    let mut routes = ROUTES.to_owned();
+    let mut routes = format_routes();
     if receivers.list_integrations(Severity::P2).iter().any(|integration| integration.ignores_updates) {
         let own_group = "      # A second problem of a cluster is an incident of its own.\n      group_by: [redis_cluster, alertname]\n";
         routes = routes.replace(P2_RECEIVER, &format!("{P2_RECEIVER}{own_group}"));
@@ -126,6 +129,10 @@ pub(crate) fn configure_alertmanager(receivers: &Receivers, secrets: &Path) -> S
         format_receivers(configs),
         format_inhibit_rules()
     )
+}
+
+fn format_routes() -> String {
+    ROUTES.replace("CLIENT_ALERTS", &format_client_alerts())
 }
 
 fn format_receivers(configs: [String; 3]) -> String {

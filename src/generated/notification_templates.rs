@@ -3,6 +3,7 @@
 //! They take the annotation `description` apart by the format that `alerts::text` guarantees. They use only the functions of
 //! Alertmanager 0.25. No template uses another, because the Prometheus Operator needs each one as a whole in its field.
 
+use super::alert_rules::format_client_alerts;
 use crate::alerts::{FIRST_STEP, NEXT_STEP};
 
 const FILE_HEADER: &str = "\
@@ -24,19 +25,22 @@ const READ_ALERT: &str = r#"{{- $cluster := "" }}{{ with .Labels.redis_cluster }
 {{- $title := print $start $sentence }}
 {{- if gt (len $title) TITLE_LENGTH }}{{ $title = reReplaceAll "(?s)^(.{0,TITLE_LENGTH}) .*" "$1…" $title }}{{ end }}"#;
 
-/// The title of a group: that of its first alert. It is cut after a word, so that no address turns into another one.
+/// The title of a group: that of its first alert about clients, or else of its first alert. It is cut after a word, so that no address turns into another one.
 const TITLE: &str = r#"{{- $alerts := or .Alerts.Firing .Alerts.Resolved }}
-{{- with index $alerts 0 }}
+{{- $first := index $alerts 0 }}{{ $is_found := false }}
+{{- range $alerts }}{{ if and (not $is_found) HURTS_CLIENTS }}{{ $first = . }}{{ $is_found = true }}{{ end }}{{ end }}
+{{- with $first }}
 READ_ALERT
 {{- $title ESCAPE_TITLE}}
 {{- end }}
 {{- if gt (len $alerts) 1 }} ({{ len $alerts }} alerts){{ end }}"#;
 
-/// The text of a group, with the firing alerts first. An alert has all its steps or none: beyond 5000 bytes only titles follow, and
+/// The text of a group, with the firing alerts first, and among them those about clients. An alert has all its steps or none: beyond 5000 bytes only titles follow, and
 /// no more than ten. That stays below the smallest limit of the services, the 8000 characters of Slack. Resolved alerts have no steps,
 /// because nobody should follow them any more.
 const TEXT: &str = r#"{{- $written := "" }}{{ $count := "" }}
-{{- range $status := stringSlice "firing" "resolved" }}{{ range $.Alerts }}{{ if and (eq .Status $status) (lt (len $count) 10) }}
+{{- range $rank := stringSlice "firing true" "firing false" "resolved true" "resolved false" }}{{ range $.Alerts }}
+{{- if and (eq (print .Status " " HURTS_CLIENTS) $rank) (lt (len $count) 10) }}
 READ_ALERT
 {{- $steps := "" }}{{ if eq .Status "firing" }}{{ $steps = slice $text (len $finding) }}{{ end }}
 {{- $steps = $steps ESCAPE_STEPS| reReplaceAll "(FIRST_STEP|NEXT_STEP)" "\n$1" | reReplaceAll "\n " "\n" }}
@@ -159,6 +163,7 @@ impl Format {
         let link = |name| self.link.replace("NAME", name);
         let values = [
             ("READ_ALERT", READ_ALERT.to_owned()),
+            ("HURTS_CLIENTS", format!("(match \"^{}$\" .Labels.alertname)", format_client_alerts())),
             ("BREAK_COMMANDS", BREAK_COMMANDS.to_owned()),
             ("FIRST_STEP", FIRST_STEP.to_owned()),
             ("NEXT_STEP", format!("{NEXT_STEP}[0-9]+: ")),

@@ -109,7 +109,7 @@ fn findings_by_severity(result: &PollResult) -> Vec<ReportedFinding<'_>> {
             findings.push(ReportedFinding { check_result, finding, since, cause, steps, last_resort });
         }
     }
-    findings.sort_by_key(|reported| reported.check_result.severity);
+    findings.sort_by_key(|reported| reported.check_result.rank());
     findings
 }
 

@@ -163,6 +163,37 @@ fn large_group_stays_within_the_limits_and_has_only_whole_steps() {
 }
 
 #[test]
+fn alert_about_clients_does_not_join_the_group_of_another_alert() {
+    let failed = to_alert("RedisClusterNodeFailed", "P2", "Node has failed.", "exporter.example");
+    let failing = to_alert("RedisClusterRequestsFailing", "P2", "Requests fail.", "exporter.example");
+    // PagerDuty and Opsgenie would give each P2 alert a group of its own.
+    let alertmanager = tool("RCE_ALERTMANAGER", "alertmanager");
+    if available(&alertmanager) {
+        let alertmanager = Alertmanager::start(&alertmanager, &SERVICES[..1]);
+        alertmanager.send(&[failed]);
+        assert_eq!(alertmanager.send(&[failing])["slack"].title, format!("P2 {CLUSTER}: Requests fail."));
+    }
+}
+
+#[test]
+fn alert_about_clients_comes_first_in_a_group_of_other_routes() {
+    let alerts =
+        [("NodeFailed", "Node has failed."), ("RequestsFailing", "Requests fail.")].map(|(name, text)| {
+            let mut alert = to_alert(&format!("RedisCluster{name}"), "P2", text, "exporter.example");
+            alert.as_object_mut().unwrap().remove("startsAt");
+            alert
+        });
+    let alertmanager = tool("RCE_ALERTMANAGER", "alertmanager");
+    if available(&alertmanager) {
+        let old_routes = |config: String| config.replace("RequestsFailing|", "");
+        let Message { title, text, .. } =
+            &Alertmanager::start_with(&alertmanager, &SERVICES[..1], old_routes).send(&alerts)["slack"];
+        assert_eq!(*title, format!("P2 {CLUSTER}: Requests fail. (2 alerts)"));
+        assert!(text.contains("Node has failed.") && !text.contains("Requests fail."), "{text}");
+    }
+}
+
+#[test]
 fn text_from_servers_stays_text() {
     let name = "<!channel> <a href=x>a</a> *b* [c](http://d) {{ .e }} &lt;";
     let alert = to_alert(

@@ -17,6 +17,7 @@ pub(in crate::checks) static CHECK: Check = check! {
         unknown_when: "Whenever a primary announces a host name.",
         is_clear_a_guess: |view| view.owners().any(|owner| view.hostname_of(owner).is_some()),
     }),
+    hurts_clients: true,
 };
 
 /// The note about names that the exporter has never resolved.

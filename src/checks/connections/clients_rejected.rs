@@ -11,6 +11,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     hold: minutes(5),
     summary: "Clients rejected: a node closes their connections or refuses their reads.",
     evaluate: |context| context.evaluate_counters(evaluate_node),
+    hurts_clients: true,
 };
 
 fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {

@@ -21,6 +21,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     evaluate: evaluate,
     required_replies: RequiredReplies::Nothing,
     sources: &[Source::Command(CommandId::CommandStats), Source::Info("total_commands_processed")],
+    hurts_clients: true,
 };
 
 /// A shard with its largest flush.

@@ -22,6 +22,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     summary: "Orphaned keys: a node holds keys of slots that it does not own. Clients cannot read them.",
     evaluate: evaluate,
     sources: &[Source::Command(CommandId::CountKeysInSlot), Source::Command(CommandId::DbSize)],
+    hurts_clients: true,
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {

@@ -13,6 +13,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     evaluate: evaluate,
     explains: &["redirect_storm"],
     extra_query: Some(ExtraQuery::RedirectedClients),
+    hurts_clients: true,
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {

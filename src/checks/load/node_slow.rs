@@ -28,6 +28,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     shares_steps_of: Some("node_saturated"),
     min_clear_time: minutes(5),
     extra_query: Some(ExtraQuery::HotSlots),
+    hurts_clients: true,
 };
 
 /// Counts the writes to the AOF that did not wait for the disk any longer, after 2 s.

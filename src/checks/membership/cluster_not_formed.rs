@@ -18,6 +18,7 @@ pub(crate) static CHECK: Check = check! {
     required_replies: RequiredReplies::Nothing,
     in_paste: Some((Reads::AllSlots, Clearing::Always)),
     cluster_state: ClusterStateUse::ExplainsFailAndClearedByOk,
+    hurts_clients: true,
 };
 
 /// The fewest nodes of which `redis-cli` creates a cluster.

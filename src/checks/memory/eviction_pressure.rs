@@ -22,6 +22,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     shares_steps_of: Some("memory_exhaustion"),
     sources: &[Source::Info("maxmemory"), Source::Info("maxmemory_policy")],
     min_clear_time: minutes(5),
+    hurts_clients: true,
 };
 
 /// By how much the hit rate in captures must be lower than since the start of the node, and in how many reads. That is seven

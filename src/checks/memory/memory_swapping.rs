@@ -15,6 +15,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     explains: &["node_slow"],
     sources: &[Source::Info("mem_fragmentation_ratio"), Source::Info("used_memory_rss")],
     in_paste: Some((Reads::Info, Clearing::Always)),
+    hurts_clients: true,
 };
 
 fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {

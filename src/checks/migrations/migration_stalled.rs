@@ -31,6 +31,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     explains: &["migration_slow"],
     in_paste: Some((Reads::AllRows, Clearing::WithAllTables)),
     needs_two_polls: true,
+    hurts_clients: true,
 };
 
 /// Source and target of a migration.

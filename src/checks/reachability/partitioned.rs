@@ -17,6 +17,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     sources: &[Source::Gossip],
     is_cluster_wide: true,
     in_paste: Some((Reads::Rows, Clearing::WithAllTables)),
+    hurts_clients: true,
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {

@@ -17,6 +17,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     evaluate: |context| context.evaluate_counters(evaluate_node),
     sources: &[Source::Info("total_error_replies")],
     min_clear_time: minutes(2),
+    hurts_clients: true,
 };
 
 fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {

@@ -17,6 +17,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     summary: "Failing requests: applications get errors, or fewer requests succeed than expected.",
     evaluate: evaluate,
     sources: &[Source::Info("total_error_replies")],
+    hurts_clients: true,
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {

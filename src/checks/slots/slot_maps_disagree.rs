@@ -19,6 +19,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     explains: &["epoch_collision"],
     in_paste: Some((Reads::AllSlots, Clearing::WithAllTables)),
     needs_two_polls: true,
+    hurts_clients: true,
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {

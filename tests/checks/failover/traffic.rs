@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use redis_cluster_exporter::advice::Causes;
 use redis_cluster_exporter::model::event_log::Event;
 use redis_cluster_exporter::parse::parse_redirected_clients;
 
@@ -115,6 +116,19 @@ fn share_alone_counts_for_an_hour_if_the_old_primary_is_dead() {
     traffic.run(15, &[("r1", COMMANDS, 5000)]);
     assert!(!traffic.run(45, &[]).is_clear(CODE), "a burst is no return");
     assert!(traffic.poll(3600, &[]).is_clear(CODE));
+}
+
+#[test]
+fn missing_traffic_comes_before_the_failed_node() {
+    let mut traffic = Traffic::after(180, &USUAL);
+    traffic.cluster = traffic.cluster.kill("m1");
+    traffic.run(30, &[]);
+    let checked = traffic.promote("r1").run(120, &[]);
+    let roots = Causes::new(&checked.0.check_results, &checked.0.view).group();
+    assert_eq!(
+        Vec::from_iter(roots.iter().take(2).map(|it| it.check_result.check.code)),
+        [CODE, "node_failed"]
+    );
 }
 
 #[test]

@@ -68,6 +68,15 @@ pub(super) struct Alertmanager {
 
 impl Alertmanager {
     pub(super) fn start(program: &str, services: &'static [&'static str]) -> Self {
+        Self::start_with(program, services, |config| config)
+    }
+
+    /// Starts it with a change to the configuration of `export`.
+    pub(super) fn start_with(
+        program: &str,
+        services: &'static [&'static str],
+        change: fn(String) -> String,
+    ) -> Self {
         let messages = Arc::<Mutex<BTreeMap<_, Vec<_>>>>::default();
         let (by_http, by_mail) = (Arc::clone(&messages), Arc::clone(&messages));
         let mock = start_webhook(move |path, body| {
@@ -90,7 +99,7 @@ impl Alertmanager {
             fs::write(path, secret + end).unwrap();
         }
         let file = dir.path().join("out/alertmanager.yml");
-        let without_waiting = fs::read_to_string(&file).unwrap().lines().map(shorten_wait).join("\n");
+        let without_waiting = change(fs::read_to_string(&file).unwrap()).lines().map(shorten_wait).join("\n");
         let urls = json!({
             "pagerduty_url": format!("http://{mock}/pagerduty"),
             "opsgenie_api_url": format!("http://{mock}/opsgenie/"),
