@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use super::History;
 use super::state_file::SavedState;
-use super::stored_events::StoredEvents;
+use super::stored_events::{restore_events, store_events};
 use crate::model::address::Target;
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, is_same_cluster};
@@ -41,6 +41,7 @@ impl History {
     #[doc(hidden)]
     pub fn to_state(&self, seeds: &[Target]) -> Option<SavedState> {
         let view = self.last_poll().filter(|_| self.restore.waiting.is_none())?;
+        let (events, added_events) = store_events(&self.event_log);
         Some(SavedState {
             polled_at: view.polled_at,
             wall_clock_ahead: view.wall_clock.micros_ahead(),
@@ -48,7 +49,8 @@ impl History {
             members: view.members.clone(),
             trackers: self.trackers.clone(),
             alerts: self.alerts.clone(),
-            events: StoredEvents::from_log(&self.event_log),
+            events,
+            added_events,
         })
     }
 
@@ -106,7 +108,7 @@ impl History {
     }
 
     fn resume(&mut self, state: SavedState, absence: Duration) {
-        self.event_log = Arc::new(state.events.into_log(&self.event_log));
+        self.event_log = Arc::new(restore_events(state.events, state.added_events, &self.event_log));
         let age = absence.max(self.restore.clock_error);
         if age <= MAX_AGE {
             (self.trackers, self.alerts) = (state.trackers, state.alerts);

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 use serde_json::value::RawValue;
 
-use super::stored_events::StoredEvents;
+use super::stored_events::{AddedEvents, StoredEvents};
 use crate::alerts::Alerts;
 use crate::model::address::Target;
 use crate::model::cluster_nodes::NodeId;
@@ -36,6 +36,8 @@ pub struct SavedState {
     pub(super) trackers: Trackers,
     pub(super) alerts: Alerts,
     pub(super) events: StoredEvents,
+    #[serde(default)]
+    pub(super) added_events: AddedEvents,
 }
 
 /// Why a state file cannot be used.

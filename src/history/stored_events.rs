@@ -1,12 +1,17 @@
 //! The event log as it is stored. The code of a check is a text in a file, and a row of the table in memory.
+//!
+//! Version 0.4.0 discards a file with an unknown variant of [`StoredEvent`], so that enum never changes. A new kind of event is a new
+//! field of [`AddedEvent`].
 
 use std::sync::Arc;
 
+use itertools::{Either, Itertools};
 use serde::{Deserialize, Serialize};
 
 use crate::checks::find_check;
 use crate::model::cluster_nodes::NodeId;
 use crate::model::event_log::flush_command::FlushCommand;
+use crate::model::event_log::restart::Restart;
 use crate::model::event_log::setting_event::SettingEvent;
 use crate::model::event_log::stall::Stall;
 use crate::model::event_log::{CloseReason, Event, EventLog, LoggedEvent, NodeChange};
@@ -49,42 +54,74 @@ enum StoredEvent {
     NodeStalled(Stall),
 }
 
-impl StoredEvents {
-    pub(super) fn from_log(log: &EventLog) -> Self {
-        let events = log.newest_first().into_iter().rev();
-        Self(events.map(|logged| (logged.seen_at, StoredEvent::from_event(logged.event.clone()))).collect())
-    }
+/// The events of the kinds that [`StoredEvent`] lacks, with their times, oldest first.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(super) struct AddedEvents(Vec<(MonotonicTime, AddedEvent)>);
 
-    /// The log with these events, followed by the `newer` ones. Events of checks that this version lacks are left out.
-    pub(super) fn into_log(self, newer: &EventLog) -> EventLog {
-        let mut log = EventLog::default();
-        for (seen_at, stored) in self.0 {
-            if let Some(event) = stored.into_event() {
-                log.push(LoggedEvent { seen_at, event });
-            }
+/// An event of which one field is set. It is no enum, so that a version that lacks its kind skips it.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+struct AddedEvent {
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    node_restarted: Option<Restart>,
+}
+
+/// Divides the events of a log between the two lists.
+pub(super) fn store_events(log: &EventLog) -> (StoredEvents, AddedEvents) {
+    let (mut stored, mut added) = (Vec::new(), Vec::new());
+    for logged in log.newest_first().into_iter().rev() {
+        match convert_event(logged.event.clone()) {
+            Either::Left(event) => stored.push((logged.seen_at, event)),
+            Either::Right(event) => added.push((logged.seen_at, event)),
         }
-        newer.newest_first().into_iter().rev().for_each(|logged| log.push(logged.clone()));
-        log
+    }
+    (StoredEvents(stored), AddedEvents(added))
+}
+
+/// The log with the events of both lists, followed by the `newer` ones. Checks and kinds that this version lacks are left out.
+pub(super) fn restore_events(stored: StoredEvents, added: AddedEvents, newer: &EventLog) -> EventLog {
+    let stored = stored.0.into_iter().map(|(seen_at, event)| (seen_at, event.into_event()));
+    let added = added.0.into_iter().map(|(seen_at, event)| (seen_at, event.into_event()));
+    let mut log = EventLog::default();
+    for (seen_at, event) in stored.merge_by(added, |one, other| one.0 <= other.0) {
+        if let Some(event) = event {
+            log.push(LoggedEvent { seen_at, event });
+        }
+    }
+    newer.newest_first().into_iter().rev().for_each(|logged| log.push(logged.clone()));
+    log
+}
+
+fn convert_event(event: Event) -> Either<StoredEvent, AddedEvent> {
+    let mut added = AddedEvent::default();
+    let stored = match event {
+        Event::TopologyChanged(change) => StoredEvent::TopologyChanged(change),
+        Event::SettingChanged(change) => StoredEvent::SettingChanged(change),
+        Event::TrafficReturned { node, id, seconds } => StoredEvent::TrafficReturned { node, id, seconds },
+        Event::KeysFlushed { node, id, command, keys } => {
+            StoredEvent::KeysFlushed { node, id, command, keys }
+        }
+        Event::NodeStalled(stall) => StoredEvent::NodeStalled(stall),
+        Event::FindingOpened { check, severity, subject, summary } => {
+            StoredEvent::FindingOpened { check: check.to_owned(), severity, subject, summary }
+        }
+        Event::FindingClosed { check, severity, subject, since, reason } => {
+            StoredEvent::FindingClosed { check: check.to_owned(), severity, subject, since, reason }
+        }
+        Event::NodeRestarted(restart) => {
+            added.node_restarted = Some(restart);
+            return Either::Right(added);
+        }
+    };
+    Either::Left(stored)
+}
+
+impl AddedEvent {
+    fn into_event(self) -> Option<Event> {
+        self.node_restarted.map(Event::NodeRestarted)
     }
 }
 
 impl StoredEvent {
-    fn from_event(event: Event) -> Self {
-        match event {
-            Event::TopologyChanged(change) => Self::TopologyChanged(change),
-            Event::SettingChanged(change) => Self::SettingChanged(change),
-            Event::TrafficReturned { node, id, seconds } => Self::TrafficReturned { node, id, seconds },
-            Event::KeysFlushed { node, id, command, keys } => Self::KeysFlushed { node, id, command, keys },
-            Event::NodeStalled(stall) => Self::NodeStalled(stall),
-            Event::FindingOpened { check, severity, subject, summary } => {
-                Self::FindingOpened { check: check.to_owned(), severity, subject, summary }
-            }
-            Event::FindingClosed { check, severity, subject, since, reason } => {
-                Self::FindingClosed { check: check.to_owned(), severity, subject, since, reason }
-            }
-        }
-    }
-
     fn into_event(self) -> Option<Event> {
         Some(match self {
             Self::TopologyChanged(change) => Event::TopologyChanged(change),

@@ -1,6 +1,7 @@
 //! Log of the latest events of a cluster: topology changes, changed settings, and findings that were opened or closed.
 
 pub(crate) mod flush_command;
+pub(crate) mod restart;
 pub(crate) mod setting_event;
 pub(crate) mod stall;
 
@@ -14,6 +15,7 @@ use super::cluster_view::Member;
 use super::finding::{Severity, Subject};
 use super::time::MonotonicTime;
 use flush_command::FlushCommand;
+use restart::Restart;
 use setting_event::SettingEvent;
 use stall::{Stall, StallCause};
 
@@ -81,11 +83,14 @@ pub enum Event {
     /// A node was blocked.
     #[doc(hidden)]
     NodeStalled(Stall),
+    /// A node is another process than at its previous reply.
+    #[doc(hidden)]
+    NodeRestarted(Restart),
 }
 
 impl Event {
     /// Stable short name: one of [`TopologyChange::kind`], `traffic_returned`, `keys_flushed`, `node_stalled`,
-    /// `setting_changed`, `finding_opened` or `finding_closed`.
+    /// `node_restarted`, `setting_changed`, `finding_opened` or `finding_closed`.
     pub fn kind(&self) -> &'static str {
         match self {
             Self::TopologyChanged(event) => event.change.kind(),
@@ -93,6 +98,7 @@ impl Event {
             Self::KeysFlushed { .. } => "keys_flushed",
             Self::SettingChanged(_) => "setting_changed",
             Self::NodeStalled(_) => "node_stalled",
+            Self::NodeRestarted(_) => "node_restarted",
             Self::FindingOpened { .. } => "finding_opened",
             Self::FindingClosed { .. } => "finding_closed",
         }
@@ -125,8 +131,8 @@ impl CloseReason {
     }
 }
 
-/// The latest events. Findings, slot moves with flushes and stalls, settings, and all other events have separate limits, so that neither a
-/// finding that toggles in every poll nor a long resharding removes the last failover from the log.
+/// The latest events. Findings, slot moves with incidents of single nodes, settings, and all other events have separate limits, so
+/// that neither a finding that toggles in every poll nor a long resharding removes the last failover from the log.
 #[derive(Clone, Debug, Default)]
 pub struct EventLog {
     rings: [VecDeque<Arc<LoggedEvent>>; 4],
@@ -188,7 +194,8 @@ fn ring_index(what: &Event) -> usize {
         Event::FindingOpened { .. } | Event::FindingClosed { .. } => 0,
         Event::TopologyChanged(NodeChange { change: TopologyChange::SlotsMoved { .. }, .. })
         | Event::KeysFlushed { .. }
-        | Event::NodeStalled(_) => 1,
+        | Event::NodeStalled(_)
+        | Event::NodeRestarted(_) => 1,
         Event::TopologyChanged(_) | Event::TrafficReturned { .. } => 2,
         Event::SettingChanged(_) => 3,
     }

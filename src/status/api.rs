@@ -8,6 +8,7 @@ use super::node_facts::{NodeFacts, node_label};
 use super::{ClusterStatus, check_report, shard_load};
 use crate::model::cluster_nodes::{FailureFlag, Role};
 use crate::model::cluster_view::ClusterView;
+use crate::model::event_log::restart::Restart;
 use crate::model::event_log::setting_event::SettingEvent;
 use crate::model::event_log::stall::{Stall, StallCause};
 use crate::model::event_log::{CloseReason, Event, EventLog, LoggedEvent, NodeChange, TopologyChange};
@@ -172,6 +173,10 @@ fn stall_to_json(stall: &Stall) -> Json {
     json!({ "node": node, "node_id": id, "cause": cause, "command": stall.command(), "seconds": stall.seconds })
 }
 
+fn restart_to_json(restart: &Restart) -> Json {
+    json!({ "node": &*restart.label, "node_id": restart.node.to_string() })
+}
+
 fn event_to_json(record: &LoggedEvent, log: &EventLog, now: Now) -> Json {
     let mut json = match &record.event {
         Event::TopologyChanged(event) => {
@@ -191,6 +196,7 @@ fn event_to_json(record: &LoggedEvent, log: &EventLog, now: Now) -> Json {
             json!({ "setting": setting, "before": before, "value": now, "nodes": nodes })
         }
         Event::NodeStalled(stall) => stall_to_json(stall),
+        Event::NodeRestarted(restart) => restart_to_json(restart),
         Event::FindingOpened { check, severity, subject, summary } => {
             let mut json = finding_change_to_json(check, *severity, subject);
             json["summary"] = summary.as_str().into();

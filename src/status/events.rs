@@ -138,6 +138,9 @@ pub(super) fn render_events(records: &[&LoggedEvent], log: &EventLog) -> Markup 
         Event::NodeStalled(stall) => {
             html! { span { b { "stall" } ": " bdi { (truncate(&stall.describe())) } } }
         }
+        Event::NodeRestarted(restart) => {
+            html! { span { b { "restart" } ": " bdi { (truncate(&restart.describe())) } } }
+        }
         Event::FindingOpened { check, severity, .. } => {
             render_finding_change(*severity, check, "firing", records)
         }
