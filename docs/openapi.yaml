@@ -418,6 +418,7 @@ components:
               - $ref: "#/components/schemas/AddressEvent"
               - $ref: "#/components/schemas/RoleEvent"
               - $ref: "#/components/schemas/SlotEvent"
+              - $ref: "#/components/schemas/RestartEvent"
               - $ref: "#/components/schemas/TrafficEvent"
               - $ref: "#/components/schemas/FlushEvent"
               - $ref: "#/components/schemas/SettingEvent"
@@ -460,6 +461,22 @@ components:
         node_id: { $ref: "#/components/schemas/NodeId" }
         gained: { type: integer, description: Number of new slots. }
         lost: { type: integer, description: Number of lost slots. }
+    RestartEvent:
+      type: object
+      required: [at, kind, node, node_id, new_node_id, last_seen_at, uptime_seconds, memory_bytes, maxmemory_bytes, sign]
+      properties:
+        at: { type: number, description: The first poll that showed the new process. }
+        kind: { const: node_restarted }
+        node: { $ref: "#/components/schemas/Label" }
+        node_id: { $ref: "#/components/schemas/NodeId" }
+        new_node_id: { type: [string, "null"], description: "The id of the new process, if it has lost its nodes.conf." }
+        last_seen_at: { type: number, description: "The poll with the last reply of the previous process. The next three values are from that reply." }
+        uptime_seconds: { type: [integer, "null"] }
+        memory_bytes: { type: [integer, "null"], description: "Resident memory (INFO used_memory_rss)." }
+        maxmemory_bytes: { type: [integer, "null"], description: 0 if it had no limit. }
+        sign:
+          enum: [memory_grew, host_memory_full, fork, loading, blocked, host_silent, new_address, new_version, null]
+          description: What points to the cause.
     TrafficEvent:
       type: object
       required: [at, kind, node, node_id, seconds]

@@ -31,6 +31,7 @@ pub(crate) mod redis_cli;
 mod remembered;
 pub(crate) mod replication;
 mod requests;
+mod restarts;
 mod row;
 mod setting_change;
 pub(crate) mod settings;

@@ -52,7 +52,7 @@ use connection_probes::Prober;
 use endpoint_names::EndpointNames;
 use host_names::HostNameReader;
 use key_counts::KeyCounter;
-use nodes::{Nodes, known_addresses};
+use nodes::Nodes;
 pub use other_clusters::OtherClusters;
 use own_pauses::record_own_pauses;
 use redirected_clients::ClientListReader;
@@ -275,7 +275,7 @@ impl Poller {
         let last_poll = self.history.last_poll().map(Arc::as_ref);
         let (mut known, unresolved) = self.seeds.refresh(slow, last_poll, self.poll_settings.timeout).await;
         let last = self.history.last_view.as_deref();
-        known.extend(last.into_iter().flat_map(known_addresses).cloned());
+        known.extend(last.into_iter().flat_map(ClusterView::known_addresses).cloned());
         self.nodes.retain(&known);
         self.schedule.retain(&known);
         self.prober.retain(&known);

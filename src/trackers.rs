@@ -17,6 +17,7 @@ pub(crate) mod node_states;
 pub(crate) mod previous_poll;
 pub(crate) mod replication;
 pub(crate) mod requests;
+mod restarts;
 pub(crate) mod settings;
 pub(crate) mod slots;
 pub(crate) mod statistics;
@@ -53,6 +54,7 @@ use node_states::NodeStateTracker;
 use previous_poll::{LastReplies, PreviousPoll};
 use replication::{FullSyncTracker, ReplicationTracker};
 use requests::{HealthyRates, PauseTracker, RequestTracker, WritePauses};
+use restarts::RestartTracker;
 use settings::SettingTracker;
 use slots::{GapTracker, SlotConflicts, update_conflicts};
 use summary::FactTimes;
@@ -64,6 +66,9 @@ const RATE_WINDOW: f64 = 60.0;
 
 /// Shortest time, in seconds, over which a rate is computed.
 const MIN_RATE_WINDOW: f64 = 3.0;
+
+/// A longer time between two polls, in intervals, is a pause of the exporter.
+const MAX_POLL_INTERVALS: u32 = 3;
 
 /// Longest absence of the exporter after which migrations, gaps and traffic count as going on.
 pub(crate) const SHORT_ABSENCE: Duration = Duration::from_secs(600);
@@ -90,6 +95,8 @@ pub(crate) struct Trackers {
     forgotten_nodes: ForgottenNodes,
     forecasts: ForecastTracker,
     traffic: TrafficTracker,
+    #[serde(default)]
+    restarts: RestartTracker,
     #[serde(default)]
     requests: RequestTracker,
     #[serde(default)]
@@ -158,6 +165,7 @@ impl Trackers {
         if let Some(last) = last_with_slots {
             self.forgotten_nodes.update(view, last);
         }
+        let new_restarts = self.restarts.update(view, interval);
         let states = self.node_states.update(view, resolved_names);
         self.settings.update(view);
         update_conflicts(&mut self.slot_conflicts, view);
@@ -165,7 +173,7 @@ impl Trackers {
         let replication_lags = self.replication.update(view);
         let (clock_offsets, write_rates) =
             (self.replication.clocks(view), self.replication.write_rates(view));
-        let full_syncs = self.full_syncs.update(view, last);
+        let full_syncs = self.full_syncs.update(view, last, &new_restarts, &self.restarts.all);
 
         // Migrations, and where the keys are.
         let migrations = self.migration_progress.update(view);
@@ -185,6 +193,7 @@ impl Trackers {
         let max_response = limits.node_response_seconds;
         let blocked = last_with_slots
             .map(|last| self.gaps.update(view, last, &clock_offsets, &write_pauses, interval, max_response));
+        self.gaps.add_restarts(view, &new_restarts, interval);
         let loads = self.load.update(view, &clock_offsets, &blocked.unwrap_or_default(), limits);
         let impaired = self.find_impaired_owners(view, &write_pauses, &loads, &counter_rates);
         let requests = self.requests.update(view, changes, &impaired, &write_pauses, limits);
@@ -199,6 +208,7 @@ impl Trackers {
             topology_changed_at: topology.changed_at,
             had_slots,
             failovers: topology.failovers,
+            restarts: Arc::clone(&self.restarts.all),
             failed_since: topology.failed_since,
             removed: topology.removed,
             unformed_at: self.unformed_at,
@@ -320,6 +330,7 @@ impl Trackers {
     /// Takes the events that are no changes of the topology.
     pub(crate) fn take_events(&mut self) -> Vec<Event> {
         let events = self.settings.events.drain(..).chain(self.traffic.events.drain(..));
-        events.chain(self.flushes.events.drain(..)).chain(self.load.stalls.events.drain(..)).collect()
+        let events = events.chain(self.flushes.events.drain(..)).chain(self.load.stalls.events.drain(..));
+        events.chain(self.restarts.events.drain(..)).collect()
     }
 }

@@ -3,6 +3,7 @@
 
 mod build;
 mod endpoints;
+mod former_addresses;
 mod host_names;
 mod impaired_owners;
 mod member;

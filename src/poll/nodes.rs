@@ -226,19 +226,3 @@ impl Nodes {
         has_changed
     }
 }
-
-/// The addresses at which the nodes of a view are queried again.
-pub(super) fn known_addresses(view: &ClusterView) -> Vec<&Target> {
-    let mut targets = Vec::new();
-    for member in &view.members {
-        targets.extend(&member.target);
-        // It may have replied elsewhere: at a seed, or where it did before it began to announce a wrong address.
-        let replied = member.snapshot.iter().filter(|_| member.is_up());
-        targets.extend(replied.chain(&member.duplicate).map(|snapshot| &snapshot.target));
-    }
-    // A member that was reset, or lost its files, still runs there with another id. A seed may lead to another cluster.
-    targets.extend(
-        view.non_members.iter().filter(|node| node.is_alone || node.is_seed).map(|node| &node.target),
-    );
-    targets
-}

@@ -8,7 +8,7 @@ use super::node_facts::{NodeFacts, node_label};
 use super::{ClusterStatus, check_report, shard_load};
 use crate::model::cluster_nodes::{FailureFlag, Role};
 use crate::model::cluster_view::ClusterView;
-use crate::model::event_log::restart::Restart;
+use crate::model::event_log::restart::{Restart, RestartSign};
 use crate::model::event_log::setting_event::SettingEvent;
 use crate::model::event_log::stall::{Stall, StallCause};
 use crate::model::event_log::{CloseReason, Event, EventLog, LoggedEvent, NodeChange, TopologyChange};
@@ -173,8 +173,17 @@ fn stall_to_json(stall: &Stall) -> Json {
     json!({ "node": node, "node_id": id, "cause": cause, "command": stall.command(), "seconds": stall.seconds })
 }
 
-fn restart_to_json(restart: &Restart) -> Json {
-    json!({ "node": &*restart.label, "node_id": restart.node.to_string() })
+fn restart_to_json(restart: &Restart, now: Now) -> Json {
+    json!({
+        "node": &*restart.label,
+        "node_id": restart.node.to_string(),
+        "new_node_id": restart.new_id.map(|id| id.to_string()),
+        "last_seen_at": now.to_wall_time(restart.last_seen.at).as_seconds(),
+        "uptime_seconds": restart.last_seen.uptime,
+        "memory_bytes": restart.last_seen.memory,
+        "maxmemory_bytes": restart.last_seen.maxmemory,
+        "sign": restart.sign.map(RestartSign::as_str),
+    })
 }
 
 fn event_to_json(record: &LoggedEvent, log: &EventLog, now: Now) -> Json {
@@ -196,7 +205,7 @@ fn event_to_json(record: &LoggedEvent, log: &EventLog, now: Now) -> Json {
             json!({ "setting": setting, "before": before, "value": now, "nodes": nodes })
         }
         Event::NodeStalled(stall) => stall_to_json(stall),
-        Event::NodeRestarted(restart) => restart_to_json(restart),
+        Event::NodeRestarted(restart) => restart_to_json(restart, now),
         Event::FindingOpened { check, severity, subject, summary } => {
             let mut json = finding_change_to_json(check, *severity, subject);
             json["summary"] = summary.as_str().into();

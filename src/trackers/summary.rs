@@ -18,6 +18,7 @@ use super::slots::{ServiceRecord, SlotConflicts};
 use crate::model::address::Target;
 use crate::model::clock_offset::ClockOffset;
 use crate::model::cluster_nodes::NodeId;
+use crate::model::event_log::restart::Restart;
 use crate::model::event_log::stall::Stall;
 use crate::model::event_log::{EventLog, NodeChange};
 use crate::model::migration::{MigrationStatus, OpenMigration};
@@ -48,6 +49,9 @@ pub struct HistorySummary {
     pub had_slots: bool,
     /// Failovers of the last 24 hours, oldest first, at most [`HistorySummary::MAX_FAILOVERS`].
     pub failovers: Vec<Failover>,
+    /// Restarts of the last 24 hours, oldest first.
+    #[doc(hidden)]
+    pub restarts: Arc<Vec<Restart>>,
     /// The traffic of shards that have failed over lately, and had enough commands before to tell.
     pub failover_traffic: Vec<FailoverTraffic>,
     /// Whether further polls must show that the missing commands of such a shard are back.

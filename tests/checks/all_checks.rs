@@ -9,5 +9,6 @@ mod node_tables;
 mod plurals;
 mod recorded_findings;
 mod remembered_facts;
+mod restarts;
 mod restored_state;
 mod service_facts;

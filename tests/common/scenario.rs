@@ -1,9 +1,10 @@
 //! Runs simulated clusters through the checks and returns which of them fire, with what evidence. Each scenario is also
-//! replayed without its history, with a missed poll, and with hostile names.
+//! replayed without its history, with a missed poll, with shifted polls, and with hostile names.
 
 pub(crate) mod hostile_names;
 mod missed_poll;
 pub(crate) mod replay;
+pub(crate) mod shifted_polls;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -45,6 +46,7 @@ pub(crate) struct Analyzer {
     pub(crate) wall_clock: WallClock,
     replay: replay::Replay,
     missed_polls: missed_poll::MissedPolls,
+    shifted_polls: shifted_polls::ShiftedPolls,
     /// The history of the same cluster with hostile names, and its number of polls.
     hostile: (History, usize),
 }
@@ -72,6 +74,7 @@ impl Analyzer {
             wall_clock: WallClock::default(),
             replay: Default::default(),
             missed_polls: Default::default(),
+            shifted_polls: Default::default(),
             hostile: Default::default(),
         }
     }
@@ -103,6 +106,9 @@ impl Analyzer {
         let result = self.analyze(replies, change, &mut history);
         missed_polls
             .compare(&result, &before, replies, |replies, other| self.analyze(replies, change, other));
+        let mut shifted = std::mem::take(&mut self.shifted_polls);
+        shifted.compare(&result, &before, replies, |replies, other| self.analyze(replies, change, other));
+        self.shifted_polls = shifted;
         replay.compare(&result, &history, |late| self.analyze(replies, change, late));
         (self.history, self.replay, self.missed_polls) = (history, replay, missed_polls);
         assert_no_plural_after_one(&result);
@@ -113,7 +119,14 @@ impl Analyzer {
     /// Continues as an exporter that starts at this time with the state file of this one.
     pub(crate) fn restart(&mut self, now: MonotonicTime) {
         self.history = replay::restart(&self.history, now).expect("a state");
-        (self.replay, self.missed_polls) = Default::default();
+        (self.replay, self.missed_polls, self.shifted_polls) = Default::default();
+    }
+
+    fn analyze_without_replays(&mut self, replies: &[Replies]) -> PollResult {
+        let mut history = std::mem::take(&mut self.history);
+        let result = self.analyze(replies, &|_| (), &mut history);
+        self.history = history;
+        result
     }
 
     fn analyze(

@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use redis_cluster_exporter::commands::CommandId;
-use redis_cluster_exporter::model::address::Address;
+use redis_cluster_exporter::model::address::{Address, Target};
 use redis_cluster_exporter::model::cluster_nodes::{FailureFlag, NodeId, SlotDirection};
 use redis_cluster_exporter::model::errors::QueryError;
 use redis_cluster_exporter::model::slots::{SLOT_COUNT, SlotSet};
@@ -221,6 +221,15 @@ impl Cluster {
     /// Where the exporter connects to a node.
     pub(crate) fn address(&self, name: &str) -> Address {
         self.nodes[name].address.clone()
+    }
+
+    /// Whether the node table of another node leads to an address.
+    pub(crate) fn is_listed(&self, target: &Target) -> bool {
+        let leads_there = |viewer: &str, name: &str| {
+            let is_known = viewer != name && !self.nodes[viewer].unknown.contains(name);
+            is_known && self.seen(viewer, name).address.clone().map(Target::Tcp).as_ref() == Some(target)
+        };
+        self.nodes.keys().any(|viewer| self.nodes.keys().any(|name| leads_there(viewer, name)))
     }
 
     /// The row of `name` in the node table of `viewer`.

@@ -83,6 +83,7 @@ fn example_states() -> Vec<(&'static str, Cluster)> {
         ("hung", healthy().hang("m2").seen_by_all("m2", FailureFlag::Pfail)),
         ("killed", healthy().kill("m3").seen_by_all("m3", FailureFlag::Fail)),
         ("setting", healthy().setting("m1", "timeout", "7")),
+        ("restarted", healthy().info("m1", "run_id", "new").info("m1", "uptime_in_seconds", "2")),
         ("loading", healthy().loading("m1")),
         ("optional right", healthy().refuse("m1", CommandId::Time, "NOPERM User mon has no permissions")),
         ("open", healthy().open_slot(42, "m1", "m2").key_count("m1", 42, 7)),

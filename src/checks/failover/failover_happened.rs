@@ -1,8 +1,12 @@
 //! A replica became the primary of slots that its primary owned, planned or not, within the last `failover_recent_seconds`.
 //! Only failovers that this exporter observed are reported; its first poll shows none.
 
+use std::time::Duration;
+
 use crate::checks::prelude::*;
 use crate::checks::remembered::find_stall_since;
+use crate::checks::restarts::{Restarts, list_restarts};
+use crate::model::event_log::restart::Restart;
 use crate::model::finding::Planning;
 use crate::trackers::failover::Failover;
 
@@ -12,11 +16,15 @@ pub(in crate::checks) static CHECK: Check = check! {
     hold: seconds(0),
     summary: "Failover: a replica took over the slots of its primary.",
     evaluate: evaluate,
+    shares_steps_of: Some("slots_flapping"),
     reports_planned_work: true,
 };
 
 /// Most handovers of a shard that count as planned work: one before a restart, and one back.
 const MAX_PLANNED_HANDOVERS: usize = 2;
+
+/// Seconds after a requested failover in which a stop of the old primary belongs to it.
+const MAX_STOP_DELAY: f64 = 60.0;
 
 fn evaluate(context: &Context<'_>) -> CheckState {
     let (failovers, now) = (&context.history.failovers, context.view.polled_at);
@@ -72,15 +80,58 @@ fn describe(context: &Context<'_>, failover: &Failover) -> String {
     } else {
         "its slots had a live owner in every poll".to_owned()
     };
-    let mut text = format!("Failover {change}; {impact}.");
+    let restarts = Restarts::new(find_restarts(context, failover));
+    let mut text = match restarts {
+        Some(restarts) if was_requested(context, failover) => {
+            format!("Failover on request {change}; {impact}. Then {}.", restarts.describe_without_cause())
+        }
+        Some(restarts) => {
+            let (cause, process) = (restarts.describe(), restarts.describe_process());
+            format!("Failover {when}, because {cause}: {new_primary} took over; {impact}.{process}")
+        }
+        None => format!("Failover {change}; {impact}."),
+    };
     let old = context.view.member_by_label(old_primary);
     let stall = old.and_then(|old| find_stall_since(context, old.id, seen_at.minus(minutes(1))));
     text.extend(stall.filter(|it| it.explains(*seen_at)).map(|it| format!(" {}.", it.describe())));
     text
 }
 
+/// The restarts of the old primary since it last served clients. After a request, it may have stopped a moment after the poll that
+/// showed the failover.
+fn find_restarts<'a>(context: &Context<'a>, failover: &Failover) -> Vec<&'a Restart> {
+    let uncovered = Duration::try_from_secs_f64(failover.uncovered_seconds).unwrap_or_default();
+    let first = failover.seen_at.minus(uncovered).plus(Duration::from_millis(1));
+    let is_behind = |restart: &Restart| {
+        let is_soon_after = *restart.label == *failover.old_primary
+            && uncovered.is_zero()
+            && (0.0..=MAX_STOP_DELAY).contains(&restart.last_seen.at.seconds_since(failover.seen_at));
+        is_soon_after || (restart.last_seen.was_owner && restart.overlaps(first, failover.seen_at))
+    };
+    let mut restarts = list_restarts(context, &failover.shard);
+    restarts.retain(|restart| is_behind(restart));
+    restarts
+}
+
+/// Whether a failover came too soon for the peers to have found a stopped primary failed.
+fn was_requested(context: &Context<'_>, failover: &Failover) -> bool {
+    context.view.known_node_timeout().is_some_and(|timeout| failover.uncovered_seconds < timeout)
+}
+
 /// Sets the situation and the nodes for a failover that is no confirmed handover.
-fn choose_steps(context: &Context<'_>, finding: Finding, failover: &Failover) -> Finding {
+fn choose_steps(context: &Context<'_>, mut finding: Finding, failover: &Failover) -> Finding {
+    finding = finding.with_nodes("PRIMARY", context.view.member_by_label(&failover.new_primary));
+    let all = find_restarts(context, failover);
+    let is_back = all.iter().all(|it| context.view.member(it.node).is_some_and(|old| old.info().is_some()));
+    if let Some(restarts) = Restarts::new(all) {
+        finding = restarts.add_evidence(finding);
+        if is_back && was_requested(context, failover) {
+            return finding.in_situation("failover_was_requested");
+        }
+        if is_back {
+            return restarts.add_steps(context, finding);
+        }
+    }
     let old = context.view.member_by_label(&failover.old_primary);
     // The state files of 0.4.0 have only the seconds.
     let has_replied = failover.has_old_primary_replied || failover.uncovered_seconds == 0.0;
@@ -91,7 +142,6 @@ fn choose_steps(context: &Context<'_>, finding: Finding, failover: &Failover) ->
         } else {
             "old_primary_did_not_reply"
         })
-        .with_nodes("PRIMARY", context.view.member_by_label(&failover.new_primary))
         .with_nodes("STOPPED", old.filter(|old| !old.is_up()))
         .with_nodes("RUNNING", old.filter(|old| old.is_up()))
 }

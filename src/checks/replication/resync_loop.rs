@@ -8,6 +8,8 @@
 //! so a rolling restart is no loop, but a replica that crashes every minute is one. Servers count clients of any kind that
 //! exceeded their output buffer, so that number alone proves nothing.
 //!
+//! Repeated restarts are the cause if they account for most of the full syncs.
+//!
 //! A replica cannot load the data of a primary with a newer version: each full sync fails at its end.
 
 use std::sync::Arc;
@@ -16,7 +18,9 @@ use super::replica_state::connection_at_primary;
 use super::replication_buffers::{bytes_written, enlarge_replication_buffers, has_enlarged_buffers};
 use crate::checks::failover::describe_incompatible_versions;
 use crate::checks::prelude::*;
+use crate::checks::restarts::{Restarts, list_restarts};
 use crate::checks::setting_change::with_changes;
+use crate::model::event_log::restart::Restart;
 use crate::trackers::replication::FullSyncs;
 
 pub(in crate::checks) static CHECK: Check = check! {
@@ -26,6 +30,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     summary: "Repeated full syncs: the replicas of a shard are rarely ready for a failover.",
     evaluate: evaluate,
     explains: &["replication_lag", "replication_lag_critical", "replica_link_down"],
+    shares_steps_of: Some("slots_flapping"),
     sources: &[Source::Info("sync_full")],
 };
 
@@ -74,13 +79,34 @@ fn evaluate_shard(context: &Context<'_>, shard: &Arc<str>, recent: &[&FullSyncs]
         .with_evidence("cut_off_for_output_buffer", Count(cut_off));
     let last_but_one = recent.get(recent.len().saturating_sub(2))?;
     let since = context.view.polled_at.seconds_since(last_but_one.seen_at);
-    Some(match primary {
+    let mut restarts = list_restarts(context, shard);
+    restarts.retain(|restart| context.view.polled_at.seconds_since(restart.seen_at) < window);
+    let is_by_restarts = cut_off == 0 && count_syncs_by_restarts(context, &restarts) * 2 > all;
+    let restarts = Restarts::new(restarts);
+    if let Some(restarts) = restarts.as_ref().filter(|_| is_by_restarts) {
+        let finding = finding.with_optional_evidence("primary", primary.map(|node| &node.member.label));
+        return Some(restarts.explain(context, finding));
+    }
+    let finding = match primary {
         Some(primary) => add_reason(context, finding, primary, cut_off > 0, since),
         None => {
             let silent = context.view.primaries().find(|primary| primary.shard == *shard)?;
             finding.with_nodes("PRIMARY", [silent]).in_situation("link_breaks")
         }
+    };
+    Some(match restarts {
+        Some(restarts) => restarts.mention(finding),
+        None => finding,
     })
+}
+
+/// The full syncs that these restarts can cause: one for a replica, and one for each replica of a primary. They are no cause unless a
+/// node has restarted more than once, because a rolling restart explains its own full syncs.
+fn count_syncs_by_restarts(context: &Context<'_>, restarts: &[&Restart]) -> u64 {
+    if group_by(restarts, |restart| restart.node).len() == restarts.len() {
+        return 0;
+    }
+    restarts.iter().map(|restart| context.view.followers(restart.node).count().max(1) as u64).sum()
 }
 
 /// Adds why the full syncs repeat, and the steps against it. The last but one was `since` seconds ago.

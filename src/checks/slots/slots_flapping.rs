@@ -1,12 +1,15 @@
 //! The same slots have been without service three times in ten minutes: see `trackers::slots`. Only gaps count for
 //! which `slots_uncovered` did not page. A late reply counts only if the server or its peers show that it was blocked: the delay
 //! may have been on the exporter's own path.
+//!
+//! Restarts are the cause if they are behind at least half of the gaps. A poll sees another reason in each phase of a restart.
 
 use std::time::Duration;
 
 use super::slots_uncovered;
 use crate::checks::prelude::*;
 use crate::checks::remembered::find_stall_since;
+use crate::checks::restarts::{Restarts, list_restarts};
 use crate::trackers::slots::{Gap, GapReason};
 
 pub(in crate::checks) static CHECK: Check = check! {
@@ -57,8 +60,45 @@ fn build_finding(
     gaps: &[&Gap],
 ) -> Option<Finding> {
     let slots = owner.slots.intersection(repeated).non_empty()?;
-    let gaps = gaps.iter().filter(|gap| !gap.slots.is_disjoint(&slots)).collect_vec();
+    let gaps = gaps.iter().copied().filter(|gap| !gap.slots.is_disjoint(&slots)).collect_vec();
     let (first, last) = (gaps.first()?, gaps.last()?);
+    let total = gaps.iter().map(|gap| gap.seconds).sum();
+    let summary = format!(
+        "{} gaps in the service of slots {slots} within {}, {} in total",
+        gaps.len(),
+        format_seconds(context.view.polled_at.seconds_since(first.began_at)),
+        format_seconds(total)
+    );
+    let mut finding = Finding::new(Subject::shard(&owner.shard), summary)
+        .with_evidence("slots", slots)
+        .with_evidence("gaps", Count(gaps.len() as u64))
+        .with_evidence("unserved", Seconds(total))
+        .with_list("owners", gaps.iter().filter_map(|gap| gap.owner.as_ref()).sorted().dedup())
+        .with_evidence("last_at", context.time(last.began_at));
+    let mut restarts = list_restarts(context, &owner.shard);
+    restarts.retain(|restart| gaps.iter().any(|gap| gap.overlaps(restart)));
+    let mut others = gaps.clone();
+    others.retain(|gap| !restarts.iter().any(|restart| gap.overlaps(restart)));
+    match Restarts::new(restarts) {
+        Some(restarts) if others.len() * 2 <= gaps.len() => {
+            finding.summary.push('.');
+            Some(restarts.explain(context, finding))
+        }
+        Some(restarts) => Some(restarts.mention(add_reason(context, finding, owner, &others, gaps.len())?)),
+        None => add_reason(context, finding, owner, &others, gaps.len()),
+    }
+}
+
+/// Ends the summary with the most frequent reason of these gaps, and sets the steps for it. The finding has `count` gaps in all.
+fn add_reason(
+    context: &Context<'_>,
+    mut finding: Finding,
+    owner: &Member,
+    gaps: &[&Gap],
+    count: usize,
+) -> Option<Finding> {
+    let count_alike = |gap: &Gap| gaps.iter().filter(|other| other.reason == gap.reason).count();
+    let last = gaps.iter().max_by_key(|gap| count_alike(gap))?;
     let (situation, cause) = match last.reason {
         GapReason::NoOwner => ("owner_ends", "was down"),
         GapReason::SlowOwner if !last.is_confirmed => ("owner_is_blocked", "replied late to the exporter"),
@@ -67,23 +107,11 @@ fn build_finding(
         GapReason::WritesPaused => ("writes_are_paused", "had paused writes"),
     };
     let label = last.owner.as_ref().unwrap_or(&owner.label);
-    let total = gaps.iter().map(|gap| gap.seconds).sum();
     let node = context.view.member_by_label(label).unwrap_or(owner);
-    let stall = find_stall_since(context, node.id, first.began_at);
-    let stall = stall.map(|stall| format!(" {}.", stall.describe())).unwrap_or_default();
-    let summary = format!(
-        "{} gaps in the service of slots {slots} within {}, {} in total. In the last one {label} {cause}.{stall}",
-        gaps.len(),
-        format_seconds(context.view.polled_at.seconds_since(first.began_at)),
-        format_seconds(total)
-    );
-    let finding = Finding::new(Subject::shard(&owner.shard), summary)
-        .in_situation(situation)
-        .with_nodes("NODE", [node])
-        .with_evidence("slots", slots)
-        .with_evidence("gaps", Count(gaps.len() as u64))
-        .with_evidence("unserved", Seconds(total))
-        .with_list("owners", gaps.iter().filter_map(|gap| gap.owner.as_ref()).sorted().dedup())
-        .with_evidence("last_at", context.time(last.began_at));
-    Some(finding)
+    let alike = gaps.iter().filter(|gap| gap.reason == last.reason && gap.owner == last.owner).count();
+    let share = if alike == count { "each".to_owned() } else { alike.to_string() };
+    finding.summary += &format!(": in {share} of them, {label} {cause}.");
+    let stall = find_stall_since(context, node.id, gaps.first()?.began_at);
+    finding.summary.extend(stall.map(|stall| format!(" {}.", stall.describe())));
+    Some(finding.in_situation(situation).with_nodes("NODE", [node]))
 }

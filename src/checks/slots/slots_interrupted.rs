@@ -11,4 +11,5 @@ pub(in crate::checks) static CHECK: Check = check! {
     hold: seconds(0),
     summary: "Interrupted slots: commands on the same slots have failed for some seconds, five times in an hour.",
     evaluate: |context| find_repeated_gaps(context, 5, MAX_GAP_AGE, |_| true),
+    shares_steps_of: Some("slots_flapping"),
 };

@@ -19,7 +19,9 @@ use crate::checks::failover::{describe_outdated_epoch, failover_candidates, grou
 use crate::checks::impact::{confirmed_uncovered_slots, measure_impact, slots_failing_with};
 use crate::checks::membership::{has_dissolved, has_never_had_slots, is_being_created};
 use crate::checks::prelude::*;
+use crate::checks::restarts::{Restarts, list_restarts};
 use crate::model::errors::ErrorCause;
+use crate::model::event_log::restart::RestartSign;
 use crate::model::formats::format_percent;
 use crate::model::impact::Effect;
 
@@ -39,6 +41,7 @@ pub(crate) static CHECK: Check = check! {
         "replica_orphaned",
         "ghost_nodes",
     ],
+    shares_steps_of: Some("slots_flapping"),
     required_replies: RequiredReplies::Majority,
     // Nobody votes in a cluster that has dissolved, and its slots have no owner for certain.
     reports_dissolved_cluster: true,
@@ -157,8 +160,28 @@ fn build_finding(context: &Context<'_>, reason: &'static str, slots: &SlotSet, o
     };
     // The node comes first, since the steps are about it.
     let share = format_percent(slots.share());
-    finding.summary = format!("{owner} {why}: {share} of the slots are uncovered, and {effect}.");
-    remedy::add_remedy(context, reason, owner, &replicas, replicas.add_evidence(finding))
+    finding.summary = format!("{share} of the slots are uncovered, and {effect}.");
+    let finding = replicas.add_evidence(finding);
+    let restarts = find_failed_starts(context, owner);
+    // Waiting does not help an owner that never finishes loading.
+    if let Some(restarts) = restarts.as_ref().filter(|_| reason == "owner_loading") {
+        return restarts.explain(context, finding);
+    }
+    let summary = format!("{owner} {why}: {}", finding.summary);
+    let finding = remedy::add_remedy(context, reason, owner, &replicas, Finding { summary, ..finding });
+    match restarts {
+        Some(restarts) => restarts.mention(finding),
+        None => finding,
+    }
+}
+
+/// The latest restarts of an owner, as far as each has ended a process that was still loading, within the last half hour.
+fn find_failed_starts<'a>(context: &Context<'a>, owner: &Member) -> Option<Restarts<'a>> {
+    let mut restarts = list_restarts(context, &owner.shard);
+    restarts
+        .retain(|it| it.node == owner.id && context.view.polled_at.duration_since(it.seen_at) <= minutes(30));
+    let failed = restarts.iter().rev().take_while(|it| it.sign == Some(RestartSign::Loading)).count();
+    Restarts::new(restarts.split_off(restarts.len() - failed))
 }
 
 /// Whether the owners of all covered slots refuse commands because these slots are uncovered.

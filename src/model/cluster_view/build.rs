@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use itertools::Itertools;
 
+use super::former_addresses::keep_former_addresses;
 use super::membership::decide_membership;
 use super::partitions::find_partitions;
 use super::pasted::add_unlisted_members;
@@ -78,6 +79,9 @@ fn fill_view(
     assign_snapshots(&mut view.members, &snapshots);
     if view.facts.has_gossip {
         view.members.iter_mut().for_each(|member| member.duplicate = duplicates.get(&member.id).cloned());
+    }
+    if let Some(previous) = previous {
+        keep_former_addresses(&mut view, previous, &all_snapshots);
     }
     // People replace the addresses in a paste, often all by the same text.
     if !view.is_pasted {
@@ -204,6 +208,7 @@ fn new_member(
         announced_address_error: None,
         announced_address_cause: None,
         duplicate: None,
+        former_address: None,
         replaced_by: None,
         role: row.role,
         primary: row.primary,
@@ -272,7 +277,7 @@ fn assign_snapshots(members: &mut [Member], snapshots: &[Arc<NodeSnapshot>]) {
 /// is alone.
 fn find_replacements(members: &mut [Member], all_snapshots: &[Arc<NodeSnapshot>]) {
     for member in members.iter_mut().filter(|member| member.snapshot.is_none()) {
-        let found = all_snapshots.iter().find(|snapshot| member.target.as_ref() == Some(&snapshot.target));
+        let found = all_snapshots.iter().find(|snapshot| member.last_target() == Some(&snapshot.target));
         member.replaced_by = found.and_then(|snapshot| snapshot.id());
     }
 }

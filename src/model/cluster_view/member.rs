@@ -12,6 +12,7 @@ use crate::model::info::Info;
 use crate::model::node_snapshot::{ClusterInfo, NodeSnapshot, PrimaryLink, Replication};
 use crate::model::server_version::ServerVersion;
 use crate::model::slots::SlotSet;
+use crate::model::time::MonotonicTime;
 
 /// A node of the cluster.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -42,7 +43,11 @@ pub struct Member {
     /// The replies of another server with the same id, which runs with a copy of this node's `nodes.conf`.
     #[serde(skip)]
     pub duplicate: Option<Arc<NodeSnapshot>>,
-    /// Id of another node that replied at this member's address.
+    /// Where the exporter connected before the node tables lost its address.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub former_address: Option<FormerAddress>,
+    /// Id of another node that replied at this member's address, or at its former one.
     #[serde(skip)]
     pub replaced_by: Option<NodeId>,
     /// Role, as reported by the node itself, else by the reference table. So are `primary`, `config_epoch` and `slots`.
@@ -60,6 +65,14 @@ pub struct Member {
     pub flagged_by: u32,
     /// Whether a majority of the other voting primaries that reply flag it FAIL.
     pub is_failed: bool,
+}
+
+/// The address of a member that no node table has any more.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct FormerAddress {
+    pub(super) target: Target,
+    /// The last poll in which it was the address of the member, or in which a server replied there.
+    pub(super) used_at: MonotonicTime,
 }
 
 impl Member {

@@ -1,5 +1,5 @@
 //! Detects full syncs: how many each primary has given in the last hour, and how many of them are expected, because the
-//! replica is new, was restarted or changed its primary. Reported by `resync_loop`.
+//! replica is new, was restarted or changed its primary, or because its primary was restarted. Reported by `resync_loop`.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -8,8 +8,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::model::cluster_nodes::{NodeId, Role};
 use crate::model::cluster_view::{ClusterView, Member};
+use crate::model::event_log::restart::Restart;
 use crate::model::time::MonotonicTime;
-use crate::trackers::counters::{Process, Readings, Window, as_run_id_text};
+use crate::trackers::counters::{Process, Readings, Span, Window, as_run_id_text};
 
 /// How long a full sync is kept, in seconds. In this time, restarts of a replica can explain only one.
 const MAX_SYNC_AGE: f64 = 3600.0;
@@ -29,6 +30,16 @@ struct Reading {
     polled_at: MonotonicTime,
     full_syncs: Option<u64>,
     buffer_disconnections: Option<u64>,
+}
+
+impl Reading {
+    /// The counters with which a new process began, and the time since the last reply before it. Its replicas may have synced before
+    /// its first poll.
+    fn before_start(restart: &Restart) -> (Span, Self) {
+        let polled_at = restart.last_seen.at;
+        let span = Span { seconds: restart.seen_at.seconds_since(polled_at), was_reset: true };
+        (span, Self { polled_at, full_syncs: Some(0), buffer_disconnections: Some(0) })
+    }
 }
 
 /// Whether a replica can still explain a full sync.
@@ -62,17 +73,23 @@ impl ReplicaState {
 }
 
 impl FullSyncTracker {
-    /// Adds the full syncs since the previous reply of each node, and returns those of the last hour.
+    /// Adds the full syncs since the previous reply of each node, and returns those of the last hour. `restarts` are all
+    /// recent ones, with the `new` ones of this poll.
     pub(in crate::trackers) fn update(
         &mut self,
         view: &ClusterView,
         previous: Option<&ClusterView>,
+        new: &[Restart],
+        restarts: &[Restart],
     ) -> Vec<FullSyncs> {
         for member in &view.members {
             self.update_replica(view, member, previous);
         }
+        for restart in new {
+            self.add_restart_of_primary(view, restart, restarts);
+        }
         for member in &view.members {
-            self.add_counters(view, member);
+            self.add_counters(view, member, new.iter().find(|restart| restart.node == member.id));
         }
         for member in view.members.iter().filter(|member| member.is_link_up()) {
             // In the poll that shows its new primary, the link may still be that to the old one. A primary that does not reply
@@ -90,7 +107,20 @@ impl FullSyncTracker {
         self.full_syncs.clone()
     }
 
-    fn add_counters(&mut self, view: &ClusterView, member: &Member) {
+    /// Lets each replica of a restarted primary explain a full sync, unless that primary has restarted before in the last hour.
+    fn add_restart_of_primary(&mut self, view: &ClusterView, restart: &Restart, restarts: &[Restart]) {
+        let recent = restarts.iter().filter(|it| view.polled_at.seconds_since(it.seen_at) < MAX_SYNC_AGE);
+        if recent.filter(|it| it.node == restart.node && it.last_seen.was_owner).count() > 1 {
+            return;
+        }
+        for follower in view.followers(restart.node) {
+            if let Some(replica) = self.replicas.get_mut(&follower.id) {
+                (replica.new_since, replica.is_restarted) = (Some(view.polled_at), false);
+            }
+        }
+    }
+
+    fn add_counters(&mut self, view: &ClusterView, member: &Member, restart: Option<&Restart>) {
         let Some(snapshot) = member.snapshot_with_info() else { return };
         let now = Reading {
             polled_at: view.polled_at,
@@ -98,9 +128,8 @@ impl FullSyncTracker {
             buffer_disconnections: snapshot.unsigned("client_output_buffer_limit_disconnections"),
         };
         let readings = self.counters.entry(member.id).or_default();
-        let Some((span, before)) = readings.add(snapshot, snapshot.queried_at, now, Window::PREVIOUS) else {
-            return;
-        };
+        let step = readings.add(snapshot, snapshot.queried_at, now, Window::PREVIOUS);
+        let Some((span, before)) = step.or_else(|| Some(Reading::before_start(restart?))) else { return };
         let [count, buffer_disconnections] = [
             now.full_syncs.zip(before.full_syncs),
             now.buffer_disconnections.zip(before.buffer_disconnections),

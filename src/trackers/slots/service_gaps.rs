@@ -1,6 +1,8 @@
 //! Gaps in service add up. For each slot, the time without service is counted from poll to poll, and gaps are kept for an
 //! hour. Reported by `slots_flapping` and `slots_interrupted`.
 //!
+//! A restart of an owner is a gap, also if no poll falls into it.
+//!
 //! Nothing is observed during a pause of the exporter, or while most nodes are silent or slow to it. With
 //! `cluster-require-full-coverage` the failure of one shard stops all others: that time counts, but the gap is only that of
 //! the failed shard.
@@ -18,18 +20,16 @@ use crate::model::clock_offset::ClockOffset;
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::errors::{ErrorCause, QueryError};
+use crate::model::event_log::restart::Restart;
 use crate::model::slots::{SLOT_COUNT, SlotSet};
 use crate::model::time::MonotonicTime;
-use crate::trackers::RATE_WINDOW;
 use crate::trackers::requests::WritePauses;
+use crate::trackers::{MAX_POLL_INTERVALS, RATE_WINDOW};
 use facts::{Gap, GapReason, MAX_GAP_AGE, ServiceRecord};
 use stalls::StallTracker;
 
-/// A longer time between two polls, in intervals, is a pause of the exporter.
-const MAX_INTERVALS: u32 = 3;
-
-/// Number of gaps that are kept.
-const MAX_GAPS: usize = 500;
+/// Seconds for which a primary refuses commands after its start (`CLUSTER_WRITABLE_DELAY`).
+const MIN_RESTART_GAP: f64 = 2.0;
 
 /// The time with and without service.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -72,6 +72,42 @@ impl GapTracker {
         by_counters.into_iter().map(|(id, _)| id).collect()
     }
 
+    /// Adds a gap for each of the `new` restarts that has interrupted an owner between two polls. Its time is not counted: the
+    /// gaps that polls do show are rounded up for it.
+    pub(in crate::trackers) fn add_restarts(
+        &mut self,
+        view: &ClusterView,
+        new: &[Restart],
+        interval: Duration,
+    ) {
+        for restart in new.iter().filter(|restart| restart.last_seen.was_owner) {
+            let Some(owner) = view.member(restart.node) else { continue };
+            let is_observed =
+                view.polled_at.duration_since(restart.last_seen.at) <= interval * MAX_POLL_INTERVALS;
+            // After a request for a handover, it was a replica when it restarted.
+            let has_kept_slots = view.is_voting_primary(owner.id)
+                && owner.owns_slots()
+                && owner.cluster_info().is_some_and(|info| info.count_handover_requests() == 0);
+            let is_known = self.open.iter().any(|open| !open.gap.slots.is_disjoint(&owner.slots))
+                || self
+                    .record
+                    .gaps
+                    .iter()
+                    .any(|gap| gap.overlaps(restart) && !gap.slots.is_disjoint(&owner.slots));
+            if is_observed && has_kept_slots && !is_known {
+                self.record.add_gap(Gap {
+                    slots: owner.slots.clone(),
+                    owner: Some(owner.label.clone()),
+                    reason: GapReason::NoOwner,
+                    began_at: view.polled_at.minus(Duration::from_secs_f64(MIN_RESTART_GAP)),
+                    seconds: MIN_RESTART_GAP,
+                    uncovered: Duration::ZERO,
+                    is_confirmed: true,
+                });
+            }
+        }
+    }
+
     /// Confirms the gaps of an owner that began after a time.
     fn confirm_gaps(&mut self, owner: Option<&Arc<str>>, after: MonotonicTime) {
         let is_meant = |gap: &Gap| !gap.is_confirmed && gap.owner.as_ref() == owner && gap.began_at >= after;
@@ -92,7 +128,7 @@ impl GapTracker {
         max_response: f64,
     ) {
         let elapsed = view.polled_at.duration_since(last.polled_at);
-        if elapsed > interval * MAX_INTERVALS {
+        if elapsed > interval * MAX_POLL_INTERVALS {
             return;
         }
         for OpenGap { gap, .. } in &mut self.open {
@@ -169,9 +205,7 @@ impl GapTracker {
     fn close_gaps(&mut self, served: &SlotSet) {
         for OpenGap { gap, .. } in &mut self.open {
             let Some(slots) = gap.slots.intersection(served).non_empty() else { continue };
-            let gaps = Arc::make_mut(&mut self.record.gaps);
-            gaps.push(Gap { slots, ..gap.clone() });
-            gaps.drain(..gaps.len().saturating_sub(MAX_GAPS));
+            self.record.add_gap(Gap { slots, ..gap.clone() });
             gap.slots = gap.slots.difference(served);
         }
         self.open.retain(|open| !open.gap.slots.is_empty());

@@ -144,9 +144,9 @@ fn nodes_may_restart_just_before_and_after_a_handover() {
 }
 
 #[test]
-fn primary_that_restarts_between_two_polls_has_replied_in_every_poll() {
+fn failover_and_restart_between_two_polls_were_requested() {
     let checked = poll_all(&[healthy(), restarted(healthy().promote("r1"), "m1")]);
-    assert_unconfirmed(&checked, "old_primary_kept_replying");
+    assert_unconfirmed(&checked, "failover_was_requested");
 }
 
 #[test]

@@ -5,11 +5,15 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use crate::model::event_log::restart::Restart;
 use crate::model::slots::SlotSet;
 use crate::model::time::MonotonicTime;
 
 /// How long a gap is kept.
 pub const MAX_GAP_AGE: Duration = Duration::from_secs(3600);
+
+/// Number of gaps that are kept.
+const MAX_GAPS: usize = 500;
 
 /// Why slots are not served.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -61,6 +65,14 @@ pub struct Gap {
     pub is_confirmed: bool,
 }
 
+impl Gap {
+    /// Whether an owner of slots may have been down for a restart during this gap.
+    pub(crate) fn overlaps(&self, restart: &Restart) -> bool {
+        let end = self.began_at.plus(Duration::try_from_secs_f64(self.seconds).unwrap_or_default());
+        restart.last_seen.was_owner && restart.overlaps(self.began_at, end)
+    }
+}
+
 /// How well the slots have been served.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct ServiceRecord {
@@ -72,4 +84,13 @@ pub struct ServiceRecord {
     pub unserved: [f64; GapReason::ALL.len()],
     /// The gaps of the last hour that have ended, oldest first.
     pub gaps: Arc<Vec<Gap>>,
+}
+
+impl ServiceRecord {
+    /// Adds a gap that has ended.
+    pub(super) fn add_gap(&mut self, gap: Gap) {
+        let gaps = Arc::make_mut(&mut self.gaps);
+        gaps.push(gap);
+        gaps.drain(..gaps.len().saturating_sub(MAX_GAPS));
+    }
 }

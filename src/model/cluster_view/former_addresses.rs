@@ -1,0 +1,63 @@
+//! The addresses that members had before the node tables lost them, and all addresses at which the next poll queries a node.
+//!
+//! Peers drop the address of a node as soon as a server with another id replies there. That can happen before any poll has seen this
+//! server, so the exporter goes on querying the address.
+
+use std::sync::Arc;
+
+use super::member::FormerAddress;
+use super::{ClusterView, Member};
+use crate::model::address::Target;
+use crate::model::node_snapshot::NodeSnapshot;
+
+/// How long a former address is queried while nothing replies there, in seconds. Kubernetes waits up to five minutes before it starts a
+/// container again.
+const MAX_SILENCE: f64 = 360.0;
+
+/// Gives each member without an address the one that it had before.
+pub(super) fn keep_former_addresses(
+    view: &mut ClusterView,
+    previous: &ClusterView,
+    all_snapshots: &[Arc<NodeSnapshot>],
+) {
+    let now = view.polled_at;
+    for member in view.members.iter_mut().filter(|member| member.target.is_none()) {
+        let Some(before) = previous.member(member.id) else { continue };
+        let lost = before.target.clone().map(|target| FormerAddress { target, used_at: now });
+        let Some(mut former) = lost.or_else(|| before.former_address.clone()) else { continue };
+        let there = all_snapshots.iter().find(|snapshot| snapshot.target == former.target);
+        if let Some(id) = there.and_then(|snapshot| snapshot.id()) {
+            // The address belongs to another cluster now.
+            if view.non_members.iter().any(|node| node.id == id && node.node_count > 1) {
+                continue;
+            }
+            former.used_at = now;
+        }
+        member.former_address = Some(former).filter(|it| now.seconds_since(it.used_at) <= MAX_SILENCE);
+    }
+}
+
+impl Member {
+    /// Its address, or else the one that it had before the node tables lost it.
+    pub(super) fn last_target(&self) -> Option<&Target> {
+        self.target.as_ref().or(self.former_address.as_ref().map(|former| &former.target))
+    }
+}
+
+impl ClusterView {
+    /// The addresses at which its nodes are queried again.
+    #[doc(hidden)]
+    pub fn known_addresses(&self) -> Vec<&Target> {
+        let mut targets = Vec::new();
+        for member in &self.members {
+            targets.extend(member.last_target());
+            // It may have replied elsewhere: at a seed, or where it did before it began to announce a wrong address.
+            let replied = member.snapshot.iter().filter(|_| member.is_up());
+            targets.extend(replied.chain(&member.duplicate).map(|snapshot| &snapshot.target));
+        }
+        // A member that was reset, or lost its files, still runs there with another id. A seed may lead to another cluster.
+        let outside = self.non_members.iter().filter(|node| node.is_alone || node.is_seed);
+        targets.extend(outside.map(|node| &node.target));
+        targets
+    }
+}

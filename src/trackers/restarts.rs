@@ -1,0 +1,81 @@
+//! Detects restarts, also those between two polls. Each is an event. No check reports a restart alone: the checks of gaps, failovers
+//! and full syncs name the restarts behind their findings.
+
+mod watched_process;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use crate::model::cluster_nodes::NodeId;
+use crate::model::cluster_view::{ClusterView, Member};
+use crate::model::event_log::Event;
+use crate::model::event_log::restart::Restart;
+use watched_process::WatchedProcess;
+
+/// How long a restart is kept, in seconds: as long as a failover.
+const MAX_RESTART_AGE: f64 = 86_400.0;
+
+/// Number of restarts that are kept.
+const MAX_RESTARTS: usize = 256;
+
+/// The process of each member, and the recent restarts.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(super) struct RestartTracker {
+    processes: BTreeMap<NodeId, WatchedProcess>,
+    /// Oldest first.
+    pub(super) all: Arc<Vec<Restart>>,
+    #[serde(skip)]
+    pub(super) events: Vec<Event>,
+}
+
+impl RestartTracker {
+    /// Adds a view, and returns the restarts that it is the first to show. `interval` is the configured time between polls.
+    pub(super) fn update(&mut self, view: &ClusterView, interval: Duration) -> Vec<Restart> {
+        self.processes.values_mut().for_each(|process| process.start_poll(view.polled_at, interval));
+        let mut new = Vec::from_iter(view.members.iter().filter_map(|old| self.detect_new_id(view, old)));
+        for member in &view.members {
+            new.extend(self.follow_member(view, member));
+        }
+        if !view.members.is_empty() {
+            self.processes.retain(|id, _| view.member(*id).is_some());
+        }
+        let is_old = |restart: &Restart| view.polled_at.seconds_since(restart.seen_at) >= MAX_RESTART_AGE;
+        if !new.is_empty() || self.all.first().is_some_and(is_old) {
+            let all = Arc::make_mut(&mut self.all);
+            all.retain(|restart| !is_old(restart));
+            all.extend_from_slice(&new);
+            all.drain(..all.len().saturating_sub(MAX_RESTARTS));
+        }
+        self.events.extend(new.iter().cloned().map(Event::NodeRestarted));
+        new
+    }
+
+    /// Detects that a member has returned without its `nodes.conf`: a server that is new or alone replies at its address.
+    fn detect_new_id(&mut self, view: &ClusterView, member: &Member) -> Option<Restart> {
+        let new_id = member.replaced_by.filter(|_| view.count_connected_peers(member.id) == 0)?;
+        let is_alone = view.non_members.iter().any(|node| node.id == new_id && node.node_count == 1);
+        let has_joined = view.member(new_id).is_some() && !self.processes.contains_key(&new_id);
+        self.processes.get_mut(&member.id).filter(|_| is_alone || has_joined)?.replace(view, member, new_id)
+    }
+
+    fn follow_member(&mut self, view: &ClusterView, member: &Member) -> Option<Restart> {
+        let Some(snapshot) = member.snapshot_with_info() else {
+            self.processes.get_mut(&member.id)?.add_silence(view, member);
+            return None;
+        };
+        let known = self.processes.get_mut(&member.id);
+        let restart = match known {
+            Some(process) if process.has_sent(snapshot) => {
+                process.add_reply(view, member, snapshot);
+                return None;
+            }
+            Some(previous) => previous.find_restart(view, member, snapshot),
+            None => None,
+        };
+        self.processes.insert(member.id, WatchedProcess::new(view, member, snapshot));
+        restart
+    }
+}

@@ -1,0 +1,185 @@
+//! What a process has shown up to its last reply and since, and which sign of the cause that is if it ends.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use crate::model::cluster_nodes::NodeId;
+use crate::model::cluster_view::{ClusterView, Member};
+use crate::model::errors::ErrorCause;
+use crate::model::event_log::restart::{LastSeen, Restart, RestartSign};
+use crate::model::node_snapshot::NodeSnapshot;
+use crate::model::time::MonotonicTime;
+use crate::trackers::counters::{Process, Readings, Window};
+use crate::trackers::{MAX_POLL_INTERVALS, RATE_WINDOW};
+
+/// The readings in which the growth of the memory shows.
+const MEMORY_WINDOW: Window = Window { seconds: RATE_WINDOW, spacing: 10.0 };
+
+/// Growth in that time that is a sign: in bytes, and as a share of the memory.
+const MIN_GROWTH: u64 = 10_000_000;
+const MIN_GROWTH_SHARE: f64 = 0.1;
+
+/// Share of the memory of its host from which a process is likely to be killed.
+const FULL_HOST_SHARE: f64 = 0.8;
+
+/// Seconds by which a new process may seem to be older than the last reply of the previous one. An even older one is a second server
+/// with the same id.
+const MAX_OVERLAP: f64 = 60.0;
+
+/// How a process has failed to reply since its last reply.
+#[derive(Clone, Copy, Debug, Default)]
+struct Silence {
+    /// Polls in which it accepted the connection.
+    blocked_polls: u32,
+    is_host_silent: bool,
+    /// Whether its host has refused a connection. Later errors are those of the next process.
+    has_ended: bool,
+}
+
+/// The process that last replied for a member.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct WatchedProcess {
+    process: Process,
+    label: Arc<str>,
+    version: Option<Box<str>>,
+    last_seen: LastSeen,
+    /// Whether its end is still to be reported if a server with another id replies at its address. It is not if it has never shown
+    /// its own id, because it may be that server.
+    can_be_replaced: bool,
+    /// The sign in its last reply.
+    sign: Option<RestartSign>,
+    /// Whether a poll has followed that of its last reply.
+    was_polled_since: bool,
+    #[serde(skip)]
+    silence: Silence,
+    #[serde(skip)]
+    memory: Readings<u64>,
+}
+
+impl WatchedProcess {
+    /// Creates it from its first reply.
+    pub(super) fn new(view: &ClusterView, member: &Member, snapshot: &NodeSnapshot) -> Self {
+        let mut new = Self {
+            process: Process::from_snapshot(snapshot),
+            label: Arc::clone(&member.label),
+            version: snapshot.server_version().map(Box::from),
+            last_seen: read_last_seen(view, member, snapshot),
+            can_be_replaced: false,
+            sign: None,
+            was_polled_since: false,
+            silence: Silence::default(),
+            memory: Readings::default(),
+        };
+        new.add_reply(view, member, snapshot);
+        new
+    }
+
+    pub(super) fn has_sent(&self, snapshot: &NodeSnapshot) -> bool {
+        self.process.has_sent(snapshot)
+    }
+
+    /// Forgets the sign if the exporter has paused since the last reply: the process may have run for long afterwards.
+    pub(super) fn start_poll(&mut self, now: MonotonicTime, interval: Duration) {
+        if !self.was_polled_since && now.duration_since(self.last_seen.at) > interval * MAX_POLL_INTERVALS {
+            self.sign = None;
+        }
+        self.was_polled_since = true;
+    }
+
+    pub(super) fn add_reply(&mut self, view: &ClusterView, member: &Member, snapshot: &NodeSnapshot) {
+        self.process.follow(snapshot);
+        self.label = Arc::clone(&member.label);
+        self.last_seen = read_last_seen(view, member, snapshot);
+        self.can_be_replaced |= snapshot.id().is_some();
+        (self.was_polled_since, self.silence) = (false, Silence::default());
+        if snapshot.is_loading() || snapshot.text("master_sync_in_progress") == Some("1") {
+            self.memory.clear();
+            self.sign = Some(RestartSign::Loading);
+        } else {
+            self.sign = self.last_seen.memory.and_then(|memory| self.add_memory(snapshot, memory));
+        }
+    }
+
+    /// Adds the resident memory, and returns the sign that it may run out.
+    fn add_memory(&mut self, snapshot: &NodeSnapshot, memory: u64) -> Option<RestartSign> {
+        self.memory.add(snapshot, snapshot.queried_at, memory, MEMORY_WINDOW);
+        let host = snapshot.unsigned("total_system_memory").filter(|host| *host > 0);
+        if let Some(host) = host.filter(|host| memory as f64 >= *host as f64 * FULL_HOST_SHARE) {
+            return Some(RestartSign::HostMemoryFull(host));
+        }
+        let lowest = self.memory.list_steps().map(|(_, _, before)| *before).fold(memory, u64::min);
+        if memory - lowest >= MIN_GROWTH.max((memory as f64 * MIN_GROWTH_SHARE) as u64) {
+            return Some(RestartSign::MemoryGrew(lowest));
+        }
+        let forks = ["rdb_bgsave_in_progress", "aof_rewrite_in_progress"];
+        forks.iter().any(|field| snapshot.text(field) == Some("1")).then_some(RestartSign::Fork)
+    }
+
+    /// Adds a poll without a reply to INFO.
+    pub(super) fn add_silence(&mut self, view: &ClusterView, member: &Member) {
+        let Some(cause) = member.error_cause().filter(|_| !self.silence.has_ended) else { return };
+        if member.is_busy() || cause.is_missing_reply() {
+            self.silence.blocked_polls = self.silence.blocked_polls.saturating_add(1);
+        } else if cause == ErrorCause::ConnectTimeout {
+            // The open connection to a host that is gone has timed out, too.
+            self.silence = Silence { is_host_silent: view.is_flagged(member), ..Silence::default() };
+        } else if cause == ErrorCause::ConnectionRefused {
+            self.silence.has_ended = true;
+        }
+    }
+
+    /// The restart that the reply of another process with the same id shows; `None` if that process is no new one.
+    pub(super) fn find_restart(
+        &self,
+        view: &ClusterView,
+        member: &Member,
+        snapshot: &NodeSnapshot,
+    ) -> Option<Restart> {
+        let unseen = view.polled_at.seconds_since(self.last_seen.at);
+        if snapshot.uptime_seconds().is_some_and(|uptime| uptime as f64 > unseen + MAX_OVERLAP) {
+            return None;
+        }
+        let sign = if snapshot.server_version() != self.version.as_deref() {
+            Some(RestartSign::NewVersion)
+        } else if member.label != self.label {
+            Some(RestartSign::NewAddress)
+        } else {
+            self.find_sign()
+        };
+        Some(Restart { label: Arc::clone(&member.label), sign, ..self.end(view, member) })
+    }
+
+    /// The restart that a server with another id at its address shows; `None` if it is already reported.
+    pub(super) fn replace(&mut self, view: &ClusterView, member: &Member, new_id: NodeId) -> Option<Restart> {
+        std::mem::take(&mut self.can_be_replaced)
+            .then(|| Restart { new_id: Some(new_id), ..self.end(view, member) })
+    }
+
+    fn end(&self, view: &ClusterView, member: &Member) -> Restart {
+        let (node, label, last_seen) = (member.id, Arc::clone(&self.label), self.last_seen);
+        Restart { node, label, new_id: None, seen_at: view.polled_at, last_seen, sign: self.find_sign() }
+    }
+
+    /// Chooses between its last reply and its silence. A single missing reply counts least: the kernel needs seconds to end a
+    /// large process, and whether a poll falls into them is chance.
+    fn find_sign(&self) -> Option<RestartSign> {
+        match (self.sign, self.silence.blocked_polls) {
+            _ if self.silence.is_host_silent => Some(RestartSign::HostSilent),
+            (Some(RestartSign::Loading | RestartSign::HostMemoryFull(_)), _) => self.sign,
+            (None, 1) | (_, 2..) => Some(RestartSign::Blocked),
+            (sign, _) => sign,
+        }
+    }
+}
+
+fn read_last_seen(view: &ClusterView, member: &Member, snapshot: &NodeSnapshot) -> LastSeen {
+    LastSeen {
+        at: view.polled_at,
+        was_owner: member.owns_slots(),
+        uptime: snapshot.uptime_seconds(),
+        memory: snapshot.unsigned("used_memory_rss"),
+        maxmemory: snapshot.unsigned("maxmemory"),
+    }
+}
