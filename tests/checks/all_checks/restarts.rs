@@ -19,7 +19,8 @@ const PERIOD: u64 = 41;
 
 /// A node whose process number `life` has run for so many seconds.
 fn started(cluster: Cluster, name: &str, life: u64, age: u64) -> Cluster {
-    cluster.info(name, "run_id", &format!("life{life}")).info(name, "uptime_in_seconds", &age.to_string())
+    let cluster = cluster.info(name, "run_id", &format!("life{life}")).info(name, "sync_full", "0");
+    cluster.info(name, "uptime_in_seconds", &age.to_string())
 }
 
 /// Changes a node whose process has run for so many seconds, and ends in so many.
@@ -173,7 +174,7 @@ fn restart_in_turn(second: u64, is_handover: bool) -> Cluster {
     let mut cluster = match second {
         ..11 => return before,
         11..13 => return before.kill("r1"),
-        _ => started(before, "r1", 1, second - 13).info("r1", "sync_full", "0"),
+        _ => started(before, "r1", 1, second - 13),
     };
     if second >= 22 {
         let calls = "calls=1,usec=9,rejected_calls=0,failed_calls=0";
@@ -188,7 +189,7 @@ fn restart_in_turn(second: u64, is_handover: bool) -> Cluster {
         ..14 => cluster,
         14..23 => cluster.info("m1", "sync_full", "9"),
         23..25 => cluster.kill("m1"),
-        _ => started(cluster, "m1", 1, second - 25).info("m1", "sync_full", "0").info("r1", "sync_full", "1"),
+        _ => started(cluster, "m1", 1, second - 25).info("r1", "sync_full", "1"),
     }
 }
 
@@ -229,12 +230,12 @@ fn full_syncs_name_the_restarts_of_a_primary() {
 #[test]
 fn one_restart_of_a_primary_explains_the_full_syncs_of_all_its_replicas() {
     let (_, alerts) = poll_at_every_offset(30, |second| {
-        let cluster = Cluster::healthy(3, 3).info(
-            "m1",
-            "sync_full",
-            if (11..14).contains(&second) { "0" } else { "3" },
-        );
-        if second < 11 { cluster } else { started(cluster, "m1", 1, second - 11) }
+        let cluster = Cluster::healthy(3, 3);
+        match second {
+            ..11 => cluster,
+            11..14 => started(cluster, "m1", 1, second - 11),
+            _ => started(cluster, "m1", 1, second - 11).info("m1", "sync_full", "3"),
+        }
     });
     assert_eq!(Vec::from_iter(alerts), [""; 0]);
 }

@@ -76,11 +76,11 @@ fn gap_of_a_failover_begins_with_the_last_reply_of_the_old_primary() {
     let polls = [before.clone(), before.clone().kill("m1"), before.clone().kill("m1"), returned.clone()];
     assert_eq!(failover(&poll_all(&polls)).2, 15.0);
     // It was restarted between two polls.
-    let restarted = returned.info("m1", "run_id", "restarted");
+    let restarted = returned.info("m1", "run_id", "restarted").info("m1", "uptime_in_seconds", "2");
     let checked = poll_all(&[before.clone(), restarted]);
     assert_eq!(failover(&checked).2, 5.0);
     let summary = &checked.finding("failover_happened").summary;
-    assert!(summary.ends_with("its slots had no live owner for up to 5 s."), "{summary}");
+    assert!(summary.ends_with("no live owner for up to 5 s. Then 10.0.0.1:6379 restarted."), "{summary}");
     // Another shard without an owner does not count.
     let other = before.clone().kill("m2").seen_by_all("m2", FailureFlag::Fail);
     assert_eq!(failover(&poll_all(&[other.clone(), other.clone(), other.promote("r1")])).2, 0.0);

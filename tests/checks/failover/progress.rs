@@ -106,7 +106,7 @@ fn failover_happened() {
     let finding = checked.finding("failover_happened");
     assert_eq!(evidence(finding, "before"), label(&before, "m1"));
     assert_eq!(evidence(finding, "after"), label(&before, "r1"));
-    assert!(commands(&checked, "failover_happened")[0].ends_with("-h 10.0.0.1 -p 6379 INFO server"));
+    assert!(commands(&checked, "failover_happened")[0].ends_with("-h 10.0.0.1 -p 6379 SLOWLOG GET 10"));
     assert_firing(&analyzer.poll(&later(&after, 899)), &["failover_happened"]);
     assert_firing(&analyzer.poll(&later(&after, 901)), &[]);
 }
