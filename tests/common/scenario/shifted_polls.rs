@@ -85,6 +85,7 @@ impl ShiftedPolls {
             let node = &*node;
             *polls += 1;
             let is_queried = full.view.members.iter().any(|member| member.target.as_ref() == Some(node))
+                || full.view.non_members.iter().any(|other| other.is_seed && other.target == *node)
                 || is_known(history, node);
             let replies =
                 Vec::from_iter(replies.iter().filter(|it| is_queried || it.target != *node).cloned());
