@@ -2,9 +2,6 @@
 //!
 //! Other subjects call nothing here. They find the stalls of a node in `remembered`.
 
-mod hot_slot_share;
-mod load_causes;
-mod load_evidence;
 pub(super) mod load_imbalanced;
 pub(super) mod node_saturated;
 pub(super) mod node_slow;

@@ -19,10 +19,10 @@ const NO_ROOM: f64 = 0.7;
 const LARGE_BYTES: f64 = 16_000.0;
 
 /// Why a node is busy.
-pub(in crate::checks) struct LoadCause {
+pub(super) struct LoadCause {
     /// A part of a sentence: `GET takes 60 % of its time (950/s, before 20/s)`.
-    pub(in crate::checks) text: String,
-    pub(in crate::checks) situation: &'static str,
+    pub(super) text: String,
+    pub(super) situation: &'static str,
 }
 
 /// The load of a node.
