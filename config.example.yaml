@@ -133,6 +133,8 @@ defaults:
     failover_grace_seconds: 5s
     # replication_lag: number of bytes that a replica may be behind its primary.
     replication_lag_bytes: 10MB
+    # replication_lag: how long a write may be missing on a replica, however few bytes are missing.
+    replication_lag_seconds: 30s
     # replication_lag_critical: number of bytes that a replica may be behind its primary.
     replication_lag_critical_bytes: 50MB
     # replication_lag_critical: allowed lag of a replica, as a share of the data in its primary's replication backlog.

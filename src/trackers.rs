@@ -162,7 +162,7 @@ impl Trackers {
         self.settings.update(view);
         update_conflicts(&mut self.slot_conflicts, view);
         let new_connections = self.new_connections.update(view);
-        let replication_lags = self.replication.update(view);
+        let (replication_lags, lag_details) = self.replication.update(view);
         let (clock_offsets, write_rates) =
             (self.replication.clocks(view), self.replication.write_rates(view));
         let full_syncs = self.full_syncs.update(view, last);
@@ -213,6 +213,7 @@ impl Trackers {
             slot_conflicts: self.slot_conflicts.clone(),
             new_connections,
             replication_lags,
+            lag_details,
             clock_offsets,
             write_rates,
             full_syncs,

@@ -67,7 +67,7 @@ pub fn find_last_resort(
 fn find_section(check: &Check, situation: &str) -> Section<'static> {
     let own = runbook_section::find_section(check.runbook, situation);
     match check.shares_steps_of.and_then(find_check) {
-        Some(other) if own.steps.is_empty() => runbook_section::find_section(other.runbook, situation),
+        Some(other) if own.steps.is_empty() => find_section(other, situation),
         _ => own,
     }
 }

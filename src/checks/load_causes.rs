@@ -23,6 +23,7 @@ pub(super) struct LoadCause {
     /// A part of a sentence: `GET takes 60 % of its time (950/s, before 20/s)`.
     pub(super) text: String,
     pub(super) situation: &'static str,
+    pub(super) activity: Activity,
 }
 
 /// The load of a node.
@@ -49,12 +50,8 @@ pub(super) fn find_load_cause(context: &Context<'_>, node: Node<'_>) -> Option<L
     let share = format_percent((time.share_of(activity) / time.total().max(f64::EPSILON)).min(1.0));
     let rate = |get: fn(&TimeUse) -> f64| compare_rates(get(time), usual.map(get), format_rate);
     let (text, situation) = match (activity, command) {
-        (Activity::Commands, Some(command)) => {
-            return Some(describe_command(context, node, command, time, usual));
-        }
-        (Activity::Commands | Activity::Network, _) => {
-            return Some(describe_traffic(context, node, time, usual));
-        }
+        (Activity::Commands, Some(command)) => describe_command(context, node, command, time, usual),
+        (Activity::Commands | Activity::Network, _) => describe_traffic(context, node, time, usual),
         (Activity::Expiry, _) => {
             let rate = rate(|it| it.traffic.expired_keys);
             (format!("removing expired keys takes {share} of its time ({rate})"), "keys_expire")
@@ -73,7 +70,7 @@ pub(super) fn find_load_cause(context: &Context<'_>, node: Node<'_>) -> Option<L
         }
         (Activity::Waiting, _) => (describe_waiting(node, time), "thread_waits"),
     };
-    Some(LoadCause { text, situation })
+    Some(LoadCause { text, situation, activity })
 }
 
 /// Sets the roles in the steps against the causes of load.
@@ -92,7 +89,7 @@ fn describe_command(
     command: &CommandTime,
     time: &TimeUse,
     usual: Option<&TimeUse>,
-) -> LoadCause {
+) -> (String, &'static str) {
     let share = format_percent((command.share / time.total()).min(1.0));
     let calls_before = usual.and_then(|usual| usual.count_calls(&command.name));
     let call_before =
@@ -106,10 +103,8 @@ fn describe_command(
     let name = format_command(&command.name);
     let inner = describe_inner_command(command, time).unwrap_or_default();
     let slot = describe_hot_slot(context, node, time).unwrap_or_default();
-    LoadCause {
-        text: format!("{name} takes {share} of its time ({figures}){inner}{slot}"),
-        situation: if is_slower { "calls_are_slow" } else { find_situation_of_calls(context, node, time) },
-    }
+    let situation = if is_slower { "calls_are_slow" } else { find_situation_of_calls(context, node, time) };
+    (format!("{name} takes {share} of its time ({figures}){inner}{slot}"), situation)
 }
 
 /// For a node that spends its time on reading requests and writing replies.
@@ -118,7 +113,7 @@ fn describe_traffic(
     node: Node<'_>,
     time: &TimeUse,
     usual: Option<&TimeUse>,
-) -> LoadCause {
+) -> (String, &'static str) {
     let traffic = time.traffic;
     let most_called = time.commands.iter().max_by(|a, b| a.calls_per_second.total_cmp(&b.calls_per_second));
     let slot = describe_hot_slot(context, node, time).unwrap_or_default();
@@ -131,7 +126,7 @@ fn describe_traffic(
         };
         let command = time.commands.first().map(|it| format!(", probably with {}", format_command(&it.name)));
         let text = format!("{what}{}{slot}", command.unwrap_or_default());
-        return LoadCause { text, situation: "values_are_large" };
+        return (text, "values_are_large");
     }
     // A published message is written once for each subscriber.
     let fans_out = traffic.writes > GROWTH * traffic.reads.max(1.0);
@@ -155,7 +150,7 @@ fn describe_traffic(
             format!("no command explains it ({calls} in all)")
         }
     };
-    LoadCause { text, situation: find_situation_of_calls(context, node, time) }
+    (text, find_situation_of_calls(context, node, time))
 }
 
 /// The situation of a node that gets too many calls.

@@ -4,14 +4,16 @@
 
 pub(super) mod clock_skew;
 mod full_sync_estimate;
+mod lag_causes;
+mod lag_finding;
+mod lagging_replica;
 pub(super) mod replica_link_down;
 pub(super) mod replica_orphaned;
-mod replica_state;
 mod replication_buffers;
 pub(super) mod replication_lag;
 pub(super) mod replication_lag_critical;
 pub(super) mod resync_loop;
 
 pub(super) use full_sync_estimate::estimate_full_sync;
-pub(crate) use replica_state::find_replication_lag;
+pub(crate) use lagging_replica::find_replication_lag;
 pub(super) use replication_buffers::{bytes_written, enlarge_buffers_for_sync};

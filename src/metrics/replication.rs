@@ -20,6 +20,18 @@ pub(super) static METRICS: &[Metric] = &[
         KnownNode(|result, index| Some(lag(result, index)?.bytes.into())),
     ),
     Metric::gauge(
+        "node_replication_lag_unreceived_bytes",
+        "Part of the replication lag that the replica has not received: offset of the primary minus INFO \
+         slave_read_repl_offset. The link is slow, or the replica is too busy to read",
+        KnownNode(|result, index| Some(result.history.lag_details.get(index)?.as_ref()?.unreceived?.into())),
+    ),
+    Metric::gauge(
+        "node_replication_lag_unapplied_bytes",
+        "Part of the replication lag that the replica has received and not applied: INFO slave_read_repl_offset \
+         minus slave_repl_offset. The replica is paused, or a large write is still arriving",
+        KnownNode(|result, index| Some(result.history.lag_details.get(index)?.as_ref()?.unapplied?.into())),
+    ),
+    Metric::gauge(
         "node_replication_lag_seconds",
         "Age of the replica's data: the time since the primary was at the offset that the replica has now. \
          The exporter looks back at most 120 polls, so the real age can be higher",

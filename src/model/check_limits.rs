@@ -50,6 +50,10 @@ pub struct Limits {
     /// `replication_lag`: bytes that a replica may be behind.
     #[serde(deserialize_with = "units::bytes")]
     pub replication_lag_bytes: u64,
+    /// `replication_lag`: how long a write may be missing on a replica.
+    #[doc(hidden)]
+    #[serde(deserialize_with = "units::seconds")]
+    pub replication_lag_seconds: f64,
     /// `replication_lag_critical`: bytes that a replica may be behind.
     #[serde(deserialize_with = "units::bytes")]
     pub replication_lag_critical_bytes: u64,
@@ -222,6 +226,7 @@ impl Default for Limits {
             failover_timeout_factor: 2.0,
             failover_grace_seconds: 5.0,
             replication_lag_bytes: 10_000_000,
+            replication_lag_seconds: 30.0,
             replication_lag_critical_bytes: 50_000_000,
             replication_lag_backlog_ratio: 0.5,
             replication_lag_output_buffer_ratio: 0.5,

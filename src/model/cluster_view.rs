@@ -26,7 +26,7 @@ use itertools::Itertools;
 use super::address::Target;
 use super::cluster_nodes::{NodeId, NodeRow, NodeTable, Role};
 use super::errors::{ErrorCause, QueryError};
-use super::node_snapshot::NodeSnapshot;
+use super::node_snapshot::{ConnectedReplica, NodeSnapshot};
 use super::service::ServiceFacts;
 use super::time::{MonotonicTime, OwnPause, WallClock, WallTime};
 use tls_options::TlsOptions;
@@ -157,6 +157,12 @@ impl ClusterView {
     /// The node that a member replicates.
     pub fn primary_of(&self, member: &Member) -> Option<&Member> {
         self.member(member.primary?)
+    }
+
+    /// The primary's view of the connection to a replica: the `slaveN` line with the replica's announced address.
+    pub(crate) fn connection_at_primary(&self, replica: &Member) -> Option<&ConnectedReplica> {
+        let address = replica.announced_address.as_ref()?;
+        self.primary_of(replica)?.replication()?.replicas.iter().find(|line| line.has_address(address))
     }
 
     /// The snapshots of all members that were queried.

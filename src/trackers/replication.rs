@@ -2,9 +2,13 @@
 //!
 //! Other modules may read the lag and the full syncs.
 
+mod facts;
 mod full_syncs;
 mod lag;
+mod offsets;
+mod progress;
 
+pub(crate) use facts::{LagDetails, StreamRates};
 pub(super) use full_syncs::FullSyncTracker;
 pub use full_syncs::FullSyncs;
 pub(super) use lag::ReplicationTracker;

@@ -12,7 +12,7 @@ use super::load::{HotSlot, NodeLoad, ShardSeries};
 use super::memory::{FullestSlot, HitRate};
 use super::migrations::{Reshard, SlotTransfer, TransferTotals};
 use super::node_states::{ChangedSetting, StateFailure};
-use super::replication::{FullSyncs, ReplicationLag};
+use super::replication::{FullSyncs, LagDetails, ReplicationLag};
 use super::requests::{NodeRequests, OwnerRate, WritePauses};
 use super::slots::{ServiceRecord, SlotConflicts};
 use crate::model::address::Target;
@@ -34,6 +34,9 @@ pub struct HistorySummary {
     pub slot_conflicts: SlotConflicts,
     /// Replication lag, by index of the member.
     pub replication_lags: Vec<Option<ReplicationLag>>,
+    /// The parts and the course of each lag, in the same order.
+    #[doc(hidden)]
+    pub lag_details: Vec<Option<LagDetails>>,
     /// Clock offset of each member, by its index; `None` if it did not report its time.
     pub clock_offsets: Vec<Option<ClockOffset>>,
     /// Number of topology changes since the exporter started.

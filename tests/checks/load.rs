@@ -6,7 +6,7 @@ mod replies;
 mod saturation;
 mod slow_nodes;
 mod stalls;
-mod workload;
+pub(super) mod workload;
 
 use crate::common::scenario::CheckedPoll;
 use workload::Work::{Calls, Cpu};

@@ -3,5 +3,8 @@
 mod clocks;
 mod full_syncs;
 mod lag;
+mod lag_age;
+mod lag_causes;
 mod links;
 mod replicas;
+mod stream;

@@ -8,7 +8,6 @@
 //! A replica that cannot write the received file blocks for five seconds at each attempt, and replies in between. While it
 //! does not reply, its primary reports that it has not acknowledged any data.
 
-use super::replica_state::connection_at_primary;
 use crate::checks::data_loss::find_emptied_primary;
 use crate::checks::failover::describe_incompatible_versions;
 use crate::checks::prelude::*;
@@ -43,7 +42,7 @@ fn evaluate_silent_replica(context: &Context<'_>, replica: &Member) -> Option<Ch
     if is_not_queried || replica.error_cause() == Some(ErrorCause::RepliesCutOff) {
         return None;
     }
-    connection_at_primary(context, replica).filter(|line| line.acked_offset == 0)?;
+    context.view.connection_at_primary(replica).filter(|line| line.acked_offset == 0)?;
     let primary = context.view.member(replica.primary?)?;
     let summary = format!(
         "Replication link down: replica {replica} does not reply, and has acknowledged no data to {primary} in its full sync."
@@ -124,7 +123,7 @@ fn is_waiting_for_rdb_file(context: &Context<'_>, node: Node<'_>) -> bool {
     let primary = node.member.primary.and_then(|id| context.replying_node(id));
     primary.is_some_and(|node| {
         context.previous.has_advanced(node, |it| it.unsigned("rdb_current_bgsave_time_sec"))
-    }) && connection_at_primary(context, node.member).is_some_and(|line| line.state == "wait_bgsave")
+    }) && context.view.connection_at_primary(node.member).is_some_and(|line| line.state == "wait_bgsave")
 }
 
 /// Whether a full sync has received or loaded more bytes since the previous poll.

@@ -10,9 +10,6 @@ const OUTPUT_BUFFER: &str = "client-output-buffer-limit";
 /// Sizes that the exporter recommends are multiples of this.
 const MIB: u64 = 1 << 20;
 
-/// The default sizes of the backlog: that of Redis, and that of Valkey from 8.0 on.
-const DEFAULT_BACKLOGS: [u64; 2] = [MIB, 10 * MIB];
-
 /// Seconds after an enlargement of the buffers in which the steps do not ask for another one.
 const ENLARGED_SECONDS: f64 = 3600.0;
 
@@ -77,13 +74,6 @@ pub(super) fn has_enlarged_buffers(context: &Context<'_>, primary: Node<'_>) -> 
     let sizes = primary.snapshot.unsigned_setting(BACKLOG).zip(read_size(primary, BACKLOG));
     sizes.is_some_and(|(queried, newest)| queried < newest)
         || matches!(enlarged_buffers(context, primary.member.id), Seen { age, .. } if age < ENLARGED_SECONDS)
-}
-
-/// Whether somebody has sized the backlog of a primary so that it holds the writes of `backlog_write_seconds`. A replica
-/// that falls behind by a large part of it is too slow for any buffer.
-pub(super) fn has_sufficient_backlog(context: &Context<'_>, primary: Node<'_>) -> bool {
-    let size = read_size(primary, BACKLOG).filter(|size| *size > MIB && !DEFAULT_BACKLOGS.contains(size));
-    size.zip(bytes_written(context, primary)).is_some_and(|(size, written)| size >= written)
 }
 
 /// Bytes by which `maxmemory` must be raised before buffers that count towards it grow; `None` if there is room.

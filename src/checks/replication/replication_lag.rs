@@ -1,89 +1,74 @@
-//! A replica is further behind its primary than the limit. Both nodes report their offsets at different times; the lag
-//! compares them at the same instant, so that a busy primary does not make a replica look slow.
+//! A replica is further behind its primary than the limit in bytes, or a write has been missing on it for longer than the limit in
+//! seconds. Both nodes report their offsets at different times; the lag compares them at the same instant, so that a busy primary
+//! does not make a replica look slow. Only the time that two replies prove counts, so that rare or late polls add nothing to it.
 //!
 //! If the link is down or the replication ids differ, the offsets cannot be compared: that is a full sync or a broken link,
 //! which `replica_link_down` reports. If a replica does not reply while its primary still sends to it, the last acknowledged
 //! offset counts, and the evidence shows that. Failed replicas are reported by `node_failed`.
 
-use super::replica_state::{connection_at_primary, find_replication_lag};
+use super::lag_causes::is_paused;
+use super::lag_finding::start_finding;
+use super::lagging_replica::{LaggingReplica, evaluate_lags};
 use crate::checks::prelude::*;
+use crate::checks::remembered::observed_seconds;
 use crate::checks::source::REPLICATION_OFFSETS;
-use crate::trackers::replication::{LagSource, ReplicationLag};
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "replication_lag",
     severity: Severity::P2,
     hold: minutes(1),
     summary: "Replication lag: reads from a replica are stale, and a failover would lose writes.",
-    evaluate: |context| evaluate_lags(context, 0, evaluate_replica),
+    evaluate: evaluate,
+    shares_steps_of: Some("node_saturated"),
     sources: REPLICATION_OFFSETS,
 };
 
-/// Evaluates the lag of each replica that has not failed and whose link is not down. The last known lag of one that does not
-/// reply counts while its primary sends to it, and has had no acknowledgement for `min_ack_age` seconds.
-pub(super) fn evaluate_lags(
-    context: &Context<'_>,
-    min_ack_age: u64,
-    evaluate: fn(&Context<'_>, &Member, Option<ReplicationLag>) -> CheckState,
-) -> CheckState {
-    let members = context.view.members.iter().enumerate();
-    let replicas = members.filter(|(_, member)| member.role == Some(Role::Replica) && !member.is_failed);
-    CheckState::combine(replicas.map(|(index, replica)| {
-        if replica.link().is_some_and(|link| !link.up) {
-            return Clear;
+fn evaluate(context: &Context<'_>) -> CheckState {
+    let mut of_unknown_age = None;
+    let state = evaluate_lags(context, |member, replica| {
+        let Some(replica) = replica else {
+            return Unknown(format!("the offsets of {member} and its primary cannot be compared"));
+        };
+        if has_lagged_from_the_start(context, &replica) {
+            of_unknown_age = Some(format!("it is not known yet for how long {member} has been behind"));
         }
-        let lag = find_replication_lag(context, index).filter(|lag| {
-            lag.source == LagSource::ReplicaOffset
-                || connection_at_primary(context, replica)
-                    .is_some_and(|line| line.ack_age_seconds >= min_ack_age)
-        });
-        evaluate(context, replica, lag)
-    }))
+        CheckState::from_findings(find_lag(context, &replica))
+    });
+    state.or_unknown(of_unknown_age)
 }
 
-fn evaluate_replica(context: &Context<'_>, replica: &Member, lag: Option<ReplicationLag>) -> CheckState {
-    let limit = context.limits.replication_lag_bytes;
-    match lag {
-        Some(lag) if lag.bytes > limit => build_finding(context, replica, lag, limit).into(),
-        Some(_) => Clear,
-        None => Unknown(format!("the offsets of {replica} and its primary cannot be compared")),
-    }
+/// Whether the first missing write is older than the first poll, so that it can have any age.
+fn has_lagged_from_the_start(context: &Context<'_>, replica: &LaggingReplica<'_>) -> bool {
+    let unseen = observed_seconds(context) - replica.lag.seconds;
+    replica.lag.is_older && unseen <= context.interval.as_secs_f64().max(1.0)
 }
 
-/// A finding with the parts that both checks of the lag have in common. `ending` follows the first sentence of its summary.
-pub(super) fn start_finding(
-    context: &Context<'_>,
-    replica: &Member,
-    lag: ReplicationLag,
-    ending: &str,
-) -> Finding {
-    let (state, situation) = match lag.source {
-        LagSource::ReplicaOffset => ("lags", "slow_replica"),
-        LagSource::LastKnownOffset => ("does not reply and lags up to", "replica_does_not_reply"),
+fn find_lag(context: &Context<'_>, replica: &LaggingReplica<'_>) -> Option<Finding> {
+    let (limit, max_age) = (context.limits.replication_lag_bytes, context.limits.replication_lag_seconds);
+    let LaggingReplica { lag, details, primary, .. } = *replica;
+    // A full sync ends with data that is as old as the sync was long.
+    let is_old = details.min_seconds > max_age && !(details.is_after_link_loss && replica.is_shrinking());
+    let may_be_old =
+        details.has_stopped_applying && is_paused(replica) && has_lagged_from_the_start(context, replica);
+    let ending = if lag.bytes > limit {
+        format!("The limit is {}.", format_bytes(limit))
+    } else if is_old {
+        format!("The limit is {}.", format_seconds(max_age))
+    } else if may_be_old {
+        "The pause began before the first poll.".to_owned()
+    } else {
+        return None;
     };
-    let primary = context.end_label(replica.primary);
-    let summary = format!("Replica {replica} {state} {lag} behind its primary {primary}. {ending}");
-    Finding::new(Subject::node(replica), summary)
-        .with_fluctuation((lag.source == LagSource::ReplicaOffset).then_some(Gauge))
-        .in_situation(situation)
-        .with_nodes("PRIMARY", context.view.primary_of(replica))
-        .with_evidence("lag", Bytes(lag.bytes))
-        .with_optional_evidence("behind_is_minimum", lag.is_older.then_some(true))
-}
-
-fn build_finding(context: &Context<'_>, replica: &Member, lag: ReplicationLag, limit: u64) -> Finding {
-    let primary = context.view.primary_of(replica);
-    let basis = match lag.source {
-        LagSource::ReplicaOffset => "its own offset",
-        LagSource::LastKnownOffset => "what it last acknowledged",
-    };
+    let basis = if replica.is_exact() { "its own offset" } else { "what it last acknowledged" };
     // From Valkey 9.2 on, a primary can slow down writes while a replica is behind.
-    let throttling = primary.and_then(|primary| primary.setting("repl-throttling-enabled"));
-    start_finding(context, replica, lag, &format!("The limit is {}.", format_bytes(limit)))
+    let throttling = primary.setting("repl-throttling-enabled");
+    let finding = start_finding(context, replica, &ending)
         // On the first poll it is not known when the primary was at the replica's offset.
         .with_optional_evidence("behind", (lag.seconds > 0.0).then_some(Seconds(lag.seconds)))
         .with_evidence("limit", Bytes(limit))
+        .with_evidence("behind_limit", Seconds(max_age))
         .with_evidence("basis", basis)
-        .with_optional_evidence("primary", primary.map(|primary| &primary.label))
-        .with_optional_evidence("slows_writes", throttling.map(|value| value == "yes"))
+        .with_evidence("primary", &primary.member.label)
+        .with_optional_evidence("slows_writes", throttling.map(|value| value == "yes"));
+    Some(if is_old || may_be_old { finding.with_fluctuation(Fluctuation::Age) } else { finding })
 }

@@ -12,7 +12,6 @@
 
 use std::sync::Arc;
 
-use super::replica_state::connection_at_primary;
 use super::replication_buffers::{bytes_written, enlarge_replication_buffers, has_enlarged_buffers};
 use crate::checks::failover::describe_incompatible_versions;
 use crate::checks::prelude::*;
@@ -145,7 +144,7 @@ fn add_reason(
 fn never_loads(context: &Context<'_>, replica: &Member, since: f64) -> bool {
     match replica.link() {
         Some(link) => !link.up && link.down_seconds.is_none_or(|down| down as f64 >= since),
-        None => connection_at_primary(context, replica).is_some_and(|line| line.acked_offset == 0),
+        None => context.view.connection_at_primary(replica).is_some_and(|line| line.acked_offset == 0),
     }
 }
 

@@ -5,6 +5,8 @@
 pub enum Fluctuation {
     /// A value that needs no confirmation, because clients notice it: errors, which a job or a tool may cause at intervals.
     Errors,
+    /// A value that needs no confirmation, because it is the time for which a problem has lasted.
+    Age,
     /// A value of one poll, or of a few seconds.
     Gauge,
     /// A rate over the last minute. One burst keeps it high for that minute.
@@ -31,7 +33,7 @@ impl Fluctuation {
     /// The number of polls in a row that must show the problem.
     pub(crate) fn polls_to_confirm(self) -> u32 {
         match self {
-            Self::Errors => 1,
+            Self::Errors | Self::Age => 1,
             Self::Gauge | Self::OngoingRate => 6,
             Self::MinuteRate => 18,
         }

@@ -7,6 +7,10 @@ use crate::campaign_scenes::bus::BusRelays;
 use crate::campaign_scenes::load::write_bytes;
 use crate::common::real_servers::set;
 
+/// Runs for 300 ms.
+const SLOW_SCRIPT: &str = "local function now() local t = redis.call('TIME') return t[1] + t[2] / 1e6 end \
+                           local stop = now() + 0.3 while now() < stop do end";
+
 pub(super) static SCENES: &[Scene] = &[
     Scene("failover_not_ready failover_is_disabled", |name| {
         let stage = Stage::new(name, in_memory());
@@ -112,12 +116,21 @@ pub(super) static SCENES: &[Scene] = &[
         stage.await_reply(&stage.primary, "INFO replication", "online");
         stage.finish()
     }),
+    Scene("replication_lag replica_is_paused", |name| {
+        let stage = Stage::with_config(name, without_failover(), "limits: {replication_lag_seconds: 3s}");
+        stage.change(&stage.replica, "CLIENT PAUSE 300000 WRITE");
+        stage.change(&stage.primary, "SET {06S} 1");
+        stage.finish()
+    }),
     Scene("replication_lag_critical buffers_too_small", |name| {
         let mut stage = Stage::new(name, without_failover().conf("repl-backlog-size 1mb"));
-        stage.change(&stage.replica, "CLIENT PAUSE 300000 WRITE");
-        write_bytes(&stage.primary, 5_000_000, 500);
-        stage.follow_until("Reduce");
-        stage.change(&stage.replica, "CLIENT UNPAUSE");
+        set(&stage.cluster, &stage.primary, "client-output-buffer-limit", "replica 0 2mb 600");
+        // The replica reads only a little between two scripts.
+        let mut client = super::client_view::connect(&stage.cluster, &stage.replica).expect("a connection");
+        let scripts = repeat(0, move || drop(redis::cmd("EVAL").arg(SLOW_SCRIPT).arg(0).exec(&mut client)));
+        write_bytes(&stage.primary, 60_000_000, 500);
+        stage.follow_until("Let");
+        drop(scripts);
         stage.finish()
     }),
     Scene("resync_loop buffers_too_small", |name| {

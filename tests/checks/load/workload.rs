@@ -10,7 +10,7 @@ use crate::common::simulated_cluster::Cluster;
 
 /// What a node does in each second.
 #[derive(Clone, Copy)]
-pub(super) enum Work {
+pub(in crate::checks) enum Work {
     /// So many calls of a command take this share of the time.
     Calls(&'static str, f64, f64),
     /// The thread runs for this share of the time.
@@ -26,31 +26,31 @@ pub(super) enum Work {
 }
 
 /// Three shards whose nodes count their work.
-pub(super) struct Workload {
-    pub(super) timeline: Timeline,
-    pub(super) cluster: Cluster,
+pub(in crate::checks) struct Workload {
+    pub(in crate::checks) timeline: Timeline,
+    pub(in crate::checks) cluster: Cluster,
     /// The nodes that get the work of a poll. The others have the usual one.
-    pub(super) nodes: Vec<&'static str>,
+    pub(in crate::checks) nodes: Vec<&'static str>,
     /// By node, field of INFO and key in that field.
     counts: BTreeMap<(String, String, &'static str), f64>,
 }
 
 impl Workload {
     /// A cluster that has had the usual work for some polls.
-    pub(super) fn new() -> Self {
+    pub(in crate::checks) fn new() -> Self {
         let mut workload = Self::unobserved();
         workload.poll(&USUAL, 4);
         workload
     }
 
     /// A cluster before its first poll.
-    pub(super) fn unobserved() -> Self {
+    pub(in crate::checks) fn unobserved() -> Self {
         let cluster = Cluster::healthy(3, 1);
         Self { timeline: Timeline::new(), cluster, nodes: vec!["m1"], counts: BTreeMap::new() }
     }
 
     /// Polls so many times, five seconds apart, and returns the last result.
-    pub(super) fn poll(&mut self, work: &[Work], polls: usize) -> CheckedPoll {
+    pub(in crate::checks) fn poll(&mut self, work: &[Work], polls: usize) -> CheckedPoll {
         let (mut cluster, mut response_times) = (self.cluster.clone(), Vec::new());
         for name in cluster.names() {
             let work = if self.nodes.contains(&name.as_str()) { work } else { &USUAL };
@@ -105,6 +105,6 @@ impl Workload {
 }
 
 /// Some work, and more.
-pub(super) fn with(work: &[Work], more: &[Work]) -> Vec<Work> {
+pub(in crate::checks) fn with(work: &[Work], more: &[Work]) -> Vec<Work> {
     [work, more].concat()
 }

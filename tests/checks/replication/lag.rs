@@ -15,8 +15,9 @@ fn replica_beyond_the_backlog_is_reported() {
     assert_eq!(
         finding.summary,
         format!(
-            "Replica {} lags 600.0 kB behind its primary 10.0.0.1:6379. That is more than 524.3 kB (of 1.0 MB backlog): \
-             if the link breaks, it needs a full sync.",
+            "Replica {} lags 600.0 kB behind its primary 10.0.0.1:6379: either the link is too slow, or the replica is \
+             held up by a processor, swap or clients. The lag is more than 524.3 kB (of 1.0 MB backlog): if the link breaks, \
+             the replica needs a full sync.",
             label(&healthy(), "r1")
         )
     );

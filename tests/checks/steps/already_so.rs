@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::common::scenario::{Analyzer, CheckedPoll, analyze, commands, steps};
+use crate::common::scenario::{Analyzer, CheckedPoll, analyze, analyze_second, commands, steps};
 use crate::common::simulated_cluster::Cluster;
 
 const POLL: Duration = Duration::from_secs(5);
@@ -95,16 +95,25 @@ fn find_situation(code: &str, cluster: impl Fn(u64) -> Cluster) -> &'static str 
     polls.last().unwrap().finding(code).situation
 }
 
+/// The nth poll of a replica that catches up with 1 MB/s, from this lag.
+fn catching_up(lag: u64, n: u64) -> Cluster {
+    healthy().offset("m1", 1_000_000 + lag).offset("r1", 1_000_000 + n * 5_000_000)
+}
+
 #[test]
-fn buffers_are_enlarged_once_for_a_lag_that_keeps_growing() {
+fn buffers_are_enlarged_once_and_only_for_a_replica_that_catches_up() {
     const CODE: &str = "replication_lag_critical";
-    let lagging = |n: u64| healthy().offset("m1", 1_000_000 + n * 5_000_000).offset("r1", 1_000_000 + n);
+    let lagging = |n| catching_up(150_000_000, n);
     assert_eq!(find_situation(CODE, lagging), "buffers_too_small");
     let enlarged = |n| if n < 5 { lagging(n) } else { with_backlog(lagging(n), 20_000_000) };
-    assert_eq!(find_situation(CODE, enlarged), "buffers_were_enlarged");
-    // The exporter has not seen the change, but the backlog holds a minute of writes.
-    let slow = |n: u64| healthy().offset("m1", 30_000_000 + n * 500_000).offset("r1", 1_000_000 + n);
-    assert_eq!(find_situation(CODE, |n| with_backlog(slow(n), 20_000_000)), "buffers_were_enlarged");
+    assert_eq!(find_situation(CODE, enlarged), "replica_catches_up");
+    assert_eq!(
+        find_situation(CODE, |n| catching_up(100_000_000, n)),
+        "replica_catches_up",
+        "the buffer holds it"
+    );
+    let growing = |n| catching_up(100_000_000 + n * 8_000_000, n);
+    assert_eq!(find_situation(CODE, growing), "link_is_too_slow");
 }
 
 #[test]
@@ -126,10 +135,10 @@ fn buffers_are_enlarged_once_for_repeated_full_syncs() {
 
 #[test]
 fn larger_soft_limit_does_not_lower_the_hard_limit() {
-    let lagging = healthy().offset("m1", 41_000_000).offset("r1", 1_000_000);
-    let changes = list_changes(&analyze(&lagging), "replication_lag_critical");
+    let checked = analyze_second(&catching_up(80_000_000, 0), &catching_up(80_000_000, 1).later(POLL));
+    let changes = list_changes(&checked, "replication_lag_critical");
     let limit = changes.iter().find(|line| line.contains("client-output-buffer-limit")).unwrap();
-    assert!(limit.contains("'replica 268435456 1"), "{limit}");
+    assert!(limit.contains("'replica 268435456 2"), "{limit}");
 }
 
 #[test]

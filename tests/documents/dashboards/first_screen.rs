@@ -93,3 +93,20 @@ fn unknown_share_of_failing_commands_sorts_above_any_other() {
     let share = series("impact_commands_ratio", r#"effect="commands_fail""#, 0.25);
     assert_rows(failing, &[series("up", "", 1.0), share], &[("", 0.25)]);
 }
+
+#[test]
+fn worst_fragmentation_leaves_out_nodes_that_waste_little() {
+    let node = |name: &str, ratio: f64, used: f64| {
+        let values = [
+            ("fragmentation_ratio", ratio),
+            ("fragmentation_bytes", used * (ratio - 1.0)),
+            ("used_bytes", used),
+        ];
+        values.map(|(metric, value)| {
+            series(&format!("node_memory_{metric}"), &format!("redis_node={name:?}"), value)
+        })
+    };
+    let (small, large) = (node("a:1", 5.0, 2e6), node("b:1", 1.75, 1e9));
+    assert_rows("cluster: Worst fragmentation A", &small, &[("", 0.0)]);
+    assert_rows("cluster: Worst fragmentation A", &[small, large].concat(), &[("", 1.75)]);
+}

@@ -122,7 +122,7 @@ fn only_checks_quote_the_codes_of_checks() {
 }
 
 /// Fields of the history that checks may read directly.
-const DIRECT_FIELDS: [&str; 32] = [
+const DIRECT_FIELDS: [&str; 33] = [
     // Measured up to the current poll.
     "clock_offsets",
     "counter_rates",
@@ -132,6 +132,7 @@ const DIRECT_FIELDS: [&str; 32] = [
     "hot_slots",
     "is_from_captures",
     "is_traffic_returning",
+    "lag_details",
     "loads",
     "migration_statuses",
     "replication_lags",

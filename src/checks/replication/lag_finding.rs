@@ -1,0 +1,115 @@
+//! What the findings of both checks of the lag have in common: the cause, whether the lag grows, and what that leads to.
+
+use super::lag_causes::{LagCause, explain_lag, have_writes_risen};
+use super::lagging_replica::LaggingReplica;
+use crate::checks::load_causes::with_roles_for_load;
+use crate::checks::load_evidence::{RECENT_ENTRIES, with_load_evidence, with_slow_clients};
+use crate::checks::prelude::*;
+use crate::checks::redis_cli::format_seed;
+use crate::model::formats::format_byte_rate;
+
+/// Seconds beyond which the rates of the last moments say nothing about when a buffer is full.
+const MAX_FORECAST: f64 = 86_400.0;
+
+/// Starts a finding. `ending` is the last sentence of its summary.
+pub(super) fn start_finding(context: &Context<'_>, replica: &LaggingReplica<'_>, ending: &str) -> Finding {
+    let LaggingReplica { member, primary, lag, details, .. } = *replica;
+    let (cause, reason) = explain_lag(context, replica);
+    let state = if replica.is_exact() { "lags" } else { "does not reply and lags up to" };
+    let closes_in = estimate_link_closure(replica, cause);
+    let sentences = [
+        Some(format!("Replica {member} {state} {lag} behind its primary {primary}: {reason}.")),
+        describe_trend(replica, cause),
+        describe_outlook(replica, cause, closes_in),
+        Some(ending.to_owned()),
+    ];
+    let rate = |bytes: f64| Bytes(bytes as u64);
+    let mut finding = Finding::new(Subject::node(member), sentences.into_iter().flatten().join(" "))
+        .with_fluctuation(replica.is_exact().then_some(Gauge))
+        .in_situation(cause.situation())
+        .with_nodes("PRIMARY", [primary.member])
+        .with_nodes("FLOODED", have_writes_risen(replica).then_some(primary.member))
+        .with_evidence("lag", Bytes(lag.bytes))
+        .with_optional_evidence("not_received", details.unreceived.map(Bytes))
+        .with_optional_evidence("not_applied", details.unapplied.map(Bytes))
+        .with_optional_evidence("written_per_second", details.rates.map(|rates| rate(rates.written)))
+        .with_optional_evidence(
+            "received_per_second",
+            details.unreceived.and(details.rates).map(|it| rate(it.received)),
+        )
+        .with_optional_evidence("link_closes_in", closes_in.map(Seconds))
+        .with_optional_evidence("behind_is_minimum", lag.is_older.then_some(true));
+    if cause == LagCause::Script {
+        finding.caused_by = Some("node_unreachable");
+    }
+    let Some(node) = replica.node.filter(|_| matches!(cause, LagCause::Busy(_) | LagCause::ApplyingWrites))
+    else {
+        return finding;
+    };
+    let finding = with_roles_for_load(context, finding, node).with_word("SEED", format_seed(context, member));
+    with_slow_clients(context, with_load_evidence(context, finding, node), node, RECENT_ENTRIES)
+}
+
+fn describe_trend(replica: &LaggingReplica<'_>, cause: LagCause) -> Option<String> {
+    let rates = replica.details.rates?;
+    // A large write counts as applied only when all of it has arrived.
+    let (what, bytes, growth) = match cause {
+        LagCause::LargeWrite => ("What has not arrived", replica.queued_bytes(), rates.queue_growth()),
+        _ => ("The lag", replica.lag.bytes, rates.lag_growth()),
+    };
+    let rate = format_byte_rate(growth.abs());
+    Some(match growth {
+        1.0.. => format!("{what} grows by {rate}."),
+        ..-1.0 => format!(
+            "{what} shrinks by {rate}, and is gone in about {}.",
+            format_seconds((bytes as f64 / -growth).max(1.0))
+        ),
+        _ => format!("{what} neither grows nor shrinks."),
+    })
+}
+
+fn describe_outlook(replica: &LaggingReplica<'_>, cause: LagCause, closes_in: Option<f64>) -> Option<String> {
+    if matches!(cause, LagCause::Paused | LagCause::PausedForAll) {
+        let millis = replica.node.and_then(|node| node.unsigned("paused_timeout_milliseconds"));
+        let end = millis.map(|millis| format!(" for another {}", format_seconds(millis as f64 / 1e3)));
+        return Some(format!(
+            "The link stays up, and the writes fill the memory of the replica{}.",
+            end.unwrap_or_default()
+        ));
+    }
+    let when = match closes_in? {
+        ..1.0 => "at any moment".to_owned(),
+        seconds => format!("in about {}", format_seconds(seconds)),
+    };
+    Some(match closes_in == estimate_timeout(replica, cause) {
+        true => format!("The link will time out {when}."),
+        false => format!("The primary will close the link {when}, because of its output buffer limit."),
+    })
+}
+
+/// Seconds until the link is closed if nothing changes; `None` if it stays up, or if the settings are not known.
+fn estimate_link_closure(replica: &LaggingReplica<'_>, cause: LagCause) -> Option<f64> {
+    let overflow = estimate_overflow(replica).filter(|_| cause != LagCause::PausedForAll);
+    overflow.into_iter().chain(estimate_timeout(replica, cause)).reduce(f64::min)
+}
+
+/// Seconds until one end has heard nothing from the other for `repl-timeout`.
+fn estimate_timeout(replica: &LaggingReplica<'_>, cause: LagCause) -> Option<f64> {
+    let (listener, silence) = match replica.node {
+        Some(node) if cause == LagCause::LinkStalled => (node, node.member.link()?.last_io_seconds?),
+        None if replica.is_frozen() => (replica.primary, replica.connection?.ack_age_seconds),
+        _ => return None,
+    };
+    Some(listener.snapshot.unsigned_setting("repl-timeout")?.saturating_sub(silence) as f64)
+}
+
+/// Seconds until the output buffer on the primary reaches its hard limit, or has been above its soft limit for too long.
+fn estimate_overflow(replica: &LaggingReplica<'_>) -> Option<f64> {
+    let growth = replica.details.rates.map(|rates| rates.queue_growth()).filter(|growth| *growth > 0.0)?;
+    let limits = replica.primary.replica_buffer_limits()?;
+    // It is negative for a limit that the buffer has passed.
+    let seconds_to = |limit: u64| (limit as f64 - replica.queued_bytes() as f64) / growth;
+    let soft = limits.soft.map(|limit| seconds_to(limit) + limits.soft_seconds);
+    let seconds = limits.hard.map(seconds_to).into_iter().chain(soft).reduce(f64::min)?;
+    (seconds < MAX_FORECAST).then_some(seconds.max(0.0))
+}

@@ -1,0 +1,125 @@
+//! Follows how one replica receives and applies the writes of its primary.
+
+use std::collections::VecDeque;
+
+use super::facts::{LagDetails, StreamRates};
+use super::offsets::{OffsetSample, OffsetSeries};
+use crate::model::node_snapshot::NodeSnapshot;
+use crate::model::time::MonotonicTime;
+
+/// Rates are measured over 20 seconds. Polls start a little early or late.
+const WINDOW_SECONDS: f64 = 19.7;
+/// Shortest time that shows a rate, in seconds.
+const MIN_SECONDS: f64 = 0.9;
+/// Age of a lag, in seconds, below which a replica keeps up.
+const KEEPS_UP_SECONDS: f64 = 1.0;
+
+/// Where a replica is in the replication stream in one poll.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Position {
+    at: MonotonicTime,
+    /// The earliest time at which the offsets can have been read. A busy exporter gets a reply long after that.
+    earliest: MonotonicTime,
+    applied: u64,
+    received: Option<u64>,
+    /// The offset of the primary at the same time.
+    written: u64,
+    reply_seconds: Option<f64>,
+    delayed_fsyncs: Option<u64>,
+}
+
+impl Position {
+    /// `reply` is `None` if the replica does not reply.
+    pub(super) fn new(applied: OffsetSample, lag: u64, reply: Option<&NodeSnapshot>) -> Self {
+        let written = applied.offset.saturating_add(lag);
+        let received = reply.and_then(|reply| reply.unsigned("slave_read_repl_offset"));
+        Self {
+            at: applied.at,
+            earliest: reply.map_or(applied.at, |reply| reply.queried_at),
+            applied: applied.offset,
+            received: received.map(|offset| offset.clamp(applied.offset, written)),
+            written,
+            reply_seconds: reply.and_then(|reply| reply.response_time).map(|time| time.as_secs_f64()),
+            delayed_fsyncs: reply.and_then(|reply| reply.unsigned("aof_delayed_fsync")),
+        }
+    }
+
+    fn measure_rates_since(&self, earlier: &Self) -> Option<StreamRates> {
+        let seconds = self.at.seconds_since(earlier.at);
+        let rate = |now: u64, before: u64| now.saturating_sub(before) as f64 / seconds;
+        let (received, before) =
+            self.received.zip(earlier.received).unwrap_or((self.applied, earlier.applied));
+        (seconds >= MIN_SECONDS).then(|| StreamRates {
+            written: rate(self.written, earlier.written),
+            received: rate(received, before),
+            applied: rate(self.applied, earlier.applied),
+        })
+    }
+}
+
+/// One replica since its link came up, within one replication history.
+#[derive(Clone, Debug, Default)]
+pub(super) struct ReplicaProgress {
+    replid: String,
+    /// The first poll that showed the link up.
+    linked_at: MonotonicTime,
+    /// Oldest first.
+    positions: VecDeque<Position>,
+    /// The oldest offset of the primary that the replica has not reached. It is kept when the primary's series has dropped it.
+    first_missing: Option<OffsetSample>,
+    is_after_link_loss: bool,
+    written_before: Option<f64>,
+}
+
+impl ReplicaProgress {
+    pub(super) fn after_link_loss() -> Self {
+        Self { is_after_link_loss: true, ..Self::default() }
+    }
+
+    /// Adds the position of a poll, at which the lag is `age` seconds old.
+    pub(super) fn update(&mut self, now: Position, age: f64, primary: &OffsetSeries) -> LagDetails {
+        self.follow_history(&now, primary);
+        let previous = self.positions.back().copied();
+        while self.positions.get(1).is_some_and(|second| now.at.seconds_since(second.at) >= WINDOW_SECONDS) {
+            self.positions.pop_front();
+        }
+        self.positions.push_back(now);
+        let first = self.positions[0];
+
+        let was_missing = self.first_missing.filter(|sample| sample.offset > now.applied);
+        self.first_missing = was_missing.or_else(|| primary.first_after(now.applied));
+        if age < KEEPS_UP_SECONDS && !primary.starts_after(now.applied) {
+            (self.is_after_link_loss, self.written_before) = (false, primary.rate());
+        }
+        let missing_since = self.first_missing.map(|sample| sample.at.max(self.linked_at));
+        LagDetails {
+            unreceived: now.received.map(|received| now.written - received),
+            unapplied: now.received.map(|received| received - now.applied),
+            min_seconds: missing_since.map_or(0.0, |since| now.earliest.seconds_since(since).max(0.0)),
+            max_next_write: self.first_missing.map_or(0, |sample| sample.offset - now.applied),
+            has_stopped_applying: was_missing.is_some()
+                && previous.is_some_and(|it| it.applied == now.applied),
+            has_stopped_receiving: previous
+                .is_some_and(|it| it.received.is_some() && it.received == now.received),
+            is_after_link_loss: self.is_after_link_loss,
+            rates: now.measure_rates_since(&first),
+            written_before: self.written_before,
+            fastest_reply: self.positions.iter().filter_map(|it| it.reply_seconds).reduce(f64::min),
+            has_delayed_fsyncs: first.delayed_fsyncs.is_some() && now.delayed_fsyncs > first.delayed_fsyncs,
+        }
+    }
+
+    /// Starts again after a failover, and after a restart of the replica between two polls.
+    fn follow_history(&mut self, now: &Position, primary: &OffsetSeries) {
+        if self
+            .positions
+            .back()
+            .is_some_and(|last| self.replid != primary.replid || now.applied < last.applied)
+        {
+            *self = Self::after_link_loss();
+        }
+        if self.positions.is_empty() {
+            (self.replid, self.linked_at) = (primary.replid.clone(), now.at);
+        }
+    }
+}
