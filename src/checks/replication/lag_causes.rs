@@ -23,7 +23,7 @@ const IDLE: f64 = 0.5;
 const LONG_CALL: f64 = 0.1;
 /// Seconds of a reply that no distance explains.
 const SLOW_REPLY: f64 = 0.25;
-/// Seconds by which a replica may always reply later than its primary, if it does not report the time in which it waits.
+/// Seconds by which a replica with an AOF may always reply later than its primary, if it does not report its waiting.
 const UNEXPLAINED_DELAY: f64 = 0.005;
 /// Factor by which the writes of a burst come faster than those before or after it.
 const BURST: f64 = 2.0;
@@ -184,12 +184,11 @@ fn is_swapped_out(context: &Context<'_>, node: Node<'_>) -> bool {
 /// Whether a replica is idle and replies quickly. Before Redis 7.2, a thread that waits for its disk looks idle, and only the
 /// delay of all its replies shows the waiting.
 fn has_time_to_spare(replica: &LaggingReplica<'_>, node: Node<'_>, load: &NodeLoad) -> bool {
-    let of_primary = replica.primary.snapshot.response_time.unwrap_or_default().as_secs_f64();
-    let reports_waiting = node.unsigned("eventloop_duration_sum").is_some();
-    let limit = if reports_waiting { SLOW_REPLY } else { SLOW_REPLY.min(of_primary + UNEXPLAINED_DELAY) };
-    load.busy.is_some_and(|busy| busy.share < IDLE)
-        && load.slow_replies.is_none()
-        && replica.details.fastest_reply.is_some_and(|seconds| seconds < limit)
+    let Some((fastest, of_primary)) = replica.details.fastest_replies else { return false };
+    let may_wait_unseen =
+        node.unsigned("aof_enabled") == Some(1) && node.unsigned("eventloop_duration_sum").is_none();
+    let limit = if may_wait_unseen { SLOW_REPLY.min(of_primary + UNEXPLAINED_DELAY) } else { SLOW_REPLY };
+    load.busy.is_some_and(|busy| busy.share < IDLE) && load.slow_replies.is_none() && fastest < limit
 }
 
 fn explain_link(context: &Context<'_>, replica: &LaggingReplica<'_>, node: Node<'_>) -> Option<Explanation> {

@@ -23,8 +23,8 @@ pub struct LagDetails {
     pub(crate) rates: Option<StreamRates>,
     /// Bytes per second that were written when the replica last kept up.
     pub(crate) written_before: Option<f64>,
-    /// Seconds of its fastest reply in the time of `rates`.
-    pub(crate) fastest_reply: Option<f64>,
+    /// Seconds of its fastest reply in the time of `rates`, and of the fastest reply of its primary.
+    pub(crate) fastest_replies: Option<(f64, f64)>,
     /// Whether it has waited more than 2 s for the disk of its AOF in that time.
     pub(crate) has_delayed_fsyncs: bool,
 }

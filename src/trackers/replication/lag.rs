@@ -90,7 +90,8 @@ impl ReplicationTracker {
             return None;
         }
         let ((lag, applied), primary) = (measured?, self.offsets.get(&replica.primary?)?);
-        let position = Position::new(applied, lag.bytes, replica.snapshot_with_info());
+        let of_primary = view.primary_of(replica)?.snapshot_with_info()?;
+        let position = Position::new(applied, lag.bytes, replica.snapshot_with_info(), of_primary);
         Some(self.progress.entry(replica.id).or_default().update(position, lag.seconds, primary))
     }
 

@@ -24,13 +24,20 @@ pub(super) struct Position {
     received: Option<u64>,
     /// The offset of the primary at the same time.
     written: u64,
-    reply_seconds: Option<f64>,
+    /// The response times of the replica and of its primary, in seconds.
+    replies: Option<(f64, f64)>,
     delayed_fsyncs: Option<u64>,
 }
 
 impl Position {
     /// `reply` is `None` if the replica does not reply.
-    pub(super) fn new(applied: OffsetSample, lag: u64, reply: Option<&NodeSnapshot>) -> Self {
+    pub(super) fn new(
+        applied: OffsetSample,
+        lag: u64,
+        reply: Option<&NodeSnapshot>,
+        primary: &NodeSnapshot,
+    ) -> Self {
+        let reply_seconds = |reply: &NodeSnapshot| Some(reply.response_time?.as_secs_f64());
         let written = applied.offset.saturating_add(lag);
         let received = reply.and_then(|reply| reply.unsigned("slave_read_repl_offset"));
         Self {
@@ -39,7 +46,7 @@ impl Position {
             applied: applied.offset,
             received: received.map(|offset| offset.clamp(applied.offset, written)),
             written,
-            reply_seconds: reply.and_then(|reply| reply.response_time).map(|time| time.as_secs_f64()),
+            replies: reply.and_then(reply_seconds).zip(reply_seconds(primary)),
             delayed_fsyncs: reply.and_then(|reply| reply.unsigned("aof_delayed_fsync")),
         }
     }
@@ -92,6 +99,7 @@ impl ReplicaProgress {
             (self.is_after_link_loss, self.written_before) = (false, primary.rate());
         }
         let missing_since = self.first_missing.map(|sample| sample.at.max(self.linked_at));
+        let replies = self.positions.iter().filter_map(|position| position.replies);
         LagDetails {
             unreceived: now.received.map(|received| now.written - received),
             unapplied: now.received.map(|received| received - now.applied),
@@ -104,7 +112,7 @@ impl ReplicaProgress {
             is_after_link_loss: self.is_after_link_loss,
             rates: now.measure_rates_since(&first),
             written_before: self.written_before,
-            fastest_reply: self.positions.iter().filter_map(|it| it.reply_seconds).reduce(f64::min),
+            fastest_replies: replies.reduce(|one, other| (one.0.min(other.0), one.1.min(other.1))),
             has_delayed_fsyncs: first.delayed_fsyncs.is_some() && now.delayed_fsyncs > first.delayed_fsyncs,
         }
     }

@@ -149,6 +149,18 @@ fn link_is_not_blamed_unless_the_replica_is_idle_and_replies_quickly() {
 }
 
 #[test]
+fn link_is_not_blamed_if_a_server_before_7_2_may_wait_for_its_aof() {
+    for (aof, millis, situation) in
+        [("1", 30, "slow_replica"), ("1", 2, "link_is_too_slow"), ("0", 30, "link_is_too_slow")]
+    {
+        let mut stream = Stream::unobserved();
+        stream.report("aof_enabled", aof).work =
+            vec![Counter("used_cpu_user_main_thread", 0.02), Queued(millis)];
+        assert_eq!(describe(&stream.poll(TOO_SLOW, 12)).0, situation);
+    }
+}
+
+#[test]
 fn replica_without_a_reply_is_told_apart_by_its_acknowledgements() {
     let line = |age| format!("ip=10.0.0.4,port=6379,state=online,offset=1020000,lag={age}");
     let mut stream = Stream::new();
