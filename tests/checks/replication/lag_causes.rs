@@ -154,7 +154,7 @@ fn link_is_not_blamed_if_a_server_before_7_2_may_wait_for_its_aof() {
         [("1", 30, "slow_replica"), ("1", 2, "link_is_too_slow"), ("0", 30, "link_is_too_slow")]
     {
         let mut stream = Stream::unobserved();
-        stream.report("aof_enabled", aof).work =
+        stream.report("eventloop_duration_sum", "").report("aof_enabled", aof).work =
             vec![Counter("used_cpu_user_main_thread", 0.02), Queued(millis)];
         assert_eq!(describe(&stream.poll(TOO_SLOW, 12)).0, situation);
     }
