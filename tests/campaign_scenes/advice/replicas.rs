@@ -123,12 +123,13 @@ pub(super) static SCENES: &[Scene] = &[
         stage.finish()
     }),
     Scene("replication_lag_critical buffers_too_small", |name| {
-        let mut stage = Stage::new(name, without_failover().conf("repl-backlog-size 1mb"));
-        set(&stage.cluster, &stage.primary, "client-output-buffer-limit", "replica 0 2mb 600");
+        let shape = without_failover().conf("client-output-buffer-limit replica 0 2mb 600");
+        let mut stage = Stage::new(name, shape.conf("repl-backlog-size 1mb"));
         // The replica reads only a little between two scripts.
         let mut client = super::client_view::connect(&stage.cluster, &stage.replica).expect("a connection");
         let scripts = repeat(0, move || drop(redis::cmd("EVAL").arg(SLOW_SCRIPT).arg(0).exec(&mut client)));
-        write_bytes(&stage.primary, 60_000_000, 500);
+        // The lag must outlast the 20 seconds in which the rates still show this burst.
+        write_bytes(&stage.primary, 250_000_000, 500);
         stage.follow_until("Let");
         drop(scripts);
         stage.finish()
