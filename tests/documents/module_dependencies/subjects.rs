@@ -132,6 +132,7 @@ const DIRECT_FIELDS: [&str; 33] = [
     "hot_slots",
     "is_from_captures",
     "is_traffic_returning",
+    "lag_details",
     "loads",
     "migration_statuses",
     "replication_lags",
