@@ -226,6 +226,8 @@ defaults:
     gossip_messages_per_second: 500
     # gossip_rate_high: number of cluster bus messages per second above which the finding is marked as critical.
     gossip_messages_critical_per_second: 1000
+    # gossip_rate_high: also fires when a node sends more bytes per second than this over the cluster bus for PUBLISH.
+    publish_bytes_per_second: 10MB
     # slots_imbalanced: how far the number of slots of a primary may be above the mean of all primaries; 0.2 means 20 % above.
     slots_imbalance_ratio: 0.2
     # load_imbalanced: how far the memory, keys or commands of a shard may be above the mean of all shards; 0.2 means 20 %

@@ -48,7 +48,7 @@ use forecasts::ForecastTracker;
 use load::{LoadTracker, NodeLoad, SeriesTracker};
 use membership::{ForgottenNodes, SeparateClusters};
 use memory::{FullestSlotTracker, HitRateTracker};
-use migrations::{MigrationTracker, SlotTransferTracker, update_statuses};
+use migrations::{MigrateTracker, MigrationTracker, SlotTransferTracker, update_statuses};
 use node_states::NodeStateTracker;
 use previous_poll::{LastReplies, PreviousPoll};
 use replication::{FullSyncTracker, ReplicationTracker};
@@ -84,6 +84,8 @@ pub(crate) struct Trackers {
     moves: MoveTracker,
     migration_progress: MigrationTracker,
     migration_statuses: BTreeMap<String, MigrationStatus>,
+    #[serde(default)]
+    migrate_calls: MigrateTracker,
     full_syncs: FullSyncTracker,
     gaps: GapTracker,
     healthy_rates: HealthyRates,
@@ -169,6 +171,7 @@ impl Trackers {
 
         // Migrations, and where the keys are.
         let migrations = self.migration_progress.update(view);
+        let migrate_calls = self.migrate_calls.update(view, &migrations);
         update_statuses(&mut self.migration_statuses, view);
         let transfers = self.slot_transfers.update(view, previous, &migrations);
         update_key_histories(&mut self.key_histories, view);
@@ -217,6 +220,7 @@ impl Trackers {
             write_rates,
             full_syncs,
             migrations,
+            migrate_calls,
             migration_statuses: self.migration_statuses.clone(),
             transfers,
             reshards: Arc::clone(&self.slot_transfers.reshards),
@@ -284,6 +288,7 @@ impl Trackers {
             self.topology.is_outdated = true;
             self.orphaned_keys.clear();
             self.migration_progress = MigrationTracker::default();
+            self.migrate_calls = MigrateTracker::default();
             self.traffic = TrafficTracker::default();
             self.hit_rates = HitRateTracker::default();
             self.gaps.forget_open_gaps();

@@ -3,6 +3,7 @@
 //! Other modules may estimate how much memory a migration needs on its target.
 
 mod long_migrations;
+mod migrate_calls;
 mod migration_memory;
 pub(super) mod migration_slow;
 pub(super) mod migration_stalled;

@@ -2,7 +2,7 @@
 
 use super::addresses::{note_outside, note_unresolved};
 use super::note::Note;
-use super::reachability::{note_failing_seeds, note_optional_rights};
+use super::reachability::{note_failing_seeds, note_optional_rights, note_publish_load, note_regular_pings};
 use super::requests::{note_possible_pauses, note_stopped_requests};
 use super::settings::note_unlimited_replica_age;
 use crate::checks::prelude::*;
@@ -13,6 +13,8 @@ pub fn notes(context: &Context<'_>) -> Vec<Note> {
         .into_iter()
         .chain(note_outside(context))
         .chain(note_optional_rights(context))
+        .chain(note_publish_load(context))
+        .chain(note_regular_pings(context))
         .chain(note_possible_pauses(context))
         .chain(note_unresolved(context))
         .chain(note_stopped_requests(context))

@@ -40,6 +40,21 @@ pub(super) fn change_on_all<'a>(
     nodes.iter().map(|node| SettingChange { node: node.member, setting, value: value.to_string() }).collect()
 }
 
+/// Raises `maxmemory` of a shard so far that the node is no longer full; empty if the hosts have too little free memory.
+pub(super) fn raise_maxmemory<'a>(context: &Context<'a>, node: Node<'_>) -> Vec<SettingChange<'a>> {
+    /// How much more than needed, so that it does not fill up again at once.
+    const RESERVE: f64 = 1.2;
+    let nodes = context.nodes_of_shard(node.member);
+    let free = nodes.iter().map(|node| context.free_memory(node.member).unwrap_or(0)).min().unwrap_or(0);
+    let (limit, used) = (node.maxmemory().unwrap_or(0), node.counted_memory().unwrap_or(0));
+    let needed = used as f64 / context.limits.memory_used_ratio;
+    let raised = limit.saturating_add(free).min((needed * RESERVE) as u64);
+    if (raised as f64) < needed || raised <= limit {
+        return Vec::new();
+    }
+    change_on_all(&nodes, "maxmemory", raised)
+}
+
 /// Fills in `redis-cli -h CHANGE_HOST -p CHANGE_PORT CONFIG SET SETTING VALUE`, which is repeated for each change. `CHANGED`
 /// stands for the nodes. A change to the value that a node has is left out. If no change remains, `UNCHANGED` stands for the
 /// nodes, so that a step can say what to do instead.

@@ -170,6 +170,10 @@ pub struct Limits {
     /// `gossip_rate_high`: rate from which the evidence marks it as critical.
     #[serde(deserialize_with = "units::number")]
     pub gossip_messages_critical_per_second: f64,
+    /// `gossip_rate_high`: bytes that one node may send over the bus for `PUBLISH`.
+    #[doc(hidden)]
+    #[serde(deserialize_with = "units::bytes")]
+    pub publish_bytes_per_second: u64,
     /// `slots_imbalanced`: slots of the largest primary divided by the mean, minus 1.
     #[serde(deserialize_with = "units::number")]
     pub slots_imbalance_ratio: f64,
@@ -261,6 +265,7 @@ impl Default for Limits {
             gossip_factor: 3.0,
             gossip_messages_per_second: 500.0,
             gossip_messages_critical_per_second: 1000.0,
+            publish_bytes_per_second: 10_000_000,
             slots_imbalance_ratio: 0.2,
             load_imbalance_ratio: 0.2,
             backlog_write_seconds: 60.0,

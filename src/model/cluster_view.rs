@@ -41,7 +41,7 @@ pub(crate) use presence::Presence;
 pub use slot_coverage::Coverage;
 
 /// Default of `cluster-node-timeout`, in seconds.
-const DEFAULT_NODE_TIMEOUT: f64 = 15.0;
+pub(crate) const DEFAULT_NODE_TIMEOUT: f64 = 15.0;
 
 /// State of one cluster in one poll, as reported by all of its nodes.
 #[derive(Clone, Debug, Default)]

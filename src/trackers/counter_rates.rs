@@ -3,6 +3,8 @@
 //! `gossip_rate_high`, `load_imbalanced` and
 //! `redirect_storm`.
 
+mod bus;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::counters::{Readings, Window};
@@ -10,6 +12,9 @@ use super::{MIN_RATE_WINDOW, RATE_WINDOW};
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::ClusterView;
 use crate::model::node_snapshot::{ClusterInfo, NodeSnapshot};
+use bus::{BusCounts, BusRates};
+
+pub(crate) use bus::BusCounter;
 
 /// The readings of a minute, five seconds apart.
 const WINDOW: Window = Window { seconds: RATE_WINDOW, spacing: RATE_WINDOW / 12.0 };
@@ -27,7 +32,7 @@ type Counts = [Option<u64>; Counter::ALL.len()];
 /// Counters of all nodes of a cluster.
 #[derive(Clone, Debug, Default)]
 pub(super) struct CounterRateTracker {
-    counters: BTreeMap<NodeId, Readings<Counts>>,
+    counters: BTreeMap<NodeId, Readings<(Counts, Option<BusCounts>)>>,
     /// The nodes that have no rates, because their counters were reset a moment ago.
     pub(super) reset_nodes: BTreeSet<NodeId>,
 }
@@ -43,18 +48,21 @@ impl CounterRateTracker {
             let snapshot = member.snapshot_with_info()?;
             let readings = self.counters.entry(member.id).or_default();
             let counts = Counter::ALL.map(|counter| read_counter(snapshot, counter));
-            let step = readings.add(snapshot, snapshot.queried_at, counts, WINDOW);
+            let bus = BusCounts::from_snapshot(snapshot);
+            let step = readings.add(snapshot, snapshot.queried_at, (counts, bus), WINDOW);
             let window = readings.since_first().filter(|(span, _)| span.seconds >= MIN_RATE_WINDOW);
             if window.is_none()
                 && step.is_some_and(|(span, _)| span.was_reset || were_reset.contains(&member.id))
             {
                 self.reset_nodes.insert(member.id);
             }
-            let (span, first) = window?;
-            Some(CounterRates::from_fn(|counter| {
+            let (span, (first, first_bus)) = window?;
+            let rates = CounterRates::from_fn(|counter| {
                 let (now, before) = counts[counter as usize].zip(first[counter as usize])?;
                 span.rate(now, before)
-            }))
+            });
+            let bus = bus.zip(*first_bus).map(|(now, first)| now.measure_rates(&first, span));
+            Some(CounterRates { bus: bus.unwrap_or_default(), ..rates })
         });
         rates.map(Option::unwrap_or_default).collect()
     }
@@ -128,17 +136,21 @@ impl Counter {
 /// Growth rates of a node's counters, per second. Measured over the last minute, or since the counters were reset, but
 /// over at least some seconds.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
-pub struct CounterRates([Option<f64>; Counter::ALL.len()]);
+pub struct CounterRates {
+    rates: [Option<f64>; Counter::ALL.len()],
+    /// They are 0 while the rate of bus messages is unknown.
+    pub(crate) bus: BusRates,
+}
 
 impl CounterRates {
     /// Calls `rate` for each counter.
     pub fn from_fn(rate: impl Fn(Counter) -> Option<f64>) -> Self {
-        Self(Counter::ALL.map(rate))
+        Self { rates: Counter::ALL.map(rate), bus: BusRates::default() }
     }
 
     /// The rate of a counter; `None` if the server does not count it, or it was not observed for long enough.
     pub fn get(&self, counter: Counter) -> Option<f64> {
-        self.0[counter as usize]
+        self.rates[counter as usize]
     }
 
     /// Whether the node closes connections for their buffers. It counts no error for the requests that are lost with them.

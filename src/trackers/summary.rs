@@ -10,7 +10,7 @@ use super::failover::{ChangeTotals, Failover, FailoverTraffic};
 use super::forecasts::{Forecast, NodeBuffer};
 use super::load::{HotSlot, NodeLoad, ShardSeries};
 use super::memory::{FullestSlot, HitRate};
-use super::migrations::{Reshard, SlotTransfer, TransferTotals};
+use super::migrations::{CallsByMigration, Reshard, SlotTransfer, TransferTotals};
 use super::node_states::{ChangedSetting, StateFailure};
 use super::replication::{FullSyncs, ReplicationLag};
 use super::requests::{NodeRequests, OwnerRate, WritePauses};
@@ -57,6 +57,9 @@ pub struct HistorySummary {
     pub forecasts: Arc<[Forecast]>,
     /// Open migrations, with the times when they were first seen and last made progress.
     pub migrations: Vec<OpenMigration>,
+    /// What `MIGRATE` has done since their slots were opened.
+    #[doc(hidden)]
+    pub migrate_calls: CallsByMigration,
     /// Speed and progress of the slots that move now, by source and target.
     pub transfers: Vec<SlotTransfer>,
     /// The latest reshards, oldest first.

@@ -1,5 +1,6 @@
 //! Which nodes the exporter and their peers reach.
 
+mod bus_causes;
 mod cluster_bus;
 mod logins;
 mod missing_permissions;

@@ -6,7 +6,7 @@ use super::large_buffers::{
 use super::large_keys_and_slots::{find_plan_for_data, with_large_data};
 use crate::checks::prelude::*;
 use crate::checks::redis_cli::format_seed;
-use crate::checks::setting_change::{SettingChange, change_on_all, with_changes};
+use crate::checks::setting_change::{raise_maxmemory, with_changes};
 
 /// Adds what fills a node whose `maxmemory` is reached, and the steps that make room. The runbook has a section for each
 /// situation.
@@ -75,19 +75,4 @@ pub(in crate::checks) fn with_plan(
         .with_nodes("RELIEVED", [node.member])
         .with_word("LOAD", load)
         .with_word("SEED", format_seed(context, node.member))
-}
-
-/// Raises `maxmemory` of a shard so far that the node is no longer full; empty if the hosts have too little free memory.
-fn raise_maxmemory<'a>(context: &Context<'a>, node: Node<'_>) -> Vec<SettingChange<'a>> {
-    /// How much more than needed, so that it does not fill up again at once.
-    const RESERVE: f64 = 1.2;
-    let nodes = context.nodes_of_shard(node.member);
-    let free = nodes.iter().map(|node| context.free_memory(node.member).unwrap_or(0)).min().unwrap_or(0);
-    let (limit, used) = (node.maxmemory().unwrap_or(0), node.counted_memory().unwrap_or(0));
-    let needed = used as f64 / context.limits.memory_used_ratio;
-    let raised = limit.saturating_add(free).min((needed * RESERVE) as u64);
-    if (raised as f64) < needed || raised <= limit {
-        return Vec::new();
-    }
-    change_on_all(&nodes, "maxmemory", raised)
 }

@@ -5,6 +5,7 @@
 //! next poll: the result is unknown while they run.
 
 use super::long_migrations::{LongMigrations, find_long_migrations, is_age_unknown, measure_migration};
+use super::migrate_calls::{add_failure, find_stall_cause};
 use crate::checks::prelude::*;
 
 pub(in crate::checks) static CHECK: Check = check! {
@@ -40,15 +41,18 @@ fn build_finding(context: &Context<'_>, slow: LongMigrations<'_>) -> Finding {
     let keys: Option<u64> = open.iter().filter_map(|open| open.keys_remaining).reduce(u64::saturating_add);
     let left = keys
         .map_or(String::new(), |keys| format!("; {} left", format_count_with(keys, "key is", "keys are")));
+    // A failure is known long before the migration counts as stalled.
+    let cause = find_stall_cause(context, (source, target), &slots).filter(|cause| cause.failure.is_some());
+    let failed = cause.as_ref().map_or(String::new(), |cause| format!("; {}", cause.words));
     let summary = format!(
-        "Slot migration open for {}, more than {}: slots {slots} from {} to {}{left}.",
+        "Slot migration open for {}, more than {}: slots {slots} from {} to {}{left}{failed}.",
         format_seconds(longest),
         format_seconds(context.limits.migration_slow_seconds),
         ends[0],
         ends[1]
     );
     let mechanism = open.first().map_or("", |open| open.mechanism.as_str());
-    Finding::new(Subject::slots(slots.clone(), ends.clone()), summary)
+    let finding = Finding::new(Subject::slots(slots.clone(), ends.clone()), summary)
         .with_evidence("slots", slots.clone())
         .with_evidence("source", &ends[0])
         .with_evidence("target", &ends[1])
@@ -58,5 +62,9 @@ fn build_finding(context: &Context<'_>, slow: LongMigrations<'_>) -> Finding {
         .with_optional_evidence("keys_remaining", keys.map(Count))
         .with_nodes("SOURCE", source.and_then(|id| context.view.member(id)))
         .with_word("SLOT", slots.iter().next().unwrap_or_default())
-        .in_situation(mechanism)
+        .in_situation(mechanism);
+    match cause.and_then(|cause| cause.failure) {
+        Some(failure) => add_failure(context, failure, finding).in_situation("migrate_has_failed"),
+        None => finding,
+    }
 }

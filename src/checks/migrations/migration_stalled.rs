@@ -9,14 +9,18 @@
 //! - an atomic migration failed or is silent (`failed`, `silent`; see the modules `atomic` and `unlisted`). Its source still
 //!   serves the slots.
 //!
+//! The first sentence names the last failed `MIGRATE`, or says that nobody drives the migration (see `migrate_calls`).
+//!
 //! A resharding opens and closes a slot on both nodes within milliseconds. So a slot that is open on one node must have been
 //! so in the previous poll, too, if there was one. How long slots have been open is known from the second poll on.
 
 mod atomic;
+mod failed_migrate;
 mod left_over;
 mod setslot;
 mod unlisted;
 
+use super::migrate_calls::{add_failure, find_stall_cause};
 use crate::checks::impact::measure_impact;
 use crate::checks::prelude::*;
 use crate::model::impact::Effect;
@@ -108,6 +112,13 @@ fn build_finding(context: &Context<'_>, ends: SourceAndTarget, stalled: &[Stalle
         [only] => only.description.clone(),
         _ => stalled.iter().map(StalledSlots::describe).join("; "),
     };
+    // Open slots come first: they harm clients, and prevent atomic migrations.
+    let open = stalled.iter().filter(|part| part.mechanism() == MigrationMechanism::SetSlot);
+    let open = SlotSet::union_of(open.map(|part| &part.slots));
+    // After a failover, that is the cause, and the calls were those of another node.
+    let has_cause = !open.is_empty() && stalled.iter().all(|part| part.reason != "failed_over");
+    let cause = find_stall_cause(context, ends, &open).filter(|_| has_cause);
+    let words = cause.iter().map(|cause| &cause.words).chain([&words]).join("; ");
     let known_slots = slots.non_empty();
     let noun = if known_slots.as_ref().is_some_and(|slots| slots.len() == 1) { "slot" } else { "slots" };
     let moved = known_slots.as_ref().map_or_else(String::new, |slots| format!("{noun} {slots} "));
@@ -123,19 +134,20 @@ fn build_finding(context: &Context<'_>, ends: SourceAndTarget, stalled: &[Stalle
         .with_optional_evidence("owner", find_owner(context.view, &slots).map(describe_owner))
         .with_optional_evidence("keys_at_source", at_source.map(Count))
         .with_optional_evidence("keys_at_target", at_target.map(Count));
-    // Open slots come first: they harm clients, and prevent atomic migrations.
-    let open = stalled.iter().filter(|part| part.mechanism() == MigrationMechanism::SetSlot);
-    let open = SlotSet::union_of(open.map(|part| &part.slots));
-    match open.is_empty() {
-        true => atomic::add_remedy(context, ends, stalled, finding),
-        false => {
-            let finding = setslot::add_failed_calls(context, ends, finding);
-            setslot::add_remedy(context, ends, stalled, &open, finding).with_impact(measure_impact(
-                context,
-                Effect::Redirected,
-                &open,
-            ))
+    if open.is_empty() {
+        return atomic::add_remedy(context, ends, stalled, finding);
+    }
+    let finding = failed_migrate::add_failed_calls(context, ends, finding);
+    let finding = setslot::add_remedy(context, ends, stalled, &open, finding).with_impact(measure_impact(
+        context,
+        Effect::Redirected,
+        &open,
+    ));
+    match cause.and_then(|cause| cause.failure) {
+        Some(failure) => {
+            failed_migrate::add_remedy(context, &failure.error, add_failure(context, failure, finding))
         }
+        None => finding,
     }
 }
 

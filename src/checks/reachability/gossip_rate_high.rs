@@ -1,13 +1,23 @@
 //! A node sends many more cluster bus messages than the size of the cluster and its node timeout explain, or more than these
-//! explain and than an absolute limit.
+//! explain and than an absolute limit. Or it sends more bytes for `PUBLISH` than their own limit.
 //!
 //! With N nodes and a node timeout of T seconds, a node sends at most 2·(1 + 2(N−1)/T) messages per second; a healthy
-//! cluster sends 0.4 to 0.8 of that. Messages that applications publish do not count. The evidence lists them separately,
-//! and also the types that show instability: fail, failover authorisations, updates. Rates cover the last minute, since an
-//! election or a MEET causes a short burst. Nodes in a reshard are not evaluated: each moved slot is announced to all peers.
+//! cluster sends 0.4 to 0.8 of that. Messages that applications publish do not count for these limits. Rates cover the last minute,
+//! since an election or a MEET causes a short burst. Nodes in a reshard are not evaluated: each moved slot is announced to all
+//! peers.
+
+mod causes;
+mod publish;
+mod regular_pings;
 
 use crate::checks::prelude::*;
+use crate::model::formats::format_byte_rate;
+use crate::model::node_snapshot::ClusterInfo;
 use crate::trackers::counter_rates::Counter;
+use publish::{PublishLoad, describe_cure};
+
+pub(in crate::checks) use publish::note_publish_load;
+pub(in crate::checks) use regular_pings::note_regular_pings;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "gossip_rate_high",
@@ -48,34 +58,32 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     let (nodes, timeout) = (context.view.members.len(), context.node_timeout());
     let bound = context.view.max_bus_message_rate(timeout);
     let limit = (bound * limits.gossip_factor).min(limits.gossip_messages_per_second.max(bound));
-    if rate <= limit {
-        return Clear;
-    }
-    if has_moved_slots(context, node) {
-        return Unknown(format!("{node} takes part in a reshard, which may explain its bus messages"));
-    }
-    if context.view.known_node_timeout().is_none() && rate <= limits.gossip_messages_per_second {
-        return Unknown(format!(
-            "{node} sends {rate:.1} bus messages/s, and no node reports its cluster-node-timeout, which may explain them"
-        ));
-    }
+    let excuse = (rate > limit).then(|| find_excuse(context, node, rate)).flatten();
+    let publish = PublishLoad::measure(context, node);
+    let too_much = publish.filter(|load| load.bytes > limits.publish_bytes_per_second as f64);
     let critical = rate > limits.gossip_messages_critical_per_second;
-    let summary = format!(
-        "{rate:.1} bus messages/s from {node}, more than {limit:.1}/s{}; {} with a node timeout of \
-         {timeout:.0} s {} {bound:.1}/s.",
-        if critical { " (critical)" } else { "" },
-        format_count(nodes, "node"),
-        choose_form(nodes, "explains", "explain")
-    );
+    let finding = if rate > limit && excuse.is_none() {
+        let cause = causes::find_cause(context, node, rate, bound);
+        let mut summary = format!(
+            "{rate:.1} bus messages/s from {node}, because {}. That is more than {limit:.1}/s{}; {} with a node timeout \
+             of {timeout:.0} s {} {bound:.1}/s.",
+            cause.words,
+            if critical { " (critical)" } else { "" },
+            format_count(nodes, "node"),
+            choose_form(nodes, "explains", "explain")
+        );
+        summary.extend(too_much.map(|load| format!(" {}.", load.describe("this node"))));
+        causes::with_meeting_node(context, node, Finding::new(Subject::node(node.member), summary))
+            .with_fluctuation(measure_fluctuation(context, node, rate, ClusterInfo::gossip_messages_sent))
+            .in_situation(cause.situation)
+    } else if let Some(load) = too_much {
+        build_publish_finding(context, node, load)
+    } else {
+        return excuse.map_or(Clear, Unknown);
+    };
     let published = context.rate_of_last_minute(node, Counter::PublishedMessages);
     let topology_changes = context.rate_of_last_minute(node, Counter::TopologyMessages);
-    // Half of what the size of the cluster does not explain.
-    let is_changing = topology_changes.unwrap_or(0.0) > (rate - bound) / 2.0;
-    let latest = context.previous.rate(node.index, node.snapshot, |snapshot| {
-        snapshot.cluster_info.as_ref().ok()?.gossip_messages_sent()
-    });
-    Finding::new(Subject::node(node.member), summary)
-        .with_fluctuation(Fluctuation::from_rates(rate, latest))
+    finding
         .with_evidence("rate", PerSecond(rate))
         .with_evidence("limit", PerSecond(limit))
         .with_evidence("bound", PerSecond(bound))
@@ -83,7 +91,48 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         .with_evidence("nodes", Count(nodes as u64))
         .with_evidence("node_timeout", Seconds(timeout))
         .with_optional_evidence("publish", published.map(PerSecond))
+        .with_optional_evidence("publish_bytes_per_second", publish.map(|load| Bytes(load.bytes as u64)))
         .with_optional_evidence("unrest", topology_changes.map(PerSecond))
-        .in_situation(if is_changing { "topology_keeps_changing" } else { "connections_fail" })
         .into()
+}
+
+/// Why a rate above the limit may be harmless.
+fn find_excuse(context: &Context<'_>, node: Node<'_>, rate: f64) -> Option<String> {
+    if has_moved_slots(context, node) {
+        return Some(format!("{node} takes part in a reshard, which may explain its bus messages"));
+    }
+    let may_be_regular =
+        context.view.known_node_timeout().is_none() && rate <= context.limits.gossip_messages_per_second;
+    may_be_regular.then(|| {
+        format!(
+            "{node} sends {rate:.1} bus messages/s, and no node reports its cluster-node-timeout, which may explain them"
+        )
+    })
+}
+
+fn build_publish_finding(context: &Context<'_>, node: Node<'_>, load: PublishLoad) -> Finding {
+    let summary = format!(
+        "{}. That is more than {}. {}.",
+        load.describe(&node.member.label),
+        format_byte_rate(context.limits.publish_bytes_per_second as f64),
+        describe_cure(node)
+    );
+    let published = context.rate_of_last_minute(node, Counter::PublishedMessages).unwrap_or(0.0);
+    let count = |info: &ClusterInfo| Some(info.sum_lines(&ClusterInfo::PUBLISHED_MESSAGES));
+    Finding::new(Subject::node(node.member), summary)
+        .with_fluctuation(measure_fluctuation(context, node, published, count))
+        .in_situation("publish")
+}
+
+/// Compares the rate of a counter in the last minute with its rate since the previous poll.
+fn measure_fluctuation(
+    context: &Context<'_>,
+    node: Node<'_>,
+    rate: f64,
+    count: fn(&ClusterInfo) -> Option<u64>,
+) -> Fluctuation {
+    let latest = context
+        .previous
+        .rate(node.index, node.snapshot, |snapshot| count(snapshot.cluster_info.as_ref().ok()?));
+    Fluctuation::from_rates(rate, latest)
 }

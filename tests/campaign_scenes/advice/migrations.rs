@@ -1,9 +1,12 @@
 //! Scenes in which slots do not move, or have moved without their keys.
 
+use std::net::TcpListener;
+
 use super::faults::{in_memory, primaries};
 use super::stage::{Stage, watch};
 use super::{Outcome, Scene};
 use crate::campaign_scenes::load::write_bytes;
+use crate::common::real_servers::Shape;
 
 pub(super) static SCENES: &[Scene] = &[
     Scene("migration_stalled slots_left_open", |name| {
@@ -18,6 +21,46 @@ pub(super) static SCENES: &[Scene] = &[
         stage.finish()
     }),
     Scene("migration_stalled slots_left_open", close_slot_with_doubled_key),
+    Scene("migration_stalled migrate_timed_out", |name| {
+        let stage = open_slot(name, in_memory());
+        stage.change(&stage.node(1), "CLIENT PAUSE 1500 WRITE");
+        fail_to_migrate(&stage, &stage.node(1), "IOERR");
+        finish_migration(stage)
+    }),
+    Scene("migration_stalled migrate_cannot_connect", |name| {
+        let stage = open_slot(name, in_memory());
+        // The port of a listener that is closed again.
+        let closed = TcpListener::bind("127.0.0.1:0").and_then(|it| it.local_addr()).expect("a port");
+        fail_to_migrate(&stage, &closed.to_string(), "IOERR");
+        finish_migration(stage)
+    }),
+    Scene("migration_stalled target_is_full", |name| {
+        let stage = open_slot(name, in_memory());
+        stage.send(&stage.node(1), "SETRANGE {c}large 12000000 x");
+        stage.change(&stage.node(1), "CONFIG SET maxmemory 10mb");
+        fail_to_migrate(&stage, &stage.node(1), "OOM");
+        finish_migration(stage)
+    }),
+    Scene("migration_stalled migrate_is_denied", |name| {
+        let mut stage = open_slot(name, in_memory());
+        stage.change(&stage.node(1), "ACL SETUSER default -restore-asking");
+        fail_to_migrate(&stage, &stage.node(1), "NOPERM");
+        stage.fill_in(" USER ", " default ");
+        finish_migration(stage)
+    }),
+    Scene("migration_stalled target_refuses_keys", |name| {
+        let mut stage = open_slot(name, in_memory());
+        stage.change(&stage.node(1), "CONFIG SET min-replicas-to-write 2");
+        fail_to_migrate(&stage, &stage.node(1), "NOREPLICAS");
+        stage.change(&stage.node(1), "CONFIG SET min-replicas-to-write 0");
+        stage.follow_until("Let ");
+        finish_migration(stage)
+    }),
+    Scene("migration_stalled migrate_cannot_log_in", |name| {
+        let stage = open_slot(name, in_memory().password("secret"));
+        fail_to_migrate(&stage, &stage.node(1), "NOAUTH");
+        finish_migration(stage)
+    }),
     Scene("migration_stalled nothing_moves_the_slots", |name| {
         let stage = Stage::new(name, in_memory());
         let source = stage.id(&stage.node(1));
@@ -75,6 +118,30 @@ pub(super) static SCENES: &[Scene] = &[
     Scene("orphaned_keys another_node_owns_the_slots", move_slot_without_keys),
     Scene("orphaned_keys server_hides_the_keys", move_slot_without_keys),
 ];
+
+/// Slot 0 has a key, and is open from the first primary to the second one.
+fn open_slot(name: &'static str, shape: Shape) -> Stage {
+    let limits =
+        "limits: {migration_slow_seconds: 2s, migration_stalled_seconds: 4s, migration_idle_seconds: 4s}";
+    let password = if name.ends_with("log_in") { ", password: secret" } else { "" };
+    let stage = Stage::with_config(name, shape, &format!("{limits}{password}"));
+    stage.change(&stage.primary, "SET {06S}moved value");
+    stage.change(&stage.node(1), &format!("CLUSTER SETSLOT 0 IMPORTING {}", stage.id(&stage.primary)));
+    stage.change(&stage.primary, &format!("CLUSTER SETSLOT 0 MIGRATING {}", stage.id(&stage.node(1))));
+    stage
+}
+
+fn fail_to_migrate(stage: &Stage, address: &str, error: &str) {
+    let reply =
+        stage.send(&stage.primary, &format!("MIGRATE {} {{06S}}moved 0 300", address.replace(':', " ")));
+    assert!(reply.contains(error), "{reply}");
+}
+
+fn finish_migration(mut stage: Stage) -> Outcome {
+    stage.follow_all();
+    assert_eq!(stage.send(&stage.node(1), "GET {06S}moved"), "value");
+    stage.finish()
+}
 
 /// A key is on both nodes, as after a `MIGRATE` that has timed out. The target has more keys of the slot, and an outdated value.
 fn close_slot_with_doubled_key(name: &'static str) -> Outcome {

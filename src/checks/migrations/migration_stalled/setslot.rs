@@ -7,7 +7,6 @@ use crate::checks::migrations::long_migrations::{
 use crate::checks::prelude::*;
 use crate::model::cluster_nodes::{OpenSlot, SlotDirection};
 use crate::model::migration::MigrationMechanism;
-use crate::model::node_snapshot::command_counts::CallField;
 
 /// A slot that only one node shows as open: source and target, reason, slot.
 type InconsistentSlot = (SourceAndTarget, &'static str, u16);
@@ -132,30 +131,4 @@ pub(super) fn add_remedy(
         .with_nodes("TARGET", target)
         .with_word("SLOTS", slots.to_shell_arguments())
         .in_situation("slots_left_open")
-}
-
-/// Adds on which of the two nodes `MIGRATE` has failed. A call that times out can leave its key on both nodes.
-pub(super) fn add_failed_calls(
-    context: &Context<'_>,
-    ends: SourceAndTarget,
-    mut finding: Finding,
-) -> Finding {
-    let mut failed = Vec::new();
-    for node in [ends.0, ends.1].into_iter().flatten().filter_map(|id| context.replying_node(id)) {
-        let stats = node.snapshot.command_counts.as_ref().and_then(|all| all.find("migrate"));
-        // The errors are in every poll, and only MIGRATE replies with IOERR.
-        let timeouts = node.snapshot.error_counts.get("IOERR").unwrap_or(0);
-        let calls = stats.map_or(0, |stats| stats.count(CallField::Failed)).max(timeouts);
-        if calls > 0 {
-            failed.push((node.member, Count(calls)));
-        }
-    }
-    if failed.is_empty() {
-        return finding;
-    }
-    finding.summary += &format!(
-        " MIGRATE has failed on {}. If it timed out, both nodes have the key, and each retry fails with BUSYKEY.",
-        failed.iter().map(|(node, _)| node).join(" and ")
-    );
-    finding.with_map("failed_migrate_calls", failed)
 }

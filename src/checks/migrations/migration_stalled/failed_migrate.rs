@@ -1,0 +1,60 @@
+//! The steps after a failed `MIGRATE`: they remove its cause, and then finish the migration.
+
+use super::SourceAndTarget;
+use crate::checks::prelude::*;
+use crate::checks::setting_change::{raise_maxmemory, with_changes};
+use crate::model::node_snapshot::command_counts::CallField;
+use crate::trackers::migrations::MigrateError;
+
+/// Changes the situation of a finding that has the roles for finishing the migration. These steps are enough if the key is on both
+/// nodes, or if the target does not import the slot.
+pub(super) fn add_remedy(context: &Context<'_>, error: &MigrateError, finding: Finding) -> Finding {
+    let find = |role| finding.nodes_with_role(role).first().and_then(|id| context.replying_node(*id));
+    let Some((owner, target)) = find("OWNER").zip(find("TARGET")) else { return finding };
+    if !finding.nodes_with_role("WAITING").is_empty() {
+        return finding;
+    }
+    let target_if = |has_role: bool| has_role.then_some(target.member);
+    match error {
+        MigrateError::KeyExists | MigrateError::NotImporting => finding,
+        MigrateError::TimedOut | MigrateError::NoReply => finding
+            .with_nodes("UNTESTED", target_if(*error == MigrateError::NoReply))
+            .in_situation("migrate_timed_out"),
+        MigrateError::NotConnected => finding.in_situation("migrate_cannot_connect"),
+        MigrateError::TargetFull => {
+            let changes = raise_maxmemory(context, target);
+            with_changes(finding, &changes)
+                .with_nodes("CRAMPED", target_if(changes.is_empty()))
+                .in_situation("target_is_full")
+        }
+        MigrateError::LoginFailed => finding.in_situation("migrate_cannot_log_in"),
+        MigrateError::DeniedOnSource | MigrateError::DeniedOnTarget => {
+            let refusing = if *error == MigrateError::DeniedOnSource { owner } else { target };
+            finding.with_nodes("REFUSING", [refusing.member]).in_situation("migrate_is_denied")
+        }
+        MigrateError::WritesRefused(_)
+        | MigrateError::UnreadableValue
+        | MigrateError::MissingDatabase
+        | MigrateError::Unexplained => finding
+            .with_nodes("REFUSING", target_if(matches!(error, MigrateError::WritesRefused(_))))
+            .with_nodes("OLDER", target_if(*error == MigrateError::UnreadableValue))
+            .with_nodes("LACKING", target_if(*error == MigrateError::MissingDatabase))
+            .with_nodes("UNEXPLAINED", target_if(*error == MigrateError::Unexplained))
+            .in_situation("target_refuses_keys"),
+    }
+}
+
+/// Adds how often `MIGRATE` has failed on each of the two nodes.
+pub(super) fn add_failed_calls(context: &Context<'_>, ends: SourceAndTarget, finding: Finding) -> Finding {
+    let mut failed = Vec::new();
+    for node in [ends.0, ends.1].into_iter().flatten().filter_map(|id| context.replying_node(id)) {
+        let stats = node.snapshot.command_counts.as_ref().and_then(|all| all.find("migrate"));
+        // The errors are in every poll, and only MIGRATE replies with IOERR.
+        let timeouts = node.snapshot.error_counts.get("IOERR").unwrap_or(0);
+        let calls = stats.map_or(0, |stats| stats.count(CallField::Failed)).max(timeouts);
+        if calls > 0 {
+            failed.push((node.member, Count(calls)));
+        }
+    }
+    if failed.is_empty() { finding } else { finding.with_map("failed_migrate_calls", failed) }
+}

@@ -1,0 +1,134 @@
+//! Why a node sends more bus messages than usual: the cause that explains most of them.
+//!
+//! A node replies to each PING and MEET with a PONG. It also sends a PING on each new link, and a PONG to all peers when its slots
+//! or its role change. A peer whose host refuses the connection, or does not reply at all, causes no message.
+
+use super::regular_pings::describe_regular_pings;
+use crate::checks::prelude::*;
+use crate::trackers::counter_rates::{BusCounter, Counter};
+
+/// The reason in the first sentence of a finding, and the situation with its steps.
+pub(super) struct Cause {
+    pub(super) words: String,
+    pub(super) situation: &'static str,
+}
+
+#[derive(Clone, Copy)]
+enum Kind {
+    Modules,
+    SentMeets,
+    ReceivedMeets,
+    Fails,
+    Elections,
+    Updates,
+    Announcements,
+    ClosedLinks,
+    UnansweredPings,
+    AnsweredPings,
+    ReceivedPings,
+}
+
+/// `rate` are the messages per second of the node, and `bound` those that a stable cluster explains.
+pub(super) fn find_cause(context: &Context<'_>, node: Node<'_>, rate: f64, bound: f64) -> Cause {
+    if rate <= bound {
+        return Cause { words: describe_regular_pings(context), situation: "regular_pings" };
+    }
+    let largest = count_by_kind(context, node, bound).into_iter().max_by(|(_, a), (_, b)| a.total_cmp(b));
+    let (words, situation) = match largest.filter(|(_, messages)| *messages > 0.0) {
+        Some((kind, _)) => describe(context, node, kind),
+        None => ("it sends messages of a kind that the exporter does not know".into(), "connections_fail"),
+    };
+    Cause { words, situation }
+}
+
+/// The additional messages per second that each kind explains.
+fn count_by_kind(context: &Context<'_>, node: Node<'_>, bound: f64) -> [(Kind, f64); 11] {
+    use BusCounter::*;
+    let rates = context.history.counter_rates.get(node.index).copied().unwrap_or_default();
+    let rate = |counter| rates.bus.get(counter);
+    let votes = rates.get(Counter::TopologyMessages).unwrap_or(0.0) - rate(Fails) - rate(Updates);
+    let usual_pings = bound / 2.0;
+    let requests = rate(Pings) + rate(Meets);
+    [
+        (Kind::AnsweredPings, requests.min(rate(ReceivedPongs)) - usual_pings - 2.0 * rate(Meets)),
+        (Kind::ReceivedPings, rate(ReceivedPings) - usual_pings),
+        (Kind::UnansweredPings, requests - rate(ReceivedPongs)),
+        (Kind::Announcements, rate(Pongs) - rate(ReceivedPings) - rate(ReceivedMeets)),
+        (Kind::Modules, rate(ModuleMessages)),
+        (Kind::Updates, rate(Updates)),
+        // Each of these brings about one ping or pong with it, and must outrank that.
+        (Kind::Fails, 2.0 * rate(Fails)),
+        (Kind::Elections, 2.0 * votes),
+        (Kind::SentMeets, 2.0 * rate(Meets)),
+        (Kind::ReceivedMeets, 2.0 * rate(ReceivedMeets)),
+        (Kind::ClosedLinks, 2.0 * rate(ClosedLinks)),
+    ]
+}
+
+fn describe(context: &Context<'_>, node: Node<'_>, kind: Kind) -> (String, &'static str) {
+    let (words, situation) = match kind {
+        Kind::Modules => ("a module sends its own messages over the bus", "module_messages"),
+        Kind::SentMeets => ("it runs CLUSTER MEET in a loop", "meet_in_a_loop"),
+        Kind::ReceivedMeets => {
+            ("another node runs CLUSTER MEET with its address in a loop", "meet_in_a_loop")
+        }
+        Kind::Fails => ("nodes fail and return again and again (FAIL messages)", "topology_keeps_changing"),
+        Kind::Elections => ("failover elections are repeated", "elections_repeat"),
+        Kind::Updates => ("a peer keeps announcing outdated slots (UPDATE messages)", "peer_is_outdated"),
+        Kind::Announcements => ("it keeps announcing changes of its slots or role", "node_is_reconfigured"),
+        Kind::ClosedLinks => {
+            ("it closes full links at cluster-link-sendbuf-limit, and connects again", "links_overflow")
+        }
+        Kind::UnansweredPings => (&*describe_unanswered_pings(context, node), "connections_fail"),
+        Kind::AnsweredPings => (
+            "it pings its peers too often: its links are cut and opened again, or it has a low cluster-node-timeout or \
+             cluster-ping-interval",
+            "pings_are_frequent",
+        ),
+        Kind::ReceivedPings if has_closed_links(context) => {
+            ("peers close full links at cluster-link-sendbuf-limit, and connect again", "links_overflow")
+        }
+        Kind::ReceivedPings => (
+            "other nodes ping it too often: their links are cut and opened again, or they have a low cluster-node-timeout \
+             or cluster-ping-interval",
+            "pings_are_frequent",
+        ),
+    };
+    (words.to_owned(), situation)
+}
+
+fn has_closed_links(context: &Context<'_>) -> bool {
+    context.history.counter_rates.iter().any(|rates| rates.bus.get(BusCounter::ClosedLinks) > 0.0)
+}
+
+/// Names the peers that a node has no working link to.
+fn describe_unanswered_pings(context: &Context<'_>, node: Node<'_>) -> String {
+    const MAX_NAMED: usize = 3;
+    let mut peers = Vec::new();
+    for row in node.member.cluster_nodes().iter().flat_map(|reply| &reply.table.rows) {
+        let is_down = row.failure_flag != FailureFlag::NotFlagged || node.member.is_disconnected_from(row.id);
+        match &row.address {
+            Some(address) if row.handshake => peers.push(format!("{address} (in handshake)")),
+            Some(address) if is_down => peers.push(address.to_string()),
+            _ => {}
+        }
+    }
+    let peers = match peers.len() {
+        0 => "a peer".to_owned(),
+        1..=MAX_NAMED => peers.join(", "),
+        count => format!("{count} of its {} peers", context.view.members.len().saturating_sub(1).max(count)),
+    };
+    format!(
+        "it connects again and again to {peers}, where the connection is accepted, but no ping is answered"
+    )
+}
+
+/// Gives the role `MEETING` to the node that sends most MEET messages. If no node sends any, this node gets the role `MET`.
+pub(super) fn with_meeting_node(context: &Context<'_>, node: Node<'_>, finding: Finding) -> Finding {
+    let rates = context.view.members.iter().zip(&context.history.counter_rates);
+    let senders = rates.map(|(member, rates)| (member, rates.bus.get(BusCounter::Meets)));
+    let sender = senders.filter(|(_, rate)| *rate > 0.0).max_by(|(_, a), (_, b)| a.total_cmp(b));
+    finding
+        .with_nodes("MEETING", sender.map(|(member, _)| member))
+        .with_nodes("MET", sender.is_none().then_some(node.member))
+}

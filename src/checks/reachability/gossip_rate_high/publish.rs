@@ -1,0 +1,89 @@
+//! What `PUBLISH` costs on the cluster bus. A node sends each message to every other node, whether or not a client subscribes
+//! there. `SPUBLISH` stays within one shard and is the cure, so it does not count.
+
+use crate::checks::note::Note;
+use crate::checks::prelude::*;
+use crate::checks::redis_cli::format_redis_cli;
+use crate::model::formats::{format_byte_rate, format_rate};
+use crate::model::server_version::ServerVersion;
+use crate::trackers::counter_rates::{BusCounter, Counter};
+
+/// Bytes on the network for a message of 100 bytes to one peer. Most of them are a header with the slots of the sender.
+const MESSAGE_BYTES: f64 = 2400.0;
+
+/// The same from Valkey 8.0 on, which has a short header for Pub/Sub.
+const LIGHT_MESSAGE_BYTES: f64 = 180.0;
+
+/// Share of the limit for one node from which all nodes together get a note.
+const NOTE_SHARE: f64 = 0.01;
+
+/// What one or several nodes send for `PUBLISH`, per second.
+#[derive(Clone, Copy)]
+pub(super) struct PublishLoad {
+    messages: f64,
+    pub(super) bytes: f64,
+    /// Whether the server counts the bytes.
+    is_measured: bool,
+}
+
+impl PublishLoad {
+    /// `None` if the node publishes nothing, or has no rates yet.
+    pub(super) fn measure(context: &Context<'_>, node: Node<'_>) -> Option<Self> {
+        let rates = context.history.counter_rates.get(node.index)?;
+        let messages = Some(rates.bus.get(BusCounter::Publishes)).filter(|messages| *messages > 0.0)?;
+        let with_sharded = rates.get(Counter::PublishedMessages)?.max(messages);
+        if let Some(bytes) = rates.bus.pubsub_bytes {
+            return Some(Self { messages, bytes: bytes * messages / with_sharded, is_measured: true });
+        }
+        let is_light = node.text("valkey_version").is_some()
+            && node.member.server_version() >= Some(ServerVersion::new(8, 0));
+        let headers = messages * if is_light { LIGHT_MESSAGE_BYTES } else { MESSAGE_BYTES };
+        let peers = context.view.members.iter().filter(|peer| !peer.is_failed).count().max(2) as f64 - 1.0;
+        let other_commands = rates.commands_of_others().map(|all| (all - messages / peers).max(0.0));
+        let input = other_commands.map_or(0.0, |commands| rates.bus.estimate_published_input(commands));
+        Some(Self { messages, bytes: headers + input * peers * messages / with_sharded, is_measured: false })
+    }
+
+    /// A sentence without its full stop.
+    pub(super) fn describe(&self, senders: &str) -> String {
+        format!(
+            "PUBLISH sends {}{} over the cluster bus from {senders}, in messages at {}, because each message goes to every node",
+            if self.is_measured { "" } else { "an estimated " },
+            format_byte_rate(self.bytes),
+            format_rate(self.messages)
+        )
+    }
+}
+
+/// What helps against the load of these nodes, without a full stop.
+pub(super) fn describe_cure(node: Node<'_>) -> String {
+    let is_old = node.member.server_version().is_some_and(|version| version < ServerVersion::new(7, 0));
+    let condition = if is_old { ", but need Redis 7.0 or later" } else { "" };
+    format!("Sharded channels (SPUBLISH and SSUBSCRIBE) keep each message within one shard{condition}")
+}
+
+/// The note about a cluster whose bus carries many published messages or bytes.
+pub(in crate::checks) fn note_publish_load(context: &Context<'_>) -> Option<Note> {
+    let loads =
+        context.replying_nodes().filter_map(|node| Some((node, PublishLoad::measure(context, node)?)));
+    let loads = loads.collect_vec();
+    let (largest, _) = loads.iter().max_by(|(_, a), (_, b)| a.bytes.total_cmp(&b.bytes))?;
+    let sum = PublishLoad {
+        messages: loads.iter().map(|(_, load)| load.messages).sum(),
+        bytes: loads.iter().map(|(_, load)| load.bytes).sum(),
+        is_measured: loads.iter().all(|(_, load)| load.is_measured),
+    };
+    let limits = context.limits;
+    if sum.bytes <= limits.publish_bytes_per_second as f64 * NOTE_SHARE
+        && sum.messages <= limits.gossip_messages_per_second
+    {
+        return None;
+    }
+    let senders = if loads.len() == 1 { largest.to_string() } else { format_count(loads.len(), "node") };
+    let summary = format!("{}. {}", sum.describe(&senders), describe_cure(*largest));
+    let content = Finding::new(Subject::nodes(loads.iter().map(|(node, _)| node)), summary)
+        .with_evidence("publish", PerSecond(sum.messages))
+        .with_evidence("publish_bytes_per_second", Bytes(sum.bytes as u64));
+    let shell_commands = vec![format_redis_cli(context, largest.member, "CLIENT LIST | grep cmd=publish")];
+    Some(Note { code: "publish_loads_bus", content, shell_commands })
+}

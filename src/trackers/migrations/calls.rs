@@ -1,0 +1,174 @@
+//! What the counters of one node show about `MIGRATE`: how its own calls have ended, and what it did with those of other nodes.
+//!
+//! For each `MIGRATE`, the source sends `AUTH` if it was given a password, `SELECT` on a new connection, and `RESTORE-ASKING` for
+//! each key. It counts a lost connection as `IOERR`, and every error of the target as `ERR`. So only the target knows its reason.
+
+use std::sync::Arc;
+
+use crate::model::error_codes::{NOAUTH, NOPERM, to_public_code};
+use crate::model::node_snapshot::NodeSnapshot;
+use crate::model::node_snapshot::command_counts::{CallField, CommandCounts};
+use crate::model::node_snapshot::error_counts::ErrorCounts;
+use crate::model::time::MonotonicTime;
+use crate::trackers::counters::{Readings, Span, Window};
+
+const MIGRATE: &str = "migrate";
+const RESTORE: &str = "restore-asking";
+const SELECT: &str = "select";
+
+/// Microseconds within which a call cannot have waited for a timeout.
+const INSTANT_MICROS: u64 = 5_000;
+
+/// How calls of `MIGRATE` have failed on the source.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum SourceError {
+    /// `IOERR` after a wait.
+    NoReply,
+    /// `IOERR` at once.
+    NoConnection,
+    /// The target has replied with an error.
+    Refused,
+    /// The user may not run `MIGRATE`.
+    Denied,
+}
+
+/// The last failed calls of a source.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct SourceFailure {
+    pub(super) error: SourceError,
+    /// The reading before them; `None` if the first reading has shown them, so that they can be as old as the process.
+    pub(super) after: Option<MonotonicTime>,
+    /// Whether other calls in the same time have succeeded.
+    pub(super) has_successes: bool,
+    /// The first poll with a node table of the source that is not older. It shows the slots that these calls were for.
+    pub(super) at: Option<MonotonicTime>,
+}
+
+/// The last keys that a target has refused.
+#[derive(Clone, Debug)]
+pub(super) struct Refusal {
+    pub(super) at: MonotonicTime,
+    /// Whether `RESTORE-ASKING` ran and failed. Otherwise it was refused before it ran.
+    pub(super) has_run: bool,
+    /// The codes of all errors in the same time, also those of other clients.
+    pub(super) codes: Vec<&'static str>,
+}
+
+#[derive(Clone, Debug, Default)]
+struct Counts {
+    commands: Option<Arc<CommandCounts>>,
+    errors: ErrorCounts,
+}
+
+/// The counts of two readings.
+struct Growth<'a> {
+    span: Span,
+    now: &'a Counts,
+    before: &'a Counts,
+}
+
+impl Growth<'_> {
+    fn count_calls(&self, command: &str, field: CallField) -> u64 {
+        let read = |counts: &Counts| Some(counts.commands.as_ref()?.find(command)?.count(field));
+        self.span.count(read(self.now).unwrap_or(0), read(self.before).unwrap_or(0))
+    }
+
+    fn has_calls(&self, command: &str, field: CallField) -> bool {
+        self.count_calls(command, field) > 0
+    }
+
+    fn count_errors(&self, code: &str) -> u64 {
+        self.span.count(self.now.errors.get(code).unwrap_or(0), self.before.errors.get(code).unwrap_or(0))
+    }
+
+    /// A refusal outranks a lost connection, because the retry after a timeout is refused.
+    fn find_source_error(&self) -> Option<SourceError> {
+        let lost = self.count_errors("IOERR");
+        let micros = self.count_calls(MIGRATE, CallField::Micros);
+        if self.count_calls(MIGRATE, CallField::Failed) > lost {
+            Some(SourceError::Refused)
+        } else if lost > 0 && micros > 0 && micros / lost < INSTANT_MICROS {
+            Some(SourceError::NoConnection)
+        } else if lost > 0 {
+            Some(SourceError::NoReply)
+        } else {
+            let is_denied = self.has_calls(MIGRATE, CallField::Rejected) && self.count_errors(NOPERM) > 0;
+            is_denied.then_some(SourceError::Denied)
+        }
+    }
+}
+
+/// What the readings of one node have shown. The times are those of polls.
+#[derive(Clone, Debug, Default)]
+pub(super) struct NodeCalls {
+    readings: Readings<Counts>,
+    /// When the node was queried for the counts of the last reading.
+    queried_at: Option<MonotonicTime>,
+    pub(super) read_at: Option<MonotonicTime>,
+    /// Whether the server counts failed calls.
+    pub(super) has_failure_counts: bool,
+    pub(super) failure: Option<SourceFailure>,
+    /// The reading before the last one, if `MIGRATE` has succeeded between the two.
+    pub(super) succeeded_after: Option<MonotonicTime>,
+    pub(super) refusal: Option<Refusal>,
+    /// The last readings with a command that a source sends, with a failed login, with a `SELECT` without a login, and with one
+    /// of a missing database. Other clients can cause them, too.
+    pub(super) reached_at: Option<MonotonicTime>,
+    pub(super) failed_login_at: Option<MonotonicTime>,
+    pub(super) missing_login_at: Option<MonotonicTime>,
+    pub(super) missing_database_at: Option<MonotonicTime>,
+}
+
+impl NodeCalls {
+    /// Adds a reply to INFO. It gives a reading unless its counts by command are those of an earlier poll.
+    pub(super) fn update(&mut self, snapshot: &NodeSnapshot, now: MonotonicTime) {
+        self.readings.follow(snapshot);
+        if self.queried_at.is_none() || snapshot.command_stats_at > self.queried_at {
+            self.add_reading(snapshot, now);
+        }
+        let table_at = snapshot.cluster_nodes.as_ref().ok().map(|reply| reply.queried_at);
+        if let Some(failure) = self.failure.as_mut().filter(|_| table_at >= self.queried_at) {
+            failure.at.get_or_insert(now);
+        }
+    }
+
+    fn add_reading(&mut self, snapshot: &NodeSnapshot, now: MonotonicTime) {
+        let counts =
+            Counts { commands: snapshot.command_counts.clone(), errors: snapshot.error_counts.clone() };
+        let previous = self.readings.add(snapshot, now, counts.clone(), Window::PREVIOUS);
+        let previous = previous.filter(|(_, before)| before.commands.is_some() == counts.commands.is_some());
+        let after = self.read_at.replace(now).filter(|_| previous.is_some());
+        let (span, before) = previous.unwrap_or((Span { seconds: 0.0, was_reset: false }, Counts::default()));
+        self.queried_at = snapshot.command_stats_at;
+        self.has_failure_counts = counts.commands.as_ref().is_some_and(|all| all.has_failures());
+        let growth = Growth { span, now: &counts, before: &before };
+        let has_successes =
+            growth.count_calls(MIGRATE, CallField::Calls) > growth.count_calls(MIGRATE, CallField::Failed);
+        self.succeeded_after = after.filter(|_| has_successes);
+        if let Some(error) = growth.find_source_error() {
+            self.failure = Some(SourceFailure { error, after, has_successes, at: None });
+        }
+        self.add_received_calls(&growth, now);
+    }
+
+    fn add_received_calls(&mut self, growth: &Growth<'_>, now: MonotonicTime) {
+        let has_run = growth.has_calls(RESTORE, CallField::Failed);
+        if has_run || growth.has_calls(RESTORE, CallField::Rejected) {
+            let codes = growth.now.errors.iter().filter(|(code, _)| growth.count_errors(code) > 0);
+            let codes = codes.map(|(code, _)| to_public_code(code)).collect();
+            self.refusal = Some(Refusal { at: now, has_run, codes });
+        }
+        let is_reached = [RESTORE, SELECT].iter().any(|command| {
+            growth.has_calls(command, CallField::Calls) || growth.has_calls(command, CallField::Rejected)
+        });
+        let lacks_login = growth.has_calls(SELECT, CallField::Rejected) && growth.count_errors(NOAUTH) > 0;
+        for (seen_at, is_seen) in [
+            (&mut self.reached_at, is_reached),
+            (&mut self.failed_login_at, growth.has_calls("auth", CallField::Failed)),
+            (&mut self.missing_login_at, lacks_login),
+            (&mut self.missing_database_at, growth.has_calls(SELECT, CallField::Failed)),
+        ] {
+            *seen_at = is_seen.then_some(now).or(*seen_at);
+        }
+    }
+}

@@ -1,0 +1,92 @@
+//! Finds out why `MIGRATE` has failed, from what source and target have counted in the same time.
+
+use serde::{Deserialize, Serialize};
+
+use super::calls::{NodeCalls, Refusal, SourceError, SourceFailure};
+use crate::model::error_codes::{NOAUTH, NOPERM, REPORTED_ELSEWHERE};
+use crate::model::time::MonotonicTime;
+
+/// Why `MIGRATE` has failed.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum MigrateError {
+    TimedOut,
+    NotConnected,
+    /// One of these two.
+    NoReply,
+    KeyExists,
+    TargetFull,
+    NotImporting,
+    LoginFailed,
+    DeniedOnSource,
+    DeniedOnTarget,
+    /// The target refuses all writes with this error code.
+    WritesRefused(String),
+    /// The target cannot read the serialised value.
+    UnreadableValue,
+    MissingDatabase,
+    /// An error that the counters of the target do not show.
+    Unexplained,
+}
+
+/// The cause of a failure that was seen at this time. `is_importing` is whether the target shows the slots as open.
+pub(super) fn find_cause(
+    failure: &SourceFailure,
+    at: MonotonicTime,
+    target: &NodeCalls,
+    is_importing: bool,
+) -> MigrateError {
+    match failure.error {
+        SourceError::Denied => MigrateError::DeniedOnSource,
+        SourceError::NoConnection => MigrateError::NotConnected,
+        SourceError::NoReply => explain_missing_reply(failure, at, target),
+        SourceError::Refused => explain_refusal(failure, target, is_importing),
+    }
+}
+
+fn explain_missing_reply(failure: &SourceFailure, at: MonotonicTime, target: &NodeCalls) -> MigrateError {
+    let is_reached = target.reached_at > failure.after;
+    // In the whole life of a process, earlier calls explain what the target has received.
+    let is_proof = failure.after.is_some() || !failure.has_successes;
+    if is_reached && is_proof {
+        MigrateError::TimedOut
+    } else if !is_reached && target.has_failure_counts && target.read_at >= Some(at) {
+        MigrateError::NotConnected
+    } else {
+        MigrateError::NoReply
+    }
+}
+
+fn explain_refusal(failure: &SourceFailure, target: &NodeCalls, is_importing: bool) -> MigrateError {
+    // The target can be read a moment after the source, and so show an error one reading earlier.
+    let is_recent = |at: Option<MonotonicTime>| at.is_some() && at >= failure.after;
+    let lacks_login = is_recent(target.missing_login_at);
+    let refusal = target.refusal.as_ref().filter(|refusal| is_recent(Some(refusal.at)));
+    match refusal {
+        Some(refusal) => explain_refused_keys(refusal, lacks_login, is_importing),
+        // Without a login, the target closes the connection at a value of more than 16 kB.
+        None if lacks_login => MigrateError::LoginFailed,
+        None if !is_importing => MigrateError::NotImporting,
+        None if is_recent(target.missing_database_at) => MigrateError::MissingDatabase,
+        None if is_recent(target.failed_login_at) => MigrateError::LoginFailed,
+        None => MigrateError::Unexplained,
+    }
+}
+
+/// The codes include the errors of applications. So a state that refuses all writes outranks a code that concerns one client.
+fn explain_refused_keys(refusal: &Refusal, lacks_login: bool, is_importing: bool) -> MigrateError {
+    let has = |code: &str| refusal.codes.contains(&code);
+    let state = REPORTED_ELSEWHERE.into_iter().find(|code| has(code));
+    match state {
+        _ if refusal.has_run && has("BUSYKEY") => MigrateError::KeyExists,
+        _ if refusal.has_run && has("ERR") => MigrateError::UnreadableValue,
+        _ if lacks_login && has(NOAUTH) => MigrateError::LoginFailed,
+        _ if has("OOM") => MigrateError::TargetFull,
+        Some(code) => MigrateError::WritesRefused(code.to_owned()),
+        None if !is_importing => MigrateError::NotImporting,
+        None if has(NOPERM) => MigrateError::DeniedOnTarget,
+        None if has(NOAUTH) => MigrateError::LoginFailed,
+        None if has("MOVED") => MigrateError::NotImporting,
+        None => MigrateError::Unexplained,
+    }
+}

@@ -1,0 +1,123 @@
+//! Remembers the last failed `MIGRATE` of each migration for as long as its slots are open. Tools stop at the first error, so the
+//! counters show it only once. Reported by `migration_stalled` and `migration_slow`.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use super::calls::NodeCalls;
+use super::causes::{MigrateError, find_cause};
+use crate::model::cluster_nodes::NodeId;
+use crate::model::cluster_view::ClusterView;
+use crate::model::grouping::group_by;
+use crate::model::migration::{MigrationMechanism, OpenMigration};
+use crate::model::time::MonotonicTime;
+
+/// Source and target.
+type Ends = (NodeId, NodeId);
+
+/// Seconds after a failure in which a busy target may still run the commands that it has received.
+const SETTLING_SECONDS: f64 = 30.0;
+
+/// The last failed `MIGRATE` from one node to another.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct FailedMigrate {
+    pub(crate) error: MigrateError,
+    /// The poll that has shown it.
+    pub(crate) at: MonotonicTime,
+    /// Whether it has happened shortly before that poll. Otherwise it can be from an earlier migration.
+    pub(crate) is_dated: bool,
+    /// Whether later counts of the target are about other calls.
+    is_settled: bool,
+}
+
+/// What `MIGRATE` has done since the slots of a migration were opened.
+#[derive(Clone, Debug)]
+pub(crate) enum MigrateCalls {
+    Failed(FailedMigrate),
+    /// Calls have succeeded since the last key has left the slots.
+    Succeeding,
+    Stopped,
+}
+
+/// The calls of the open migrations by source and target. A migration is missing if the counters of its source are unknown.
+#[derive(Clone, Debug, Default)]
+pub struct CallsByMigration(pub(crate) BTreeMap<Ends, MigrateCalls>);
+
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(in crate::trackers) struct MigrateTracker {
+    #[serde(with = "crate::model::stored::pairs")]
+    failures: BTreeMap<Ends, FailedMigrate>,
+    #[serde(skip)]
+    nodes: BTreeMap<NodeId, NodeCalls>,
+}
+
+impl MigrateTracker {
+    /// Adds a view with its open migrations.
+    pub(in crate::trackers) fn update(
+        &mut self,
+        view: &ClusterView,
+        open: &[OpenMigration],
+    ) -> CallsByMigration {
+        self.nodes.retain(|id, _| view.member(*id).is_some());
+        for node in view.replying_nodes() {
+            self.nodes.entry(node.member.id).or_default().update(node.snapshot, view.polled_at);
+        }
+        let open = open.iter().filter(|it| it.mechanism == MigrationMechanism::SetSlot && !it.is_left_over);
+        let by_ends = group_by(open, |it| it.source.zip(it.target));
+        let is_silent = |id| view.member(id).is_some_and(|member| member.cluster_nodes().is_none());
+        self.failures.retain(|ends, failure| match by_ends.get(&Some(*ends)) {
+            Some(slots) => slots.iter().any(|slot| slot.started_at <= Some(failure.at)),
+            None => is_silent(ends.0) || is_silent(ends.1),
+        });
+        let mut calls = BTreeMap::new();
+        for (ends, slots) in by_ends {
+            let Some(ends) = ends else { continue };
+            if let Some(failure) = self.find_new_failure(view, ends, &slots) {
+                self.failures.insert(ends, failure);
+            }
+            calls.extend(self.summarize(ends, &slots).map(|summary| (ends, summary)));
+        }
+        CallsByMigration(calls)
+    }
+
+    /// A failure since the slots were opened, if it is newer than the remembered one, or the target has shown more about it.
+    fn find_new_failure(
+        &self,
+        view: &ClusterView,
+        ends: Ends,
+        slots: &[&OpenMigration],
+    ) -> Option<FailedMigrate> {
+        let failure = self.nodes.get(&ends.0)?.failure?;
+        let at = failure.at.filter(|at| slots.iter().any(|slot| slot.started_at <= Some(*at)))?;
+        let unread = NodeCalls::default();
+        let target = self.nodes.get(&ends.1).unwrap_or(&unread);
+        if let Some(known) = self.failures.get(&ends) {
+            let is_news = if known.at == at { !known.is_settled } else { failure.after.is_some() };
+            if !is_news || target.read_at < Some(at) {
+                return None;
+            }
+        }
+        Some(FailedMigrate {
+            error: find_cause(&failure, at, target, is_importing(view, ends)),
+            at,
+            is_dated: failure.after.is_some(),
+            is_settled: target.read_at.is_some_and(|read| read.seconds_since(at) > SETTLING_SECONDS),
+        })
+    }
+
+    fn summarize(&self, ends: Ends, slots: &[&OpenMigration]) -> Option<MigrateCalls> {
+        if let Some(failure) = self.failures.get(&ends) {
+            return Some(MigrateCalls::Failed(failure.clone()));
+        }
+        let source = self.nodes.get(&ends.0).filter(|source| source.has_failure_counts)?;
+        let is_succeeding = slots.iter().any(|slot| source.succeeded_after >= slot.progressed_at);
+        Some(if is_succeeding { MigrateCalls::Succeeding } else { MigrateCalls::Stopped })
+    }
+}
+
+/// Whether the target shows a slot of the source as open, or does not reply.
+fn is_importing(view: &ClusterView, (source, target): Ends) -> bool {
+    let reply = view.member(target).and_then(|target| target.cluster_nodes());
+    reply.is_none_or(|reply| reply.open_slots.iter().any(|open| open.peer == source))
+}
