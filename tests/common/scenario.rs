@@ -323,8 +323,9 @@ fn remove_time_limit(command: &str) -> &str {
 }
 
 /// Placeholders that only the reader can fill in: a server that does not exist yet, a backup, a choice.
-const FILLED_IN_BY_READER: [&str; 11] = [
+const FILLED_IN_BY_READER: [&str; 12] = [
     "USER",
+    "REDISCLI_AUTH",
     "NEW_HOST",
     "NEW_PORT",
     "BACKUP_HOST",

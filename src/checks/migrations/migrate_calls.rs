@@ -28,7 +28,9 @@ pub(super) fn find_stall_cause<'a>(
         MigrateCalls::Succeeding => {
             "a tool still runs MIGRATE without errors, but leaves these keys on the source"
         }
-        MigrateCalls::Stopped => "nobody drives the migration any more, and no MIGRATE has failed",
+        MigrateCalls::Stopped => {
+            "nobody drives the migration any more, and no MIGRATE of the source has failed"
+        }
     };
     Some(StallCause { words: words.to_owned(), failure: None })
 }

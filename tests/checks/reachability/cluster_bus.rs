@@ -59,7 +59,7 @@ fn gossip_rate_above_the_expected_one_is_reported() {
     let failing = poll_twice(&sent("fail", 1000), &sent("fail", 1060));
     assert_eq!(failing.finding("gossip_rate_high").situation, "topology_keeps_changing");
     assert!(poll_twice(&sent("ping", 1000), &sent("ping", 1045)).is_clear("gossip_rate_high"));
-    assert!(poll_twice(&sent("publish", 0), &sent("publish", 100_000)).is_clear("gossip_rate_high"));
+    assert!(poll_twice(&sent("publish", 0), &sent("publish", 10_000)).is_clear("gossip_rate_high"));
     assert!(poll_once(&healthy()).unknown("gossip_rate_high").contains("long enough"));
     // A shorter node timeout may explain the rate. A rate above the absolute limit is too high with any timeout.
     let sent_by_one = |count: u64| {

@@ -4,7 +4,7 @@
 use crate::checks::note::Note;
 use crate::checks::prelude::*;
 use crate::checks::redis_cli::format_redis_cli;
-use crate::model::formats::{format_byte_rate, format_rate};
+use crate::model::formats::{format_byte_rate, format_number};
 use crate::model::server_version::ServerVersion;
 use crate::trackers::counter_rates::{BusCounter, Counter};
 
@@ -47,10 +47,10 @@ impl PublishLoad {
     /// A sentence without its full stop.
     pub(super) fn describe(&self, senders: &str) -> String {
         format!(
-            "PUBLISH sends {}{} over the cluster bus from {senders}, in messages at {}, because each message goes to every node",
+            "PUBLISH sends {}{} in {} messages/s over the cluster bus from {senders}, because each message goes to every node",
             if self.is_measured { "" } else { "an estimated " },
             format_byte_rate(self.bytes),
-            format_rate(self.messages)
+            format_number(self.messages)
         )
     }
 }

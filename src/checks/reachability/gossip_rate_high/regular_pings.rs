@@ -3,7 +3,7 @@
 use crate::checks::note::Note;
 use crate::checks::prelude::*;
 use crate::model::cluster_view::DEFAULT_NODE_TIMEOUT;
-use crate::model::formats::format_rate;
+use crate::model::formats::format_number;
 use crate::trackers::counter_rates::Counter;
 
 /// Messages per second of one node from which a low node timeout gets a note. Six nodes reach it with a timeout of one second.
@@ -40,9 +40,9 @@ pub(in crate::checks) fn note_regular_pings(context: &Context<'_>) -> Option<Not
         return None;
     }
     let summary = format!(
-        "{node} sends bus messages at {}, because {}. A higher cluster-node-timeout on all nodes lowers the rate, and \
+        "{node} sends {} bus messages/s, because {}. A higher cluster-node-timeout on all nodes lowers the rate, and \
          delays failovers",
-        format_rate(rate),
+        format_number(rate),
         describe_regular_pings(context)
     );
     let content = Finding::new(Subject::node(node.member), summary)
