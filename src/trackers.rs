@@ -3,6 +3,7 @@
 //! checks find and which alerts are due has no effect on them.
 
 pub(crate) mod addresses;
+pub(crate) mod bus_counters;
 pub(crate) mod connections;
 pub(crate) mod counter_rates;
 pub(crate) mod counters;

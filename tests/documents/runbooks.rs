@@ -251,7 +251,7 @@ fn fill_in(command: &str, address: &str) -> String {
         "redis-cli" => &program,
         "SLOT" => "0",
         _ if word.contains("HOST:") => address,
-        _ if word.ends_with("HOST") => host,
+        _ if word.ends_with("HOST") || word.ends_with("_IP") => host,
         _ if word.ends_with("PORT") => port,
         _ => word,
     });

@@ -122,7 +122,7 @@ fn only_checks_quote_the_codes_of_checks() {
 }
 
 /// Fields of the history that checks may read directly.
-const DIRECT_FIELDS: [&str; 32] = [
+const DIRECT_FIELDS: [&str; 33] = [
     // Measured up to the current poll.
     "clock_offsets",
     "counter_rates",
@@ -146,6 +146,7 @@ const DIRECT_FIELDS: [&str; 32] = [
     "failovers",
     "flushes",
     "full_syncs",
+    "migrate_calls",
     "migrations",
     "moved_losses",
     "orphaned_keys",

@@ -6,7 +6,8 @@ use crate::checks::prelude::*;
 use crate::checks::redis_cli::format_redis_cli;
 use crate::model::formats::{format_byte_rate, format_number};
 use crate::model::server_version::ServerVersion;
-use crate::trackers::counter_rates::{BusCounter, Counter};
+use crate::trackers::bus_counters::BusCounter;
+use crate::trackers::counter_rates::Counter;
 
 /// Bytes on the network for a message of 100 bytes to one peer. Most of them are a header with the slots of the sender.
 const MESSAGE_BYTES: f64 = 2400.0;
