@@ -3,6 +3,7 @@
 //! checks find and which alerts are due has no effect on them.
 
 pub(crate) mod addresses;
+pub(crate) mod bus_counters;
 pub(crate) mod connections;
 pub(crate) mod counter_rates;
 pub(crate) mod counters;
@@ -49,7 +50,7 @@ use forecasts::ForecastTracker;
 use load::{LoadTracker, NodeLoad, SeriesTracker};
 use membership::{ForgottenNodes, SeparateClusters};
 use memory::{FullestSlotTracker, HitRateTracker};
-use migrations::{MigrationTracker, SlotTransferTracker, update_statuses};
+use migrations::{MigrateTracker, MigrationTracker, SlotTransferTracker, update_statuses};
 use node_states::NodeStateTracker;
 use previous_poll::{LastReplies, PreviousPoll};
 use replication::{FullSyncTracker, ReplicationTracker};
@@ -89,6 +90,8 @@ pub(crate) struct Trackers {
     moves: MoveTracker,
     migration_progress: MigrationTracker,
     migration_statuses: BTreeMap<String, MigrationStatus>,
+    #[serde(default)]
+    migrate_calls: MigrateTracker,
     full_syncs: FullSyncTracker,
     gaps: GapTracker,
     healthy_rates: HealthyRates,
@@ -177,6 +180,7 @@ impl Trackers {
 
         // Migrations, and where the keys are.
         let migrations = self.migration_progress.update(view);
+        let migrate_calls = self.migrate_calls.update(view, &migrations);
         update_statuses(&mut self.migration_statuses, view);
         let transfers = self.slot_transfers.update(view, previous, &migrations);
         update_key_histories(&mut self.key_histories, view);
@@ -228,6 +232,7 @@ impl Trackers {
             write_rates,
             full_syncs,
             migrations,
+            migrate_calls,
             migration_statuses: self.migration_statuses.clone(),
             transfers,
             reshards: Arc::clone(&self.slot_transfers.reshards),
@@ -295,6 +300,7 @@ impl Trackers {
             self.topology.is_outdated = true;
             self.orphaned_keys.clear();
             self.migration_progress = MigrationTracker::default();
+            self.migrate_calls = MigrateTracker::default();
             self.traffic = TrafficTracker::default();
             self.hit_rates = HitRateTracker::default();
             self.gaps.forget_open_gaps();

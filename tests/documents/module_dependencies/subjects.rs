@@ -147,6 +147,7 @@ const DIRECT_FIELDS: [&str; 33] = [
     "failovers",
     "flushes",
     "full_syncs",
+    "migrate_calls",
     "migrations",
     "moved_losses",
     "orphaned_keys",
