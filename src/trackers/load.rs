@@ -3,6 +3,7 @@
 //!
 //! Other modules may read `NodeLoad` and the series, and find hot slots.
 
+mod background_flush;
 mod busy_time;
 mod facts;
 mod reply_times;

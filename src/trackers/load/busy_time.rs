@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use super::background_flush::{MAIN_THREAD_MICROS, is_flush, measure_time_left};
 use super::facts::{Busy, ThreadTime};
 use crate::model::command_kinds::CommandKind;
 use crate::model::node_snapshot::NodeSnapshot;
@@ -86,11 +87,12 @@ pub(super) enum Counter {
     ExpiryMillis,
     DefragmentationMillis,
     Forks,
+    MainThreadMicros,
 }
 
 impl Counter {
     /// Their fields, in order.
-    const ALL: [&str; 11] = [
+    const ALL: [&str; 12] = [
         "total_commands_processed",
         "total_connections_received",
         "total_reads_processed",
@@ -102,6 +104,7 @@ impl Counter {
         "expire_cycle_cpu_milliseconds",
         "total_active_defrag_time",
         "total_forks",
+        MAIN_THREAD_MICROS,
     ];
 }
 
@@ -133,6 +136,7 @@ impl CommandReading {
     }
 
     /// The commands that ran since an earlier reply. EXEC is left out, because its time is that of the commands in the transaction.
+    /// A flush has only its time in the main thread.
     pub(super) fn list_calls_since(&self, earlier: &Self, span: Span) -> Vec<Calls<'_>> {
         let mut all = Vec::new();
         for (name, now, before) in self.counts.iter_with(&earlier.counts) {
@@ -147,6 +151,16 @@ impl CommandReading {
                     count: count as f64,
                     seconds: micros as f64 / 1e6,
                 });
+            }
+        }
+        // The counter grows with each poll on servers that have it. A script has the time of its commands a second time.
+        let main_thread =
+            self.counters.growth_since(&earlier.counters, Counter::MainThreadMicros, span) / 1e6;
+        if main_thread > 0.0 && all.iter().any(|calls| is_flush(calls.name)) {
+            let commands = all.iter().filter(|calls| calls.kind != CommandKind::Script);
+            let left = measure_time_left(main_thread, commands.map(|calls| (calls.name, calls.seconds)));
+            for flush in all.iter_mut().filter(|calls| is_flush(calls.name)) {
+                flush.seconds = flush.seconds.min(left);
             }
         }
         all

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::background_flush::has_run_in_background;
 use super::busy_time::{Calls, CommandReading, Counter};
 use super::facts::{NodeLoad, TimeUse};
 use crate::model::check_limits::Limits;
@@ -170,7 +171,9 @@ impl RecentStalls {
         for entry in entries.iter().rev().filter(|entry| entry.seconds >= limits.node_response_seconds) {
             let Some(name) = entry.name.clone().filter(|name| &**name != "exec") else { continue };
             let age = snapshot.server_time(view.wall_clock).seconds_since(entry.ended_at).max(0.0);
-            if age + entry.seconds >= limits.stall_recent_seconds {
+            if age + entry.seconds >= limits.stall_recent_seconds
+                || has_run_in_background(snapshot, &name, entry.seconds)
+            {
                 continue;
             }
             let before = view.polled_at.minus(Duration::from_secs_f64(age));

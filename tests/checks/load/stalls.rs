@@ -173,3 +173,18 @@ fn lazy_freeing_is_not_asked_for_where_it_is_on() {
     let work = [Counter("expire_cycle_cpu_milliseconds", 250.0), Counter("expired_keys", 0.2), Cpu(0.3)];
     workload.poll(&work, 1).assert_steps("node_stalled", &["Split the large values"]);
 }
+
+#[test]
+fn flush_is_a_stall_only_with_its_time_in_the_main_thread() {
+    let flush = |main_thread_share: f64| {
+        let in_main_thread = |share: f64| Counter("eventloop_duration_cmd_sum", (0.025 + share) * 1e6);
+        let (mut workload, usual) = (Workload::unobserved(), with(&USUAL, &[in_main_thread(0.0)]));
+        workload.poll(&usual, 4);
+        let work = with(&USUAL, &[Calls("flushall", 0.2, 0.6), in_main_thread(main_thread_share)]);
+        let checked = workload.poll(&work, 1);
+        add_slow_log(&mut workload, &checked, "flushall", 3_000_000);
+        [firing(&checked), firing(&workload.poll(&usual, 1))]
+    };
+    assert_eq!(flush(0.6), [["node_stalled"]; 2]);
+    assert_eq!(flush(0.001), [[""; 0]; 2]);
+}

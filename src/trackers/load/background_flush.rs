@@ -1,0 +1,32 @@
+//! How much of the time of a flush has blocked its node.
+//!
+//! From Redis 7.4 on, a flush frees the keys in a background thread, and only its own client waits. INFO commandstats and the slow
+//! log have that whole time. `eventloop_duration_cmd_sum` has only the time of commands in the main thread, so the flushes have
+//! blocked the node for what the other commands leave of it.
+
+use crate::model::node_snapshot::NodeSnapshot;
+use crate::model::node_snapshot::command_counts::CallField;
+
+/// The microseconds of all commands in the main thread.
+pub(super) const MAIN_THREAD_MICROS: &str = "eventloop_duration_cmd_sum";
+
+pub(super) fn is_flush(command: &str) -> bool {
+    matches!(command, "flushall" | "flushdb" | "sflush")
+}
+
+/// The time that is left for flushes, of the time in the main thread and that of each command.
+pub(super) fn measure_time_left<'a>(main_thread: f64, commands: impl Iterator<Item = (&'a str, f64)>) -> f64 {
+    let others: f64 = commands.filter(|(name, _)| !is_flush(name)).map(|(_, time)| time).sum();
+    (main_thread - others).max(0.0)
+}
+
+/// Whether an entry of the slow log is a flush, and the counters since the start of the server do not show that flushes have blocked
+/// it for half as long.
+pub(super) fn has_run_in_background(snapshot: &NodeSnapshot, command: &str, seconds: f64) -> bool {
+    let Some((micros, counts)) = snapshot.unsigned(MAIN_THREAD_MICROS).zip(snapshot.command_counts.as_ref())
+    else {
+        return false;
+    };
+    let commands = counts.iter().map(|(name, counts)| (name, counts.count(CallField::Micros) as f64));
+    is_flush(command) && measure_time_left(micros as f64, commands) / 1e6 < seconds / 2.0
+}
