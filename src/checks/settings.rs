@@ -5,6 +5,7 @@
 pub(super) mod config_drift;
 pub(super) mod config_risky;
 mod known_settings;
+mod missing_databases;
 pub(super) mod nodes_differ;
 pub(super) mod versions_mixed;
 

@@ -11,10 +11,13 @@
 //! Some differences have no effect on a failover, and are often made on purpose: shards of different sizes with a `maxmemory`
 //! each, shards with many writes and larger replication buffers, and files written by replicas only (`appendonly`). Such
 //! settings are compared within a shard, or among the nodes of one role.
+//!
+//! A replica with fewer databases than its primary has a finding of its own, because only a restart changes that setting.
 
 use std::sync::Arc;
 
 use super::known_settings::{find_disabled_config, nodes_with_settings};
+use super::missing_databases::find_replicas_with_fewer_databases;
 use crate::checks::prelude::*;
 use crate::checks::setting_change::{SettingChange, with_changes};
 use crate::commands::CommandId;
@@ -88,7 +91,9 @@ fn evaluate(context: &Context<'_>) -> CheckState {
             changes.extend(find_changes(context, name, *scope));
         }
     }
-    if drifted.is_empty() { Clear } else { build_finding(&drifted, &changes).into() }
+    let mut findings = find_replicas_with_fewer_databases(context);
+    findings.extend((!drifted.is_empty()).then(|| build_finding(&drifted, &changes)));
+    CheckState::from_findings(findings)
 }
 
 /// Whether the first node has all compared settings in its reply to CONFIG GET. INFO stands in for missing ones.

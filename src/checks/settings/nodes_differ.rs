@@ -10,6 +10,7 @@ mod settings;
 mod users;
 
 use super::known_settings::find_disabled_config;
+use super::missing_databases::compare_databases;
 use crate::checks::prelude::*;
 use crate::checks::redis_cli::format_any_seed;
 
@@ -60,7 +61,8 @@ pub(crate) fn find_handover_risks(context: &Context<'_>, primary: NodeId, replic
     let both = [primary, replica];
     let differences =
         [modules::compare(&[primary], &both), settings::compare(&both), users::compare(&[primary], &both)];
-    let mut risks = Vec::from_iter(differences.into_iter().flatten());
+    let mut risks =
+        Vec::from_iter(differences.into_iter().flatten().chain(compare_databases(primary, replica)));
     for risk in &mut risks {
         risk.summary = format!("Requests may fail after the handover to {replica}. {}", risk.summary);
     }

@@ -1,5 +1,8 @@
 //! Scenes in which nodes differ in what applications depend on.
 
+use std::fs::OpenOptions;
+use std::io::Write;
+
 use super::faults::{primaries, without_failover};
 use super::stage::Stage;
 use super::{Outcome, Scene};
@@ -24,6 +27,7 @@ pub(super) static SCENES: &[Scene] = &[
         assert_eq!(stage.setting(&stage.replica, "notify-keyspace-events"), "$E");
         stage.finish()
     }),
+    Scene("config_drift replica_lacks_databases", restart_with_one_database),
     Scene("nodes_differ users_differ", |name| {
         let mut stage = Stage::new(name, without_failover());
         stage.change(&stage.primary, "ACL SETUSER it's;app on >secret +ping");
@@ -51,5 +55,34 @@ fn deploy_to_one_primary(name: &'static str) -> Outcome {
     std::fs::write(&file, &code).expect("a file");
     stage.cluster.cli(&stage.primary, &["FUNCTION", "LOAD", "REPLACE", &code]);
     stage.fill_in("FILE", &file);
+    stage.finish()
+}
+
+fn restart_with_one_database(name: &'static str) -> Outcome {
+    let mut stage = Stage::new(name, without_failover().conf("save 3600 1"));
+    if stage.setting(&stage.primary, "cluster-databases").is_empty() {
+        return Err("Valkey 9");
+    }
+    // The restart of the replica is a clean one, in which it could save.
+    let restart = |stage: &Stage, node: &str| {
+        stage.send(node, "SHUTDOWN");
+        stage.wait_for("the server stops", || !stage.is_running(node));
+        stage.cluster.start(node);
+    };
+    let configure = |stage: &Stage, node: &str| {
+        let file = OpenOptions::new().append(true).open(stage.cluster.file(node, "conf"));
+        writeln!(file.expect("a configuration file"), "cluster-databases 4").expect("written");
+    };
+    configure(&stage, &stage.primary);
+    restart(&stage, &stage.primary);
+    stage.await_reply(&stage.replica, "INFO replication", "master_link_status:up");
+    stage.await_reply(&stage.primary, "-n 2 SET {06S}other 1", "OK");
+    stage.send(&stage.replica, "BGSAVE");
+    stage.follow_until("Set");
+    configure(&stage, &stage.replica);
+    stage.follow_until("Move");
+    std::fs::remove_file(stage.cluster.file(&stage.replica, "dump.rdb")).expect("removed");
+    restart(&stage, &stage.replica);
+    stage.await_reply(&stage.replica, "INFO keyspace", "db2:keys=1,");
     stage.finish()
 }

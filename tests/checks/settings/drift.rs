@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use redis_cluster_exporter::commands::CommandId;
+use redis_cluster_exporter::maintenance::ok_to_stop::StopSimulation;
 
 use crate::checks::check_groups::SETUP_CHECKS;
 use crate::checks::polls::{healthy, on_all, poll_once};
@@ -67,4 +68,25 @@ fn mixed_versions_are_listed() {
     assert_eq!(valkey.finding("versions_mixed").situation, "redis_and_valkey");
     let silent = on_all(healthy(), Cluster::hide);
     assert_eq!(poll_once(&silent).unknown("versions_mixed"), "no node replies");
+}
+
+#[test]
+fn replica_with_fewer_databases_than_its_primary_is_reported() {
+    let four = on_all(healthy(), |cluster, name| cluster.setting(name, "cluster-databases", "4"));
+    assert!(poll_once(&four.clone().setting("r1", "cluster-databases", "16")).is_clear("config_drift"));
+    let lacking =
+        four.setting("r1", "cluster-databases", "1").info("m1", "db2", "keys=50,expires=0,avg_ttl=0");
+    let checked = poll_once(&lacking);
+    assert_eq!(
+        checked.finding("config_drift").summary,
+        "Replica 10.0.0.4:6379 has cluster-databases 1 and its primary 10.0.0.1:6379 has 4, so the replica applies the writes \
+         for the databases that it lacks to a wrong database. The primary has 50 keys in these databases."
+    );
+    checked.assert_steps(
+        "config_drift",
+        &["Set `cluster-databases` to `4`", "Keep", "Move the RDB file", "Restart"],
+    );
+    let primary = checked.0.view.index_of(lacking.id("m1")).unwrap();
+    let risks = StopSimulation::new(&checked.0).stop(&[primary]).risks;
+    assert!(risks.iter().any(|risk| risk.content.summary.contains("cluster-databases")));
 }

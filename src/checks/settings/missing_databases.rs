@@ -1,0 +1,46 @@
+//! A replica has fewer `cluster-databases` than its primary. It refuses the `SELECT` of a database that it lacks, and applies the
+//! following writes to the database that it had selected before. Its link and its offset show nothing.
+
+use crate::checks::prelude::*;
+use crate::checks::setting_change::{SettingChange, with_changes};
+
+const SETTING: &str = "cluster-databases";
+
+/// The findings about all replicas that reply.
+pub(super) fn find_replicas_with_fewer_databases(context: &Context<'_>) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    for replica in context.replying_nodes() {
+        let primary = replica.member.primary.and_then(|id| context.replying_node(id));
+        findings.extend(primary.and_then(|primary| compare_databases(primary, replica)));
+    }
+    findings
+}
+
+/// The finding about a replica that has fewer databases than this primary.
+pub(super) fn compare_databases(primary: Node<'_>, replica: Node<'_>) -> Option<Finding> {
+    let needed = primary.snapshot.unsigned_setting(SETTING)?;
+    // A server without the setting has one database in a cluster.
+    let own = replica.snapshot.settings.as_ref().ok()?.unsigned(SETTING).unwrap_or(1);
+    if own >= needed {
+        return None;
+    }
+    let lacking = primary.snapshot.databases.iter().filter(|database| u64::from(database.number) >= own);
+    let keys = lacking.map(|database| database.keys).fold(0, u64::saturating_add);
+    let state = match keys {
+        0 => "The primary has no keys in these databases now.".to_owned(),
+        _ => format!("The primary has {} in these databases.", format_count(keys, "key")),
+    };
+    let summary = format!(
+        "Replica {replica} has {SETTING} {own} and its primary {primary} has {needed}, so the replica applies the writes \
+         for the databases that it lacks to a wrong database. {state}"
+    );
+    let nodes = [(own, replica), (needed, primary)];
+    let values = nodes.map(|(value, node)| (value, EvidenceValue::list([node])));
+    let finding = Finding::new(Subject::node(replica.member), summary)
+        .in_situation("replica_lacks_databases")
+        .with_map("settings", [(SETTING, EvidenceValue::map(values))])
+        .with_evidence("keys_in_missing_databases", Count(keys))
+        .with_nodes("SAVING", (replica.setting("save") != Some("")).then_some(replica.member));
+    let change = SettingChange { node: replica.member, setting: SETTING, value: needed.to_string() };
+    Some(with_changes(finding, &[change]))
+}
