@@ -252,6 +252,8 @@ defaults:
     failover_traffic_seconds: 30s
     # keys_flushed: how long the check goes on reporting a FLUSHALL or FLUSHDB.
     flush_recent_seconds: 15m
+    # persistence_failing: a running save or AOF rewrite is reported after this time, if that is far longer than usual.
+    save_duration_seconds: 20m
     # clock_skew: allowed difference between the clocks of two nodes.
     clock_skew_seconds: 1s
     # cert_expiring: fires when a certificate expires in less than this time.

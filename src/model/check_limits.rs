@@ -205,6 +205,10 @@ pub struct Limits {
     /// `keys_flushed`: how long a flush is reported.
     #[serde(deserialize_with = "units::seconds")]
     pub flush_recent_seconds: f64,
+    /// `persistence_failing`: shortest time after which a running save or rewrite is reported.
+    #[doc(hidden)]
+    #[serde(deserialize_with = "units::seconds")]
+    pub save_duration_seconds: f64,
     /// `clock_skew`: difference between the clocks of two nodes.
     #[serde(deserialize_with = "units::seconds")]
     pub clock_skew_seconds: f64,
@@ -272,6 +276,7 @@ impl Default for Limits {
             failover_traffic_ratio: 0.7,
             failover_traffic_seconds: 30.0,
             flush_recent_seconds: 900.0,
+            save_duration_seconds: 1200.0,
             clock_skew_seconds: 1.0,
             certificate_remaining_seconds: 1_209_600.0,
         }

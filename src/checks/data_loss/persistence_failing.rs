@@ -3,12 +3,17 @@
 //! points somebody ran BGSAVE, perhaps for a backup: its failure is reported for a day, because no later save may correct the
 //! status.
 //!
-//! A primary then refuses writes (MISCONF): after a failed AOF write, and after a failed RDB save if it has save points and
+//! A save or rewrite that runs far longer than usual fails, too, unless it is a full sync.
+//!
+//! A primary refuses writes (MISCONF): after a failed AOF write, and after a failed RDB save if it has save points and
 //! `stop-writes-on-bgsave-error yes`. `commands_refused` reports whether clients are affected.
+
+mod long_save;
 
 use super::last_copies::find_replicas_that_cannot_save;
 use crate::checks::prelude::*;
 use crate::checks::remembered::{failed_save, observed_seconds};
+use long_save::LongSave;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "persistence_failing",
@@ -49,15 +54,30 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     let relevant = STATUS.iter().filter(|(_, _, of_aof)| if *of_aof { aof } else { saves_rdb });
     let failed = relevant.filter(|(_, field, _)| node.text(field).is_some_and(|status| status == "err"));
     let failed: Vec<&str> = failed.map(|(what, _, _)| *what).collect();
-    if failed.is_empty() {
+    let mut long_save = LongSave::find(context, node);
+    match long_save.as_ref().map(|save| save.is_full_sync(context, node)) {
+        Some(Some(true)) => long_save = None,
+        Some(None) if failed.is_empty() => {
+            return Unknown(format!(
+                "the long save of {node} may be a full sync of a replica that does not reply"
+            ));
+        }
+        _ => {}
+    }
+    if failed.is_empty() && long_save.is_none() {
         return Clear;
     }
     let refuses = refuses_writes(node, &failed);
-    let summary = format!(
-        "Persistence failing on {node}: the last {} failed{}.",
+    let failure = format!(
+        "last {} failed{}.",
         failed.join(" and the last "),
         if refuses == Some(true) { ", so it refuses writes (MISCONF)" } else { "" }
     );
+    let summary = match &long_save {
+        Some(save) if failed.is_empty() => save.describe(node),
+        Some(save) => format!("{} The {failure}", save.describe(node)),
+        None => format!("Persistence failing on {node}: the {failure}"),
+    };
     let saved = node.snapshot.last_saved_at();
     // A new AOF replaces one that a failed write may have damaged.
     let has_failed = |is_rdb: bool| failed.iter().any(|what| (*what == "RDB save") == is_rdb);
@@ -70,7 +90,20 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         .with_nodes("FAILING", find_replicas_that_cannot_save(context, node.member))
         .with_nodes("SAVING", has_failed(true).then_some(node.member))
         .with_nodes("REWRITING", has_failed(false).then_some(node.member));
-    finding.into()
+    match long_save {
+        Some(save) => with_long_save(finding, node, &save, failed.is_empty()).into(),
+        None => finding.into(),
+    }
+}
+
+/// Selects the steps that end a long save. After an earlier failure, the node saves again only with the steps for that failure.
+fn with_long_save(finding: Finding, node: Node<'_>, save: &LongSave, may_save: bool) -> Finding {
+    finding
+        .in_situation(if save.progress.is_some() { "save_is_slow" } else { "save_hangs" })
+        .with_evidence("running", Seconds(save.seconds))
+        .with_optional_evidence("previous_duration", save.previous.map(Seconds))
+        .with_nodes("SAVING", (may_save && save.is_rdb).then_some(node.member))
+        .with_nodes("REWRITING", (may_save && !save.is_rdb).then_some(node.member))
 }
 
 /// Whether the node refuses writes because of the failure; `None` if it does not report its settings.

@@ -31,6 +31,8 @@ pub(super) static SCENES: &[Scene] = &[
     }),
     Scene("commands_refused saving_fails", fail_to_save),
     Scene("persistence_failing", fail_to_save),
+    Scene("persistence_failing save_hangs", |name| hang_child(name, "save 3600 1", "BGSAVE")),
+    Scene("persistence_failing save_hangs", |name| hang_child(name, "appendonly yes", "BGREWRITEAOF")),
     Scene("commands_refused primaries_wait", |name| {
         let mut stage = Stage::new(name, without_failover().conf("appendonly yes").node_timeout_ms(5000));
         // A primary waits for two seconds by its clock after its start.
@@ -128,6 +130,22 @@ fn fail_to_save(name: &'static str) -> Outcome {
     let _client = stage.keep_sending("SET {06S} 1");
     stage.follow_up_to("repair_disk");
     std::fs::remove_dir(file).expect("removed");
+    stage.finish()
+}
+
+/// Stops the child process that a command starts.
+fn hang_child(name: &'static str, persistence: &str, command: &str) -> Outcome {
+    let shape = without_failover().conf(persistence);
+    let mut stage = Stage::with_config(name, shape, "limits: {save_duration_seconds: 8s}");
+    stage.change(&stage.primary, "CONFIG SET rdb-key-save-delay 1000000");
+    stage.await_reply(&stage.primary, command, "started");
+    stage.change(&stage.primary, "CONFIG SET rdb-key-save-delay 0");
+    let server = stage.cluster.pid(&stage.primary);
+    let child = std::fs::read_to_string(format!("/proc/{server}/task/{server}/children")).expect("a child");
+    signal(child.trim().parse().expect("one process"), "STOP");
+    stage.fill_in("PID", child.trim());
+    stage.follow_until("End");
+    stage.change(&stage.primary, "SET {06S} 1");
     stage.finish()
 }
 

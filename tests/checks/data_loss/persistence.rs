@@ -10,7 +10,7 @@ use redis_cluster_exporter::model::reply::Reply;
 use crate::checks::check_groups::NODE_CHECKS;
 use crate::checks::polls::{POLL, find_evidence, healthy, poll_all_with, poll_once, setup};
 use crate::common::scenario::{Analyzer, analyze};
-use crate::common::simulated_cluster::Cluster;
+use crate::common::simulated_cluster::{Cluster, Link};
 
 #[test]
 fn failed_persistence_is_reported() {
@@ -76,4 +76,62 @@ fn failed_save_does_not_matter_without_persistence() {
     let unknown = healthy().info("m1", "rdb_last_bgsave_status", "err");
     let unknown = unknown.refuse("m1", CommandId::ConfigGet, "NOPERM no permissions");
     assert_eq!(analyze(&unknown).findings("persistence_failing").len(), 1, "save points are not known");
+}
+
+const CODE: &str = "persistence_failing";
+
+fn saving_for(seconds: &str, previous: &str) -> Cluster {
+    let cluster = healthy().info("m1", "rdb_bgsave_in_progress", "1");
+    cluster.info("m1", "rdb_current_bgsave_time_sec", seconds).info(
+        "m1",
+        "rdb_last_bgsave_time_sec",
+        previous,
+    )
+}
+
+#[test]
+fn save_or_rewrite_that_runs_far_longer_than_usual_is_reported() {
+    let hung = poll_once(&saving_for("1468800", "11"));
+    let summary = &hung.finding(CODE).summary;
+    assert!(
+        summary.contains("its background save hangs, and has run for 17.0 d. The previous one took 11 s."),
+        "{summary}"
+    );
+    hung.assert_steps(CODE, &["Find the child", "End that child", "Save `10.0.0.1:6379`"]);
+    let rewrite = healthy().info("r1", "aof_rewrite_in_progress", "1").info(
+        "r1",
+        "aof_current_rewrite_time_sec",
+        "1300",
+    );
+    poll_once(&rewrite).assert_steps(CODE, &["Find the child", "End that child", "Rewrite the AOF"]);
+    assert_eq!(
+        poll_once(&saving_for("20000", "1468800")).findings(CODE).len(),
+        1,
+        "the previous one hung, too"
+    );
+
+    let large = saving_for("1300", "0").info("m1", "used_memory", "90000000000");
+    for usual in [saving_for("1100", "11"), saving_for("2000", "900"), large] {
+        assert!(poll_once(&usual).is_clear(CODE));
+    }
+}
+
+#[test]
+fn child_that_still_writes_keys_is_not_ended() {
+    let writing = saving_for("1300", "11").info("m1", "current_save_keys_total", "1000");
+    let writing = writing.info("m1", "current_save_keys_processed", "400");
+    let slow = poll_once(&writing);
+    assert!(slow.finding(CODE).summary.contains("is too slow, and has written 40 % of the keys in 22 min"));
+    slow.assert_steps(CODE, &["Find out what", "Let the child process finish"]);
+    assert_eq!(
+        poll_once(&writing.info("m1", "current_cow_size_age", "1200")).finding(CODE).situation,
+        "save_hangs"
+    );
+}
+
+#[test]
+fn long_save_is_a_full_sync_only_if_a_replica_of_the_node_reports_one() {
+    let long = saving_for("5000", "11");
+    assert!(analyze(&long.clone().link("r1", Link::Syncing)).is_clear(CODE));
+    assert_eq!(analyze(&long.link("r2", Link::Syncing)).findings(CODE).len(), 1);
 }

@@ -1,0 +1,85 @@
+//! A child process that has written an RDB file or an AOF for far longer than usual. A server runs one child at a time, so no other
+//! save, rewrite or full sync can start.
+
+use crate::checks::prelude::*;
+use crate::model::formats::format_percent;
+
+/// How many times longer than usual it must have run.
+const FACTOR: f64 = 4.0;
+/// Bytes of memory that a child writes per second: on a fast host, and on a very slow one.
+const FAST: f64 = 100e6;
+const SLOW: f64 = 2e6;
+/// Seconds that the previous save may have taken on any dataset, and still be usual.
+const MAX_USUAL_SECONDS: f64 = 3600.0;
+/// Seconds without a report from the child after which it hangs. It reports every few seconds while it writes keys.
+const MAX_SILENCE: f64 = 600.0;
+
+/// A save or rewrite that takes too long.
+pub(super) struct LongSave {
+    pub(super) is_rdb: bool,
+    pub(super) seconds: f64,
+    /// The seconds of the previous one.
+    pub(super) previous: Option<f64>,
+    /// The share of the keys that it has written, if it still reports its progress.
+    pub(super) progress: Option<f64>,
+}
+
+impl LongSave {
+    /// `None` if the node has no such child.
+    pub(super) fn find(context: &Context<'_>, node: Node<'_>) -> Option<Self> {
+        let is_rdb = node.text("rdb_bgsave_in_progress") == Some("1");
+        let (current, last) = match is_rdb {
+            true => ("rdb_current_bgsave_time_sec", "rdb_last_bgsave_time_sec"),
+            false => ("aof_current_rewrite_time_sec", "aof_last_rewrite_time_sec"),
+        };
+        let seconds = node.unsigned(current)? as f64;
+        let previous = node.unsigned(last).map(|seconds| seconds as f64);
+        // The dataset may have been much smaller at the previous save, and that save may have hung, too.
+        let used = node.amount("used_memory") as f64;
+        let usual = previous.unwrap_or(0.0).min(MAX_USUAL_SECONDS.max(used / SLOW)).max(used / FAST);
+        let limit = context.limits.save_duration_seconds.max(usual * FACTOR);
+        (seconds >= limit).then(|| Self { is_rdb, seconds, previous, progress: read_progress(node, seconds) })
+    }
+
+    /// The sentences about it.
+    pub(super) fn describe(&self, node: Node<'_>) -> String {
+        let what = if self.is_rdb { "background save" } else { "AOF rewrite" };
+        let state = match self.progress {
+            Some(share) => format!("is too slow, and has written {} of the keys in", format_percent(share)),
+            None => "hangs, and has run for".to_owned(),
+        };
+        let previous =
+            self.previous.map(|seconds| format!("The previous one took {}. ", format_seconds(seconds)));
+        format!(
+            "Persistence failing on {node}: its {what} {state} {}. {}No other save, rewrite or full sync can start.",
+            format_seconds(self.seconds),
+            previous.unwrap_or_default()
+        )
+    }
+
+    /// Whether it sends a full sync: only the replica shows that. `None` if a replica that may get one does not reply.
+    pub(super) fn is_full_sync(&self, context: &Context<'_>, node: Node<'_>) -> Option<bool> {
+        let view = context.view;
+        // Pasted INFO does not show whose replica a node is.
+        let is_replica = |other: &&Member| {
+            other.id != node.member.id
+                && other.primary.map_or(view.is_pasted, |primary| primary == node.member.id)
+        };
+        let mut replicas = view.members.iter().filter(is_replica);
+        if !self.is_rdb || replicas.clone().any(|it| it.link().is_some_and(|link| link.sync_in_progress)) {
+            return Some(self.is_rdb);
+        }
+        let mut connected = node.member.replication().into_iter().flat_map(|own| &own.replicas);
+        let may_get_sync = connected.any(|replica| replica.state == "wait_bgsave")
+            && replicas.any(|it| it.query_error().is_some() && !it.is_failed);
+        (!may_get_sync).then_some(false)
+    }
+}
+
+/// The share of the keys that a child has written, unless it has reported nothing for long, or for most of its life.
+fn read_progress(node: Node<'_>, seconds: f64) -> Option<f64> {
+    let silence = node.unsigned("current_cow_size_age")? as f64;
+    let written = node.unsigned("current_save_keys_processed").filter(|keys| *keys > 0)?;
+    let share = written as f64 / node.amount("current_save_keys_total").max(written) as f64;
+    (silence < MAX_SILENCE.min(seconds / 2.0)).then_some(share)
+}
