@@ -420,6 +420,7 @@ components:
               - $ref: "#/components/schemas/SlotEvent"
               - $ref: "#/components/schemas/TrafficEvent"
               - $ref: "#/components/schemas/FlushEvent"
+              - $ref: "#/components/schemas/EvictionEvent"
               - $ref: "#/components/schemas/SettingEvent"
               - $ref: "#/components/schemas/OpenedEvent"
               - $ref: "#/components/schemas/ClosedEvent"
@@ -479,6 +480,20 @@ components:
         node_id: { $ref: "#/components/schemas/NodeId" }
         command: { enum: [FLUSHALL, FLUSHDB, null], description: Null if CONFIG RESETSTAT has erased it. }
         keys: { type: integer, description: "Number of removed keys, as of the last poll before the flush." }
+    EvictionEvent:
+      type: object
+      required: [at, kind, node, node_id, keys, share, cause, summary]
+      properties:
+        at: { type: number, description: The poll that showed the end of the mass eviction. }
+        kind: { const: keys_evicted }
+        node: { $ref: "#/components/schemas/Label" }
+        node_id: { $ref: "#/components/schemas/NodeId" }
+        keys: { type: integer, description: Number of keys before it. }
+        share: { type: number, description: The share of these keys that was lost. }
+        cause:
+          enum: [clients, backlog, cluster_bus, scripts, maxmemory, larger_values, unknown]
+          description: What took the memory of the keys. The first four are kinds of buffers.
+        summary: { type: string }
     SettingEvent:
       type: object
       required: [at, kind, setting, before, value, nodes]

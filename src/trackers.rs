@@ -47,7 +47,7 @@ use failover::{ClientListResult, TopologyTracker, TrafficTracker};
 use forecasts::ForecastTracker;
 use load::{LoadTracker, NodeLoad, SeriesTracker};
 use membership::{ForgottenNodes, SeparateClusters};
-use memory::{FullestSlotTracker, HitRateTracker};
+use memory::{DefragmentationTracker, FullestSlotTracker, HitRateTracker};
 use migrations::{MigrationTracker, SlotTransferTracker, update_statuses};
 use node_states::NodeStateTracker;
 use previous_poll::{LastReplies, PreviousPoll};
@@ -119,6 +119,8 @@ pub(crate) struct Trackers {
     new_connections: NewConnectionTracker,
     #[serde(skip)]
     fullest_slots: FullestSlotTracker,
+    #[serde(skip)]
+    defragmentation: DefragmentationTracker,
     #[serde(skip)]
     replication: ReplicationTracker,
     #[serde(skip)]
@@ -227,6 +229,7 @@ impl Trackers {
             data_losses,
             nodes_to_count: &nodes_with_moves | &full_nodes,
             fullest_slots,
+            defragmentation: self.defragmentation.update(view),
             flushes,
             counter_rates,
             hit_rates,
@@ -319,7 +322,12 @@ impl Trackers {
 
     /// Takes the events that are no changes of the topology.
     pub(crate) fn take_events(&mut self) -> Vec<Event> {
-        let events = self.settings.events.drain(..).chain(self.traffic.events.drain(..));
+        let events = self
+            .settings
+            .events
+            .drain(..)
+            .chain(self.hit_rates.events.drain(..))
+            .chain(self.traffic.events.drain(..));
         events.chain(self.flushes.events.drain(..)).chain(self.load.stalls.events.drain(..)).collect()
     }
 }

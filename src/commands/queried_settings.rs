@@ -2,9 +2,10 @@
 
 /// Settings that are queried with a single CONFIG GET. They are listed by name, because `*` would also return
 /// passwords. Redis 6.2 replies to several names with an error, and gets one command for each.
-pub const QUERIED_SETTINGS: [&str; 56] = [
+pub const QUERIED_SETTINGS: [&str; 58] = [
     // It must stay the first one: captures name the file of the reply after it.
     "appendonly",
+    "active-defrag-cycle-min",
     "active-defrag-ignore-bytes",
     "active-defrag-threshold-lower",
     "activedefrag",
@@ -31,6 +32,7 @@ pub const QUERIED_SETTINGS: [&str; 56] = [
     "cluster-replica-validity-factor",
     "cluster-require-full-coverage",
     "dual-channel-replication-enabled",
+    "jemalloc-bg-thread",
     "lazyfree-lazy-expire",
     "lua-time-limit",
     "maxclients",

@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use crate::checks::find_check;
 use crate::model::cluster_nodes::NodeId;
 use crate::model::event_log::flush_command::FlushCommand;
+use crate::model::event_log::mass_eviction::MassEviction;
 use crate::model::event_log::restart::Restart;
 use crate::model::event_log::setting_event::SettingEvent;
 use crate::model::event_log::stall::Stall;
@@ -63,6 +64,8 @@ pub(super) struct AddedEvents(Vec<(MonotonicTime, AddedEvent)>);
 struct AddedEvent {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     node_restarted: Option<Restart>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    keys_evicted: Option<MassEviction>,
 }
 
 /// Divides the events of a log between the two lists.
@@ -107,6 +110,10 @@ fn convert_event(event: Event) -> Either<StoredEvent, AddedEvent> {
         Event::FindingClosed { check, severity, subject, since, reason } => {
             StoredEvent::FindingClosed { check: check.to_owned(), severity, subject, since, reason }
         }
+        Event::KeysEvicted(eviction) => {
+            added.keys_evicted = Some(eviction);
+            return Either::Right(added);
+        }
         Event::NodeRestarted(restart) => {
             added.node_restarted = Some(restart);
             return Either::Right(added);
@@ -117,7 +124,7 @@ fn convert_event(event: Event) -> Either<StoredEvent, AddedEvent> {
 
 impl AddedEvent {
     fn into_event(self) -> Option<Event> {
-        self.node_restarted.map(Event::NodeRestarted)
+        self.node_restarted.map(Event::NodeRestarted).or(self.keys_evicted.map(Event::KeysEvicted))
     }
 }
 

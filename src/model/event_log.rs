@@ -1,6 +1,7 @@
 //! Log of the latest events of a cluster: topology changes, changed settings, and findings that were opened or closed.
 
 pub(crate) mod flush_command;
+pub(crate) mod mass_eviction;
 pub(crate) mod restart;
 pub(crate) mod setting_event;
 pub(crate) mod stall;
@@ -15,6 +16,7 @@ use super::cluster_view::Member;
 use super::finding::{Severity, Subject};
 use super::time::MonotonicTime;
 use flush_command::FlushCommand;
+use mass_eviction::MassEviction;
 use restart::Restart;
 use setting_event::SettingEvent;
 use stall::{Stall, StallCause};
@@ -77,6 +79,9 @@ pub enum Event {
         /// Number of keys in the last poll before it.
         keys: u64,
     },
+    /// A primary has evicted a large share of its keys at once.
+    #[doc(hidden)]
+    KeysEvicted(MassEviction),
     /// A setting has another value on some nodes.
     #[doc(hidden)]
     SettingChanged(SettingEvent),
@@ -89,13 +94,14 @@ pub enum Event {
 }
 
 impl Event {
-    /// Stable short name: one of [`TopologyChange::kind`], `traffic_returned`, `keys_flushed`, `node_stalled`,
+    /// Stable short name: one of [`TopologyChange::kind`], `traffic_returned`, `keys_flushed`, `keys_evicted`, `node_stalled`,
     /// `node_restarted`, `setting_changed`, `finding_opened` or `finding_closed`.
     pub fn kind(&self) -> &'static str {
         match self {
             Self::TopologyChanged(event) => event.change.kind(),
             Self::TrafficReturned { .. } => "traffic_returned",
             Self::KeysFlushed { .. } => "keys_flushed",
+            Self::KeysEvicted(_) => "keys_evicted",
             Self::SettingChanged(_) => "setting_changed",
             Self::NodeStalled(_) => "node_stalled",
             Self::NodeRestarted(_) => "node_restarted",
@@ -193,6 +199,7 @@ fn ring_index(what: &Event) -> usize {
     match what {
         Event::FindingOpened { .. } | Event::FindingClosed { .. } => 0,
         Event::TopologyChanged(NodeChange { change: TopologyChange::SlotsMoved { .. }, .. })
+        | Event::KeysEvicted(_)
         | Event::KeysFlushed { .. }
         | Event::NodeStalled(_)
         | Event::NodeRestarted(_) => 1,

@@ -192,6 +192,14 @@ fn event_to_json(record: &LoggedEvent, log: &EventLog, now: Now) -> Json {
         Event::KeysFlushed { node, id, command, keys } => {
             json!({ "node": &**node, "node_id": id.to_string(), "command": command.name(), "keys": keys })
         }
+        Event::KeysEvicted(eviction) => json!({
+            "node": &*eviction.label,
+            "node_id": eviction.node.to_string(),
+            "keys": eviction.keys,
+            "share": eviction.share,
+            "cause": eviction.cause.as_str(),
+            "summary": eviction.describe(),
+        }),
         Event::SettingChanged(SettingEvent { setting, before, now, nodes }) => {
             json!({ "setting": setting, "before": before, "value": now, "nodes": nodes })
         }

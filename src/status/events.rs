@@ -135,6 +135,9 @@ pub(super) fn render_events(records: &[&LoggedEvent], log: &EventLog) -> Markup 
         Event::KeysFlushed { node, command, keys, .. } => html! {
             span { (render_name(node)) " lost " (format_count(*keys, "key")) " to " b { (command.describe()) } }
         },
+        Event::KeysEvicted(eviction) => {
+            html! { span { b { "mass eviction" } ": " bdi { (truncate(&eviction.describe())) } } }
+        }
         Event::NodeStalled(stall) => {
             html! { span { b { "stall" } ": " bdi { (truncate(&stall.describe())) } } }
         }

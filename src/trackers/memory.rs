@@ -1,10 +1,13 @@
-//! The slot with most keys on each node, and the hit rate of each shard.
+//! The slot with most keys on each node, the work of active defragmentation, and the hit rate and mass evictions of each shard.
 //!
-//! Checks may read `FullestSlot` and `HitRate`.
+//! Checks may read `FullestSlot`, `Defragmentation` and `HitRate`.
 
+mod defragmentation;
 mod fullest_slots;
 mod hit_rates;
 
+pub(super) use defragmentation::DefragmentationTracker;
+pub(crate) use defragmentation::{Defragmentation, DefragmentationWork};
 pub(crate) use fullest_slots::FullestSlot;
 pub(super) use fullest_slots::FullestSlotTracker;
 pub(crate) use hit_rates::HitRate;

@@ -9,7 +9,7 @@ use super::data_loss::{DataLoss, Flushes, KeyHistory, MovedLoss, OrphanedKeys};
 use super::failover::{ChangeTotals, Failover, FailoverTraffic};
 use super::forecasts::{Forecast, NodeBuffer};
 use super::load::{HotSlot, NodeLoad, ShardSeries};
-use super::memory::{FullestSlot, HitRate};
+use super::memory::{Defragmentation, FullestSlot, HitRate};
 use super::migrations::{Reshard, SlotTransfer, TransferTotals};
 use super::node_states::{ChangedSetting, StateFailure};
 use super::replication::{FullSyncs, ReplicationLag};
@@ -127,6 +127,9 @@ pub struct HistorySummary {
     /// The slot with most keys of each owner of slots, where that is known.
     #[doc(hidden)]
     pub fullest_slots: BTreeMap<NodeId, FullestSlot>,
+    /// The recent work of active defragmentation, on the nodes that use it.
+    #[doc(hidden)]
+    pub defragmentation: BTreeMap<NodeId, Defragmentation>,
     /// Whether the polls are read from captures, so that no further poll can follow.
     #[doc(hidden)]
     pub is_from_captures: bool,

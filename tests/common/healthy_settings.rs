@@ -1,7 +1,8 @@
 //! Settings of a healthy server.
 
 /// Every setting that the exporter reads, with a harmless value.
-pub(super) const HEALTHY_SETTINGS: [(&str, &str); 56] = [
+pub(super) const HEALTHY_SETTINGS: [(&str, &str); 58] = [
+    ("active-defrag-cycle-min", "1"),
     ("active-defrag-ignore-bytes", "104857600"),
     ("active-defrag-threshold-lower", "10"),
     ("activedefrag", "no"),
@@ -29,6 +30,7 @@ pub(super) const HEALTHY_SETTINGS: [(&str, &str); 56] = [
     ("cluster-replica-validity-factor", "10"),
     ("cluster-require-full-coverage", "yes"),
     ("dual-channel-replication-enabled", "no"),
+    ("jemalloc-bg-thread", "yes"),
     ("lazyfree-lazy-expire", "no"),
     ("lua-time-limit", "5000"),
     ("maxclients", "10000"),

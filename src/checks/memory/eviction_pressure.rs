@@ -1,5 +1,6 @@
 //! A primary evicts keys that are still needed: it evicts, and the hit rate of its shard has been lower than in the recent past for
-//! minutes. Or it has evicted most of its keys at once, and the hit rate is lower since then. `trackers::memory` decides what counts as lower.
+//! minutes. Or it has evicted many of its keys at once, and the hit rate is lower since then: the finding then names the cause of
+//! that mass eviction. `trackers::memory` decides what counts as lower.
 //!
 //! A cache that evicts and keeps its hit rate is healthy, whether its keys have a TTL or not. While a primary evicts, the result is
 //! unknown without reads, and until the exporter has observed some minutes. A node that cannot evict (`maxmemory 0`, `noeviction`) is
@@ -8,9 +9,10 @@
 //! Captures rarely cover minutes, and no further poll follows them. In them, a collapse below the hit rate since the start of the
 //! node counts, too.
 
+mod mass_eviction;
+
 use super::steps_for_full_memory::with_steps_for_full_memory;
 use crate::checks::prelude::*;
-use crate::model::formats::format_percent;
 use crate::trackers::memory::HitRate;
 
 pub(in crate::checks) static CHECK: Check = check! {
@@ -59,18 +61,19 @@ fn evaluate_primary(context: &Context<'_>, node: Node<'_>, rates: Option<&HitRat
     };
     let decrease = rates.decrease.map(|it| (f64::from(it.hit_rate), f64::from(it.usual), "before"));
     let decrease = decrease.or_else(|| find_collapse_in_captures(context, node, rates));
-    let lost_keys = rates.decrease.and_then(|it| it.lost_keys).map(f64::from);
-    let Some((hit_rate, before, when)) = decrease.filter(|_| evicted > 0.0 || lost_keys.is_some()) else {
+    let loss = rates.decrease.and_then(|it| Some((it.lost_keys?, it.cause)));
+    let Some((hit_rate, before, when)) = decrease.filter(|_| evicted > 0.0 || loss.is_some()) else {
         return Clear.or_unknown(find_doubt(node, rates, evicted));
     };
     let (keys, with_ttl) = node.snapshot.count_keys().unwrap_or_default();
-    let amount = match lost_keys {
-        Some(share) => format!("{} of the keys", format_percent(share)),
-        None => format!("{evicted:.1} keys/s"),
+    let eviction = match loss {
+        Some((share, cause)) => format!("{}.", cause.describe(&node.member.label, share)),
+        None => {
+            format!("{evicted:.1} keys/s evicted by {node}, at its maxmemory of {}:", format_bytes(maxmemory))
+        }
     };
     let summary = format!(
-        "{amount} evicted by {node}, at its maxmemory of {}: {:.1} % of reads find their key, {:.1} % did {when}.",
-        format_bytes(maxmemory),
+        "{eviction} {:.1} % of reads find their key, {:.1} % did {when}.",
         hit_rate * 100.0,
         before * 100.0
     );
@@ -83,7 +86,11 @@ fn evaluate_primary(context: &Context<'_>, node: Node<'_>, rates: Option<&HitRat
         .with_evidence("hit_rate_before", Ratio(before))
         .with_optional_evidence("hit_rate_fell_at", rates.decrease.map(|it| context.time(it.since)))
         .with_evidence("keys_without_ttl", Count(keys.saturating_sub(with_ttl)));
-    with_steps_for_full_memory(context, finding, node).into()
+    let Some((share, cause)) = loss else { return with_steps_for_full_memory(context, finding, node).into() };
+    let finding = finding
+        .with_evidence("evicted_share", Ratio(f64::from(share)))
+        .with_evidence("evicted_by", cause.as_str());
+    mass_eviction::with_steps_for_cause(context, finding, node, cause).into()
 }
 
 /// The present hit rate, the one that it is compared with, and the words for the time of that one.

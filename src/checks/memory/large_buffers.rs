@@ -69,13 +69,11 @@ pub(super) fn find_large_buffers<'a>(nodes: &[Node<'a>], limit: MemoryLimit) -> 
 
 /// Bytes of a kind of buffer that count towards a limit and that steps can free.
 fn measure(node: Node<'_>, kind: BufferKind, limit: MemoryLimit) -> u64 {
-    let bytes = node.measure_buffer(kind);
+    let bytes = node.measure_counted_buffer(kind);
     match kind {
         BufferKind::Backlog if bytes < 2 * DEFAULT_BACKLOG => 0,
-        BufferKind::Scripts => {
-            let (engines, outside) = node.script_engine_memory();
-            let not_counted = if matches!(limit, MemoryLimit::Host(_)) { 0 } else { outside };
-            bytes.saturating_add(engines - not_counted)
+        BufferKind::Scripts if matches!(limit, MemoryLimit::Host(_)) => {
+            bytes.saturating_add(node.script_engine_memory().1)
         }
         _ => bytes,
     }

@@ -1,7 +1,10 @@
 //! The kinds of buffers in the memory of a node, and their fields in INFO.
 
+use serde::{Deserialize, Serialize};
+
 /// Memory of a node that is no data. The kinds do not overlap.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
 pub(crate) enum BufferKind {
     /// Requests and replies of clients, subscribers included.
     Clients,

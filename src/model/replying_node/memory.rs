@@ -3,7 +3,20 @@
 use super::Node;
 use super::buffer_kinds::BufferKind;
 
+/// INFO fields that are 1 while the node has a child process.
+const CHILD_PROCESSES: [&str; 4] = [
+    "rdb_bgsave_in_progress",
+    "aof_rewrite_in_progress",
+    "module_fork_in_progress",
+    "slot_migration_fork_in_progress",
+];
+
 impl Node<'_> {
+    /// Whether it has a child process, which shares its memory to write a file or to feed another node.
+    pub(crate) fn has_child_process(&self) -> bool {
+        CHILD_PROCESSES.iter().any(|field| self.text(field) == Some("1"))
+    }
+
     /// The `maxmemory` of the node, in bytes; `None` if it has no limit.
     pub(crate) fn maxmemory(&self) -> Option<u64> {
         self.unsigned("maxmemory").filter(|limit| *limit > 0)
@@ -33,6 +46,13 @@ impl Node<'_> {
     pub(crate) fn measure_buffer(&self, kind: BufferKind) -> u64 {
         // Valkey 9 counts a value for each reply that refers to it, although it keeps no copy.
         self.amount(kind.field()).min(self.unsigned("used_memory").unwrap_or(u64::MAX))
+    }
+
+    /// The same, and for scripts also the part of their engines that counts towards `maxmemory`.
+    pub(crate) fn measure_counted_buffer(&self, kind: BufferKind) -> u64 {
+        let (engines, outside) =
+            if kind == BufferKind::Scripts { self.script_engine_memory() } else { (0, 0) };
+        self.measure_buffer(kind).saturating_add(engines - outside)
     }
 
     /// Bytes of these kinds of buffers together.

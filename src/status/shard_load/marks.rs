@@ -188,6 +188,7 @@ fn identify_problem(event: &Event) -> Option<(&'static str, &'static str, String
         Event::TopologyChanged(NodeChange { node, change: TopologyChange::SlotsMoved { .. }, .. }) => {
             Some((event.kind(), "", node.to_string()))
         }
+        Event::KeysEvicted(eviction) => Some((event.kind(), "", eviction.label.to_string())),
         Event::NodeStalled(stall) => Some((event.kind(), "", stall.label.to_string())),
         Event::NodeRestarted(restart) => Some((event.kind(), "", restart.label.to_string())),
         _ => None,
@@ -200,6 +201,7 @@ fn list_shards<'a>(logged: &'a LoggedEvent, view: &'a ClusterView) -> Vec<&'a st
     match &logged.event {
         Event::TopologyChanged(change) => of_node(change.id),
         Event::TrafficReturned { id, .. } | Event::KeysFlushed { id, .. } => of_node(*id),
+        Event::KeysEvicted(eviction) => of_node(eviction.node),
         Event::NodeStalled(stall) => of_node(stall.node),
         Event::NodeRestarted(restart) => of_node(restart.node),
         Event::SettingChanged(change) => find_shards(&change.nodes, view),

@@ -4,6 +4,7 @@
 //! since the start of a server are not used: they may show a workload that has been over for weeks.
 
 mod counts;
+mod eviction_cause;
 mod mass_eviction;
 mod search;
 mod series;
@@ -14,6 +15,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use crate::model::cluster_view::ClusterView;
+use crate::model::event_log::Event;
 use crate::model::grouping::group_by;
 use crate::model::replying_node::Node;
 use crate::trackers::previous_poll::PreviousPoll;
@@ -26,6 +28,9 @@ pub(crate) use series::HitRate;
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(in crate::trackers) struct HitRateTracker {
     shards: BTreeMap<Arc<str>, Series>,
+    /// New events, until they are taken.
+    #[serde(skip)]
+    pub(in crate::trackers) events: Vec<Event>,
 }
 
 impl HitRateTracker {
@@ -53,15 +58,19 @@ impl HitRateTracker {
         self.shards.retain(|name, _| shards.contains_key(name));
         let seconds = last.map_or(0.0, |last| view.polled_at.seconds_since(last.polled_at).max(0.0) as f32);
         for (name, members) in shards {
-            let (mut sum, mut keys) = (Counts { seconds, ..Counts::default() }, None);
+            let (mut sum, mut primary) = (Counts { seconds, ..Counts::default() }, None::<Node<'_>>);
             for node in members.iter().filter_map(|member| view.replying_node(member.id)) {
                 let Some(counts) = count_since_last_reply(node, previous) else { continue };
                 sum = sum.plus(counts);
-                if node.member.is_primary() {
-                    keys = keys.max(Some(node.snapshot.count_keys().unwrap_or_default().0));
+                if node.member.is_primary()
+                    && primary.is_none_or(|other| other.member.keys() < node.member.keys())
+                {
+                    primary = Some(node);
                 }
             }
-            self.shards.entry(Arc::clone(name)).or_default().add_poll(sum, keys, view.polled_at);
+            let ended =
+                self.shards.entry(Arc::clone(name)).or_default().add_poll(sum, primary, view.polled_at);
+            self.events.extend(ended.map(Event::KeysEvicted));
         }
         self.shards.iter().map(|(name, series)| (Arc::clone(name), series.summarize())).collect()
     }

@@ -1,7 +1,8 @@
 //! Scenes in which memory is full, wasted or not resident.
 
-use std::io::{BufRead, BufReader, Write};
+use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
+use std::sync::mpsc::Sender;
 use std::thread::sleep;
 use std::time::Duration;
 
@@ -101,6 +102,34 @@ pub(super) static SCENES: &[Scene] = &[
     Scene("eviction_pressure settings", |name| {
         evict(name, |stage| stage.cluster.all(&["CONFIG", "SET", "maxmemory", "18mb"]))
     }),
+    Scene("eviction_pressure clients_evicted_keys", |name| {
+        let (mut stage, _reader) = start_slow_cache(name);
+        if stage.setting(&stage.primary, "maxmemory-clients").is_empty() {
+            return Err("Redis 7");
+        }
+        let burst = |stage: &Stage| {
+            let mut client = TcpStream::connect(&stage.primary).expect("a connection");
+            for number in (1..=2000).chain(1..=700) {
+                drop(client.write_all(format!("GET {{06S}}{number}\r\n").as_bytes()));
+            }
+            sleep(Duration::from_secs(6));
+        };
+        burst(&stage);
+        stage.follow_all();
+        let count_evicted =
+            |stage: &Stage| stage.cluster.number(&stage.primary, &["INFO", "stats"], "evicted_keys");
+        let before = count_evicted(&stage);
+        burst(&stage);
+        assert!(count_evicted(&stage) - before < 200.0);
+        finish_refilled(stage)
+    }),
+    Scene("eviction_pressure maxmemory_fell", |name| {
+        let (mut stage, _reader) = start_slow_cache(name);
+        stage.change(&stage.primary, "CONFIG SET maxmemory 10mb");
+        stage.follow_all();
+        assert_eq!(stage.setting(&stage.primary, "maxmemory"), (30 << 20).to_string());
+        finish_refilled(stage)
+    }),
     Scene("lua_memory_high scripts", |name| {
         let stage = Stage::new(name, Cluster::of(3, 0));
         load_scripts(&stage, 100);
@@ -120,13 +149,53 @@ pub(super) static SCENES: &[Scene] = &[
         write_and_delete(&stage, 30_000, 10_000, usize::MAX);
         stage.finish()
     }),
-    Scene("fragmentation_elevated", |name| {
+    Scene("fragmentation_elevated free_pages", |name| {
         let stage = Stage::with_config(
             name,
             fragmenting(),
             "limits: {fragmentation_bytes: 40MB, fragmentation_ratio: 1000}",
         );
         write_and_delete(&stage, 30_000, 10_000, usize::MAX);
+        stage.finish()
+    }),
+    Scene("fragmentation_high needs_restart", |name| {
+        let mut stage = Stage::with_config(name, without_failover(), "limits: {fragmentation_bytes: 40MB}");
+        if stage.send(&stage.replica, "CONFIG SET activedefrag yes") != "OK" {
+            return Err("a build that can defragment");
+        }
+        stage.change(&stage.replica, "CONFIG SET active-defrag-ignore-bytes 1mb");
+        // The commands of an open transaction lie between those of one that is discarded, and are never moved.
+        let mut clients = [(); 2].map(|()| TcpStream::connect(&stage.replica).expect("a connection"));
+        clients.iter_mut().for_each(|client| client.write_all(b"MULTI\r\n").expect("sent"));
+        for _ in 0..6000 {
+            for (client, count) in clients.iter_mut().zip([1, 15]) {
+                let commands = format!("*2\r\n$4\r\nECHO\r\n$1200\r\n{}\r\n", "x".repeat(1200));
+                client.write_all(commands.repeat(count).as_bytes()).expect("sent");
+                client.read_exact(&mut vec![0; "+QUEUED\r\n".len() * count]).expect("replies");
+            }
+        }
+        clients[1].write_all(b"DISCARD\r\n").expect("sent");
+        sleep(Duration::from_secs(45));
+        stage.follow_up_to("restart");
+        assert!(stage.has_summary("runs without effect"));
+        stage.restart(&stage.replica);
+        stage.finish()
+    }),
+    Scene("fragmentation_high defragmentation_is_too_slow", |name| {
+        let shape = Cluster::of(3, 0).node_timeout_ms(60_000);
+        let mut stage = Stage::with_config(name, shape, "limits: {fragmentation_bytes: 40MB}");
+        if stage.send(&stage.node(1), "CONFIG SET activedefrag yes") != "OK" {
+            return Err("a build that can defragment");
+        }
+        // With this little CPU time, one pass over so many keys takes minutes.
+        write_and_delete(&stage, 1_200_000, 60, 2);
+        for setting in ["active-defrag-ignore-bytes 1mb", "active-defrag-cycle-max 1", "activedefrag yes"] {
+            stage.change(&stage.primary, &format!("CONFIG SET {setting}"));
+        }
+        sleep(Duration::from_secs(45));
+        stage.follow_until("Give");
+        stage.wait_for("the finding disappears", || !stage.has_summary("Fragmentation"));
+        stage.change(&stage.primary, "CONFIG SET activedefrag no");
         stage.finish()
     }),
     Scene("fragmentation_high gaps_between_objects", |name| {
@@ -206,11 +275,15 @@ fn load_scripts(stage: &Stage, count: usize) {
 
 /// Writes keys, and deletes all but every so many.
 fn write_and_delete(stage: &Stage, keys: usize, size: usize, kept: usize) {
-    let script = format!(
-        "local value = string.rep('x', {size}) for i = 1, {keys} do redis.call('SET', KEYS[1] .. i, value) end \
-         for i = 1, {keys} do if i % {kept} > 0 then redis.call('DEL', KEYS[1] .. i) end end"
-    );
-    assert_eq!(stage.cluster.cli(&stage.primary, &["EVAL", &script, "1", "{06S}"]), "");
+    const BATCH: usize = 50_000;
+    let write = format!("redis.call('SET', KEYS[1] .. i, string.rep('x', {size}))");
+    let delete = format!("if i % {kept} > 0 then redis.call('DEL', KEYS[1] .. i) end");
+    for statement in [write, delete] {
+        for first in (1..=keys).step_by(BATCH) {
+            let script = format!("for i = {first}, {} do {statement} end", keys.min(first + BATCH - 1));
+            assert_eq!(stage.cluster.cli(&stage.primary, &["EVAL", &script, "1", "{06S}"]), "");
+        }
+    }
 }
 
 /// A cache has 20 MB of keys with a TTL, which fit into its memory until the fault.
@@ -229,5 +302,30 @@ fn evict<T>(name: &'static str, fault: fn(&mut Stage) -> T) -> Outcome {
     sleep(Duration::from_secs(90));
     stage.follow_all();
     sleep(Duration::from_secs(90));
+    stage.finish()
+}
+
+/// A cache with 20 MB of keys, whose application needs 40 seconds to read all of them, and writes those that it misses.
+fn start_slow_cache(name: &'static str) -> (Stage, Sender<()>) {
+    let stage = Stage::new(name, limited().conf("maxmemory-policy volatile-random"));
+    let mut client = connect(&stage.cluster, &stage.primary).expect("a connection");
+    let script = "for i = ARGV[1] * 10 + 1, ARGV[1] * 10 + 10 do local key = KEYS[1] .. i \
+                  if redis.call('STRLEN', key) == 0 then redis.call('SETEX', key, 999, ARGV[2]) end end";
+    let fill = "for i = 1, 2000 do redis.call('SETEX', KEYS[1] .. i, 999, string.rep('x', 10000)) end";
+    assert_eq!(stage.cluster.cli(&stage.primary, &["EVAL", fill, "1", "{06S}"]), "");
+    let mut round = 0;
+    let reader = repeat(200, move || {
+        round = (round + 1) % 200;
+        drop(
+            cmd("EVAL").arg(script).arg(1).arg("{06S}").arg(round).arg("x".repeat(10_000)).exec(&mut client),
+        );
+    });
+    sleep(Duration::from_secs(20));
+    (stage, reader)
+}
+
+/// The hit rate must be back for two minutes. That is longer than a stage waits.
+fn finish_refilled(stage: Stage) -> Outcome {
+    sleep(Duration::from_secs(120));
     stage.finish()
 }

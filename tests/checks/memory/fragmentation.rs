@@ -1,9 +1,12 @@
 //! Fragmented memory.
 
+use redis_cluster_exporter::commands::CommandId;
 use redis_cluster_exporter::model::finding::EvidenceValue;
 
 use crate::checks::check_groups::NODE_CHECKS;
 use crate::checks::polls::{find_evidence, healthy, poll_once};
+use crate::checks::timeline::Timeline;
+use crate::common::scenario::{CheckedPoll, commands};
 use crate::common::simulated_cluster::Cluster;
 
 fn with_fragmentation(ratio: &str, bytes: &str) -> Cluster {
@@ -18,8 +21,8 @@ fn fragmented_memory_is_reported() {
     let finding = checked.finding("fragmentation_high");
     assert_eq!(
         finding.summary,
-        "Fragmentation ratio 2.50 on 10.0.0.1:6379, more than 1.50: 300.0 MB lost in addition to 200.0 MB in use, \
-         outside the allocator: fail over, then restart it."
+        "Fragmentation on 10.0.0.1:6379: 290.0 MB are outside the allocator, in transparent huge pages, scripts, modules or TLS, \
+         and no defragmentation frees them. The ratio is 2.50, more than 1.50: 300.0 MB lost in addition to 200.0 MB in use."
     );
     assert_eq!(*find_evidence(finding, "lost_limit"), EvidenceValue::Bytes(100_000_000));
     let inside = with_fragmentation("2.50", "300000000").info("m1", "allocator_frag_bytes", "280000000");
@@ -64,4 +67,112 @@ fn fragmented_memory_is_reported() {
     let saving = Cluster::healthy(1, 0).info("m1", "rdb_bgsave_in_progress", "1");
     assert!(poll_once(&saving).unknown("fragmentation_high").contains("child process"));
     assert!(poll_once(&saving).unknown("fragmentation_elevated").contains("child process"));
+}
+
+const CODE: &str = "fragmentation_high";
+
+fn with_gaps() -> Cluster {
+    with_fragmentation("2.50", "300000000").info("m1", "allocator_frag_bytes", "280000000")
+}
+
+#[track_caller]
+fn assert_cause(checked: &CheckedPoll, words: &str, first_step: &str) {
+    let sentence = checked.finding(CODE).summary.split(". ").next().unwrap();
+    let steps = checked.shown_steps(CODE);
+    assert!(sentence.contains(words) && steps[0].starts_with(first_step), "{sentence}\n{steps:#?}");
+    assert!(checked.firing().contains(&CODE));
+}
+
+/// Polls a node with gaps for three minutes. In each poll, defragmentation moves so many of 1,000 objects and closes so many bytes.
+fn defragment(cluster: Cluster, hits: u64, closed: u64) -> CheckedPoll {
+    let (cluster, mut timeline) = (cluster.setting("m1", "activedefrag", "yes"), Timeline::new());
+    let polls = (1..=36).map(|poll| {
+        let fields = [
+            ("active_defrag_hits", 9_000_000 + poll * hits),
+            ("active_defrag_misses", poll * (1000 - hits)),
+            ("allocator_frag_bytes", 280_000_000 - poll * closed),
+        ];
+        let set =
+            |cluster: Cluster, (field, value): &(&str, u64)| cluster.info("m1", field, &value.to_string());
+        timeline.poll(&fields.iter().fold(cluster.clone(), set), 1)
+    });
+    polls.fold(None, |_, checked| Some(checked)).unwrap()
+}
+
+#[test]
+fn first_sentence_names_the_place_of_the_memory_and_why_it_stays() {
+    let lost = |field| with_fragmentation("2.50", "300000000").info("m1", field, "490000000");
+    let on = with_gaps().setting("m1", "activedefrag", "yes");
+    let futile = on.clone().info("m1", "active_defrag_misses", "900000").info(
+        "m1",
+        "active_defrag_key_misses",
+        "90000",
+    );
+    for (cluster, words, first_step) in [
+        (with_gaps(), "values of other sizes: active defragmentation is off", "Turn on"),
+        (with_gaps().info("m1", "used_memory_peak", "480000000"), "fell from a peak of 480.0 MB", "Turn on"),
+        (
+            on.setting("m1", "active-defrag-ignore-bytes", "1000000000"),
+            "below active-defrag-ignore-bytes (1.0 GB)",
+            "Lower",
+        ),
+        (futile, "runs without effect", "Find what holds"),
+        (
+            with_gaps().refuse("m1", CommandId::ConfigGet, "NOPERM no permissions"),
+            "is off, or its thresholds",
+            "Read the settings",
+        ),
+        (with_gaps().info("m1", "mem_allocator", "libc"), "libc cannot defragment", "Check that"),
+        (lost("allocator_rss_bytes"), "has not returned 490.0 MB of free pages", "Return"),
+        (
+            lost("allocator_rss_bytes").setting("m1", "jemalloc-bg-thread", "no"),
+            "jemalloc-bg-thread is off",
+            "Return",
+        ),
+        (lost("rss_overhead_bytes"), "outside the allocator", "Read `AnonHugePages`"),
+        (lost("allocator_allocated"), "290.0 MB that the server does not count", "Find out which"),
+        (with_fragmentation("2.50", "300000000"), "does not report whether", "Return"),
+    ] {
+        assert_cause(&poll_once(&cluster), words, first_step);
+    }
+}
+
+#[test]
+fn running_defragmentation_is_judged_by_its_last_minute() {
+    let running = |percent| with_gaps().info("m1", "active_defrag_running", percent);
+    assert_cause(
+        &defragment(running("25"), 300, 1_000_000),
+        "is closing 244.0 MB of gaps between objects at 200.0 kB/s",
+        "Let",
+    );
+    assert_cause(&defragment(running("25"), 1, 0), "runs without effect", "Find what holds");
+    assert_cause(&defragment(running("0"), 1, 0), "runs without effect", "Find what holds");
+    assert_cause(&defragment(running("25"), 300, 0), "have not shrunk in", "Let");
+    let slow = defragment(running("2"), 300, 1000);
+    assert_cause(&slow, "runs with 2 % of the CPU time, but is too slow", "Give");
+    let set = |value| format!("redis-cli -h 10.0.0.1 -p 6379 CONFIG SET active-defrag-cycle-min {value}");
+    assert_eq!(commands(&slow, CODE), [set(25), set(1)]);
+}
+
+#[test]
+fn saves_that_never_pause_are_the_cause_where_defragmentation_is_on() {
+    let saving = Cluster::healthy(1, 0).info("m1", "rdb_bgsave_in_progress", "1");
+    let saving = saving.info("m1", "mem_fragmentation_ratio", "2.50").info(
+        "m1",
+        "mem_fragmentation_bytes",
+        "300000000",
+    );
+    let saving = saving.info("m1", "allocator_frag_bytes", "280000000");
+    assert!(Timeline::new().poll(&saving, 36).findings(CODE).is_empty());
+    let (on, mut timeline) = (saving.setting("m1", "activedefrag", "yes"), Timeline::new());
+    assert!(timeline.poll(&on, 20).findings(CODE).is_empty());
+    assert_cause(&timeline.poll(&on, 16), "pauses while a child process saves", "Find out what starts");
+}
+
+#[test]
+fn elevated_fragmentation_has_the_steps_of_its_cause_except_a_restart() {
+    let gaps = with_fragmentation("1.40", "110000000").info("m1", "allocator_frag_bytes", "100000000");
+    poll_once(&gaps).assert_steps("fragmentation_elevated", &["Turn on", "Turn active defragmentation off"]);
+    poll_once(&gaps.info("m1", "mem_allocator", "libc"))
+        .assert_steps("fragmentation_elevated", &["Do nothing"]);
 }

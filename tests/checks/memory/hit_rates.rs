@@ -8,7 +8,7 @@ use redis_cluster_exporter::poll_result;
 use crate::checks::noise::Noise;
 use crate::checks::polls::{healthy, info_on_all, label};
 use crate::checks::timeline::{Timeline, with_keys};
-use crate::common::scenario::{Analyzer, CheckedPoll, analyze, evidence};
+use crate::common::scenario::{Analyzer, CheckedPoll, analyze, commands, evidence};
 use crate::common::simulated_cluster::Cluster;
 
 const CODE: &str = "eviction_pressure";
@@ -252,4 +252,89 @@ fn mass_eviction_is_found_within_seconds_and_stays_while_the_hit_rate_suffers() 
 fn loss_of_keys_is_no_finding_without_evictions_or_without_misses() {
     lose_keys(0).assert_quiet(300, &[(20.0, 0.3)]);
     lose_keys(7_000).assert_quiet(300, &[(20.0, 0.99)]);
+}
+
+/// The fields of the primary in some polls.
+type Polls<'a> = &'a [&'a [(&'a str, u64)]];
+
+/// A cache with 10,000 keys in 200 MB that evicts so many keys in each of these polls. Fields that a poll lacks have their usual value.
+fn evict_in_polls(keys_per_poll: u64, polls: Polls<'_>) -> Cache {
+    let mut cache = Cache { evicts: false, is_replayed: true, ..Cache::new(1) };
+    let usual = with_keys(cache.cluster.clone(), &["m1", "r1"], 10_000);
+    cache.cluster = usual.clone();
+    cache.assert_quiet(20, &[(20.0, 0.99)]);
+    let mut keys = 10_000;
+    for fields in polls {
+        keys -= keys_per_poll;
+        *cache.counters.entry(("m1", "evicted_keys")).or_default() += keys_per_poll;
+        let rest = with_keys(usual.clone(), &["m1", "r1"], keys).info(
+            "m1",
+            "used_memory",
+            &(keys * 20_000).to_string(),
+        );
+        cache.cluster =
+            fields.iter().fold(rest.clone(), |it, (field, value)| it.info("m1", field, &value.to_string()));
+        cache.poll(&[(20.0, keys as f64 / 10_000.0)]);
+        // A limit stays as it is.
+        let limit = fields.iter().find(|(field, _)| *field == "maxmemory");
+        cache.cluster =
+            limit.map_or(rest.clone(), |(field, value)| rest.info("m1", field, &value.to_string()));
+    }
+    cache
+}
+
+fn count_mass_evictions(checked: &CheckedPoll) -> usize {
+    checked.0.history.event_log.newest_first().iter().filter(|it| it.event.kind() == "keys_evicted").count()
+}
+
+const BUFFERS: &[(&str, u64)] = &[("used_memory", 1_000_000_000), ("mem_clients_normal", 940_000_000)];
+
+#[test]
+fn mass_eviction_keeps_its_cause_after_the_cause_has_gone() {
+    let cases: [(Polls<'_>, &str, &str); 5] = [
+        (&[BUFFERS], "buffers of clients grew to 940.0 MB", "clients_evicted_keys"),
+        (
+            &[&[("client_recent_max_output_buffer", 30_000_000)]],
+            "buffers of clients filled",
+            "clients_evicted_keys",
+        ),
+        (&[&[("maxmemory", 60_000_000)]], "its maxmemory fell from 1.0 GB to 60.0 MB", "maxmemory_fell"),
+        (&[&[("used_memory", 1_000_000_000)]], "a big key or larger values", "memory_is_free_again"),
+        (&[&[]], "buffers of clients, a script or a big key", "memory_is_free_again"),
+    ];
+    for (polls, cause, situation) in cases {
+        let mut cache = evict_in_polls(7_000, polls);
+        cache.await_findings(1, 20, &[(20.0, 0.3)]);
+        let checked = cache.assert_findings(1, 20, &[(20.0, 0.3)]);
+        let finding = checked.finding(CODE);
+        let sentence = format!("70 % of the keys evicted by 10.0.0.1:6379, because {cause}");
+        assert!(finding.summary.starts_with(&sentence), "{}", finding.summary);
+        assert_eq!((finding.situation, count_mass_evictions(&checked)), (situation, 1));
+        assert!(checked.firing().contains(&CODE));
+    }
+}
+
+#[test]
+fn gradual_mass_eviction_is_one_event_that_a_state_file_keeps() {
+    let mut cache = evict_in_polls(500, &[BUFFERS; 12]);
+    cache.assert_findings(1, 20, &[(20.0, 0.4)]);
+    cache.timeline.restart(30);
+    let checked = cache.assert_findings(1, 20, &[(20.0, 0.4)]);
+    assert!(
+        checked
+            .finding(CODE)
+            .summary
+            .starts_with("60 % of the keys evicted by 10.0.0.1:6379, because buffers of clients")
+    );
+    assert_eq!(count_mass_evictions(&checked), 1);
+    assert!(commands(&checked, CODE)[0].contains("CONFIG SET maxmemory-clients"));
+}
+
+#[test]
+fn deletion_in_a_cache_that_always_evicts_is_no_mass_eviction() {
+    let mut cache = Cache::new(1);
+    for keys in [1000, 995, 990, 985, 980, 975, 400, 400, 400, 400] {
+        cache.cluster = with_keys(cache.cluster, &["m1", "r1"], keys);
+        assert_eq!(count_mass_evictions(&cache.poll(&[(200.0, 0.9)])), 0);
+    }
 }

@@ -1,42 +1,110 @@
-//! Notices that a shard has lost most of its keys by evictions within a short time. A steady cache replaces its keys, and keeps
-//! their number. After such a loss, a few seconds of reads show whether the keys were needed.
+//! Notices that a shard has lost a large share of its keys by evictions within a short time. A steady cache replaces its keys, and
+//! keeps their number. After such a loss, a few seconds of reads show whether the keys were needed.
 
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use super::eviction_cause::{Memory, find_cause};
+use crate::model::event_log::mass_eviction::{EvictionCause, MassEviction};
+use crate::model::replying_node::Node;
 use crate::model::time::MonotonicTime;
 
 /// Keys below which their number means nothing.
 const MIN_KEYS: f32 = 100.0;
-/// Share of the keys that must remain for their number to be steady.
-const STEADY: f32 = 0.9;
-/// Seconds within which the keys must be lost, and for which the loss is recent afterwards.
+/// Share of the keys that must be lost, and the seconds within which that must happen.
+const MIN_SHARE: f32 = 0.25;
 const SECONDS: f64 = 120.0;
+/// The eviction is over when it has not taken this share of the keys for so many seconds.
+const END: (f32, f64) = (0.01, 9.7);
+/// Seconds for which a loss can explain a new decrease of the hit rate, and the share of the keys whose return ends that earlier.
+const RECENT_SECONDS: f64 = 600.0;
+const REFILLED: f32 = 0.9;
 
-/// The number of keys of a shard while it falls.
-#[derive(Clone, Copy, Debug, Default)]
-pub(super) struct MassEviction {
-    /// The last steady number of keys, and its time.
-    steady: (f32, MonotonicTime),
-    /// The evictions since then.
+/// The primary in one poll.
+#[derive(Clone, Copy, Debug)]
+struct Sample {
+    at: MonotonicTime,
+    keys: f32,
+    /// By how much evictions have lowered the number of keys since the previous sample.
     evicted: f32,
-    /// The share of the keys that were lost, and when it reached a half.
-    loss: Option<(f32, MonotonicTime)>,
+    memory: Memory,
 }
 
-impl MassEviction {
-    /// Adds the keys of the primary, and the evictions since the previous poll.
-    pub(super) fn add_poll(&mut self, keys: f32, evicted: f32, now: MonotonicTime) {
-        let (before, steady_at) = self.steady;
-        self.evicted += evicted;
-        self.loss = self.loss.filter(|(_, at)| now.seconds_since(*at) <= SECONDS);
-        if before >= MIN_KEYS && keys <= before / 2.0 && self.evicted >= before / 2.0 {
-            self.loss = Some((1.0 - keys / before, self.loss.map_or(now, |(_, at)| at)));
+/// The number of keys of a shard while it falls, and its recent mass eviction.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(super) struct EvictionWatch {
+    /// The polls since the one with most keys, oldest first.
+    #[serde(skip)]
+    samples: Vec<Sample>,
+    /// Whether the keys of `recent` are still being evicted.
+    #[serde(skip)]
+    is_ongoing: bool,
+    /// With the last poll in which it took many keys.
+    recent: Option<(MassEviction, MonotonicTime)>,
+}
+
+impl EvictionWatch {
+    /// Adds the reply of the primary, and the evictions since its previous reply. Returns a mass eviction once, when it is over.
+    pub(super) fn add_poll(
+        &mut self,
+        primary: Node<'_>,
+        evicted: f32,
+        now: MonotonicTime,
+    ) -> Option<MassEviction> {
+        let keys = primary.member.keys().unwrap_or(0) as f32;
+        // A cache that evicts all the time can also lose keys to a flush or to a reshard.
+        let evicted = self.samples.last().map_or(0.0, |last| (last.keys - keys).clamp(0.0, evicted));
+        self.samples.push(Sample { at: now, keys, evicted, memory: Memory::from_node(primary) });
+        if !self.is_ongoing {
+            self.drop_samples_before_fall(now);
+            self.recent.take_if(|(loss, at)| {
+                now.seconds_since(*at) > RECENT_SECONDS || keys >= loss.keys as f32 * REFILLED
+            });
         }
-        if keys >= STEADY * before || now.seconds_since(steady_at) > SECONDS {
-            (self.steady, self.evicted) = ((keys, now), 0.0);
+        self.measure_loss(primary, now);
+        let (loss, at) = self.recent.as_ref().filter(|_| self.is_ongoing)?;
+        if now.seconds_since(*at) < END.1 {
+            return None;
+        }
+        self.is_ongoing = false;
+        self.samples.drain(..self.samples.len() - 1);
+        Some(loss.clone())
+    }
+
+    /// The mass eviction that goes on, or that has ended some minutes ago.
+    pub(super) fn recent(&self) -> Option<&MassEviction> {
+        self.recent.as_ref().map(|(loss, _)| loss)
+    }
+
+    fn drop_samples_before_fall(&mut self, now: MonotonicTime) {
+        while let [first, second, later @ ..] = &self.samples[..] {
+            let is_old = !later.is_empty() && now.seconds_since(first.at) > SECONDS;
+            if !is_old && second.evicted > 0.0 && later.iter().all(|sample| sample.keys < first.keys) {
+                return;
+            }
+            self.samples.remove(0);
         }
     }
 
-    /// The share of the keys that were lost; `None` without a recent loss.
-    pub(super) fn lost_share(&self) -> Option<f32> {
-        self.loss.map(|(share, _)| share)
+    fn measure_loss(&mut self, primary: Node<'_>, now: MonotonicTime) {
+        let [before, during @ ..] = &self.samples[..] else { return };
+        let Some(last) = during.last().filter(|_| before.keys >= MIN_KEYS) else { return };
+        let evicted: f32 = during.iter().map(|sample| sample.evicted).sum();
+        let share = evicted.min(before.keys - last.keys) / before.keys;
+        if share < MIN_SHARE {
+            return;
+        }
+        if !std::mem::replace(&mut self.is_ongoing, true) {
+            let (node, label) = (primary.member.id, Arc::clone(&primary.member.label));
+            let cause = EvictionCause::Unknown;
+            self.recent = Some((MassEviction { node, label, keys: before.keys as u64, share, cause }, now));
+        }
+        let Some((loss, at)) = &mut self.recent else { return };
+        if share >= loss.share + END.0 {
+            (loss.share, *at) = (share, now);
+        }
+        let memories = Vec::from_iter(during.iter().map(|sample| sample.memory));
+        loss.cause = find_cause(&before.memory, &memories, loss.cause);
     }
 }

@@ -3,8 +3,10 @@
 use serde::{Deserialize, Serialize};
 
 use super::counts::Counts;
-use super::mass_eviction::MassEviction;
+use super::mass_eviction::EvictionWatch;
 use super::search::{MIN_SECONDS, USUAL_SECONDS, find_decrease, measure_dispersion, sum_past};
+use crate::model::event_log::mass_eviction::{EvictionCause, MassEviction};
+use crate::model::replying_node::Node;
 use crate::model::time::MonotonicTime;
 
 /// Shortest length of a step, in seconds.
@@ -45,8 +47,11 @@ pub(crate) struct Decrease {
     pub(crate) usual: f32,
     /// The hit rate of the last minutes with reads.
     pub(crate) hit_rate: f32,
-    /// The share of the keys that a mass eviction has removed when it fell; `None` without one.
+    /// The share of the keys that a mass eviction has removed when it fell, or since; `None` without one.
     pub(crate) lost_keys: Option<f32>,
+    /// The cause of that mass eviction.
+    #[serde(default)]
+    pub(crate) cause: EvictionCause,
     /// Number of reads whose hit rate varies by only an eighth of the decrease, so that chance does not end it.
     min_reads: f32,
 }
@@ -63,24 +68,38 @@ pub(super) struct Series {
     /// The time before the first step: `usual` as it was then.
     #[serde(skip)]
     earlier: Counts,
-    #[serde(skip)]
-    mass_eviction: MassEviction,
+    #[serde(default)]
+    evictions: EvictionWatch,
     /// The sum of the recent past. State files have it in place of the steps.
     usual: Counts,
     decrease: Option<Decrease>,
 }
 
 impl Series {
-    /// Adds the counts since the previous poll. A step ends only in a poll that has the counters of the primary, because the next
-    /// reply of a silent node has the reads of the time between. `keys` is `None` in other polls.
-    pub(super) fn add_poll(&mut self, counts: Counts, keys: Option<u64>, now: MonotonicTime) {
+    /// Adds the counts since the previous poll, and returns a mass eviction that has just ended. A step ends only in a poll that has
+    /// the counters of the primary, because the next reply of a silent node has the reads of the time between. `primary` is `None` in
+    /// other polls.
+    pub(super) fn add_poll(
+        &mut self,
+        counts: Counts,
+        primary: Option<Node<'_>>,
+        now: MonotonicTime,
+    ) -> Option<MassEviction> {
         self.current = self.current.plus(counts);
         if self.steps.is_empty() {
             self.earlier = self.usual;
         }
-        let Some(keys) = keys else { return };
-        self.mass_eviction.add_poll(keys as f32, counts.evicted, now);
-        let is_urgent = self.decrease.is_none() && self.mass_eviction.lost_share().is_some();
+        let ended = self.evictions.add_poll(primary?, counts.evicted, now);
+        self.end_step(now);
+        if let Some((decrease, loss)) = self.decrease.as_mut().zip(self.evictions.recent()) {
+            (decrease.lost_keys, decrease.cause) = (Some(loss.share), loss.cause);
+        }
+        ended
+    }
+
+    /// Ends the current step if it is long enough.
+    fn end_step(&mut self, now: MonotonicTime) {
+        let is_urgent = self.decrease.is_none() && self.evictions.recent().is_some();
         if !self.current.covers(if is_urgent { SHORT_STEP_SECONDS } else { STEP_SECONDS }) {
             return;
         }
@@ -110,8 +129,8 @@ impl Series {
     fn look_for_decrease(&mut self, now: MonotonicTime) {
         let (past, _) = Counts::sum_newest(&self.steps, |sum| sum.covers(MIN_SECONDS));
         self.usual = sum_past(self.earlier, past, USUAL_SECONDS);
-        let lost_keys = self.mass_eviction.lost_share();
-        let Some(found) = find_decrease(self.earlier, &self.steps, lost_keys.is_some()) else { return };
+        let has_lost_keys = self.evictions.recent().is_some();
+        let Some(found) = find_decrease(self.earlier, &self.steps, has_lost_keys) else { return };
         let min_reads =
             16.0 * measure_dispersion(&self.steps) as f32 / (found.usual - found.hit_rate).powi(2);
         self.steps.drain(..found.start);
@@ -121,7 +140,8 @@ impl Series {
         self.steps.drain(..usize::from(self.steps.len() > 1));
         let hit_rate = Counts::sum_newest(&self.steps, |_| false).1.hit_rate().unwrap_or(found.hit_rate);
         let since = now.minus(std::time::Duration::from_secs(seconds as u64));
-        self.decrease = Some(Decrease { since, usual: found.usual, hit_rate, lost_keys, min_reads });
+        let (usual, cause) = (found.usual, EvictionCause::Unknown);
+        self.decrease = Some(Decrease { since, usual, hit_rate, lost_keys: None, cause, min_reads });
     }
 
     fn follow_decrease(&mut self, decrease: Decrease, now: MonotonicTime) {

@@ -1,0 +1,40 @@
+//! The cause of fragmentation, with what selects its steps.
+
+use crate::checks::prelude::*;
+use crate::checks::setting_change::{SettingChange, with_changes};
+
+/// The names that the node has in the steps for some causes only.
+const ROLES: [&str; 7] = ["OFF", "UNREAD", "RUNNING", "UNMOVED", "OUTSIDE", "UNCOUNTED", "UNLOCATED"];
+
+/// Why a node has lost memory.
+pub(super) struct Cause<'a> {
+    situation: &'static str,
+    /// A clause for the first sentence of the finding.
+    pub(super) text: String,
+    /// The place of the memory and what frees it, in a few words.
+    remedy: &'static str,
+    /// One of [`ROLES`].
+    role: Option<&'static str>,
+    pub(super) changes: Vec<SettingChange<'a>>,
+}
+
+impl Cause<'_> {
+    pub(super) fn new(situation: &'static str, text: impl Into<String>, remedy: &'static str) -> Self {
+        Self { situation, text: text.into(), remedy, role: None, changes: Vec::new() }
+    }
+
+    pub(super) fn with_role(self, role: &'static str) -> Self {
+        Self { role: Some(role), ..self }
+    }
+
+    /// Selects the steps of a finding about this node.
+    pub(super) fn add_steps(&self, mut finding: Finding, node: Node<'_>) -> Finding {
+        for role in ROLES {
+            finding = finding.with_nodes(role, (self.role == Some(role)).then_some(node.member));
+        }
+        if let Some(earlier) = self.changes.first().and_then(|change| node.setting(change.setting)) {
+            finding = finding.with_word("EARLIER", quote_for_shell(earlier));
+        }
+        with_changes(finding, &self.changes).with_evidence("remedy", self.remedy).in_situation(self.situation)
+    }
+}

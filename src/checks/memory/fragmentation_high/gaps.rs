@@ -1,0 +1,157 @@
+//! Why active defragmentation has not closed the gaps between the objects of a node.
+
+use super::cause::Cause;
+use crate::checks::prelude::*;
+use crate::checks::setting_change::change_on_all;
+use crate::model::formats::{format_busy, format_byte_rate};
+use crate::trackers::memory::{Defragmentation, DefragmentationWork};
+
+/// Share of the time with a child process from which active defragmentation counts as paused.
+const PAUSED_SHARE: f64 = 0.75;
+/// Active defragmentation has no effect if it leaves so many objects in place for each one that it moves.
+const MISSES_PER_HIT: u64 = 100;
+/// It is too slow if it needs longer than this for half of the gaps, in seconds.
+const MAX_HALVING_SECONDS: f64 = 3600.0;
+/// The percentage of the CPU time to which the steps raise it: the default of `active-defrag-cycle-max`.
+const FULL_EFFORT: u64 = 25;
+const MIN_EFFORT: &str = "active-defrag-cycle-min";
+
+const HELPS: &str = "between objects: active defragmentation helps";
+const REDUCES: &str = "between objects: active defragmentation is reducing it";
+
+fn find_history(context: &Context<'_>, node: Node<'_>) -> Defragmentation {
+    context.history.defragmentation.get(&node.member.id).copied().unwrap_or_default()
+}
+
+/// Whether child processes have kept active defragmentation from working for most of the last minutes.
+pub(super) fn is_paused(context: &Context<'_>, node: Node<'_>) -> bool {
+    find_history(context, node).paused_share >= PAUSED_SHARE
+}
+
+/// The cause for so many bytes of gaps.
+pub(super) fn explain_gaps<'a>(context: &Context<'_>, node: Node<'a>, bytes: u64) -> Cause<'a> {
+    let gaps = format!("{} of gaps between objects", format_bytes(bytes));
+    if let Some(why) = describe_unfit_allocator(node) {
+        let remedy = "between objects; this build cannot defragment: fail over, then restart it";
+        return Cause::new("needs_restart", format!("{why}, so {gaps} stay"), remedy);
+    }
+    let (history, setting) = (find_history(context, node), node.setting("activedefrag"));
+    let is_running = node.amount("active_defrag_running") > 0;
+    if !is_running && let Some(cause) = explain_thresholds(node, &gaps).filter(|_| setting == Some("yes")) {
+        return cause;
+    }
+    if is_paused(context, node) {
+        let text = format!(
+            "active defragmentation does not close {gaps}, because it pauses while a child process saves, \
+             and one ran for {} of the last minutes",
+            format_busy(history.paused_share)
+        );
+        let remedy = "between objects: active defragmentation pauses during saves";
+        return Cause::new("defragmentation_is_paused", text, remedy);
+    }
+    if is_running || history.is_active || (setting == Some("yes") && has_never_had_effect(node, history)) {
+        return explain_work(node, history, bytes, &gaps);
+    }
+    match setting {
+        Some("yes") => Cause::new(
+            "needs_restart",
+            format!("active defragmentation is on, but does not run, although {gaps} exceed its thresholds"),
+            "between objects; active defragmentation is on, but does not run: fail over, then restart it",
+        ),
+        Some(_) => {
+            let text = format!("active defragmentation is off, so {gaps} stay");
+            Cause::new("gaps_between_objects", text, HELPS).with_role("OFF")
+        }
+        None => {
+            let text = format!("active defragmentation is off, or its thresholds are above the {gaps}");
+            Cause::new("gaps_between_objects", text, HELPS).with_role("UNREAD")
+        }
+    }
+}
+
+/// Only the jemalloc that comes with the server can move objects. Valkey reports no gaps with that of the system. Redis reports them
+/// with both, so there only the attempt to turn defragmentation on shows the difference.
+fn describe_unfit_allocator(node: Node<'_>) -> Option<&'static str> {
+    match node.text("mem_allocator") {
+        Some("libc") => Some("a build with the allocator of libc cannot defragment"),
+        Some(name) if !name.starts_with("jemalloc") => Some("a build without jemalloc cannot defragment"),
+        _ => (node.unsigned("allocator_frag_bytes") == Some(0))
+            .then_some("a build with the jemalloc of the system cannot defragment"),
+    }
+}
+
+/// Names the thresholds that the gaps do not reach. The steps lower them to their defaults, or to about a tenth of the gaps if that
+/// is less, because defragmentation stops at these thresholds, too.
+fn explain_thresholds<'a>(node: Node<'a>, gaps: &str) -> Option<Cause<'a>> {
+    let bytes = node.amount("allocator_frag_bytes");
+    let percent = bytes.saturating_mul(100) / node.amount("allocator_allocated").max(1);
+    let format_percentage: fn(u64) -> String = |percent| format!("{percent} %");
+    let (mut names, mut changes) = (Vec::new(), Vec::new());
+    for (setting, waste, default, format) in [
+        ("active-defrag-threshold-lower", percent, 10, format_percentage),
+        ("active-defrag-ignore-bytes", bytes, 100 << 20, format_bytes),
+    ] {
+        if let Some(threshold) = node.snapshot.unsigned_setting(setting).filter(|value| *value > waste) {
+            names.push(format!("{setting} ({})", format(threshold)));
+            let lowered = (waste / 10).min(default).next_power_of_two().min(default);
+            changes.extend(change_on_all(&[node], setting, lowered));
+        }
+    }
+    let names = names.join(" and ");
+    let text = format!("active defragmentation is on, but does not run, because {gaps} are below {names}");
+    let remedy = "between objects: active defragmentation is on, but does not run below its threshold";
+    let mut cause = Cause::new("gaps_between_objects", text, remedy);
+    cause.changes = changes;
+    (!names.is_empty()).then_some(cause)
+}
+
+/// The cause on a node whose active defragmentation works.
+fn explain_work<'a>(node: Node<'a>, history: Defragmentation, bytes: u64, gaps: &str) -> Cause<'a> {
+    let is_slow =
+        |work: &DefragmentationWork| work.closed / work.seconds * MAX_HALVING_SECONDS < bytes as f64 / 2.0;
+    let slow = history.work.filter(is_slow);
+    if slow.is_some_and(|work| moves_nothing(work.hits, work.misses)) || has_never_had_effect(node, history) {
+        let text = format!(
+            "active defragmentation runs without effect, because it cannot move the objects around {}",
+            gaps.trim_end_matches(" between objects")
+        );
+        let remedy = "between objects; active defragmentation has no effect: fail over, then restart it";
+        return Cause::new("needs_restart", text, remedy).with_role("UNMOVED");
+    }
+    // Between two passes, the server reports no effort.
+    let effort = node.unsigned("active_defrag_running").filter(|percent| *percent > 0);
+    let runs = match effort {
+        Some(percent) => format!("active defragmentation runs with {percent} % of the CPU time"),
+        None => "active defragmentation runs".to_owned(),
+    };
+    let Some(work) = slow else {
+        let speed = history.work.map(|work| format!(" at {}", format_byte_rate(work.closed / work.seconds)));
+        let text = format!("{runs}, and is closing {gaps}{}", speed.unwrap_or_default());
+        return Cause::new("gaps_between_objects", text, REDUCES).with_role("RUNNING");
+    };
+    let text = format!(
+        "{runs}, but is too slow: {gaps} have {} in {}",
+        if work.closed > 0.0 { "hardly shrunk" } else { "not shrunk" },
+        format_seconds(work.seconds)
+    );
+    let remedy = "between objects: active defragmentation is too slow";
+    let least = node.snapshot.unsigned_setting(MIN_EFFORT);
+    if effort >= Some(FULL_EFFORT) || least.is_none_or(|percent| percent >= FULL_EFFORT) {
+        return Cause::new("gaps_between_objects", text, remedy).with_role("RUNNING");
+    }
+    let mut cause = Cause::new("defragmentation_is_too_slow", text, remedy);
+    cause.changes = change_on_all(&[node], MIN_EFFORT, FULL_EFFORT);
+    cause
+}
+
+fn moves_nothing(hits: u64, misses: u64) -> bool {
+    hits.saturating_mul(MISSES_PER_HIT) <= misses
+}
+
+/// Whether the counters since the start of the server show several passes that moved nothing. They count only until the exporter
+/// has its own measurement.
+fn has_never_had_effect(node: Node<'_>, history: Defragmentation) -> bool {
+    !history.is_measured
+        && node.amount("active_defrag_key_misses") / 2 > node.member.keys().unwrap_or(0)
+        && moves_nothing(node.amount("active_defrag_hits"), node.amount("active_defrag_misses"))
+}

@@ -1,0 +1,116 @@
+//! Where the memory is that a node holds in addition to its used memory, and the cause for each place.
+
+use super::cause::Cause;
+use super::gaps::explain_gaps;
+use crate::checks::prelude::*;
+use crate::checks::setting_change::SettingChange;
+
+const BACKGROUND_THREAD: &str = "jemalloc-bg-thread";
+
+/// Share of the lost memory that a place must have to be its cause.
+const MIN_SHARE: f64 = 0.2;
+
+/// The lost memory by place, in bytes.
+pub(super) struct LostMemory {
+    pub(super) total: u64,
+    /// Gaps in the pages that hold objects.
+    pub(super) between_objects: u64,
+    /// Free pages that the allocator has not returned to the host.
+    pub(super) kept_by_allocator: u64,
+    /// Resident memory that the allocator does not know.
+    pub(super) outside_allocator: u64,
+    /// What the allocator has given to others than the server: libraries, if it is the allocator of the system.
+    pub(super) not_counted: u64,
+}
+
+impl LostMemory {
+    /// `scripts` are the bytes beyond the used memory that belong to scripts. `total` does not contain them.
+    pub(super) fn from_info(node: Node<'_>, total: u64, scripts: u64) -> Self {
+        let (allocated, outside) = (node.amount("allocator_allocated"), node.amount("rss_overhead_bytes"));
+        let gaps = node.amount("allocator_active").saturating_sub(allocated);
+        let not_counted = allocated.saturating_sub(node.amount("used_memory"));
+        Self {
+            total,
+            between_objects: gaps.max(node.amount("allocator_frag_bytes")),
+            kept_by_allocator: node.amount("allocator_rss_bytes"),
+            outside_allocator: outside.saturating_sub(scripts),
+            not_counted: not_counted.saturating_sub(scripts.saturating_sub(outside)),
+        }
+    }
+
+    fn measure_foreign(&self) -> u64 {
+        self.outside_allocator.saturating_add(self.not_counted)
+    }
+
+    fn measure_largest(&self) -> u64 {
+        self.between_objects.max(self.kept_by_allocator).max(self.measure_foreign())
+    }
+
+    fn is_located(&self) -> bool {
+        self.measure_largest() as f64 >= self.total as f64 * MIN_SHARE
+    }
+
+    /// Whether most of it is in gaps between objects.
+    pub(super) fn is_in_gaps(&self) -> bool {
+        self.is_located() && self.between_objects == self.measure_largest()
+    }
+
+    /// The cause of the largest part.
+    pub(super) fn find_cause<'a>(&self, context: &Context<'_>, node: Node<'a>) -> Cause<'a> {
+        if !self.is_located() {
+            let text =
+                "the server does not report whether gaps between objects or free pages hold the memory";
+            return Cause::new("needs_restart", text, "where, the server does not tell")
+                .with_role("UNLOCATED");
+        }
+        if self.is_in_gaps() {
+            explain_gaps(context, node, self.between_objects)
+        } else if self.kept_by_allocator == self.measure_largest() {
+            explain_free_pages(node, self.kept_by_allocator)
+        } else {
+            self.explain_foreign_memory()
+        }
+    }
+
+    /// How the memory came to be lost, as words that follow the name of the node; empty if the server does not show it.
+    pub(super) fn describe_origin(&self, node: Node<'_>) -> String {
+        let is_in_allocator = self.is_in_gaps() || self.measure_foreign() < self.measure_largest();
+        let Some(peak) = node.unsigned("used_memory_peak").filter(|_| is_in_allocator || !self.is_located())
+        else {
+            return String::new();
+        };
+        if peak.saturating_sub(node.amount("used_memory")) >= self.total / 2 {
+            format!(" after its used memory fell from a peak of {}", format_bytes(peak))
+        } else if self.is_in_gaps() {
+            " after values were replaced by values of other sizes".to_owned()
+        } else {
+            String::new()
+        }
+    }
+
+    fn explain_foreign_memory<'a>(&self) -> Cause<'a> {
+        let bytes = format_bytes(self.measure_foreign());
+        let (text, role) = if self.outside_allocator >= self.not_counted {
+            let users = "transparent huge pages, scripts, modules or TLS";
+            (
+                format!("{bytes} are outside the allocator, in {users}, and no defragmentation frees them"),
+                "OUTSIDE",
+            )
+        } else {
+            let users = "scripts, modules or TLS";
+            (format!("{users} have allocated {bytes} that the server does not count"), "UNCOUNTED")
+        };
+        Cause::new("needs_restart", text, "outside the allocator: fail over, then restart it").with_role(role)
+    }
+}
+
+fn explain_free_pages(node: Node<'_>, bytes: u64) -> Cause<'_> {
+    let text = format!("the allocator has not returned {} of free pages to the host", format_bytes(bytes));
+    let mut cause = Cause::new("free_pages", text, "in pages that the allocator keeps: MEMORY PURGE helps");
+    if node.setting(BACKGROUND_THREAD) == Some("no") {
+        cause.text += &format!(", because {BACKGROUND_THREAD} is off");
+        let value = "yes".to_owned();
+        cause.changes.push(SettingChange { node: node.member, setting: BACKGROUND_THREAD, value });
+    }
+    cause
+}

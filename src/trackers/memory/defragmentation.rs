@@ -1,0 +1,115 @@
+//! What active defragmentation has achieved on each node in the last minutes. Reported by `fragmentation_high`.
+//!
+//! One reply shows only whether a pass runs at that moment. Servers start a new pass as long as the gaps exceed their thresholds,
+//! also if the passes move nothing.
+
+use std::collections::BTreeMap;
+
+use crate::model::cluster_nodes::NodeId;
+use crate::model::cluster_view::ClusterView;
+use crate::model::replying_node::Node;
+use crate::trackers::counters::{Readings, Window};
+
+const WINDOW: Window = Window { seconds: 300.0, spacing: 14.7 };
+/// Time of work over which the effect is measured, in seconds. Polls start a little early or late.
+const WORK_SECONDS: f64 = 59.0;
+/// Shortest time over which the share of child processes is measured, in seconds.
+const MIN_CHILD_SECONDS: f64 = 119.0;
+
+/// Active defragmentation of one node in the last minutes.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Defragmentation {
+    /// Whether the node was observed for long enough to measure `work`.
+    pub(crate) is_measured: bool,
+    /// Whether it has worked since one of the last two readings.
+    pub(crate) is_active: bool,
+    /// Its last minute of work; `None` if it has worked for less.
+    pub(crate) work: Option<DefragmentationWork>,
+    /// The share of the time with a child process, during which it pauses; 0 until minutes were observed.
+    pub(crate) paused_share: f64,
+}
+
+/// The work of active defragmentation in some time.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct DefragmentationWork {
+    pub(crate) seconds: f64,
+    /// The objects that it has moved, and those that it has left in place.
+    pub(crate) hits: u64,
+    pub(crate) misses: u64,
+    /// Bytes by which the gaps have shrunk; negative if they have grown.
+    pub(crate) closed: f64,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Reading {
+    gaps: u64,
+    hits: u64,
+    misses: u64,
+    millis: u64,
+    has_child: bool,
+}
+
+/// The readings of the nodes that use active defragmentation.
+#[derive(Clone, Debug, Default)]
+pub(in crate::trackers) struct DefragmentationTracker {
+    nodes: BTreeMap<NodeId, Readings<Reading>>,
+}
+
+impl DefragmentationTracker {
+    /// Adds a view, and returns the result for each replying node that uses active defragmentation.
+    pub(in crate::trackers) fn update(&mut self, view: &ClusterView) -> BTreeMap<NodeId, Defragmentation> {
+        self.nodes.retain(|id, _| view.member(*id).is_some());
+        let mut results = BTreeMap::new();
+        for node in view.replying_nodes() {
+            if !may_defragment(node) {
+                self.nodes.remove(&node.member.id);
+                continue;
+            }
+            let reading = Reading {
+                gaps: node.amount("allocator_frag_bytes"),
+                hits: node.amount("active_defrag_hits"),
+                misses: node.amount("active_defrag_misses"),
+                millis: node.amount("total_active_defrag_time"),
+                has_child: node.has_child_process(),
+            };
+            let readings = self.nodes.entry(node.member.id).or_default();
+            readings.add(node.snapshot, node.snapshot.queried_at, reading, WINDOW);
+            results.insert(node.member.id, summarize(readings));
+        }
+        results
+    }
+}
+
+fn may_defragment(node: Node<'_>) -> bool {
+    match node.setting("activedefrag") {
+        Some("yes") => true,
+        Some(_) => node.amount("active_defrag_running") > 0,
+        None => node.amount("active_defrag_misses") > 0,
+    }
+}
+
+fn summarize(readings: &Readings<Reading>) -> Defragmentation {
+    let steps = Vec::from_iter(readings.list_steps());
+    let (mut work, mut is_active) = (DefragmentationWork::default(), false);
+    let (mut observed, mut paused) = (0.0, 0.0);
+    for (age, (span, now, before)) in steps.into_iter().rev().enumerate() {
+        observed += span.seconds;
+        paused += if now.has_child { span.seconds } else { 0.0 };
+        let (hits, misses) = (span.count(now.hits, before.hits), span.count(now.misses, before.misses));
+        // The time of a pass also grows while it pauses.
+        let has_run = !now.has_child && span.count(now.millis, before.millis) > 0;
+        if (hits > 0 || misses > 0 || has_run) && work.seconds < WORK_SECONDS {
+            is_active |= age < 2;
+            work.seconds += span.seconds;
+            work.hits = work.hits.saturating_add(hits);
+            work.misses = work.misses.saturating_add(misses);
+            work.closed += before.gaps as f64 - now.gaps as f64;
+        }
+    }
+    Defragmentation {
+        is_measured: observed >= WORK_SECONDS,
+        is_active,
+        work: (is_active && work.seconds >= WORK_SECONDS).then_some(work),
+        paused_share: if observed >= MIN_CHILD_SECONDS { paused / observed } else { 0.0 },
+    }
+}
