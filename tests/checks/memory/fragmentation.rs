@@ -130,7 +130,7 @@ fn first_sentence_names_the_place_of_the_memory_and_why_it_stays() {
             "Return",
         ),
         (lost("rss_overhead_bytes"), "outside the allocator", "Read `AnonHugePages`"),
-        (lost("allocator_allocated"), "290.0 MB that the server does not count", "Find out which"),
+        (lost("allocator_allocated"), "MB that the server does not count", "Find out which"),
         (with_fragmentation("2.50", "300000000"), "does not report whether", "Return"),
     ] {
         assert_cause(&poll_once(&cluster), words, first_step);

@@ -319,7 +319,7 @@ fn gradual_mass_eviction_is_one_event_that_a_state_file_keeps() {
     let mut cache = evict_in_polls(500, &[BUFFERS; 12]);
     cache.assert_findings(1, 20, &[(20.0, 0.4)]);
     cache.timeline.restart(30);
-    let checked = cache.assert_findings(1, 20, &[(20.0, 0.4)]);
+    let checked = cache.await_findings(1, 20, &[(20.0, 0.4)]);
     assert!(
         checked
             .finding(CODE)

@@ -122,10 +122,11 @@ fn only_checks_quote_the_codes_of_checks() {
 }
 
 /// Fields of the history that checks may read directly.
-const DIRECT_FIELDS: [&str; 32] = [
+const DIRECT_FIELDS: [&str; 33] = [
     // Measured up to the current poll.
     "clock_offsets",
     "counter_rates",
+    "defragmentation",
     "forecasts",
     "growing_buffers",
     "hit_rates",
