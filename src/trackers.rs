@@ -49,7 +49,7 @@ use failover::{ClientListResult, TopologyTracker, TrafficTracker};
 use forecasts::ForecastTracker;
 use load::{LoadTracker, NodeLoad, SeriesTracker};
 use membership::{ForgottenNodes, SeparateClusters};
-use memory::{FullestSlotTracker, HitRateTracker};
+use memory::{DefragmentationTracker, FullestSlotTracker, HitRateTracker};
 use migrations::{MigrateTracker, MigrationTracker, SlotTransferTracker, update_statuses};
 use node_states::NodeStateTracker;
 use previous_poll::{LastReplies, PreviousPoll};
@@ -129,6 +129,8 @@ pub(crate) struct Trackers {
     new_connections: NewConnectionTracker,
     #[serde(skip)]
     fullest_slots: FullestSlotTracker,
+    #[serde(skip)]
+    defragmentation: DefragmentationTracker,
     #[serde(skip)]
     replication: ReplicationTracker,
     #[serde(skip)]
@@ -243,6 +245,7 @@ impl Trackers {
             data_losses,
             nodes_to_count: &nodes_with_moves | &full_nodes,
             fullest_slots,
+            defragmentation: self.defragmentation.update(view),
             flushes,
             counter_rates,
             hit_rates,
@@ -336,8 +339,14 @@ impl Trackers {
 
     /// Takes the events that are no changes of the topology.
     pub(crate) fn take_events(&mut self) -> Vec<Event> {
-        let events = self.settings.events.drain(..).chain(self.traffic.events.drain(..));
-        let events = events.chain(self.flushes.events.drain(..)).chain(self.load.stalls.events.drain(..));
-        events.chain(self.restarts.events.drain(..)).collect()
+        let queues = [
+            &mut self.settings.events,
+            &mut self.hit_rates.events,
+            &mut self.traffic.events,
+            &mut self.flushes.events,
+            &mut self.load.stalls.events,
+            &mut self.restarts.events,
+        ];
+        queues.into_iter().flat_map(std::mem::take).collect()
     }
 }

@@ -126,6 +126,7 @@ const DIRECT_FIELDS: [&str; 33] = [
     // Measured up to the current poll.
     "clock_offsets",
     "counter_rates",
+    "defragmentation",
     "forecasts",
     "growing_buffers",
     "hit_rates",
