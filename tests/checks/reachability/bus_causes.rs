@@ -6,6 +6,9 @@ use crate::common::simulated_cluster::Cluster;
 
 const CODE: &str = "gossip_rate_high";
 
+/// Messages per second, by the end of the name of their counter.
+type Rates = &'static [(&'static str, u64)];
+
 /// Lets the messages of a node grow by these rates for one poll interval.
 fn add_messages(mut cluster: Cluster, name: &str, rates: &[(&str, u64)]) -> Cluster {
     let mut sent = 2010;
@@ -39,7 +42,7 @@ fn assert_cause(checked: &CheckedPoll, words: &str, situation: &str) {
 
 #[test]
 fn first_sentence_names_the_cause_of_most_messages() {
-    let causes: [(&[(&str, u64)], &str, &str); 10] = [
+    let causes: [(Rates, &str, &str); 10] = [
         (&[("module_sent", 50), ("ping_sent", 9)], "a module", "module_messages"),
         (
             &[("meet_sent", 8), ("ping_sent", 10), ("pong_received", 14)],
