@@ -122,7 +122,7 @@ fn only_checks_quote_the_codes_of_checks() {
 }
 
 /// Fields of the history that checks may read directly.
-const DIRECT_FIELDS: [&str; 33] = [
+const DIRECT_FIELDS: &[&str] = &[
     // Measured up to the current poll.
     "clock_offsets",
     "counter_rates",
@@ -179,5 +179,5 @@ fn checks_read_remembered_facts_only_with_their_age_or_as_never_seen() {
             }
         }
     }
-    assert_eq!(read, DIRECT_FIELDS.map(str::to_owned).into());
+    assert_eq!(read, DIRECT_FIELDS.iter().map(|field| (*field).to_owned()).collect());
 }
