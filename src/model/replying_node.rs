@@ -4,6 +4,7 @@ pub(crate) mod buffer_kinds;
 mod connections;
 mod key_sizes;
 mod memory;
+pub(crate) mod modules;
 mod replica_buffers;
 
 use super::cluster_nodes::NodeId;

@@ -127,13 +127,38 @@ fn find_unknown_replicas(
         return None;
     }
     let servers = unknown.keys().cloned().map(Target::Tcp).collect();
-    let summary = format!("Unknown replicas connected to {primary}: {}.", unknown.keys().join(", "));
+    let lags =
+        unknown.keys().filter_map(|address| Some((find_large_lag(context, primary, address)?, address)));
+    let (summary, situation) = match lags.max() {
+        Some((lag, address)) => {
+            let summary = format!(
+                "{address} reads the replication stream of {primary} too slowly, and is no node of the cluster: probably a \
+                 migration tool. It lags {}, which the primary keeps in its memory.",
+                format_bytes(lag)
+            );
+            (summary, "unknown_replica_lags")
+        }
+        None => (
+            format!("Unknown replicas connected to {primary}: {}.", unknown.keys().join(", ")),
+            "forgotten_nodes",
+        ),
+    };
     let finding = Finding::new(Subject::node(primary), summary)
-        .in_situation("forgotten_nodes")
+        .in_situation(situation)
         .with_servers("FORGOTTEN", servers)
         .with_nodes("LEARNER", [primary])
         .with_map("unknown_replicas", unknown)
         .with_evidence("connected", Count(connected.len() as u64))
         .with_evidence("known", Count(followers as u64));
     Some(finding)
+}
+
+/// Bytes that a connected replica has not acknowledged, if they are above the limit. An acknowledgement can be a second old.
+fn find_large_lag(context: &Context<'_>, primary: &Member, address: &Address) -> Option<u64> {
+    let replication = primary.replication()?;
+    let line = replication.replicas.iter().find(|line| line.has_address(address) && line.acked_offset > 0)?;
+    let lag =
+        context.replying_node(primary.id)?.unsigned("master_repl_offset")?.saturating_sub(line.acked_offset);
+    let written = (*context.history.write_rates.get(context.view.index_of(primary.id)?)?).unwrap_or(0.0);
+    (lag as f64 > context.limits.replication_lag_bytes as f64 + written).then_some(lag)
 }

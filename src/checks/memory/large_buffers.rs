@@ -93,23 +93,32 @@ pub(super) fn with_buffer_sizes(mut finding: Finding, buffers: &[LargeBuffer<'_>
     finding.with_map("buffers", buffers.iter().map(|buffer| (buffer.kind.as_str(), Bytes(buffer.bytes))))
 }
 
-/// Selects the steps for a kind of buffer on a node. They are in the runbook of `memory_exhaustion`.
+/// Selects the steps for a kind of buffer on a node. They are in the runbook of `memory_exhaustion`. A single bus link that
+/// does not drain is the cause, and begins the summary.
 pub(in crate::checks) fn with_steps_for_buffer(
     context: &Context<'_>,
     finding: Finding,
     node: Node<'_>,
     kind: BufferKind,
 ) -> Finding {
-    let finding = finding.with_nodes("NODE", [node.member]);
+    let mut finding = finding.with_nodes("NODE", [node.member]);
     match kind {
         BufferKind::Clients => finding.in_situation("client_buffers"),
         BufferKind::Backlog => match lower_backlog(context, node) {
             changes if changes.is_empty() => finding.in_situation("replica_buffers"),
             changes => with_changes(finding, &changes).in_situation("settings"),
         },
-        BufferKind::ClusterBus => with_changes(finding, &limit_bus_links(context, node))
-            .with_nodes("PEER", find_slow_peer(context, node))
-            .in_situation("bus_buffers"),
+        BufferKind::ClusterBus => {
+            let peer = find_slow_peer(context, node);
+            if let Some(peer) = peer {
+                finding
+                    .summary
+                    .insert_str(0, &format!("The cluster bus link from {node} to {peer} does not drain: "));
+            }
+            with_changes(finding, &limit_bus_links(context, node))
+                .with_nodes("PEER", peer)
+                .in_situation("bus_buffers")
+        }
         BufferKind::Scripts => finding.in_situation("scripts"),
         BufferKind::Replicas => finding.in_situation("replica_buffers"),
         BufferKind::Aof => finding.in_situation("aof_buffer"),

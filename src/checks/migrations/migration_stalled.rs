@@ -117,9 +117,11 @@ fn build_finding(context: &Context<'_>, ends: SourceAndTarget, stalled: &[Stalle
     let open = stalled.iter().filter(|part| part.mechanism() == MigrationMechanism::SetSlot);
     let open = SlotSet::union_of(open.map(|part| &part.slots));
     // After a failover, that is the cause, and the calls were those of another node.
-    let has_cause = !open.is_empty() && stalled.iter().all(|part| part.reason != "failed_over");
+    let failover = setslot::describe_failover(context, ends).filter(|_| !open.is_empty());
+    let has_cause =
+        !open.is_empty() && failover.is_none() && stalled.iter().all(|part| part.reason != "failed_over");
     let cause = find_stall_cause(context, ends, &open).filter(|_| has_cause);
-    let words = cause.iter().map(|cause| &cause.words).chain([&words]).join("; ");
+    let words = failover.iter().chain(cause.iter().map(|cause| &cause.words)).chain([&words]).join("; ");
     let known_slots = slots.non_empty();
     let noun = if known_slots.as_ref().is_some_and(|slots| slots.len() == 1) { "slot" } else { "slots" };
     let moved = known_slots.as_ref().map_or_else(String::new, |slots| format!("{noun} {slots} "));

@@ -60,17 +60,9 @@ fn evaluate_shard(context: &Context<'_>, shard: &Arc<str>, recent: &[&FullSyncs]
     }
     let window = context.limits.full_resyncs_window_seconds;
     let full_syncs = format_count(unexplained, "full sync");
-    let mut summary = format!("{full_syncs} of shard {shard} within {}.", format_seconds(window));
-    if cut_off > 0 {
-        let clients = format_count_with(
-            cut_off,
-            "replica that exceeded its output buffer",
-            "clients that exceeded their output buffer, replicas among them",
-        );
-        summary.push_str(&format!(" The primary disconnected {clients}."));
-    }
+    let summary = format!("{full_syncs} of shard {shard} within {}", format_seconds(window));
     let primary = context.replying_primaries().find(|node| node.member.shard == *shard);
-    let finding = Finding::new(Subject::shard(shard), summary)
+    let mut finding = Finding::new(Subject::shard(shard), summary)
         .with_evidence("full_resyncs", Count(unexplained))
         .with_evidence("limit", Count(limit))
         .with_evidence("window", Seconds(window))
@@ -83,12 +75,14 @@ fn evaluate_shard(context: &Context<'_>, shard: &Arc<str>, recent: &[&FullSyncs]
     let is_by_restarts = cut_off == 0 && count_syncs_by_restarts(context, &restarts) * 2 > all;
     let restarts = Restarts::new(restarts);
     if let Some(restarts) = restarts.as_ref().filter(|_| is_by_restarts) {
+        finding.summary.push('.');
         let finding = finding.with_optional_evidence("primary", primary.map(|node| &node.member.label));
         return Some(restarts.explain(context, finding));
     }
     let finding = match primary {
         Some(primary) => add_reason(context, finding, primary, cut_off > 0, since),
         None => {
+            finding.summary += &describe_cause(None, None, cut_off > 0);
             let silent = context.view.primaries().find(|primary| primary.shard == *shard)?;
             finding.with_nodes("PRIMARY", [silent]).in_situation("link_breaks")
         }
@@ -108,7 +102,7 @@ fn count_syncs_by_restarts(context: &Context<'_>, restarts: &[&Restart]) -> u64 
     restarts.iter().map(|restart| context.view.followers(restart.node).count().max(1) as u64).sum()
 }
 
-/// Adds why the full syncs repeat, and the steps against it. The last but one was `since` seconds ago.
+/// Ends the first sentence with why the full syncs repeat, and adds the steps against it. The last but one was `since` seconds ago.
 fn add_reason(
     context: &Context<'_>,
     mut finding: Finding,
@@ -119,16 +113,29 @@ fn add_reason(
     let rate = context.history.write_rates.get(primary.index).copied().flatten();
     let backlog = primary.unsigned("repl_backlog_size");
     let holds = backlog.zip(rate.filter(|rate| *rate > 0.0)).map(|(size, rate)| size as f64 / rate);
-    if let (Some(size), Some(holds)) = (backlog, holds) {
-        let (size, holds) = (format_bytes(size), format_seconds(holds));
-        finding.summary.push_str(&format!(" The backlog of {size} holds {holds} of writes."));
-    }
     let failing =
         context.view.followers(primary.member.id).find(|replica| never_loads(context, replica, since));
     let versions = failing
         .and_then(|replica| describe_incompatible_versions(context.replying_node(replica.id)?, primary));
-    if let Some(versions) = &versions {
-        finding.summary.push_str(&format!(" A replica may be unable to load the data: {versions}."));
+    let written = bytes_written(context, primary).unwrap_or(0);
+    let limit = primary.replica_buffer_limit();
+    let short = match failing {
+        _ if versions.is_some() => None,
+        _ if is_cut_off => limit,
+        // Older servers do not count closed connections: the limit can only be the cause if as much was written.
+        Some(_) if !counts_cut_off_clients(primary) => {
+            limit.filter(|limit| *limit as f64 <= rate.unwrap_or(0.0) * since)
+        }
+        Some(_) => None,
+        None => backlog.filter(|backlog| *backlog < written),
+    };
+    finding.summary += &match &versions {
+        Some(versions) => format!(", because a replica may be unable to load the data: {versions}."),
+        None => describe_cause(short, failing, is_cut_off),
+    };
+    if let (Some(size), Some(holds)) = (backlog, holds) {
+        let (size, holds) = (format_bytes(size), format_seconds(holds));
+        finding.summary.push_str(&format!(" The backlog of {size} holds {holds} of writes."));
     }
     finding = finding
         .with_evidence("primary", &primary.member.label)
@@ -144,17 +151,6 @@ fn add_reason(
             .with_word("VERSION", primary.version().unwrap_or_default())
             .in_situation("newer_primary");
     }
-    let written = bytes_written(context, primary).unwrap_or(0);
-    let limit = primary.replica_buffer_limit();
-    let short = match failing {
-        _ if is_cut_off => limit,
-        // Older servers do not count closed connections: the limit can only be the cause if as much was written.
-        Some(_) if !counts_cut_off_clients(primary) => {
-            limit.filter(|limit| *limit as f64 <= rate.unwrap_or(0.0) * since)
-        }
-        Some(_) => None,
-        None => backlog.filter(|backlog| *backlog < written),
-    };
     if short.is_some() && has_enlarged_buffers(context, primary) {
         return finding.in_situation("buffers_were_enlarged");
     }
@@ -163,6 +159,18 @@ fn add_reason(
         Some(changes) => with_changes(finding, &changes).in_situation("buffers_too_small"),
         None if failing.is_some() => finding.in_situation("replica_cannot_load"),
         None => finding.in_situation("link_breaks"),
+    }
+}
+
+/// The end of the first sentence. `short` is the size of a buffer that does not hold the writes.
+fn describe_cause(short: Option<u64>, failing: Option<&Member>, is_cut_off: bool) -> String {
+    const CUT_OFF: &str = "disconnects a replica at its output buffer limit";
+    match (short.map(format_bytes), failing) {
+        _ if is_cut_off => format!(", because the primary {CUT_OFF}."),
+        (Some(limit), Some(_)) => format!(", probably because the primary {CUT_OFF} ({limit})."),
+        (Some(_), None) => ", because a link breaks for longer than the backlog lasts.".to_owned(),
+        (None, Some(replica)) => format!(", because {replica} completes none of them."),
+        (None, None) => ".".to_owned(),
     }
 }
 

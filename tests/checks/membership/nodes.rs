@@ -115,6 +115,11 @@ fn membership_disagrees() {
         evidence(checked.finding("membership_disagrees"), "unknown_replicas"),
         "10.9.9.9:6379: online"
     );
+    let ahead = healthy().offset("m1", 161_000_000).offset("r1", 161_000_000);
+    let checked = analyze(&ahead.info("m1", "slave1", fed).info("m1", "connected_slaves", "2"));
+    let summary = &checked.finding("membership_disagrees").summary;
+    assert!(summary.starts_with("10.9.9.9:6379 reads the replication stream of 10.0.0.1:6379 too slowly"));
+    assert!(!commands(&checked, "membership_disagrees").concat().contains("MEET"));
     // Behind a NAT the primary sees another address than the announced one.
     let seen = "ip=10.9.9.9,port=40000,state=online,offset=1000000,lag=0";
     assert_fires_only(&healthy().info("m1", "slave0", seen), &[]);

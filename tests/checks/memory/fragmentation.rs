@@ -19,11 +19,11 @@ fn fragmented_memory_is_reported() {
     let checked = poll_once(&outside);
     assert_eq!(checked.firing_of(&NODE_CHECKS), ["fragmentation_high", "fragmentation_elevated"]);
     let finding = checked.finding("fragmentation_high");
-    assert_eq!(
-        finding.summary,
-        "Fragmentation on 10.0.0.1:6379: 290.0 MB are outside the allocator, in transparent huge pages, scripts, modules or TLS, \
-         and no defragmentation frees them. The ratio is 2.50, more than 1.50: 300.0 MB lost in addition to 200.0 MB in use."
+    let end = "and no defragmentation frees them. The ratio is 2.50, more than 1.50: 300.0 MB lost in addition to 200.0 MB in use.";
+    assert!(
+        finding.summary.starts_with("Fragmentation on 10.0.0.1:6379: 290.0 MB are outside the allocator, ")
     );
+    assert!(finding.summary.ends_with(end), "{}", finding.summary);
     assert_eq!(*find_evidence(finding, "lost_limit"), EvidenceValue::Bytes(100_000_000));
     let inside = with_fragmentation("2.50", "300000000").info("m1", "allocator_frag_bytes", "280000000");
     let remedy = "between objects: active defragmentation helps";
@@ -102,6 +102,8 @@ fn defragment(cluster: Cluster, hits: u64, closed: u64) -> CheckedPoll {
 #[test]
 fn first_sentence_names_the_place_of_the_memory_and_why_it_stays() {
     let lost = |field| with_fragmentation("2.50", "300000000").info("m1", field, "490000000");
+    let with_scripts = |count| lost("rss_overhead_bytes").info("m1", "number_of_cached_scripts", count);
+    let fallen = with_gaps().info("m1", "used_memory_peak", "480000000");
     let on = with_gaps().setting("m1", "activedefrag", "yes");
     let futile = on.clone().info("m1", "active_defrag_misses", "900000").info(
         "m1",
@@ -110,7 +112,6 @@ fn first_sentence_names_the_place_of_the_memory_and_why_it_stays() {
     );
     for (cluster, words, first_step) in [
         (with_gaps(), "values of other sizes: active defragmentation is off", "Turn on"),
-        (with_gaps().info("m1", "used_memory_peak", "480000000"), "fell from a peak of 480.0 MB", "Turn on"),
         (
             on.setting("m1", "active-defrag-ignore-bytes", "1000000000"),
             "below active-defrag-ignore-bytes (1.0 GB)",
@@ -129,7 +130,22 @@ fn first_sentence_names_the_place_of_the_memory_and_why_it_stays() {
             "jemalloc-bg-thread is off",
             "Return",
         ),
-        (lost("rss_overhead_bytes"), "outside the allocator", "Read `AnonHugePages`"),
+        (
+            with_scripts("0"),
+            "outside the allocator, probably in transparent huge pages",
+            "Read `AnonHugePages`",
+        ),
+        (
+            with_scripts("3"),
+            "outside the allocator, in scripts or transparent huge pages",
+            "Read `AnonHugePages`",
+        ),
+        (
+            fallen.clone().info("m1", "expired_keys", "9000000"),
+            "MB, probably because keys expired:",
+            "Turn on",
+        ),
+        (fallen.info("m1", "expired_keys", "9"), "fell from a peak of 480.0 MB:", "Turn on"),
         (lost("allocator_allocated"), "MB that the server does not count", "Find out which"),
         (with_fragmentation("2.50", "300000000"), "does not report whether", "Return"),
     ] {

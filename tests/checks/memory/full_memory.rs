@@ -5,6 +5,7 @@ use std::time::Duration;
 use redis_cluster_exporter::model::node_snapshot::{KeyCount, SlotStat};
 use redis_cluster_exporter::model::slots::SlotSet;
 
+use crate::checks::polls::PollSequence;
 use crate::common::scenario::{Analyzer, CheckedPoll, analyze, commands, evidence};
 use crate::common::simulated_cluster::Cluster;
 
@@ -63,6 +64,19 @@ fn each_kind_of_buffer_is_named_under_every_policy() {
             assert!(commands.contains(command) && !commands.contains("SET maxmemory"), "{commands}");
         }
     }
+}
+
+#[test]
+fn bus_link_that_does_not_drain_is_the_cause() {
+    let cluster = full(&[("mem_cluster_links", 850)]);
+    let checked = PollSequence::default().poll_with(&cluster, |_, snapshot| {
+        let links = snapshot.bus_links.as_mut().unwrap();
+        (links.buffer_used, links.buffer_used_max) = (850 * MB, 849 * MB);
+        links.slowest_peer = Some(cluster.id("m2"));
+    });
+    let summary = &checked.finding(FULL).summary;
+    assert!(summary.starts_with("The cluster bus link from 10.0.0.1:6379 to 10.0.0.2:6379 does not drain: "));
+    assert!(checked.shown_steps(FULL)[0].starts_with("Find out why"));
 }
 
 #[test]

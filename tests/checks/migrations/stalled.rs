@@ -41,6 +41,17 @@ fn slot_that_waits_for_a_failed_node_is_reported_after_its_failover() {
 }
 
 #[test]
+fn failover_is_the_cause_after_the_old_source_has_returned() {
+    let after = healthy().promote("r1").importing("m2", 300, "m1");
+    let checked = poll_twice(&after, &after);
+    let summary = &checked.finding("migration_stalled").summary;
+    assert!(
+        summary.contains(": the source failed over to 10.0.0.4:6379 during the migration; left open"),
+        "{summary}"
+    );
+}
+
+#[test]
 fn slot_open_on_one_end_is_reported_as_stalled() {
     let source = poll_once(&healthy().migrating("m1", 300, "m2"));
     assert_eq!(source.firing_of(&SETUP_CHECKS), ["migration_stalled"]);

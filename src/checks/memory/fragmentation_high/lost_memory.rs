@@ -4,6 +4,7 @@ use super::cause::Cause;
 use super::gaps::explain_gaps;
 use crate::checks::prelude::*;
 use crate::checks::setting_change::SettingChange;
+use crate::model::replying_node::modules::BUILT_IN_MODULES;
 
 const BACKGROUND_THREAD: &str = "jemalloc-bg-thread";
 
@@ -68,7 +69,7 @@ impl LostMemory {
         } else if self.kept_by_allocator == self.measure_largest() {
             explain_free_pages(node, self.kept_by_allocator)
         } else {
-            self.explain_foreign_memory()
+            self.explain_foreign_memory(context, node)
         }
     }
 
@@ -80,7 +81,11 @@ impl LostMemory {
             return String::new();
         };
         if peak.saturating_sub(node.amount("used_memory")) >= self.total / 2 {
-            format!(" after its used memory fell from a peak of {}", format_bytes(peak))
+            format!(
+                " after its used memory fell from a peak of {}{}",
+                format_bytes(peak),
+                describe_removal(node, peak)
+            )
         } else if self.is_in_gaps() {
             " after values were replaced by values of other sizes".to_owned()
         } else {
@@ -88,12 +93,12 @@ impl LostMemory {
         }
     }
 
-    fn explain_foreign_memory<'a>(&self) -> Cause<'a> {
+    fn explain_foreign_memory<'a>(&self, context: &Context<'_>, node: Node<'_>) -> Cause<'a> {
         let bytes = format_bytes(self.measure_foreign());
         let (text, role) = if self.outside_allocator >= self.not_counted {
-            let users = "transparent huge pages, scripts, modules or TLS";
+            let users = list_outside_users(context, node);
             (
-                format!("{bytes} are outside the allocator, in {users}, and no defragmentation frees them"),
+                format!("{bytes} are outside the allocator, {users}, and no defragmentation frees them"),
                 "OUTSIDE",
             )
         } else {
@@ -101,6 +106,35 @@ impl LostMemory {
             (format!("{users} have allocated {bytes} that the server does not count"), "UNCOUNTED")
         };
         Cause::new("needs_restart", text, "outside the allocator: fail over, then restart it").with_role(role)
+    }
+}
+
+/// What can hold memory outside the allocator, without what the node does not use.
+fn list_outside_users(context: &Context<'_>, node: Node<'_>) -> String {
+    let has_modules =
+        node.read_modules().is_none_or(|all| all.keys().any(|name| !BUILT_IN_MODULES.contains(name)));
+    let others = [
+        ("scripts", node.unsigned("number_of_cached_scripts").is_none_or(|count| count > 0)),
+        ("functions", node.amount("number_of_functions") > 0),
+        ("modules", has_modules),
+        ("TLS", context.view.facts.uses_tls),
+    ];
+    match others.iter().filter(|(_, is_used)| *is_used).map(|(name, _)| name).join(", ") {
+        names if names.is_empty() => "probably in transparent huge pages".to_owned(),
+        names => format!("in {names} or transparent huge pages"),
+    }
+}
+
+/// How the keys were removed, if the server has counted enough of them to explain the fall from this peak. The counters have no
+/// times, so they prove nothing.
+fn describe_removal(node: Node<'_>, peak: u64) -> String {
+    let used = node.amount("used_memory").max(1) as f64;
+    let missing = node.member.keys().unwrap_or(0) as f64 * (peak as f64 / used - 1.0);
+    let (count, how) =
+        (node.amount("expired_keys"), "expired").max((node.amount("evicted_keys"), "were evicted"));
+    match count > 0 && count as f64 >= missing / 2.0 {
+        true => format!(", probably because keys {how}"),
+        false => String::new(),
     }
 }
 

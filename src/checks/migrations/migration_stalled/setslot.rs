@@ -67,6 +67,14 @@ fn has_failed_over(view: &ClusterView, id: NodeId) -> bool {
     view.member(id).is_some_and(|member| member.is_failed && member.slots.is_empty())
 }
 
+/// Names the end of a migration that has become a replica since the slots were opened.
+pub(super) fn describe_failover(context: &Context<'_>, ends: SourceAndTarget) -> Option<String> {
+    [("source", ends.0), ("target", ends.1)].into_iter().find_map(|(end, id)| {
+        let successor = context.view.primary_of(context.view.member(id?).filter(|old| !old.is_primary())?)?;
+        Some(format!("the {end} failed over to {successor} during the migration"))
+    })
+}
+
 /// Why it is unknown whether both nodes of a migration show its slots: one does not reply, and may return as what it was.
 pub(super) fn find_missing_reply(view: &ClusterView) -> Option<String> {
     let mut without_reply = open_slots(view).filter(|(_, open)| is_open_on_other_node(view, open).is_none());

@@ -7,11 +7,8 @@ use super::{list_members, summarize};
 use crate::checks::prelude::*;
 use crate::checks::settings::config_drift::describe_values;
 use crate::model::control_characters::replace_control_characters;
-use crate::model::info::sub_value;
+use crate::model::replying_node::modules::BUILT_IN_MODULES;
 use crate::model::server_version::ServerVersion;
-
-/// Parts of servers that INFO lists as modules: of Valkey 9.1 and of Redis 8.
-const BUILT_IN: [&str; 2] = ["lua", "vectorset"];
 
 const NOT_LOADED: &str = "not loaded";
 
@@ -54,12 +51,8 @@ pub(super) fn compare(sources: &[Node<'_>], nodes: &[Node<'_>]) -> Option<Findin
     (!differences.is_empty()).then_some(finding)
 }
 
-/// Reads the lines `module:name=search,ver=20810,…`; `None` if INFO lacks their section.
 fn read_modules(node: Node<'_>) -> Option<Loaded<'_>> {
-    let info = node.member.info().filter(|info| info.has_section("Modules"))?;
-    let lines = info.with_prefix("module").filter(|(rest, _)| rest.is_empty());
-    let modules = lines.filter_map(|(_, line)| Some((sub_value(line, "name")?, sub_value(line, "ver")?)));
-    Some((node, modules.collect()))
+    Some((node, node.read_modules()?))
 }
 
 /// Whether a module differs only because the versions of the servers do.
@@ -70,5 +63,6 @@ fn is_part_of_upgrade(name: &str, all: &[Loaded<'_>]) -> bool {
     }
     let server = |(node, _): &Loaded<'_>| node.snapshot.server_version()?.parse::<ServerVersion>().ok();
     let (with, without): (Vec<_>, Vec<_>) = all.iter().partition(|(_, modules)| modules.contains_key(name));
-    BUILT_IN.contains(&name) || without.into_iter().map(server).max() < with.into_iter().map(server).min()
+    BUILT_IN_MODULES.contains(&name)
+        || without.into_iter().map(server).max() < with.into_iter().map(server).min()
 }
