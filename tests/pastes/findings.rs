@@ -106,7 +106,7 @@ fn new_node_forms_no_cluster() {
     let alone = "1".repeat(40) + " :7000@17000 myself,master - 0 0 0 connected\n";
     judge(&alone).assert_outline("P2 cluster_not_formed");
     judge(&(alone + FRAGMENTED))
-        .assert_outline("P2 fragmentation_high cluster_not_formed fragmentation_elevated");
+        .assert_outline("P2 cluster_not_formed fragmentation_high fragmentation_elevated");
 }
 
 #[test]

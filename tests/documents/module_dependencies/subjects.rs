@@ -71,7 +71,7 @@ fn table_has_the_folders_of_checks_and_trackers_and_each_check_is_in_one() {
         BTreeSet::from_iter(inside.map(|file| &*file.module[1]))
     };
     assert_eq!(list_folders("checks"), listed);
-    assert!(list_folders("trackers").difference(&listed).eq(&["counters"]));
+    assert!(list_folders("trackers").difference(&listed).eq(&["counters", "restarts"]));
     for check in CHECKS {
         let has_file = |file: &SourceFile| matches!(&file.module[..], [layer, _, name] if layer == "checks" && name == check.code);
         assert!(files.iter().any(has_file), "{}", check.code);
