@@ -184,7 +184,8 @@ mod tests {
     /// The steps name what the query has found, such as a hot slot.
     #[test]
     fn checks_that_share_steps_have_the_same_extra_query() {
-        for check in CHECKS {
+        // The steps for a busy replica name no slot, and its primary must not get the query.
+        for check in CHECKS.into_iter().filter(|check| check.sources != source::REPLICATION_OFFSETS) {
             if let Some(other) = check.shares_steps_of.and_then(find_check) {
                 assert_eq!(check.extra_query, other.extra_query, "{}", check.code);
             }
