@@ -8,6 +8,7 @@
 //! replies.
 
 mod addresses;
+mod client_failures;
 mod cluster_impact;
 mod connections;
 mod context;
@@ -41,6 +42,7 @@ pub(crate) mod settings;
 mod slots;
 mod source;
 
+pub(crate) use client_failures::measure_failures;
 pub use context::Context;
 pub use evaluation::{CheckResult, evaluate_all};
 pub use failover::Redundancy;

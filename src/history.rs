@@ -1,5 +1,5 @@
-//! What the exporter remembers of one cluster from poll to poll. [`History`] owns the trackers, which checks read, and the alerts,
-//! which read the checks. It survives a reload of the configuration, and as a state file a restart of the exporter.
+//! What the exporter remembers of one cluster from poll to poll. [`History`] owns the trackers, which checks read, and the alerts
+//! and incidents, which read the checks. It survives a reload of the configuration, and as a state file a restart of the exporter.
 
 mod restore;
 mod state_file;
@@ -12,6 +12,7 @@ use std::time::Duration;
 use crate::alerts::Alert;
 use crate::alerts::Alerts;
 use crate::checks::CheckResult;
+use crate::incidents::{Incident, Incidents, PollFacts};
 use crate::model::address::Target;
 use crate::model::check_limits::Limits;
 use crate::model::cluster_nodes::NodeId;
@@ -49,6 +50,8 @@ pub struct History {
     trackers: Trackers,
     alerts: Alerts,
     event_log: Arc<EventLog>,
+    /// They belong to the configured cluster, whichever nodes it has.
+    incidents: Incidents,
     /// Time between polls.
     interval: Duration,
     /// Whether the polls are read from captures, so that no further poll can follow.
@@ -168,5 +171,15 @@ impl History {
             Arc::make_mut(&mut self.event_log).push(LoggedEvent { seen_at: now, event });
         }
         Arc::clone(&self.event_log)
+    }
+
+    /// Whether the next poll is one of the first after a start with a state, in which stored findings may still be missing.
+    pub(crate) fn is_resuming(&self) -> bool {
+        self.alerts.open.is_resuming()
+    }
+
+    /// Adds a poll to the incidents, and returns them, newest first.
+    pub(crate) fn record_incidents(&mut self, poll: &PollFacts<'_>) -> Vec<Arc<Incident>> {
+        self.incidents.update(poll)
     }
 }

@@ -45,6 +45,7 @@ mod fault_injection;
 pub mod generated;
 pub mod history;
 pub mod http;
+mod incidents;
 pub mod log;
 pub mod maintenance;
 pub mod metrics;

@@ -3,6 +3,7 @@
 
 pub mod address;
 pub mod check_limits;
+pub(crate) mod client_failures;
 pub mod clock_offset;
 pub mod cluster_nodes;
 pub mod cluster_view;

@@ -11,6 +11,7 @@ mod change_log;
 pub(crate) mod concurrency_limit;
 mod connection_probes;
 mod endpoint_names;
+mod flood_limit;
 mod host_names;
 mod key_counts;
 mod local_commands;
@@ -18,6 +19,7 @@ mod nodes;
 mod other_clusters;
 mod own_pauses;
 mod probe_runner;
+mod problem_log;
 mod redirected_clients;
 mod seeds;
 mod slot_statistics;
@@ -55,6 +57,7 @@ use key_counts::KeyCounter;
 use nodes::Nodes;
 pub use other_clusters::OtherClusters;
 use own_pauses::record_own_pauses;
+use problem_log::ProblemLog;
 use redirected_clients::ClientListReader;
 use seeds::Seeds;
 use slot_statistics::{HotSlotReader, StatisticsByNode};
@@ -93,6 +96,7 @@ pub struct Poller {
     client_list_reader: ClientListReader,
     blocked_client_reader: BlockedClientReader,
     slow_log_reader: SlowLogReader,
+    problem_log: ProblemLog,
     tls_options: TlsOptions,
 }
 
@@ -131,6 +135,7 @@ impl Poller {
             client_list_reader: ClientListReader::default(),
             blocked_client_reader: BlockedClientReader::default(),
             slow_log_reader: SlowLogReader::default(),
+            problem_log: ProblemLog::default(),
             tls_options: TlsOptions::default(),
             hot_slot_reader: HotSlotReader::new(poll_settings.slow_interval, connector),
         }
@@ -247,6 +252,7 @@ impl Poller {
         self.key_counter.prepare_next_poll(&result, &mut self.schedule);
         result.view.query_errors.iter().for_each(|error| self.context.counters.count_error(error));
         change_log::log_changes(previous.as_deref(), &result);
+        self.problem_log.log_changes(&result);
         result
     }
 

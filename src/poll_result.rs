@@ -13,6 +13,7 @@ use crate::checks::note::Note;
 use crate::checks::{self, CheckResult, CheckSettings, Context};
 use crate::commands::{CommandId, Replies};
 use crate::history::History;
+use crate::incidents::{Incident, PollFacts};
 use crate::model::address::AddressTranslator;
 use crate::model::check_limits::{Expect, Limits};
 use crate::model::cluster_nodes::NodeId;
@@ -71,6 +72,9 @@ pub struct PollResult {
     pub redundancy: Vec<checks::Redundancy>,
     /// Remarks about this poll that are no findings and affect no check.
     pub notes: Vec<Note>,
+    /// The incidents of the last 30 days, newest first.
+    #[doc(hidden)]
+    pub incidents: Vec<Arc<Incident>>,
     /// Whether the series by command are left out of the metrics.
     #[doc(hidden)]
     pub hides_command_stats: bool,
@@ -189,9 +193,19 @@ pub fn analyze_snapshots(
     history.add_last_findings(&mut check_results, &view);
     let redundancy = count_survived_failures(&context);
     let (impact, notes) = (context.cluster_impact(), checks::notes(&context));
+    let (failures, is_resuming) = (checks::measure_failures(&context), history.is_resuming());
     let alerts = history.decide_alerts(&check_results, &view);
     history.smooth_findings(&mut check_results, &alerts, &view);
     summary.event_log = history.record_findings(&mut check_results, &summary, view.polled_at);
+    let incidents = history.record_incidents(&PollFacts {
+        view: &view,
+        summary: &summary,
+        check_results: &check_results,
+        alerts: &alerts,
+        failures,
+        interval: *interval,
+        is_resuming,
+    });
     PollResult {
         cluster: cluster.clone(),
         interval: *interval,
@@ -202,6 +216,7 @@ pub fn analyze_snapshots(
         impact,
         redundancy,
         notes,
+        incidents,
         hides_command_stats: settings.hides_command_stats,
     }
 }

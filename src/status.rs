@@ -11,6 +11,7 @@ mod grouping;
 mod headline;
 mod html;
 mod impact;
+mod incidents;
 pub mod move_plan;
 mod node_facts;
 mod open_migrations;
@@ -26,10 +27,15 @@ mod text;
 
 pub use cluster_page::render_cluster_page;
 pub use html::{FAVICON, SCRIPT, STYLESHEET};
+#[doc(hidden)]
+pub use incidents::{render_incident_markdown, render_incident_page};
 pub(crate) use runbook_pages::render_procedures;
 pub use runbook_pages::{render_runbook, render_runbook_index};
 pub use start_page::render_start_page;
 
+use std::sync::Arc;
+
+use crate::incidents::Incident;
 use crate::model::time::Now;
 use crate::poll_result::PollResult;
 use check_report::Verdict;
@@ -49,6 +55,11 @@ impl ClusterStatus<'_> {
     /// Whether polling has stopped, so that the result no longer describes the cluster.
     pub fn is_stale(&self) -> bool {
         self.result.is_some_and(|result| result.is_stale(self.now.monotonic))
+    }
+
+    /// The incidents, newest first.
+    fn incidents(&self) -> &[Arc<Incident>] {
+        self.result.map_or(&[], |result| &result.incidents)
     }
 
     /// The verdict on the cluster; unknown if the result is missing or stale.

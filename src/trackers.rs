@@ -69,7 +69,7 @@ const RATE_WINDOW: f64 = 60.0;
 const MIN_RATE_WINDOW: f64 = 3.0;
 
 /// A longer time between two polls, in intervals, is a pause of the exporter.
-const MAX_POLL_INTERVALS: u32 = 3;
+pub(crate) const MAX_POLL_INTERVALS: u32 = 3;
 
 /// Longest absence of the exporter after which migrations, gaps and traffic count as going on.
 pub(crate) const SHORT_ABSENCE: Duration = Duration::from_secs(600);

@@ -149,7 +149,12 @@ impl<'a> Causes<'a> {
         find_last_resort(check_result, finding, self.view)
     }
 
-    fn find_explanation(&self, check_result: &CheckResult, finding: &Finding) -> Option<&'a CheckResult> {
+    /// Returns the check that explains a finding.
+    pub(crate) fn find_explanation(
+        &self,
+        check_result: &CheckResult,
+        finding: &Finding,
+    ) -> Option<&'a CheckResult> {
         let shard = shard_of(finding, self.view);
         for other in
             self.firing.iter().filter(|other| other.check_result.check.code != check_result.check.code)

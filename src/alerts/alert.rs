@@ -4,7 +4,9 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::finding::Severity;
+use crate::checks::Check;
+use crate::model::cluster_view::ClusterView;
+use crate::model::finding::{Finding, Severity};
 
 /// The state of one alert. There is none while the problem has not lasted for long enough, and while the result is unknown.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -40,4 +42,16 @@ pub struct AlertPlace {
     pub shard: Arc<str>,
     /// The label of the node. Checks that are P1 by default have one alert for all nodes of a shard.
     pub node: Arc<str>,
+}
+
+impl AlertPlace {
+    /// The place of the alert that a finding of this check causes.
+    pub(crate) fn from_finding(check: &Check, finding: &Finding, view: &ClusterView) -> Self {
+        let subject = &finding.subject;
+        let node = match &subject.nodes[..] {
+            [node] if check.severity != Severity::P1 => Arc::clone(node),
+            _ => Arc::default(),
+        };
+        Self { shard: Arc::from(subject.shard_in(view).unwrap_or_default()), node }
+    }
 }

@@ -9,7 +9,6 @@
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -272,12 +271,7 @@ impl CheckAlerts {
 fn group_by_place<'a>(result: &'a CheckResult, carried: &CarriedFindings, view: &ClusterView) -> Places<'a> {
     let mut places = Places::default();
     for finding in result.state.findings() {
-        let subject = &finding.subject;
-        let node = match &subject.nodes[..] {
-            [node] if result.check.severity != Severity::P1 => Arc::clone(node),
-            _ => Arc::default(),
-        };
-        let place = AlertPlace { shard: Arc::from(subject.shard_in(view).unwrap_or_default()), node };
+        let place = AlertPlace::from_finding(result.check, finding, view);
         if !carried.contains(result.check.code, finding) {
             places.observed.insert(place.clone());
         }

@@ -62,6 +62,11 @@ impl FindingTracker {
         events
     }
 
+    /// Whether stored findings stay open in the next poll although no check reports them.
+    pub(crate) fn is_resuming(&self) -> bool {
+        self.polls_to_confirm > 0
+    }
+
     /// Prepares stored findings for the first polls of a new process.
     pub(super) fn resume(&mut self) {
         self.polls_to_confirm = POLLS_TO_CONFIRM;

@@ -37,7 +37,7 @@ READ_ALERT
 
 /// The text of a group, with the firing alerts first, and among them those about clients. An alert has all its steps or none: beyond 5000 bytes only titles follow, and
 /// no more than ten. That stays below the smallest limit of the services, the 8000 characters of Slack. Resolved alerts have no steps,
-/// because nobody should follow them any more.
+/// because nobody should follow them any more. They link to the incidents, which have the times of the problem itself.
 const TEXT: &str = r#"{{- $written := "" }}{{ $count := "" }}
 {{- range $rank := stringSlice "firing true" "firing false" "resolved true" "resolved false" }}{{ range $.Alerts }}
 {{- if and (eq (print .Status " " HURTS_CLIENTS) $rank) (lt (len $count) 10) }}
@@ -51,10 +51,12 @@ READ_ALERT
 {{- if $count }}LINE_END{{ end }}
 {{- if and $count (gt (len $written) 5000) }}LINE_END{{ $title ESCAPE_FINDINGFINISH}}
 {{- else }}{{ if $count }}LINE_END{{ end }}{{ with $text }}{{ . FINISH}}LINE_END{{ end }}
-{{- with .Annotations.status_url }}{{ if match "^https?://" . }}STATUS_LINK{{ end }}{{ end }}
+{{- $is_over := eq .Status "resolved" }}
+{{- with .Annotations.status_url }}{{ if and $is_over (match "^https?://.*/clusters/" .) }}{{ with print . `#incidents` }}INCIDENTS_LINK{{ end }}
+{{- else if match "^https?://" . }}STATUS_LINK{{ end }}{{ end }}
 {{- with .Annotations.runbook_url }}{{ if match "^https?://" . }}RUNBOOK_LINK{{ end }}{{ end }}
-{{- if eq .Status "firing" }}Since {{ else }}Until {{ .EndsAt.UTC.Format "Jan 2, 15:04" }}, since {{ end }}
-{{- .StartsAt.UTC.Format "Jan 2, 15:04" }} UTC
+{{- if $is_over }}The alert fired from {{ else }}Since {{ end }}{{ .StartsAt.UTC.Format "Jan 2, 15:04" }}
+{{- if $is_over }} to {{ .EndsAt.UTC.Format "Jan 2, 15:04" }}{{ end }} UTC
 {{- end }}
 {{- $count = print $count "." }}
 {{- end }}{{ end }}{{ end }}
@@ -175,6 +177,7 @@ impl Format {
             ("FINISH", self.finish.to_owned()),
             ("LINE_END", self.line_end.to_owned()),
             ("STATUS_LINK", link("Status page")),
+            ("INCIDENTS_LINK", link("Incidents")),
             ("RUNBOOK_LINK", link("Runbook")),
         ];
         values.iter().fold(template.to_owned(), |text, (word, value)| text.replace(word, value))

@@ -2,7 +2,7 @@
 //!
 //! A state belongs to the cluster with its node ids, whatever that is called. It is used when nodes with most of these ids reply,
 //! and dropped when others do. After a short absence with the same seeds it is used at once, because the nodes may all be down,
-//! or may have lost their ids.
+//! or may have lost their ids. Its incidents are always used.
 //!
 //! A state is from the future if the wall clock is behind, as on another host. Its times are then moved back, as if its last poll had
 //! just ended. Its real age is not known, so it loses what a state loses that is as old as the clock is behind.
@@ -51,6 +51,7 @@ impl History {
             alerts: self.alerts.clone(),
             events,
             added_events,
+            incidents: self.incidents.clone(),
         })
     }
 
@@ -65,6 +66,7 @@ impl History {
             state = moved;
         }
         history.restore.clock_error = clock_error;
+        history.incidents = std::mem::take(&mut state.incidents);
         let age = absence.max(clock_error);
         history.restore.unconfirmed_ids = Some(state.list_node_ids());
         let members = std::mem::take(&mut state.members);

@@ -12,6 +12,7 @@ use serde_json::value::RawValue;
 
 use super::stored_events::{AddedEvents, StoredEvents};
 use crate::alerts::Alerts;
+use crate::incidents::Incidents;
 use crate::model::address::Target;
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::Member;
@@ -38,6 +39,8 @@ pub struct SavedState {
     pub(super) events: StoredEvents,
     #[serde(default)]
     pub(super) added_events: AddedEvents,
+    #[serde(default)]
+    pub(super) incidents: Incidents,
 }
 
 /// Why a state file cannot be used.

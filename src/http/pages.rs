@@ -7,6 +7,7 @@ use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{MethodRouter, get};
+use serde::Deserialize;
 use serde_json::Value as Json;
 
 use super::body::Body;
@@ -24,6 +25,8 @@ use crate::system_clock;
 /// Content-Security-Policy of the pages: nothing from other sites, no inline script or style, no frame around them.
 const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; \
                       img-src 'self' data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
+
+const MARKDOWN: &str = "text/markdown; charset=utf-8";
 
 /// The newest result of a cluster at the time of a request.
 pub(super) struct LatestResult {
@@ -50,14 +53,19 @@ fn all_results(app: &AppState) -> Vec<LatestResult> {
     app.clusters.load().iter().map(LatestResult::new).collect()
 }
 
+#[derive(Deserialize)]
+struct ClusterPath {
+    name: String,
+}
+
 /// That of the cluster in the path.
 impl FromRequestParts<Arc<AppState>> for LatestResult {
     type Rejection = Response;
 
     async fn from_request_parts(parts: &mut Parts, app: &Arc<AppState>) -> Result<Self, Response> {
-        let name =
-            Path::<String>::from_request_parts(parts, app).await.map_err(IntoResponse::into_response)?;
-        let found = app.clusters.load().iter().find(|cluster| *cluster.name == **name).map(Self::new);
+        let Path(ClusterPath { name }) =
+            Path::from_request_parts(parts, app).await.map_err(IntoResponse::into_response)?;
+        let found = app.clusters.load().iter().find(|cluster| *cluster.name == name).map(Self::new);
         found.ok_or_else(|| not_found("cluster"))
     }
 }
@@ -103,6 +111,24 @@ pub(super) async fn cluster(cluster: LatestResult, headers: HeaderMap) -> Respon
     page(&headers, cluster.nodes(), move || status::render_cluster_page(&cluster.polled())).await
 }
 
+/// The page of an incident, or its Markdown if `.md` follows the id.
+pub(super) async fn incident(
+    cluster: LatestResult,
+    Path((_, file)): Path<(String, String)>,
+    headers: HeaderMap,
+) -> Response {
+    let (id, is_markdown) = file.strip_suffix(".md").map_or((&*file, false), |id| (id, true));
+    let mut incidents = cluster.result.iter().flat_map(|result| &result.incidents);
+    let Some(incident) = incidents.find(|incident| incident.id.to_string() == id).cloned() else {
+        return (StatusCode::NOT_FOUND, "404: this cluster has no incident with this id\n").into_response();
+    };
+    if is_markdown {
+        let render = move || status::render_incident_markdown(&cluster.polled(), &incident);
+        return send(&headers, MARKDOWN, 0, render).await;
+    }
+    page(&headers, 0, move || status::render_incident_page(&cluster.polled(), &incident)).await
+}
+
 /// The runbooks are compiled in, so that they can be read during an outage without the internet.
 pub(super) async fn runbook(Path(code): Path<String>, headers: HeaderMap) -> Response {
     let check = CHECKS.into_iter().find(|check| check.code == code);
@@ -116,7 +142,7 @@ pub(super) async fn runbook(Path(code): Path<String>, headers: HeaderMap) -> Res
         .await;
     }
     let markdown = check.map_or(PROCEDURES_PAGE, |check| check.runbook);
-    send(&headers, "text/markdown; charset=utf-8", 0, || markdown.to_owned()).await
+    send(&headers, MARKDOWN, 0, || markdown.to_owned()).await
 }
 
 pub(super) async fn runbooks(headers: HeaderMap) -> Response {
@@ -143,6 +169,10 @@ pub(super) async fn cluster_json(cluster: LatestResult, headers: HeaderMap) -> R
 
 pub(super) async fn events_json(cluster: LatestResult, headers: HeaderMap) -> Response {
     json(&headers, cluster.nodes(), move || status::api::render_events(&cluster.polled())).await
+}
+
+pub(super) async fn incidents_json(cluster: LatestResult, headers: HeaderMap) -> Response {
+    json(&headers, 0, move || status::api::render_incidents(&cluster.polled())).await
 }
 
 pub(super) async fn load_json(cluster: LatestResult, headers: HeaderMap) -> Response {

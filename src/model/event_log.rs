@@ -2,6 +2,7 @@
 
 pub(crate) mod flush_command;
 pub(crate) mod mass_eviction;
+pub(crate) mod phrase;
 pub(crate) mod restart;
 pub(crate) mod setting_event;
 pub(crate) mod stall;
@@ -20,6 +21,9 @@ use mass_eviction::MassEviction;
 use restart::Restart;
 use setting_event::SettingEvent;
 use stall::{Stall, StallCause};
+
+/// Seconds around a failover, a reshard or a change of a setting in which its nodes report their parts of it.
+pub(crate) const REPORTING_SECONDS: f64 = 15.0;
 
 /// An event, and when it was seen.
 #[derive(Clone, Debug, PartialEq)]
@@ -186,6 +190,34 @@ impl EventLog {
             return None;
         };
         self.find_stall(before_id, record.seen_at)
+    }
+
+    /// Whether an event is the change of role or slots of one of the two nodes of a failover.
+    pub(crate) fn is_part_of_failover(&self, record: &LoggedEvent) -> bool {
+        let Event::TopologyChanged(event) = &record.event else { return false };
+        let is_its_failover = |other: &Arc<LoggedEvent>| match &other.event {
+            Event::TopologyChanged(NodeChange {
+                id,
+                change: TopologyChange::Failover { before_id, .. },
+                ..
+            }) => {
+                [id, before_id].contains(&&event.id)
+                    && record.seen_at.seconds_since(other.seen_at).abs() <= REPORTING_SECONDS
+            }
+            _ => false,
+        };
+        matches!(event.change, TopologyChange::SlotsMoved { .. } | TopologyChange::RoleChanged { .. })
+            && self.rings.iter().flatten().any(is_its_failover)
+    }
+
+    /// The events that one poll has shown, if it is the last one.
+    pub(crate) fn list_seen_at(&self, at: MonotonicTime) -> Vec<&LoggedEvent> {
+        let mut all = Vec::new();
+        for ring in self.rings.iter().rev() {
+            let first = ring.partition_point(|record| record.seen_at < at);
+            all.extend(ring.range(first..).map(|record| &**record));
+        }
+        all
     }
 
     /// Number of events that were removed for newer ones.

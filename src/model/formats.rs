@@ -1,4 +1,8 @@
-//! Writes quantities for people: bytes, times, shares and rates.
+//! Writes quantities for people: bytes, times, shares, rates, counts and lists.
+
+use std::fmt::Display;
+
+use itertools::Itertools;
 
 /// Formats a number of bytes with a suitable unit, in powers of 1000.
 pub fn format_bytes(n: u64) -> String {
@@ -67,4 +71,41 @@ pub(crate) fn format_response_time(duration: f64) -> String {
 /// Formats a share for a narrow column.
 pub(crate) fn format_short_percent(ratio: f64) -> String {
     if ratio > 0.0 && ratio < 0.001 { "< 0.1 %".to_owned() } else { format_percent(ratio) }
+}
+
+/// Writes a duration in its two largest units: `48 s`, `2 min 12 s`, `3 h 5 min`.
+pub(crate) fn format_exact_duration(seconds: f64) -> String {
+    let s = seconds.round() as u64;
+    let (large, small) = match s {
+        0..60 => return format!("{s} s"),
+        60..3600 => ((s / 60, "min"), (s % 60, "s")),
+        3600..86_400 => ((s / 3600, "h"), (s / 60 % 60, "min")),
+        _ => ((s / 86_400, "d"), (s / 3600 % 24, "h")),
+    };
+    [large, small]
+        .iter()
+        .filter(|(count, _)| *count > 0)
+        .map(|(count, unit)| format!("{count} {unit}"))
+        .join(" ")
+}
+
+/// Writes `16,212`.
+pub(crate) fn format_with_commas(count: u64) -> String {
+    count.to_string().as_bytes().rchunks(3).rev().map(String::from_utf8_lossy).join(",")
+}
+
+/// Writes an estimate with two significant digits: `16,000`.
+pub(crate) fn format_rounded_count(count: f64) -> String {
+    let unit = 10_f64.powf((count.log10().floor() - 1.0).max(0.0));
+    format_with_commas(((count / unit).round() * unit).round() as u64)
+}
+
+/// Lists at most `limit` items, and counts the others: `a, b and 3 more`.
+pub(crate) fn join_first(items: impl IntoIterator<Item: Display>, limit: usize) -> String {
+    let mut items = items.into_iter();
+    let first = items.by_ref().take(limit).join(", ");
+    match items.count() {
+        0 => first,
+        more => format!("{first} and {more} more"),
+    }
 }

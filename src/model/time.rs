@@ -90,6 +90,13 @@ impl WallTime {
         let millisecond = self.0 / 1000 % 1000;
         format!("{year:04}-{month:02}-{day:02}T{hour:02}:{minute:02}:{second:02}.{millisecond:03}Z")
     }
+
+    /// Formats the date and the time of day in UTC: `2026-11-22` and `17:51:29`.
+    pub(crate) fn to_date_and_time(self) -> (String, String) {
+        let text = self.to_rfc3339();
+        let mut parts = text.split(['T', '.']).map(str::to_owned);
+        (parts.next().unwrap_or_default(), parts.next().unwrap_or_default())
+    }
 }
 
 impl WallClock {

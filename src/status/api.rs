@@ -5,7 +5,7 @@ use serde_json::{Value as Json, json};
 
 use super::agreeing_nodes::{AgreeingNodes, distinct_slot_maps, group_agreeing_nodes};
 use super::node_facts::{NodeFacts, node_label};
-use super::{ClusterStatus, check_report, shard_load};
+use super::{ClusterStatus, check_report, incidents, shard_load};
 use crate::model::cluster_nodes::{FailureFlag, Role};
 use crate::model::cluster_view::ClusterView;
 use crate::model::event_log::restart::{Restart, RestartSign};
@@ -43,6 +43,13 @@ pub fn render_events(status: &ClusterStatus<'_>) -> Json {
     }
     let dropped = log.map_or(0, |log| log.dropped());
     json!({ "version": VERSION, "name": status.name, "events": events, "dropped": dropped })
+}
+
+/// Returns the incidents of one cluster, newest first.
+#[doc(hidden)]
+pub fn render_incidents(status: &ClusterStatus<'_>) -> Json {
+    let all = status.incidents().iter().map(|incident| incidents::incident_to_json(incident, status));
+    json!({ "version": VERSION, "name": status.name, "incidents": all.collect::<Json>() })
 }
 
 /// Returns the load of the shards of one cluster, now and in the last half hour, as the text of the reply.

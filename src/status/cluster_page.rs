@@ -1,4 +1,4 @@
-//! The page of one cluster: verdict, findings with their first steps, then load, slots, nodes and events.
+//! The page of one cluster: verdict, findings with their first steps, then incidents, load, slots, nodes and events.
 
 use maud::{Markup, html};
 
@@ -9,8 +9,8 @@ use super::html::{
 use super::shards::{self, group_by_shard};
 use super::text::format_covered_slots;
 use super::{
-    ClusterStatus, check_report, events, findings, impact, open_migrations, reachability_matrix, shard_load,
-    slot_map,
+    ClusterStatus, check_report, events, findings, impact, incidents, open_migrations, reachability_matrix,
+    shard_load, slot_map,
 };
 use crate::advice::{Causes, RootCause};
 use crate::model::formats::format_seconds;
@@ -53,6 +53,7 @@ fn render_content(status: &ClusterStatus<'_>, result: &PollResult) -> Markup {
         (render_overview(result, status))
         (render_notes(result))
         (render_checks_without_result("unknown", "Checks with unknown result", check_report::unknown_checks(result)))
+        (incidents::render_section(status))
         (open_migrations::render_section(result))
         (shard_load::render_section(result, &shards, &api, status.now))
         (slot_map::render_section(result, &shards))
@@ -87,6 +88,7 @@ fn render_verdict(
             } @else if let Some(reshard) = open_migrations::format_running_reshard(result) {
                 p { bdi { (truncate(&reshard)) } }
             }
+            (incidents::render_last(status))
             @if others > 0 { p.quiet { a href="#findings" { (format_count(others, "other finding")) } } }
         }
     }

@@ -8,12 +8,11 @@ use maud::{Markup, html};
 use super::check_report::Verdict;
 use super::html::{render_badge, render_name, render_time_ago, truncate};
 use super::open_migrations::describe_reshard;
-use super::text::join_first;
+use crate::model::event_log::phrase::{MAX_NAMED, Part};
 use crate::model::event_log::setting_event::SettingEvent;
-use crate::model::event_log::stall::Stall;
-use crate::model::event_log::{CloseReason, Event, EventLog, LoggedEvent, NodeChange, TopologyChange};
+use crate::model::event_log::{CloseReason, Event, EventLog, LoggedEvent, REPORTING_SECONDS, TopologyChange};
 use crate::model::finding::Severity;
-use crate::model::formats::format_seconds;
+use crate::model::formats::{format_seconds, join_first};
 use crate::model::plural::format_count;
 use crate::model::time::{MonotonicTime, Now};
 use crate::poll_result::PollResult;
@@ -21,12 +20,6 @@ use crate::trackers::migrations::Reshard;
 
 /// Maximum number of lines on the page.
 const MAX_EVENTS: usize = 40;
-
-/// Maximum number of subjects named in a line.
-const MAX_SUBJECTS: usize = 4;
-
-/// Seconds around a failover, a reshard or a change of a setting in which its nodes report their parts of it.
-const REPORTING_SECONDS: f64 = 15.0;
 
 /// Renders the section. `api` is the path of the cluster in the JSON API, which returns all events.
 pub(super) fn render_section(result: &PollResult, api: &str, now: Now) -> Markup {
@@ -51,7 +44,7 @@ fn fold_events(
     reshards: &[Reshard],
     log: &EventLog,
 ) -> Vec<(MonotonicTime, Markup)> {
-    let shown = group_events(events, reshards);
+    let shown = group_events(events, reshards, log);
     let mut lines: Vec<_> =
         shown.iter().take(MAX_EVENTS).map(|group| (group[0].seen_at, render_events(group, log))).collect();
     for reshard in reshards.iter().rev().take(MAX_EVENTS) {
@@ -66,6 +59,7 @@ fn fold_events(
 pub(super) fn group_events<'a>(
     events: &[&'a LoggedEvent],
     reshards: &[Reshard],
+    log: &EventLog,
 ) -> Vec<Vec<&'a LoggedEvent>> {
     let mut groups: Vec<Vec<&LoggedEvent>> = Vec::new();
     for &event in events {
@@ -79,7 +73,7 @@ pub(super) fn group_events<'a>(
     }
     groups.retain(|group| {
         !reshards.iter().any(|reshard| is_part_of_reshard(group[0], reshard))
-            && !events.iter().any(|other| is_part_of_failover(group[0], other))
+            && !log.is_part_of_failover(group[0])
     });
     groups
 }
@@ -110,47 +104,32 @@ fn is_part_of_reshard(record: &LoggedEvent, reshard: &Reshard) -> bool {
         && reshard.involves(&event.node)
 }
 
-/// Whether `other` is a failover, and the event is the change of role or slots of one of its two nodes.
-fn is_part_of_failover(record: &LoggedEvent, other: &LoggedEvent) -> bool {
-    let (Event::TopologyChanged(event), Event::TopologyChanged(failover)) = (&record.event, &other.event)
-    else {
-        return false;
-    };
-    let TopologyChange::Failover { before_id, .. } = failover.change else { return false };
-    matches!(event.change, TopologyChange::SlotsMoved { .. } | TopologyChange::RoleChanged { .. })
-        && [failover.id, before_id].contains(&event.id)
-        && record.seen_at.seconds_since(other.seen_at).abs() <= REPORTING_SECONDS
-}
-
 /// Renders events that differ only in their subjects.
 pub(super) fn render_events(records: &[&LoggedEvent], log: &EventLog) -> Markup {
-    match &records[0].event {
-        Event::TopologyChanged(event) => {
-            render_topology_change(event, log.find_cause_of_failover(records[0]))
-        }
-        Event::SettingChanged(change) => render_setting_change(change, records),
-        Event::TrafficReturned { node, seconds, .. } => html! {
-            span { (render_name(node)) " had the traffic of its shard back within " (format_seconds(*seconds)) }
-        },
-        Event::KeysFlushed { node, command, keys, .. } => html! {
-            span { (render_name(node)) " lost " (format_count(*keys, "key")) " to " b { (command.describe()) } }
-        },
-        Event::KeysEvicted(eviction) => {
-            html! { span { b { "mass eviction" } ": " bdi { (truncate(&eviction.describe())) } } }
-        }
-        Event::NodeStalled(stall) => {
-            html! { span { b { "stall" } ": " bdi { (truncate(&stall.describe())) } } }
-        }
-        Event::NodeRestarted(restart) => {
-            html! { span { b { "restart" } ": " bdi { (truncate(&restart.describe())) } } }
-        }
+    let phrase = match &records[0].event {
         Event::FindingOpened { check, severity, .. } => {
-            render_finding_change(*severity, check, "firing", records)
+            return render_finding_change(*severity, check, "firing", records);
         }
         Event::FindingClosed { check, severity, since, reason, .. } => {
             let duration = format_seconds(records[0].seen_at.seconds_since(*since).max(0.0));
             let change = format!("{} after {duration}", describe_ending(*reason));
-            render_finding_change(*severity, check, &change, records)
+            return render_finding_change(*severity, check, &change, records);
+        }
+        Event::SettingChanged(change) => {
+            Event::SettingChanged(join_setting_changes(change, records)).to_phrase(None)
+        }
+        event => event.to_phrase(log.find_cause_of_failover(records[0])),
+    };
+    html! {
+        span {
+            @for part in phrase.iter().flat_map(|phrase| &phrase.0) {
+                @match part {
+                    Part::Words(text) => (text),
+                    Part::Keyword(text) => b { (text) },
+                    Part::Name(text) => (render_name(text)),
+                    Part::Quoted(text) => bdi { (truncate(text)) },
+                }
+            }
         }
     }
 }
@@ -172,41 +151,16 @@ fn render_finding_change(severity: Severity, check: &str, change: &str, records:
     html! {
         span {
             (render_badge(Verdict::Firing(severity))) " " b { (check) } " " (change) ": "
-            bdi { (truncate(&join_first(subjects, MAX_SUBJECTS))) }
+            bdi { (truncate(&join_first(subjects, MAX_NAMED))) }
         }
     }
 }
 
-fn render_setting_change(change: &SettingEvent, records: &[&LoggedEvent]) -> Markup {
+/// The same change with the nodes of all its events.
+fn join_setting_changes(change: &SettingEvent, records: &[&LoggedEvent]) -> SettingEvent {
     let nodes = records.iter().rev().flat_map(|record| match &record.event {
         Event::SettingChanged(change) => &change.nodes[..],
         _ => &[],
     });
-    let render_value = |value: &str| render_name(if value.is_empty() { "\"\"" } else { value });
-    html! {
-        span {
-            b { (change.setting) } " changed from " (render_value(&change.before)) " to " (render_value(&change.now)) " on "
-            bdi { (truncate(&join_first(nodes, MAX_SUBJECTS))) }
-        }
-    }
-}
-
-fn render_topology_change(event: &NodeChange, cause: Option<&Stall>) -> Markup {
-    html! {
-        span {
-            (render_name(&event.node)) " "
-            @match &event.change {
-                TopologyChange::Joined => "joined",
-                TopologyChange::Left => "left",
-                TopologyChange::AddressChanged { before } => { "changed its address, previously " (render_name(before)) },
-                TopologyChange::RoleChanged { now } => { "became a " (now.as_str()) },
-                TopologyChange::SlotsMoved { gained, lost } => { "gained " (format_count(*gained, "slot")) " and lost " (lost) },
-                TopologyChange::ClusterReplaced { before } => {
-                    "is in the cluster that the seeds now point to; previously polled: the cluster of " (render_name(before))
-                },
-                TopologyChange::Failover { before, .. } => { b { "failover" } ": replaced " (render_name(before)) " as primary" },
-            }
-            @if let Some(stall) = cause { ". " bdi { (truncate(&stall.describe())) } }
-        }
-    }
+    SettingEvent { nodes: nodes.cloned().collect(), ..change.clone() }
 }

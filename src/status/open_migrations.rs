@@ -5,7 +5,7 @@ use maud::{Markup, html};
 use serde_json::{Value as Json, json};
 
 use super::node_facts::node_label;
-use super::text::join_first;
+use crate::model::formats::join_first;
 use crate::model::formats::{format_bytes, format_percent, format_seconds};
 use crate::model::plural::format_count;
 use crate::poll_result::PollResult;

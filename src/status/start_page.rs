@@ -4,7 +4,6 @@ use std::cmp::Reverse;
 
 use maud::{Markup, html};
 
-use super::ClusterStatus;
 use super::check_report::{self, Verdict};
 use super::headline::Headline;
 use super::html::{
@@ -12,6 +11,7 @@ use super::html::{
 };
 use super::impact::format_impact;
 use super::text::format_covered_slots;
+use super::{ClusterStatus, incidents};
 use crate::advice::Causes;
 use crate::model::finding::Severity;
 use crate::model::plural::{choose_form, format_count};
@@ -83,7 +83,7 @@ fn render_state(result: &PollResult, status: &ClusterStatus<'_>) -> Markup {
     let view = &result.view;
     let (reachable, known) = (view.count_reachable(), view.members.len().max(view.failed_seeds.len()));
     html! {
-        td { @if status.is_stale() { b { "Stale data, as of the last poll: " } } (render_headline(result)) }
+        td { @if status.is_stale() { b { "Stale data, as of the last poll: " } } (render_headline(result)) (incidents::render_last(status)) }
         td.bad[reachable < known || known == 0] { (reachable) " of " (known) }
         td.bad[view.coverage.count_uncovered() > 0] { (format_covered_slots(view).as_deref().unwrap_or("unknown")) }
         td.bad[status.is_stale()] { (render_time_ago(view.polled_at, status.now)) @if status.is_stale() { ", stale" } }

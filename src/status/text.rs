@@ -1,8 +1,6 @@
 //! Plain text that reports and pages have in common.
 
-use std::fmt::{Display, Result, Write};
-
-use itertools::Itertools;
+use std::fmt::{Result, Write};
 
 use crate::model::cluster_view::ClusterView;
 use crate::model::slots::SLOT_COUNT;
@@ -24,14 +22,4 @@ pub(super) fn format_covered_slots(view: &ClusterView) -> Option<String> {
 pub(super) fn write_list(out: &mut String, heading: &str, lines: impl Iterator<Item = String>) -> Result {
     let lines: Vec<_> = lines.collect();
     if lines.is_empty() { Ok(()) } else { writeln!(out, "\n{heading}:\n  {}", lines.join("\n  ")) }
-}
-
-/// Lists at most `limit` items, and counts the others: `a, b and 3 more`.
-pub(super) fn join_first(items: impl IntoIterator<Item: Display>, limit: usize) -> String {
-    let mut items = items.into_iter();
-    let first = items.by_ref().take(limit).join(", ");
-    match items.count() {
-        0 => first,
-        more => format!("{first} and {more} more"),
-    }
 }

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::alerts::{Alert, AlertPlace};
+use crate::incidents::Incident;
 use crate::model::cluster_nodes::NodeId;
 use crate::model::event_log::EventLog;
 use crate::model::finding::Severity;
@@ -24,6 +25,9 @@ const PAUSE_PER_NODE: Duration = Duration::from_millis(30);
 
 /// Longest time between two saves, unless the poll interval is longer.
 const MAX_PAUSE: Duration = Duration::from_secs(180);
+
+/// Time between two saves while requests fail, so that a killed exporter loses little of their record.
+const PAUSE_DURING_HARM: Duration = Duration::from_secs(15);
 
 /// A save that still runs counts as failed each time that this has passed.
 const MAX_SAVE_TIME: Duration = Duration::from_secs(30);
@@ -54,10 +58,12 @@ pub(super) struct Facts {
     keys: BTreeMap<NodeId, u64>,
     persistence: BTreeMap<NodeId, Persistence>,
     changed_settings: BTreeMap<(NodeId, String), ChangedSetting>,
+    /// Whether the requests of an incident fail now.
+    has_failures: bool,
 }
 
 impl Facts {
-    pub(super) fn new(history: &HistorySummary, alerts: &[Alert]) -> Self {
+    pub(super) fn new(history: &HistorySummary, alerts: &[Alert], incidents: &[Arc<Incident>]) -> Self {
         let due = alerts.iter().filter(|alert| alert.is_due);
         Self {
             events: Arc::clone(&history.event_log),
@@ -65,6 +71,7 @@ impl Facts {
             keys: history.key_histories.iter().map(|(id, history)| (*id, history.keys)).collect(),
             persistence: history.persistence.clone(),
             changed_settings: history.times.changed_settings.clone(),
+            has_failures: incidents.iter().any(|incident| incident.harm.is_ongoing()),
         }
     }
 
@@ -72,6 +79,7 @@ impl Facts {
         // The log is copied when it changes, because `saved` shares it.
         !Arc::ptr_eq(&self.events, &saved.events)
             || self.due_alerts != saved.due_alerts
+            || self.has_failures != saved.has_failures
             || self.persistence != saved.persistence
             || self.changed_settings != saved.changed_settings
             || self.keys.iter().any(|(id, keys)| {
@@ -112,6 +120,7 @@ impl SaveSchedule {
             }
             Outcome::Running => Action::Wait,
             _ if age < facts.min_pause() => Action::Wait,
+            _ if facts.has_failures && age >= PAUSE_DURING_HARM => Action::Save,
             Outcome::Saved if age + interval <= MAX_PAUSE && !facts.differ_from(saved) => Action::Wait,
             Outcome::Saved | Outcome::Failed => Action::Save,
         }
@@ -153,7 +162,8 @@ mod tests {
         let mut seconds = Vec::new();
         for second in 0..400 {
             change(second, &mut history, &mut alerts);
-            let (now, facts) = (MonotonicTime::from_seconds(second as f64), Facts::new(&history, &alerts));
+            let (now, facts) =
+                (MonotonicTime::from_seconds(second as f64), Facts::new(&history, &alerts, &[]));
             let action = schedule.decide(now, Duration::from_secs(1), &facts, outcome(second));
             if action == Action::Save {
                 schedule.record_save(now, facts);
@@ -217,6 +227,17 @@ mod tests {
             saves(|second, _, alerts| *alerts = vec![alert(true, &second.to_string())]),
             [0, 180, 360]
         );
+    }
+
+    #[test]
+    fn saves_every_fifteen_seconds_while_requests_fail() {
+        let facts = Facts { has_failures: true, ..Facts::new(&HistorySummary::default(), &[], &[]) };
+        let mut schedule = SaveSchedule::default();
+        schedule.record_save(MonotonicTime::default(), facts.clone());
+        let actions = [14.0, 15.0]
+            .map(MonotonicTime::from_seconds)
+            .map(|now| schedule.decide(now, Duration::from_secs(1), &facts, Outcome::Saved));
+        assert_eq!(actions, [Action::Wait, Action::Save]);
     }
 
     #[test]

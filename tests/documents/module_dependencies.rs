@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use source_file::{SourceFile, read_sources};
 
 /// Layers of modules. A module may use only those of the lines above its own.
-const LAYERS: [&[&str]; 20] = [
+const LAYERS: [&[&str]; 21] = [
     &["model"],
     &["commands"],
     &["parse"],
@@ -16,6 +16,7 @@ const LAYERS: [&[&str]; 20] = [
     &["checks"],
     &["advice"],
     &["alerts"],
+    &["incidents"],
     &["history"],
     &["poll_result"],
     &["maintenance", "paste"],
@@ -35,7 +36,7 @@ const LAYERS: [&[&str]; 20] = [
 const LAST_LAYER: usize = LAYERS.len() - 1;
 
 /// Index of the last layer without I/O.
-const LAST_PURE_LAYER: usize = 11;
+const LAST_PURE_LAYER: usize = 12;
 
 /// Names that pure modules must not use. Types that only hold a value, such as `Duration` and `IpAddr`, are allowed.
 const IMPURE: [&str; 14] = [

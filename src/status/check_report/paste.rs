@@ -6,10 +6,11 @@ use serde_json::{Value as Json, json};
 
 use super::terminal::{TextOptions, list_by_reason, write_all_findings};
 use super::{Verdict, cluster_to_json, decide_verdict, unknown_checks};
+use crate::model::formats::join_first;
 use crate::model::grouping::group_by;
 use crate::paste::{JudgedReply, Lines, PasteResult, SkipReason};
 use crate::status::grouping::group_by_key;
-use crate::status::text::{join_first, write_list, write_to_string};
+use crate::status::text::{write_list, write_to_string};
 
 /// Maximum number of nodes in the first line, and of ranges of lines for each text and reason. JSON has all of them.
 const MAX_LISTED: usize = 12;

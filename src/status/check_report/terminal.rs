@@ -11,10 +11,11 @@ use crate::model::cluster_view::ClusterView;
 use crate::model::control_characters::replace_control_characters;
 use crate::model::finding::{EvidenceValue, Finding, Severity};
 use crate::model::formats::format_seconds;
+use crate::model::formats::join_first;
 use crate::model::plural::format_count;
 use crate::poll_result::PollResult;
 use crate::status::grouping::group_by_key;
-use crate::status::text::{format_covered_slots, join_first, write_list, write_to_string};
+use crate::status::text::{format_covered_slots, write_list, write_to_string};
 use crate::status::{impact, open_migrations};
 
 /// Parameters of the ANSI sequences for summaries and for commands.

@@ -85,7 +85,7 @@ impl<'a> Marks<'a> {
         events.retain(|event| event.seen_at >= start);
         let mut marks = Vec::new();
         let (mut groups, mut seen) = (Vec::new(), BTreeSet::new());
-        for group in group_events(&events, &history.reshards).into_iter().rev() {
+        for group in group_events(&events, &history.reshards, &history.event_log).into_iter().rev() {
             let kind = Kind::from_event(&group[0].event);
             let is_repeated = identify_problem(&group[0].event).is_some_and(|problem| !seen.insert(problem));
             groups.push(((is_repeated, kind, Reverse(group[0].seen_at)), group));

@@ -189,6 +189,10 @@ pub struct NodeRequests {
     pub(crate) latest: Option<Arc<RequestRates>>,
     /// Its usual successful requests per second, and when they were last measured.
     pub(crate) usual: Option<(f64, MonotonicTime)>,
+    /// Its usual errors per second.
+    pub(crate) usual_errors: f64,
+    /// The successful requests per second since its previous reply, and the seconds since then; `None` without a reply now.
+    pub(crate) since_last_reply: Option<(f64, f64)>,
     pub(crate) errors: Option<RequestErrors>,
     pub(crate) stop: Option<TrafficStop>,
     /// Whether some clients wait for it or do not reach it, so that requests fail which it does not count.

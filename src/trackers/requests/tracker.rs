@@ -39,6 +39,7 @@ struct Counters {
     counted: f64,
     /// Those of every reply.
     processed: Readings<Processed>,
+    replied_at: MonotonicTime,
     requests: NodeRequests,
 }
 
@@ -95,6 +96,7 @@ impl RequestTracker {
             }
             let requests = &mut counters.requests;
             requests.usual = usual.map(|usual| usual.successful).zip(role.baseline.learned_at);
+            requests.usual_errors = usual.map_or(0.0, |usual| usual.errors);
             (requests.stop, requests.is_impaired) = (role.stop, is_impaired);
             all.push(if has_replied {
                 requests.clone()
@@ -114,7 +116,7 @@ impl RequestTracker {
         for member in &view.members {
             let (counters, role) =
                 (self.counters.entry(member.id).or_default(), self.roles.entry(member.id).or_default());
-            counters.requests.latest = None;
+            (counters.requests.latest, counters.requests.since_last_reply) = (None, None);
             let reply = member.snapshot.as_deref().zip(Reading::from_member(member, libraries));
             replied.push(reply.is_some());
             let Some((snapshot, reading)) = reply else { continue };
@@ -157,12 +159,18 @@ impl Counters {
         limits: &Limits,
     ) {
         self.drop_outdated_readings(snapshot, reading);
+        let (total, last_reply) =
+            (self.requests.successful_total, std::mem::replace(&mut self.replied_at, snapshot.queried_at));
         self.processed.add(snapshot, snapshot.queried_at, reading.processed, SHORT_WINDOW);
         if reading.has_commands() && snapshot.command_stats_at != Some(snapshot.queried_at) {
             self.estimate_total(reading, snapshot.queried_at);
         } else if self.readings.since_last(snapshot.queried_at).is_none_or(|(span, _)| span.seconds > 0.0) {
             self.add_reading(snapshot, reading, baseline, limits);
         }
+        let seconds = snapshot.queried_at.seconds_since(last_reply);
+        let rate = divide(self.requests.successful_total - total, seconds);
+        self.requests.since_last_reply =
+            (self.requests.recent.is_some() && seconds > 0.0).then_some((rate, seconds));
     }
 
     /// The successful requests per second. The last counts by command may be older than a fall, which INFO shows at once.

@@ -23,7 +23,7 @@ fn read_ranks() -> Vec<(&'static str, u32)> {
 }
 
 /// The files of `checks` that run all checks, or ask all subjects. The other files outside of the subjects are below all of them.
-const ABOVE_SUBJECTS: [&str; 3] = ["cluster_impact", "evaluation", "notes"];
+const ABOVE_SUBJECTS: [&str; 4] = ["client_failures", "cluster_impact", "evaluation", "notes"];
 
 fn find_violations(file: &SourceFile) -> Vec<String> {
     let ranks = read_ranks();

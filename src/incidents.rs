@@ -1,0 +1,162 @@
+//! Joins the P1 and P2 findings of a cluster into incidents, and keeps a record of each. No check and no alert reads them.
+//!
+//! A new finding belongs to the incident that is going on, or that has just ended. Otherwise it begins a new one, which counts
+//! as soon as one of its alerts is due. Several incidents can be open, because a finding may last for days.
+
+mod chart;
+mod harm;
+mod incident;
+mod samples;
+mod timeline;
+mod words;
+
+use std::cmp::Reverse;
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use crate::alerts::Alert;
+use crate::checks::CheckResult;
+use crate::model::client_failures::ClientFailures;
+use crate::model::cluster_view::ClusterView;
+use crate::model::finding::Finding;
+use crate::model::time::MonotonicTime;
+use crate::trackers::{HistorySummary, MAX_POLL_INTERVALS};
+use samples::Samples;
+
+pub(crate) use harm::{Basis, Period};
+pub(crate) use incident::Incident;
+pub(crate) use timeline::Timeline;
+
+/// How long an incident is kept after its end.
+pub(crate) const MAX_AGE: Duration = Duration::from_secs(30 * 86_400);
+
+/// Number of incidents that are kept after their end.
+const MAX_ENDED: usize = 30;
+
+/// Number of incidents that can be open. Further findings belong to the newest of them.
+const MAX_OPEN: usize = 10;
+
+/// What incidents need of one poll.
+pub(crate) struct PollFacts<'a> {
+    pub(crate) view: &'a ClusterView,
+    pub(crate) summary: &'a HistorySummary,
+    pub(crate) check_results: &'a [CheckResult],
+    pub(crate) alerts: &'a [Alert],
+    pub(crate) failures: Option<ClientFailures>,
+    pub(crate) interval: Duration,
+    /// Whether the exporter has just started, so that checks may not have found their stored findings again.
+    pub(crate) is_resuming: bool,
+}
+
+/// A P1 or P2 finding of the present poll.
+#[derive(Clone, Copy)]
+struct UrgentFinding<'a> {
+    result: &'a CheckResult,
+    finding: &'a Finding,
+    since: MonotonicTime,
+}
+
+/// The incidents of one cluster.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Incidents {
+    /// Oldest first. It includes the periods with findings whose alerts are not due yet.
+    all: Vec<Arc<Incident>>,
+    samples: Samples,
+    last_poll: Option<MonotonicTime>,
+    /// The first poll since the start of the exporter, or since its last pause.
+    #[serde(skip)]
+    watching_since: Option<MonotonicTime>,
+}
+
+impl Incidents {
+    /// Adds a poll, and returns the incidents, newest first.
+    pub(crate) fn update(&mut self, poll: &PollFacts<'_>) -> Vec<Arc<Incident>> {
+        let now = poll.view.polled_at;
+        let absence = self.find_absence(now, poll.interval);
+        let findings = list_urgent_findings(poll.check_results);
+        for urgent in &findings {
+            self.assign(urgent, poll);
+        }
+        for incident in self.all.iter_mut().filter(|incident| !incident.is_final) {
+            Arc::make_mut(incident).follow_findings(&findings, absence, poll);
+        }
+        self.samples.add(now, poll.failures);
+        self.distribute_samples(poll);
+        for incident in self.all.iter_mut().filter(|incident| !incident.is_final) {
+            Arc::make_mut(incident).finish_poll(&findings, poll);
+        }
+        self.remove_old(now);
+        self.all.iter().rev().filter(|incident| incident.first_alert.is_some()).cloned().collect()
+    }
+
+    /// The time before this poll in which the exporter did not poll.
+    fn find_absence(&mut self, now: MonotonicTime, interval: Duration) -> Option<Period> {
+        let last = self.last_poll.replace(now);
+        let is_late = last.is_some_and(|last| now.duration_since(last) > interval * MAX_POLL_INTERVALS);
+        if self.watching_since.is_some() && !is_late {
+            return None;
+        }
+        self.watching_since = Some(now);
+        last.map(|from| Period { from, until: now })
+    }
+
+    /// Gives a finding to an incident, unless one has it.
+    fn assign(&mut self, urgent: &UrgentFinding<'_>, poll: &PollFacts<'_>) {
+        if self.all.iter().any(|incident| incident.has(urgent)) {
+            return;
+        }
+        let open = self.all.iter().filter(|incident| !incident.is_final);
+        let is_full = open.count() >= MAX_OPEN;
+        let mut open = self.all.iter_mut().rev().filter(|incident| !incident.is_final);
+        if let Some(incident) = open.find(|incident| is_full || incident.accepts(urgent, poll)) {
+            return Arc::make_mut(incident).add_finding(urgent);
+        }
+        // The first polls show what is wrong, and not since when.
+        let is_start_known =
+            self.watching_since.is_some_and(|first| urgent.since > first.plus(poll.interval * 2));
+        let started_at = poll.view.wall_clock.to_wall_time(urgent.since).as_seconds() as u64;
+        let id = self.all.iter().map(|incident| incident.id + 1).fold(started_at, u64::max);
+        self.all.push(Arc::new(Incident::new(id, urgent, is_start_known, poll)));
+    }
+
+    /// Gives each failure to one incident: to the most urgent, or else to the one that had the failures before.
+    fn distribute_samples(&mut self, poll: &PollFacts<'_>) {
+        let mut open = Vec::from_iter(self.all.iter_mut().rev().filter(|incident| !incident.is_final));
+        open.sort_by_key(|incident| (Reverse(incident.rank.map(Reverse)), !incident.harm.is_ongoing()));
+        for incident in open {
+            Arc::make_mut(incident).take_samples(&mut self.samples, poll);
+        }
+        self.samples.remove_old(poll.view.polled_at);
+    }
+
+    /// Removes what has ended without an alert, or long ago. Beyond the limit, those go first that did not affect clients.
+    fn remove_old(&mut self, now: MonotonicTime) {
+        self.all.retain(|incident| {
+            !incident.is_final
+                || (incident.first_alert.is_some() && now.duration_since(incident.last_seen) <= MAX_AGE)
+        });
+        let ended = self.all.iter().enumerate().filter(|(_, incident)| incident.is_final);
+        if ended.clone().count() <= MAX_ENDED {
+            return;
+        }
+        // The newer half always stays.
+        let older = ended.take(MAX_ENDED / 2);
+        let least =
+            older.min_by_key(|(_, incident)| (incident.harm.affected.is_some(), Reverse(incident.severity)));
+        if let Some((index, _)) = least {
+            self.all.remove(index);
+        }
+    }
+}
+
+fn list_urgent_findings(check_results: &[CheckResult]) -> Vec<UrgentFinding<'_>> {
+    let mut all = Vec::new();
+    for result in check_results.iter().filter(|result| Incident::is_caused_by(result.severity)) {
+        for (finding, since) in result.state.findings().iter().zip(&result.since) {
+            all.push(UrgentFinding { result, finding, since: *since });
+        }
+    }
+    all
+}

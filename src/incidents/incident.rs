@@ -1,0 +1,409 @@
+//! The record of one incident, and which findings belong to it.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::chart::Chart;
+use super::harm::{Harm, Period};
+use super::samples::{LOOKBACK, Samples};
+use super::timeline::{Entry, Timeline, shorten};
+use super::{PollFacts, UrgentFinding};
+use crate::advice::Causes;
+use crate::alerts::AlertPlace;
+use crate::model::client_failures::ClientFailures;
+use crate::model::finding::Severity;
+use crate::model::plural::format_count;
+use crate::model::time::MonotonicTime;
+use crate::trackers::MAX_POLL_INTERVALS;
+
+/// How long after its last finding a new one belongs to an incident: with an alert, and without.
+const RELAPSE: Duration = Duration::from_secs(300);
+const RELAPSE_BEFORE_ALERT: Duration = Duration::from_secs(60);
+
+/// Age from which the findings of a check no longer keep an incident open for those of other checks.
+const MAX_JOINING_AGE: Duration = Duration::from_secs(3600);
+
+/// How long before the first finding changes are listed, and how long after the last one events are.
+const TIME_BEFORE: Duration = Duration::from_secs(900);
+const TIME_AFTER: Duration = Duration::from_secs(30);
+
+/// Number of changes before the start, of events and of absences that are kept.
+const MAX_CHANGES: usize = 15;
+const MAX_EVENTS: usize = 60;
+const MAX_ABSENCES: usize = 10;
+
+/// By how much the share of failing requests must differ for one moment to be worse than another.
+const SHARE_TOLERANCE: f64 = 0.05;
+
+/// The findings of one check in an incident.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+struct CheckPart {
+    severity: Severity,
+    /// Its first finding, also before relapses, and the last poll that showed one.
+    seen: Period,
+    /// Since when its present findings have been open. All findings that a check opens in one poll belong to one incident.
+    open: Vec<MonotonicTime>,
+    /// Whether the timeline has its present findings, and their alert.
+    is_listed: bool,
+    is_alert_listed: bool,
+}
+
+/// The most urgent finding at the worst moment.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct WorstMoment {
+    pub(crate) at: MonotonicTime,
+    pub(crate) check: Box<str>,
+    pub(crate) summary: Box<str>,
+    /// The share of failing requests; negative until a poll is added.
+    share: f64,
+    is_alert_due: bool,
+}
+
+/// The first alert that became due.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct FirstAlert {
+    pub(crate) at: MonotonicTime,
+    pub(crate) check: Box<str>,
+    pub(crate) severity: Severity,
+}
+
+/// A period in which a cluster had P1 or P2 findings.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Incident {
+    /// The Unix time of its start, unless another incident has that number.
+    pub(crate) id: u64,
+    /// The highest priority of its findings.
+    pub(crate) severity: Severity,
+    pub(crate) started_at: MonotonicTime,
+    /// The last poll that showed a finding.
+    pub(crate) last_seen: MonotonicTime,
+    /// The first poll without findings, or the last with one if the exporter has missed the end.
+    pub(crate) ended_at: Option<MonotonicTime>,
+    /// Whether the exporter was polling at these times.
+    pub(crate) is_start_known: bool,
+    pub(crate) is_end_known: bool,
+    pub(crate) first_alert: Option<FirstAlert>,
+    pub(crate) worst: WorstMoment,
+    pub(crate) harm: Harm,
+    pub(crate) chart: Chart,
+    /// The keys that shards have lost, and whether the exporter would have seen a loss.
+    pub(crate) lost_keys: u64,
+    pub(crate) are_keys_compared: bool,
+    /// Whether two primaries took writes for the same slots. Those of one of them are lost, and nothing counts them.
+    pub(crate) had_split_brain: bool,
+    pub(crate) changes_before: Timeline,
+    pub(crate) events: Timeline,
+    /// The times in which the exporter did not poll.
+    pub(crate) absences: Vec<Period>,
+    /// Whether it is too late for a relapse, so that the record no longer changes.
+    pub(super) is_final: bool,
+    /// The rank of its most urgent finding now.
+    pub(super) rank: Option<(Severity, bool)>,
+    parts: BTreeMap<Box<str>, CheckPart>,
+    /// The time up to which it has the events of the log.
+    events_until: MonotonicTime,
+}
+
+impl Incident {
+    /// Creates an incident that begins with this finding.
+    pub(super) fn new(
+        id: u64,
+        first: &UrgentFinding<'_>,
+        is_start_known: bool,
+        poll: &PollFacts<'_>,
+    ) -> Self {
+        let (check, summary) = (first.result.check.code.into(), shorten(&first.finding.summary));
+        let mut incident = Self {
+            id,
+            severity: first.result.severity,
+            started_at: first.since,
+            last_seen: first.since,
+            ended_at: None,
+            is_start_known,
+            is_end_known: true,
+            first_alert: None,
+            worst: WorstMoment { at: first.since, check, summary, share: -1.0, is_alert_due: false },
+            harm: Harm::default(),
+            chart: Chart::new(first.since.minus(LOOKBACK.max(poll.interval * 2)), poll.interval),
+            lost_keys: 0,
+            are_keys_compared: false,
+            had_split_brain: false,
+            changes_before: Timeline::default(),
+            events: Timeline::default(),
+            absences: Vec::new(),
+            is_final: false,
+            rank: None,
+            parts: BTreeMap::new(),
+            events_until: first.since.minus(TIME_BEFORE),
+        };
+        incident.harm.has_gaps = !is_start_known;
+        incident.add_finding(first);
+        incident
+    }
+
+    /// Whether findings of this priority belong to incidents.
+    pub(crate) fn is_caused_by(severity: Severity) -> bool {
+        severity <= Severity::P2
+    }
+
+    pub(super) fn has(&self, urgent: &UrgentFinding<'_>) -> bool {
+        self.parts.get(urgent.result.check.code).is_some_and(|part| part.open.contains(&urgent.since))
+    }
+
+    /// Whether a new finding belongs to it. An old finding keeps it open only for its own relapse.
+    pub(super) fn accepts(&self, new: &UrgentFinding<'_>, poll: &PollFacts<'_>) -> bool {
+        let now = poll.view.polled_at;
+        let is_recent = |part: &CheckPart| now.duration_since(part.seen.until) <= self.relapse_time(poll);
+        let is_relapse = self.parts.get(new.result.check.code).is_some_and(|part| {
+            is_recent(part) && !new.result.since.iter().any(|since| part.open.contains(since))
+        });
+        is_relapse || self.parts.values().any(|part| is_recent(part) && part.is_young(now))
+    }
+
+    pub(super) fn add_finding(&mut self, urgent: &UrgentFinding<'_>) {
+        let part = self.parts.entry(urgent.result.check.code.into()).or_insert(CheckPart {
+            severity: urgent.result.severity,
+            seen: Period { from: urgent.since, until: urgent.since },
+            open: Vec::new(),
+            is_listed: false,
+            is_alert_listed: false,
+        });
+        part.open.push(urgent.since);
+    }
+
+    /// Follows its own findings among those of a poll, with their alerts.
+    pub(super) fn follow_findings(
+        &mut self,
+        findings: &[UrgentFinding<'_>],
+        absence: Option<Period>,
+        poll: &PollFacts<'_>,
+    ) {
+        let (now, own) = (poll.view.polled_at, self.select_own(findings));
+        if let Some(absence) = absence.filter(|_| self.ended_at.is_none() || !own.is_empty()) {
+            self.add_absence(absence);
+        }
+        for (code, part) in &mut self.parts {
+            let present = Vec::from_iter(own.iter().filter(|urgent| urgent.result.check.code == &**code));
+            for (at, kind, text) in part.follow(&present, poll) {
+                let (check, text) = (Some((code.clone(), part.severity)), shorten(&text));
+                self.events.add(Entry { at, kind: kind.into(), check, text }, MAX_EVENTS);
+            }
+            let is_first = self
+                .first_alert
+                .as_ref()
+                .is_none_or(|first| first.at == now && part.severity < first.severity);
+            if part.is_alert_listed && is_first {
+                self.first_alert = Some(FirstAlert { at: now, check: code.clone(), severity: part.severity });
+            }
+        }
+        self.rank = own.iter().map(|urgent| urgent.result.rank()).min();
+        if !own.is_empty() {
+            (self.last_seen, self.ended_at, self.is_end_known) = (now, None, true);
+        } else if self.ended_at.is_none() && !poll.is_resuming {
+            self.is_end_known = now.duration_since(self.last_seen) <= poll.interval * MAX_POLL_INTERVALS;
+            self.ended_at = Some(if self.is_end_known { now } else { self.last_seen });
+        }
+    }
+
+    /// Counts the failures that no other incident has. Unless it has recent findings, it waits whether a new incident takes them.
+    pub(super) fn take_samples(&mut self, samples: &mut Samples, poll: &PollFacts<'_>) {
+        let now = poll.view.polled_at;
+        let may_hurt =
+            self.rank.is_some_and(|(severity, is_harmless)| severity == Severity::P1 || !is_harmless);
+        let is_current = self.is_current(now);
+        for sample in &mut samples.0 {
+            if sample.at <= self.chart.until {
+                continue;
+            }
+            let is_prompt = is_current || self.harm.is_ongoing();
+            if sample.is_in_doubt() || (!is_prompt && now.duration_since(sample.at) < LOOKBACK) {
+                return;
+            }
+            let own =
+                sample.failures.map(|all| if sample.is_taken { ClientFailures::default() } else { all });
+            let share = match own {
+                _ if !is_prompt && !may_hurt => {
+                    self.harm.skip_to(sample.at);
+                    own.map(|_| 0.0)
+                }
+                Some(failures) => {
+                    self.harm.add(sample.at, failures, poll.interval);
+                    sample.is_taken = true;
+                    failures.share_of_requests()
+                }
+                None => {
+                    if sample.at >= self.started_at {
+                        self.harm.add_unknown(sample.at, poll.interval);
+                    }
+                    None
+                }
+            };
+            self.chart.add(sample.at, share, poll.interval);
+        }
+    }
+
+    /// Adds the rest of a poll, when the failures of that poll are counted.
+    pub(super) fn finish_poll(&mut self, findings: &[UrgentFinding<'_>], poll: &PollFacts<'_>) {
+        let now = poll.view.polled_at;
+        self.update_worst_moment(&self.select_own(findings), poll);
+        let has_just_ended = self.ended_at.is_some_and(|end| now.duration_since(end) <= TIME_AFTER);
+        if self.is_current(now) || self.harm.is_ongoing() || has_just_ended {
+            self.add_events(poll);
+            self.count_lost_keys(poll);
+        }
+        let relapse = self.relapse_time(poll);
+        self.parts.retain(|_, part| !part.open.is_empty() || now.duration_since(part.seen.until) <= relapse);
+        self.is_final = self.parts.is_empty();
+        if self.is_final {
+            self.chart.cut_after(self.find_chart_end());
+        }
+    }
+
+    /// The chart up to shortly after the end.
+    pub(crate) fn to_shown_chart(&self) -> Chart {
+        let mut chart = self.chart.clone();
+        chart.cut_after(self.find_chart_end());
+        chart
+    }
+
+    fn find_chart_end(&self) -> MonotonicTime {
+        self.harm
+            .affected
+            .map_or(self.last_seen, |affected| affected.until.max(self.last_seen))
+            .plus(TIME_AFTER)
+    }
+
+    fn relapse_time(&self, poll: &PollFacts<'_>) -> Duration {
+        let time = if self.first_alert.is_some() { RELAPSE } else { RELAPSE_BEFORE_ALERT };
+        time.max(poll.interval * MAX_POLL_INTERVALS)
+    }
+
+    /// Whether it has a finding now that is not old.
+    fn is_current(&self, now: MonotonicTime) -> bool {
+        self.parts.values().any(|part| !part.open.is_empty() && part.is_young(now))
+    }
+
+    fn select_own<'a>(&self, findings: &[UrgentFinding<'a>]) -> Vec<UrgentFinding<'a>> {
+        findings.iter().copied().filter(|urgent| self.has(urgent)).collect()
+    }
+
+    /// Adds an absence of the exporter. Beyond the limit, the last one is extended.
+    fn add_absence(&mut self, absence: Period) {
+        let is_full = self.absences.len() >= MAX_ABSENCES;
+        match self.absences.last_mut() {
+            Some(last) if is_full => last.until = absence.until,
+            _ => self.absences.push(absence),
+        }
+    }
+
+    /// Takes the headline of this poll if its priority is higher, or more requests fail. Among equal moments, the first with an
+    /// alert wins, because the first polls of a fault show only a part of it.
+    fn update_worst_moment(&mut self, own: &[UrgentFinding<'_>], poll: &PollFacts<'_>) {
+        let Some((severity, _)) = self.rank.filter(|(severity, _)| *severity <= self.severity) else {
+            return;
+        };
+        let share = self.harm.last_share();
+        let is_alert_due = self.parts.values().any(|part| part.is_alert_listed && part.severity == severity);
+        let is_as_bad = share >= self.worst.share - SHARE_TOLERANCE;
+        let is_worse = severity < self.severity
+            || share > self.worst.share + SHARE_TOLERANCE
+            || (is_as_bad && is_alert_due && !self.worst.is_alert_due);
+        if !is_worse {
+            return;
+        }
+        let causes = Causes::new(poll.check_results, poll.view);
+        let first = own.iter().min_by_key(|urgent| {
+            let is_consequence = causes.find_explanation(urgent.result, urgent.finding).is_some();
+            (urgent.result.severity, is_consequence, urgent.result.rank())
+        });
+        if let Some(UrgentFinding { result, finding, .. }) = first {
+            let (check, summary) = (result.check.code.into(), shorten(&finding.summary));
+            self.worst = WorstMoment { at: poll.view.polled_at, check, summary, share, is_alert_due };
+            self.severity = severity;
+        }
+    }
+
+    /// Copies the events that it lacks from the log.
+    fn add_events(&mut self, poll: &PollFacts<'_>) {
+        let log = &poll.summary.event_log;
+        let mut new = log.newest_first();
+        new.retain(|record| record.seen_at > self.events_until);
+        for record in new.into_iter().rev().filter(|record| !log.is_part_of_failover(record)) {
+            let Some(entry) = Entry::from_event(record, log) else { continue };
+            match entry.at < self.started_at {
+                true => self.changes_before.add(entry, MAX_CHANGES),
+                false => self.events.add(entry, MAX_EVENTS),
+            }
+        }
+        self.events_until = poll.view.polled_at;
+    }
+
+    /// Keeps the highest number of keys that were missing at the same time.
+    fn count_lost_keys(&mut self, poll: &PollFacts<'_>) {
+        let (view, summary, since) = (poll.view, poll.summary, self.started_at.minus(LOOKBACK));
+        let mut lost: u64 = 0;
+        for (id, loss) in summary.data_losses.iter().filter(|(_, loss)| loss.seen_at >= since) {
+            let left = view.member(*id).and_then(|owner| owner.keys()).unwrap_or(loss.keys_before);
+            lost = lost.saturating_add(loss.keys_before.saturating_sub(left));
+        }
+        for loss in summary.moved_losses.iter().filter(|loss| loss.seen_at >= since) {
+            lost = lost.saturating_add(loss.keys_before.saturating_sub(loss.keys_after));
+        }
+        for flush in summary.flushes.recent.iter().filter(|flush| flush.is_loss && flush.seen_at >= since) {
+            lost = lost.saturating_add(flush.keys);
+        }
+        self.lost_keys = self.lost_keys.max(lost);
+        self.had_split_brain |= summary.slot_conflicts.lasting_for(2).next().is_some();
+        let is_every_shard_back =
+            view.coverage.count_uncovered() == 0 && view.owners().all(|owner| owner.keys().is_some());
+        self.are_keys_compared = self.is_start_known && is_every_shard_back;
+    }
+}
+
+impl CheckPart {
+    fn is_young(&self, now: MonotonicTime) -> bool {
+        now.duration_since(self.seen.from) <= MAX_JOINING_AGE
+    }
+
+    /// Follows the `present` findings of the check. Returns the time, the kind and the text of each new line of the timeline.
+    fn follow(
+        &mut self,
+        present: &[&UrgentFinding<'_>],
+        poll: &PollFacts<'_>,
+    ) -> Vec<(MonotonicTime, &'static str, String)> {
+        let (now, mut lines) = (poll.view.polled_at, Vec::new());
+        if !poll.is_resuming {
+            self.open.retain(|since| present.iter().any(|urgent| urgent.since == *since));
+        }
+        let Some(first) = present.first() else {
+            if self.open.is_empty() && std::mem::take(&mut self.is_listed) {
+                lines.push((now, "finding_closed", "The finding ended.".to_owned()));
+                self.is_alert_listed = false;
+            }
+            return lines;
+        };
+        (self.severity, self.seen.until) = (first.result.severity, now);
+        let was_listed = std::mem::replace(&mut self.is_listed, true);
+        let new = Vec::from_iter(present.iter().filter(|urgent| !was_listed || urgent.since == now));
+        if let [urgent, others @ ..] = &new[..] {
+            let more = format!(" The check has {} more.", format_count(others.len(), "finding"));
+            let text = urgent.finding.summary.clone() + if others.is_empty() { "" } else { &more };
+            lines.push((urgent.since, "finding_opened", text));
+        }
+        if !self.is_alert_listed && present.iter().any(|urgent| has_due_alert(urgent, poll)) {
+            self.is_alert_listed = true;
+            lines.push((now, "alert_due", "The alert became due.".to_owned()));
+        }
+        lines
+    }
+}
+
+fn has_due_alert(urgent: &UrgentFinding<'_>, poll: &PollFacts<'_>) -> bool {
+    let check = urgent.result.check;
+    let mut due = poll.alerts.iter().filter(|alert| alert.is_due && alert.is_planned != Some(true));
+    due.any(|alert| {
+        alert.check == check.code && alert.place == AlertPlace::from_finding(check, urgent.finding, poll.view)
+    })
+}

@@ -1,0 +1,153 @@
+//! The sentences about an incident. Pages, Markdown, JSON and the log have the same ones.
+
+use super::harm::{Basis, Period};
+use super::incident::Incident;
+use crate::model::formats::{
+    format_exact_duration, format_percent, format_rounded_count, format_with_commas,
+};
+use crate::model::plural::choose_form;
+use crate::model::time::{MonotonicTime, WallClock};
+
+impl Incident {
+    /// Its time: `2026-11-22, 03:14:58 to 03:17:10 UTC (2 min 12 s)`.
+    pub(crate) fn describe_time(&self, clock: WallClock) -> String {
+        let Some(until) = self.ended_at else {
+            let (date, time) = clock.to_wall_time(self.started_at).to_date_and_time();
+            return format!("since {date}, {time} UTC");
+        };
+        let period = Period { from: self.started_at, until };
+        let at_least = if self.is_start_known && self.is_end_known { "" } else { "at least " };
+        let (date, _) = clock.to_wall_time(period.from).to_date_and_time();
+        format!(
+            "{date}, {} ({at_least}{})",
+            self.describe_period(period, clock),
+            format_exact_duration(period.seconds())
+        )
+    }
+
+    /// A time of day in UTC, with its date if that is not the one of the start.
+    pub(crate) fn describe_moment(&self, at: MonotonicTime, clock: WallClock) -> String {
+        let ((date, time), (first_date, _)) = (
+            clock.to_wall_time(at).to_date_and_time(),
+            clock.to_wall_time(self.started_at).to_date_and_time(),
+        );
+        if date == first_date { time } else { format!("{date} {time}") }
+    }
+
+    /// `03:14:58 to 03:17:10 UTC`.
+    pub(crate) fn describe_period(&self, period: Period, clock: WallClock) -> String {
+        format!(
+            "{} to {} UTC",
+            self.describe_moment(period.from, clock),
+            self.describe_moment(period.until, clock)
+        )
+    }
+
+    /// What it has cost: the requests and the keys.
+    pub(crate) fn describe_cost(&self) -> String {
+        let requests = match (self.harm.peak, self.describe_failed_requests()) {
+            (Some(peak), count) => {
+                let total = count.map(|count| format!("; {count} in total")).unwrap_or_default();
+                format!("At worst {} commands failed{total}.", describe_share(peak.share))
+            }
+            (None, _) => match self.find_basis_of_time() {
+                Basis::Unknown => "It is not known whether clients were affected.",
+                _ if self.harm.affected.is_some() => {
+                    "Clients were affected, but the servers do not show how much."
+                }
+                _ => "No failed requests were seen.",
+            }
+            .to_owned(),
+        };
+        format!("{requests} {}", self.describe_lost_keys())
+    }
+
+    /// `about 16,000 requests`, or the limits of that number; `None` if nothing is known about it.
+    pub(crate) fn describe_failed_requests(&self) -> Option<String> {
+        let sum = &self.harm.requests;
+        let count_requests =
+            |text: String| format!("{text} {}", choose_form(u8::from(text == "1"), "request", "requests"));
+        let least = format_rounded_count(sum.least);
+        match (sum.count(), sum.most()) {
+            (Some(count), _) if sum.basis() == Basis::Measured => {
+                Some(count_requests(format_with_commas(count.round() as u64)))
+            }
+            (Some(count), _) => Some(format!("about {}", count_requests(format_rounded_count(count)))),
+            (None, Some(most)) => {
+                Some(format!("between {least} and {}", count_requests(format_rounded_count(most))))
+            }
+            (None, None) => (sum.least >= 1.0).then(|| format!("at least {}", count_requests(least))),
+        }
+    }
+
+    pub(crate) fn describe_lost_keys(&self) -> String {
+        match self.lost_keys {
+            0 if self.had_split_brain => {
+                "Writes to one of two primaries are lost; their number is not known.".to_owned()
+            }
+            0 if self.are_keys_compared => "No shard lost its keys.".to_owned(),
+            0 => "It is not known whether keys were lost.".to_owned(),
+            1 => "1 key was lost.".to_owned(),
+            keys => format!("About {} keys were lost.", format_rounded_count(keys as f64)),
+        }
+    }
+
+    /// How the times of failures and of slots without service were found.
+    pub(crate) fn find_basis_of_time(&self) -> Basis {
+        match (self.harm.has_gaps, self.harm.affected) {
+            (false, _) => Basis::Measured,
+            (true, Some(_)) => Basis::Estimated,
+            (true, None) => Basis::Unknown,
+        }
+    }
+
+    pub(crate) fn find_basis_of_requests(&self) -> Basis {
+        if self.find_basis_of_time() == Basis::Unknown { Basis::Unknown } else { self.harm.requests.basis() }
+    }
+
+    /// The number of failed requests; `None` unless it is known to within a fifth.
+    pub(crate) fn count_failed_requests(&self) -> Option<u64> {
+        let count = self.harm.requests.count().filter(|_| self.find_basis_of_requests() != Basis::Unknown);
+        count.map(|count| count.round() as u64)
+    }
+
+    /// The highest share of failing requests, and how it was found.
+    pub(crate) fn find_peak(&self) -> (Option<f64>, Basis) {
+        match self.harm.peak {
+            Some(peak) => {
+                (Some(peak.share), if peak.is_estimated { Basis::Estimated } else { Basis::Measured })
+            }
+            None if self.harm.has_gaps || self.harm.affected.is_some() => (None, Basis::Unknown),
+            None => (Some(0.0), Basis::Measured),
+        }
+    }
+
+    /// The number of lost keys, and how it was found.
+    pub(crate) fn find_lost_keys(&self) -> (Option<u64>, Basis) {
+        match self.lost_keys {
+            0 if self.had_split_brain || !self.are_keys_compared => (None, Basis::Unknown),
+            0 => (Some(0), Basis::Measured),
+            keys => (Some(keys), Basis::Estimated),
+        }
+    }
+
+    /// The whole incident in one line.
+    pub(crate) fn describe(&self, clock: WallClock) -> String {
+        format!(
+            "{}, {}. {} {}",
+            self.severity.as_str(),
+            self.describe_time(clock),
+            self.describe_cause(),
+            self.describe_cost()
+        )
+    }
+
+    /// The first sentence of its worst moment. The further ones are about that moment, or say what to do then.
+    pub(crate) fn describe_cause(&self) -> &str {
+        self.worst.summary.split_inclusive(". ").next().unwrap_or_default().trim_end()
+    }
+}
+
+fn describe_share(share: f64) -> String {
+    if share >= 1.0 { "all".to_owned() } else { format!("{} of the", format_percent(share)) }
+}

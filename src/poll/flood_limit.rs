@@ -1,0 +1,73 @@
+//! Limits how often the log has a message about the same thing.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use crate::model::time::MonotonicTime;
+
+/// Number of messages about one thing that are written at once, and the time for which that number counts.
+const MAX_MESSAGES: u64 = 4;
+const WINDOW: Duration = Duration::from_secs(300);
+
+struct Window<M> {
+    began_at: MonotonicTime,
+    messages: u64,
+    /// The last message beyond the limit.
+    held: Option<M>,
+}
+
+/// Holds back the messages beyond the limit. The last of them follows at the end of the window, so the log ends with the true state.
+pub(super) struct FloodLimit<M>(BTreeMap<String, Window<M>>);
+
+impl<M> Default for FloodLimit<M> {
+    fn default() -> Self {
+        Self(BTreeMap::new())
+    }
+}
+
+impl<M> FloodLimit<M> {
+    /// Returns the message if it may be written now.
+    pub(super) fn admit(&mut self, topic: String, message: M, now: MonotonicTime) -> Option<M> {
+        let window = self.0.entry(topic).or_insert(Window { began_at: now, messages: 0, held: None });
+        window.messages += 1;
+        if window.messages <= MAX_MESSAGES {
+            return Some(message);
+        }
+        window.held = Some(message);
+        None
+    }
+
+    /// Returns the last message of each window that has ended beyond the limit, with the number of those that it stands for.
+    pub(super) fn release(&mut self, now: MonotonicTime) -> Vec<(M, u64)> {
+        let mut released = Vec::new();
+        self.0.retain(|_, window| {
+            let has_ended = now.duration_since(window.began_at) >= WINDOW;
+            if let Some(message) = window.held.take_if(|_| has_ended) {
+                released.push((message, window.messages - MAX_MESSAGES - 1));
+            }
+            !has_ended
+        });
+        released
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn writes_the_first_messages_of_a_flood_and_the_last() {
+        let (mut limit, mut written) = (FloodLimit::default(), Vec::new());
+        for second in (0..700).step_by(5) {
+            let now = MonotonicTime::from_seconds(f64::from(second));
+            written.extend(limit.release(now));
+            if second <= 200 || second == 600 {
+                written.extend(limit.admit("flapping".to_owned(), second, now).map(|it| (it, 0)));
+            }
+            if second == 100 {
+                written.extend(limit.admit("other".to_owned(), -1, now).map(|it| (it, 0)));
+            }
+        }
+        assert_eq!(written, [(0, 0), (5, 0), (10, 0), (15, 0), (-1, 0), (200, 36), (600, 0)]);
+    }
+}

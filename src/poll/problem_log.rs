@@ -1,0 +1,241 @@
+//! Logs what a postmortem needs: P1 findings, alerts, the end of incidents, flushes, stalls, restarts and changed settings.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use super::flood_limit::FloodLimit;
+use crate::alerts::{Alert, AlertPlace};
+use crate::incidents::Incident;
+use crate::model::event_log::restart::RestartSign;
+use crate::model::event_log::setting_event::SettingEvent;
+use crate::model::event_log::{Event, LoggedEvent};
+use crate::model::finding::Severity;
+use crate::model::formats::join_first;
+use crate::model::log_message;
+use crate::model::time::WallClock;
+use crate::poll_result::PollResult;
+
+/// Number of nodes that one message names.
+const MAX_NODES: usize = 20;
+
+enum Message {
+    Event(LoggedEvent),
+    Alert(Alert),
+    IncidentEnded(Arc<Incident>),
+}
+
+/// Remembers what the log has reported about one cluster.
+#[derive(Default)]
+pub(super) struct ProblemLog {
+    due_alerts: Vec<Alert>,
+    open_incidents: BTreeSet<u64>,
+    limit: FloodLimit<Message>,
+}
+
+impl ProblemLog {
+    /// Logs what is new in a poll.
+    pub(super) fn log_changes(&mut self, result: &PollResult) {
+        let (cluster, now, clock) = (&*result.cluster, result.view.polled_at, result.view.wall_clock);
+        for (message, suppressed) in self.limit.release(now) {
+            message.write(cluster, clock, Some(suppressed));
+        }
+        let events = result.history.event_log.list_seen_at(now).into_iter().cloned().map(Message::Event);
+        let alerts = self.find_changed_alerts(&result.alerts).into_iter().map(Message::Alert);
+        for message in events.chain(alerts).chain(self.find_ended_incidents(&result.incidents)) {
+            if let Some(message) =
+                message.find_topic().and_then(|topic| self.limit.admit(topic, message, now))
+            {
+                message.write(cluster, clock, None);
+            }
+        }
+    }
+
+    /// The alerts that have become due or have ended. One without a decision stays as it was.
+    fn find_changed_alerts(&mut self, alerts: &[Alert]) -> Vec<Alert> {
+        let is_same =
+            |a: &Alert, b: &Alert| (a.check, a.severity, &a.place) == (b.check, b.severity, &b.place);
+        let has_ended = |due: &mut Alert| match alerts.iter().find(|alert| is_same(alert, due)) {
+            Some(alert) => !alert.is_due,
+            None => alerts
+                .iter()
+                .any(|it| it.check == due.check && !it.is_due && it.place == AlertPlace::default()),
+        };
+        let mut changed = Vec::from_iter(self.due_alerts.extract_if(.., has_ended));
+        changed.iter_mut().for_each(|alert| alert.is_due = false);
+        for alert in alerts.iter().filter(|alert| alert.is_due) {
+            if !self.due_alerts.iter().any(|known| is_same(known, alert)) {
+                self.due_alerts.push(Alert { text: None, ..alert.clone() });
+                changed.push(Alert { text: None, ..alert.clone() });
+            }
+        }
+        changed
+    }
+
+    fn find_ended_incidents(&mut self, incidents: &[Arc<Incident>]) -> Vec<Message> {
+        let open =
+            incidents.iter().filter(|incident| incident.ended_at.is_none()).map(|incident| incident.id);
+        let before = std::mem::replace(&mut self.open_incidents, open.collect());
+        let ended =
+            incidents.iter().filter(|incident| incident.ended_at.is_some() && before.contains(&incident.id));
+        ended.cloned().map(Message::IncidentEnded).collect()
+    }
+}
+
+impl Message {
+    /// What it is about, for the limit on messages; `None` if it is not logged here.
+    fn find_topic(&self) -> Option<String> {
+        Some(match self {
+            Self::Alert(alert) => format!("alert {} {:?}", alert.check, alert.place),
+            Self::IncidentEnded(incident) => format!("incident {}", incident.id),
+            Self::Event(LoggedEvent { event, .. }) => match event {
+                Event::FindingOpened { check, severity: Severity::P1, subject, .. }
+                | Event::FindingClosed { check, severity: Severity::P1, subject, .. } => {
+                    format!("finding {check} {:?}", subject.shard)
+                }
+                Event::FindingOpened { .. }
+                | Event::FindingClosed { .. }
+                | Event::TopologyChanged(_)
+                | Event::TrafficReturned { .. } => return None,
+                _ => format!("{} {}", event.kind(), event.topic()),
+            },
+        })
+    }
+
+    /// `suppressed` is the number of messages before it that were left out, if it was held back itself.
+    fn write(&self, cluster: &str, clock: WallClock, suppressed: Option<u64>) {
+        match self {
+            Self::Event(record) => log_event(cluster, record, suppressed),
+            Self::Alert(alert) => log_alert(cluster, alert, suppressed),
+            Self::IncidentEnded(incident) => log_incident(cluster, incident, clock, suppressed),
+        }
+    }
+}
+
+fn log_event(cluster: &str, record: &LoggedEvent, suppressed: Option<u64>) {
+    let (node, text) = (record.event.topic(), record.event.to_phrase(None).map(|phrase| phrase.to_string()));
+    let text = text.unwrap_or_default();
+    match &record.event {
+        Event::FindingOpened { check, severity, subject, summary } => {
+            let (priority, shard) = (severity.as_str(), subject.shard.as_deref());
+            tracing::warn!(event = log_message::FINDING_OPENED, cluster, check, priority, shard, %subject, summary, suppressed, "finding opened");
+        }
+        Event::FindingClosed { check, severity, subject, since, reason } => {
+            let (priority, shard, ending) = (severity.as_str(), subject.shard.as_deref(), reason.as_str());
+            let seconds = record.seen_at.seconds_since(*since).round() as u64;
+            tracing::info!(event = log_message::FINDING_CLOSED, cluster, check, priority, shard, %subject, seconds, ending, suppressed, "finding closed");
+        }
+        Event::KeysFlushed { command, keys, .. } => {
+            tracing::warn!(
+                event = log_message::KEYS_FLUSHED,
+                cluster,
+                node,
+                command = command.name(),
+                keys,
+                suppressed,
+                "{text}"
+            );
+        }
+        Event::KeysEvicted(eviction) => {
+            let (share, cause) = (round(eviction.share.into()), eviction.cause.as_str());
+            tracing::warn!(
+                event = log_message::KEYS_EVICTED,
+                cluster,
+                node,
+                share,
+                cause,
+                suppressed,
+                "{text}"
+            );
+        }
+        Event::NodeStalled(stall) => {
+            let (command, seconds) = (stall.command(), round(stall.seconds));
+            tracing::warn!(
+                event = log_message::NODE_STALLED,
+                cluster,
+                node,
+                command,
+                seconds,
+                suppressed,
+                "{text}"
+            );
+        }
+        Event::NodeRestarted(restart) => {
+            let (sign, memory_bytes) = (restart.sign.map(RestartSign::as_str), restart.last_seen.memory);
+            tracing::warn!(
+                event = log_message::NODE_RESTARTED,
+                cluster,
+                node,
+                sign,
+                memory_bytes,
+                suppressed,
+                "{text}"
+            );
+        }
+        Event::SettingChanged(SettingEvent { setting, before, now: value, nodes }) => {
+            let nodes = join_first(nodes, MAX_NODES);
+            tracing::info!(
+                event = log_message::SETTING_CHANGED,
+                cluster,
+                setting,
+                before,
+                value,
+                nodes,
+                suppressed,
+                "setting changed"
+            );
+        }
+        Event::TopologyChanged(_) | Event::TrafficReturned { .. } => {}
+    }
+}
+
+fn log_alert(cluster: &str, alert: &Alert, suppressed: Option<u64>) {
+    let (check, priority) = (alert.check, alert.severity.as_str());
+    let [shard, node] =
+        [&alert.place.shard, &alert.place.node].map(|name| Some(&**name).filter(|name| !name.is_empty()));
+    if alert.is_due {
+        tracing::warn!(
+            event = log_message::ALERT_DUE,
+            cluster,
+            check,
+            priority,
+            shard,
+            node,
+            suppressed,
+            "alert is due"
+        );
+    } else {
+        tracing::info!(
+            event = log_message::ALERT_ENDED,
+            cluster,
+            check,
+            priority,
+            shard,
+            node,
+            suppressed,
+            "alert ended"
+        );
+    }
+}
+
+fn log_incident(cluster: &str, incident: &Incident, clock: WallClock, suppressed: Option<u64>) {
+    tracing::warn!(
+        event = log_message::INCIDENT_ENDED,
+        cluster,
+        id = incident.id,
+        priority = incident.severity.as_str(),
+        check = &*incident.worst.check,
+        started_at = clock.to_wall_time(incident.started_at).to_rfc3339(),
+        seconds = incident.ended_at.map(|end| end.seconds_since(incident.started_at).round() as u64),
+        affected_seconds = incident.harm.affected.map(|_| incident.harm.affected_seconds.round() as u64),
+        peak_failed_ratio = incident.find_peak().0.map(round),
+        failed_requests = incident.count_failed_requests(),
+        lost_keys = incident.find_lost_keys().0,
+        summary = incident.describe(clock),
+        suppressed,
+        "incident ended"
+    );
+}
+
+fn round(value: f64) -> f64 {
+    (value * 1000.0).round() / 1000.0
+}

@@ -1,0 +1,100 @@
+//! The figures of an incident in words, for its page and for its Markdown.
+
+use itertools::Itertools;
+
+use crate::incidents::{Basis, Incident, Timeline};
+use crate::model::formats::{format_exact_duration, format_percent};
+use crate::model::plural::format_count_with;
+use crate::model::time::WallClock;
+
+const UNKNOWN: &str = "Unknown.";
+
+/// Returns the name and the value of each figure.
+pub(super) fn list_figures(incident: &Incident, clock: WallClock) -> Vec<(&'static str, String)> {
+    let time = |at| format!("{} UTC", incident.describe_moment(at, clock));
+    let start = match incident.is_start_known {
+        true => time(incident.started_at),
+        false => format!("{} or earlier. The exporter had just started.", time(incident.started_at)),
+    };
+    let end = match incident.ended_at {
+        Some(end) if incident.is_end_known => time(end),
+        Some(end) => format!("After {}, while the exporter was away.", time(end)),
+        None => "It is still going on.".to_owned(),
+    };
+    let alert = incident.first_alert.as_ref();
+    let alert = alert.map(|alert| format!("{}, {} {}", time(alert.at), alert.severity.as_str(), alert.check));
+    let worst = &incident.worst;
+    let mut figures = vec![
+        ("First finding", start),
+        ("First alert", alert.unwrap_or_default()),
+        ("End", end),
+        ("Worst moment", format!("{}, {}: {}", time(worst.at), worst.check, worst.summary)),
+        ("Clients affected", describe_affected(incident, clock)),
+        ("Peak failing share", describe_peak(incident)),
+        ("Failed requests", describe_requests(incident)),
+        ("Slots not served", describe_unserved(incident)),
+        ("Lost keys", describe_keys(incident)),
+    ];
+    if !incident.absences.is_empty() {
+        let periods = incident.absences.iter().map(|absence| incident.describe_period(*absence, clock));
+        figures.push(("Exporter away", periods.format("; ").to_string()));
+    }
+    figures
+}
+
+/// Returns the two lists of events with their headings.
+pub(super) fn list_timelines(incident: &Incident) -> [(&'static str, &Timeline); 2] {
+    [("Changes in the 15 minutes before (UTC)", &incident.changes_before), ("Events (UTC)", &incident.events)]
+}
+
+pub(super) fn describe_omitted(timeline: &Timeline) -> Option<String> {
+    let events = format_count_with(timeline.omitted, "repeated event is", "repeated events are");
+    (timeline.omitted > 0).then(|| format!("{events} left out."))
+}
+
+fn describe_affected(incident: &Incident, clock: WallClock) -> String {
+    let (harm, basis) = (&incident.harm, incident.find_basis_of_time());
+    let Some(period) = harm.affected else { return describe_nothing("No failed requests were seen", basis) };
+    let duration = format_exact_duration(harm.affected_seconds);
+    let in_total = if period.seconds() - harm.affected_seconds >= 1.0 { " in total" } else { "" };
+    format!("{}, for {duration}{in_total} ({}).", incident.describe_period(period, clock), basis.as_str())
+}
+
+fn describe_peak(incident: &Incident) -> String {
+    match incident.find_peak() {
+        (Some(share), basis) => format!("{} of the requests ({}).", format_percent(share), basis.as_str()),
+        (None, _) => UNKNOWN.to_owned(),
+    }
+}
+
+fn describe_requests(incident: &Incident) -> String {
+    match (incident.find_basis_of_requests(), incident.describe_failed_requests()) {
+        (Basis::Measured, Some(count)) => format!("{count} (measured)."),
+        (Basis::Estimated, Some(count)) => format!("Estimated: {count}, by the rate before the fault."),
+        (Basis::Unknown, Some(count)) if incident.harm.affected.is_some() => format!("Unknown, but {count}."),
+        _ => UNKNOWN.to_owned(),
+    }
+}
+
+fn describe_unserved(incident: &Incident) -> String {
+    let (harm, basis) = (&incident.harm, incident.find_basis_of_time());
+    if harm.unserved_share <= 0.0 {
+        return describe_nothing("None", basis);
+    }
+    let (duration, share) =
+        (format_exact_duration(harm.unserved_seconds), format_percent(harm.unserved_share));
+    format!("For {duration}, at worst {share} of the slots ({}).", basis.as_str())
+}
+
+fn describe_keys(incident: &Incident) -> String {
+    let limit = match incident.find_lost_keys() {
+        (Some(0), _) => " The exporter cannot count single writes that a failover or a restart has lost.",
+        (Some(_), _) => " Keys that were restored later are not subtracted (estimated).",
+        (None, _) => "",
+    };
+    incident.describe_lost_keys() + limit
+}
+
+fn describe_nothing(text: &str, basis: Basis) -> String {
+    if basis == Basis::Unknown { UNKNOWN.to_owned() } else { format!("{text} ({}).", basis.as_str()) }
+}
