@@ -1,5 +1,7 @@
 //! A replica became the primary of slots that its primary owned, planned or not, within the last `failover_recent_seconds`.
 //! Only failovers that this exporter observed are reported; its first poll shows none.
+//!
+//! The evidence `uncovered` is the time from the last reply of the old primary until the exporter first saw the new primary.
 
 use std::time::Duration;
 

@@ -1,5 +1,9 @@
 //! Since its failover, a shard has had less than the limit's share of its usual commands. The check is clear for shards that had
 //! too few commands to tell, and for failovers that this exporter did not observe.
+//!
+//! The exporter must have seen at least 20 commands per second on the shard for two minutes before the failover. Commands that
+//! the old primary still serves, such as `PUBLISH`, do not count as missing. The clients of the old primary are listed once per
+//! failover, and once per run of `check`. Metrics and logs never name them.
 
 use crate::checks::prelude::*;
 use crate::parse::client_list::RedirectedClients;

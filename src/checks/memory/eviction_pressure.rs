@@ -8,6 +8,14 @@
 //!
 //! Captures rarely cover minutes, and no further poll follows them. In them, a collapse below the hit rate since the start of the
 //! node counts, too.
+//!
+//! At least the last two minutes are compared with the ten minutes before them, and the decrease must be too large for chance. So
+//! a collapse is found within two minutes, and a small decrease on a shard with few reads takes longer. After a mass eviction,
+//! ten seconds are enough. The finding ends when the hit rate is within 3 points of the earlier one, or when ordinary evictions
+//! end.
+//!
+//! A batch job that reads cold keys is no finding while the other reads still find theirs, unless the hit rate stays a third
+//! lower for 30 minutes. Neither is a lower hit rate at night, if there are no more misses than before.
 
 mod mass_eviction;
 

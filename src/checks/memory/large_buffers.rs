@@ -1,4 +1,7 @@
 //! Which kinds of buffers fill memory, and the steps for each kind.
+//!
+//! Buffers are the cause if one kind takes more than 20 % of the memory, or all kinds together take more than 40 %. The kinds
+//! `clients`, `backlog`, `cluster_bus` and `scripts` count towards `maxmemory`. The kinds `replicas` and `aof` do not.
 
 use crate::checks::prelude::*;
 use crate::checks::replication::bytes_written;

@@ -1,4 +1,8 @@
 //! Whether big keys or one slot are most of the data of a node, and the steps that find them.
+//!
+//! The evidence has `big_keys` if the keys have 100 kB or more on average. On Redis 8, INFO keysizes also shows a few big keys
+//! among many small strings. It has `large_slot` if one slot has more than half of the keys of the node, or of its memory where
+//! the server measures that for each slot.
 
 use crate::checks::prelude::*;
 use crate::model::formats::format_percent;

@@ -5,6 +5,10 @@
 //! If the link is down or the replication ids differ, the offsets cannot be compared: that is a full sync or a broken link,
 //! which `replica_link_down` reports. If a replica does not reply while its primary still sends to it, the last acknowledged
 //! offset counts, and the evidence shows that. Failed replicas are reported by `node_failed`.
+//!
+//! The seconds do not count while a replica catches up after a sync. A pause that began before the first poll is reported at
+//! once, because its age is unknown. `behind` comes from the offsets of the last 120 polls, and is a minimum if the replica is
+//! further behind. The rates are those of the last 20 seconds, and `link_closes_in` assumes that they stay so.
 
 use super::lag_causes::is_paused;
 use super::lag_finding::start_finding;

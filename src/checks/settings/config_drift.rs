@@ -13,6 +13,9 @@
 //! settings are compared within a shard, or among the nodes of one role.
 //!
 //! A replica with fewer databases than its primary has a finding of its own, because only a restart changes that setting.
+//!
+//! The settings that are compared between versions, too, are `appendonly`, `cluster-node-timeout`, `maxmemory` and
+//! `maxmemory-policy`.
 
 use std::sync::Arc;
 

@@ -1,4 +1,13 @@
 //! Finds out why `MIGRATE` has failed, from what source and target have counted in the same time.
+//!
+//! | cause | what grows on the source | what grows on the target |
+//! |---|---|---|
+//! | `MIGRATE` timed out. | `IOERR` | `calls` of `select` or `restore-asking` |
+//! | `MIGRATE` could not connect. | `IOERR` | nothing |
+//! | The key exists on the target. | `failed_calls` of `migrate` | `failed_calls` of `restore-asking`, and `BUSYKEY` |
+//! | The target is full, does not import the slot, or refuses writes. | `failed_calls` of `migrate` | `rejected_calls` of `restore-asking`, and `OOM`, `MOVED` or another error |
+//! | The login fails. | `failed_calls` of `migrate` | `NOAUTH`, or `failed_calls` of `auth` |
+//! | Nobody drives the migration. | nothing | nothing |
 
 use serde::{Deserialize, Serialize};
 

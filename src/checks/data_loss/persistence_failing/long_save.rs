@@ -1,5 +1,9 @@
 //! A child process that has written an RDB file or an AOF for far longer than usual. A server runs one child at a time, so no other
 //! save, rewrite or full sync can start.
+//!
+//! It is reported after `save_duration_seconds`, if it has run four times as long as usual. Usual is the time of the previous
+//! one, and at least ten seconds for each gigabyte of memory. A save is a full sync instead if a replica of the node reports
+//! `master_sync_in_progress:1`.
 
 use crate::checks::prelude::*;
 use crate::model::formats::format_percent;

@@ -1,5 +1,11 @@
 //! What `PUBLISH` costs on the cluster bus. A node sends each message to every other node, whether or not a client subscribes
 //! there. `SPUBLISH` stays within one shard and is the cure, so it does not count.
+//!
+//! Valkey 9.1 and later count these bytes. For other servers they are estimated. The estimate includes the content only of very
+//! large messages, and only on a primary that has a replica.
+//!
+//! The note `publish_loads_bus` appears if all nodes together send more than 1 % of the limit in bytes, or more messages than
+//! `gossip_messages_per_second`.
 
 use crate::checks::note::Note;
 use crate::checks::prelude::*;
