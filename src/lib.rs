@@ -29,6 +29,35 @@
 //! | [`systemd`], [`log`] | notifications to systemd; log lines |
 //! | [`mod@run`], [`cli`] | starts everything; command line |
 //! | `released` | what exists only for released versions of the library |
+//!
+//! # Compatibility
+//!
+//! Code that uses the public items of 0.3.0 or 0.4.0 compiles with every later version. Functions, methods, constants, fields and
+//! enum variants keep their paths and types. Types keep the traits that they implement. But later versions may add items, so
+//! follow these rules:
+//!
+//! - A struct that implements `Default`, such as `Tls`, may get new fields. Build it with `..Default::default()`. When you match
+//!   it, end the pattern with `..`.
+//! - A struct that the library creates for you may get new fields, too. Examples are `Config`, the arguments in `cli`,
+//!   `NodeSnapshot` and `PollResult`. Build such a struct from an existing value, as in `Config { clusters, ..loaded }`. When you
+//!   match it, end the pattern with `..`.
+//! - An enum may get new variants. Give each `match` an arm `_`.
+//! - A table such as `CHECKS` may get new rows. Use the table as a slice. Find a row by its name, not by its position.
+//!
+//! The following structs have no `Default`, and you build them yourself as input for the library. They get no new fields, so a
+//! struct literal with all their fields keeps compiling:
+//!
+//! | module | structs |
+//! |---|---|
+//! | `commands` | `Replies`, `CommandReply` |
+//! | `config` | `Cluster`, `PasswordProgram` |
+//! | `http` | `ConnectionLimits`, `MetricsSource` |
+//! | `metrics` | `ClusterCollector` |
+//! | `model` | `Address`, `SeedAddress`, `LoggedEvent`, `Impact`, `CommandShare` |
+//! | `status` | `ClusterStatus` |
+//!
+//! Hidden items (`#[doc(hidden)]`) exist for the project's own tests, and may change. The exception is the hidden items of 0.2.0
+//! that the changelog lists as working again: they stay.
 
 pub mod advice;
 mod alerts;

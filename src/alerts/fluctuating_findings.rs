@@ -6,6 +6,10 @@
 //! if it has returned before, it stays open for a minute after each poll that shows it.
 //!
 //! Alerts are decided before this, so their holds count only the polls that show a problem, and all of these polls.
+//!
+//! A present value needs 6 polls in a row, or all polls of 25 seconds. A rate stays high after a burst. So it needs 6 polls only
+//! while it goes on in the last poll, and otherwise 18 polls, or all polls of 85 seconds. A finding from captures opens at once,
+//! because no further poll can follow.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

@@ -3,6 +3,9 @@
 //!
 //! Notification templates rely on its format: only a step begins with [`FIRST_STEP`] or [`NEXT_STEP`], and backquotes enclose code.
 //! Names from servers cannot imitate either.
+//!
+//! The alert rule reads it from two labels of `rediscluster_alert_text`. The label `text` has the finding and the first steps,
+//! and `more_steps` has the next steps. Each label has as many whole steps as fit into 1000 bytes.
 
 use std::sync::Arc;
 use std::time::Duration;

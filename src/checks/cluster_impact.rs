@@ -1,4 +1,9 @@
 //! What clients notice in the whole cluster: the slots on which all commands fail, and the requests that fail elsewhere.
+//!
+//! A shard without a working primary counts with as many requests as it had before the problem. A shard whose clients hang,
+//! cannot log in or cannot connect counts with the requests that are missing. The share is unknown if as many requests arrive as
+//! usual in that state, or if they have stopped for no visible reason, unless such shards usually get at most a tenth of all
+//! requests. If the nodes serve no slot at all, the share is 1, also for an idle cluster and right after a start of the exporter.
 
 use super::addresses::find_wrong_address;
 use super::connections::find_refusal;

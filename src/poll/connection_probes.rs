@@ -3,6 +3,10 @@
 //!
 //! Each node is probed once per slow interval, at a random offset of its own. It is probed after every poll while its probes fail,
 //! and once when its replies show a sign of trouble. A node that does not reply is not probed, because polls connect to it anyway.
+//!
+//! A probe performs a full TLS handshake. Any reply is a success, even an error such as `LOADING`, unless it refuses the
+//! connection or demands a password. With `password_command`, a refused password is fetched again before the probe counts as
+//! failed. While the node keeps refusing it, probes get a new password once per slow interval.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};

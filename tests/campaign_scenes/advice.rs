@@ -137,7 +137,8 @@ fn steps_of_findings_make_the_cluster_well_again() {
     println!("{table}");
     assert!(failed.is_empty(), "failed: {failed:#?}");
     if only.is_empty() {
-        let played = rows.iter().filter(|row| !row.contains("| needs ")).count();
-        Table::Repairs.update(&format!("| {} | {played} of {} |", super::version(), rows.len()));
+        let left_out = rows.iter().filter(|row| row.contains("| needs ")).count();
+        let (passed, failed) = (rows.len() - left_out, failed.len());
+        Table::Repairs.update(&format!("| {} | {passed} | {failed} | {left_out} |", super::version()));
     }
 }

@@ -228,7 +228,7 @@ fn backtest_warns_of_most_limits_and_is_rarely_wrong() {
     let sum = |count: fn(&backtest::Score) -> usize| scores.iter().map(count).sum::<usize>();
     assert!(sum(|it| it.leads.len()) * 4 > sum(|it| it.full) * 3, "{table}");
     assert!(sum(|it| it.right.iter().sum()) > sum(|it| it.wrong.iter().sum()) * 4, "{table}");
-    assert!(!is_full || include_str!("../../docs/forecasts.md").contains(&table), "{table}");
+    assert!(!is_full || include_str!("../../docs/development/results.md").contains(&table), "{table}");
 }
 
 #[test]

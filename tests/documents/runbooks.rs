@@ -87,6 +87,14 @@ fn headers_match_the_table_of_checks() {
     }
 }
 
+#[test]
+fn runbooks_link_to_the_explanation_of_their_steps() {
+    for check in CHECKS {
+        let link = "## Fix\nSee [how to read the steps](procedures.md#how-to-read-the-steps).\n";
+        assert!(check.runbook.contains(link), "{}", check.code);
+    }
+}
+
 fn source_text(dir: &Path) -> String {
     let mut text = String::new();
     for entry in fs::read_dir(dir).unwrap() {

@@ -7,6 +7,10 @@
 //!
 //! Without such a confirmation the exporter's own path or password may be the cause, and `node_unreachable` reports the node.
 //! Clients that are connected are served, so the finding states no share of failing commands.
+//!
+//! A server without file descriptors reports `used_memory_rss:0`. No connection arrives if none was accepted for ten seconds. The
+//! connections of monitoring are those of this exporter, of up to two more like it, and `monitoring_connections_per_second`.
+//! While this alert is due, the alerts about the connection limit and the certificate of the primary are held back.
 
 use super::clients_near_limit::with_higher_limit;
 use super::new_connections::{

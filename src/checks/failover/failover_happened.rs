@@ -2,6 +2,7 @@
 //! Only failovers that this exporter observed are reported; its first poll shows none.
 //!
 //! The evidence `uncovered` is the time from the last reply of the old primary until the exporter first saw the new primary.
+//! If a shard had several failovers, the steps are for the last one that was no confirmed handover.
 
 use std::time::Duration;
 

@@ -3,6 +3,10 @@
 //!
 //! Or fewer requests succeed than `expect` demands. Without that key, traffic that stops is only a note: an application may be
 //! quiet.
+//!
+//! The note appears when the requests to a primary fall to a tenth of their lowest usual rate in the last hour, if that rate was
+//! at least 10 per second. So the end of a batch job causes no note. In the exporter's first hour, almost no requests must be
+//! left.
 
 use super::failure_causes::{evaluate_requests, find_request_rates, find_requests, find_unjudged_errors};
 use crate::checks::note::Note;

@@ -4,6 +4,9 @@
 //! primaries below it, the largest differences first, so that there are fewer moves than nodes. Heavy slots move first,
 //! because one of them replaces many, and light ones last; the others move in the order of their numbers, so that the slot
 //! map keeps its long ranges.
+//!
+//! Servers without atomic migration move the slots with the lowest numbers of each primary. If one slot that cannot move causes
+//! at least 90 % of the load of its primary, the other slots of this primary stay, too.
 
 use itertools::Itertools;
 

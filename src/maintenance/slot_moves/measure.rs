@@ -1,5 +1,13 @@
 //! Measures the load of every slot of the primaries: from CLUSTER SLOT-STATS where servers have it, else from the number of
 //! keys in each slot, else from the mean of the node.
+//!
+//! The commands of a node are divided among its slots by their CPU time, with these exceptions:
+//!
+//! - Short peaks in the CPU time of a slot are ignored. If the server is interrupted during one command, this command seems to
+//!   cost as much as thousands of commands.
+//! - If the commands of a node use less than 1 % of a CPU core, CPU time is too imprecise. The network traffic of each slot is
+//!   used instead, unless one slot takes more than half of the node's CPU time.
+//! - Each slot that got fewer than ten commands during the measurement gets the mean of these slots.
 
 use std::collections::BTreeMap;
 

@@ -5,7 +5,8 @@
 //! another shard need counts by slot: see `moved_slots`.
 //!
 //! A process that keeps its slots loses keys only by commands, expiry and eviction, which are no loss. Keys that the server
-//! may evict do not count, because a cache refills.
+//! may evict do not count, because a cache refills. Neither do keys that expire within ten minutes, or that expired while their
+//! server was down.
 
 pub(super) mod facts;
 pub(super) mod moved_slots;

@@ -1,5 +1,9 @@
 //! Estimates how long the next full sync of a node takes, from the last one that was observed, or else from its last RDB save.
 //! Both are lower bounds.
+//!
+//! The usage of `sync_buffer` is the rate of writes multiplied by this duration. The buffer of the replica is added to its limit
+//! if the primary has `repl-diskless-sync yes`, and both nodes have `dual-channel-replication-enabled yes` (Valkey) or
+//! `repl-rdb-channel yes` (Redis 8).
 
 use std::collections::BTreeMap;
 

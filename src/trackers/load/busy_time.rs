@@ -1,4 +1,12 @@
 //! The counters of a node that show its load, and the share of the time in which its main thread was busy.
+//!
+//! The share comes from the first source in this table that the server has in INFO.
+//!
+//! | source | servers | what counts as busy |
+//! |---|---|---|
+//! | `used_active_time_main_thread` | Valkey 9.1 and later | The thread works, or waits for the disk or for a processor. |
+//! | `eventloop_duration_sum` | Redis 7.2 and later, Valkey 7.2 and later | The same. On Valkey, waiting for I/O threads counts, too. |
+//! | the CPU time of the main thread, or the time of all commands if that is higher | all servers on Linux | The thread works, or waits in the middle of a command. |
 
 use std::sync::Arc;
 

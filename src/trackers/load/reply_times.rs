@@ -3,6 +3,9 @@
 //! A reply is slow if it exceeds the node's usual time by `slow_reply_seconds`, and takes twice that time. Time in which the exporter
 //! itself did not run is not counted. If most nodes are late in the same poll, the cause is likely on the exporter's side: a reply then
 //! counts only if the server's clock shows that the query waited before it ran.
+//!
+//! A node that has been busy ever since the exporter started has no usual time of its own, and gets the longest one of the other
+//! nodes.
 
 use std::collections::VecDeque;
 

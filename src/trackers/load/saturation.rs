@@ -1,4 +1,11 @@
 //! Decides from poll to poll whether the main thread of a node is saturated.
+//!
+//! A node that loads its dataset is not judged. In two cases, a busy thread can still take more load, so more proof is needed:
+//!
+//! - The thread mostly waits: its CPU time is less than 70 % of its busy time. With `appendfsync always`, a single client that
+//!   writes does that, and more clients add almost no time. Such a node is saturated only if its replies are slow, too.
+//! - Valkey before 9.1 counts the time in which the main thread waits for I/O threads as work. Such a node is saturated only if
+//!   its replies are slow, too, or if commands take at least 70 % of the time.
 
 use super::facts::{Activity, NodeLoad};
 use crate::model::check_limits::Limits;

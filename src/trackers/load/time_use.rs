@@ -2,6 +2,9 @@
 //!
 //! Servers measure commands, expiry and forks. The remaining CPU time is divided by what the node has handled, with the weights below.
 //! Only their ratios matter. They are rough costs from `redis-benchmark` on Redis 7.0 and Valkey 9, without TLS.
+//!
+//! Waiting is the busy time minus the CPU time. A command for monitoring or administration is listed only if it takes at least 5
+//! % of the time.
 
 use super::busy_time::{Calls, CommandReading, Counter};
 use super::facts::{Activity, CommandTime, TimeUse, Traffic};

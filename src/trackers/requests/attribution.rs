@@ -3,6 +3,11 @@
 //! INFO counts errors once by code and once by command, and does not link the two. So the errors that are no failed requests are
 //! taken out of both counts: redirects, errors of other commands than requests, and errors that applications expect. Where that
 //! is ambiguous, an error does not count.
+//!
+//! Libraries and monitoring tools try commands that a server may lack. So five unknown commands for each new connection do not
+//! count, plus two per second or for each `INFO`. On a node that runs scripts, the failures of a command count only if they are
+//! more than the scripts can explain with `redis.pcall`. A command is said to fail with a certain code only if the two counts
+//! match, or if there is only one code.
 
 use std::collections::BTreeMap;
 

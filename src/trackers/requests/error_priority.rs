@@ -1,4 +1,8 @@
 //! Judges how much applications suffer from the errors of one node.
+//!
+//! Refused logins alone are a P3. They are a P2 if their rate has more than doubled, and the node also lacks half of its usual
+//! logins, or half of its usual requests together with some connections. They are a P1 if they explain a large fall of the
+//! requests of a primary: its logins or connections are gone, or `NOAUTH` errors have replaced the requests.
 
 use super::baseline::{Level, MIN_USUAL_REQUESTS};
 use super::facts::{CommandRates, ErrorLevel, Failure, divide};

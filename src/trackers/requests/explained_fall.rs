@@ -1,5 +1,12 @@
 //! Decides whether errors explain that fewer requests succeed than usual. At night, a worker that finds nothing to do gets most
 //! of the replies, and they are errors. But the requests have fallen because the visitors have left.
+//!
+//! Refusals and paused writes always explain a fall. Other errors must be new, and have one of these signs:
+//!
+//! - There is an error for every two missing requests. A failing script also explains the commands inside it.
+//! - The other shards still have more than half of their requests.
+//! - Clients back off: they call the failing commands less than half as often as usual.
+//! - The node lacks the script, the function library or the command.
 
 use super::baseline::{Level, MIN_USUAL_REQUESTS};
 use super::facts::CommandRates;

@@ -2,6 +2,8 @@
 //! `requests_failing` and `client_errors`.
 //!
 //! What is usual belongs to the role in a shard: after a failover, the new primary is compared with the previous one.
+//!
+//! Shares are measured over the last 15 to 45 seconds. The usual rate is the median of the last five minutes of normal work.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

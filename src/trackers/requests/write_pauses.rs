@@ -3,6 +3,13 @@
 //! INFO only raises a suspicion: a pause blocks clients without a timeout, and so does `BLPOP key 0`. CLIENT LIST tells them apart.
 //! It is read just after a poll that shows more such clients than workers explain, and its result is part of the next poll.
 //! Clients that time out are not blocked all the time. So it is also read after a new CLIENT PAUSE, and throughout a pause.
+//!
+//! Writes are paused if a client is blocked in a command that normally never blocks, such as `SET`, and nothing is written in the
+//! next 250 ms. A client with a short timeout gives up and tries again, so the exporter waits up to 3 s for the next blocked
+//! client. The pause ends with the first write, or 20 s after the last paused client was seen.
+//!
+//! While the number of workers is constant, a node gets CLIENT LIST once in ten minutes. If its writes stop again and again, it
+//! gets the command up to once in 30 s.
 
 pub(super) mod facts;
 

@@ -1,4 +1,12 @@
 //! What a process has shown up to its last reply and since, and which sign of the cause that is if it ends.
+//!
+//! | sign | probable cause |
+//! |---|---|
+//! | The memory had grown by a tenth, and at least 10 MB, within a minute. Or the process used 80 % of its host's memory, or had forked. | The kernel killed it for lack of memory. |
+//! | The process accepted connections and did not reply. | A liveness probe killed it. |
+//! | The process was loading its data, or receiving a full sync. | A probe, lack of memory, or a bad file. |
+//! | Its host stopped replying, or the new process has another address or version. | A reboot, a new pod or a deployment. |
+//! | none | A crash, a sudden lack of memory, or a stop on purpose. |
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,4 +1,14 @@
 //! Runs the forecast on simulated weeks of usage, and counts how often it is right and wrong, and how early.
+//!
+//! The loads consist of these patterns. The first five alone do not reach the limit, so every alert about them is wrong.
+//!
+//! - Daily waves: usage rises and falls once a day.
+//! - Sawtooth: usage rises steadily and drops at once, again and again.
+//! - Deployments: from time to time, usage moves to another level within minutes.
+//! - Warm-up: usage rises and then levels off, as when a cache fills.
+//! - Import that ends: usage rises steadily and then stops rising.
+//! - Growth: usage rises by 2 % to 10 % of the limit per day.
+//! - Leak: usage rises by 1 % to 40 % of the limit per hour.
 
 use std::f64::consts::TAU;
 use std::ops::Range;
@@ -163,7 +173,7 @@ impl Score {
         }
     }
 
-    /// Its row in docs/forecasts.md.
+    /// Its row in docs/development/results.md.
     pub(super) fn to_row(&self) -> String {
         let Self { load, full, leads, right: [right_p2, right_p3], wrong: [wrong_p2, wrong_p3] } = self;
         let lead =

@@ -75,3 +75,13 @@ fn document_has_one_row_for_each_check() {
         assert_eq!(rows, 1, "rows of {} in the document", check.code);
     }
 }
+
+/// `docs/configuration.md` has no table of them.
+#[test]
+fn document_lists_every_threshold() {
+    let document = update(include_str!("../../../docs/alerts.md"));
+    for key in config_keys() {
+        let Some(name) = key.path.strip_prefix("defaults.limits.") else { continue };
+        assert!(document.contains(&format!("`{name}`")), "{name}");
+    }
+}

@@ -1,4 +1,4 @@
-//! Tables of `docs/configuration.md`: all keys with their flags and environment variables, and all commands.
+//! Tables of `docs/configuration.md`: the keys with their flags and environment variables, and all commands.
 
 use clap::{Arg, ArgAction, Command, CommandFactory};
 use redis_cluster_exporter::cli::Cli;
@@ -9,17 +9,17 @@ use super::blocks::{replace_block, table};
 use crate::common::config_example::{ConfigKey, config_keys};
 
 /// Headings, each with the beginning of the keys below it.
-const SECTIONS: [(&str, &str); 8] = [
+const SECTIONS: [(&str, &str); 7] = [
     ("### Polling: `poll`", "poll."),
     ("### Clusters: `clusters`", "clusters."),
     ("### Settings of a cluster: `defaults` or `clusters`", "defaults."),
-    ("### Thresholds: `limits`", LIMITS),
     ("### Sharding: `shard`", "shard."),
     ("### State files: `storage`", "storage."),
     ("### HTTP server: `web`", "web."),
     ("### Logging: `log`", "log."),
 ];
 
+/// The thresholds have no table here. `docs/alerts.md` lists them with their checks.
 const LIMITS: &str = "defaults.limits.";
 
 /// The document with current tables.
@@ -29,7 +29,7 @@ pub(crate) fn update(document: &str) -> String {
     let mut text = document.to_owned();
     for (heading, prefix) in SECTIONS {
         let is_here = |key: &&ConfigKey| {
-            key.path.starts_with(prefix) && (prefix == LIMITS || !key.path.starts_with(LIMITS))
+            key.path.starts_with(prefix) && !key.path.starts_with(LIMITS)
         };
         let rows = keys.iter().filter(is_here).map(|key| row(key, prefix, &flags));
         text = replace_block(&text, heading, &table(["Key", "Default", "Meaning"], rows));
@@ -49,7 +49,7 @@ fn row(key: &ConfigKey, prefix: &str, flags: &[String]) -> [String; 3] {
     let name = key.path.strip_prefix(prefix).unwrap_or(&key.path);
     // A check's name is an example there.
     let name = name.replace("checks.config_risky", "checks.CHECK");
-    let shown = if prefix == "defaults." || prefix == LIMITS { name } else { format!("{prefix}{name}") };
+    let shown = if prefix == "defaults." { name } else { format!("{prefix}{name}") };
     let default = key.default.as_ref().map_or_else(|| "-".to_owned(), |value| format!("`{value}`"));
     let mut first = format!("`{}`", shown.trim_start_matches("clusters."));
     if let Some(flag) = flags.iter().find(|flag| key_of_flag(flag) == key.path) {
@@ -58,7 +58,7 @@ fn row(key: &ConfigKey, prefix: &str, flags: &[String]) -> [String; 3] {
     let checks: Vec<&str> = key.checks.clone();
     let mut meaning = if checks.is_empty() { String::new() } else { format!("`{}`: ", checks.join("`, `")) };
     meaning += first_sentence(&key.meaning);
-    if let Some(variable) = key.variable().filter(|_| prefix != LIMITS) {
+    if let Some(variable) = key.variable() {
         meaning += &format!("<br>`{variable}`");
     }
     [first, default, meaning]

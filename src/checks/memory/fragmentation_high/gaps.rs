@@ -1,7 +1,4 @@
 //! Why active defragmentation has not closed the gaps between the objects of a node.
-//!
-//! Running defragmentation is judged by its last minute of work. It has no effect if it moves less than 1 % of the objects. It is
-//! too slow if half of the gaps would take more than an hour.
 
 use super::cause::Cause;
 use crate::checks::prelude::*;
