@@ -59,7 +59,12 @@ fn render_markdown(markdown: &str) -> String {
     let mut console_block: Option<String> = None;
     let parser = Parser::new_ext(markdown, Options::ENABLE_TABLES).into_offset_iter();
     let events = parser.filter_map(|(event, range)| match event {
-        Event::Start(Tag::Heading { level: level @ HeadingLevel::H2, classes, attrs, .. }) => {
+        Event::Start(Tag::Heading {
+            level: level @ (HeadingLevel::H2 | HeadingLevel::H3),
+            classes,
+            attrs,
+            ..
+        }) => {
             let id = markdown.get(range).map(|line| to_anchor(line.trim_matches(['#', ' ', '\n'])).into());
             Some(Event::Start(Tag::Heading { level, id, classes, attrs }))
         }
@@ -88,12 +93,13 @@ fn render_markdown(markdown: &str) -> String {
 /// Returns the URL of a link: `<check>.md` becomes the path of that runbook's page. Links other than to runbooks and to
 /// `https://` are disabled.
 fn resolve_link(link: &str) -> CowStr<'static> {
-    if let Some(anchor) = link.trim_start_matches("procedures.md").strip_prefix('#') {
-        return format!("/runbooks/procedures#{anchor}").into();
-    }
-    match link.strip_suffix(".md") {
-        Some("procedures") => "/runbooks/procedures".into(),
-        Some(code) if CHECKS.iter().any(|check| check.code == code) => format!("/runbooks/{code}").into(),
+    let (file, anchor) = link.split_at(link.find('#').unwrap_or(link.len()));
+    // Only the procedures link to their own sections without naming their file, and their steps appear on other pages.
+    let page = if file.is_empty() { Some("procedures") } else { file.strip_suffix(".md") };
+    match page {
+        Some(page) if page == "procedures" || CHECKS.iter().any(|check| check.code == page) => {
+            format!("/runbooks/{page}{anchor}").into()
+        }
         _ if link.starts_with("https://") => link.to_owned().into(),
         _ => "#".into(),
     }
@@ -119,6 +125,8 @@ fn render_console_block(block: &str) -> Markup {
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeMap;
+
     use super::*;
 
     #[test]
@@ -140,6 +148,20 @@ mod tests {
         for check in CHECKS {
             assert!(!render_markdown(check.runbook).contains("href=\"#\""), "{}", check.code);
         }
+    }
+
+    #[test]
+    fn links_lead_to_sections_of_the_served_pages() {
+        let pages =
+            CHECKS.iter().map(|check| (check.code, check.runbook)).chain([("procedures", PROCEDURES_PAGE)]);
+        let pages: BTreeMap<_, _> = pages.map(|(name, text)| (name, render_markdown(text))).collect();
+        let mut sections = 0;
+        for link in pages.values().flat_map(|html| html.split("href=\"/runbooks/").skip(1)) {
+            let Some((page, anchor)) = link.split('"').next().unwrap().split_once('#') else { continue };
+            assert!(pages[page].contains(&format!(" id=\"{anchor}\"")), "{page}#{anchor}");
+            sections += 1;
+        }
+        assert!(sections > CHECKS.len(), "{sections}");
     }
 
     #[test]
