@@ -28,9 +28,7 @@ pub(crate) fn update(document: &str) -> String {
     let flags = flags();
     let mut text = document.to_owned();
     for (heading, prefix) in SECTIONS {
-        let is_here = |key: &&ConfigKey| {
-            key.path.starts_with(prefix) && !key.path.starts_with(LIMITS)
-        };
+        let is_here = |key: &&ConfigKey| key.path.starts_with(prefix) && !key.path.starts_with(LIMITS);
         let rows = keys.iter().filter(is_here).map(|key| row(key, prefix, &flags));
         text = replace_block(&text, heading, &table(["Key", "Default", "Meaning"], rows));
     }
