@@ -1,7 +1,7 @@
 # The two main commands are `make demo` and `make test`.
 CARGO ?= cargo
 .DEFAULT_GOAL := help
-.PHONY: help demo demo-fault demo-heal test test-core test-release build deb bench bench-scale bench-peer fmt docs e2e maintenance campaign soak chaos kills managed witness follower healthy-day fuzz screenshots release
+.PHONY: help demo demo-fault demo-heal test test-core test-release build deb bench bench-scale bench-peer fmt docs e2e maintenance campaign soak chaos kills managed witness follower incidents healthy-day fuzz screenshots release
 
 help: ## list the commands
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-12s %s\n", $$1, $$2 }' Makefile
@@ -82,6 +82,9 @@ witness: ## test whether the exporter reports what hurts a real application: SEE
 
 follower: ## test whether the printed steps repair real clusters without harm: SEED, TRIALS, JOBS, ARGS; needs root or sudo
 	@CARGO="$(CARGO)" scripts/witness follower $(trial_arguments)
+
+incidents: ## test whether the records of incidents agree with what a real client saw: SEED, JOBS, ARGS; needs root or sudo
+	@CARGO="$(CARGO)" scripts/witness incidents $(trial_arguments)
 
 healthy-day: ## test that a healthy day of MINUTES=40 is silent, on Redis and Valkey: SERVER, ARGS; needs root or sudo
 	@CARGO="$(CARGO)" scripts/witness healthy_day $(if $(SERVER),--server $(SERVER)) $(if $(MINUTES),--minutes $(MINUTES)) $(ARGS)

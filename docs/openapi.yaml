@@ -2,7 +2,7 @@ openapi: 3.1.0
 info:
   title: redis-cluster-exporter
   version: "1"
-  summary: Findings, topology and events of Redis and Valkey Clusters, as JSON.
+  summary: Findings, topology, events and incidents of Redis and Valkey Clusters, as JSON.
   description: |
     Replies show the last finished poll and never wait for a node. Times are seconds since the Unix epoch, by the
     exporter's clock. Slots are text as in CLUSTER NODES: `0-5460 5462`, empty for none. Unknown values are `null`.
@@ -39,6 +39,16 @@ paths:
         "200":
           description: "The last 256 findings, the last 256 slot moves, the last 256 changed settings and the last 256 other events. With a state file, they include those from before the exporter started."
           content: { application/json: { schema: { $ref: "#/components/schemas/Events" } } }
+        "404": { $ref: "#/components/responses/NoSuchCluster" }
+  /api/v1/clusters/{name}/incidents:
+    get:
+      operationId: listIncidents
+      summary: Incidents of one cluster, newest first.
+      parameters: [{ $ref: "#/components/parameters/name" }]
+      responses:
+        "200":
+          description: "The open incidents, and up to 30 of the last 30 days. With a state file, they include those from before the exporter started."
+          content: { application/json: { schema: { $ref: "#/components/schemas/Incidents" } } }
         "404": { $ref: "#/components/responses/NoSuchCluster" }
   /api/v1/clusters/{name}/load:
     get:
@@ -404,6 +414,96 @@ components:
             failed_ratio: *series
             response_seconds: *series
             busy_ratio: *series
+    Incidents:
+      type: object
+      required: [version, name, incidents]
+      properties:
+        version: { const: 1 }
+        name: { type: string }
+        incidents: { type: array, items: { $ref: "#/components/schemas/Incident" } }
+    Incident:
+      type: object
+      description: A period with P1 or P2 findings in which at least one of their alerts became due.
+      required: [id, severity, summary, page, started_at, start_known, ended_at, end_known, first_alert, worst_moment, clients_affected,
+        failed_requests, peak, slots_not_served, lost_keys, exporter_away, changes_before, events, omitted_events, chart]
+      properties:
+        id: { type: string, description: "It is unique within the cluster, and never changes." }
+        severity: { enum: [P1, P2], description: The highest priority of its findings. }
+        summary: { type: string, description: The incident in one line. }
+        page: { type: string, description: "The path of its page. With `.md` appended, the path of its Markdown." }
+        started_at: { type: number, description: The first poll with one of its findings. }
+        start_known: { type: boolean, description: "False if the exporter had just started, so that the problem may be older." }
+        ended_at: { type: [number, "null"], description: "The first poll without its findings. It is null while one is open, also after a relapse." }
+        end_known: { type: [boolean, "null"], description: "False if it ended while the exporter was away. Then `ended_at` is the last poll with a finding." }
+        first_alert:
+          type: object
+          required: [at, check, severity]
+          properties: { at: { type: number }, check: { type: string }, severity: { enum: [P1, P2] } }
+        worst_moment:
+          type: object
+          description: The most urgent finding of the poll with the highest priority and the most failing requests.
+          required: [at, check, summary]
+          properties: { at: { type: number }, check: { type: string }, summary: { type: string } }
+        clients_affected:
+          type: object
+          required: [from, until, seconds, basis]
+          properties:
+            from: { type: [number, "null"], description: The first failure; null if none was seen. }
+            until: { type: [number, "null"], description: The last failure so far. }
+            seconds: { type: [number, "null"], description: "The time with failures, without the pauses between them." }
+            basis: { $ref: "#/components/schemas/Basis" }
+        failed_requests:
+          type: object
+          required: [count, at_least, at_most, basis]
+          properties:
+            count: { type: [integer, "null"], description: Null if its limits differ from it by more than a fifth. }
+            at_least: { type: integer }
+            at_most: { type: [integer, "null"] }
+            basis: { $ref: "#/components/schemas/Basis" }
+        peak:
+          type: object
+          required: [failed_ratio, basis]
+          properties:
+            failed_ratio: { type: [number, "null"], minimum: 0, maximum: 1, description: The highest share of failing requests in a poll. }
+            basis: { $ref: "#/components/schemas/Basis" }
+        slots_not_served:
+          type: object
+          required: [seconds, slots_ratio, basis]
+          properties:
+            seconds: { type: [number, "null"], description: The time in which at least one slot was not served. }
+            slots_ratio: { type: [number, "null"], minimum: 0, maximum: 1, description: The highest share of such slots. }
+            basis: { $ref: "#/components/schemas/Basis" }
+        lost_keys:
+          type: object
+          required: [count, basis]
+          properties:
+            count: { type: [integer, "null"], description: The keys of shards that lost most of their keys. Single lost writes are not counted. }
+            basis: { $ref: "#/components/schemas/Basis" }
+        exporter_away:
+          type: array
+          items: { type: object, required: [from, until], properties: { from: { type: number }, until: { type: number } } }
+        changes_before: { type: array, maxItems: 15, items: { $ref: "#/components/schemas/IncidentEvent" }, description: "The changes of the 15 minutes before its start, oldest first." }
+        events: { type: array, maxItems: 60, items: { $ref: "#/components/schemas/IncidentEvent" }, description: Oldest first. }
+        omitted_events: { type: integer, description: Number of repeated events that both lists leave out. }
+        chart:
+          type: object
+          required: [start, step_seconds, failed_ratios]
+          properties:
+            start: { type: number }
+            step_seconds: { type: number }
+            failed_ratios: { type: array, maxItems: 120, items: { type: [number, "null"] }, description: The highest share of failing requests in each step. }
+    IncidentEvent:
+      type: object
+      required: [at, kind, check, severity, text]
+      properties:
+        at: { type: number }
+        kind: { type: string, description: "The kind of an event, or `alert_due`." }
+        check: { type: [string, "null"], description: Only for findings and alerts. }
+        severity: { enum: [P1, P2, null] }
+        text: { type: string }
+    Basis:
+      enum: [measured, estimated, unknown]
+      description: How the figures next to it were found.
     Events:
       type: object
       required: [version, name, events, dropped]

@@ -4,6 +4,7 @@
 //! | path | returns |
 //! |---|---|
 //! | `/`, `/clusters/NAME` | status pages: of all clusters; of one, with findings, load, slots, nodes and events |
+//! | `/clusters/NAME/incidents/ID` | the page of one incident; with `.md` after the id, its Markdown |
 //! | `/metrics` | the metrics of all clusters, or of `?cluster=NAME` (400 if there is none of that name) |
 //! | `/-/healthy` | 200 while the poll loops run, 503 if one has had no poll for 3 intervals; names those that panicked |
 //! | `/-/ready` | 200 after the first poll of every cluster, 503 with the names of the missing ones until then |
@@ -12,6 +13,7 @@
 //! | `/assets/page.css`, `/assets/page.js`, `/favicon.ico` | style, script and icon of the pages |
 //! | `/api/v1/clusters`, `/api/v1/clusters/NAME` | verdict and findings as JSON; of one cluster also the topology |
 //! | `/api/v1/clusters/NAME/events` | its events, newest first |
+//! | `/api/v1/clusters/NAME/incidents` | its incidents, newest first |
 //! | `/api/v1/clusters/NAME/load` | the load of its shards, now and in the last half hour |
 //! | `/api/v1/clusters/NAME/ok-to-stop` | whether the nodes `?node=…` may be stopped: 200 yes, 409 no, 503 cannot tell |
 //! | `/api/v1/sd` | Prometheus `http_sd`: one target per cluster |

@@ -4,6 +4,7 @@
 //! as soon as one of its alerts is due. Several incidents can be open, because a finding may last for days.
 
 mod chart;
+mod check_part;
 mod harm;
 mod incident;
 mod samples;

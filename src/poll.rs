@@ -22,6 +22,7 @@ mod probe_runner;
 mod problem_log;
 mod redirected_clients;
 mod seeds;
+mod settings;
 mod slot_statistics;
 mod slow_logs;
 mod start_offset;
@@ -39,7 +40,7 @@ use crate::config::{Cluster, Poll};
 use crate::dns::Resolver;
 use crate::exporter_metrics::ClusterCounters;
 use crate::history::History;
-use crate::model::address::{AddressTranslator, Target};
+use crate::model::address::Target;
 use crate::model::cluster_view::ClusterView;
 use crate::model::cluster_view::tls_options::TlsOptions;
 use crate::poll_result::{self, AnalysisSettings, PollResult, Snapshots};
@@ -60,6 +61,7 @@ use own_pauses::record_own_pauses;
 use problem_log::ProblemLog;
 use redirected_clients::ClientListReader;
 use seeds::Seeds;
+pub use settings::analysis_settings;
 use slot_statistics::{HotSlotReader, StatisticsByNode};
 use slow_logs::SlowLogReader;
 use start_offset::time_to_second_poll;
@@ -384,23 +386,5 @@ impl Poller {
         if let Some(view) = &self.history.last_view {
             self.key_counter.count_all(view, &mut self.schedule, limit).await;
         }
-    }
-}
-
-/// The settings of a configured cluster that parsing and checks need.
-pub fn analysis_settings(cluster: &Cluster, interval: Duration) -> AnalysisSettings {
-    let naming = AddressTranslator {
-        address_map: cluster.address_map.clone(),
-        prefer_hostnames: cluster.prefer_hostnames,
-    };
-    AnalysisSettings {
-        cluster: cluster.name.clone(),
-        naming,
-        service: cluster.service.clone(),
-        interval,
-        limits: cluster.limits.clone(),
-        expect: cluster.expect,
-        overrides: cluster.checks.clone(),
-        hides_command_stats: !cluster.command_stats,
     }
 }

@@ -6,24 +6,20 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::chart::Chart;
+use super::check_part::CheckPart;
 use super::harm::{Harm, Period};
 use super::samples::{LOOKBACK, Samples};
 use super::timeline::{Entry, Timeline, shorten};
 use super::{PollFacts, UrgentFinding};
 use crate::advice::Causes;
-use crate::alerts::AlertPlace;
 use crate::model::client_failures::ClientFailures;
 use crate::model::finding::Severity;
-use crate::model::plural::format_count;
 use crate::model::time::MonotonicTime;
 use crate::trackers::MAX_POLL_INTERVALS;
 
 /// How long after its last finding a new one belongs to an incident: with an alert, and without.
 const RELAPSE: Duration = Duration::from_secs(300);
 const RELAPSE_BEFORE_ALERT: Duration = Duration::from_secs(60);
-
-/// Age from which the findings of a check no longer keep an incident open for those of other checks.
-const MAX_JOINING_AGE: Duration = Duration::from_secs(3600);
 
 /// How long before the first finding changes are listed, and how long after the last one events are.
 const TIME_BEFORE: Duration = Duration::from_secs(900);
@@ -36,19 +32,6 @@ const MAX_ABSENCES: usize = 10;
 
 /// By how much the share of failing requests must differ for one moment to be worse than another.
 const SHARE_TOLERANCE: f64 = 0.05;
-
-/// The findings of one check in an incident.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-struct CheckPart {
-    severity: Severity,
-    /// Its first finding, also before relapses, and the last poll that showed one.
-    seen: Period,
-    /// Since when its present findings have been open. All findings that a check opens in one poll belong to one incident.
-    open: Vec<MonotonicTime>,
-    /// Whether the timeline has its present findings, and their alert.
-    is_listed: bool,
-    is_alert_listed: bool,
-}
 
 /// The most urgent finding at the worst moment.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -163,13 +146,8 @@ impl Incident {
     }
 
     pub(super) fn add_finding(&mut self, urgent: &UrgentFinding<'_>) {
-        let part = self.parts.entry(urgent.result.check.code.into()).or_insert(CheckPart {
-            severity: urgent.result.severity,
-            seen: Period { from: urgent.since, until: urgent.since },
-            open: Vec::new(),
-            is_listed: false,
-            is_alert_listed: false,
-        });
+        let part =
+            self.parts.entry(urgent.result.check.code.into()).or_insert_with(|| CheckPart::new(urgent));
         part.open.push(urgent.since);
     }
 
@@ -360,50 +338,4 @@ impl Incident {
             view.coverage.count_uncovered() == 0 && view.owners().all(|owner| owner.keys().is_some());
         self.are_keys_compared = self.is_start_known && is_every_shard_back;
     }
-}
-
-impl CheckPart {
-    fn is_young(&self, now: MonotonicTime) -> bool {
-        now.duration_since(self.seen.from) <= MAX_JOINING_AGE
-    }
-
-    /// Follows the `present` findings of the check. Returns the time, the kind and the text of each new line of the timeline.
-    fn follow(
-        &mut self,
-        present: &[&UrgentFinding<'_>],
-        poll: &PollFacts<'_>,
-    ) -> Vec<(MonotonicTime, &'static str, String)> {
-        let (now, mut lines) = (poll.view.polled_at, Vec::new());
-        if !poll.is_resuming {
-            self.open.retain(|since| present.iter().any(|urgent| urgent.since == *since));
-        }
-        let Some(first) = present.first() else {
-            if self.open.is_empty() && std::mem::take(&mut self.is_listed) {
-                lines.push((now, "finding_closed", "The finding ended.".to_owned()));
-                self.is_alert_listed = false;
-            }
-            return lines;
-        };
-        (self.severity, self.seen.until) = (first.result.severity, now);
-        let was_listed = std::mem::replace(&mut self.is_listed, true);
-        let new = Vec::from_iter(present.iter().filter(|urgent| !was_listed || urgent.since == now));
-        if let [urgent, others @ ..] = &new[..] {
-            let more = format!(" The check has {} more.", format_count(others.len(), "finding"));
-            let text = urgent.finding.summary.clone() + if others.is_empty() { "" } else { &more };
-            lines.push((urgent.since, "finding_opened", text));
-        }
-        if !self.is_alert_listed && present.iter().any(|urgent| has_due_alert(urgent, poll)) {
-            self.is_alert_listed = true;
-            lines.push((now, "alert_due", "The alert became due.".to_owned()));
-        }
-        lines
-    }
-}
-
-fn has_due_alert(urgent: &UrgentFinding<'_>, poll: &PollFacts<'_>) -> bool {
-    let check = urgent.result.check;
-    let mut due = poll.alerts.iter().filter(|alert| alert.is_due && alert.is_planned != Some(true));
-    due.any(|alert| {
-        alert.check == check.code && alert.place == AlertPlace::from_finding(check, urgent.finding, poll.view)
-    })
 }

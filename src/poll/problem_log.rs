@@ -239,3 +239,27 @@ fn log_incident(cluster: &str, incident: &Incident, clock: WallClock, suppressed
 fn round(value: f64) -> f64 {
     (value * 1000.0).round() / 1000.0
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn alert_ends_only_when_a_poll_decides_that() {
+        let alert = |shard: &str, is_due| {
+            let place = AlertPlace { shard: shard.into(), ..AlertPlace::default() };
+            Alert { check: "data_lost", severity: Severity::P1, place, is_due, text: None, is_planned: None }
+        };
+        let mut log = ProblemLog::default();
+        for (alerts, changed) in [
+            (vec![alert("a", true), alert("b", true)], vec![alert("a", true), alert("b", true)]),
+            (vec![], vec![]),
+            (vec![alert("a", true), alert("b", true), alert("", false)], vec![]),
+            (vec![alert("a", true), alert("b", false)], vec![alert("b", false)]),
+            (vec![alert("b", false), alert("", false)], vec![alert("a", false)]),
+            (vec![alert("", false)], vec![]),
+        ] {
+            assert_eq!(log.find_changed_alerts(&alerts), changed, "{alerts:?}");
+        }
+    }
+}

@@ -9,6 +9,7 @@ mod data_loss;
 mod failover;
 mod forecasts;
 mod impact;
+mod incidents;
 mod laws;
 mod load;
 mod maintenance;

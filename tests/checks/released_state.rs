@@ -106,7 +106,7 @@ fn list_values(path: &str, json: &Json, values: &mut BTreeSet<String>) {
 }
 
 /// Fails unless a file still has all its values after it was read and written again.
-fn assert_every_value_is_read(file: &[u8]) {
+pub(super) fn assert_every_value_is_read(file: &[u8]) {
     let state = SavedState::from_bytes(file, WallClock::default()).unwrap();
     let [released, now] = [file.to_vec(), state.to_bytes().unwrap()].map(|file| {
         let mut values = BTreeSet::new();

@@ -12,7 +12,7 @@ mod paused_writes;
 mod refusals;
 mod refused_pings;
 mod stopped_traffic;
-mod traffic;
+pub(super) mod traffic;
 
 use crate::common::scenario::CheckedPoll;
 use traffic::{Each, Traffic};

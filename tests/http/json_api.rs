@@ -103,6 +103,7 @@ fn assert_all_conform(schemas: &Schemas, polled: ClusterStatus<'_>, what: &str) 
     schemas.assert_conforms("/api/v1/clusters", &api::render_clusters(&[polled, polled]), what);
     schemas.assert_conforms("/api/v1/clusters/{name}", &api::render_cluster(&polled), what);
     schemas.assert_conforms("/api/v1/clusters/{name}/events", &api::render_events(&polled), what);
+    schemas.assert_conforms("/api/v1/clusters/{name}/incidents", &api::render_incidents(&polled), what);
     let load = serde_json::from_str(&api::render_load(&polled)).unwrap();
     schemas.assert_conforms("/api/v1/clusters/{name}/load", &load, what);
 }
@@ -122,6 +123,27 @@ fn every_response_conforms_to_the_published_schema() {
         ClusterStatus { name: "new", result: None, now: START.into() },
         "before the first poll",
     );
+}
+
+#[test]
+fn incidents_conform_to_the_published_schema() {
+    let (schemas, mut incidents) = (Schemas::read(), 0);
+    for (what, state) in example_states() {
+        let (mut analyzer, healthy) = (Analyzer::new(), Cluster::healthy(3, 1));
+        analyzer.setup.interval = STEP * 6;
+        for (poll, state) in (0..).zip([&healthy; 4].into_iter().chain([&state; 4]).chain([&healthy])) {
+            let result = analyzer.poll(&state.clone().later(STEP * 6 * poll)).0;
+            if poll >= 7 {
+                schemas.assert_conforms(
+                    "/api/v1/clusters/{name}/incidents",
+                    &api::render_incidents(&polled(&result)),
+                    what,
+                );
+                incidents += result.incidents.len();
+            }
+        }
+    }
+    assert!(incidents > 10, "{incidents}");
 }
 
 #[test]

@@ -7,6 +7,7 @@ mod export;
 mod export_again;
 mod exporter_behind_proxy;
 mod from_redis_exporter;
+mod incidents;
 mod log_output;
 mod logins_in_addresses;
 mod notifications;

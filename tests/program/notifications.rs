@@ -64,9 +64,13 @@ fn assert_links_work(message: &Message, exporter: &Exporter, check: &str) {
     let paths =
         message.text.split(&start).skip(1).filter_map(|rest| rest.split(['|', ')', '"', '\n']).next());
     let paths = std::collections::BTreeSet::from_iter(paths);
-    assert_eq!(Vec::from_iter(&paths), [&&format!("/clusters/{CLUSTER}"), &&format!("/runbooks/{check}")]);
+    let section = if message.title.starts_with("Resolved") { "#incidents" } else { "" };
+    assert_eq!(
+        Vec::from_iter(&paths),
+        [&&format!("/clusters/{CLUSTER}{section}"), &&format!("/runbooks/{check}")]
+    );
     for path in paths {
-        assert_eq!(exporter.get(path, "").unwrap().code, 200, "{path}");
+        assert_eq!(exporter.get(path.trim_end_matches(section), "").unwrap().code, 200, "{path}");
     }
 }
 
@@ -121,6 +125,7 @@ fn page_and_ticket_have_priority_node_command_and_links_until_they_are_resolved(
                         "{message:#?}"
                     );
                     assert!(!message.text.contains("redis-cli"), "{message:#?}");
+                    assert!(message.text.contains("The alert fired from Jan 1, "), "{message:#?}");
                     assert_links_work(&message, &exporter, check);
                 }
             }

@@ -104,6 +104,7 @@ fn findings_are_visible_and_their_commands_can_be_copied() {
     open_slot(&stage, &cluster);
     hung_node(&stage, &cluster);
     split_brain(&stage, &cluster, &bus);
+    incident(&stage);
     keyboard(&stage);
     without_scripts(&stage);
     large_pages(&stage);
@@ -230,6 +231,23 @@ fn split_brain(stage: &BrowserTest, cluster: &Cluster, bus: &BusRelays) {
     browser.until("the runbook", "location.pathname === '/runbooks/split_brain'");
     browser.until("its text", "document.body?.innerText.includes('Common mistakes') === true");
     stage.check_and_save("page-runbook", &[]);
+}
+
+/// The split brain is an incident as soon as its alert is due.
+fn incident(stage: &BrowserTest) {
+    let browser = &stage.browser;
+    stage.open("/clusters/orders");
+    browser.until("the incident is listed", "document.querySelector('.incident')");
+    browser.click(".incident summary");
+    stage.check_and_save("page-incidents", &[]);
+    browser.click(".incident a");
+    browser
+        .until("its page", "location.pathname.includes('/incidents/') && document.readyState === 'complete'");
+    assert!(browser.text("#timeline-1").contains("split_brain: Split brain"), "{}", browser.text("body"));
+    stage.check_and_save("page-open-incident", &[]);
+    browser.click("#markdown button.copy");
+    browser.until("copied", "document.querySelector('#markdown button').innerText.startsWith('Copied')");
+    assert!(browser.clipboard().starts_with("## Incident in orders\n"));
 }
 
 /// Simulated clusters of 12 and 100 nodes whose last shard has failed, and as many clusters on the start page.

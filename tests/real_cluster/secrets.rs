@@ -149,6 +149,7 @@ impl AuthenticatedClient<'_> {
         for (route, path, witness) in [
             ("/", "/", CLUSTER),
             ("/clusters/{name}", "/clusters/e2e", CLUSTER),
+            ("/clusters/{name}/incidents/{id}", "/clusters/e2e/incidents/1", "404"),
             ("/runbooks", "/runbooks", "quorum_lost"),
             ("/runbooks/{check}", "/runbooks/quorum_lost", "quorum_lost"),
             ("/assets/page.css", "/assets/page.css", "{"),
@@ -161,6 +162,7 @@ impl AuthenticatedClient<'_> {
             ("/api/v1/clusters", "/api/v1/clusters", CLUSTER),
             ("/api/v1/clusters/{name}", "/api/v1/clusters/e2e", CLUSTER),
             ("/api/v1/clusters/{name}/events", "/api/v1/clusters/e2e/events", "events"),
+            ("/api/v1/clusters/{name}/incidents", "/api/v1/clusters/e2e/incidents", "incidents"),
             ("/api/v1/clusters/{name}/load", "/api/v1/clusters/e2e/load", "shards"),
             (
                 "/api/v1/clusters/{name}/ok-to-stop",

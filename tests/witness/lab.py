@@ -267,3 +267,7 @@ class Lab:
 
     def do_nft(self, node: Node, *words: str) -> None:
         run("nft", "add rule ip lab in " + " ".join(words))
+
+    def do_reconnect(self, node: Node) -> None:
+        """Undoes all rules of `nft`."""
+        run("nft", "flush chain ip lab in")

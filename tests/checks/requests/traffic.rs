@@ -8,7 +8,7 @@ use crate::common::simulated_cluster::Cluster;
 
 /// Something that clients do, so many times per second.
 #[derive(Clone, Copy)]
-pub(super) enum Each {
+pub(in crate::checks) enum Each {
     /// A command that succeeds.
     Ok(&'static str, f64),
     /// A command that runs and returns this code. With an empty code, it is counted by command only, like the failed command
@@ -23,25 +23,25 @@ pub(super) enum Each {
 }
 
 /// A cluster whose nodes count what their clients do.
-pub(super) struct Traffic {
-    pub(super) timeline: Timeline,
-    pub(super) cluster: Cluster,
+pub(in crate::checks) struct Traffic {
+    pub(in crate::checks) timeline: Timeline,
+    pub(in crate::checks) cluster: Cluster,
     /// The node that gets the requests.
-    pub(super) node: &'static str,
+    pub(in crate::checks) node: &'static str,
     /// By node, field of INFO and key in that field.
     counts: BTreeMap<(&'static str, String, &'static str), f64>,
 }
 
 impl Traffic {
     /// A cluster whose first primary has 50 clients, and has had this load for some polls.
-    pub(super) fn after(load: &[Each], polls: usize) -> Self {
+    pub(in crate::checks) fn after(load: &[Each], polls: usize) -> Self {
         let mut traffic = Self::with_past(&[]);
         traffic.poll(load, polls);
         traffic
     }
 
     /// A cluster whose nodes have had these loads for so many polls before the exporter starts.
-    pub(super) fn with_past(past: &[(&'static str, &[Each], usize)]) -> Self {
+    pub(in crate::checks) fn with_past(past: &[(&'static str, &[Each], usize)]) -> Self {
         let cluster = Cluster::healthy(3, 1).info("m1", "connected_clients", "50");
         let mut traffic = Self { timeline: Timeline::new(), cluster, node: "m1", counts: BTreeMap::new() };
         for (node, load, polls) in past {
@@ -51,7 +51,12 @@ impl Traffic {
     }
 
     /// Polls so many times while the first primary has one load and the other primaries have another. Returns all results.
-    pub(super) fn poll_shards(&mut self, first: &[Each], others: &[Each], polls: usize) -> Vec<CheckedPoll> {
+    pub(in crate::checks) fn poll_shards(
+        &mut self,
+        first: &[Each],
+        others: &[Each],
+        polls: usize,
+    ) -> Vec<CheckedPoll> {
         let mut results = Vec::new();
         for _ in 0..polls {
             self.count_on("m2", others);
@@ -62,24 +67,24 @@ impl Traffic {
     }
 
     /// Sets a field of INFO on a node.
-    pub(super) fn set(&mut self, name: &str, field: &str, value: &str) {
+    pub(in crate::checks) fn set(&mut self, name: &str, field: &str, value: &str) {
         self.cluster = self.cluster.clone().info(name, field, value);
     }
 
     /// Lets the counters of all nodes begin again.
-    pub(super) fn reset_counters(&mut self) {
+    pub(in crate::checks) fn reset_counters(&mut self) {
         self.counts.clear();
     }
 
     /// Gives another node this load, too, until the next poll.
-    pub(super) fn count_on(&mut self, node: &'static str, load: &[Each]) {
+    pub(in crate::checks) fn count_on(&mut self, node: &'static str, load: &[Each]) {
         let usual = std::mem::replace(&mut self.node, node);
         load.iter().for_each(|each| self.count(*each));
         self.node = usual;
     }
 
     /// Polls so many times, five seconds apart, and returns the last result.
-    pub(super) fn poll(&mut self, load: &[Each], polls: usize) -> CheckedPoll {
+    pub(in crate::checks) fn poll(&mut self, load: &[Each], polls: usize) -> CheckedPoll {
         load.iter().for_each(|each| self.count(*each));
         let mut fields: BTreeMap<(&str, &str), Vec<String>> = BTreeMap::new();
         for ((node, field, key), count) in &self.counts {

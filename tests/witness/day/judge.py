@@ -112,6 +112,8 @@ def find_noise(day: Record, start: float, end: float) -> list[str]:
         if bad := [poll for poll in polls if poll["verdict"] == verdict]:
             checks = sorted({finding["check"] for poll in bad for finding in poll["findings"] if finding["severity"] == verdict})
             noise.add(f"the verdict was {verdict} in {len(bad)} of {len(polls)} polls outside planned work: {', '.join(checks)}")
+    if incidents := [summary for poll in day.polls for summary in poll["incidents"]]:
+        noise.add(f"the exporter recorded an incident: {incidents[-1]}")
     if has_gap(day.polls, start, end):
         noise.add(f"the exporter had no new poll for {LONGEST_GAP_SECONDS} s")
     return sorted(noise)

@@ -78,7 +78,8 @@ class Monitoring:
                 poll = fetch(EXPORTER, "/api/v1/clusters")["clusters"][0]
                 if poll["judged_at"] != previous:
                     previous = poll["judged_at"]
-                    record.append(self.out, "polls", at=previous, **poll)
+                    incidents = fetch(EXPORTER, "/api/v1/clusters/shop/incidents")["incidents"]
+                    record.append(self.out, "polls", at=previous, incidents=[it["summary"] for it in incidents], **poll)
             time.sleep(1.5)
 
     def record_alerts(self) -> None:

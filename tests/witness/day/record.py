@@ -14,7 +14,7 @@ class Record:
 
     # The name is in `event`. A part of the day has its start in `since`, and `is_work` if it is planned work.
     events: list[Json] = dataclasses.field(default_factory=list)
-    # The verdict, the findings and the notes of each poll, as the JSON API has them.
+    # The verdict, the findings and the notes of each poll, as the JSON API has them, and the summaries of the `incidents`.
     polls: list[Json] = dataclasses.field(default_factory=list)
     # The label sets of `rediscluster_alert` in `due`, and the firing alerts of Prometheus in `firing`.
     alerts: list[Json] = dataclasses.field(default_factory=list)

@@ -22,7 +22,7 @@ def build_silent_day(written_per_second: int = 100) -> Record:
             dict(event="rolling restart", since=WORK_START, at=WORK_END, is_work=True),
             dict(event="end", at=END),
         ],
-        polls=[dict(at=at, verdict="ok", findings=[], notes=[]) for at in times],
+        polls=[dict(at=at, verdict="ok", findings=[], notes=[], incidents=[]) for at in times],
         alerts=[dict(at=at, due=[], firing=[]) for at in times],
         notifications=[build_notification(judge.TEST_ALERT)],
         requests=[
@@ -51,6 +51,11 @@ class JudgeTest(unittest.TestCase):
         for verdict in "P1", "P2", "unknown":
             for at, result in (WORK_START - 5, "NOISY"), (WORK_START, "SILENT"), (settled, "SILENT"), (settled + 5, "NOISY"):
                 self.expect(add_finding(build_silent_day(), at, verdict), result)
+
+    def test_incident_is_noise(self) -> None:
+        day = build_silent_day()
+        day.polls[WORK_END // 5]["incidents"] = ["P2"]
+        self.expect(day, "NOISY")
 
     def test_urgent_alert_is_noise_also_during_planned_work(self) -> None:
         for priority, result in ("P1", "NOISY"), ("P2", "NOISY"), ("P3", "SILENT"):

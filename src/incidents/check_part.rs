@@ -1,0 +1,80 @@
+//! Follows the findings of one check within an incident, and their alert.
+
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::harm::Period;
+use super::{PollFacts, UrgentFinding};
+use crate::alerts::AlertPlace;
+use crate::model::finding::Severity;
+use crate::model::plural::format_count;
+use crate::model::time::MonotonicTime;
+
+/// Age from which the findings of a check no longer keep an incident open for those of other checks.
+const MAX_JOINING_AGE: Duration = Duration::from_secs(3600);
+
+/// The findings of one check in an incident.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct CheckPart {
+    pub(super) severity: Severity,
+    /// Its first finding, also before relapses, and the last poll that showed one.
+    pub(super) seen: Period,
+    /// Since when its present findings have been open. All findings that a check opens in one poll belong to one incident.
+    pub(super) open: Vec<MonotonicTime>,
+    /// Whether the timeline has its present findings, and their alert.
+    is_listed: bool,
+    pub(super) is_alert_listed: bool,
+}
+
+impl CheckPart {
+    /// Creates it for the first finding of its check, which is not open in it yet.
+    pub(super) fn new(first: &UrgentFinding<'_>) -> Self {
+        let (severity, seen) = (first.result.severity, Period { from: first.since, until: first.since });
+        Self { severity, seen, open: Vec::new(), is_listed: false, is_alert_listed: false }
+    }
+
+    pub(super) fn is_young(&self, now: MonotonicTime) -> bool {
+        now.duration_since(self.seen.from) <= MAX_JOINING_AGE
+    }
+
+    /// Follows the `present` findings of the check. Returns the time, the kind and the text of each new line of the timeline.
+    pub(super) fn follow(
+        &mut self,
+        present: &[&UrgentFinding<'_>],
+        poll: &PollFacts<'_>,
+    ) -> Vec<(MonotonicTime, &'static str, String)> {
+        let (now, mut lines) = (poll.view.polled_at, Vec::new());
+        if !poll.is_resuming {
+            self.open.retain(|since| present.iter().any(|urgent| urgent.since == *since));
+        }
+        let Some(first) = present.first() else {
+            if self.open.is_empty() && std::mem::take(&mut self.is_listed) {
+                lines.push((now, "finding_closed", "The finding ended.".to_owned()));
+                self.is_alert_listed = false;
+            }
+            return lines;
+        };
+        (self.severity, self.seen.until) = (first.result.severity, now);
+        let was_listed = std::mem::replace(&mut self.is_listed, true);
+        let new = Vec::from_iter(present.iter().filter(|urgent| !was_listed || urgent.since == now));
+        if let [urgent, others @ ..] = &new[..] {
+            let more = format!(" The check has {} more.", format_count(others.len(), "finding"));
+            let text = urgent.finding.summary.clone() + if others.is_empty() { "" } else { &more };
+            lines.push((urgent.since, "finding_opened", text));
+        }
+        if !self.is_alert_listed && present.iter().any(|urgent| has_due_alert(urgent, poll)) {
+            self.is_alert_listed = true;
+            lines.push((now, "alert_due", "The alert became due.".to_owned()));
+        }
+        lines
+    }
+}
+
+fn has_due_alert(urgent: &UrgentFinding<'_>, poll: &PollFacts<'_>) -> bool {
+    let check = urgent.result.check;
+    let mut due = poll.alerts.iter().filter(|alert| alert.is_due && alert.is_planned != Some(true));
+    due.any(|alert| {
+        alert.check == check.code && alert.place == AlertPlace::from_finding(check, urgent.finding, poll.view)
+    })
+}

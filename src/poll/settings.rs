@@ -1,0 +1,25 @@
+//! Takes from the configuration what the analysis of a poll needs.
+
+use std::time::Duration;
+
+use crate::config::Cluster;
+use crate::model::address::AddressTranslator;
+use crate::poll_result::AnalysisSettings;
+
+/// The settings of a configured cluster that parsing and checks need.
+pub fn analysis_settings(cluster: &Cluster, interval: Duration) -> AnalysisSettings {
+    let naming = AddressTranslator {
+        address_map: cluster.address_map.clone(),
+        prefer_hostnames: cluster.prefer_hostnames,
+    };
+    AnalysisSettings {
+        cluster: cluster.name.clone(),
+        naming,
+        service: cluster.service.clone(),
+        interval,
+        limits: cluster.limits.clone(),
+        expect: cluster.expect,
+        overrides: cluster.checks.clone(),
+        hides_command_stats: !cluster.command_stats,
+    }
+}

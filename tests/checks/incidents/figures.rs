@@ -1,0 +1,147 @@
+//! What a record says that an incident has cost.
+
+use serde_json::{Value as Json, json};
+
+use super::{Each, Shop, USUAL, find_only_incident, to_seconds};
+use crate::checks::requests::traffic::Traffic;
+use crate::checks::timeline::{failed, restarted};
+
+fn find_affected(incident: &Json) -> [f64; 2] {
+    ["from", "until"].map(|key| to_seconds(&incident["clients_affected"][key]))
+}
+
+#[test]
+fn outage_that_grows_keeps_its_worst_moment() {
+    let mut shop = Shop::open();
+    shop.lose_shard(8);
+    shop.lose_cluster(12);
+    shop.lose_shard(4);
+    let incident = find_only_incident(&shop.serve(3));
+    let summary = incident["summary"].as_str().unwrap();
+    assert!(summary.starts_with("P1, ") && summary.contains(" UTC (2 min). "), "{summary}");
+    assert!(
+        summary.ends_with(
+            "At worst all commands failed; about 24,000 requests in total. No shard lost its keys."
+        ),
+        "{summary}"
+    );
+    assert!(incident["worst_moment"]["summary"].as_str().unwrap().contains("100 %"), "{incident:#}");
+    assert_eq!(find_affected(&incident), [102.5, 222.5]);
+    // The client has sent each refused request twice.
+    assert_eq!(incident["failed_requests"]["count"], 120 * 100 + 60 * 200);
+    assert_eq!(incident["failed_requests"]["basis"], "estimated");
+    assert_eq!(
+        incident["slots_not_served"],
+        json!({ "seconds": 120.0, "slots_ratio": 1.0, "basis": "measured" })
+    );
+    let ratios = incident["chart"]["failed_ratios"].as_array().unwrap();
+    let count = |ratio: f64| ratios.iter().filter(|it| **it == ratio).count();
+    assert_eq!((count(0.3333), count(1.0)), (12, 12), "{ratios:?}");
+}
+
+#[test]
+fn errors_are_measured_without_those_that_the_application_always_has() {
+    let expected = [USUAL[0], USUAL[1], Each::Failed("rename", "ERR", 2.0)];
+    let traffic =
+        Traffic::with_past(&[("m1", &expected, 100), ("m2", &expected, 100), ("m3", &expected, 100)]);
+    let mut shop = Shop { healthy: traffic.cluster.clone(), traffic };
+    shop.poll(shop.healthy.clone(), &expected, &expected, 20);
+    shop.poll(
+        shop.healthy.clone(),
+        &[expected[0], Each::Rejected("set", "OOM", 30.0), expected[2]],
+        &expected,
+        20,
+    );
+    let incident = find_only_incident(&shop.poll(shop.healthy.clone(), &expected, &expected, 8));
+    assert_eq!(
+        incident["failed_requests"],
+        json!({ "count": 3000, "at_least": 3000, "at_most": 3000, "basis": "measured" })
+    );
+    assert_eq!(find_affected(&incident), [102.5, 197.5]);
+    assert!(
+        incident["summary"]
+            .as_str()
+            .unwrap()
+            .contains("At worst 10 % of the commands failed; 3,000 requests in total.")
+    );
+    assert_eq!(incident["slots_not_served"]["seconds"], 0.0);
+}
+
+#[test]
+fn clients_are_affected_from_the_first_missing_reply_although_peers_notice_it_later() {
+    let mut shop = Shop::open();
+    shop.poll(shop.healthy.clone().hide("m1").hide("r1"), &[], &USUAL, 3);
+    shop.lose_shard(12);
+    let incident = find_only_incident(&shop.serve(2));
+    assert_eq!(find_affected(&incident), [102.5, 177.5]);
+    assert_eq!(incident["failed_requests"]["count"], 7500);
+}
+
+#[test]
+fn short_outage_has_limits_in_place_of_a_number_and_ends_before_its_findings() {
+    let mut shop = Shop::open();
+    shop.lose_shard(2);
+    shop.traffic.node = "r1";
+    let promoted = failed(shop.healthy.clone(), "m1").promote("r1");
+    let incident = find_only_incident(&shop.poll(promoted, &USUAL, &USUAL, 16));
+    assert_eq!(find_affected(&incident), [102.5, 112.5]);
+    assert!(incident["ended_at"].is_null());
+    assert_eq!(
+        incident["failed_requests"],
+        json!({ "count": null, "at_least": 500, "at_most": 1500, "basis": "estimated" })
+    );
+    assert!(incident["summary"].as_str().unwrap().contains("between 500 and 1,500 requests"));
+}
+
+#[test]
+fn failed_replica_affects_no_client() {
+    let mut shop = Shop::open();
+    let incident = find_only_incident(&shop.poll(failed(shop.healthy.clone(), "r2"), &USUAL, &USUAL, 16));
+    assert_eq!(
+        incident["clients_affected"],
+        json!({ "from": null, "until": null, "seconds": 0.0, "basis": "measured" })
+    );
+    assert!(
+        incident["summary"]
+            .as_str()
+            .unwrap()
+            .ends_with("No failed requests were seen. No shard lost its keys.")
+    );
+}
+
+#[test]
+fn nothing_is_claimed_about_a_cluster_that_only_the_exporter_may_miss() {
+    let mut shop = Shop::open();
+    let hidden = shop.healthy.names().iter().fold(shop.healthy.clone(), |cluster, name| cluster.hide(name));
+    shop.poll(hidden, &USUAL, &USUAL, 16);
+    let incident = find_only_incident(&shop.serve(3));
+    for figure in ["clients_affected", "failed_requests", "peak", "slots_not_served"] {
+        assert_eq!(incident[figure]["basis"], "unknown", "{incident:#}");
+    }
+    assert!(incident["failed_requests"]["count"].is_null());
+    assert!(incident["summary"].as_str().unwrap().contains("It is not known whether clients were affected."));
+}
+
+#[test]
+fn outage_that_is_older_than_the_exporter_has_no_number() {
+    let traffic = Traffic::with_past(&[]);
+    let mut shop = Shop { healthy: traffic.cluster.clone(), traffic };
+    shop.lose_cluster(12);
+    let incident = find_only_incident(&shop.serve(3));
+    assert_eq!((&incident["start_known"], &incident["peak"]["failed_ratio"]), (&json!(false), &json!(1.0)));
+    assert_eq!(
+        (&incident["failed_requests"]["basis"], &incident["lost_keys"]["basis"]),
+        (&json!("unknown"), &json!("unknown"))
+    );
+    assert!(incident["summary"].as_str().unwrap().contains("(at least 1 min)"), "{incident:#}");
+}
+
+#[test]
+fn lost_keys_are_counted() {
+    let mut shop = Shop::open();
+    let keys = shop.serve(1).0.view.members.iter().find(|it| &*it.label == "10.0.0.1:6379").unwrap().keys();
+    let emptied = restarted(shop.healthy.clone(), "m1", 0);
+    let incident = find_only_incident(&shop.poll(emptied, &USUAL, &USUAL, 6));
+    assert!(keys > Some(1000));
+    assert_eq!(incident["lost_keys"], json!({ "count": keys, "basis": "estimated" }));
+}

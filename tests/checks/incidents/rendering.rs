@@ -1,0 +1,72 @@
+//! Incidents on the pages and in Markdown.
+
+use pulldown_cmark::{Event, Options, Parser, Tag};
+use redis_cluster_exporter::model::address::Address;
+use redis_cluster_exporter::status::{self, ClusterStatus};
+
+use super::{Shop, find_only_incident, to_status};
+use crate::common::html_page::Page;
+
+#[test]
+fn pages_of_a_healthy_cluster_show_its_last_incident() {
+    let mut shop = Shop::open();
+    let read_pages = |status: ClusterStatus<'_>| {
+        [status::render_cluster_page(&status), status::render_start_page(&[status], false)]
+            .map(|html| Page::read(&html))
+    };
+    let during = shop.lose_cluster(12);
+    for page in read_pages(to_status(&during)) {
+        assert_eq!(page.class("last-incident").count(), 0);
+    }
+    let checked = shop.serve(30);
+    let (path, pages) = (find_only_incident(&checked)["page"].clone(), read_pages(to_status(&checked)));
+    for page in &pages {
+        let line = &page.class("last-incident").next().unwrap().text;
+        assert!(
+            line.starts_with("Last incident, 2 min ago: P1 ") && line.contains("about 18,000 requests"),
+            "{line}"
+        );
+        assert!(page.paths().contains(path.as_str().unwrap()));
+    }
+    assert!(
+        pages[0].id("incidents").unwrap().text.contains("For 1 min, at worst 100 % of the slots (measured).")
+    );
+}
+
+#[test]
+fn text_from_servers_stays_text() {
+    for name in [
+        "<script>alert(1)</script><img/src=x>",
+        "[a](javascript:x)![b](c)",
+        "*a*_b_`c`~~d~~|e\\",
+        "https://example.org/`a`",
+        "&lt;$x$\u{202e}@all",
+    ] {
+        let mut shop = Shop::open();
+        shop.healthy = shop.healthy.clone().at("m1", &Address::new(name, 6379)).setting(
+            "m2",
+            "save",
+            &format!("{name}\n# b"),
+        );
+        shop.serve(2);
+        let checked = shop.lose_cluster(12);
+        let (status, incident) = (ClusterStatus { name, ..to_status(&checked) }, &checked.0.incidents[0]);
+        let page = Page::read(&status::render_incident_page(&status, incident));
+        assert!(page.all("img").count() == 0 && page.all("script").count() == 1, "{name}");
+
+        let (markdown, mut headings, mut text) =
+            (status::render_incident_markdown(&status, incident), 0, String::new());
+        for event in Parser::new_ext(&markdown, Options::all() - Options::ENABLE_SMART_PUNCTUATION) {
+            match event {
+                Event::Start(Tag::Heading { .. }) => headings += 1,
+                Event::Start(Tag::Paragraph | Tag::List(None) | Tag::Item | Tag::Strong) | Event::End(_) => {}
+                Event::Text(part) => text += &part,
+                Event::Code(code) => assert!(code.contains(['@', '#']) || code.contains("://"), "{markdown}"),
+                other => panic!("{other:?} in {markdown}"),
+            }
+        }
+        assert_eq!(headings, 3, "{markdown}");
+        assert!(!text.contains("://") && !text.contains('@'), "{markdown}");
+        assert!(name.contains(['@', ':']) || text.matches(name).count() > 3, "{markdown}");
+    }
+}
