@@ -36,4 +36,10 @@ fn each_flush_is_one_event_despite_refills_and_resets() {
     (0..2).for_each(|_| drop(exporter.fresh()));
     assert_eq!(list_flushes(&exporter), ["FLUSHALL 200", "FLUSHDB 200"]);
     assert!(exporter.get(&format!("/clusters/{CLUSTER}"), "").unwrap().body.contains("lost 200 keys to"));
+    let log = exporter.log();
+    assert_eq!(
+        log.lines().filter(|line| line.contains("event=keys_flushed") && line.contains("keys=200")).count(),
+        2,
+        "{log}"
+    );
 }
