@@ -13,6 +13,7 @@ mod node_rates;
 mod old_errors;
 mod reading;
 mod role_history;
+mod slot_lookups;
 mod tracker;
 mod write_pauses;
 

@@ -1,8 +1,8 @@
 //! Requests of applications fail on a node, whatever the error: a notable share of all requests or of the scripts, or most calls of
 //! a command that worked. Or applications can no longer log in. See `trackers::requests`.
 //!
-//! Or fewer requests succeed than `expect` demands. Without that key, traffic that stops is only a note: an application may be
-//! quiet.
+//! Or fewer requests succeed than `expect` demands. Without that key, traffic that stops is only a note, because an application
+//! may be quiet. It is a finding if clients also keep asking the other nodes for the slots: see `trackers::requests::slot_lookups`.
 //!
 //! The note appears when the requests to a primary fall to a tenth of their lowest usual rate in the last hour, if that rate was
 //! at least 10 per second. So the end of a batch job causes no note. In the exporter's first hour, almost no requests must be
@@ -34,6 +34,9 @@ fn evaluate(context: &Context<'_>) -> CheckState {
 
 fn evaluate_node<'a>(context: &Context<'a>, node: Node<'a>) -> CheckState {
     let state = evaluate_requests(context, node, |level| level >= ErrorLevel::Notable);
+    if let Some(finding) = find_unreached(context, node).filter(|_| state == Clear) {
+        return finding.into();
+    }
     let minimum =
         context.expect.requests_per_second_per_shard.filter(|_| state == Clear && node.member.owns_slots());
     let Some(minimum) = minimum else { return state };
@@ -50,6 +53,29 @@ fn evaluate_node<'a>(context: &Context<'a>, node: Node<'a>) -> CheckState {
         minimum,
         [node.member],
     )
+}
+
+fn find_unreached(context: &Context<'_>, node: Node<'_>) -> Option<Finding> {
+    let requests = find_requests(context, node)?;
+    let (lookups, stop, successful) =
+        (requests.unreached?, requests.stop?, requests.recent.as_ref()?.successful);
+    let summary = format!(
+        "Clients probably do not reach {node}: its requests fell from {} to {}, and they keep asking the other nodes for the slots \
+         ({}, usually {}). The exporter reaches it.",
+        format_rate(stop.before),
+        format_rate(successful),
+        format_rate(lookups.now),
+        format_rate(lookups.usual)
+    );
+    let finding = Finding::new(Subject::node(node.member), summary)
+        .in_situation("clients_do_not_reach_it")
+        .with_nodes("NODE", [node.member])
+        .with_fluctuation(Fluctuation::Errors)
+        .with_evidence("successful", PerSecond(successful))
+        .with_evidence("before", PerSecond(stop.before))
+        .with_evidence("slot_lookups", PerSecond(lookups.now))
+        .with_evidence("usual_slot_lookups", PerSecond(lookups.usual));
+    Some(finding)
 }
 
 /// `None` if no minimum is configured.
@@ -107,7 +133,8 @@ pub(in crate::checks) fn note_stopped_requests(context: &Context<'_>) -> Option<
         else {
             continue;
         };
-        let Some((stop, rates)) = requests.stop.zip(requests.recent.as_ref()) else { continue };
+        let stop = requests.stop.filter(|_| requests.unreached.is_none());
+        let Some((stop, rates)) = stop.zip(requests.recent.as_ref()) else { continue };
         stopped.push(node.member);
         before += stop.before;
         now += rates.successful;

@@ -79,6 +79,12 @@ pub(super) fn measure_requests(growth: &Growth<'_>, usual: &BTreeMap<Box<str>, f
     };
     rates.wrong_logins = (wrong_logins - growth.exporter_failed_logins).max(0.0) / growth.seconds;
     rates.reads = growth.reads / growth.seconds;
+    let lookups = growth
+        .commands
+        .iter()
+        .flatten()
+        .filter(|calls| matches!(calls.name, "cluster|slots" | "cluster|shards"));
+    rates.slot_lookups = lookups.map(|calls| calls.executed).sum::<f64>() / growth.seconds;
     RequestRates { seconds: growth.seconds, errors: errors.into_rates(growth.seconds), ..rates }
 }
 

@@ -48,6 +48,9 @@ pub(super) struct Level {
     /// The successful requests of all other owners of slots.
     #[serde(default)]
     pub(super) elsewhere: f64,
+    /// `None` in the state files of version 0.4.0.
+    #[serde(default)]
+    pub(super) slot_lookups: Option<f64>,
 }
 
 impl Level {
@@ -60,6 +63,7 @@ impl Level {
             errors: rates.sum_own_errors(),
             reads: rates.reads,
             elsewhere,
+            slot_lookups: Some(rates.slot_lookups),
         }
     }
 }
@@ -167,6 +171,7 @@ impl Baseline {
             errors: median(|level| level.errors)?,
             reads: median(|level| level.reads)?,
             elsewhere: median(|level| level.elsewhere)?,
+            slot_lookups: levels.clone().filter_map(|level| level.slot_lookups).reduce(f64::max),
         })
     }
 

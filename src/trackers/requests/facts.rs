@@ -37,6 +37,8 @@ pub(crate) struct RequestRates {
     pub(crate) unattributed_errors: f64,
     /// Reads from the network. They grow with the commands that clients send, and not with those inside scripts.
     pub(crate) reads: f64,
+    /// Calls of `CLUSTER SLOTS` and `CLUSTER SHARDS`. Monitoring tools send `CLUSTER NODES`, so that command is left out.
+    pub(crate) slot_lookups: f64,
 }
 
 /// The calls of one command per second.
@@ -180,6 +182,13 @@ pub(crate) struct TrafficStop {
     pub(crate) before: f64,
 }
 
+/// How often per second clients ask the nodes that still get requests for the owners of the slots.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct SlotLookups {
+    pub(crate) now: f64,
+    pub(crate) usual: f64,
+}
+
 /// The requests of one node.
 #[derive(Clone, Debug, Default)]
 pub struct NodeRequests {
@@ -195,6 +204,8 @@ pub struct NodeRequests {
     pub(crate) since_last_reply: Option<(f64, f64)>,
     pub(crate) errors: Option<RequestErrors>,
     pub(crate) stop: Option<TrafficStop>,
+    /// The lookups, if they show that its requests have stopped because clients do not reach it.
+    pub(crate) unreached: Option<SlotLookups>,
     /// Whether some clients wait for it or do not reach it, so that requests fail which it does not count.
     pub(crate) is_impaired: bool,
     /// Requests since the exporter started. Between two replies with counts by command, their growth is estimated.

@@ -18,6 +18,7 @@ use super::node_rates::OutsideFacts;
 use super::old_errors::{Lifetimes, OldErrors};
 use super::reading::{Processed, Reading};
 use super::role_history::RoleHistory;
+use super::slot_lookups::LookupWatch;
 use super::write_pauses::facts::WritePauses;
 use crate::model::check_limits::Limits;
 use crate::model::cluster_nodes::NodeId;
@@ -31,6 +32,9 @@ use crate::trackers::counters::{Continuity, Readings, Span, Window};
 const WINDOW: Window = Window { seconds: 15.0, spacing: 3.0 };
 /// The load of the other shards must be known sooner than that, and in every poll.
 const SHORT_WINDOW: Window = Window { seconds: 8.0, spacing: 4.0 };
+
+/// Seconds for which a change of the topology or a fault explains that clients look up the slots.
+const DISTURBED_SECONDS: f64 = 60.0;
 
 /// The counters of one process of a node.
 #[derive(Clone, Debug, Default)]
@@ -53,6 +57,11 @@ pub(in crate::trackers) struct RequestTracker {
     old_errors: OldErrors,
     #[serde(skip)]
     counters: BTreeMap<NodeId, Box<Counters>>,
+    #[serde(skip)]
+    lookups: Option<LookupWatch>,
+    /// The last poll in which clients had another reason to look up the slots.
+    #[serde(skip)]
+    disturbed_at: Option<MonotonicTime>,
 }
 
 impl RequestTracker {
@@ -106,7 +115,29 @@ impl RequestTracker {
                 NodeRequests { recent: None, errors: None, ..requests.clone() }
             });
         }
+        if !changes.is_empty() || !impaired.is_empty() {
+            self.disturbed_at = Some(view.polled_at);
+        }
+        self.find_unreached_owners(view, &mut all);
         all
+    }
+
+    /// Marks the owners whose requests have stopped, if the lookups of clients show that they do not reach them.
+    fn find_unreached_owners(&mut self, view: &ClusterView, all: &mut [NodeRequests]) {
+        let is_disturbed =
+            self.disturbed_at.is_some_and(|at| view.polled_at.seconds_since(at) < DISTURBED_SECONDS);
+        if is_disturbed || all.iter().all(|node| node.stop.is_none()) {
+            self.lookups = None;
+            return;
+        }
+        let usual = self.roles.iter().filter_map(|(id, role)| Some((*id, role.baseline.usual()?)));
+        let watch = self.lookups.get_or_insert_with(|| LookupWatch::new(usual.collect()));
+        let Some(lookups) = watch.update(view, all) else { return };
+        for node in all {
+            let Some(stop) = node.stop else { continue };
+            (node.unreached, node.is_impaired) = (Some(lookups), true);
+            node.usual = node.usual.map(|(usual, learned_at)| (usual.max(stop.before), learned_at));
+        }
     }
 
     /// Adds the replies of all members, and returns for each whether there is one.
