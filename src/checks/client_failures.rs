@@ -102,8 +102,11 @@ fn add_replying_owner(
     let mut failovers = context.history.failover_traffic.iter().filter(|it| it.new_primary == owner.id);
     let awaits_clients = failovers.any(|traffic| traffic.is_missing || traffic.now.is_none());
     let refuses_clients = (requests.is_impaired || !owner.is_up()) && refuses_new_clients(context, owner);
-    let is_proven =
-        service == Service::Paused || requests.is_locked_out() || awaits_clients || refuses_clients;
+    let is_proven = service == Service::Paused
+        || requests.is_locked_out()
+        || awaits_clients
+        || requests.unreached.is_some()
+        || refuses_clients;
     let wrong_logins = requests.latest.as_ref().map_or(0.0, |latest| latest.wrong_logins);
     let is_suspected =
         pauses.to_watch.contains(&owner.id) || pauses.ended.contains(&owner.id) || wrong_logins > 0.0;

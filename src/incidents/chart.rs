@@ -47,6 +47,12 @@ impl Chart {
         self.until = at;
     }
 
+    /// Makes the points from a time on unknown.
+    pub(super) fn forget_since(&mut self, at: MonotonicTime) {
+        let first = self.find_index(at);
+        self.points.iter_mut().skip(first).for_each(|point| *point = None);
+    }
+
     /// Removes the points that begin after a time.
     pub(super) fn cut_after(&mut self, at: MonotonicTime) {
         self.points.truncate(self.find_index(at).saturating_add(1));

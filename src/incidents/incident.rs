@@ -13,6 +13,7 @@ use super::timeline::{Entry, Timeline, shorten};
 use super::{PollFacts, UrgentFinding};
 use crate::advice::Causes;
 use crate::model::client_failures::ClientFailures;
+use crate::model::cluster_view::ClusterView;
 use crate::model::finding::Severity;
 use crate::model::time::MonotonicTime;
 use crate::trackers::MAX_POLL_INTERVALS;
@@ -85,6 +86,8 @@ pub struct Incident {
     /// The rank of its most urgent finding now.
     pub(super) rank: Option<(Severity, bool)>,
     parts: BTreeMap<Box<str>, CheckPart>,
+    /// The first poll in which no node replied, and the harm before it, until nodes reply again.
+    unreachable: Option<(MonotonicTime, Box<Harm>)>,
     /// The time up to which it has the events of the log.
     events_until: MonotonicTime,
 }
@@ -119,6 +122,7 @@ impl Incident {
             is_final: false,
             rank: None,
             parts: BTreeMap::new(),
+            unreachable: None,
             events_until: first.since.minus(TIME_BEFORE),
         };
         incident.harm.has_gaps = !is_start_known;
@@ -191,6 +195,7 @@ impl Incident {
         let may_hurt =
             self.rank.is_some_and(|(severity, is_harmless)| severity == Severity::P1 || !is_harmless);
         let is_current = self.is_current(now);
+        self.verify_outage(poll.view);
         for sample in &mut samples.0 {
             if sample.at <= self.chart.until {
                 continue;
@@ -219,6 +224,22 @@ impl Incident {
                 }
             };
             self.chart.add(sample.at, share, poll.interval);
+        }
+    }
+
+    /// Takes back the harm of a time in which all hosts refused the exporter's connections, if a node has kept running. Then a
+    /// firewall or a proxy has refused them, and clients may have been served.
+    fn verify_outage(&mut self, view: &ClusterView) {
+        if view.count_reachable() == 0 {
+            self.unreachable.get_or_insert_with(|| (view.polled_at, Box::new(self.harm.clone())));
+            return;
+        }
+        let Some((since, before)) = self.unreachable.take() else { return };
+        let mut uptimes =
+            view.members.iter().filter_map(|member| member.snapshot_with_info()?.uptime_seconds());
+        if uptimes.any(|uptime| uptime as f64 > view.polled_at.seconds_since(since) + 1.0) {
+            self.harm = *before;
+            self.chart.forget_since(since);
         }
     }
 

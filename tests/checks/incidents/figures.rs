@@ -123,6 +123,19 @@ fn nothing_is_claimed_about_a_cluster_that_only_the_exporter_may_miss() {
 }
 
 #[test]
+fn all_commands_have_failed_if_all_nodes_come_back_as_new_processes() {
+    let mut shop = Shop::open();
+    let names = shop.healthy.names();
+    shop.poll(names.iter().fold(shop.healthy.clone(), |cluster, name| cluster.kill(name)), &[], &[], 16);
+    shop.healthy = names.iter().fold(shop.healthy.clone(), |cluster, name| restarted(cluster, name, 16_727));
+    let incident = find_only_incident(&shop.serve(3));
+    assert_eq!(
+        (&incident["failed_requests"]["count"], &incident["peak"]["failed_ratio"]),
+        (&json!(24_000), &json!(1.0))
+    );
+}
+
+#[test]
 fn outage_that_is_older_than_the_exporter_has_no_number() {
     let traffic = Traffic::with_past(&[]);
     let mut shop = Shop { healthy: traffic.cluster.clone(), traffic };
