@@ -46,7 +46,8 @@ impl LookupWatch {
             (lookups, usual) = (lookups + rates.slot_lookups, usual + before.slot_lookups?);
             (requests, usual_requests) = (requests + rates.successful, usual_requests + before.successful);
         }
-        let load = divide(requests, usual_requests);
+        // The lookups are requests, too.
+        let load = divide(requests - lookups, usual_requests - usual);
         let expected = usual * load.max(1.0);
         let last = self.added_at.replace(view.polled_at);
         let seconds = last.map_or(FIRST_SECONDS, |last| view.polled_at.seconds_since(last));

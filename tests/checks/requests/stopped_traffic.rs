@@ -101,9 +101,10 @@ fn shard_whose_clients_keep_looking_for_it_is_a_p2() {
         let priorities = list_priorities_after_stop(&mut traffic, 100.0, now, 100);
         assert_eq!(priorities[6..], ["P2"; 94], "{usual}");
         let checked = traffic.poll_shards(&[], &[Ok("get", 100.0), Ok("cluster|slots", now)], 1).remove(0);
-        assert!(describe(&checked).1.starts_with(
-            "Clients probably do not reach 10.0.0.1:6379: its requests fell from 100/s to 0.0/s"
-        ));
+        assert!(describe(&checked).1.starts_with(&format!(
+            "Clients probably do not reach 10.0.0.1:6379: its requests fell from {:.0}/s to 0.0/s",
+            100.0 + usual
+        )));
         assert_eq!(find_impact(&checked).commands.map(|it| (it.ratio * 100.0).round()), Some(33.0));
         assert!(checked.0.notes.is_empty());
     }
