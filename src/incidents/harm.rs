@@ -109,7 +109,9 @@ pub(crate) struct Harm {
     pub(crate) unserved_seconds: f64,
     pub(crate) unserved_share: f64,
     /// Whether some time of the incident has no samples.
-    pub(crate) has_gaps: bool,
+    pub(super) has_gaps: bool,
+    /// Whether later polls must show what the last ones mean.
+    pub(super) is_undecided: bool,
     last: Option<(MonotonicTime, ClientFailures)>,
 }
 

@@ -13,7 +13,6 @@ use super::timeline::{Entry, Timeline, shorten};
 use super::{PollFacts, UrgentFinding};
 use crate::advice::Causes;
 use crate::model::client_failures::ClientFailures;
-use crate::model::cluster_view::ClusterView;
 use crate::model::finding::Severity;
 use crate::model::time::MonotonicTime;
 use crate::trackers::MAX_POLL_INTERVALS;
@@ -195,14 +194,15 @@ impl Incident {
         let may_hurt =
             self.rank.is_some_and(|(severity, is_harmless)| severity == Severity::P1 || !is_harmless);
         let is_current = self.is_current(now);
-        self.verify_outage(poll.view);
+        self.verify_outage(poll);
         for sample in &mut samples.0 {
             if sample.at <= self.chart.until {
                 continue;
             }
-            let is_prompt = is_current || self.harm.is_ongoing();
+            let is_prompt =
+                is_current || self.harm.is_ongoing() || self.ended_at.is_some_and(|end| sample.at <= end);
             if sample.is_in_doubt() || (!is_prompt && now.duration_since(sample.at) < LOOKBACK) {
-                return;
+                break;
             }
             let own =
                 sample.failures.map(|all| if sample.is_taken { ClientFailures::default() } else { all });
@@ -225,11 +225,14 @@ impl Incident {
             };
             self.chart.add(sample.at, share, poll.interval);
         }
+        self.harm.is_undecided =
+            is_current && now.duration_since(self.chart.until) > poll.interval * MAX_POLL_INTERVALS;
     }
 
     /// Takes back the harm of a time in which all hosts refused the exporter's connections, if a node has kept running. Then a
     /// firewall or a proxy has refused them, and clients may have been served.
-    fn verify_outage(&mut self, view: &ClusterView) {
+    fn verify_outage(&mut self, poll: &PollFacts<'_>) {
+        let PollFacts { view, interval, .. } = *poll;
         if view.count_reachable() == 0 {
             self.unreachable.get_or_insert_with(|| (view.polled_at, Box::new(self.harm.clone())));
             return;
@@ -239,6 +242,7 @@ impl Incident {
             view.members.iter().filter_map(|member| member.snapshot_with_info()?.uptime_seconds());
         if uptimes.any(|uptime| uptime as f64 > view.polled_at.seconds_since(since) + 1.0) {
             self.harm = *before;
+            self.harm.add_unknown(view.polled_at, interval);
             self.chart.forget_since(since);
         }
     }

@@ -94,7 +94,7 @@ impl Incident {
 
     /// How the times of failures and of slots without service were found.
     pub(crate) fn find_basis_of_time(&self) -> Basis {
-        match (self.harm.has_gaps, self.harm.affected) {
+        match (self.harm.has_gaps || self.harm.is_undecided, self.harm.affected) {
             (false, _) => Basis::Measured,
             (true, Some(_)) => Basis::Estimated,
             (true, None) => Basis::Unknown,
@@ -117,7 +117,9 @@ impl Incident {
             Some(peak) => {
                 (Some(peak.share), if peak.is_estimated { Basis::Estimated } else { Basis::Measured })
             }
-            None if self.harm.has_gaps || self.harm.affected.is_some() => (None, Basis::Unknown),
+            None if self.find_basis_of_time() == Basis::Unknown || self.harm.affected.is_some() => {
+                (None, Basis::Unknown)
+            }
             None => (Some(0.0), Basis::Measured),
         }
     }

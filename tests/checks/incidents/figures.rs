@@ -5,6 +5,7 @@ use serde_json::{Value as Json, json};
 use super::{Each, Shop, USUAL, find_only_incident, to_seconds};
 use crate::checks::requests::traffic::Traffic;
 use crate::checks::timeline::{failed, restarted};
+use crate::common::simulated_cluster::Cluster;
 
 fn find_affected(incident: &Json) -> [f64; 2] {
     ["from", "until"].map(|key| to_seconds(&incident["clients_affected"][key]))
@@ -111,15 +112,23 @@ fn failed_replica_affects_no_client() {
 
 #[test]
 fn nothing_is_claimed_about_a_cluster_that_only_the_exporter_may_miss() {
-    let mut shop = Shop::open();
-    let hidden = shop.healthy.names().iter().fold(shop.healthy.clone(), |cluster, name| cluster.hide(name));
-    shop.poll(hidden, &USUAL, &USUAL, 16);
-    let incident = find_only_incident(&shop.serve(3));
-    for figure in ["clients_affected", "failed_requests", "peak", "slots_not_served"] {
-        assert_eq!(incident[figure]["basis"], "unknown", "{incident:#}");
+    for (cut_off, is_known_meanwhile) in
+        [(Cluster::hide as fn(Cluster, &str) -> Cluster, true), (Cluster::hang, false)]
+    {
+        let mut shop = Shop::open();
+        let hidden =
+            shop.healthy.names().iter().fold(shop.healthy.clone(), |cluster, name| cut_off(cluster, name));
+        let meanwhile = find_only_incident(&shop.poll(hidden, &USUAL, &USUAL, 13));
+        assert_eq!(meanwhile["clients_affected"]["basis"] != "unknown", is_known_meanwhile);
+        let incident = find_only_incident(&shop.serve(3));
+        for figure in ["clients_affected", "failed_requests", "peak", "slots_not_served"] {
+            assert_eq!(incident[figure]["basis"], "unknown", "{incident:#}");
+        }
+        assert!(incident["failed_requests"]["count"].is_null());
+        assert!(
+            incident["summary"].as_str().unwrap().contains("It is not known whether clients were affected.")
+        );
     }
-    assert!(incident["failed_requests"]["count"].is_null());
-    assert!(incident["summary"].as_str().unwrap().contains("It is not known whether clients were affected."));
 }
 
 #[test]

@@ -49,7 +49,7 @@ fn text_from_servers_stays_text() {
             &format!("{name}\n# b"),
         );
         shop.serve(2);
-        let checked = shop.lose_cluster(12);
+        let checked = shop.lose_cluster(26);
         let (status, incident) = (ClusterStatus { name, ..to_status(&checked) }, &checked.0.incidents[0]);
         let page = Page::read(&status::render_incident_page(&status, incident));
         assert!(page.all("img").count() == 0 && page.all("script").count() == 1, "{name}");
