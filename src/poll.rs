@@ -49,6 +49,7 @@ use crate::query::{Connector, find_hidden_lack_of_files};
 pub use crate::released::PERMIT_TIMEOUT_DIVISOR;
 use crate::schedule::Schedule;
 use crate::system_clock::{self, now};
+use crate::trackers::requests::NodeRequests;
 use blocked_clients::BlockedClientReader;
 pub use concurrency_limit::ConcurrencyLimit;
 use connection_probes::Prober;
@@ -251,6 +252,7 @@ impl Poller {
             self.schedule.is_slow_poll(),
         );
         self.schedule.compare_sampled_settings(previous.as_deref(), &result.view);
+        self.schedule.has_idle_node = result.history.requests.iter().any(NodeRequests::has_lost_requests);
         self.key_counter.prepare_next_poll(&result, &mut self.schedule);
         result.view.query_errors.iter().for_each(|error| self.context.counters.count_error(error));
         change_log::log_changes(previous.as_deref(), &result);

@@ -4,6 +4,8 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use super::error_priority::COLLAPSED;
+use super::role_history::MIN_STOPPED_REQUESTS;
 use crate::model::command_kinds::CommandKind;
 use crate::model::error_codes::{NOAUTH, NOSCRIPT, PERMANENT_REFUSALS, REPORTED_ELSEWHERE, WRONGPASS};
 use crate::model::time::MonotonicTime;
@@ -219,6 +221,13 @@ impl NodeRequests {
     /// All requests per second; `None` until they were measured for some seconds.
     pub(crate) fn load(&self) -> Option<f64> {
         self.recent.as_ref().filter(|rates| rates.seconds >= MIN_LOAD_SECONDS).map(|rates| rates.total())
+    }
+
+    /// Whether it has got almost none of its usual requests since its previous reply.
+    pub(crate) fn has_lost_requests(&self) -> bool {
+        let compared = self.usual.zip(self.since_last_reply);
+        compared
+            .is_some_and(|((usual, _), (now, _))| usual >= MIN_STOPPED_REQUESTS && now <= COLLAPSED * usual)
     }
 
     /// Whether applications suffer from errors that concern their requests or logins.

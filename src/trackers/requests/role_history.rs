@@ -12,7 +12,7 @@ use crate::model::cluster_view::Member;
 use crate::model::time::MonotonicTime;
 
 /// Usual requests per second of a shard whose stop is worth a note.
-const MIN_STOPPED_REQUESTS: f64 = 10.0;
+pub(super) const MIN_STOPPED_REQUESTS: f64 = 10.0;
 /// Share of the requests before a stop at which they are back.
 const RETURNED: f64 = 0.3;
 /// Seconds after which a stop is the new normal.
