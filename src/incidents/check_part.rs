@@ -59,7 +59,7 @@ impl CheckPart {
         let was_listed = std::mem::replace(&mut self.is_listed, true);
         let new = Vec::from_iter(present.iter().filter(|urgent| !was_listed || urgent.since == now));
         if let [urgent, others @ ..] = &new[..] {
-            let more = format!(" The check has {} more.", format_count(others.len(), "finding"));
+            let more = format!(" The check has {}.", format_count(others.len(), "more finding"));
             let text = urgent.finding.summary.clone() + if others.is_empty() { "" } else { &more };
             lines.push((urgent.since, "finding_opened", text));
         }

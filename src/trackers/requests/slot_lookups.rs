@@ -12,7 +12,7 @@ use crate::model::time::MonotonicTime;
 /// By how much the lookups must exceed the usual ones: per second, as a share, and in standard deviations.
 const MIN_EXCESS: f64 = 0.5;
 const MIN_EXCESS_SHARE: f64 = 0.2;
-const MIN_DEVIATIONS: f64 = 2.5;
+const MIN_DEVIATIONS: f64 = 2.0;
 
 /// Share of their usual requests that the other nodes must still get. An application that crashes at its start looks up the slots, too.
 const MIN_REMAINING: f64 = 0.5;
