@@ -137,7 +137,8 @@ fn steps_of_findings_make_the_cluster_well_again() {
     println!("{table}");
     assert!(failed.is_empty(), "failed: {failed:#?}");
     if only.is_empty() {
-        let played = rows.iter().filter(|row| !row.contains("| needs ")).count();
-        Table::Repairs.update(&format!("| {} | {played} of {} |", super::version(), rows.len()));
+        let impossible = rows.iter().filter(|row| row.contains("| needs ")).count();
+        let passed = rows.len() - impossible;
+        Table::Repairs.update(&format!("| {} | all {passed} | {impossible} |", super::version()));
     }
 }
