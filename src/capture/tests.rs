@@ -82,7 +82,7 @@ fn folder_with_only_meta_file_is_a_failed_query() {
 }
 
 /// The name of each cause in captures, with kind and text as 0.2.0 and 0.3.0 recorded such an error.
-const RECORDED_ERRORS: [(&str, &str, &str); 29] = [
+const RECORDED_ERRORS: [(&str, &str, &str); 30] = [
     ("unresolved", "resolve", "the name does not exist or has no address"),
     ("connection_refused", "connect", "10.0.0.1:1: Connection refused (os error 111)"),
     ("connection_closed", "connect", "closed by the server before it replied"),
@@ -102,7 +102,8 @@ const RECORDED_ERRORS: [(&str, &str, &str); 29] = [
     ("password_unwanted", "auth", "ERR AUTH <password> called without any password configured"),
     ("password_required", "auth", "NOAUTH Authentication required."),
     ("wrong_password", "auth", "WRONGPASS invalid username-password pair or user is disabled."),
-    ("login_failed", "auth", "cannot read the password from /p: No such file or directory"),
+    ("login_failed", "auth", "the server does not have the command AUTH"),
+    ("unreadable_secret", "auth", "cannot read the password from /p: No such file or directory"),
     ("permission_missing", "denied", "NOPERM this user has no permissions"),
     ("connection_limit", "rejected", "ERR max number of clients reached"),
     ("sentinel", "unsupported", "this is a Sentinel: ERR unknown command"),

@@ -1,6 +1,9 @@
-//! Paths in error messages. People also write a password, or the content of a file, where a path is wanted.
+//! Paths in the configuration and in error messages. People also write a password, or the content of a file, where a path is wanted.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
+
+/// The directory of the configuration that the systemd service uses.
+const SERVICE_DIRECTORY: &str = "/etc/redis-cluster-exporter";
 
 /// Endings of names that are no passwords.
 const FILE_ENDINGS: [&str; 10] = ["cer", "conf", "crt", "json", "key", "pem", "toml", "txt", "yaml", "yml"];
@@ -26,3 +29,14 @@ pub(super) fn can_be_path(text: &str) -> bool {
 
 /// The error for a text that cannot be a path.
 pub(super) const NO_PATH: &str = "found the content of a file or a URL, wanted the path of a file";
+
+/// The file that systemd passes to the service under the name `secret_NAME`, for commands that run in a shell: `credentials/NAME` next
+/// to the configuration file, or else in the directory of the service. Only root may read these directories, so for other users the
+/// first one that exists counts.
+pub(super) fn find_source_of_credential(name: &str, config_directory: &Path) -> Option<PathBuf> {
+    let name = name.strip_prefix("secret_").filter(|name| !name.is_empty() && !name.contains('/'))?;
+    let directories = [config_directory, Path::new(SERVICE_DIRECTORY)].map(|it| it.join("credentials"));
+    let existing = directories.iter().filter(|directory| directory.is_dir());
+    let mut files = existing.map(|directory| directory.join(name));
+    files.clone().find(|file| file.exists()).or_else(|| files.next())
+}

@@ -9,7 +9,7 @@ use serde::de::value::{MapAccessDeserializer, MapDeserializer};
 use serde::de::{Deserialize, DeserializeOwned, Deserializer, Error, MapAccess, Visitor};
 
 use super::errors::{MAX_SHOWN, Report, join, suggest};
-use super::paths::{NO_PATH, can_be_path};
+use super::paths::{NO_PATH, can_be_path, find_source_of_credential};
 use super::ratios::normalize_ratio;
 use super::value_reader::{Mismatch, ReadError, ValueReader};
 
@@ -50,12 +50,14 @@ impl Directories<'_> {
                 value.kind = ValueKind::Nil;
             }
             ValueKind::String(text) if key.ends_with("_file") && !text.is_empty() => {
-                let directory = match &self.credentials {
-                    Some(directory) if matches!(key, "username_file" | "password_file") => directory,
-                    _ if is_from_file => self.file,
-                    _ => return,
+                let ordinary = if is_from_file { self.file.join(&text) } else { PathBuf::from(&text) };
+                let credential = match &self.credentials {
+                    _ if !matches!(key, "username_file" | "password_file") => None,
+                    Some(directory) => Some(directory.join(&text)),
+                    None if ordinary.exists() => None,
+                    None => find_source_of_credential(text, self.file),
                 };
-                *text = directory.join(&text).display().to_string();
+                *text = credential.unwrap_or(ordinary).display().to_string();
             }
             ValueKind::String(text) if path == "storage.path" && !can_be_path(text) => {
                 report.unreadable(path.to_owned(), "found a URL or control characters, wanted a directory");

@@ -82,7 +82,8 @@ impl Connector {
     /// The logins to try, first that with the form of the password that was accepted last. `printed` is the output of the password
     /// command.
     pub(super) fn list_logins(&self, printed: Option<SecretString>) -> Result<Vec<Login>, ClassifiedError> {
-        let mut logins = list_logins(&self.cluster.credentials, printed)?;
+        let mut logins = list_logins(&self.cluster.credentials, printed)
+            .map_err(|error| error.with_cause(ErrorCause::UnreadableSecret))?;
         if self.keeps_line_ends.load(Relaxed) {
             logins.reverse();
         }

@@ -53,7 +53,13 @@ pub(super) fn classify_out_of_files(error: &io::Error) -> Option<ClassifiedError
 /// The error to report instead of one with this cause, if no descriptor is free. Name lookups, passwords and TLS files need
 /// descriptors, too, and their errors do not keep the reason.
 pub(crate) fn find_hidden_lack_of_files(cause: ErrorCause) -> Option<ClassifiedError> {
-    if !matches!(cause, ErrorCause::Unresolved | ErrorCause::UnusableTlsFile | ErrorCause::LoginFailed) {
+    if !matches!(
+        cause,
+        ErrorCause::Unresolved
+            | ErrorCause::UnusableTlsFile
+            | ErrorCause::LoginFailed
+            | ErrorCause::UnreadableSecret
+    ) {
         return None;
     }
     classify_out_of_files(&create_unix_socket().err()?)

@@ -199,7 +199,7 @@ fn every_step_on_a_host_has_an_action_of_the_table() {
 }
 
 /// Situations that are repaired in a configuration file, whose place only the reader knows.
-const IN_CONFIGURATION: [&str; 9] = [
+const IN_CONFIGURATION: [&str; 10] = [
     "authority_as_certificate",
     "certificate_not_trusted",
     "client_certificate_rejected",
@@ -207,6 +207,7 @@ const IN_CONFIGURATION: [&str; 9] = [
     "missing_command",
     "no_cluster_node",
     "too_few_open_files",
+    "unreadable_login_file",
     "unusable_tls_file",
     "wrong_scheme",
 ];

@@ -61,7 +61,7 @@ fn list_plain_cases() -> Vec<Case> {
         (password("wrong"), protected(), ErrorCause::WrongPassword),
         (password("'right'"), protected(), ErrorCause::MistypedSecret),
         (password("any"), FakeNode::healthy(), ErrorCause::PasswordUnwanted),
-        (with_password(Secret::File("/no/such/file".into())), protected(), ErrorCause::LoginFailed),
+        (with_password(Secret::File("/no/such/file".into())), protected(), ErrorCause::UnreadableSecret),
     ]
 }
 

@@ -184,6 +184,13 @@ fn build_lockout_finding(context: &Context<'_>) -> Option<Finding> {
         ErrorCause::UnusableTlsFile => {
             ("unusable_tls_file", format!("TLS file unusable: the exporter cannot connect {consequence}"))
         }
+        ErrorCause::UnreadableSecret => (
+            "unreadable_login_file",
+            format!(
+                "Exporter locked out: {} of {nodes} cannot be queried without its login file {consequence}",
+                rejecting.len()
+            ),
+        ),
         ErrorCause::AuthorityAsCertificate => {
             ("authority_as_certificate", format!("{untrusted} {consequence}"))
         }

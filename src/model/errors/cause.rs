@@ -55,7 +55,7 @@ pub enum ErrorCause {
     PasswordRequired,
     /// The server refused user name and password.
     WrongPassword,
-    /// The login failed for another reason, or the password could not be read.
+    /// The login failed for another reason.
     LoginFailed,
     /// The ACL user may not run a required command.
     PermissionMissing,
@@ -77,6 +77,8 @@ pub enum ErrorCause {
     Other,
     /// The exporter may open no more files, so it has not tried to connect.
     OutOfFiles,
+    /// The exporter cannot read the file with its password or user name, so it has not tried to log in.
+    UnreadableSecret,
 }
 
 impl ErrorCause {
@@ -113,6 +115,7 @@ impl ErrorCause {
                     | Self::PasswordRequired
                     | Self::WrongPassword
                     | Self::LoginFailed
+                    | Self::UnreadableSecret
             )
     }
 
@@ -189,6 +192,10 @@ impl ErrorCause {
                 "set the password: --cluster.password-file FILE, or password_file of the cluster"
             }
             Self::WrongPassword => "check user and password on this node: each node has its own users",
+            Self::UnreadableSecret => {
+                "correct the path, or run this as a user who may read the file: only root may read the credentials of the systemd \
+                 service"
+            }
             Self::PermissionMissing => {
                 "give the user the permissions that `redis-cluster-exporter access` prints"
             }

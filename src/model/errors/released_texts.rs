@@ -58,6 +58,7 @@ fn read_cause(error: &QueryError) -> ErrorCause {
         Timeout { during, .. } if during.contains("TLS") => ErrorCause::HandshakeTimeout,
         Timeout { .. } => ErrorCause::ReplyTimeout,
         Tls(text) => read_tls_cause(text),
+        Auth(text) if text.starts_with("cannot read the ") => ErrorCause::UnreadableSecret,
         Auth(text) if text.contains("the exporter's") => ErrorCause::MistypedSecret,
         Auth(text) if text.contains("without any password configured") => ErrorCause::PasswordUnwanted,
         Auth(text) if text.starts_with("NOAUTH") => ErrorCause::PasswordRequired,
