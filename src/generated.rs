@@ -18,7 +18,7 @@ pub use notification_templates::notification_templates;
 pub use operator_config::operator_config;
 #[doc(hidden)]
 pub use receivers::ReceiverChoice;
-pub(crate) use receivers::{EMAIL, Receivers};
+pub(crate) use receivers::{EMAIL, OPSGENIE, Receivers};
 
 use crate::commands::{COMMANDS, CommandId};
 

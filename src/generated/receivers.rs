@@ -28,6 +28,7 @@ pub(crate) struct Integration {
 }
 
 pub(crate) const EMAIL: &str = "email";
+pub(crate) const OPSGENIE: &str = "opsgenie";
 
 /// All services.
 pub(crate) static INTEGRATIONS: [Integration; 5] = [
@@ -64,7 +65,7 @@ links:
   - { text: Runbook, href: LINK(runbook_url) }"#,
     },
     Integration {
-        name: "opsgenie",
+        name: OPSGENIE,
         keys: ["opsgenie_configs", "opsgenieConfigs"],
         secret_fields: ["api_key_file", "apiKey"],
         secret_file: "opsgenie.key",
@@ -91,7 +92,8 @@ update_alerts: true",
         keys: ["email_configs", "emailConfigs"],
         secret_fields: ["auth_password_file", "authPassword"],
         secret_file: "email.password",
-        secret: "the password for the mail server",
+        // Alertmanager before 0.27 sends the line end, too.
+        secret: "the password for the mail server, without a line end,",
         ignores_updates: false,
         fields: "headers:\n  Subject: TEMPLATE(email.subject)\ntext: TEMPLATE(email.text)\nhtml: TEMPLATE(email.html)",
     },

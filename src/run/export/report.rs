@@ -6,7 +6,7 @@ use itertools::Itertools;
 use serde_json::json;
 
 use super::directory::Changes;
-use crate::generated::{EMAIL, Receivers};
+use crate::generated::{EMAIL, OPSGENIE, Receivers};
 use crate::model::finding::Severity;
 
 const CONTENTS: &str = "
@@ -17,6 +17,8 @@ const CONTENTS: &str = "
   dashboards/       to import into Grafana
   migration/        rules that record the metric names of redis_exporter, to load when it is gone
 ";
+
+const OPSGENIE_ENDS: &str = "Opsgenie shuts down on 5 April 2027; docs/notifications.md shows how to send to Jira Service Management instead";
 
 /// The text after the files were written.
 pub(super) fn format_report(directory: &Path, changes: &Changes<'_>, mut tasks: Vec<String>) -> String {
@@ -46,6 +48,9 @@ pub(super) fn list_receiver_tasks(receivers: &Receivers, secrets: &Path) -> Vec<
             let file = secrets.join(integration.secret_file);
             if receivers.needs_secret(integration) && !file.exists() {
                 tasks.push(format!("write {} into {}", integration.secret, file.display()));
+            }
+            if integration.name == OPSGENIE {
+                tasks.push(OPSGENIE_ENDS.to_owned());
             }
             if integration.name == EMAIL && receivers.email_to.is_none() {
                 tasks.push("e-mail goes to root on this host; add --email-to and --smtp-server".to_owned());
