@@ -51,12 +51,18 @@ pub(crate) use row::{ExtraQuery, POLL_JITTER};
 pub use source::Source;
 
 // The checks for which `paste` has code of its own.
+pub(crate) use data_loss::orphaned_keys::CHECK as ORPHANED_KEYS;
+pub(crate) use failover::replicas_missing::CHECK as REPLICAS_MISSING;
 pub(crate) use membership::cluster_not_formed::CHECK as CLUSTER_NOT_FORMED;
 pub(crate) use memory::memory_exhaustion::CHECK as MEMORY_EXHAUSTION;
+pub(crate) use migrations::migration_stalled::CHECK as MIGRATION_STALLED;
 pub(crate) use reachability::node_suspected::CHECK as NODE_SUSPECTED;
+pub(crate) use reachability::node_unreachable::CHECK as NODE_UNREACHABLE;
 pub(crate) use reachability::quorum_lost::CHECK as QUORUM_LOST;
 pub(crate) use requests::commands_refused::CHECK as COMMANDS_REFUSED;
+pub(crate) use slots::slot_maps_disagree::CHECK as SLOT_MAPS_DISAGREE;
 pub(crate) use slots::slots_uncovered::CHECK as SLOTS_UNCOVERED;
+pub(crate) use slots::split_brain::CHECK as SPLIT_BRAIN;
 
 /// All checks, by severity.
 pub static CHECKS: [&Check; 71] = [

@@ -1,5 +1,6 @@
 //! Defines the command line: commands, flags and their help texts.
 
+mod completions;
 mod export;
 mod maintenance;
 mod mistaken_commands;
@@ -11,6 +12,8 @@ use std::path::PathBuf;
 use clap::{Arg, Args, Command, CommandFactory, Parser};
 
 use crate::config::Sources;
+#[doc(hidden)]
+pub use completions::{CompletedShell, write_completions};
 pub use export::Export;
 #[doc(hidden)]
 pub use export::ReceiverArguments;
@@ -18,6 +21,8 @@ pub use maintenance::{OkToStop, Plan, PlanDrain, PlanRebalance, PlanRestart};
 pub use mistaken_commands::explain_mistaken_command;
 use mistaken_commands::parse_seed;
 pub use usage_error::hide_arguments;
+
+const PROGRAM: &str = "redis-cluster-exporter";
 
 const HELP_FOOTER: &str = "\
 Every flag can also be set as an environment variable: --poll.interval as REDIS_CLUSTER_EXPORTER_POLL__INTERVAL.
@@ -32,7 +37,7 @@ const COMMAND_FOOTER: &str =
 
 /// The parsed command line.
 #[derive(Parser)]
-#[command(name = "redis-cluster-exporter", version, about, after_help = HELP_FOOTER, max_term_width = 120)]
+#[command(name = PROGRAM, version, about, after_help = HELP_FOOTER, max_term_width = 120)]
 pub struct Cli {
     /// The command; `None` means `serve`.
     #[command(subcommand)]
@@ -77,6 +82,12 @@ pub enum Subcommand {
     Checks,
     /// Print the ACL permissions that the exporter needs, and all commands that it sends
     Access,
+    /// Print the script with which a shell completes commands and flags
+    #[doc(hidden)]
+    Completions {
+        /// The shell
+        shell: CompletedShell,
+    },
 }
 
 /// Arguments of the command `check`.
@@ -88,8 +99,9 @@ pub struct CheckArguments {
     /// Output format of the report
     #[arg(long, value_enum, default_value = "text")]
     pub format: ReportFormat,
-    /// What to check instead of live nodes: a file with CLUSTER NODES, CLUSTER INFO, INFO or a nodes.conf; a folder of such files; `-`
-    /// for standard input; or a capture. Can be repeated; give captures oldest first
+    /// What to check instead of live nodes: a file with CLUSTER NODES, CLUSTER INFO, INFO, a nodes.conf or the output of
+    /// `redis-cli --cluster check`; a folder of such files; `-` for standard input; or a capture. Can be repeated; give captures
+    /// oldest first
     #[arg(long, value_name = "PATH")]
     pub from: Vec<PathBuf>,
 }
@@ -314,7 +326,7 @@ mod tests {
         let refused = parse("x chek a:1").unwrap_err();
         assert!(refused.contains("did you mean the command `check`?"), "{refused}");
         assert!(parse("x acces").is_err());
-        for line in ["x chek:6379", "x redis", "x localhost", "x cache", "x exports"] {
+        for line in ["x chek:6379", "x redis", "x localhost", "x cache", "x exports", "x completion"] {
             assert_eq!(parse(line), Ok(()), "{line}");
         }
     }

@@ -29,6 +29,7 @@ use tracing_subscriber::registry::LookupSpan;
 use tracing_subscriber::{Layer, Registry, reload};
 
 use crate::config::{Log, LogFormat};
+use crate::model::control_characters::escape_in_json;
 use crate::model::log_message;
 use crate::system_clock;
 
@@ -98,7 +99,9 @@ where
             out.write_str(if index == 0 { start } else { separator })?;
             match format {
                 LogFormat::Logfmt => logfmt::write_pair(&mut out, key, value)?,
-                LogFormat::Json => write!(out, "{}:{value}", Value::from(*key))?,
+                LogFormat::Json => {
+                    write!(out, "{}:{}", Value::from(*key), escape_in_json(&value.to_string()))?
+                }
             }
         }
         writeln!(out, "{end}")

@@ -21,7 +21,7 @@ use redis_cluster_exporter::run::maintenance::{self, MaintenanceError, Output};
 use redis_cluster_exporter::run::output::{self, print_error};
 use redis_cluster_exporter::run::pasted_files;
 use redis_cluster_exporter::run::slot_moves::{plan_drain, plan_rebalance};
-use redis_cluster_exporter::status::check_report;
+use redis_cluster_exporter::status::check_report::{self, TextOptions, Verdict};
 use redis_cluster_exporter::{log, poll, run};
 use tracing_subscriber::util::SubscriberInitExt;
 
@@ -47,6 +47,7 @@ fn main() -> ExitCode {
         Some(Subcommand::Metrics) => print(include_str!("../docs/metrics.md")),
         Some(Subcommand::Checks) => print(include_str!("../docs/alerts.md")),
         Some(Subcommand::Access) => print(include_str!("../docs/redis-acl.md")),
+        Some(Subcommand::Completions { shell }) => print(&cli::write_completions(*shell)),
         Some(Subcommand::Config(ConfigCommand::FromRedisExporter { arguments })) => {
             let converted = config::convert_redis_exporter(arguments, &environment("REDIS_"));
             converted.map_or_else(|error| fail(error, INVALID), |text| print(&text))
@@ -213,29 +214,31 @@ fn check_recorded(
 }
 
 fn report_paste(paste: &PasteResult, check: &CheckArguments, web: &config::Web) -> ExitCode {
+    let options = run::check::choose_text_options(web, false);
     let text = match check.format {
-        ReportFormat::Text => {
-            check_report::render_paste_text(paste, &run::check::choose_text_options(web, false))
-        }
-        ReportFormat::Json => format!("{:#}\n", check_report::render_paste_json(paste)),
+        ReportFormat::Text => check_report::render_paste_text(paste, &options),
+        ReportFormat::Json => output::format_json(&check_report::render_paste_json(paste)),
     };
-    ExitCode::from(output::print(
-        &text,
-        exit_code::of_check(check_report::compute_paste_verdict(paste)),
-        UNKNOWN,
-    ))
+    print_report(&text, &options, check_report::compute_paste_verdict(paste))
 }
 
 fn report(results: &[PollResult], check: &CheckArguments, web: &config::Web) -> ExitCode {
+    let options = run::check::choose_text_options(web, check.from.is_empty());
     let text = match check.format {
-        ReportFormat::Text => {
-            run::check::choose_text_options(web, check.from.is_empty()).render(results.iter())
-        }
-        ReportFormat::Json => format!("{:#}\n", check_report::render_json(results.iter())),
+        ReportFormat::Text => options.render(results.iter()),
+        ReportFormat::Json => output::format_json(&check_report::render_json(results.iter())),
     };
-    let verdict = check_report::worst_verdict(results.iter().map(check_report::compute_verdict));
+    print_report(
+        &text,
+        &options,
+        check_report::worst_verdict(results.iter().map(check_report::compute_verdict)),
+    )
+}
+
+fn print_report(text: &str, options: &TextOptions, verdict: Verdict) -> ExitCode {
+    let print = if options.has_colours { output::print_with_colours } else { output::print };
     // If the report cannot be written, the exit code must not claim a result.
-    ExitCode::from(output::print(&text, exit_code::of_check(verdict), UNKNOWN))
+    ExitCode::from(print(text, exit_code::of_check(verdict), UNKNOWN))
 }
 
 async fn write_capture(config: &Config, capture: &Capture) -> anyhow::Result<ExitCode> {

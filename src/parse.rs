@@ -24,7 +24,7 @@ pub use blocked_clients::parse_blocked_clients;
 pub use cache::ParseCache;
 pub use client_list::parse_redirected_clients;
 pub(crate) use cluster_nodes::parse_node_row;
-pub(crate) use scalars::is_slot_range;
+pub(crate) use scalars::{is_slot_range, parse_slot_range};
 use slot_migrations::{REDIS, VALKEY, parse_log};
 pub use slot_stats::parse_slot_stats;
 pub use slow_log::parse_slow_log;

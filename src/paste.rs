@@ -1,20 +1,25 @@
-//! Judges text that people have at hand: CLUSTER NODES, CLUSTER INFO, INFO and `nodes.conf`, as they are pasted into a chat or a
-//! ticket.
+//! Judges text that people have at hand: CLUSTER NODES, CLUSTER INFO, INFO, `nodes.conf` and the output of
+//! `redis-cli --cluster check`, as they are pasted into a chat or a ticket.
 //!
 //! 1. `words` removes what mail programs, chats and terminals add to a text.
-//! 2. `items` recognises rows, fields and prompts; `parts` joins them to replies.
+//! 2. `items` recognises rows, fields and prompts; `reader` joins them to `parts`, which are replies.
 //! 3. `nodes` decides which node sent each reply, and passes the replies to the parsers.
 //! 4. The checks run as for a poll. `decidable` keeps the results that such a text supports, by its `completeness`.
+//! 5. `cluster_info` and `cluster_check` add the findings of texts that the checks cannot read.
 //!
 //! The text may contain passwords, so results name its lines by number and never repeat them.
 
+mod addresses;
+mod cluster_check;
 mod cluster_info;
 mod completeness;
 mod decidable;
 mod items;
 mod limits;
 mod nodes;
+mod other_texts;
 mod parts;
+mod reader;
 mod words;
 
 use std::sync::Arc;
@@ -26,16 +31,28 @@ use crate::model::cluster_view::{ClusterView, build_pasted_view};
 use crate::model::errors::CommandError;
 use crate::model::node_snapshot::NodeSnapshot;
 use crate::poll_result::{AnalysisSettings, PollResult, Snapshots, analyze_snapshots};
+use cluster_check::Report;
 use completeness::Completeness;
 use decidable::TableResults;
 use nodes::PastedNode;
 pub use parts::{Lines, ReplyKind, SkipReason, Skipped};
+use reader::Found;
 
 /// Maximum size of all texts together, in bytes: about 60 node tables of a cluster with 1000 nodes.
 pub const MAX_BYTES: u64 = 8 << 20;
 
 /// Maximum number of different nodes, and of replies, in all texts together.
 pub const MAX_NODES: usize = 2000;
+
+/// Maximum number of rows, fields and statements in all texts together. Real replies reach [`MAX_BYTES`] first.
+const MAX_ENTRIES: usize = 400_000;
+
+/// Maximum number of ranges of skipped lines that are listed.
+const MAX_SKIPPED: usize = 10_000;
+
+/// What to paste instead of a text that cannot be judged.
+const INSTEAD: &str =
+    "paste the output of `redis-cli -h HOST -p PORT cluster nodes` instead, at best from several nodes";
 
 /// The content of one file, or of standard input.
 pub struct PastedText {
@@ -49,8 +66,20 @@ pub struct PastedText {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum PasteError {
     /// No reply was recognised.
-    #[error("found no output of CLUSTER NODES, CLUSTER INFO or INFO, and no nodes.conf")]
+    #[error(
+        "found no output of CLUSTER NODES, CLUSTER INFO, INFO or `redis-cli --cluster check`, and no nodes.conf"
+    )]
     NoReply,
+    /// The text is the reply to CLUSTER SLOTS or CLUSTER SHARDS.
+    #[error(
+        "found the output of CLUSTER SLOTS or CLUSTER SHARDS, which does not show all that a node knows about failures: {INSTEAD}"
+    )]
+    SlotMap,
+    /// The text is the log of a server.
+    #[error(
+        "found the log of a server, which shows events and not the state of the cluster: {INSTEAD}; or the nodes.conf files if no node runs"
+    )]
+    ServerLog,
     /// Lines resemble a node table, and none is complete.
     #[error("found only damaged lines of a node table: each needs its id of 40 digits and all eight columns")]
     OnlyDamagedRows,
@@ -65,6 +94,9 @@ pub enum PasteError {
     /// More than [`MAX_NODES`].
     #[error("more than {MAX_NODES} nodes or replies")]
     TooManyNodes,
+    /// More rows and fields than real replies have in [`MAX_BYTES`].
+    #[error("more than {MAX_ENTRIES} lines of replies")]
+    TooManyEntries,
 }
 
 /// A reply that was judged.
@@ -103,25 +135,36 @@ pub fn judge_texts(settings: &AnalysisSettings, texts: Vec<PastedText>) -> Resul
     if texts.iter().map(|text| text.bytes.len() as u64).sum::<u64>() > MAX_BYTES {
         return Err(PasteError::TooLarge);
     }
-    let (mut parts, mut skipped) = (Vec::new(), Vec::new());
-    for text in texts {
-        parts.extend(parts::find_parts(text, &mut skipped));
-    }
-    if parts.len() > MAX_NODES || parts::count_ids(&parts) > MAX_NODES {
+    let mut found = Found::default();
+    texts.into_iter().try_for_each(|text| found.read_text(text))?;
+    let Found { parts, reports, mut skipped, explanation, .. } = found;
+    if parts::count_ids(&parts) > MAX_NODES {
         return Err(PasteError::TooManyNodes);
     }
-    if parts.is_empty() {
+    if parts.is_empty() && reports.best.is_none() {
         let has_rows = skipped.iter().any(|skipped| skipped.reason == SkipReason::DamagedRow);
-        return Err(if has_rows { PasteError::OnlyDamagedRows } else { PasteError::NoReply });
+        return Err(explanation.unwrap_or(if has_rows {
+            PasteError::OnlyDamagedRows
+        } else {
+            PasteError::NoReply
+        }));
     }
-    if parts::has_several_clusters(&parts) {
+    if parts::has_several_clusters(&parts) || reports.has_several_clusters {
         return Err(PasteError::SeveralClusters);
     }
+    // Next to a node table, a result of redis-cli without its list of nodes is a quotation.
+    let (mut report, has_table) = (reports.best, parts.iter().any(|part| part.kind.is_table()));
+    skipped.extend(report.take_if(|report| has_table && report.nodes.is_empty()).map(Skipped::from));
     let nodes = nodes::assign_to_nodes(parts, &mut skipped);
-    Ok(judge_nodes(settings, &nodes, skipped))
+    Ok(judge_nodes(settings, &nodes, report.as_ref(), skipped))
 }
 
-fn judge_nodes(settings: &AnalysisSettings, nodes: &[PastedNode], skipped: Vec<Skipped>) -> PasteResult {
+fn judge_nodes(
+    settings: &AnalysisSettings,
+    nodes: &[PastedNode],
+    report: Option<&Report>,
+    skipped: Vec<Skipped>,
+) -> PasteResult {
     let of_each = Completeness::list(nodes);
     let all_tables = analyze_tables(settings, nodes, &of_each, |_| true);
     // What a table lacks is concluded only from the tables that may be complete, if there are any.
@@ -134,14 +177,23 @@ fn judge_nodes(settings: &AnalysisSettings, nodes: &[PastedNode], skipped: Vec<S
         check_result.state = decidable::restrict(check_result, &all_tables, whole_tables, nodes);
     }
     cluster_info::add_results(&mut result.check_results, nodes);
+    if let Some(report) = report {
+        let wanted_replicas = settings.expect.replicas_per_primary.map(|wanted| wanted as usize);
+        cluster_check::add_results(&mut result.check_results, report, wanted_replicas);
+    }
     for check_result in &mut result.check_results {
         check_result.since = vec![result.view.polled_at; check_result.state.findings().len()];
     }
-    (result.impact, result.notes) = (None, Vec::new());
+    (result.impact, result.notes) = (None, Vec::from_iter(addresses::note_addresses(nodes, report)));
+    let may_lack_slots = whole_tables.completeness.slots.is_incomplete() || report.is_some();
     PasteResult {
-        is_inconclusive: decidable::is_inconclusive(&result, &whole_tables.completeness, &settings.limits),
-        limits: limits::describe_limits(&result, nodes, &all_tables.completeness),
-        replies: nodes.iter().flat_map(PastedNode::list_replies).collect(),
+        is_inconclusive: decidable::is_inconclusive(&result, may_lack_slots, &settings.limits),
+        limits: limits::describe_limits(&result, nodes, &all_tables.completeness, report.is_some(), &skipped),
+        replies: nodes
+            .iter()
+            .flat_map(PastedNode::list_replies)
+            .chain(report.map(Report::describe))
+            .collect(),
         result,
         skipped,
     }

@@ -10,7 +10,7 @@ use super::step::{HostAction, LastResort, MarkedStep, ShellCommand, Step, is_cau
 use super::{placeholders, replacements};
 use crate::checks::{Check, CheckResult, find_check};
 use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::finding::{Finding, NO_SITUATION, UNSAVED};
+use crate::model::finding::{Finding, NO_SITUATION, Placeholder, UNSAVED};
 use crate::model::shell_quote::quote_for_shell;
 
 /// Precedes a step of any other check that would end a split brain, in whichever shard.
@@ -37,7 +37,7 @@ pub fn find_marked_steps(
     view: &ClusterView,
 ) -> Vec<MarkedStep> {
     if finding.situation == NO_SITUATION {
-        return vec![build_live_check_step(view)];
+        return vec![build_live_check_step(finding, view)];
     }
     let mut list = StepList::new(check_result.check, finding, view);
     list.add_all(&find_section(check_result.check, finding.situation).steps);
@@ -45,7 +45,7 @@ pub fn find_marked_steps(
     let mut steps = list.steps;
     if view.is_pasted && (steps.is_empty() || list.first_dangerous.is_some()) {
         steps.retain(|step| list.first_dangerous.is_none_or(|first| step.operation < first));
-        steps.push(build_live_check_step(view));
+        steps.push(build_live_check_step(finding, view));
     }
     steps
 }
@@ -73,9 +73,13 @@ fn find_section(check: &Check, situation: &str) -> Section<'static> {
 }
 
 /// The last step for a finding from pasted text.
-fn build_live_check_step(view: &ClusterView) -> MarkedStep {
-    let seed = view.members.iter().find(|member| member.is_up() && !member.is_failed);
-    let seed = seed.map_or("HOST:PORT", |member| &*member.label);
+fn build_live_check_step(finding: &Finding, view: &ClusterView) -> MarkedStep {
+    let member = view.members.iter().find(|member| member.is_up() && !member.is_failed);
+    let seed = match finding.placeholders.iter().find(|(name, _)| *name == "SEED") {
+        Some((_, Placeholder::Servers(servers))) => servers.first().map(ToString::to_string),
+        _ => member.map(|member| member.label.to_string()),
+    };
+    let seed = seed.as_deref().unwrap_or("HOST:PORT");
     let line = format!("redis-cluster-exporter check {}", quote_for_shell(seed));
     let commands = vec![ShellCommand { line, comment: String::new() }];
     MarkedStep::new(Step { text: CHECK_LIVE.to_owned(), commands }, usize::MAX)

@@ -31,13 +31,15 @@ const ELSEWHERE: [(&str, &str); 16] = [
     ("alert rules are the files alerts/*.rules.yml, which `export DIR` writes", "alert-rules rule rules"),
     ("dashboards are the files dashboards/*.json, which `export DIR` writes", "dashboard dashboards grafana"),
     ("SIGHUP reloads the configuration, SIGTERM stops the exporter", "reload stop"),
-    ("--help lists all commands", "completion completions init install login setup uninstall update upgrade"),
+    ("--help lists all commands", "init install login setup uninstall update upgrade"),
 ];
 
 /// Accepts a seed, unless it is a command with one wrong letter.
 pub(super) fn parse_seed(text: &str) -> Result<String, String> {
     // Released versions accept hosts such as `exports`: those are explained only if they cannot be resolved.
-    match find_command(|command| command != "export" && strsim::levenshtein(text, command) <= 1) {
+    match find_command(|command| {
+        !["export", "completions"].contains(&command) && strsim::levenshtein(text, command) <= 1
+    }) {
         Some(command) => Err(format!(
             "did you mean the command `{command}`? If it is a host name, add the port, as in HOST:6379"
         )),

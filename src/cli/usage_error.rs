@@ -1,10 +1,18 @@
-//! Errors of the command line, without what the user wrote.
+//! Errors of the command line, without those words of the user that may be a password.
 
-use clap::Error;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
+use clap::{Command, CommandFactory, Error};
 
-/// Replaces words of the command line in an error, because any of them may be a password: an unknown argument by its number,
-/// other words by `…`.
+use super::Cli;
+
+/// Words in the flags of redis-cli, redis_exporter and other programs, apart from those in our own flags.
+const OTHER_WORDS: &str = "a addr all auth bind ca cacert cafile check color colour conf connection daemon db debug dir dry env force h \
+                           host hostname include interface ip json keys list log metrics mode namespace no nodes only output p pass path \
+                           port quiet redis run seeds server servers silent socket target telemetry text timeout uri url valkey verbose \
+                           yaml yes";
+
+/// Replaces words of the command line in an error by `…`, because any of them may be a password. It keeps the name of an unknown flag
+/// if that is certainly a name.
 pub fn hide_arguments(mut error: Error, arguments: &[String]) -> Error {
     for kind in [ContextKind::InvalidValue, ContextKind::InvalidSubcommand] {
         if matches!(error.get(kind), Some(ContextValue::String(text)) if !text.is_empty()) {
@@ -14,10 +22,47 @@ pub fn hide_arguments(mut error: Error, arguments: &[String]) -> Error {
     if error.kind() == ErrorKind::UnknownArgument
         && let Some(ContextValue::String(unknown)) = error.get(ContextKind::InvalidArg)
     {
-        let number = arguments.iter().position(|argument| argument.starts_with(unknown)).unwrap_or_default();
-        error.insert(ContextKind::InvalidArg, ContextValue::String(format!("number {number}")));
+        let number = find_position(unknown, arguments);
+        let name = number.and_then(|number| find_flag_name(&arguments[number]));
+        error.insert(ContextKind::InvalidArg, ContextValue::String(name.unwrap_or("…").to_owned()));
         // Repeats the argument.
         error.remove(ContextKind::Suggested);
+        if let (Some(number), None) = (number, name) {
+            let tip = format!("this is argument {number}; it is not shown, because it may be a password");
+            error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![tip.into()]));
+        }
     }
     error
+}
+
+/// The position of an unknown argument. The error has a flag without its value, and only the first letter after a single dash.
+fn find_position(unknown: &str, arguments: &[String]) -> Option<usize> {
+    let numbered = || arguments.iter().enumerate().skip(1);
+    let whole = numbered().find(|(_, argument)| argument.split('=').next() == Some(unknown));
+    whole.or_else(|| numbered().find(|(_, argument)| argument.starts_with(unknown))).map(|(number, _)| number)
+}
+
+/// An argument without its value, if it is a flag whose name cannot be a secret: it is a single letter, nearly one of our flags, or made
+/// of words that flags commonly have.
+fn find_flag_name(argument: &str) -> Option<&str> {
+    const SEPARATORS: [char; 3] = ['-', '.', '_'];
+    let flag = argument.split('=').next()?;
+    let name = flag.strip_prefix('-')?.trim_start_matches('-').to_ascii_lowercase();
+    if !name.chars().all(|c| c.is_ascii_lowercase() || SEPARATORS.contains(&c)) || name.len() > 60 {
+        return None;
+    }
+    let mut flags = vec!["help".to_owned(), "version".to_owned()];
+    list_flags(&Cli::command(), &mut flags);
+    let words = flags.iter().flat_map(|flag| flag.split(SEPARATORS)).chain(OTHER_WORDS.split(' '));
+    // One mistake in a short word, and two in a long one.
+    let is_near = |typed: &str, known: &str| strsim::osa_distance(typed, known) <= (known.len() / 4).min(2);
+    let is_name = name.len() == 1
+        || flags.iter().any(|known| is_near(&name.replace(SEPARATORS, ""), &known.replace(SEPARATORS, "")))
+        || name.split(SEPARATORS).all(|typed| words.clone().any(|known| is_near(typed, known)));
+    is_name.then_some(flag)
+}
+
+fn list_flags(command: &Command, flags: &mut Vec<String>) {
+    flags.extend(command.get_arguments().filter_map(|flag| flag.get_long().map(str::to_owned)));
+    command.get_subcommands().for_each(|below| list_flags(below, flags));
 }

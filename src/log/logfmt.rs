@@ -4,6 +4,8 @@ use std::fmt;
 
 use serde_json::Value;
 
+use crate::model::control_characters::is_misleading;
+
 /// Writes one pair. Text is quoted if it is empty or contains white space, `=`, `"` or unprintable characters.
 pub(super) fn write_pair(out: &mut impl fmt::Write, key: &str, value: &Value) -> fmt::Result {
     write!(out, "{key}=")?;
@@ -15,13 +17,7 @@ pub(super) fn write_pair(out: &mut impl fmt::Write, key: &str, value: &Value) ->
 }
 
 fn needs_quotes(text: &str) -> bool {
-    text.is_empty() || text.contains(|c: char| c.is_whitespace() || c == '=' || c == '"' || is_unprintable(c))
-}
-
-/// Whether a character has to be escaped. Control characters could change the terminal that shows the log, and some programs
-/// treat the two separators as the end of a line.
-fn is_unprintable(c: char) -> bool {
-    c.is_control() || matches!(c, '\u{2028}' | '\u{2029}')
+    text.is_empty() || text.contains(|c: char| c.is_whitespace() || c == '=' || c == '"' || is_misleading(c))
 }
 
 fn write_quoted(out: &mut impl fmt::Write, text: &str) -> fmt::Result {
@@ -32,7 +28,7 @@ fn write_quoted(out: &mut impl fmt::Write, text: &str) -> fmt::Result {
             '\n' => out.write_str("\\n")?,
             '\r' => out.write_str("\\r")?,
             '\t' => out.write_str("\\t")?,
-            c if is_unprintable(c) => write!(out, "\\u{:04x}", u32::from(c))?,
+            c if is_misleading(c) => write!(out, "\\u{:04x}", u32::from(c))?,
             c => out.write_char(c)?,
         }
     }

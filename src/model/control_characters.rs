@@ -12,15 +12,47 @@ pub fn replace_control_characters(text: &str) -> Cow<'_, str> {
     }
 }
 
-fn is_misleading(c: char) -> bool {
+/// The same for a text of several lines, which keeps its line feeds and tabs.
+pub(crate) fn replace_in_lines(text: &str) -> String {
+    let is_kept = |c: char| matches!(c, '\n' | '\t') || !is_misleading(c);
+    text.replace("\r\n", "\n")
+        .chars()
+        .map(|c| if is_kept(c) { c } else { char::REPLACEMENT_CHARACTER })
+        .collect()
+}
+
+/// Writes these characters as escapes in a text that is JSON, so that its values stay the same. `serde_json` escapes only those below
+/// the space.
+pub(crate) fn escape_in_json(json: &str) -> String {
+    let mut escaped = String::with_capacity(json.len());
+    for c in json.chars() {
+        if c > ' ' && is_misleading(c) {
+            escaped += &format!("\\u{:04x}", u32::from(c));
+        } else {
+            escaped.push(c);
+        }
+    }
+    escaped
+}
+
+/// Whether a character can change a terminal, begin a line, or change the direction of the text after it.
+pub(crate) fn is_misleading(c: char) -> bool {
     let changes_direction =
-        matches!(c, '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
-    c.is_control() || changes_direction
+        matches!(c, '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
+    c.is_control() || changes_direction || matches!(c, '\u{2028}' | '\u{2029}')
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn escaped_json_has_the_same_values() {
+        let value = serde_json::json!({ "zone": "a\u{1b}\u{7f}\u{9b}\u{202e}\\\u{2028}ü" });
+        let escaped = escape_in_json(&format!("{value:#}"));
+        assert_eq!(replace_in_lines(&escaped), escaped);
+        assert_eq!(serde_json::from_str::<serde_json::Value>(&escaped).unwrap(), value);
+    }
 
     #[test]
     fn replaces_only_misleading_characters() {

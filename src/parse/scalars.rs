@@ -19,7 +19,7 @@ pub(super) fn parse_count(reply: &Reply) -> Result<u64, ParseError> {
 }
 
 /// Parses `5` or `5-9` into the first and the last slot.
-pub(super) fn parse_slot_range(text: &str) -> Option<(u16, u16)> {
+pub(crate) fn parse_slot_range(text: &str) -> Option<(u16, u16)> {
     let (first, last) = text.split_once('-').unwrap_or((text, text));
     Some((first.parse().ok()?, last.parse().ok()?))
 }

@@ -60,14 +60,14 @@ pub(super) fn restrict(
     state
 }
 
-/// Whether the texts decide no check, or show a sign of a P1 that they cannot decide.
-pub(super) fn is_inconclusive(result: &PollResult, completeness: &Completeness, limits: &Limits) -> bool {
+/// Whether the texts decide no check, or show a sign of a P1 that they cannot decide. `may_lack_slots` is such a sign: a list
+/// of nodes is cut off or filtered.
+pub(super) fn is_inconclusive(result: &PollResult, may_lack_slots: bool, limits: &Limits) -> bool {
     let is_unknown = |result: &&CheckResult| matches!(result.state, CheckState::Unknown(_));
     let is_full =
         result.view.replying_nodes().any(|node| node.used_memory_share() > Some(limits.memory_used_ratio));
     let has_sign = |it: &CheckResult| {
-        (it.check.is(&SLOTS_UNCOVERED) && completeness.slots.is_incomplete())
-            || (it.check.is(&MEMORY_EXHAUSTION) && is_full)
+        (it.check.is(&SLOTS_UNCOVERED) && may_lack_slots) || (it.check.is(&MEMORY_EXHAUSTION) && is_full)
     };
     let results = result.check_results.iter();
     results.clone().all(|it| is_unknown(&it)) || results.filter(is_unknown).any(has_sign)

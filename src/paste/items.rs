@@ -4,20 +4,30 @@
 
 mod fields;
 mod origins;
+mod statements;
 mod wrapped_rows;
 
 use std::borrow::Cow;
+use std::ops::ControlFlow;
 
 use super::words::{clean_line, split_words};
 use crate::model::cluster_nodes::NodeId;
+use crate::model::slots::SLOT_COUNT;
 use crate::parse;
 pub(super) use origins::{Origin, build_name};
+pub(super) use statements::Statement;
 
 /// The port that is shown for a node whose port is not in the text.
 pub(super) const DEFAULT_PORT: u16 = 6379;
 
 /// The number of columns of a row before its slots.
 const COLUMNS: usize = 8;
+
+/// Maximum number of words of a row: a node can own each slot, and migrate it.
+const MAX_ROW_WORDS: usize = COLUMNS + 2 * SLOT_COUNT as usize;
+
+/// Maximum number of words that are examined at once. A longer line is read as several lines, which limits the memory.
+const MAX_LINE_WORDS: usize = 1 << 16;
 
 const FLAGS: [&str; 10] =
     ["myself", "master", "slave", "replica", "fail", "fail?", "handshake", "noaddr", "noflags", "nofailover"];
@@ -39,6 +49,8 @@ pub(super) enum Item {
     FieldInSentence(String, String),
     /// The heading of a section of INFO.
     Section(&'static str),
+    /// Something that `redis-cli --cluster check` prints.
+    Statement(Statement),
     /// A prompt or heading, which tells that another reply follows.
     Origin(Origin),
     /// A mark such as `...` for something that was left out.
@@ -49,16 +61,20 @@ pub(super) enum Item {
     Other,
 }
 
-/// Finds the items of a text, and passes each to `add` with the number of its line.
-pub(super) fn find_items(text: &str, add: impl FnMut(usize, Item)) {
+/// Finds the items of a text, and passes each to `add` with the number of its line, until `add` ends the search.
+pub(super) fn find_items(text: &str, add: impl FnMut(usize, Item) -> ControlFlow<()>) {
     scan_lines(wrapped_rows::join_lines(text, wrapped_rows::find_width(text)), add);
 }
 
-fn scan_lines<'t>(lines: impl Iterator<Item = (usize, Cow<'t, str>)>, add: impl FnMut(usize, Item)) {
-    let mut scanner = Scanner { add, row: Vec::new(), row_line: 0 };
+fn scan_lines<'t>(
+    lines: impl Iterator<Item = (usize, Cow<'t, str>)>,
+    add: impl FnMut(usize, Item) -> ControlFlow<()>,
+) {
+    let mut scanner = Scanner { add, is_ended: false, row: Vec::new(), row_line: 0 };
     for (number, line) in lines {
-        for line in clean_line(&line).split('\n') {
-            scanner.scan_line(number, &split_words(line));
+        clean_line(&line).split('\n').for_each(|line| scanner.scan_line(number, line));
+        if scanner.is_ended {
+            return;
         }
     }
     scanner.end_row();
@@ -66,13 +82,29 @@ fn scan_lines<'t>(lines: impl Iterator<Item = (usize, Cow<'t, str>)>, add: impl 
 
 struct Scanner<F> {
     add: F,
+    /// Whether `add` wants no more items.
+    is_ended: bool,
     /// The words of the row that is being read. It may go on in the next line.
     row: Vec<String>,
     row_line: usize,
 }
 
-impl<F: FnMut(usize, Item)> Scanner<F> {
-    fn scan_line(&mut self, number: usize, words: &[&str]) {
+impl<F: FnMut(usize, Item) -> ControlFlow<()>> Scanner<F> {
+    fn add_item(&mut self, number: usize, item: Item) {
+        self.is_ended = self.is_ended || (self.add)(number, item).is_break();
+    }
+
+    fn scan_line(&mut self, number: usize, line: &str) {
+        let mut words = split_words(line).peekable();
+        while !self.is_ended {
+            self.scan_words(number, &Vec::from_iter(words.by_ref().take(MAX_LINE_WORDS)));
+            if words.peek().is_none() {
+                return;
+            }
+        }
+    }
+
+    fn scan_words(&mut self, number: usize, words: &[&str]) {
         let starts: Vec<usize> = (0..words.len()).filter(|at| is_start_of_row(words, *at)).collect();
         let before = &words[..starts.first().copied().unwrap_or(words.len())];
         let is_line_number = !starts.is_empty() && matches!(before, [word] if word.parse::<u32>().is_ok());
@@ -84,7 +116,7 @@ impl<F: FnMut(usize, Item)> Scanner<F> {
             for item in classify(before) {
                 // Whatever stands before a row is a prefix, such as the time in a log.
                 if !has_rows || !matches!(item, Item::Blank | Item::Other | Item::DamagedRow) {
-                    (self.add)(number, item);
+                    self.add_item(number, item);
                 }
             }
         }
@@ -110,16 +142,16 @@ impl<F: FnMut(usize, Item)> Scanner<F> {
         let columns = COLUMNS.saturating_sub(self.row.len()).min(words.len());
         let slots = words[columns..].iter().take_while(|word| is_slots(word)).count();
         let (own, rest) = words.split_at(columns + slots);
-        self.row.extend(own.iter().map(|word| (*word).to_owned()));
+        self.row.extend(own.iter().take(MAX_ROW_WORDS + 1 - self.row.len()).map(|word| (*word).to_owned()));
         let Some(next) = rest.first() else { return };
         self.end_row();
         for item in classify(rest) {
             match item {
                 Item::Other if next.starts_with(|c: char| c.is_ascii_digit()) => {
-                    (self.add)(number, Item::Omission);
+                    self.add_item(number, Item::Omission);
                 }
                 Item::Other => {}
-                item => (self.add)(number, item),
+                item => self.add_item(number, item),
             }
         }
     }
@@ -133,10 +165,11 @@ impl<F: FnMut(usize, Item)> Scanner<F> {
             *address = add_port(address);
         }
         let row = words.join(" ");
-        let is_valid = words.get(COLUMNS - 1).is_some_and(|word| is_link_state(word))
+        let is_valid = words.len() <= MAX_ROW_WORDS
+            && words.get(COLUMNS - 1).is_some_and(|word| is_link_state(word))
             && words[2].split(',').all(|flag| FLAGS.contains(&flag) || !flag.contains("fail"))
             && parse::parse_node_row(&row).is_some();
-        (self.add)(self.row_line, if is_valid { Item::Row(row) } else { Item::DamagedRow });
+        self.add_item(self.row_line, if is_valid { Item::Row(row) } else { Item::DamagedRow });
     }
 }
 
@@ -148,8 +181,16 @@ fn classify(words: &[&str]) -> Vec<Item> {
     if words.windows(2).any(|pair| pair[0].ends_with("vars") && pair[1] == "currentEpoch") {
         return vec![Item::EndOfTable];
     }
-    if let Some(items) = fields::find_fields(words) {
+    let statements = statements::find_statements(words);
+    // An address can look like one field. An error of redis-cli can stand between the fields of a text without line ends.
+    let has_only_errors = statements.iter().all(|it| matches!(it, Statement::Unreachable(_)));
+    if let Some(items) = fields::find_fields(words)
+        && (statements.is_empty() || (has_only_errors && items.len() > 2))
+    {
         return items;
+    }
+    if !statements.is_empty() {
+        return statements.into_iter().map(Item::Statement).collect();
     }
     let is_cut_id = words[0].len() >= 8 && words[0].chars().all(|c| c.is_ascii_hexdigit());
     let is_end_of_row = words.windows(2).any(|pair| pair[0].parse::<u64>().is_ok() && is_link_state(pair[1]));
@@ -163,7 +204,7 @@ fn classify(words: &[&str]) -> Vec<Item> {
 
 /// Whether an id and an address stand here. `redis-cli --cluster check` prints these too, after `M:` or `S:`.
 fn is_start_of_row(words: &[&str], at: usize) -> bool {
-    let is_of_cluster_check = at > 0 && matches!(words[at - 1], "M:" | "S:");
+    let is_of_cluster_check = at > 0 && statements::is_role_mark(words[at - 1]);
     let has_columns = match words[at + 1..] {
         [] => false,
         [address] => address.contains(':'),

@@ -1,8 +1,9 @@
 //! Says what cannot be told from the pasted replies.
 
+use super::MAX_SKIPPED;
 use super::completeness::{Certainty, Completeness};
 use super::nodes::PastedNode;
-use super::parts::ReplyKind;
+use super::parts::{ReplyKind, Skipped};
 use crate::poll_result::PollResult;
 
 /// Maximum number of open migrations that are named. The JSON report lists all of them.
@@ -13,6 +14,8 @@ pub(super) fn describe_limits(
     result: &PollResult,
     nodes: &[PastedNode],
     completeness: &Completeness,
+    has_cluster_check: bool,
+    skipped: &[Skipped],
 ) -> Vec<String> {
     let kinds: Vec<ReplyKind> = nodes.iter().flat_map(|node| &node.parts).map(|part| part.kind).collect();
     let mut limits = vec![
@@ -23,6 +26,15 @@ pub(super) fn describe_limits(
         1 => "This is one node's view, and that node may be cut off. A split brain shows only in the node tables of several nodes.",
         _ => "The node tables may be from different moments. If a failover happened between them, it looks like a split brain.",
     });
+    if has_cluster_check {
+        limits.push(
+            "redis-cli --cluster check lists only the nodes that it has reached and that are not flagged as FAIL. It does not show \
+             whether a replica is in sync, or whether a node refuses commands.",
+        );
+    }
+    if skipped.len() >= MAX_SKIPPED {
+        limits.push("More lines were skipped than this report lists.");
+    }
     if kinds.contains(&ReplyKind::NodesConf) {
         limits.push(
             "A nodes.conf shows what its node knew when it last saved the file, not which nodes run. The file of a primary that stopped \

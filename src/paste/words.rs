@@ -1,5 +1,7 @@
 //! Splits a pasted text into lines of words, without what terminals, chats, mail programs and Markdown add to it.
 
+use itertools::Itertools;
+
 use crate::model::text_encoding::{convert_to_utf8, is_invisible};
 
 /// Escapes, and what they stand for. `redis-cli --no-raw`, JSON and client libraries print a reply as one line with `\n`.
@@ -52,24 +54,22 @@ pub(super) fn clean_line(line: &str) -> String {
         return clean;
     }
     // Two stars are emphasis. People hide an address behind more stars.
-    let words = clean
-        .split(' ')
-        .map(|word| if word.contains("***") { word.to_owned() } else { word.replace("**", "") });
-    words.collect::<Vec<_>>().join(" ")
+    let words = clean.split(' ');
+    words.map(|word| if word.contains("***") { word.to_owned() } else { word.replace("**", "") }).join(" ")
 }
 
 /// Splits a line into words, without quotation marks, the `>` of a quoted mail and the `|` of a table.
-pub(super) fn split_words(line: &str) -> Vec<&str> {
+pub(super) fn split_words(line: &str) -> impl Iterator<Item = &str> {
     let line = line.trim_start_matches(['>', ' ']);
-    if FENCES.iter().any(|fence| line.starts_with(fence)) && !line.trim_end().contains([' ', '_']) {
-        return Vec::new();
-    }
+    let is_fence =
+        FENCES.iter().any(|fence| line.starts_with(fence)) && !line.trim_end().contains([' ', '_']);
+    let line = if is_fence { "" } else { line };
     // Docker Compose prints the name of a service and a bar before each line.
     let prefix = line
         .split_once(" | ")
         .filter(|(name, _)| !name.trim().contains([' ', '>', ':']) && !name.eq_ignore_ascii_case("info"));
     let line = prefix.filter(|(name, _)| name.trim().len() < 40).map_or(line, |(_, rest)| rest);
-    line.split(' ').map(trim_word).filter(|word| !word.is_empty()).collect()
+    line.split(' ').map(trim_word).filter(|word| !word.is_empty())
 }
 
 fn trim_word(word: &str) -> &str {

@@ -57,7 +57,7 @@ pub async fn ok_to_stop(config: &Config, command: &OkToStop) -> Result<Output, M
         ReportFormat::Text => stop_answer::render_text(&result.cluster, answer),
         ReportFormat::Json => {
             let polled_at = Some(result.view.wall_time().as_seconds());
-            format!("{:#}\n", stop_answer::render_json(&result.cluster, answer, polled_at))
+            output::format_json(&stop_answer::render_json(&result.cluster, answer, polled_at))
         }
     });
     let text = texts.collect::<Vec<_>>().join("\n");
@@ -202,7 +202,7 @@ fn render(plans: &[(&PollResult, RestartPlan)], command: &PlanRestart) -> String
     let texts = plans.iter().map(|(result, plan)| match command.format {
         ReportFormat::Text if command.watch => restart_report::render_next_step(&result.cluster, plan),
         ReportFormat::Text => restart_report::render_text(&result.cluster, plan),
-        ReportFormat::Json => format!("{:#}\n", restart_report::render_json(&result.cluster, plan)),
+        ReportFormat::Json => output::format_json(&restart_report::render_json(&result.cluster, plan)),
     });
     texts.collect::<Vec<_>>().join("\n")
 }

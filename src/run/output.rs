@@ -1,12 +1,21 @@
 //! Writes the output of commands to standard output, where the reader may have closed the pipe and the disk may be full.
+//!
+//! Texts contain names and errors from servers and from pasted text. So control characters are replaced here, for all commands.
 
 use std::io::{self, ErrorKind, Write};
 
 use super::exit_code::CLOSED_PIPE;
+use crate::model::control_characters::{escape_in_json, replace_in_lines};
 
 /// Writes `text` to standard output and returns the exit code: `done`; or, without a message, that for a closed pipe, as
 /// with `| head`; or `failed`, with the reason on standard error.
 pub fn print(text: &str, done: u8, failed: u8) -> u8 {
+    print_with_colours(&replace_in_lines(text), done, failed)
+}
+
+/// The same for a text with sequences for colours. The code that has added them must have replaced all other control characters.
+#[doc(hidden)]
+pub fn print_with_colours(text: &str, done: u8, failed: u8) -> u8 {
     let mut out = io::stdout().lock();
     exit_code_after_writing(out.write_all(text.as_bytes()).and_then(|()| out.flush()), done, failed)
 }
@@ -25,5 +34,11 @@ pub fn exit_code_after_writing(written: io::Result<()>, done: u8, failed: u8) ->
 
 /// Writes a line to standard error. An error is ignored, because there is no other place to report it.
 pub fn print_error(text: &str) {
-    writeln!(io::stderr(), "{text}").unwrap_or_default();
+    writeln!(io::stderr(), "{}", replace_in_lines(text)).unwrap_or_default();
+}
+
+/// Returns JSON as commands print it.
+#[doc(hidden)]
+pub fn format_json(json: &serde_json::Value) -> String {
+    escape_in_json(&format!("{json:#}\n"))
 }

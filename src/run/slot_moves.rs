@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use super::check::create_pollers;
 use super::maintenance::{MaintenanceError, Output};
+use super::output::format_json;
 use crate::checks::Context;
 use crate::cli::{PlanDrain, PlanRebalance, ReportFormat};
 use crate::config::{Cluster, Config};
@@ -107,10 +108,10 @@ async fn measure(poller: &mut Poller, interval: Duration) -> (PollResult, Result
 fn print_plans(plans: &[(PollResult, PlanResult)], format: ReportFormat) -> Output {
     let texts = plans.iter().map(|(result, plan)| match (plan, format) {
         (Ok(plan), ReportFormat::Text) => move_plan::render_text(&result.cluster, plan),
-        (Ok(plan), ReportFormat::Json) => format!("{:#}\n", move_plan::render_json(&result.cluster, plan)),
+        (Ok(plan), ReportFormat::Json) => format_json(&move_plan::render_json(&result.cluster, plan)),
         (Err(reason), ReportFormat::Text) => format!("{}: no plan: {reason}\n", result.cluster),
         (Err(reason), ReportFormat::Json) => {
-            format!("{:#}\n", move_plan::render_missing_plan(&result.cluster, reason))
+            format_json(&move_plan::render_missing_plan(&result.cluster, reason))
         }
     });
     let text = texts.collect::<Vec<_>>().join("\n");

@@ -5,7 +5,7 @@ use std::fmt::Write;
 use serde_json::{Value as Json, json};
 
 use super::check_report::{evidence_to_json, subject_to_json, write_evidence};
-use super::text::write_to_string;
+use super::text::{write_line, write_to_string};
 use crate::maintenance::ok_to_stop::{Answer, Reason, StopAnswer};
 
 /// Returns the answer as JSON, version 1 of the schema. `polled_at` is the Unix time of the poll that it is made from.
@@ -53,7 +53,10 @@ fn write_answer(out: &mut String, cluster: &str, answer: &StopAnswer) -> std::fm
         nodes => writeln!(out, "{verdict}: stop {} in {cluster}", nodes.join(", "))?,
     }
     answer.reasons.iter().try_for_each(|reason| write_reason(out, "", reason))?;
-    answer.unknown.iter().try_for_each(|unknown| writeln!(out, "\nnot known: {unknown}"))?;
+    for unknown in &answer.unknown {
+        writeln!(out)?;
+        write_line(out, &format!("not known: {unknown}"))?;
+    }
     if !answer.handovers.is_empty() {
         let handovers = if answer.handovers.len() > 1 { "these handovers" } else { "a handover" };
         writeln!(out, "\nyes after {handovers}:")?;
@@ -65,7 +68,8 @@ fn write_answer(out: &mut String, cluster: &str, answer: &StopAnswer) -> std::fm
 }
 
 fn write_reason(out: &mut String, kind: &str, reason: &Reason) -> std::fmt::Result {
-    writeln!(out, "\n{kind}{}\n  {}", reason.code, reason.content.summary)?;
+    writeln!(out, "\n{kind}{}", reason.code)?;
+    write_line(out, &format!("  {}", reason.content.summary))?;
     write_evidence(out, &reason.content)
 }
 

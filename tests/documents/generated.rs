@@ -14,6 +14,7 @@ use std::fs;
 use std::path::Path;
 
 use crate::common::golden::golden;
+use crate::common::tools::run;
 use redis_cluster_exporter::cli::Cli;
 
 #[test]
@@ -39,6 +40,34 @@ fn manual_pages_match_the_command_line() {
     }
     let kept = Path::new(env!("CARGO_MANIFEST_DIR")).join(MANUAL_DIR);
     assert_eq!(file_names(&kept), file_names(made.path()), "manual pages and commands differ");
+}
+
+/// The package has them as files, because it may be built for a processor on which its program cannot run.
+#[test]
+fn shell_completions_match_the_command_line() {
+    for shell in ["bash", "zsh", "fish"] {
+        let script = run(env!("CARGO_BIN_EXE_redis-cluster-exporter"), &["completions", shell]);
+        golden(&format!("deploy/debian/completions/{shell}"), &script);
+    }
+}
+
+#[test]
+fn bash_completes_commands_flags_and_values() {
+    for (line, wanted) in [
+        ("ok-", "ok-to-stop"),
+        ("plan restart --config.f", "--config.file"),
+        ("ok-to-stop --format j", "json"),
+    ] {
+        let script = format!(
+            "source <($0 completions bash); COMP_WORDS=(redis-cluster-exporter {line}); COMP_CWORD=$((${{#COMP_WORDS[@]}} - 1))
+             read -ra spec < <(complete -p redis-cluster-exporter)
+             ${{spec[-2]}} $COMP_WORDS ${{COMP_WORDS[-1]}} ${{COMP_WORDS[-2]}}; echo ${{COMPREPLY[*]}}"
+        );
+        assert_eq!(
+            run("bash", &["-c", &script, env!("CARGO_BIN_EXE_redis-cluster-exporter")]).trim(),
+            wanted
+        );
+    }
 }
 
 /// Directory of the manual pages, which the Debian package contains.

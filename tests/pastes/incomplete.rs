@@ -113,6 +113,14 @@ fn failed_owner_counts_also_in_a_filtered_table() {
 }
 
 #[test]
+fn finding_in_a_filtered_table_is_the_verdict() {
+    let text = select(&table('a', &[('d', "slave", "slave,fail")]), &"a".repeat(40));
+    let report = judge(&format!("$ redis-cli cluster nodes | grep aaaa\n{text}"));
+    report.assert_outline("P2 node_failed").assert_says("cannot rule out a P1");
+    assert_eq!(report.json["paste"]["is_inconclusive"], true);
+}
+
+#[test]
 fn selection_of_lines_hides_nothing_of_a_whole_table() {
     let whole = table('a', &[('b', "master", "master,fail?"), ('c', "master", "master,fail?")]);
     for selection in [select(&whole, "myself"), select(&table('b', &[]), "slave")] {

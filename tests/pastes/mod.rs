@@ -1,8 +1,11 @@
 //! Pasted text: its forms, its findings, and what must not be concluded from a part of a reply.
 
+mod addresses;
+mod cluster_check;
 mod findings;
 mod forms;
 mod incomplete;
+mod refusals;
 
 use redis_cluster_exporter::commands::CommandId;
 use redis_cluster_exporter::paste::{PasteResult, PastedText, judge_texts};

@@ -110,6 +110,22 @@ fn wrong_arguments_are_reported_with_a_suggestion() {
     }
 }
 
+#[test]
+fn unknown_flag_is_named_unless_it_may_be_a_password() {
+    for flag in ["--cluster.pasword-file", "--configfile", "--redis.addr", "--verbose", "-config.file", "-p"]
+    {
+        for argument in [flag.to_owned(), format!("{flag}=hunter2")] {
+            let (code, _, error) = run(&["check", &argument]);
+            assert!(code == 4 && error.contains(&format!("unexpected argument '{flag}'")), "{error}");
+            assert!(!error.contains("hunter2"), "{error}");
+        }
+    }
+    for argument in ["--opensesame", "-popensesame", "--cluster.passwordopensesame", "--pass-opensesame=1"] {
+        let (_, _, error) = run(&["check", argument]);
+        assert!(error.contains("this is argument 2") && !error.contains("sesame"), "{error}");
+    }
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn word_that_is_no_command_is_a_seed_only_if_a_host_has_this_name() {
     let dns = DnsServer::start().await;

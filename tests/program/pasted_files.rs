@@ -86,3 +86,34 @@ fn input_that_cannot_be_judged_is_refused_with_its_reason() {
         assert!(code == 4 && text.contains(wanted) && text.lines().count() == 1, "{paths:?}: {text}");
     }
 }
+
+/// 256 MiB is the memory limit in the Helm chart.
+#[test]
+fn text_beyond_a_limit_is_refused_within_256_mib() {
+    let dir = tempdir().unwrap();
+    for text in [
+        "used_memory:1\n".repeat(500_000),
+        format!("# {}\n{}", "word ".repeat(100_000), "role:master\n".repeat(100_000)),
+        "role:a ".repeat(1_000_000),
+    ] {
+        fs::write(dir.path().join("paste"), text).unwrap();
+        let script = [
+            "-c",
+            "ulimit -c 0 -v 262144; exec \"$0\" check --from paste",
+            env!("CARGO_BIN_EXE_redis-cluster-exporter"),
+        ];
+        let output = Command::new("bash").args(script).current_dir(&dir).output().unwrap();
+        let error = String::from_utf8_lossy(&output.stderr);
+        assert!(output.status.code() == Some(4) && error.contains("more than 2000"), "{error}");
+    }
+}
+
+#[test]
+fn errors_and_json_have_no_control_characters() {
+    let dir = tempdir().unwrap();
+    let (_, error) = check(dir.path(), &["--from", "absent\u{1b}[8m"], "");
+    assert!(error.starts_with("absent\u{fffd}[8m"), "{error:?}");
+    let text = DEAD_SHARD.replace("192.0.2.", "host\u{9b}\u{202e}");
+    let (_, json) = check(dir.path(), &["--from", "-", "--format", "json"], &text);
+    assert!(json.contains("host\\u009b\\u202e") && !json.contains(['\u{9b}', '\u{202e}']), "{json}");
+}

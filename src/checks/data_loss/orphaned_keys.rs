@@ -15,7 +15,7 @@ use crate::model::cluster_nodes::ClusterNodes;
 use crate::model::errors::CommandError;
 use crate::trackers::data_loss::OrphanedKeys;
 
-pub(in crate::checks) static CHECK: Check = check! {
+pub(crate) static CHECK: Check = check! {
     code: "orphaned_keys",
     severity: Severity::P2,
     hold: minutes(30),

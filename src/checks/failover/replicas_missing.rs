@@ -11,7 +11,7 @@ use super::promotion::replicas_in_sync;
 use crate::checks::prelude::*;
 use crate::model::address::{Address, Target};
 
-pub(in crate::checks) static CHECK: Check = check! {
+pub(crate) static CHECK: Check = check! {
     code: "replicas_missing",
     severity: Severity::P2,
     hold: minutes(5),

@@ -26,7 +26,7 @@ use crate::checks::prelude::*;
 use crate::model::impact::Effect;
 use crate::model::migration::MigrationMechanism;
 
-pub(in crate::checks) static CHECK: Check = check! {
+pub(crate) static CHECK: Check = check! {
     code: "migration_stalled",
     severity: Severity::P2,
     hold: seconds(0),

@@ -14,7 +14,7 @@ use crate::checks::membership::is_forgotten_by_most;
 use crate::checks::prelude::*;
 use crate::model::errors::{ErrorCause, QueryError};
 
-pub(in crate::checks) static CHECK: Check = check! {
+pub(crate) static CHECK: Check = check! {
     code: "node_unreachable",
     severity: Severity::P2,
     hold: minutes(1),

@@ -10,7 +10,7 @@ use crate::checks::prelude::*;
 use crate::model::cluster_nodes::NodeTable;
 use crate::model::impact::Effect;
 
-pub(in crate::checks) static CHECK: Check = check! {
+pub(crate) static CHECK: Check = check! {
     code: "slot_maps_disagree",
     severity: Severity::P2,
     hold: minutes(2),

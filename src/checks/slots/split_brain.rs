@@ -15,7 +15,7 @@ use crate::model::impact::Effect;
 use crate::model::server_version::ServerVersion;
 use crate::trackers::data_loss::is_most_lost;
 
-pub(in crate::checks) static CHECK: Check = check! {
+pub(crate) static CHECK: Check = check! {
     code: "split_brain",
     severity: Severity::P1,
     hold: seconds(10),

@@ -1,6 +1,7 @@
 //! Recognises prompts, command lines and headings. They separate replies, and may tell which node sent the next one.
 
 use std::net::IpAddr;
+use std::sync::Arc;
 
 use itertools::Itertools;
 
@@ -36,13 +37,16 @@ const OUTPUT_FLAGS: [&str; 4] = ["-c", "--raw", "--no-raw", "--no-auth-warning"]
 const FILTERS: [&str; 10] =
     ["grep", "egrep", "rg", "head", "tail", "awk", "sed", "cut", "findstr", "Select-String"];
 
+/// Maximum length of a host name with its port.
+const MAX_ADDRESS_BYTES: usize = 261;
+
 const HEADING_MARKS: [&str; 4] = ["==", "--", "#", "::::"];
 
 /// A prompt, command line or heading.
 #[derive(Clone, Default)]
 pub(in crate::paste) struct Origin {
     /// What it says about the node, to compare it with others. It may contain a password, and is never shown.
-    pub(in crate::paste) name: String,
+    pub(in crate::paste) name: Arc<str>,
     /// The address that it names.
     pub(in crate::paste) address: Option<Address>,
     /// Whether it is a heading, which also holds for the commands below it.
@@ -70,7 +74,7 @@ pub(super) fn find_origin(words: &[&str]) -> Option<Origin> {
         false => words.iter().find_map(|word| find_address_in_heading(word)),
     });
     Some(Origin {
-        name: build_name(&words.iter().filter(|word| !OUTPUT_FLAGS.contains(word)).join(" ")),
+        name: build_name(&words.iter().filter(|word| !OUTPUT_FLAGS.contains(word)).join(" ")).into(),
         address,
         is_heading: prompt.is_none() && !is_command,
         may_be_remark: !is_command && words[0].starts_with('#') && !words[0].starts_with("##"),
@@ -102,7 +106,10 @@ fn is_filter(word: &str) -> bool {
 }
 
 /// Parses an address, also one of IPv6 without brackets.
-fn parse_address(text: &str) -> Option<Address> {
+pub(super) fn parse_address(text: &str) -> Option<Address> {
+    if text.len() > MAX_ADDRESS_BYTES {
+        return None;
+    }
     text.parse().ok().or_else(|| Address::from_node_table(&format!("{text}@0")))
 }
 

@@ -4,19 +4,25 @@ use std::fmt::Write;
 
 use serde_json::{Value as Json, json};
 
-use super::terminal::{TextOptions, list_by_reason, write_all_findings};
+use super::terminal::{TextOptions, list_by_reason, write_all_findings, write_note};
 use super::{Verdict, cluster_to_json, decide_verdict, unknown_checks};
+use crate::model::control_characters::replace_control_characters;
+use crate::model::finding::Severity;
 use crate::model::grouping::group_by;
-use crate::paste::{JudgedReply, Lines, PasteResult, SkipReason};
+use crate::paste::{JudgedReply, Lines, PasteResult, ReplyKind, SkipReason};
 use crate::status::grouping::group_by_key;
 use crate::status::text::{join_first, write_list, write_to_string};
 
 /// Maximum number of nodes in the first line, and of ranges of lines for each text and reason. JSON has all of them.
 const MAX_LISTED: usize = 12;
 
-/// Returns the verdict. It is about the text: checks that need more than the text do not count.
+/// Returns the verdict. It is about the text: checks that need more than the text do not count. What the text shows counts even if
+/// it is inconclusive, because most texts leave something open.
 pub fn compute_paste_verdict(paste: &PasteResult) -> Verdict {
-    decide_verdict(&paste.result, paste.is_inconclusive)
+    match decide_verdict(&paste.result, false) {
+        Verdict::Ok if paste.is_inconclusive => Verdict::Unknown,
+        verdict => verdict,
+    }
 }
 
 /// Returns the report as JSON: that of a live cluster, with the key `paste`.
@@ -31,8 +37,7 @@ pub fn render_paste_json(paste: &PasteResult) -> Json {
         .map(|it| json!({ "lines": lines_to_json(&it.lines), "why": describe(it.reason) }));
     let mut cluster = cluster_to_json(&paste.result, paste.result.view.wall_clock);
     cluster["verdict"] = compute_paste_verdict(paste).as_str().into();
-    cluster["paste"] =
-        json!({ "judged": replies, "cannot_tell": paste.limits, "skipped": Json::from_iter(skipped) });
+    cluster["paste"] = json!({ "judged": replies, "is_inconclusive": paste.is_inconclusive, "cannot_tell": paste.limits, "skipped": Json::from_iter(skipped) });
     json!({ "version": 1, "clusters": [cluster] })
 }
 
@@ -44,16 +49,22 @@ fn lines_to_json(lines: &Lines) -> Json {
 pub fn render_paste_text(paste: &PasteResult, options: &TextOptions) -> String {
     write_to_string(|out| {
         let (result, verdict) = (&paste.result, compute_paste_verdict(paste));
-        let scope =
-            if verdict == Verdict::Ok { "no finding in pasted text" } else { "judged from pasted text" };
+        let scope = match verdict {
+            Verdict::Ok => "no finding in pasted text",
+            Verdict::Firing(Severity::P2 | Severity::P3) if paste.is_inconclusive => {
+                "judged from pasted text that cannot rule out a P1"
+            }
+            _ => "judged from pasted text",
+        };
         writeln!(
             out,
             "{}: {}   {scope}: {}",
             result.cluster,
             options.paint_verdict(verdict),
-            describe_views(paste)
+            replace_control_characters(&describe_views(paste))
         )?;
         write_all_findings(out, result, options)?;
+        result.notes.iter().try_for_each(|note| write_note(out, note))?;
         write_list(out, "what was judged", paste.replies.iter().map(describe_reply))?;
         write_list(out, "what this text cannot tell", paste.limits.iter().cloned())?;
         write_list(out, "lines that were skipped", list_skipped_lines(paste).into_iter())?;
@@ -65,6 +76,9 @@ pub fn render_paste_text(paste: &PasteResult, options: &TextOptions) -> String {
 fn describe_views(paste: &PasteResult) -> String {
     let nodes = group_by(&paste.replies, |reply| reply.node.clone());
     match nodes.len() {
+        _ if paste.replies.iter().all(|reply| reply.kind == ReplyKind::ClusterCheck) => {
+            "the output of --cluster check".to_owned()
+        }
         1 if paste.replies.iter().all(|reply| !reply.is_node_known) => "one node's view".to_owned(),
         1 => format!("one node's view, that of {}", join_first(nodes.keys(), 1)),
         count => format!("the views of {count} nodes, {}", join_first(nodes.keys(), MAX_LISTED)),

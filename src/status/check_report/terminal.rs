@@ -14,7 +14,7 @@ use crate::model::formats::format_seconds;
 use crate::model::plural::format_count;
 use crate::poll_result::PollResult;
 use crate::status::grouping::group_by_key;
-use crate::status::text::{format_covered_slots, join_first, write_list, write_to_string};
+use crate::status::text::{format_covered_slots, join_first, write_line, write_list, write_to_string};
 use crate::status::{impact, open_migrations};
 
 /// Parameters of the ANSI sequences for summaries and for commands.
@@ -73,7 +73,8 @@ fn write_cluster(out: &mut String, result: &PollResult, options: &TextOptions) -
         "{}: {}   {}{} of {} reachable, {}",
         result.cluster,
         options.paint_verdict(verdict),
-        impact::format_impact(result).map_or_else(String::new, |impact| impact + ".   "),
+        impact::format_impact(result)
+            .map_or_else(String::new, |it| format!("{}.   ", replace_control_characters(&it))),
         view.count_reachable(),
         format_count(view.members.len().max(view.failed_seeds.len()), "node"),
         format_covered_slots(view)
@@ -114,11 +115,15 @@ pub(super) fn list_by_reason<'a>(
 /// Maximum number of commands printed for a note: the report on a healthy cluster stays short.
 const MAX_NOTE_COMMANDS: usize = 1;
 
-fn write_note(out: &mut String, note: &Note) -> std::fmt::Result {
+pub(super) fn write_note(out: &mut String, note: &Note) -> std::fmt::Result {
     let Note { code, content, shell_commands } = note;
-    writeln!(out, "\nnote: {code}\n  {}", content.summary)?;
+    writeln!(out, "\nnote: {code}")?;
+    write_line(out, &format!("  {}", content.summary))?;
     write_evidence(out, content)?;
-    shell_commands.iter().take(MAX_NOTE_COMMANDS).try_for_each(|command| writeln!(out, "  $ {command}"))?;
+    shell_commands
+        .iter()
+        .take(MAX_NOTE_COMMANDS)
+        .try_for_each(|command| write_line(out, &format!("  $ {command}")))?;
     match shell_commands.len().saturating_sub(MAX_NOTE_COMMANDS) {
         0 => Ok(()),
         more => writeln!(out, "  and {}, one per node (--format json)", format_count(more, "more command")),
@@ -179,7 +184,7 @@ fn write_findings(
         }
     }
     if let Some(impact) = impact::find_own_impact(result, finding) {
-        writeln!(out, "  {impact}.")?;
+        write_line(out, &format!("  {impact}."))?;
     }
     match cause {
         Some(cause) => writeln!(out, "  First follow the steps of {cause}.")?,
@@ -187,7 +192,11 @@ fn write_findings(
     }
     if let Some(last_resort) = last_resort {
         let title = options.paint(BOLD, "Last resort, not a next step:");
-        writeln!(out, "\n  {title} {}", advice::to_plain_text(&last_resort.text))?;
+        writeln!(
+            out,
+            "\n  {title} {}",
+            replace_control_characters(&advice::to_plain_text(&last_resort.text))
+        )?;
         write_steps(out, &last_resort.steps, ('a'..='z').cycle(), options)?;
         writeln!(out)?;
     }
@@ -212,12 +221,12 @@ fn write_steps(
     options: &TextOptions,
 ) -> std::fmt::Result {
     for (MarkedStep { step, .. }, number) in steps.iter().zip(numbers) {
-        writeln!(out, "  {number}. {}", advice::to_plain_text(&step.text))?;
+        write_line(out, &format!("  {number}. {}", advice::to_plain_text(&step.text)))?;
         for ShellCommand { line, comment } in &step.commands {
             let gap = if line.is_empty() || comment.is_empty() { "" } else { "  " };
             let prompt = if line.is_empty() { "" } else { "$ " };
             let mark = if comment.is_empty() { "" } else { "# " };
-            let line = options.paint(CYAN, line);
+            let (line, comment) = (options.paint(CYAN, line), replace_control_characters(comment));
             writeln!(out, "     {prompt}{line}{gap}{mark}{comment}")?;
         }
     }
@@ -232,9 +241,11 @@ pub(in crate::status) fn write_evidence(out: &mut String, finding: &Finding) -> 
         match value {
             EvidenceValue::Map(values) if values.len() > 1 => {
                 writeln!(out, "    {name}")?;
-                values.iter().try_for_each(|(name, value)| writeln!(out, "      {name}: {value}"))?;
+                values
+                    .iter()
+                    .try_for_each(|(name, value)| write_line(out, &format!("      {name}: {value}")))?;
             }
-            value => writeln!(out, "    {name:width$}  {value}")?,
+            value => write_line(out, &format!("    {name:width$}  {value}"))?,
         }
     }
     Ok(())

@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use redis_cluster_exporter::status::check_report::render_text;
+
 use crate::checks::check_groups::SETUP_CHECKS;
 use crate::checks::polls::{healthy, on_all, poll_once};
 use crate::common::scenario::{commands, evidence};
@@ -67,4 +69,12 @@ fn host_or_zone_whose_loss_costs_slots_or_quorum_is_reported() {
     let loopback = healthy().names().into_iter().fold(healthy(), |c, name| at(c, &name, "127.0.0.1"));
     assert!(poll_once(&loopback).is_clear("failure_domain_risk"));
     assert!(poll_once(&healthy().hide("m1").hide("m2")).unknown("failure_domain_risk").contains("voting"));
+}
+
+#[test]
+fn report_has_no_control_characters_of_a_zone() {
+    let zone = |name: &str| if name.ends_with('1') { "a\u{1b}[8m\u{202e}" } else { "b" };
+    let checked = poll_once(&on_all(healthy(), |c, name| c.info(name, "availability_zone", zone(name))));
+    let report = render_text([&checked.0].into_iter());
+    assert!(report.contains("a\u{fffd}[8m") && !report.contains(['\u{1b}', '\u{202e}']), "{report:?}");
 }

@@ -21,6 +21,13 @@ fn package_declares_its_libraries_and_has_no_dead_link() {
     assert!(package.contains(concat!("exporter_", env!("CARGO_PKG_VERSION"), "-1_")), "{package}");
     assert!(run("dpkg-deb", &["--field", &package, "Depends"]).starts_with("libc6 (>= "));
     run("dpkg-deb", &["--extract", &package, root]);
+    for script in [
+        "bash-completion/completions/redis-cluster-exporter",
+        "zsh/vendor-completions/_redis-cluster-exporter",
+        "fish/vendor_completions.d/redis-cluster-exporter.fish",
+    ] {
+        assert!(text(&format!("{root}/usr/share/{script}")).contains("ok-to-stop"), "{script}");
+    }
     let mut links = 0;
     for document in files(root).iter().filter(|path| path.ends_with(".md")) {
         for event in Parser::new(&text(document)) {

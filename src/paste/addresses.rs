@@ -1,0 +1,73 @@
+//! A note on announced addresses that some clients cannot use. A text does not show where the clients are, so this is no finding.
+
+use std::collections::BTreeSet;
+use std::net::IpAddr;
+
+use itertools::Itertools;
+
+use super::cluster_check::Report;
+use super::nodes::PastedNode;
+use crate::checks::note::Note;
+use crate::model::address::{Address, is_loopback};
+use crate::model::finding::{Finding, Subject};
+use crate::model::plural::format_count_with;
+
+/// Maximum number of addresses in the evidence.
+const MAX_LISTED: usize = 12;
+
+/// From where an address can be reached, from the narrowest to the widest.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Scope {
+    SameHost,
+    PrivateNetwork,
+    /// A host name, or a masked address. It may stand for a private or a public address.
+    Named,
+    Public,
+}
+
+fn find_scope(address: &Address) -> Scope {
+    match address.host.parse::<IpAddr>() {
+        _ if is_loopback(&address.host) => Scope::SameHost,
+        Ok(ip) if ip.is_unspecified() => Scope::SameHost,
+        Ok(IpAddr::V4(ip)) if ip.is_private() || ip.is_link_local() => Scope::PrivateNetwork,
+        // 100.64.0.0/10, which some networks of pods use.
+        Ok(IpAddr::V4(ip)) if matches!(ip.octets(), [100, 64..=127, ..]) => Scope::PrivateNetwork,
+        Ok(IpAddr::V6(ip)) if ip.is_unique_local() || ip.is_unicast_link_local() => Scope::PrivateNetwork,
+        Ok(_) => Scope::Public,
+        Err(_) => Scope::Named,
+    }
+}
+
+/// The note if nodes announce loopback or private addresses, while the text shows that the cluster is also reached from further away.
+pub(super) fn note_addresses(nodes: &[PastedNode], report: Option<&Report>) -> Option<Note> {
+    let tables = nodes.iter().filter_map(|node| node.snapshot.cluster_nodes.as_ref().ok());
+    let rows = tables.flat_map(|reply| &reply.table.rows).filter(|row| !row.handshake && row.role.is_some());
+    let checked = report.iter().flat_map(|report| &report.nodes).map(|node| &node.address);
+    let announced = rows.filter_map(|row| row.address.as_ref()).chain(checked.clone().skip(1));
+    let announced: BTreeSet<&Address> = announced.filter(|address| !address.host.is_empty()).collect();
+    // A prompt can have any name of the local host, so only its IP address shows a distance.
+    let prompts = nodes.iter().filter_map(|node| node.table()?.address.as_ref()).chain(checked.take(1));
+    let prompts = prompts.filter(|address| find_scope(address) != Scope::Named);
+    let widest = announced.iter().copied().chain(prompts).max_by_key(|address| find_scope(address))?;
+    let narrowest = announced.iter().copied().map(find_scope).min()?;
+    let (kind, effect) = match (narrowest, find_scope(widest)) {
+        (Scope::SameHost, scope) if scope > Scope::SameHost => (
+            "a loopback address",
+            "A client on another host is redirected to its own host, and its commands fail.",
+        ),
+        (Scope::PrivateNetwork, Scope::Public) => (
+            "a private address",
+            "A client outside of the private network is redirected to an address that it cannot reach.",
+        ),
+        _ => return None,
+    };
+    let narrow = announced.into_iter().filter(|address| find_scope(address) == narrowest).collect_vec();
+    let summary = format!(
+        "{} {kind}, although the cluster is also reached at {widest}. {effect} If there are such clients, set cluster-announce-ip on \
+         each node to an address that they reach.",
+        format_count_with(narrow.len(), "node announces", "nodes announce")
+    );
+    let content =
+        Finding::new(Subject::nodes(&narrow), summary).with_list("announced", narrow.iter().take(MAX_LISTED));
+    Some(Note { code: "announced_addresses_differ", content, shell_commands: Vec::new() })
+}

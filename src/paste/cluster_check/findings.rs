@@ -1,0 +1,198 @@
+//! Findings from the output of `redis-cli --cluster check`, for checks that have none from other replies.
+
+use std::collections::BTreeSet;
+
+use itertools::Itertools;
+
+use super::{CheckedNode, Report};
+use crate::checks::{
+    CLUSTER_NOT_FORMED, CheckResult, MIGRATION_STALLED, NODE_UNREACHABLE, ORPHANED_KEYS, REPLICAS_MISSING,
+    SLOT_MAPS_DISAGREE, SLOTS_UNCOVERED, SPLIT_BRAIN,
+};
+use crate::model::address::Target;
+use crate::model::finding::EvidenceValue::Count;
+use crate::model::finding::{CheckState, EvidenceValue, Finding, NO_SITUATION, Subject};
+use crate::model::plural::{choose_form, format_count};
+use crate::model::slots::SlotSet;
+
+/// Adds what a report shows. `wanted_replicas` is the setting `expect.replicas_per_primary`.
+pub(in crate::paste) fn add_results(
+    results: &mut [CheckResult],
+    report: &Report,
+    wanted_replicas: Option<usize>,
+) {
+    let seed = Vec::from_iter(report.find_seed().cloned().map(Target::Tcp));
+    for result in results.iter_mut().filter(|result| result.state.findings().is_empty()) {
+        // Other replies show that the owners serve their slots, and only redis-cli has not reached them.
+        let is_disproved = result.state == CheckState::Clear && !report.unreachable.is_empty();
+        let findings = match result.check {
+            check if check.is(&CLUSTER_NOT_FORMED) => find_empty_cluster(report),
+            check if check.is(&ORPHANED_KEYS) => find_several_owners(report),
+            check if check.is(&SLOTS_UNCOVERED) && !is_disproved && find_empty_cluster(report).is_none() => {
+                find_uncovered_slots(report)
+            }
+            check if check.is(&SPLIT_BRAIN) => find_split_brain(report),
+            check if check.is(&NODE_UNREACHABLE) => find_unreachable_nodes(report),
+            check if check.is(&SLOT_MAPS_DISAGREE) => find_disagreement(report),
+            check if check.is(&MIGRATION_STALLED) => find_open_slots(report),
+            check if check.is(&REPLICAS_MISSING) && !is_disproved => {
+                find_missing_replicas(report, wanted_replicas)
+            }
+            _ => None,
+        };
+        if let Some(findings) = findings {
+            let findings = findings.into_iter().map(|finding| finding.in_situation(NO_SITUATION));
+            result.state =
+                CheckState::from_findings(findings.map(|it| it.with_servers("SEED", seed.clone())));
+        }
+    }
+}
+
+/// The findings of one check; `None` if the report does not decide it.
+type Decision = Option<Vec<Finding>>;
+
+/// The primaries that claim slots, each with them.
+fn list_owners(report: &Report) -> impl Iterator<Item = (&CheckedNode, &SlotSet)> {
+    let primaries = report.nodes.iter().filter(|node| node.is_primary);
+    primaries.filter_map(|node| Some((node, node.slots.as_ref().filter(|slots| !slots.is_empty())?)))
+}
+
+fn find_empty_cluster(report: &Report) -> Decision {
+    let has_lost_nodes = !report.unreachable.is_empty() || report.nodes.iter().any(|node| !node.is_primary);
+    let summary = format!(
+        "redis-cli has found {}, and no slot is assigned to a node.",
+        format_count(report.nodes.len(), "node")
+    );
+    let is_empty = report.has_all_nodes() && !has_lost_nodes && list_owners(report).next().is_none();
+    is_empty.then(|| vec![Finding::new(Subject::cluster(), summary)])
+}
+
+fn find_several_owners(report: &Report) -> Decision {
+    let slots = report.with_several_owners.non_empty()?;
+    let summary =
+        format!("Several primaries claim {} or have keys there: {slots}.", format_count(slots.len(), "slot"));
+    Some(vec![Finding::new(Subject { slots: Some(slots), ..Subject::cluster() }, summary)])
+}
+
+fn find_uncovered_slots(report: &Report) -> Decision {
+    let missing = SlotSet::all().difference(&SlotSet::union_of(list_owners(report).map(|(_, slots)| slots)));
+    if report.is_covered.or(missing.is_empty().then_some(true))? {
+        return Some(Vec::new());
+    }
+    let missing = missing.non_empty().filter(|_| report.has_all_nodes());
+    let mut summary = match &missing {
+        Some(slots) => format!(
+            "{} uncovered ({:.1} %), {slots}",
+            format_count(slots.len(), "slot"),
+            slots.share() * 100.0
+        ),
+        None => "Slots are uncovered".to_owned(),
+    };
+    summary += ": no node that redis-cli has checked is the owner.";
+    summary += match report.unreachable.is_empty() {
+        true => " There is no owner, or the owner is flagged as FAIL.",
+        false => {
+            " The owner may be a node that redis-cli did not reach. If only redis-cli is cut off from it, clients are not affected."
+        }
+    };
+    let subject = Subject { slots: missing.clone(), ..Subject::cluster() };
+    let finding = Finding::new(subject, summary).with_optional_evidence("slots", missing);
+    Some(vec![finding.with_list("not_reached", report.unreachable.iter().sorted().dedup())])
+}
+
+/// A node that redis-cli has not reached may claim slots, too, so a report with such a node cannot rule a split brain out.
+fn find_split_brain(report: &Report) -> Decision {
+    let (mut claimed, mut shared) = (SlotSet::new(), SlotSet::new());
+    let mut ids = BTreeSet::new();
+    for (_, slots) in list_owners(report).filter(|(node, _)| ids.insert((&node.id, &node.address))) {
+        shared = shared.union(&claimed.intersection(slots));
+        claimed = claimed.union(slots);
+    }
+    if shared.is_empty() {
+        return (report.do_nodes_agree == Some(true)
+            && report.unreachable.is_empty()
+            && report.has_all_nodes())
+        .then(Vec::new);
+    }
+    let claiming = list_owners(report).filter(|(_, slots)| !slots.is_disjoint(&shared));
+    let claiming = claiming.map(|(node, _)| &node.address).collect_vec();
+    let summary = format!(
+        "Split brain: several primaries claim {}, {shared}: {}. A failover or a migration during the run of redis-cli looks the same.",
+        format_count(shared.len(), "slot"),
+        claiming.iter().join(", ")
+    );
+    Some(vec![Finding::new(Subject::slots(shared.clone(), claiming), summary).with_evidence("slots", shared)])
+}
+
+/// redis-cli leaves out a node that replies and is flagged as FAIL, and people leave out errors. So no report clears this check.
+fn find_unreachable_nodes(report: &Report) -> Decision {
+    let nodes = report.unreachable.iter().sorted().dedup().collect_vec();
+    let summary = format!(
+        "No reply from {}. {} down, or only the host of redis-cli cannot reach {}.",
+        nodes.iter().join(", "),
+        choose_form(nodes.len(), "This node is", "These nodes are"),
+        choose_form(nodes.len(), "it", "them")
+    );
+    (!nodes.is_empty()).then(|| vec![Finding::new(Subject::nodes(nodes), summary)])
+}
+
+fn find_disagreement(report: &Report) -> Decision {
+    const SUMMARY: &str = "Slot maps differ: redis-cli reports that the nodes do not agree about the owners of the slots. That is normal \
+                           for some seconds after a failover or a migration. CLUSTER NODES of all nodes shows the difference.";
+    Some(Vec::from_iter((!report.do_nodes_agree?).then(|| Finding::new(Subject::cluster(), SUMMARY))))
+}
+
+/// redis-cli does not show atomic migrations, so no report clears this check.
+fn find_open_slots(report: &Report) -> Decision {
+    let open = report.open.as_ref()?;
+    // The replicas of Valkey repeat the state of their primaries.
+    let replicas: BTreeSet<_> =
+        report.nodes.iter().filter(|node| !node.is_primary).map(|node| &node.address).collect();
+    let states = report.open_on_nodes.iter().filter(|((_, address), _)| !replicas.contains(address));
+    let [migrating, importing] = [false, true].map(|wanted| {
+        let own = states.clone().filter(|((is_importing, _), _)| *is_importing == wanted);
+        EvidenceValue::map(own.map(|((_, address), slots)| (address, slots.clone())))
+    });
+    let slots = if open.is_empty() { String::new() } else { format!(" ({open})") };
+    let summary = format!(
+        "Open slots{slots}: a migration has begun and has not ended. It has stalled, unless a resharding is running. Then a second run \
+         of redis-cli shows other slots."
+    );
+    let subject = Subject {
+        slots: open.non_empty(),
+        ..Subject::nodes(states.map(|((_, address), _)| address).sorted().dedup())
+    };
+    Some(vec![
+        Finding::new(subject, summary)
+            .with_evidence("migrating", migrating)
+            .with_evidence("importing", importing),
+    ])
+}
+
+/// Without the setting, a cluster without any replica is so by design.
+fn find_missing_replicas(report: &Report, wanted: Option<usize>) -> Decision {
+    if !report.has_all_nodes() {
+        return None;
+    }
+    let has_replicas = report.nodes.iter().any(|node| !node.is_primary || node.replicas > 0);
+    let wanted = wanted.unwrap_or(has_replicas.into());
+    let mut findings = Vec::new();
+    for (owner, slots) in list_owners(report) {
+        let listed = report.nodes.iter().filter(|node| node.primary.as_ref() == Some(&owner.id)).count();
+        let replicas = listed.max(owner.replicas);
+        if replicas >= wanted {
+            continue;
+        }
+        let summary = format!(
+            "redis-cli has found {} of primary {}, expected at least {wanted}.",
+            format_count(replicas, "replica"),
+            owner.address
+        );
+        let finding = Finding::new(Subject::nodes([&owner.address]), summary);
+        findings.push(
+            finding.with_evidence("wanted", Count(wanted as u64)).with_evidence("slots", slots.clone()),
+        );
+    }
+    // The nodes that were not reached may be all replicas of the cluster.
+    (wanted > 0 || report.unreachable.is_empty()).then_some(findings)
+}

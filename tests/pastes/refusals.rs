@@ -1,0 +1,40 @@
+//! Texts that are not judged, and what their errors say.
+
+use redis_cluster_exporter::paste::{PasteError, PastedText, judge_texts};
+use redis_cluster_exporter::poll_result::AnalysisSettings;
+
+fn refuse(text: &str) -> PasteError {
+    let text = PastedText { name: "paste".to_owned(), bytes: text.into() };
+    judge_texts(&AnalysisSettings::default(), vec![text]).unwrap_err()
+}
+
+#[test]
+fn slot_maps_and_logs_are_named() {
+    let id = "a".repeat(40);
+    for (text, error) in [
+        (
+            format!(
+                "1) 1) (integer) 0\n   2) (integer) 5460\n   3) 1) \"10.0.0.1\"\n 2) (integer) 7000\n 3) \"{id}\"\n"
+            ),
+            PasteError::SlotMap,
+        ),
+        (format!("0\n5460\n10.0.0.1\n7000\n{id}\n"), PasteError::SlotMap),
+        (format!("[[0, 5460, ['10.0.0.1', 7000, '{id}', []]]]"), PasteError::SlotMap),
+        (format!("slots\n0\n5460\nnodes\nid\n{id}\nport\n7000\nendpoint\n10.0.0.1\n"), PasteError::SlotMap),
+        (
+            format!("1:M 05 Jan 2026 03:14:58.001 * Marking node {id} as failing (quorum reached).\n"),
+            PasteError::ServerLog,
+        ),
+        (
+            "redis-1  | 7:S 2026-01-05T03:14:58.001+00:00 # Cluster state changed: fail\n".to_owned(),
+            PasteError::ServerLog,
+        ),
+        (
+            "pid=1 role=primary timestamp=\"x\" level=notice message=\"Server initialized\"\n".to_owned(),
+            PasteError::ServerLog,
+        ),
+        (format!("{id} 10.0.0.1:6379@16379 master - 0\n"), PasteError::OnlyDamagedRows),
+    ] {
+        assert_eq!(refuse(&text), error, "{text}");
+    }
+}
