@@ -6,6 +6,7 @@ mod config;
 mod export;
 mod export_again;
 mod exporter_behind_proxy;
+mod first_steps;
 mod from_redis_exporter;
 mod log_output;
 mod logins_in_addresses;
