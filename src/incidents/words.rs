@@ -8,6 +8,9 @@ use crate::model::formats::{
 use crate::model::plural::choose_form;
 use crate::model::time::{MonotonicTime, WallClock};
 
+/// Share of the time of an incident below which its line says for how long clients were affected.
+const SHORTER_HARM: f64 = 0.75;
+
 impl Incident {
     /// Its time: `2026-11-22, 03:14:58 to 03:17:10 UTC (2 min 12 s)`.
     pub(crate) fn describe_time(&self, clock: WallClock) -> String {
@@ -59,7 +62,16 @@ impl Incident {
             }
             .to_owned(),
         };
-        format!("{requests} {}", self.describe_lost_keys())
+        format!("{}{requests} {}", self.describe_shorter_harm(), self.describe_lost_keys())
+    }
+
+    /// A sentence with a space after it if clients were affected for much less than the whole time; else empty.
+    fn describe_shorter_harm(&self) -> String {
+        let (seconds, whole) = (self.harm.affected_seconds, self.last_seen.seconds_since(self.started_at));
+        match self.harm.peak.is_some() && seconds < SHORTER_HARM * whole {
+            true => format!("Clients were affected for {}. ", format_exact_duration(seconds)),
+            false => String::new(),
+        }
     }
 
     /// `about 16,000 requests`, or the limits of that number; `None` if nothing is known about it.

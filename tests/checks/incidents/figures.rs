@@ -91,7 +91,11 @@ fn short_outage_has_limits_in_place_of_a_number_and_ends_before_its_findings() {
         incident["failed_requests"],
         json!({ "count": null, "at_least": 500, "at_most": 1500, "basis": "estimated" })
     );
-    assert!(incident["summary"].as_str().unwrap().contains("between 500 and 1,500 requests"));
+    assert!(
+        incident["summary"].as_str().unwrap().contains(
+            "affected for 10 s. At worst 33 % of the commands failed; between 500 and 1,500 requests"
+        )
+    );
 }
 
 #[test]
