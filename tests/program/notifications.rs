@@ -63,14 +63,14 @@ fn assert_links_work(message: &Message, exporter: &Exporter, check: &str) {
     let start = format!("http://{}", exporter.address);
     let paths =
         message.text.split(&start).skip(1).filter_map(|rest| rest.split(['|', ')', '"', '\n']).next());
-    let paths = std::collections::BTreeSet::from_iter(paths);
-    let section = if message.title.starts_with("Resolved") { "#incidents" } else { "" };
-    assert_eq!(
-        Vec::from_iter(&paths),
-        [&&format!("/clusters/{CLUSTER}{section}"), &&format!("/runbooks/{check}")]
-    );
+    let mut paths = std::collections::BTreeSet::from_iter(paths.map(str::to_owned));
+    let page = format!("/clusters/{CLUSTER}");
+    let is_resolved = message.title.starts_with("Resolved");
+    assert_eq!(paths.remove(&format!("{page}#incidents")), is_resolved, "{message:#?}");
+    paths.extend(is_resolved.then(|| page.clone()));
+    assert_eq!(Vec::from_iter(&paths), [&page, &format!("/runbooks/{check}")]);
     for path in paths {
-        assert_eq!(exporter.get(path.trim_end_matches(section), "").unwrap().code, 200, "{path}");
+        assert_eq!(exporter.get(&path, "").unwrap().code, 200, "{path}");
     }
 }
 

@@ -238,14 +238,14 @@ fn incident(stage: &BrowserTest) {
     let browser = &stage.browser;
     stage.open("/clusters/orders");
     browser.until("the incident is listed", "document.querySelector('.incident')");
-    browser.click(".incident summary");
+    // The findings above it change their height from poll to poll, so a click could miss.
+    browser.eval("document.querySelector('.incident').open = true");
     stage.check_and_save("page-incidents", &[]);
-    browser.click(".incident a");
-    browser
-        .until("its page", "location.pathname.includes('/incidents/') && document.readyState === 'complete'");
+    stage.open(browser.eval("document.querySelector('.incident a').pathname").as_str().unwrap());
     assert!(browser.text("#timeline-1").contains("split_brain: Split brain"), "{}", browser.text("body"));
     stage.check_and_save("page-open-incident", &[]);
-    browser.click("#markdown button.copy");
+    browser.eval("document.querySelector('#markdown button').focus()");
+    browser.press("Enter");
     browser.until("copied", "document.querySelector('#markdown button').innerText.startsWith('Copied')");
     assert!(browser.clipboard().starts_with("## Incident in orders\n"));
 }
