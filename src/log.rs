@@ -100,7 +100,7 @@ where
             match format {
                 LogFormat::Logfmt => logfmt::write_pair(&mut out, key, value)?,
                 LogFormat::Json => {
-                    write!(out, "{}:{}", Value::from(*key), escape_in_json(&value.to_string()))?
+                    write!(out, "{}:{}", Value::from(*key), escape_in_json(&value.to_string()))?;
                 }
             }
         }

@@ -5,6 +5,7 @@ use super::addresses::find_wrong_address;
 use super::connections::find_refusal;
 use super::impact::{allows_reads, confirmed_uncovered_slots, find_usual_requests, reports_fail};
 use crate::checks::prelude::*;
+use crate::checks::remembered::last_owners;
 use crate::model::client_failures::{ClientFailures, Outage};
 use crate::model::cluster_view::Presence;
 use crate::trackers::requests::{NodeRequests, RequestRates};
@@ -47,7 +48,7 @@ pub(crate) fn measure_failures(context: &Context<'_>) -> Option<ClientFailures> 
         all.is_uncounted |= usual.is_none() && matches!(service, Service::Down | Service::Paused);
     }
     let [(_, unassigned), ..] = confirmed_uncovered_slots(context);
-    let is_formed = context.history.had_slots && context.view.count_reachable() > 0;
+    let is_formed = matches!(last_owners(context), Seen { .. }) && context.view.count_reachable() > 0;
     all.is_total =
         owners.iter().all(|(.., service)| *service == Service::Down) && (is_formed || !owners.is_empty());
     if is_formed && !unassigned.is_empty() {

@@ -13,6 +13,7 @@ use super::timeline::{Entry, Timeline, shorten};
 use super::{PollFacts, UrgentFinding};
 use crate::advice::Causes;
 use crate::model::client_failures::ClientFailures;
+use crate::model::cluster_view::Member;
 use crate::model::finding::Severity;
 use crate::model::time::MonotonicTime;
 use crate::trackers::MAX_POLL_INTERVALS;
@@ -348,7 +349,7 @@ impl Incident {
         let (view, summary, since) = (poll.view, poll.summary, self.started_at.minus(LOOKBACK));
         let mut lost: u64 = 0;
         for (id, loss) in summary.data_losses.iter().filter(|(_, loss)| loss.seen_at >= since) {
-            let left = view.member(*id).and_then(|owner| owner.keys()).unwrap_or(loss.keys_before);
+            let left = view.member(*id).and_then(Member::keys).unwrap_or(loss.keys_before);
             lost = lost.saturating_add(loss.keys_before.saturating_sub(left));
         }
         for loss in summary.moved_losses.iter().filter(|loss| loss.seen_at >= since) {

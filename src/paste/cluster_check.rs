@@ -91,7 +91,7 @@ impl Report {
             (Statement::Replicas(count), Some(node)) if node.replicas == 0 => node.replicas = count,
             (Statement::Replicates(id), Some(node)) if node.primary.is_none() => node.primary = Some(id),
             (Statement::Slots(_) | Statement::Replicas(_) | Statement::Replicates(_), _) => {
-                self.is_partial = true
+                self.is_partial = true;
             }
             (Statement::Unreachable(address), _) => self.unreachable.push(address),
             (Statement::Agreement(agree), _) => self.do_nodes_agree = Some(agree),

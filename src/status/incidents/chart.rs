@@ -18,7 +18,7 @@ pub(super) fn render_chart(incident: &Incident, clock: WallClock) -> Markup {
         match point {
             None => gaps += &format!("M{x} 0h1v100h-1z"),
             Some(share) if *share > 0.0 => {
-                bars += &format!("M{x} 100v-{:.0}h1V100z", (share / scale * 100.0).max(1.0))
+                bars += &format!("M{x} 100v-{:.0}h1V100z", (share / scale * 100.0).max(1.0));
             }
             Some(_) => {}
         }

@@ -5,7 +5,7 @@
 //! requests of a primary: its logins or connections are gone, or `NOAUTH` errors have replaced the requests.
 
 use super::baseline::{Level, MIN_USUAL_REQUESTS};
-use super::facts::{CommandRates, ErrorLevel, Failure, divide};
+use super::facts::{COLLAPSED, CommandRates, ErrorLevel, Failure, divide};
 use super::node_rates::NodeRates;
 use crate::model::error_codes::NOAUTH;
 
@@ -13,8 +13,6 @@ use crate::model::error_codes::NOAUTH;
 const MIN_ERRORS: f64 = 5.0;
 /// The same for refused logins while the requests have collapsed: libraries wait for seconds between their attempts.
 const MIN_LOGINS: f64 = 2.0;
-/// Share of the usual requests below which they have collapsed.
-pub(super) const COLLAPSED: f64 = 0.1;
 /// Share of the usual clients below which connections were closed.
 const FEWER_CLIENTS: f64 = 0.75;
 

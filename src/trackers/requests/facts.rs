@@ -4,14 +4,17 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::error_priority::COLLAPSED;
-use super::role_history::MIN_STOPPED_REQUESTS;
 use crate::model::command_kinds::CommandKind;
 use crate::model::error_codes::{NOAUTH, NOSCRIPT, PERMANENT_REFUSALS, REPORTED_ELSEWHERE, WRONGPASS};
 use crate::model::time::MonotonicTime;
 
 /// Shortest time that shows the load of a node.
 const MIN_LOAD_SECONDS: f64 = 3.0;
+
+/// Share of the usual requests below which they have collapsed.
+pub(super) const COLLAPSED: f64 = 0.1;
+/// Usual requests per second of a shard whose stop is worth a note.
+pub(super) const MIN_STOPPED_REQUESTS: f64 = 10.0;
 
 /// Number of error codes of a node that have a series.
 const MAX_COUNTED_CODES: usize = 4;

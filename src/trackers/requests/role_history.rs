@@ -3,16 +3,13 @@
 use serde::{Deserialize, Serialize};
 
 use super::baseline::{Baseline, Level, MIN_USUAL_REQUESTS};
-use super::error_priority::COLLAPSED;
-use super::facts::{ErrorLevel, RequestErrors, RequestRates, TrafficStop};
+use super::facts::{COLLAPSED, ErrorLevel, MIN_STOPPED_REQUESTS, RequestErrors, RequestRates, TrafficStop};
 use super::node_rates::{NodeRates, OutsideFacts};
 use super::old_errors::OldErrors;
 use crate::model::check_limits::Limits;
 use crate::model::cluster_view::Member;
 use crate::model::time::MonotonicTime;
 
-/// Usual requests per second of a shard whose stop is worth a note.
-pub(super) const MIN_STOPPED_REQUESTS: f64 = 10.0;
 /// Share of the requests before a stop at which they are back.
 const RETURNED: f64 = 0.3;
 /// Seconds after which a stop is the new normal.

@@ -117,8 +117,8 @@ fn only_checks_quote_the_codes_of_checks() {
         let has_reasons = file.name.starts_with("src/maintenance/ok_to_stop");
         !is_in_subject && !has_reasons && file.texts.iter().any(|(_, text)| is_code(text))
     });
-    // A metric and two kinds of events have the same names as checks.
-    assert_eq!(files, ["src/metrics/cluster.rs", "src/model/event_log.rs"]);
+    // A metric and two kinds of events, which are logged, have the same names as checks.
+    assert_eq!(files, ["src/metrics/cluster.rs", "src/model/event_log.rs", "src/model/log_message.rs"]);
 }
 
 /// Fields of the history that checks may read directly.
