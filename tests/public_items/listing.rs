@@ -46,10 +46,13 @@ impl Listing<'_> {
                 (Item::Use(declaration), _) if is_public(&declaration.vis, &declaration.attrs) => {
                     self.add_reexports(module, declaration, prefix);
                 }
-                // The only macro that defines public items. Each of its rows begins with `CONSTANT =`.
+                // The only macro that defines public items. Their rows begin with `pub CONSTANT =`.
                 (Item::Macro(call), _) if call.mac.path.is_ident("log_messages") => {
                     let tokens = Vec::from_iter(call.mac.tokens.clone().into_iter().map(|it| it.to_string()));
-                    let names = tokens.windows(2).filter(|pair| pair[1] == "=").map(|pair| pair[0].as_str());
+                    let names = tokens
+                        .windows(3)
+                        .filter(|row| row[0] == "pub" && row[2] == "=")
+                        .map(|row| row[1].as_str());
                     self.lines.extend(names.chain(["LOG_MESSAGES"]).map(|name| format!("{prefix}{name}")));
                 }
                 _ => {}
