@@ -27,11 +27,10 @@ pub(super) fn render_chart(incident: &Incident, clock: WallClock) -> Markup {
         .first_alert
         .as_ref()
         .map(|alert| alert.at.seconds_since(chart.start) / chart.step.as_secs_f64());
-    let label = format!("Share of failing requests, at most {}", format_percent(peak.into()));
     html! {
         figure.failing {
             div aria-hidden="true" { span { (format_percent(scale.into())) } span { "0" } }
-            svg.chart.change viewBox={ "0 0 " (chart.points.len().max(1)) " 100" } preserveAspectRatio="none" role="img" aria-label=(label) {
+            svg.chart.change viewBox={ "0 0 " (chart.points.len().max(1)) " 100" } preserveAspectRatio="none" role="img" aria-labelledby="failing-title" {
                 @if !gaps.is_empty() { path.gap d=(gaps) {} }
                 @if !bars.is_empty() { path.share d=(bars) {} }
                 @if let Some(x) = alert { path.mark d=(format!("M{x:.1} 0v100")) {} }
