@@ -275,7 +275,7 @@ fn load_scripts(stage: &Stage, count: usize) {
 
 /// Writes keys, and deletes all but every so many.
 fn write_and_delete(stage: &Stage, keys: usize, size: usize, kept: usize) {
-    const BATCH: usize = 50_000;
+    const BATCH: usize = 5_000;
     let write = format!("redis.call('SET', KEYS[1] .. i, string.rep('x', {size}))");
     let delete = format!("if i % {kept} > 0 then redis.call('DEL', KEYS[1] .. i) end");
     for statement in [write, delete] {

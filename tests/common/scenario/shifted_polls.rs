@@ -106,7 +106,9 @@ fn find_new_process(last: &ClusterView, view: &ClusterView) -> Option<Target> {
         let Some(old) = before.snapshot_with_info() else { continue };
         let now = view.member(before.id).and_then(|member| member.snapshot_with_info());
         let is_restarted = now.is_some_and(|now| now.target == old.target && now.run_id() != old.run_id());
-        let is_replaced = view.non_members.iter().any(|node| node.is_alone && node.target == old.target);
+        // A node that all peers have forgotten was removed, so its address is not followed.
+        let is_replaced = view.member(before.id).is_some()
+            && view.non_members.iter().any(|node| node.is_alone && node.target == old.target);
         if is_restarted || is_replaced {
             return Some(old.target.clone());
         }
