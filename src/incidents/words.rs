@@ -8,7 +8,7 @@ use crate::model::formats::{
 use crate::model::plural::choose_form;
 use crate::model::time::{MonotonicTime, WallClock};
 
-/// Share of the time of an incident below which its line says for how long clients were affected.
+/// Share of the time of an incident below which its line states for how long clients were affected.
 const SHORTER_HARM: f64 = 0.75;
 
 impl Incident {
@@ -156,7 +156,7 @@ impl Incident {
         )
     }
 
-    /// The first sentence of its worst moment. The further ones are about that moment, or say what to do then.
+    /// The first sentence of its worst moment. The further ones are about that moment, or are advice for it.
     pub(crate) fn describe_cause(&self) -> &str {
         self.worst.summary.split_inclusive(". ").next().unwrap_or_default().trim_end()
     }

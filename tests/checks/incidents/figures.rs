@@ -1,4 +1,4 @@
-//! What a record says that an incident has cost.
+//! The figures in the record of an incident.
 
 use serde_json::{Value as Json, json};
 
