@@ -102,6 +102,28 @@ paths:
         "400":
           description: The request has no usable Host header.
           content: { text/plain: { schema: { type: string } } }
+  /metrics:
+    get:
+      operationId: getMetrics
+      summary: The metrics for Prometheus.
+      parameters:
+        - name: cluster
+          in: query
+          description: Only the cluster with this configured name, and the exporter itself.
+          schema: { type: string }
+        - name: series
+          in: query
+          description: Only the series that the alert rules read, or only all others. Without it, the reply has both sets.
+          schema: { type: string, enum: [rules, other] }
+      responses:
+        "200":
+          description: The Prometheus text format, or OpenMetrics if the Accept header asks for it.
+          content:
+            text/plain: { schema: { type: string } }
+            application/openmetrics-text: { schema: { type: string } }
+        "400":
+          description: A parameter is repeated, or its value is unknown.
+          content: { text/plain: { schema: { type: string } } }
 components:
   parameters:
     name:

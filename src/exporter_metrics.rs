@@ -13,7 +13,7 @@ use prometheus_client::collector::Collector;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::registry::Registry;
 
-use crate::metrics::ExpositionFormat;
+use crate::metrics::{ExpositionFormat, SeriesSet};
 use crate::model::errors::QueryError;
 use crate::model::time::{MonotonicTime, WallClock};
 #[doc(hidden)]
@@ -138,7 +138,17 @@ impl ExporterMetrics {
     /// The current values of all metrics. If `cluster` is given, those of other clusters are left out, so that scrape
     /// targets for different clusters have no series in common. `wall` converts timestamps. Reads `/proc/self`.
     pub fn collector(&self, cluster: Option<&str>, wall: WallClock) -> impl Collector + use<> {
-        families::collect(self, cluster, wall)
+        self.collector_of_set(SeriesSet::All, cluster, wall)
+    }
+
+    /// The same for one set of series.
+    pub(crate) fn collector_of_set(
+        &self,
+        set: SeriesSet,
+        cluster: Option<&str>,
+        wall: WallClock,
+    ) -> impl Collector + use<> {
+        families::collect(self, set, cluster, wall)
     }
 
     /// The same metrics as OpenMetrics text.

@@ -5,7 +5,7 @@
 //! |---|---|
 //! | `/`, `/clusters/NAME` | status pages: of all clusters; of one, with findings, load, slots, nodes and events |
 //! | `/clusters/NAME/incidents/ID` | the page of one incident; with `.md` after the id, its Markdown |
-//! | `/metrics` | the metrics of all clusters, or of `?cluster=NAME` (400 if there is none of that name) |
+//! | `/metrics` | the metrics of all clusters, or of `?cluster=NAME` (400 if there is none of that name); `?series=` selects a set |
 //! | `/-/healthy` | 200 while the poll loops run, 503 if one has had no poll for 3 intervals; names those that panicked |
 //! | `/-/ready` | 200 after the first poll of every cluster, 503 with the names of the missing ones until then |
 //! | `/-/reload` | `POST`: reads the configuration again; 403 unless that is enabled |

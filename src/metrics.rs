@@ -16,12 +16,16 @@ mod memory;
 mod node;
 mod persistence;
 mod replication;
+mod series_set;
 mod stats;
 
+pub(crate) use collector::SeriesSetCollector;
 pub use collector::{ClusterCollector, encode};
 pub use exposition_format::ExpositionFormat;
 pub(crate) use family::{FamilyName, encode_sample};
 pub use family::{MetricKind, SampleValue};
+#[doc(hidden)]
+pub use series_set::SeriesSet;
 
 use crate::model::cluster_view::Member;
 use crate::model::info::Number;

@@ -10,13 +10,17 @@ use prometheus_client::metrics::MetricType;
 use tokio::runtime::Handle;
 
 use super::{ClusterCounters, ExporterMetrics, LastReload, lock};
-use crate::metrics::{FamilyName, SampleValue, encode_sample};
+use crate::metrics::{FamilyName, SampleValue, SeriesSet, encode_sample};
 use crate::model::errors::QueryError;
 use crate::model::time::WallClock;
 
 /// A copy of all values at the time of a scrape.
-#[derive(Debug, Default)]
-pub(super) struct Families(Vec<Family>);
+#[derive(Debug)]
+pub(super) struct Families {
+    all: Vec<Family>,
+    /// Which of them are encoded.
+    set: SeriesSet,
+}
 
 #[derive(Debug)]
 struct Family {
@@ -57,8 +61,13 @@ const CLUSTER_COUNTERS: [ClusterCounter; 6] = [
 ];
 
 /// Reads all values; of the clusters only those of `cluster`, if it is given.
-pub(super) fn collect(metrics: &ExporterMetrics, cluster: Option<&str>, wall: WallClock) -> Families {
-    let mut families = Families::default();
+pub(super) fn collect(
+    metrics: &ExporterMetrics,
+    set: SeriesSet,
+    cluster: Option<&str>,
+    wall: WallClock,
+) -> Families {
+    let mut families = Families { all: Vec::new(), set };
     families.add_clusters(metrics, cluster);
     families.add_reload("config", "configuration", &metrics.reload, wall);
     families.add(
@@ -88,9 +97,9 @@ pub(super) fn collect(metrics: &ExporterMetrics, cluster: Option<&str>, wall: Wa
 impl Families {
     /// Adds a metric, and returns the list for its samples.
     fn start(&mut self, name: &str, help: &str) -> &mut Vec<Sample> {
-        let index = self.0.len();
-        self.0.push(Family { name: name.to_owned(), help: help.to_owned(), samples: Vec::new() });
-        &mut self.0[index].samples
+        let index = self.all.len();
+        self.all.push(Family { name: name.to_owned(), help: help.to_owned(), samples: Vec::new() });
+        &mut self.all[index].samples
     }
 
     /// Adds a metric without labels, or nothing if there is no value.
@@ -152,8 +161,11 @@ impl Families {
 
 impl Collector for Families {
     fn encode(&self, mut encoder: DescriptorEncoder) -> Result {
-        encode_build_info(&mut encoder)?;
-        for Family { name, help, samples } in &self.0 {
+        if self.set.contains("rediscluster_exporter_build_info") {
+            encode_build_info(&mut encoder)?;
+        }
+        for Family { name, help, samples } in self.all.iter().filter(|family| self.set.contains(&family.name))
+        {
             let name = FamilyName::parse(name);
             let mut family = name.encode_descriptor(&mut encoder, help)?;
             for (labels, value) in samples {

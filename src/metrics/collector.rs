@@ -10,8 +10,8 @@ use prometheus_client::encoding::{DescriptorEncoder, EncodeLabel, EncodeLabelSet
 use prometheus_client::registry::Registry;
 
 use super::{
-    EmitSample, ExpositionFormat, FamilyName, Metric, SampleSource, SampleValue, all_metrics, apply_scale,
-    encode_sample,
+    EmitSample, ExpositionFormat, FamilyName, Metric, SampleSource, SampleValue, SeriesSet, all_metrics,
+    apply_scale, encode_sample,
 };
 use crate::model::cluster_view::Member;
 use crate::model::time::Now;
@@ -38,13 +38,33 @@ pub fn encode(results: &[Arc<PollResult>], now: impl Into<Now>, format: Expositi
     format.encode_to_string(&registry)
 }
 
+/// Collector for one set of the series of a [`ClusterCollector`].
+#[derive(Debug)]
+pub(crate) struct SeriesSetCollector(pub(crate) ClusterCollector, pub(crate) SeriesSet);
+
+impl Collector for SeriesSetCollector {
+    fn encode(&self, encoder: DescriptorEncoder<'_>) -> Result {
+        self.0.encode_set(self.1, encoder)
+    }
+}
+
 impl Collector for ClusterCollector {
-    fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> Result {
+    fn encode(&self, encoder: DescriptorEncoder<'_>) -> Result {
+        self.encode_set(SeriesSet::All, encoder)
+    }
+}
+
+impl ClusterCollector {
+    fn encode_set(&self, set: SeriesSet, mut encoder: DescriptorEncoder<'_>) -> Result {
+        let is_in_set: Vec<bool> = DESCRIPTORS.iter().map(|(name, _)| set.contains(name)).collect();
         let results: Vec<Arc<PollResult>> =
             self.results.iter().map(|result| result.with_stale_checks_unknown(self.now.monotonic)).collect();
         let clusters: Vec<ClusterSamples<'_>> =
-            results.iter().map(|result| ClusterSamples::new(result, self.now)).collect();
+            results.iter().map(|result| ClusterSamples::new(result, self.now, &is_in_set)).collect();
         for (index, (metric, (name, help))) in all_metrics().zip(&*DESCRIPTORS).enumerate() {
+            if !is_in_set[index] {
+                continue;
+            }
             let name = FamilyName::parse(name);
             // The HELP and TYPE lines are written before the first sample, and omitted if there is none.
             let (mut unopened, mut family, mut result) = (Some(&mut encoder), None, Ok(()));
@@ -102,11 +122,13 @@ struct ClusterSamples<'a> {
 }
 
 impl<'a> ClusterSamples<'a> {
-    fn new(result: &'a PollResult, now: Now) -> Self {
+    /// `is_in_set` says for each row of the table whether its values are needed.
+    fn new(result: &'a PollResult, now: Now, is_in_set: &[bool]) -> Self {
         let (members, stale) = (&result.view.members, result.is_stale(now.monotonic));
         let mut node_values = vec![Vec::new(); all_metrics().count()];
         for index in 0..members.len() {
-            for (values, metric) in node_values.iter_mut().zip(all_metrics()) {
+            let rows = node_values.iter_mut().zip(all_metrics()).zip(is_in_set);
+            for ((values, metric), _) in rows.filter(|(_, is_in_set)| **is_in_set) {
                 let Some(value) = read_node_value(metric.source, result, index) else { continue };
                 values.resize(members.len(), None);
                 values[index] = Some(value);

@@ -11,5 +11,6 @@ mod mixin;
 mod module_dependencies;
 mod redis_exporter_migration;
 mod runbooks;
+mod series_sets;
 mod shell_commands;
 mod supply_chain;

@@ -51,8 +51,15 @@ impl Schemas {
         Self { document: published() }
     }
 
+    /// The paths that return JSON.
     fn paths(&self) -> BTreeSet<String> {
-        self.document["paths"].as_object().unwrap().keys().cloned().collect()
+        self.document["paths"]
+            .as_object()
+            .unwrap()
+            .keys()
+            .filter(|path| *path != "/metrics")
+            .cloned()
+            .collect()
     }
 
     fn validator(&self, path: &str) -> Validator {

@@ -4,5 +4,6 @@ mod exposition;
 mod healthcheck;
 mod html_pages;
 mod json_api;
+mod series_sets;
 mod server;
 mod web_config;

@@ -3,12 +3,12 @@
 use std::sync::Arc;
 
 use redis_cluster_exporter::exporter_metrics::{ExporterMetrics, LastReload};
-use redis_cluster_exporter::metrics::{METRIC_GROUPS, Metric, MetricKind};
+use redis_cluster_exporter::metrics::{METRIC_GROUPS, Metric, MetricKind, SeriesSet};
 use redis_cluster_exporter::model::time::{MonotonicTime, WallClock};
 
 use super::blocks::{codes, replace_block, table};
 
-const HEAD: [&str; 4] = ["Metric", "Type", "Labels", "Meaning"];
+const HEAD: [&str; 5] = ["Metric", "Type", "Set", "Labels", "Meaning"];
 
 /// Labels that all metrics of clusters and nodes have.
 const COMMON_LABELS: [&str; 2] = ["redis_cluster", "redis_node"];
@@ -22,13 +22,19 @@ pub(crate) fn update(document: &str) -> String {
     tables.into_iter().chain([own]).fold(document.to_owned(), replace)
 }
 
-fn row(metric: &Metric) -> [String; 4] {
+fn row(metric: &Metric) -> [String; 5] {
     let kind = match metric.kind {
         MetricKind::Gauge => "gauge",
         MetricKind::Counter => "counter",
     };
     let labels = metric.labels().into_iter().filter(|label| !COMMON_LABELS.contains(label));
-    [format!("`{}`", metric.full_name()), kind.to_owned(), codes(labels), metric.help_text()]
+    let name = metric.full_name();
+    [format!("`{name}`"), kind.to_owned(), name_set(&name), codes(labels), metric.help_text()]
+}
+
+/// The value of `?series=` that selects a metric.
+fn name_set(metric: &str) -> String {
+    if SeriesSet::Rules.contains(metric) { "rules" } else { "other" }.to_owned()
 }
 
 /// The metrics of the exporter itself, as it exposes them.
@@ -49,7 +55,13 @@ fn own_metrics() -> String {
         let (name, labels) = series.split_once('{').unwrap_or((series, ""));
         let labels = labels.split(',').filter_map(|pair| Some(pair.split_once('=')?.0));
         let kind = if kind == "info" { "gauge" } else { kind };
-        [format!("`{name}`"), kind.to_owned(), codes(labels), help.trim_end_matches('.').to_owned()]
+        [
+            format!("`{name}`"),
+            kind.to_owned(),
+            name_set(name),
+            codes(labels),
+            help.trim_end_matches('.').to_owned(),
+        ]
     });
     table(HEAD, rows)
 }
