@@ -27,6 +27,7 @@ pub(crate) mod recommended_commands;
 pub(crate) mod recorded_nodes;
 pub(crate) mod samples;
 pub(crate) mod scenario;
+pub(crate) mod scrape_jobs;
 pub(crate) mod simulated_cluster;
 pub(crate) mod simulated_servers;
 pub(crate) mod state_directory;

@@ -5,6 +5,7 @@ use std::net::TcpStream;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
+use serde_json::Value;
 use tempfile::TempDir;
 
 use super::real_servers::{end, free_port};
@@ -24,6 +25,11 @@ impl Prometheus {
 
     /// The same, with a rule file.
     pub fn with_rules(targets: &[(&str, &str)], rules: &str) -> Self {
+        Self::with_rules_and_jobs(targets, rules, &[])
+    }
+
+    /// The same, with more entries for `scrape_configs`.
+    pub fn with_rules_and_jobs(targets: &[(&str, &str)], rules: &str, more_jobs: &[Value]) -> Self {
         let dir = TempDir::with_prefix("rce-prometheus-").expect("temporary directory");
         let mut config = "global: {scrape_interval: 1s, scrape_timeout: 1s, evaluation_interval: 1s}\n\
                           rule_files: [rules.yml]\nscrape_configs:\n"
@@ -35,6 +41,9 @@ impl Prometheus {
                 targets.iter().filter(|(of, _)| *of == job).map(|(_, target)| *target).collect();
             let of_job = of_job.join("', '");
             config += &format!("  - {{job_name: {job}, static_configs: [{{targets: ['{of_job}']}}]}}\n");
+        }
+        for job in more_jobs {
+            config += &format!("  - {job}\n");
         }
         std::fs::write(dir.path().join("rules.yml"), rules).expect("rules");
         Self::launch(dir, &config)

@@ -11,6 +11,7 @@ pub(crate) mod lint;
 pub(crate) mod meaning;
 mod promql;
 mod provisioning;
+mod two_rates;
 
 use crate::common::golden::golden;
 use file::{Dashboard, Panel, all_dashboards, path};

@@ -1,5 +1,6 @@
 //! Runs every query of every dashboard on a real Prometheus that scrapes two exporters of the same real cluster. Each
-//! query must be valid PromQL and return series, and two exporters must give the same series as one.
+//! query must be valid PromQL and return series, and two exporters must give the same series as one. So must two jobs that
+//! scrape one set of series each.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::thread::sleep;
@@ -12,6 +13,7 @@ use crate::common::application::Application;
 use crate::common::exporter::{CLUSTER, Exporter};
 use crate::common::prometheus::Prometheus;
 use crate::common::real_servers::{Cluster, available, await_that, id, server};
+use crate::common::scrape_jobs::export_jobs;
 
 /// Parts of queries that return nothing while the cluster is healthy.
 const NEED_FAULT: [&str; 7] = [
@@ -30,6 +32,19 @@ const RULES: &str = "groups:\n  - name: test\n    rules:\n      - alert: NodeDow
 /// Prometheus job of both exporters, and another job of one of them.
 const JOB_OF_BOTH: &str = "redis-cluster";
 const JOB_OF_ONE: &str = "one";
+
+/// The value of `$job` for the jobs of `export --scrape split`, and for two such jobs that keep their own names on all series.
+const SPLIT_JOBS: [&str; 2] = ["split", "plain|plain-other"];
+
+/// The entries of `scrape_configs` for [`SPLIT_JOBS`], with shorter intervals.
+fn build_split_jobs(targets: &[&str]) -> Vec<Value> {
+    let exported = Value::from(export_jobs("split", targets)).to_string();
+    let exported = exported.replace("\"5s\"", "\"1s\"").replace("\"30s\"", "\"3s\"");
+    let [split, mut plain] = ["split", "plain"]
+        .map(|name| serde_json::from_str::<Vec<Value>>(&exported.replace(JOB_OF_BOTH, name)).expect("JSON"));
+    plain[1]["metric_relabel_configs"] = Value::Array(Vec::new());
+    [split, plain].concat()
+}
 
 /// Replaces the variables of a query as Grafana does.
 fn with_variables(expr: &str, job: &str, node: &str) -> String {
@@ -54,11 +69,9 @@ fn query_labels(prometheus: &Prometheus, expr: &str) -> BTreeSet<BTreeMap<String
 }
 
 /// Waits until each query returns series for at least one node; fails with the queries that return none.
-fn wait_for_results(prometheus: &Prometheus, queries: &[(String, String)], nodes: &[String]) {
+fn wait_for_results(prometheus: &Prometheus, job: &str, queries: &[(String, String)], nodes: &[String]) {
     let has_result = |expr: &str| {
-        nodes
-            .iter()
-            .any(|node| !query_labels(prometheus, &with_variables(expr, JOB_OF_BOTH, node)).is_empty())
+        nodes.iter().any(|node| !query_labels(prometheus, &with_variables(expr, job, node)).is_empty())
     };
     let mut left = queries.to_vec();
     for _ in 0..60 {
@@ -68,7 +81,7 @@ fn wait_for_results(prometheus: &Prometheus, queries: &[(String, String)], nodes
         }
         sleep(Duration::from_millis(500));
     }
-    panic!("no result of: {left:#?}");
+    panic!("{job}: no result of: {left:#?}");
 }
 
 #[test]
@@ -88,21 +101,29 @@ fn every_query_returns_series_from_a_real_cluster() {
         exporter.until("all nodes reply", |s| s.find("rediscluster_nodes_reachable", &[]) == Some(6.0));
     }
     let [first, second] = pair.each_ref().map(|exporter| &*exporter.address);
-    let prometheus =
-        Prometheus::with_rules(&[(JOB_OF_BOTH, first), (JOB_OF_BOTH, second), (JOB_OF_ONE, first)], RULES);
-    await_that("all targets are up", || prometheus.is_one("min(up) and count(up) == 3"));
+    let targets = [(JOB_OF_BOTH, first), (JOB_OF_BOTH, second), (JOB_OF_ONE, first)];
+    let prometheus = Prometheus::with_rules_and_jobs(&targets, RULES, &build_split_jobs(&[first, second]));
+    await_that("all targets are up", || prometheus.is_one("min(up) and count(up) == 11"));
+    // Alerts about the exporter join these two.
+    assert!(prometheus.is_one("absent(up{job='split-other'} and on (job, instance) rediscluster_up)"));
 
     let queries: Vec<_> = all_dashboards().iter().flat_map(super::file::Dashboard::queries).collect();
     let in_trouble = |expr: &str| NEED_FAULT.iter().any(|word| expr.contains(word));
     let healthy_queries: Vec<_> = queries.iter().filter(|(_, expr)| !in_trouble(expr)).cloned().collect();
     assert!(healthy_queries.len() > 150, "only {} queries", healthy_queries.len());
-    wait_for_results(&prometheus, &healthy_queries, cluster.nodes());
-    assert_same_series(&prometheus, &healthy_queries, cluster.replica(0));
+    wait_for_results(&prometheus, JOB_OF_BOTH, &healthy_queries, cluster.nodes());
+    for job in [JOB_OF_BOTH].iter().chain(&SPLIT_JOBS) {
+        assert_same_series(&prometheus, job, &healthy_queries, cluster.replica(0));
+    }
 
     assert_eq!(cluster.cli(cluster.replica(0), &["CLUSTER", "FAILOVER"]), "OK");
     cluster.kill(cluster.replica(1));
     move_one_of_three_keys(&cluster, &pair[0]);
-    wait_for_results(&prometheus, &queries, cluster.nodes());
+    wait_for_results(&prometheus, JOB_OF_BOTH, &queries, cluster.nodes());
+    let fault_queries: Vec<_> = queries.into_iter().filter(|(_, expr)| in_trouble(expr)).collect();
+    for job in SPLIT_JOBS {
+        wait_for_results(&prometheus, job, &fault_queries, cluster.nodes());
+    }
 }
 
 /// Starts to move a slot from the third primary to the second, and stops half way.
@@ -121,12 +142,12 @@ fn move_one_of_three_keys(cluster: &Cluster, exporter: &Exporter) {
     assert_eq!(cluster.cli(source, &["MIGRATE", host, port, "{c}1", "0", "5000"]), "OK");
 }
 
-/// Checks that two exporters of one cluster give the same series as one.
-fn assert_same_series(prometheus: &Prometheus, queries: &[(String, String)], node: &str) {
-    for (at, expr) in queries.iter().filter(|(_, expr)| !expr.contains("by (instance)")) {
+/// Checks that two exporters of one cluster give the same series in `job` as one.
+fn assert_same_series(prometheus: &Prometheus, job: &str, queries: &[(String, String)], node: &str) {
+    for (at, expr) in queries.iter().filter(|(_, expr)| !expr.starts_with("max by (instance)")) {
         let ask = |job| query_labels(prometheus, &with_variables(expr, job, node));
-        await_that(&format!("{at}: two exporters give the series of one"), || {
-            ask(JOB_OF_BOTH) == ask(JOB_OF_ONE)
+        await_that(&format!("{at}: two exporters in {job} give the series of one"), || {
+            ask(job) == ask(JOB_OF_ONE)
         });
     }
 }

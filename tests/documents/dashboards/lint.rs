@@ -17,13 +17,17 @@ const MESSAGES_PER_SECOND: &str = "mps";
 
 /// Template variables and their queries, where `CLUSTER` stands for the matcher of the cluster. There is none for the
 /// instance: two exporters of the same cluster must look like one. `exporter` is a URL for links.
-const VARIABLES: [(&str, &str); 4] = [
+const VARIABLES: [(&str, &str); 5] = [
     ("job", "label_values(rediscluster_up, job)"),
     ("redis_cluster", r#"label_values(rediscluster_up{job=~"$job"}, redis_cluster)"#),
     ("redis_node", r#"label_values(rediscluster_node_up{job=~"$job", CLUSTER}, redis_node)"#),
     (
         "exporter",
         r#"query_result(max by (exporter) (label_replace(label_replace(rediscluster_up{job=~"$job", CLUSTER}, "exporter", "http://$1", "instance", "(.+)"), "exporter", "$1", "exporter_url", "(.+)")))"#,
+    ),
+    (
+        "min_step",
+        r#"query_result(label_replace(max(sum by (redis_cluster) (count_over_time(rediscluster_up{job=~"$job", CLUSTER}[1h])) - sum by (redis_cluster) (count_over_time(rediscluster_nodes_known{job=~"$job", CLUSTER}[1h]))) > 5, "step", "30s", "", "") or on () vector(0))"#,
     ),
 ];
 

@@ -147,7 +147,8 @@ fn aggregation(word: &str) -> Option<&'static str> {
     ["max", "min", "sum", "avg", "count", "count_values", "topk"].into_iter().find(|known| *known == word)
 }
 
-fn seconds(range: &str) -> Option<f64> {
+/// The length of a range in seconds; `None` for a variable or a subquery.
+pub(crate) fn seconds(range: &str) -> Option<f64> {
     let unit = range.find(|c: char| !c.is_ascii_digit())?;
     let (number, unit) = range.split_at(unit);
     let factor = match unit {
