@@ -44,6 +44,10 @@ impl Metric {
     fn expression(&self) -> String {
         let node = self.is_of_nodes().then_some(&["instance", "$1", "redis_node", "(.+)"]);
         let (mut names, mut query) = (vec!["redis_cluster"], self.query.to_owned());
+        if node.is_some() {
+            // Only `instance` tells the series of two exporters apart, and it is replaced next.
+            query = format!("max without (instance) ({query})");
+        }
         for label in node.into_iter().chain(self.labels) {
             names.push(label[0]);
             query = format!("label_replace({query}, \"{}\")", label.join("\", \""));
@@ -150,6 +154,22 @@ fn slots_are_pfail_from_the_first_flag_until_their_owner_has_failed() {
     let query = METRICS.iter().find(|metric| metric.name.ends_with("_pfail")).unwrap().expression();
     let wanted = [("0m", 0), ("1m", 0), ("2m", 384), ("3m", 0), ("4m", 0)]
         .map(|(time, slots)| json!({"expr": query, "eval_time": time, "exp_samples": [{"labels": "{}", "value": slots}]}));
+    let test = json!({"tests": [{"interval": "1m", "input_series": series, "promql_expr_test": wanted}]});
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, test.to_string()).unwrap();
+    run("promtool", &["test", "rules", file.path().to_str().unwrap()]);
+}
+
+#[test]
+fn node_of_two_exporters_is_recorded_once() {
+    if !available("promtool") {
+        return;
+    }
+    let series = ["a", "b"].map(|exporter| {
+        json!({"series": format!("rediscluster_node_up{{instance='{exporter}',redis_node='n:1'}}"), "values": "1"})
+    });
+    let query = METRICS.iter().find(|metric| metric.name == "redis_up").unwrap().expression();
+    let wanted = json!([{"expr": query, "exp_samples": [{"labels": "{instance='n:1'}", "value": 1}]}]);
     let test = json!({"tests": [{"interval": "1m", "input_series": series, "promql_expr_test": wanted}]});
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(&file, test.to_string()).unwrap();
