@@ -16,7 +16,7 @@ use crate::config::Sources;
 pub use completions::{CompletedShell, write_completions};
 pub use export::Export;
 #[doc(hidden)]
-pub use export::ReceiverArguments;
+pub use export::{ReceiverArguments, Scrape};
 pub use maintenance::{OkToStop, Plan, PlanDrain, PlanRebalance, PlanRestart};
 pub use mistaken_commands::explain_mistaken_command;
 use mistaken_commands::parse_seed;

@@ -2,7 +2,8 @@
 
 use std::path::PathBuf;
 
-use clap::Args;
+use clap::{Args, ValueEnum};
+use serde::{Deserialize, Serialize};
 
 use super::SeedArguments;
 use crate::generated::ReceiverChoice;
@@ -26,6 +27,10 @@ pub struct Export {
     /// A label of these metrics that has the address of the node, such as pod; can be repeated
     #[arg(long, value_name = "NAME", value_parser = parse_label_name)]
     pub node_label: Vec<String>,
+    /// Which series Prometheus scrapes, and how often. The default is all, or the choice of the last export
+    #[arg(long, value_name = "CHOICE")]
+    #[doc(hidden)]
+    pub scrape: Option<Scrape>,
     /// Where notifications go.
     #[command(flatten)]
     #[doc(hidden)]
@@ -35,6 +40,20 @@ pub struct Export {
 impl Export {
     /// The seed in the exported configuration if nothing names a cluster.
     pub(crate) const EXAMPLE_SEED: &str = "127.0.0.1:6379";
+}
+
+/// The scrape jobs in the configuration of Prometheus.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+#[doc(hidden)]
+pub enum Scrape {
+    /// All series every 5 s
+    #[default]
+    All,
+    /// The series that the alert rules read every 5 s, and the others every 30 s
+    Split,
+    /// Only the series that the alert rules read; most panels of the dashboards stay empty
+    Rules,
 }
 
 /// Arguments for the receivers of Alertmanager.

@@ -4,12 +4,13 @@ mod directory;
 mod earlier_options;
 mod options;
 mod report;
+mod scrape_jobs;
 
 use anyhow::Context;
 use itertools::Itertools;
 use serde_json::json;
 
-use crate::cli::Export;
+use crate::cli::{Export, Scrape};
 use crate::commands::{CONFIG_GET_WARNING, CommandId};
 use crate::config::{self, Config, Poll, Sources, Web};
 use crate::generated::{
@@ -19,6 +20,7 @@ use crate::generated::{
 use directory::{ExportedFile, Record};
 use earlier_options::{DEFAULT_TARGET, EarlierFiles};
 use options::Options;
+use scrape_jobs::{adapt_jobs, adapt_recording_intervals};
 
 /// The configuration of Prometheus, which gets the address of the exporter.
 pub const PROMETHEUS: &str = "prometheus.yml";
@@ -50,6 +52,7 @@ pub fn export(
     let options = earlier.complete(record.options.clone()).with_changes(command, config);
     let secrets = std::path::absolute(directory).context("cannot read the working directory")?;
     let (receivers, target) = (&options.receivers, options.target.as_deref().unwrap_or(DEFAULT_TARGET));
+    let scrape = options.scrape.unwrap_or_default();
     let mut texts = vec![
         ("config.example.yaml", config::EXAMPLE.to_owned()),
         ("acl.txt", render_acl()),
@@ -57,8 +60,11 @@ pub fn export(
     ];
     for &(name, text) in shipped {
         let text = match name {
-            PROMETHEUS => adapt_prometheus(text, target),
-            MIGRATION => add_labels(&set_slow_interval(text, &options), &options),
+            PROMETHEUS => adapt_jobs(&adapt_prometheus(text, target), scrape, target),
+            MIGRATION => {
+                let rules = adapt_recording_intervals(&set_slow_interval(text, &options), scrape);
+                add_labels(&rules, &options)
+            }
             ALERTMANAGER if !receivers.choices.is_empty() => configure_alertmanager(receivers, &secrets),
             _ => text.to_owned(),
         };
@@ -72,7 +78,11 @@ pub fn export(
         texts.push((CONFIG, settings));
     }
     if config.web.config_file.is_some() {
-        tasks.push(format!("add TLS and password of the web configuration to the job in {PROMETHEUS}"));
+        let jobs = if scrape == Scrape::Split { "both jobs" } else { "the job" };
+        tasks.push(format!("add TLS and password of the web configuration to {jobs} in {PROMETHEUS}"));
+    }
+    if scrape == Scrape::Rules && !(options.labels.is_empty() && options.node_labels.is_empty()) {
+        tasks.push(format!("{MIGRATION} needs series that --scrape rules leaves out; use --scrape split"));
     }
     if !receivers.choices.is_empty() {
         tasks.extend(report::list_receiver_tasks(receivers, &secrets));

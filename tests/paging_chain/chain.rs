@@ -16,6 +16,7 @@ use tempfile::TempDir;
 use super::receiver::Receiver;
 use crate::common::exporter::Exporter;
 use crate::common::real_servers::{await_that, end, free_port};
+use crate::common::scrape_jobs::export_jobs;
 
 /// The Prometheus program: `RCE_PROMETHEUS`, or the installed one.
 pub(crate) fn prometheus_program() -> String {
@@ -70,6 +71,11 @@ fn shipped_file_with(file: &str, changes: &[(&str, String)]) -> String {
 impl AlertingChain {
     /// Starts the chain for these clusters, and returns when Prometheus has scraped both exporters.
     pub(crate) fn start(clusters: &Clusters<'_>, full: bool) -> Self {
+        Self::start_with_scrapes(clusters, full, None)
+    }
+
+    /// The same with the jobs that `export` writes for a choice of `--scrape`.
+    pub(crate) fn start_with_scrapes(clusters: &Clusters<'_>, full: bool, choice: Option<&str>) -> Self {
         let dir = TempDir::with_prefix("rce-paging-").expect("temporary directory");
         let receiver = Receiver::start();
         let yaml = exporter_config(clusters);
@@ -95,7 +101,7 @@ impl AlertingChain {
         );
         let targets = exporters.each_ref().map(|one| format!("\"{}\"", one.address)).join(", ");
         let rules = Path::new(env!("CARGO_MANIFEST_DIR")).join("alerts");
-        let scraping = shipped_file_with(
+        let mut scraping = shipped_file_with(
             "deploy/prometheus/pair.yml",
             &[
                 ("\"exporter-1:19121\", \"exporter-2:19121\"", targets),
@@ -103,6 +109,11 @@ impl AlertingChain {
                 ("../../alerts", rules.display().to_string()),
             ],
         );
+        if let Some(choice) = choice {
+            let jobs = export_jobs(choice, &exporters.each_ref().map(|one| &*one.address));
+            scraping.truncate(scraping.find("scrape_configs:").expect("the last section"));
+            scraping += &format!("scrape_configs: {}\n", Value::from(jobs));
+        }
         fs::write(dir.path().join("alertmanager.yml"), routes).expect("configuration");
         fs::write(dir.path().join("prometheus.yml"), scraping).expect("configuration");
         let start = |program: String, words: &[&str]| {
@@ -136,7 +147,8 @@ impl AlertingChain {
         await_that("Alertmanager is ready", || get(&this.alertmanager, "/-/ready").is_some());
         await_that("Prometheus is ready", || get(&this.prometheus, "/-/ready").is_some());
         await_that("Prometheus has scraped both exporters", || {
-            let found = this.json(&this.prometheus, "/api/v1/query?query=count(up==1)");
+            let found =
+                this.json(&this.prometheus, "/api/v1/query?query=count(rediscluster_exporter_build_info)");
             found["data"]["result"][0]["value"][1] == "2"
         });
         this

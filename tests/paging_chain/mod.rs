@@ -11,6 +11,7 @@ mod chain;
 mod faults;
 mod incident;
 mod receiver;
+mod split_scrapes;
 
 use std::sync::Mutex;
 use std::thread::scope;

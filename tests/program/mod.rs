@@ -5,6 +5,7 @@ mod command_line;
 mod config;
 mod export;
 mod export_again;
+mod export_scrapes;
 mod exporter_behind_proxy;
 mod first_steps;
 mod from_redis_exporter;

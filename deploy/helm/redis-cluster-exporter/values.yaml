@@ -75,6 +75,11 @@ web:
   # then only test whether they can open a TCP connection.
   clientCertificates: false
 
+# The series that the ServiceMonitor or the ScrapeConfig scrapes. `all` scrapes all series at `interval`. `split` scrapes the
+# series that the alert rules read at `interval`, and the others every 30s. `rules` scrapes only the series that the alert rules
+# read, so most panels of the dashboards stay empty.
+scrape: all
+
 serviceMonitor:
   # Create a ServiceMonitor, so that the Prometheus Operator finds the exporter.
   enabled: false

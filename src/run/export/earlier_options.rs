@@ -7,6 +7,7 @@ use serde_json::Value as Json;
 
 use super::directory::read_file;
 use super::options::Options;
+use crate::cli::Scrape;
 use crate::config::{self, Config, Poll, Sources};
 
 /// Where the example lets Prometheus scrape the exporter.
@@ -37,6 +38,7 @@ impl EarlierFiles {
         let interval = interval.filter(|seconds| *seconds != Poll::default().slow_interval.as_secs());
         options.target = options.target.or(target);
         options.slow_interval_seconds = options.slow_interval_seconds.or(interval);
+        options.scrape = options.scrape.or(self.find_scrape());
         if options.labels.is_empty() && options.node_labels.is_empty() {
             // Every rule has all labels.
             let rule = &self.migration["groups"][0]["rules"][0];
@@ -52,6 +54,13 @@ impl EarlierFiles {
         // It becomes part of a printed shell command.
         let is_address = target.chars().all(|c| c.is_ascii_alphanumeric() || ".-_:[]%".contains(c));
         (is_address && !target.is_empty()).then(|| target.to_owned())
+    }
+
+    fn find_scrape(&self) -> Option<Scrape> {
+        let jobs = self.prometheus["scrape_configs"].as_array()?;
+        let [has_rules, has_other] =
+            ["rules", "other"].map(|set| jobs.iter().any(|job| job["params"]["series"][0] == set));
+        has_rules.then_some(if has_other { Scrape::Split } else { Scrape::Rules })
     }
 
     /// The interval of the second group, which records the statistics of commands.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::cli::Export;
+use crate::cli::{Export, Scrape};
 use crate::config::{Config, Poll, Web};
 use crate::generated::Receivers;
 
@@ -18,6 +18,8 @@ pub(super) struct Options {
     pub(super) labels: BTreeMap<String, String>,
     pub(super) node_labels: Vec<String>,
     pub(super) receivers: Receivers,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) scrape: Option<Scrape>,
 }
 
 impl Options {
@@ -41,6 +43,7 @@ impl Options {
         let (mut options, configured) = (self.clone(), Self::from_config(config));
         options.target = configured.target.or(options.target);
         options.slow_interval_seconds = configured.slow_interval_seconds.or(options.slow_interval_seconds);
+        options.scrape = command.scrape.or(options.scrape);
         if command.job.is_some() || !command.label.is_empty() || !command.node_label.is_empty() {
             let job = command.job.clone().map(|job| ("job".to_owned(), job));
             options.labels = command.label.iter().cloned().chain(job).collect();

@@ -49,8 +49,9 @@ fn documented_values() -> Vec<Documented> {
     found
 }
 
-/// The allowed values of keys that Kubernetes limits.
-const CHOICES: [(&str, &[&str]); 2] = [
+/// The allowed values of keys that have only a few.
+const CHOICES: [(&str, &[&str]); 3] = [
+    ("scrape", &["all", "split", "rules"]),
     ("image.pullPolicy", &["Always", "IfNotPresent", "Never"]),
     ("service.type", &["ClusterIP", "NodePort", "LoadBalancer"]),
 ];

@@ -7,6 +7,7 @@ scrapeConfig:
   tlsConfig: {ca: {secret: {name: w, key: ca.crt}}}
   basicAuth: {username: {name: p, key: u}, password: {name: p, key: p}}
 serviceMonitor: {enabled: true}
+scrape: split
 exporterUrl: "https://{pod}.example.com"
 commonLabels: {team: cache}
 podLabels: {a: b}

@@ -78,3 +78,24 @@ commonLabels; nothing replaces those of the chart, by which pods and Services ar
   targetLabel: exporter_url
   replacement: {{ $url | replace "$" "$$" | replace "{pod}" "${1}" | quote }}
 {{- end }}
+
+{{- /* The scrape jobs for the value `scrape` as a YAML list, from a list: the root and the interval for the alert rules. The target
+of the second job gets another `job`, so that its `up` is a separate series, which no rule takes for an exporter. Its scraped series
+get the first value back, so that they have the same labels as with one job. */}}
+{{- define "redis-cluster-exporter.jobs" -}}
+{{- $scrape := (first .).Values.scrape | default "all" -}}
+- interval: {{ last . | quote }}
+  series: {{ ternary "" "rules" (eq $scrape "all") | quote }}
+  suffix: ""
+  relabelings: []
+  metricRelabelings: []
+{{- if eq $scrape "split" }}
+- interval: 30s
+  series: other
+  suffix: -other
+  relabelings:
+    - { action: replace, sourceLabels: [job], regex: "(.+)", targetLabel: job, replacement: "${1}-other" }
+  metricRelabelings:
+    - { action: replace, sourceLabels: [job], regex: "(.+)-other", targetLabel: job, replacement: "${1}" }
+{{- end }}
+{{- end }}

@@ -13,18 +13,24 @@
 {{- $access := dict }}
 {{- with .Values.scrapeConfig.tlsConfig }}{{ $_ := set $access "tlsConfig" . }}{{ end }}
 {{- with .Values.scrapeConfig.basicAuth }}{{ $_ := set $access "basicAuth" . }}{{ end }}
+{{- range $job := include "redis-cluster-exporter.jobs" (list . .Values.scrapeConfig.interval) | fromYamlArray }}
+---
 # Each exporter lists the clusters that it monitors, each a target of its own.
 apiVersion: monitoring.coreos.com/v1alpha1
 kind: ScrapeConfig
 metadata:
-  name: {{ $name }}
-  namespace: {{ .Release.Namespace }}
+  name: {{ $name }}{{ $job.suffix }}
+  namespace: {{ $.Release.Namespace }}
   labels:
-    {{- include "redis-cluster-exporter.labels" (list . .Values.scrapeConfig.labels) | nindent 4 }}
+    {{- include "redis-cluster-exporter.labels" (list $ $.Values.scrapeConfig.labels) | nindent 4 }}
 spec:
   jobName: redis-cluster
-  scrapeInterval: {{ .Values.scrapeConfig.interval }}
-  {{- if .Values.web.tls }}
+  scrapeInterval: {{ $job.interval }}
+  {{- with $job.series }}
+  params:
+    series: [{{ . }}]
+  {{- end }}
+  {{- if $.Values.web.tls }}
   scheme: HTTPS
   {{- end }}
   {{- with $access }}
@@ -38,11 +44,20 @@ spec:
       {{- toYaml . | nindent 6 }}
       {{- end }}
     {{- end }}
-  {{- if .Values.exporterUrl }}
+  {{- if or $.Values.exporterUrl $job.relabelings }}
   relabelings:
-    {{- include "redis-cluster-exporter.exporterUrlRelabeling" (list . "__address__") | nindent 4 }}
+    {{- if $.Values.exporterUrl }}
+    {{- include "redis-cluster-exporter.exporterUrlRelabeling" (list $ "__address__") | nindent 4 }}
+    {{- end }}
+    {{- with $job.relabelings }}
+    {{- toYaml . | nindent 4 }}
+    {{- end }}
   {{- end }}
   metricRelabelings:
+    {{- with $job.metricRelabelings }}
+    {{- toYaml . | nindent 4 }}
+    {{- end }}
     # The target has the name of the cluster too; Prometheus keeps the scraped one under this name.
     - { action: labeldrop, regex: exported_redis_cluster }
+{{- end }}
 {{- end }}

@@ -8,32 +8,38 @@ metadata:
     {{- include "redis-cluster-exporter.labels" (list . .Values.serviceMonitor.labels) | nindent 4 }}
 spec:
   endpoints:
+    {{- range $job := include "redis-cluster-exporter.jobs" (list . .Values.serviceMonitor.interval) | fromYamlArray }}
     - port: http
-      interval: {{ .Values.serviceMonitor.interval }}
-      {{- if .Values.web.tls }}
+      interval: {{ $job.interval }}
+      {{- with $job.series }}
+      params:
+        series: [{{ . }}]
+      {{- end }}
+      {{- if $.Values.web.tls }}
       scheme: https
       {{- end }}
-      {{- with .Values.serviceMonitor.tlsConfig }}
+      {{- with $.Values.serviceMonitor.tlsConfig }}
       tlsConfig:
         {{- toYaml . | nindent 8 }}
       {{- end }}
-      {{- with .Values.serviceMonitor.basicAuth }}
+      {{- with $.Values.serviceMonitor.basicAuth }}
       basicAuth:
         {{- toYaml . | nindent 8 }}
       {{- end }}
-      {{- if or .Values.exporterUrl .Values.serviceMonitor.relabelings }}
+      {{- if or $.Values.exporterUrl $.Values.serviceMonitor.relabelings $job.relabelings }}
       relabelings:
-        {{- if .Values.exporterUrl }}
-        {{- include "redis-cluster-exporter.exporterUrlRelabeling" (list . "__meta_kubernetes_pod_name") | nindent 8 }}
+        {{- if $.Values.exporterUrl }}
+        {{- include "redis-cluster-exporter.exporterUrlRelabeling" (list $ "__meta_kubernetes_pod_name") | nindent 8 }}
         {{- end }}
-        {{- with .Values.serviceMonitor.relabelings }}
+        {{- with concat ($.Values.serviceMonitor.relabelings | default list) $job.relabelings }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
       {{- end }}
-      {{- with .Values.serviceMonitor.metricRelabelings }}
+      {{- with concat $job.metricRelabelings ($.Values.serviceMonitor.metricRelabelings | default list) }}
       metricRelabelings:
         {{- toYaml . | nindent 8 }}
       {{- end }}
+    {{- end }}
   selector:
     matchLabels:
       {{- include "redis-cluster-exporter.selectorLabels" . | nindent 6 }}

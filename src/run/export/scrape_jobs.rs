@@ -1,0 +1,54 @@
+//! Adapts the files of `export` to the choice of `--scrape`.
+
+use crate::cli::Scrape;
+
+/// Seconds between two scrapes of the series that no alert rule reads.
+const OTHER_INTERVAL_SECONDS: u64 = 30;
+
+/// The line of the example's job before which the parameter is inserted.
+const TARGETS: &str = "\n    static_configs:";
+
+/// The job for the series that no alert rule reads. Its `up` keeps the name of this job, so the rules, which join `up` and
+/// `rediscluster_up` by `job`, do not take it for an exporter.
+const OTHER_JOB: &str = r#"
+  # The series that no alert rule reads, for the dashboards. Keep the targets and their labels equal in both jobs.
+  - job_name: redis-cluster-other
+    scrape_interval: SECONDSs
+    params: { series: [other] }
+    static_configs:
+      - targets: ["TARGET"]
+    metric_relabel_configs:
+      # All series have the same labels as with one job, so queries can combine both sets.
+      - { target_label: job, replacement: redis-cluster }
+"#;
+
+/// Limits the one job at the end of the example to the series for the rules, and adds the second job, as far as `scrape` asks for it.
+pub(super) fn adapt_jobs(example: &str, scrape: Scrape, target: &str) -> String {
+    let parameter = "\n    # Only the series that the alert rules read.\n    params: { series: [rules] }";
+    let limited = example.replace(TARGETS, &format!("{parameter}{TARGETS}"));
+    match scrape {
+        Scrape::All => example.to_owned(),
+        Scrape::Rules => limited,
+        Scrape::Split => {
+            limited
+                + &OTHER_JOB.replace("SECONDS", &OTHER_INTERVAL_SECONDS.to_string()).replace("TARGET", target)
+        }
+    }
+}
+
+/// Lets no group of recording rules run more often than its series are scraped: `irate()` of a value that is recorded twice is 0.
+pub(super) fn adapt_recording_intervals(rules: &str, scrape: Scrape) -> String {
+    const INTERVAL: &str = "    interval: ";
+    let mut text = String::new();
+    for line in rules.lines() {
+        let seconds =
+            line.strip_prefix(INTERVAL).and_then(|rest| rest.strip_suffix('s')?.parse::<u64>().ok());
+        match seconds {
+            Some(seconds) if scrape == Scrape::Split => {
+                text += &format!("{INTERVAL}{}s\n", seconds.max(OTHER_INTERVAL_SECONDS));
+            }
+            _ => text += &format!("{line}\n"),
+        }
+    }
+    text
+}

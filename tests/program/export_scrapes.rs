@@ -1,0 +1,78 @@
+//! `export --scrape`: one job for all series, two jobs at two rates, or one job for the series that the rules read.
+
+use std::fs;
+use std::path::Path;
+
+use serde_json::{Value, json};
+use tempfile::tempdir;
+
+use super::export::export;
+use crate::common::real_servers::available;
+use crate::common::tools::run;
+
+fn read_yaml(directory: &Path, name: &str) -> Value {
+    serde_saphyr::from_str(&fs::read_to_string(directory.join(name)).unwrap()).unwrap()
+}
+
+/// The set, the interval and the target of each job in a file.
+fn list_jobs(directory: &Path, name: &str) -> Value {
+    let config = read_yaml(directory, name);
+    let jobs = config["scrape_configs"].as_array().unwrap().iter();
+    jobs.map(|job| {
+        json!([job["params"]["series"][0], job["scrape_interval"], job["static_configs"][0]["targets"][0]])
+    })
+    .collect()
+}
+
+#[test]
+fn each_choice_writes_its_jobs_and_is_remembered() {
+    let dir = tempdir().unwrap();
+    let dir = dir.path();
+    let target = "localhost:7";
+    for (flag, jobs, recorded_every) in [
+        ("--web.listen-address :7", json!([[null, "5s", target]]), "15s"),
+        ("--scrape split", json!([["rules", "5s", target], ["other", "30s", target]]), "30s"),
+        ("--scrape rules", json!([["rules", "5s", target]]), "15s"),
+        ("--scrape all", json!([[null, "5s", target]]), "15s"),
+    ] {
+        let (code, output) = export(dir, &format!(". {flag}"));
+        assert!(code == 0 && !output.contains(".new"), "{output}");
+        assert_eq!(list_jobs(dir, "prometheus.yml"), jobs, "{flag}");
+        let migration = read_yaml(dir, "migration/redis-exporter.rules.yml");
+        assert_eq!(migration["groups"][0]["interval"], recorded_every, "{flag}");
+        if available("promtool") {
+            run(
+                "promtool",
+                &["check", "config", "--syntax-only", dir.join("prometheus.yml").to_str().unwrap()],
+            );
+        }
+
+        // Either the record or the file is enough.
+        for name in ["prometheus.yml", ".export.json"] {
+            fs::remove_file(dir.join(name)).unwrap();
+            let (code, output) = export(dir, ".");
+            assert!(code == 0 && !output.contains(".new"), "{flag} without {name}: {output}");
+            assert_eq!(list_jobs(dir, "prometheus.yml"), jobs, "{flag} without {name}");
+        }
+    }
+}
+
+#[test]
+fn refuses_an_unknown_choice_and_warns_of_names_that_cannot_be_recorded() {
+    let dir = tempdir().unwrap();
+    let (code, output) = export(dir.path(), ". --scrape other");
+    assert!(code == 4 && output.contains("all, split, rules"), "{output}");
+    let warning = "needs series that --scrape rules leaves out";
+    assert!(!export(dir.path(), ". --scrape rules").1.contains(warning));
+    assert!(export(dir.path(), ". --job redis").1.contains(warning));
+}
+
+#[test]
+fn documented_jobs_are_those_of_export() {
+    let document = fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/scaling.md")).unwrap();
+    let example = document.split("```").find(|block| block.contains("series: [other]")).unwrap();
+    let example: Value = serde_saphyr::from_str(example.strip_prefix("yaml").unwrap()).unwrap();
+    let dir = tempdir().unwrap();
+    export(dir.path(), ". --scrape split");
+    assert_eq!(example["scrape_configs"], read_yaml(dir.path(), "prometheus.yml")["scrape_configs"]);
+}
