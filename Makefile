@@ -1,7 +1,7 @@
 # The two main commands are `make demo` and `make test`.
 CARGO ?= cargo
 .DEFAULT_GOAL := help
-.PHONY: help demo demo-fault demo-heal test test-core test-release build deb bench bench-scale bench-peer fmt docs e2e maintenance campaign soak chaos kills managed witness follower incidents healthy-day fuzz screenshots release
+.PHONY: help demo demo-fault demo-heal test test-core test-release build deb bench bench-scale bench-peer bench-compare fmt docs e2e maintenance campaign soak chaos kills managed witness follower incidents healthy-day fuzz screenshots release
 
 help: ## list the commands
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-12s %s\n", $$1, $$2 }' Makefile
@@ -46,6 +46,9 @@ bench-scale: ## benchmark with simulated clusters: up to 1000 nodes, and up to 3
 bench-peer: ## compare with redis_exporter on the same real clusters of 6, 30 and 100 nodes
 	@scripts/setup
 	CLUSTER_FORM_SECONDS=180 $(CARGO) bench --locked --bench peer
+
+bench-compare: ## compare the instructions of a poll and a scrape in the commit OLD=main with the working tree, or with NEW
+	@CARGO="$(CARGO)" scripts/compare-commits "$(or $(OLD),main)" "$(NEW)" $(ARGS)
 
 fmt: ## format the code
 	$(CARGO) fmt --all

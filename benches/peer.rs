@@ -7,7 +7,8 @@
 //! medians. The load of an idle cluster in the same time is subtracted from that of the servers.
 //!
 //! `cargo bench --bench peer` takes half an hour; with `UPDATE=1` it writes its tables to `docs/development/benchmarks.md`. `--
-//! --rounds 1` takes a third of that, `-- --short` a minute with six nodes only. `RCE_PEER` names redis_exporter;
+//! --rounds 1` takes a third of that, `-- --nodes 30` measures one size, and `-- --short` takes a minute with six nodes.
+//! `RCE_PEER` names redis_exporter;
 //! otherwise the programs `redis_exporter` and `prometheus-redis-exporter` (the name in Debian) are tried.
 #![allow(clippy::print_stdout, clippy::print_stderr, reason = "prints its results")]
 #![allow(clippy::unwrap_used, clippy::expect_used, reason = "a benchmark fails by panicking")]
@@ -67,21 +68,25 @@ fn main() {
     if program.is_none() {
         println!("redis_exporter is not installed, and RCE_PEER is not set: measures only this exporter");
     }
-    let (sizes, rounds) = if short { (&[(3, 3)][..], 1) } else { (&SIZES[..], rounds()) };
+    let (sizes, rounds) =
+        if short { (&[(3, 3)][..], 1) } else { (&SIZES[..], number_after("--rounds").unwrap_or(ROUNDS)) };
+    let sizes = sizes
+        .iter()
+        .filter(|(primaries, _)| number_after("--nodes").is_none_or(|nodes| nodes == 2 * primaries));
     let told = |(primaries, passes): &(usize, u32)| {
         let size = measure(program.as_deref(), *primaries, *passes, rounds);
         tables::print(&size);
         size
     };
-    let sizes: Vec<SizeResults> = sizes.iter().map(told).collect();
+    let sizes: Vec<SizeResults> = sizes.map(told).collect();
     let hang = hang::measure(short);
     tables::report(&sizes, &hang);
 }
 
-/// The number after `--rounds`.
-fn rounds() -> usize {
-    let mut words = std::env::args().skip_while(|word| word != "--rounds").skip(1);
-    words.next().map_or(ROUNDS, |number| number.parse().expect("--rounds and a number"))
+/// The number after a flag.
+fn number_after(flag: &str) -> Option<usize> {
+    let number = std::env::args().skip_while(|word| word != flag).nth(1)?;
+    Some(number.parse().unwrap_or_else(|_| panic!("{flag} needs a number")))
 }
 
 /// The other program, if it is installed.
@@ -109,7 +114,7 @@ fn measure(peer: Option<&str>, primaries: usize, passes: u32, rounds: usize) -> 
     // With many nodes gossip takes longer, and a short node timeout would cause failovers.
     let timeout = if primaries > 20 { 15_000 } else { 5_000 };
     let cluster = Cluster::of(primaries, 1).node_timeout_ms(timeout).boot();
-    load::load(&cluster);
+    let _application = load::start_application(&cluster);
     let nodes = cluster.nodes().len();
     let mut contenders: Vec<(MeasuredProgram, Vec<PassCost>)> = Vec::new();
     if let Some(program) = peer {

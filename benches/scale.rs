@@ -9,7 +9,10 @@
 //! that change single nodes.
 #![allow(clippy::print_stdout, clippy::print_stderr, reason = "prints its results")]
 #![allow(clippy::unwrap_used, clippy::expect_used, reason = "a benchmark fails by panicking")]
-#![allow(clippy::disallowed_methods, reason = "measures time")]
+#![allow(
+    clippy::disallowed_methods,
+    reason = "measures time, and an environment variable chooses the program"
+)]
 
 #[path = "../tests/common"]
 mod common {
@@ -26,6 +29,7 @@ mod common {
 mod measure {
     pub(crate) mod daemon;
     pub(crate) mod exporter;
+    pub(crate) mod fleet;
     pub(crate) mod plot;
     pub(crate) mod table;
 }

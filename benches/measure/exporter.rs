@@ -1,4 +1,4 @@
-//! Starts the built exporter.
+//! Starts a build of the exporter.
 
 use std::fs;
 use std::process::Command;
@@ -17,17 +17,26 @@ pub(crate) struct Pace {
     pub(crate) slow_interval: Duration,
 }
 
-/// Starts it with clusters given as name and seed, and waits until every one has been polled.
+/// The path of the measured program: that in `RCE_PROGRAM`, else the one that Cargo has built.
+pub(crate) fn program() -> String {
+    std::env::var("RCE_PROGRAM").unwrap_or_else(|_| env!("CARGO_BIN_EXE_redis-cluster-exporter").to_owned())
+}
+
+/// Starts the measured program with clusters given as name and seed, and waits until every one has been polled.
 pub(crate) fn start(clusters: &[(String, String)], pace: Pace) -> Daemon {
+    start_command(Command::new(program()), clusters, pace)
+}
+
+/// The same with another command, to which the flags of the exporter are added.
+pub(crate) fn start_command(mut command: Command, clusters: &[(String, String)], pace: Pace) -> Daemon {
     let config = config(clusters, pace);
     let command = |dir: &tempfile::TempDir, address: &str| {
         let file = dir.path().join("config.yaml");
         fs::write(&file, config).expect("a file");
-        let mut command = Command::new(env!("CARGO_BIN_EXE_redis-cluster-exporter"));
         command.env_clear().arg("--config.file").arg(file).args(["--web.listen-address", address]);
         command
     };
-    Daemon::start(command, "/-/ready", Duration::from_secs(60))
+    Daemon::start(command, "/-/ready", Duration::from_secs(300))
 }
 
 fn config(clusters: &[(String, String)], pace: Pace) -> String {

@@ -98,7 +98,7 @@ fn targets_table(sizes: &[SizeResults], hang: &HangResults) -> Table {
             }
         };
         let cpu = part(size, "without latency histograms", |pass| pass.cpu_ms);
-        row("CPU against redis_exporter without histograms", "≤ 1/50", cpu);
+        row("CPU against redis_exporter without histograms", if nodes == 30 { "≤ 1/30" } else { "" }, cpu);
         let bar = match nodes {
             6 => "≤ 1/3",
             100 => "≤ 1/10",

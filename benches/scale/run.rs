@@ -7,6 +7,7 @@ use crate::common::process_usage::Usage;
 use crate::common::simulated_servers::{Fleet, Shape};
 use crate::measure::daemon::{Daemon, Form, quantile, series};
 use crate::measure::exporter::{self, Pace};
+use crate::measure::fleet::start_fleet;
 
 /// Polls of every cluster in a measurement; a multiple of the number between two slow polls.
 const POLLS: u32 = 6;
@@ -75,10 +76,7 @@ impl SizeResults {
 
 /// Measures clusters of this size.
 pub(crate) fn run(shape: Shape, pace: Pace) -> SizeResults {
-    let fleet = Fleet::start(shape, 0).expect("sockets for all nodes; a higher `ulimit -Hn` may be needed");
-    let seed = |cluster: usize| fleet.address(cluster * shape.nodes()).to_string();
-    let clusters: Vec<_> =
-        (0..shape.clusters).map(|cluster| (format!("cluster-{cluster}"), seed(cluster))).collect();
+    let (fleet, clusters) = start_fleet(shape);
     let mut exporter = exporter::start(&clusters, pace);
     // The first polls open connections and learn the layout of all replies.
     sleep(pace.slow_interval + pace.interval / 2);

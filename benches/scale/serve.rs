@@ -17,6 +17,7 @@ pub(crate) fn serve(arguments: &[String]) {
     let port = u16::try_from(port).expect("a port");
     let fleet =
         Fleet::start(shape, port).expect("sockets for all nodes; a higher `ulimit -Hn` may be needed");
+    fleet.add_application();
     for cluster in 0..clusters {
         println!("cluster-{cluster}: {}", fleet.address(cluster * shape.nodes()));
     }

@@ -95,7 +95,7 @@ fn targets_table(growing: &[SizeResults], many: &[SizeResults]) -> Table {
         table.row([text("1000 nodes: duration of a poll"), text("≤ 500 ms"), ms(run.poll_duration.0 * 1e3)]);
         table.row([
             text("1000 nodes: RSS; peak; peak with scrapes"),
-            text("≤ 100 MB"),
+            text("≤ 85 MB"),
             format!(
                 "{:.0} MB; {:.0} MB; {peak:.0} MB",
                 run.without_scrapes.usage.rss_mb, run.without_scrapes.usage.peak_mb

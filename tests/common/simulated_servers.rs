@@ -14,6 +14,7 @@ mod serve;
 
 use std::io::Result;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::thread::JoinHandle;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -85,6 +86,8 @@ struct Node {
     place: usize,
     shown: Mutex<(Deviation, Arc<Table>)>,
     heard: Mutex<RequestCounts>,
+    /// See [`Fleet::add_application`].
+    has_application: AtomicBool,
 }
 
 impl Fleet {
@@ -104,7 +107,8 @@ impl Fleet {
             for number in 0..shape.nodes() {
                 let shown = Mutex::new((Deviation::None, Arc::clone(&table)));
                 let (layout, heard) = (Arc::clone(&layout), Mutex::default());
-                nodes.push(Arc::new(Node { number, layout, place: nodes.len(), shown, heard }));
+                let (place, has_application) = (nodes.len(), AtomicBool::new(false));
+                nodes.push(Arc::new(Node { number, layout, place, shown, heard, has_application }));
             }
         }
         let (stop, stopped) = oneshot::channel();
@@ -129,6 +133,11 @@ impl Fleet {
         let node = &self.nodes[node];
         let table = Arc::new(Table::of(&node.layout, node.number, act));
         *node.shown.lock().unwrap() = (act, table);
+    }
+
+    /// Lets all nodes report the traffic of a grown application: 60 commands, of which a few fail all the time.
+    pub(crate) fn add_application(&self) {
+        self.nodes.iter().for_each(|node| node.has_application.store(true, Ordering::Relaxed));
     }
 
     /// Requests to a node since the start.

@@ -1,4 +1,4 @@
-//! Checks the sources in `Cargo.lock`. cargo-deny accepts a library from a local path or without a checksum, and with `deny.toml`
+//! Checks the release profile, and the sources in `Cargo.lock`. cargo-deny accepts a library from a local path or without a checksum, and with `deny.toml`
 //! it leaves out the libraries of the tests and of other platforms.
 
 #[test]
@@ -20,4 +20,13 @@ fn every_library_comes_from_the_registry() {
         }
     }
     assert_eq!(own, [env!("CARGO_PKG_NAME")]);
+}
+
+/// Cargo resets `strip` for a package that has settings of its own.
+#[test]
+fn release_program_is_stripped() {
+    let manifest: toml::Value = toml::from_str(include_str!("../../Cargo.toml")).unwrap();
+    let release = &manifest["profile"]["release"];
+    let own = release.get("package").and_then(|packages| packages.get(env!("CARGO_PKG_NAME")));
+    assert_eq!(own.unwrap_or(release).get("strip"), Some(&toml::Value::Boolean(true)));
 }

@@ -2,6 +2,7 @@
 
 use std::io::{Result, Write};
 use std::sync::LazyLock;
+use std::sync::atomic::Ordering;
 
 use super::node_table::{Counts, digest};
 use super::{Deviation, Node};
@@ -17,6 +18,14 @@ const BEHIND: f64 = 0.004;
 const BACKLOG: u64 = 1_048_576;
 /// Number of keys in every slot.
 pub(super) const KEYS_PER_SLOT: usize = 3;
+
+/// The commands in INFO commandstats. A node without an application has only the first ten.
+const COMMANDS: &str = "get set hget hset del expire zadd zrange ping info mget mset setex setnx getset append strlen ttl \
+    pttl persist exists type incr incrby decr unlink scan hmget hgetall hlen hincrby hdel lpush rpush lpop rpop lrange llen \
+    ltrim sadd srem scard sismember smembers zscore zcard zincrby zrem xadd xrange pfadd evalsha multi exec hello \
+    client|setname cluster|slots cluster|info cluster|nodes config|get";
+/// The calls per second of INCR that fail in an application.
+const FAILED: f64 = 1.0;
 
 /// A node at one point in time.
 pub(super) struct Moment<'a> {
@@ -35,7 +44,7 @@ enum Piece {
 type Value = fn(&Moment<'_>, &mut Vec<u8>) -> Result<()>;
 
 /// The fields of INFO whose values are computed; all others are as recorded.
-const CHANGED: [(&str, Value); 27] = [
+const CHANGED: [(&str, Value); 30] = [
     ("run_id", |at, out| out.write_all(digest(&format!("run {}", at.id())).as_bytes())),
     ("tcp_port", |at, out| write!(out, "{}", at.node.layout.addresses[at.node.number].port())),
     ("server_time_usec", |at, out| write!(out, "{}", at.now)),
@@ -46,14 +55,17 @@ const CHANGED: [(&str, Value); 27] = [
     ("used_memory_rss", |at, out| write!(out, "{}", 220_000_000 + at.wobble(500_000))),
     ("used_memory_peak", |_, out| write!(out, "210000000")),
     // All nodes run on one host: together they must not be allowed more memory than it has.
+    ("total_system_memory", |_, out| write!(out, "4000000000000")),
     ("maxmemory", |_, out| write!(out, "400000000")),
     ("mem_fragmentation_ratio", |_, out| write!(out, "1.10")),
     ("mem_fragmentation_bytes", |at, out| write!(out, "{}", 20_000_000 + at.wobble(100_000))),
     ("rdb_changes_since_last_save", |at, out| write!(out, "{}", at.counted(50.0) % 30_000)),
     ("rdb_last_save_time", |at, out| write!(out, "{}", at.now / 1_000_000 - 600)),
     ("total_connections_received", |at, out| write!(out, "{}", at.counted(0.1))),
-    ("total_commands_processed", |at, out| write!(out, "{}", at.counted(180.0))),
-    ("instantaneous_ops_per_sec", |at, out| write!(out, "{}", 180 + at.wobble(5))),
+    ("total_commands_processed", |at, out| write!(out, "{}", at.counted(at.rate()))),
+    ("instantaneous_ops_per_sec", |at, out| write!(out, "{}", at.rate() as u64 + at.wobble(5))),
+    ("total_error_replies", |at, out| write!(out, "{}", 106 + at.failed())),
+    ("errorstat_WRONGTYPE", |at, out| write!(out, "count={}", 98 + at.failed())),
     ("total_net_input_bytes", |at, out| write!(out, "{}", at.counted(20_000.0))),
     ("total_net_output_bytes", |at, out| write!(out, "{}", at.counted(90_000.0))),
     ("total_net_repl_output_bytes", |at, out| write!(out, "{}", at.counted(WRITTEN))),
@@ -134,14 +146,17 @@ impl Moment<'_> {
     /// Writes INFO commandstats.
     pub(super) fn command_stats(&self, out: &mut Vec<u8>) -> Result<()> {
         out.extend(b"# Commandstats\r\n");
-        for (rate, command) in
-            (1..).zip(["get", "set", "hget", "hset", "del", "expire", "zadd", "zrange", "ping", "info"])
-        {
+        let commands = COMMANDS.split(' ').take(if self.has_application() { usize::MAX } else { 10 });
+        let mut commands: Vec<_> = (1..).zip(commands).collect();
+        // Each process of a server has its own order.
+        let shift = self.node.place % commands.len();
+        commands.rotate_left(shift);
+        for (rate, command) in commands {
             let calls = self.counted(f64::from(rate));
-            let usec = calls * 2;
+            let (usec, failed) = (calls * 2, if command == "incr" { self.failed() } else { 0 });
             write!(
                 out,
-                "cmdstat_{command}:calls={calls},usec={usec},usec_per_call=2.00,rejected_calls=0,failed_calls=0\r\n"
+                "cmdstat_{command}:calls={calls},usec={usec},usec_per_call=2.00,rejected_calls=0,failed_calls={failed}\r\n"
             )?;
         }
         Ok(())
@@ -150,6 +165,20 @@ impl Moment<'_> {
     /// Number of keys of the node.
     pub(super) fn keys(&self) -> usize {
         self.node.layout.slots(self.node.layout.shard(self.node.number)) * KEYS_PER_SLOT
+    }
+
+    fn has_application(&self) -> bool {
+        self.node.has_application.load(Ordering::Relaxed)
+    }
+
+    /// Commands per second.
+    fn rate(&self) -> f64 {
+        if self.has_application() { 1830.0 } else { 180.0 }
+    }
+
+    /// Number of commands of the application that have failed.
+    fn failed(&self) -> u64 {
+        if self.has_application() { self.counted(FAILED) } else { 0 }
     }
 
     fn id(&self) -> &str {

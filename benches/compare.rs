@@ -1,0 +1,84 @@
+//! Compares two builds of the exporter on the same simulated clusters. `make bench-compare` builds two commits and runs this.
+//!
+//! `cargo bench --bench compare -- OLD_PROGRAM` counts the instructions of a poll and of a scrape of 30 nodes, with valgrind.
+//! `--clusters` adds those of a poll among 30 and among 300 clusters. `--large` adds the CPU time and the memory for 1000 nodes.
+#![allow(clippy::print_stdout, clippy::print_stderr, reason = "prints its results")]
+#![allow(clippy::unwrap_used, clippy::expect_used, reason = "a benchmark fails by panicking")]
+#![allow(
+    clippy::disallowed_methods,
+    reason = "measures time, and an environment variable chooses the program"
+)]
+
+#[path = "../tests/common"]
+mod common {
+    pub(crate) mod healthy_settings;
+    pub(crate) mod ports;
+    pub(crate) mod process_usage;
+    #[allow(dead_code, unreachable_pub, reason = "the tests use more of it")]
+    pub(crate) mod real_servers;
+    pub(crate) mod simulated_servers;
+}
+
+#[path = "measure"]
+#[allow(dead_code, reason = "each benchmark uses its part")]
+mod measure {
+    pub(crate) mod daemon;
+    pub(crate) mod exporter;
+    pub(crate) mod fleet;
+    pub(crate) mod table;
+}
+
+#[path = "compare"]
+mod compare {
+    pub(crate) mod instructions;
+    pub(crate) mod large_cluster;
+}
+
+use compare::instructions::{count_among_clusters, count_poll_and_scrape};
+use compare::large_cluster;
+use measure::table::{Table, figure, publish, updates};
+use redis_cluster_exporter::run::open_files_limit::raise_limit;
+
+fn main() {
+    let (flags, paths): (Vec<String>, Vec<String>) =
+        std::env::args().skip(1).partition(|word| word.starts_with("--"));
+    let [old] = &paths[..] else {
+        return println!(
+            "nothing to compare: name the program of the older version, or run `make bench-compare`"
+        );
+    };
+    if let Some(flag) =
+        flags.iter().find(|flag| !["--bench", "--clusters", "--large"].contains(&flag.as_str()))
+    {
+        panic!("{flag} is unknown; the flags are --clusters and --large");
+    }
+    raise_limit();
+    let programs = [old.clone(), measure::exporter::program()];
+    let mut table = Table::new(["measured", "old", "new", "new / old"]);
+    let mut add = |what: &str, [old, new]: [f64; 2]| {
+        println!("{what}: {}, then {}", figure(old), figure(new));
+        table.row([what.to_owned(), figure(old), figure(new), format!("{:.2}", new / old)]);
+    };
+    let counts = programs.each_ref().map(|program| count_poll_and_scrape(program));
+    add("30 nodes: million instructions of a poll", counts.map(|it| it.poll / 1e6));
+    add("30 nodes: million instructions of a scrape", counts.map(|it| it.scrape / 1e6));
+    add("30 nodes: both", counts.map(|it| (it.poll + it.scrape) / 1e6));
+    if flags.iter().any(|flag| flag == "--clusters") {
+        let count =
+            |clusters| programs.each_ref().map(|program| count_among_clusters(program, clusters) / 1e6);
+        let (few, many) = (count(30), count(300));
+        add("6 nodes: million instructions of a poll among 30 clusters", few);
+        add("6 nodes: million instructions of a poll among 300 clusters", many);
+        add("6 nodes: 300 clusters / 30 clusters", [many[0] / few[0], many[1] / few[1]]);
+    }
+    if flags.iter().any(|flag| flag == "--large") {
+        let costs = large_cluster::measure(&programs);
+        add("1000 nodes: CPU time of a poll and a scrape, ms", costs.map(|it| it.cpu_ms));
+        add("1000 nodes: peak RSS, MB", costs.map(|it| it.peak_mb));
+    }
+    println!();
+    table.print();
+    if updates() {
+        publish("compare", &table.markdown());
+    }
+}

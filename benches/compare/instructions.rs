@@ -1,0 +1,114 @@
+//! Counts the instructions of a running exporter with callgrind. The count does not depend on other work of the machine. It leaves
+//! out the work of the kernel.
+
+use std::fs;
+use std::process::Command;
+use std::thread::sleep;
+use std::time::Duration;
+
+use tempfile::TempDir;
+
+use crate::common::simulated_servers::{Fleet, Shape};
+use crate::measure::daemon::{Daemon, Form};
+use crate::measure::exporter::{Pace, start_command};
+use crate::measure::fleet::start_fleet;
+
+/// The number of polls from one slow poll to the next, as by default. So many polls are counted.
+const POLLS: u32 = 6;
+
+/// The mean numbers of instructions.
+#[derive(Clone, Copy)]
+pub(crate) struct Counts {
+    pub(crate) poll: f64,
+    pub(crate) scrape: f64,
+}
+
+/// Counts with one cluster of 30 nodes.
+pub(crate) fn count_poll_and_scrape(program: &str) -> Counts {
+    let shape = Shape { clusters: 1, primaries: 15, replicas: 1 };
+    let mut run = CountedRun::start(program, shape, Duration::from_secs(5));
+    let poll = run.count_polls();
+    // A probe of an older version can fall into a scrape, so the lowest count is taken.
+    let scrape = (0..3).map(|_| run.count_scrape()).fold(f64::INFINITY, f64::min);
+    Counts { poll, scrape }
+}
+
+/// Counts the instructions of one poll of one cluster, among so many clusters of six nodes.
+pub(crate) fn count_among_clusters(program: &str, clusters: usize) -> f64 {
+    // Under callgrind, the polls of 300 clusters take a large part of this interval.
+    let interval = Duration::from_secs(20);
+    CountedRun::start(program, Shape { clusters, primaries: 3, replicas: 1 }, interval).count_polls()
+}
+
+/// An exporter that runs under callgrind, and its servers.
+struct CountedRun {
+    exporter: Daemon,
+    fleet: Fleet,
+    interval: Duration,
+    /// Has the pipes to callgrind, and its counts.
+    directory: TempDir,
+    dumps: u32,
+}
+
+impl CountedRun {
+    fn start(program: &str, shape: Shape, interval: Duration) -> Self {
+        let (fleet, clusters) = start_fleet(shape);
+        let directory = TempDir::with_prefix("rce-callgrind-").expect("a temporary directory");
+        let mut command = Command::new("valgrind");
+        command.args(["--tool=callgrind", "--instr-atstart=no"]);
+        command.arg(format!("--vgdb-prefix={}/pipe", directory.path().display()));
+        command.arg(format!("--callgrind-out-file={}/counts", directory.path().display())).arg(program);
+        let pace = Pace { interval, timeout: interval * 4 / 5, slow_interval: interval * POLLS };
+        let run =
+            Self { exporter: start_command(command, &clusters, pace), fleet, interval, directory, dumps: 0 };
+        // The first polls open connections, count keys and learn the layout of all replies.
+        sleep(interval * 2);
+        run.control(&["instrumentation", "on"]);
+        sleep(interval);
+        run
+    }
+
+    fn count_polls(&mut self) -> f64 {
+        self.wait_for_end_of_poll();
+        let before = self.fleet.heard_by_all().infos;
+        let instructions = self.count(|run| sleep(run.interval * POLLS));
+        let polls = (self.fleet.heard_by_all().infos - before) as f64 / self.fleet.shape().nodes() as f64;
+        instructions / polls
+    }
+
+    fn count_scrape(&mut self) -> f64 {
+        self.wait_for_end_of_poll();
+        self.count(|run| drop(run.exporter.metrics(Form::Prometheus)))
+    }
+
+    fn wait_for_end_of_poll(&self) {
+        let before = self.fleet.heard_by_all().infos;
+        while self.fleet.heard_by_all().infos == before {
+            sleep(Duration::from_millis(20));
+        }
+        sleep(self.interval * 2 / 5);
+    }
+
+    /// Counts the instructions while `during` runs. With `KEEP=DIRECTORY`, the profile is copied there for `callgrind_annotate`.
+    fn count(&mut self, during: impl FnOnce(&mut Self)) -> f64 {
+        self.control(&["zero"]);
+        during(self);
+        self.control(&["dump"]);
+        self.dumps += 1;
+        let profile = fs::read_to_string(self.directory.path().join(format!("counts.{}", self.dumps)));
+        let profile = profile.expect("the profile of callgrind");
+        if let Ok(directory) = std::env::var("KEEP") {
+            let copy = format!("{directory}/callgrind.{}.{}", self.exporter.id(), self.dumps);
+            fs::write(copy, &profile).expect("KEEP names a directory");
+        }
+        let total = profile.lines().find_map(|line| line.strip_prefix("totals: ")?.trim().parse().ok());
+        total.expect("the total in the profile")
+    }
+
+    fn control(&self, words: &[&str]) {
+        let mut command = Command::new("vgdb");
+        command.arg(format!("--vgdb-prefix={}/pipe", self.directory.path().display()));
+        let output = command.arg(format!("--pid={}", self.exporter.id())).args(words).output().expect("vgdb");
+        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    }
+}
