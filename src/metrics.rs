@@ -11,6 +11,7 @@ mod collector;
 mod commands;
 mod exposition_format;
 mod family;
+mod labels;
 mod load;
 mod memory;
 mod node;

@@ -56,7 +56,7 @@ impl Body {
             write(&mut text)?;
             return Ok(Self { bytes: text.into(), is_gzip: false });
         }
-        let mut writer = GzipWriter::default();
+        let mut writer = GzipWriter::with_capacity(expected_bytes + expected_bytes / 8);
         write(&mut writer)?;
         Ok(Self { bytes: writer.finish().map_err(|_| fmt::Error)?, is_gzip: true })
     }

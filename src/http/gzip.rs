@@ -19,11 +19,16 @@ pub struct GzipWriter(BufWriter<GzEncoder<Vec<u8>>>);
 
 impl Default for GzipWriter {
     fn default() -> Self {
-        Self(BufWriter::with_capacity(BUFFER_SIZE, GzEncoder::new(Vec::new(), LEVEL)))
+        Self::with_capacity(0)
     }
 }
 
 impl GzipWriter {
+    /// Creates it with room for so many compressed bytes.
+    pub(super) fn with_capacity(bytes: usize) -> Self {
+        Self(BufWriter::with_capacity(BUFFER_SIZE, GzEncoder::new(Vec::with_capacity(bytes), LEVEL)))
+    }
+
     /// Returns the compressed text.
     ///
     /// # Errors

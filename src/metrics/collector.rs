@@ -1,14 +1,13 @@
 //! Encodes the cluster metrics with the prometheus-client library.
 
 use std::fmt::Result;
-use std::hash::{BuildHasher, Hash, Hasher};
 use std::sync::{Arc, LazyLock};
 
-use foldhash::fast::FixedState;
 use prometheus_client::collector::Collector;
-use prometheus_client::encoding::{DescriptorEncoder, EncodeLabel, EncodeLabelSet, LabelSetEncoder};
+use prometheus_client::encoding::DescriptorEncoder;
 use prometheus_client::registry::Registry;
 
+use super::labels::{CommonLabels, SampleLabels, hash_label_values};
 use super::{
     EmitSample, ExpositionFormat, FamilyName, Metric, SampleSource, SampleValue, SeriesSet, all_metrics,
     apply_scale, encode_sample,
@@ -87,26 +86,6 @@ impl ClusterCollector {
     }
 }
 
-/// Labels of one sample.
-struct SampleLabels<'a> {
-    cluster: &'a str,
-    node: Option<&'a str>,
-    /// The labels that only this metric has.
-    extra: &'a [(&'a str, &'a str)],
-}
-
-impl EncodeLabelSet for SampleLabels<'_> {
-    fn encode(&self, encoder: &mut LabelSetEncoder<'_>) -> Result {
-        ("redis_cluster", self.cluster).encode(encoder.encode_label())?;
-        if let Some(node) = self.node {
-            ("redis_node", node).encode(encoder.encode_label())?;
-        }
-        self.extra.iter().try_for_each(|(name, value)| {
-            (*name, limit_label_value(name, value)).encode(encoder.encode_label())
-        })
-    }
-}
-
 /// Callback for one sample with all its labels.
 type EmitLabelledSample<'a> = dyn FnMut(&SampleLabels<'_>, SampleValue) + 'a;
 
@@ -115,6 +94,9 @@ struct ClusterSamples<'a> {
     result: &'a PollResult,
     now: Now,
     stale: bool,
+    cluster_labels: CommonLabels,
+    /// By member.
+    node_labels: Vec<CommonLabels>,
     /// The results of [`read_node_value`] by metric, then by member. They are read in advance, node by node: the exposition
     /// is written metric by metric, which would load the INFO of every node into the processor's cache again for each
     /// metric. Empty for a metric without any such value.
@@ -134,12 +116,14 @@ impl<'a> ClusterSamples<'a> {
                 values[index] = Some(value);
             }
         }
-        Self { result, now, stale, node_values }
+        let cluster_labels = CommonLabels::from_cluster(&result.cluster);
+        let node_labels = members.iter().map(|member| cluster_labels.with_node(&member.label)).collect();
+        Self { result, now, stale, cluster_labels, node_labels, node_values }
     }
 
     /// Emits the samples of the metric in this row of the table. Nodes of a stale result have no samples.
     fn emit_metric(&self, row: usize, metric: &Metric, emit: &mut EmitLabelledSample<'_>) {
-        let labels = SampleLabels { cluster: &self.result.cluster, node: None, extra: &[] };
+        let labels = SampleLabels { common: &self.cluster_labels, extra: &[] };
         let value = match metric.source {
             SampleSource::Cluster(read) => read(self.result),
             SampleSource::ClusterTime(read) => {
@@ -157,13 +141,13 @@ impl<'a> ClusterSamples<'a> {
     }
 
     fn emit_node_samples(&self, row: usize, metric: &Metric, emit: &mut EmitLabelledSample<'_>) {
-        let (cluster, view) = (&*self.result.cluster, &self.result.view);
-        let values = view.members.iter().zip(self.node_values[row].iter().chain(std::iter::repeat(&None)));
+        let view = &self.result.view;
+        let values = self.node_values[row].iter().chain(std::iter::repeat(&None));
+        let nodes = itertools::izip!(&view.members, &self.node_labels, values);
         let mut emitted = Vec::new();
-        for (member, value) in values.filter(|(member, _)| member.owns_label) {
-            let node = Some(&*member.label);
+        for (member, common, value) in nodes.filter(|(member, ..)| member.owns_label) {
             if let Some(value) = *value {
-                emit(&SampleLabels { cluster, node, extra: &[] }, value);
+                emit(&SampleLabels { common, extra: &[] }, value);
                 continue;
             }
             emitted.clear();
@@ -173,14 +157,15 @@ impl<'a> ClusterSamples<'a> {
                     && let Err(position) = emitted.binary_search(&hash)
                 {
                     emitted.insert(position, hash);
-                    emit(&SampleLabels { cluster, node, extra }, value);
+                    emit(&SampleLabels { common, extra }, value);
                 }
             });
         }
         // Until a node is known, the configured seeds are exported in its place.
         for seed in &view.failed_seeds {
             super::node::emit_seed(metric.name, seed, &mut |extra, value| {
-                emit(&SampleLabels { cluster, node: Some(&seed.target.to_string()), extra }, value);
+                let common = &self.cluster_labels.with_node(&seed.target.to_string());
+                emit(&SampleLabels { common, extra }, value);
             });
         }
     }
@@ -189,29 +174,6 @@ impl<'a> ClusterSamples<'a> {
 /// Maximum number of samples per metric and node, which limits label values that nodes choose (commands, events, databases).
 /// Several times the number of commands of a server with all its modules.
 const MAX_SAMPLES_PER_NODE: usize = 2048;
-
-/// Returns a hash of the label values as exported, by which duplicate series are recognised.
-fn hash_label_values(labels: &[(&str, &str)]) -> u64 {
-    let mut hasher = FixedState::default().build_hasher();
-    labels.iter().for_each(|(_, value)| truncate_label_value(value).hash(&mut hasher));
-    hasher.finish()
-}
-
-/// Maximum length of a label value in bytes: that of a host name.
-const MAX_LABEL_VALUE_BYTES: usize = 255;
-
-/// Truncates a label value, except for the text of an alert, which has a limit of its own.
-fn limit_label_value<'a>(name: &str, value: &'a str) -> &'a str {
-    if matches!(name, "text" | "more_steps") { value } else { truncate_label_value(value) }
-}
-
-/// Truncates a label value to [`MAX_LABEL_VALUE_BYTES`], at the end of a character.
-fn truncate_label_value(value: &str) -> &str {
-    if value.len() <= MAX_LABEL_VALUE_BYTES {
-        return value;
-    }
-    (0..=MAX_LABEL_VALUE_BYTES).rev().find_map(|end| value.get(..end)).unwrap_or_default()
-}
 
 /// Reads the value of the member at this index, if the source is one with a single value per node.
 fn read_node_value(source: SampleSource, result: &PollResult, index: usize) -> Option<SampleValue> {
@@ -240,16 +202,5 @@ fn read_labelled_values(
         (SampleSource::KnownNodeBy(_, read), _) => read(result, member, emit),
         (SampleSource::NodeBy(_, read), Some(snapshot)) => read(snapshot, emit),
         _ => {}
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn truncates_long_label_values_between_characters() {
-        assert_eq!(truncate_label_value(&"é".repeat(200)), "é".repeat(127));
-        assert_eq!(truncate_label_value("short"), "short");
     }
 }

@@ -1,0 +1,109 @@
+//! Encodes the labels of a sample, and limits the length of their values.
+
+use std::fmt::{Result, Write};
+use std::hash::{BuildHasher, Hash, Hasher};
+
+use foldhash::fast::FixedState;
+use prometheus_client::encoding::{EncodeLabel, EncodeLabelSet, LabelSetEncoder};
+
+/// The labels that all series of a cluster or of a node have, as they appear in the exposition. They are formatted once for each
+/// scrape.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(super) struct CommonLabels(String);
+
+impl CommonLabels {
+    pub(super) fn from_cluster(cluster: &str) -> Self {
+        Self(["redis_cluster=\"", &escape(cluster), "\""].concat())
+    }
+
+    pub(super) fn with_node(&self, node: &str) -> Self {
+        Self([&self.0, ",redis_node=\"", &escape(node), "\""].concat())
+    }
+}
+
+fn escape(value: &str) -> String {
+    value.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n")
+}
+
+/// Labels of one sample.
+pub(super) struct SampleLabels<'a> {
+    pub(super) common: &'a CommonLabels,
+    /// The labels that only this metric has.
+    pub(super) extra: &'a [(&'a str, &'a str)],
+}
+
+impl EncodeLabelSet for SampleLabels<'_> {
+    fn encode(&self, encoder: &mut LabelSetEncoder<'_>) -> Result {
+        // In both text formats, the library writes the name of a label unchanged.
+        encoder.encode_label().encode_label_key()?.write_str(&self.common.0)?;
+        self.extra.iter().try_for_each(|(name, value)| {
+            (*name, limit_label_value(name, value)).encode(encoder.encode_label())
+        })
+    }
+}
+
+/// Returns a hash of the label values as exported, by which duplicate series are recognised.
+pub(super) fn hash_label_values(labels: &[(&str, &str)]) -> u64 {
+    let mut hasher = FixedState::default().build_hasher();
+    labels.iter().for_each(|(_, value)| truncate_label_value(value).hash(&mut hasher));
+    hasher.finish()
+}
+
+/// Maximum length of a label value in bytes: that of a host name.
+const MAX_LABEL_VALUE_BYTES: usize = 255;
+
+/// Truncates a label value, except for the text of an alert, which has a limit of its own.
+fn limit_label_value<'a>(name: &str, value: &'a str) -> &'a str {
+    if matches!(name, "text" | "more_steps") { value } else { truncate_label_value(value) }
+}
+
+/// Truncates a label value to [`MAX_LABEL_VALUE_BYTES`], at the end of a character.
+fn truncate_label_value(value: &str) -> &str {
+    if value.len() <= MAX_LABEL_VALUE_BYTES {
+        return value;
+    }
+    (0..=MAX_LABEL_VALUE_BYTES).rev().find_map(|end| value.get(..end)).unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use prometheus_client::metrics::family::Family;
+    use prometheus_client::metrics::gauge::Gauge;
+    use prometheus_client::registry::Registry;
+
+    use super::*;
+    use crate::metrics::ExpositionFormat;
+
+    impl EncodeLabelSet for CommonLabels {
+        fn encode(&self, encoder: &mut LabelSetEncoder<'_>) -> Result {
+            SampleLabels { common: self, extra: &[("type", "x")] }.encode(encoder)
+        }
+    }
+
+    fn encode<L: EncodeLabelSet + Clone + Hash + Eq + std::fmt::Debug + Send + Sync + 'static>(
+        labels: L,
+    ) -> [String; 2] {
+        let (family, mut registry) = (Family::<L, Gauge>::default(), Registry::default());
+        family.get_or_create(&labels).set(1);
+        registry.register("name", "help", family);
+        [ExpositionFormat::OpenMetrics, ExpositionFormat::PrometheusText]
+            .map(|format| format.encode_to_string(&registry))
+    }
+
+    #[test]
+    fn common_labels_are_written_as_the_library_writes_them() {
+        for text in ["", "shop", "a\\b\"c\nd\\n", "\"},x=\"ü"] {
+            let common = CommonLabels::from_cluster(text).with_node(text);
+            assert_eq!(
+                encode(common),
+                encode([("redis_cluster", text), ("redis_node", text), ("type", "x")])
+            );
+        }
+    }
+
+    #[test]
+    fn truncates_long_label_values_between_characters() {
+        assert_eq!(truncate_label_value(&"é".repeat(200)), "é".repeat(127));
+        assert_eq!(truncate_label_value("short"), "short");
+    }
+}
