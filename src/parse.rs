@@ -102,7 +102,10 @@ pub(crate) fn parse_replies_with_cause(
         slowlog_length: parser.parse(CommandId::SlowlogLen, scalars::parse_count),
         latency_events: parser.parse(CommandId::LatencyLatest, latency_latest::parse_latency_events),
         command_stats_at: command_stats.is_ok().then_some(replies.queried_at),
-        command_counts: command_stats.as_deref().ok().map(|stats| Arc::new(CommandCounts::from_info(stats))),
+        command_counts: command_stats.as_deref().ok().map(|stats| {
+            let previous = previous.and_then(|previous| previous.command_counts.as_deref());
+            Arc::new(CommandCounts::from_info(stats, previous, |text| cache.find_command_name(text)))
+        }),
         command_stats,
         latency_stats: parser.parse(CommandId::LatencyStats, |reply| info::parse_info(reply, Info::parse)),
         slot_key_counts: counts.filter_map(|(slot, reply)| Some((*slot, reply.unsigned()?))).collect(),

@@ -15,6 +15,7 @@ mod flood_limit;
 mod host_names;
 mod key_counts;
 mod local_commands;
+mod new_addresses;
 mod nodes;
 mod other_clusters;
 mod own_pauses;
@@ -56,7 +57,9 @@ use connection_probes::Prober;
 use endpoint_names::EndpointNames;
 use host_names::HostNameReader;
 use key_counts::KeyCounter;
-use nodes::Nodes;
+use new_addresses::NewAddresses;
+use nodes::{Kept, Nodes};
+use other_clusters::LastCompleteList;
 pub use other_clusters::OtherClusters;
 use own_pauses::record_own_pauses;
 use problem_log::ProblemLog;
@@ -89,8 +92,8 @@ pub struct Poller {
     schedule: Schedule,
     seeds: Seeds,
     nodes: Nodes,
-    /// Other addresses of members that were queried since the last slow poll.
-    tried_addresses: BTreeSet<Target>,
+    new_addresses: NewAddresses,
+    last_complete_list: LastCompleteList,
     key_counter: KeyCounter,
     prober: Prober,
     endpoint_names: EndpointNames,
@@ -128,7 +131,8 @@ impl Poller {
             host_name_reader: HostNameReader::new(Arc::clone(&resolver), Arc::clone(cluster)),
             seeds: Seeds::new(cluster, resolver),
             nodes: Nodes::new(poll_settings, Arc::clone(&connector)),
-            tried_addresses: BTreeSet::new(),
+            new_addresses: NewAddresses::default(),
+            last_complete_list: LastCompleteList::default(),
             key_counter: KeyCounter::new(
                 poll_settings.sweep_interval,
                 Arc::clone(&connector),
@@ -157,7 +161,13 @@ impl Poller {
     /// because those of a thousand nodes need more memory than everything else that is kept.
     #[must_use]
     pub fn with_replies(mut self) -> Self {
-        self.nodes.keeps_replies = true;
+        self.nodes.kept = Kept::Replies;
+        self
+    }
+
+    /// Leaves out of the snapshots what the exporter itself does not read.
+    pub(crate) fn with_small_snapshots(mut self) -> Self {
+        self.nodes.kept = Kept::UsedValues;
         self
     }
 
@@ -240,7 +250,7 @@ impl Poller {
         self.host_name_reader.collect_results(&mut self.history);
         let result = self.run_checks(snapshots).await;
 
-        self.context.other_clusters.set_ids(&result.cluster, &result.view);
+        self.context.other_clusters.set_ids(&result.cluster, &result.view.ids().collect());
         self.hot_slot_reader.read_busy_nodes(&result, &mut self.schedule, &mut self.history.hot_slots);
         self.client_list_reader.read_old_primaries(&result, &self.nodes.connector);
         self.blocked_client_reader.read_suspects(&result, &self.nodes.connector);
@@ -279,7 +289,7 @@ impl Poller {
         let mut poll = Snapshots { polled_at: now(), ..Snapshots::default() };
         let slow = self.schedule.start_poll(poll.polled_at);
         if slow {
-            self.tried_addresses.clear();
+            self.new_addresses.start_slow_poll();
         }
         self.key_counter.collect_results(&mut self.schedule);
         let last_poll = self.history.last_poll().map(Arc::as_ref);
@@ -293,7 +303,7 @@ impl Poller {
         let members = last.map_or(0, |view| view.members.len());
         let mut replies = self.query_round(&known, members, unresolved, &mut poll).await;
         let (mut view, mut poll) = self.join(poll).await;
-        let new = self.find_new_addresses(&view, &known);
+        let new = self.new_addresses.find(&view, &known, &self.settings.naming);
         if !new.is_empty() {
             let members = members.max(view.members.len());
             replies.extend(self.query_round(&new, members, Vec::new(), &mut poll).await);
@@ -302,6 +312,8 @@ impl Poller {
         view.facts.uses_tls = self.nodes.connector.uses_tls();
         view.tls_options.clone_from(&self.tls_options);
         self.seeds.record_members(&view);
+        let (others, last) = (&self.context.other_clusters, &mut self.last_complete_list);
+        poll.other_clusters = others.list_for_checks(&self.settings.cluster, &view, last);
         (replies, Snapshots { joined: Some(view), wall_clock: system_clock::wall_clock(), ..poll })
     }
 
@@ -334,29 +346,13 @@ impl Poller {
     async fn join(&self, mut poll: Snapshots) -> (ClusterView, Snapshots) {
         poll.duration = now().duration_since(poll.polled_at);
         poll.seeds = Some(self.seeds.addresses());
-        poll.other_clusters = self.context.other_clusters.ids_of_others(&self.settings.cluster);
         let (settings, previous) = (Arc::clone(&self.settings), self.history.last_view.clone());
+        let known = previous.iter().flat_map(|view| view.ids());
+        poll.other_clusters = self.context.other_clusters.list_sharing(&settings.cluster, known);
         self.nodes
             .worker
             .run(poll.nodes.len(), move || (poll.join(&settings, previous.as_deref()), poll))
             .await
-    }
-
-    /// The addresses of members that are not `known`. Once for each slow poll also other addresses at which peers reach a member:
-    /// another server with the same id may reply there, or a node whose address for clients is wrong.
-    fn find_new_addresses(&mut self, view: &ClusterView, known: &BTreeSet<Target>) -> BTreeSet<Target> {
-        let mut targets: Vec<_> = view.members.iter().filter_map(|member| member.target.clone()).collect();
-        let naming = &self.settings.naming;
-        let of_peers = view.other_addresses();
-        let of_peers =
-            of_peers.filter_map(|row| Some(naming.translate(row.address.as_ref()?, row.hostname.as_deref())));
-        let of_replicas = view.owners().filter_map(|owner| view.find_replication_address(owner));
-        for target in of_peers.chain(of_replicas.map(|address| naming.translate(&address, None))) {
-            if self.tried_addresses.insert(target.clone()) {
-                targets.push(target);
-            }
-        }
-        targets.into_iter().filter(|target| !known.contains(target)).collect()
     }
 
     /// Sends CLUSTER SLOT-STATS for all slots to every primary of `view`. Nodes that do not have the command, or may not run it,

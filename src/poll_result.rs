@@ -142,7 +142,7 @@ pub struct Snapshots {
     pub nodes: Vec<Arc<NodeSnapshot>>,
     /// Addresses of the seeds; `None` for recorded replies.
     pub seeds: Option<Vec<SeedAddress>>,
-    /// Node ids of the other configured clusters, by cluster.
+    /// Node ids of the other configured clusters, by cluster. Unchanged clusters that have no node of this poll may be left out.
     pub other_clusters: Vec<(Arc<str>, Arc<BTreeSet<NodeId>>)>,
     /// Start of the poll.
     pub polled_at: MonotonicTime,

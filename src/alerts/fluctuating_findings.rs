@@ -74,9 +74,12 @@ impl FluctuatingFindings {
         let problems = self.problems.entry(code).or_default();
         let mut absent = std::mem::take(problems);
         let (mut open, mut unconfirmed) = (Vec::new(), None);
-        for finding in findings {
-            let (key, fluctuation) = (finding.subject.key(), finding.fluctuation);
-            let known = absent.remove(&key).into_iter().chain(take_overlapping(&mut absent, &finding));
+        // Most findings have the same subject as before. Taking these first leaves few problems to compare with each finding.
+        let keys = Vec::from_iter(findings.iter().map(|finding| finding.subject.key()));
+        let same = Vec::from_iter(keys.iter().map(|key| absent.remove(key)));
+        for (finding, key, same) in itertools::izip!(findings, keys, same) {
+            let fluctuation = finding.fluctuation;
+            let known = same.into_iter().chain(take_overlapping(&mut absent, &finding));
             let known = known.max_by_key(|problem| (problem.is_confirmed, problem.has_returned));
             let Some(fluctuation) = fluctuation else {
                 open.push(finding);

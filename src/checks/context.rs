@@ -30,7 +30,7 @@ pub struct Context<'a> {
     pub expect: &'a Expect,
     /// Time between polls.
     pub interval: Duration,
-    /// The other configured clusters: name and node ids.
+    /// The other configured clusters: name and node ids. Those that have no node of this view may be left out.
     pub other_clusters: &'a [(Arc<str>, Arc<BTreeSet<NodeId>>)],
     /// How the checks are configured.
     overrides: &'a BTreeMap<String, CheckSettings>,
@@ -40,8 +40,6 @@ pub struct Context<'a> {
     node_timeout: f64,
     /// The replying nodes by host; computed on first use.
     hosts: OnceCell<Hosts<'a>>,
-    /// The replying nodes by shard, replicas first; computed on first use.
-    shards: OnceCell<BTreeMap<&'a str, Vec<Node<'a>>>>,
 }
 
 /// Counts the voting primaries with a node table in this poll, and all. If no primary owns slots, all primaries count as
@@ -79,7 +77,6 @@ impl<'a> Context<'a> {
             voter_counts: count_voters(view),
             node_timeout: view.node_timeout(),
             hosts: OnceCell::new(),
-            shards: OnceCell::new(),
         }
     }
 
@@ -238,11 +235,8 @@ impl<'a> Context<'a> {
 
     /// The nodes of the same shard that reply, replicas first.
     pub(in crate::checks) fn nodes_of_shard(&self, member: &Member) -> Vec<Node<'a>> {
-        let shards = self.shards.get_or_init(|| {
-            let nodes = self.replying_nodes().sorted_by_key(|node| node.member.is_primary());
-            group_by(nodes, |node| &*node.member.shard)
-        });
-        shards.get(&*member.shard).cloned().unwrap_or_default()
+        let nodes = self.replying_nodes().filter(|node| node.member.shard == member.shard);
+        nodes.sorted_by_key(|node| node.member.is_primary()).collect()
     }
 
     /// Bytes by which a node may grow until the memory of its host is as full as allowed, if the other nodes there grow by as

@@ -198,7 +198,7 @@ fn has_slower_calls(command: &CommandTime, calls_before: Option<f64>, call_befor
 
 /// A command that takes most of the time of a script, if all of that command's time is spent in it.
 fn describe_inner_command(script: &CommandTime, time: &TimeUse) -> Option<String> {
-    let inner = time.commands.get(1).filter(|inner| script.is_script() && !inner.is_script())?;
+    let inner = time.commands.get(1).filter(|inner| script.name.is_script() && !inner.name.is_script())?;
     let is_inside = script.share + inner.share > time.total() + inner.share / 2.0;
     (is_inside && inner.share > script.share / 2.0)
         .then(|| format!(", mostly in {}", format_command(&inner.name)))

@@ -14,17 +14,14 @@ use super::time::{MonotonicTime, WallTime};
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub struct NodeId([u8; 20]);
 
-/// The order of the bytes. Ids are random, so the first eight nearly always decide, and comparing them as a number needs no call.
+/// The order of the bytes. Comparing them as two numbers needs no call.
 impl Ord for NodeId {
     #[inline]
     fn cmp(&self, other: &Self) -> Ordering {
-        let [start, other_start] =
-            [self, other].map(|id| id.0.first_chunk().map(|it| u64::from_be_bytes(*it)));
-        match start.cmp(&other_start) {
-            Ordering::Equal if self == other => Ordering::Equal,
-            Ordering::Equal => self.0.cmp(&other.0),
-            order => order,
-        }
+        let to_numbers = |Self([start @ .., a, b, c, d]): Self| {
+            (u128::from_be_bytes(start), u32::from_be_bytes([a, b, c, d]))
+        };
+        to_numbers(*self).cmp(&to_numbers(*other))
     }
 }
 

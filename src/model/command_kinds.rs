@@ -4,13 +4,14 @@
 //! command of this exporter, of another one or of a health probe is a request. Servers count the commands inside scripts like
 //! all others, so these cannot be left out.
 
-use std::sync::LazyLock;
+use std::borrow::Borrow;
+use std::ops::Deref;
+use std::sync::Arc;
 
-use foldhash::fast::FixedState;
-use hashbrown::HashMap;
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 /// What a command is for.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum CommandKind {
     /// A request that runs a script or function.
     Script,
@@ -60,68 +61,100 @@ const MODULE_WRITES: &str =
 const NOT_IN_SCRIPTS: &str = "discard exec function multi psubscribe punsubscribe script ssubscribe subscribe sunsubscribe \
     unsubscribe unwatch watch";
 
-/// The properties of a command, from the lists above.
-#[derive(Clone, Copy)]
+/// The name of a command in INFO commandstats, such as `get` or `client|setinfo`, with its properties. These are looked up once,
+/// and clones share them. Names are ordered by their text.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct CommandName(Arc<Properties>);
+
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Properties {
+    name: Box<str>,
     kind: CommandKind,
     is_replicated: bool,
-    is_write: bool,
     is_allowed_in_scripts: bool,
 }
 
-const UNLISTED: Properties = Properties {
-    kind: CommandKind::Request,
-    is_replicated: true,
-    is_write: false,
-    is_allowed_in_scripts: true,
-};
-
-/// The lists by command. Every poll looks up each command that a node has run.
-static PROPERTIES: LazyLock<HashMap<&str, Properties, FixedState>> = LazyLock::new(|| {
-    let mut all = HashMap::default();
-    let mut mark = |names: &'static str, change: fn(&mut Properties)| {
-        names.split(' ').for_each(|name| change(all.entry(name).or_insert(UNLISTED)));
-    };
-    mark(SCRIPTS, |it| it.kind = CommandKind::Script);
-    mark("auth hello", |it| it.kind = CommandKind::Login);
-    mark(OVERHEAD, |it| it.kind = CommandKind::Overhead);
-    mark(OVERHEAD_SUBCOMMANDS, |it| it.kind = CommandKind::Overhead);
-    mark(REQUEST_SUBCOMMANDS, |it| it.kind = CommandKind::Request);
-    mark(NOT_REPLICATED, |it| it.is_replicated = false);
-    mark(WRITES, |it| it.is_write = true);
-    mark(NOT_IN_SCRIPTS, |it| it.is_allowed_in_scripts = false);
-    all
-});
-
-impl CommandKind {
-    /// The kind of a command by its name in INFO commandstats, such as `get` or `client|setinfo`.
-    pub(crate) fn from_name(name: &str) -> Self {
-        PROPERTIES.get(name).copied().unwrap_or_else(|| find_properties(name)).kind
+impl CommandName {
+    pub(crate) fn new(name: &str) -> Self {
+        let command = remove_subcommand(name);
+        let kind = match command {
+            _ if is_listed(REQUEST_SUBCOMMANDS, name) => CommandKind::Request,
+            _ if is_listed(OVERHEAD_SUBCOMMANDS, name) || is_listed(OVERHEAD, command) => {
+                CommandKind::Overhead
+            }
+            _ if is_listed(SCRIPTS, command) => CommandKind::Script,
+            "auth" | "hello" => CommandKind::Login,
+            _ => CommandKind::Request,
+        };
+        Self(Arc::new(Properties {
+            name: name.into(),
+            kind,
+            is_replicated: !is_listed(NOT_REPLICATED, command),
+            is_allowed_in_scripts: !is_listed(NOT_IN_SCRIPTS, command),
+        }))
     }
 
-    pub(crate) fn is_request(self) -> bool {
-        matches!(self, Self::Script | Self::Request)
+    pub(crate) fn kind(&self) -> CommandKind {
+        self.0.kind
+    }
+
+    pub(crate) fn is_request(&self) -> bool {
+        matches!(self.0.kind, CommandKind::Script | CommandKind::Request)
+    }
+
+    pub(crate) fn is_script(&self) -> bool {
+        self.0.kind == CommandKind::Script
+    }
+
+    /// Whether the calls of this request on a replica come from clients. The others may be the writes of its primary.
+    pub(crate) fn is_sent_to_replicas_by_clients(&self) -> bool {
+        !self.0.is_replicated || self.is_script()
+    }
+
+    /// Whether it is a request that a script can call.
+    pub(crate) fn is_callable_in_scripts(&self) -> bool {
+        self.0.kind == CommandKind::Request && self.0.is_allowed_in_scripts
+    }
+
+    /// Whether a clone of it exists.
+    pub(crate) fn is_shared(&self) -> bool {
+        Arc::strong_count(&self.0) > 1
     }
 }
 
-/// Whether the calls of a request on a replica come from clients. The others may be the writes of its primary.
-pub(crate) fn is_sent_to_replicas_by_clients(name: &str) -> bool {
-    let properties = find_properties(name);
-    !properties.is_replicated || properties.kind == CommandKind::Script
+impl Deref for CommandName {
+    type Target = str;
+
+    fn deref(&self) -> &str {
+        &self.0.name
+    }
+}
+
+/// Stores the text.
+impl Serialize for CommandName {
+    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+        to.serialize_str(self)
+    }
+}
+
+impl<'de> Deserialize<'de> for CommandName {
+    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
+        Ok(Self::new(&String::deserialize(from)?))
+    }
+}
+
+impl Borrow<str> for CommandName {
+    fn borrow(&self) -> &str {
+        self
+    }
 }
 
 /// Whether a command is known to write to keys. A replica redirects it even after `READONLY`.
 pub(crate) fn is_write(name: &str) -> bool {
     match name.split_once('.') {
         Some((_, verb)) => MODULE_WRITES.split(' ').any(|ending| verb.to_ascii_lowercase().ends_with(ending)),
-        None => find_properties(name).is_write,
+        None => is_listed(WRITES, remove_subcommand(name)),
     }
-}
-
-/// Whether a script can call a request.
-pub(crate) fn is_callable_in_scripts(name: &str) -> bool {
-    let properties = find_properties(name);
-    properties.is_allowed_in_scripts && properties.kind != CommandKind::Script
 }
 
 /// Writes the name of a command in INFO commandstats as people write it: `CLUSTER NODES`.
@@ -129,10 +162,18 @@ pub(crate) fn format_command(name: &str) -> String {
     name.chars().take(40).collect::<String>().replace('|', " ").to_uppercase()
 }
 
-/// The properties of a command, whatever its subcommand is.
-fn find_properties(name: &str) -> Properties {
-    let command = name.split_once('|').map_or(name, |(command, _)| command);
-    PROPERTIES.get(command).copied().unwrap_or(UNLISTED)
+fn remove_subcommand(name: &str) -> &str {
+    name.split_once('|').map_or(name, |(command, _)| command)
+}
+
+/// Whether a name is one of the words of a list.
+fn is_listed(list: &str, name: &str) -> bool {
+    let is_edge = |index: Option<usize>| {
+        matches!(index.and_then(|index| list.as_bytes().get(index)), None | Some(b' '))
+    };
+    let mut starts = memchr::memmem::find_iter(list.as_bytes(), name);
+    !name.contains(' ')
+        && starts.any(|start| is_edge(start.checked_sub(1)) && is_edge(Some(start + name.len())))
 }
 
 #[cfg(test)]
@@ -145,8 +186,15 @@ mod tests {
             ["client|setinfo", "cluster|nodes", "cluster|slots", "script|load", "json.get", "fcall", "hello"];
         let (overhead, request) = (CommandKind::Overhead, CommandKind::Request);
         assert_eq!(
-            kinds.map(CommandKind::from_name),
+            kinds.map(|name| CommandName::new(name).kind()),
             [overhead, overhead, request, request, request, CommandKind::Script, CommandKind::Login]
         );
+    }
+
+    #[test]
+    fn finds_only_whole_words_of_a_list() {
+        let found = ["get", "set", "del", "hget", "et", "ge", "", "get hset"]
+            .map(|name| is_listed("get hset set del", name));
+        assert_eq!(found, [true, true, true, false, false, false, false, false]);
     }
 }

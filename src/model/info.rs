@@ -1,11 +1,12 @@
 //! Lines `key:value` of INFO and CLUSTER INFO. Values stay text and are found by key.
 
-use std::hash::BuildHasher;
+use std::hash::{BuildHasher, Hasher};
 use std::ops::Range;
 use std::sync::Arc;
 
 use foldhash::fast::RandomState;
 use hashbrown::HashTable;
+use itertools::{Either, Itertools};
 
 /// A number as the server wrote it.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -55,6 +56,20 @@ pub struct InfoLayout {
     /// The number of the first line with each key, by the hash of the key.
     lines: HashTable<u32>,
     hasher: RandomState,
+    /// The first byte of each key and its line, sorted. A search by prefix reads only the keys with its first byte.
+    initials: Box<[(u8, u32)]>,
+    /// The numbers of the lines of [`ProcessField`].
+    process_lines: [Option<usize>; 3],
+    /// The names in the headings.
+    sections: Box<[Box<str>]>,
+}
+
+/// The fields that show a restart or a reset. Each tracker reads them, so their lines are looked up only once.
+#[derive(Clone, Copy)]
+pub(crate) enum ProcessField {
+    RunId,
+    Uptime,
+    Commands,
 }
 
 #[derive(Clone, Copy)]
@@ -63,8 +78,6 @@ struct Key {
     piece: u32,
     key: u32,
     colon: u32,
-    /// The first two bytes of the key. A search by prefix compares them first.
-    head: [u8; 2],
 }
 
 impl InfoLayout {
@@ -76,8 +89,7 @@ impl InfoLayout {
             pieces.push_str(text.get(copied..line.value.start).unwrap_or_default());
             let colon = pieces.len() - 1;
             let key = colon - line.key.len();
-            let head = pieces.as_bytes()[key..].first_chunk().copied().unwrap_or_default();
-            keys.push(Key { piece: piece as u32, key: key as u32, colon: colon as u32, head });
+            keys.push(Key { piece: piece as u32, key: key as u32, colon: colon as u32 });
             copied = line.value.end;
             values.push(text.get(line.value).unwrap_or_default());
         }
@@ -86,31 +98,40 @@ impl InfoLayout {
     }
 
     fn new(text: Box<str>, keys: Box<[Key]>) -> Self {
-        let mut layout = Self { text, keys, lines: HashTable::new(), hasher: RandomState::default() };
+        let sections = text.lines().filter_map(|line| line.strip_prefix("# ")).map(Box::from).collect();
+        let initials = (0..).zip(&keys).map(|(line, key)| (text.as_bytes()[key.key as usize], line));
+        let initials = initials.sorted_unstable().collect();
+        let (lines, hasher) = (HashTable::new(), RandomState::default());
+        let mut layout = Self { text, keys, lines, hasher, initials, process_lines: [None; 3], sections };
         let mut lines = HashTable::with_capacity(layout.keys.len());
         for line in 0..layout.keys.len() as u32 {
             let name = layout.name_at(line);
-            let rehash = |other: &u32| layout.hasher.hash_one(layout.name_at(*other));
+            let rehash = |other: &u32| layout.hash_key(layout.name_at(*other));
             lines.entry(rehash(&line), |other| layout.name_at(*other) == name, rehash).or_insert(line);
         }
         layout.lines = lines;
+        layout.process_lines =
+            ["run_id", "uptime_in_seconds", "total_commands_processed"].map(|key| layout.find_line(key));
         layout
     }
 
     /// The number of the first line with this key.
     pub(super) fn find_line(&self, name: &str) -> Option<usize> {
-        let line = self.lines.find(self.hasher.hash_one(name), |line| self.name_at(*line) == name)?;
+        let line =
+            self.lines.find(self.hash_key(name.as_bytes()), |line| self.name_at(*line) == name.as_bytes())?;
         Some(*line as usize)
     }
 
-    /// Number of lines with a key.
-    pub(super) fn count_lines(&self) -> usize {
-        self.keys.len()
+    fn hash_key(&self, key: &[u8]) -> u64 {
+        let mut hasher = self.hasher.build_hasher();
+        hasher.write(key);
+        hasher.finish()
     }
 
     /// The key of a line.
-    pub(super) fn name_at(&self, line: u32) -> &str {
-        self.key_name(self.keys[line as usize])
+    fn name_at(&self, line: u32) -> &[u8] {
+        let key = self.keys[line as usize];
+        &self.text.as_bytes()[key.key as usize..key.colon as usize]
     }
 
     /// Extracts the values from a text of this layout; `None` if the text has another layout.
@@ -125,8 +146,9 @@ impl InfoLayout {
             let piece = &pieces[key.piece as usize..=key.colon as usize];
             let rest = bytes.get(position..)?.strip_prefix(piece)?;
             let start = position + piece.len();
-            // Values are a few bytes long: a plain loop over them is faster than memchr.
-            let line = rest.iter().position(|byte| *byte == b'\n').unwrap_or(rest.len());
+            // Most values are a few bytes long: a plain loop over them is faster than memchr.
+            let line = rest.iter().take(12).position(|byte| *byte == b'\n');
+            let line = line.or_else(|| memchr::memchr(b'\n', rest)).unwrap_or(rest.len());
             let ends_in_cr = line > 0 && rest[line - 1] == b'\r';
             position = start + line - usize::from(ends_in_cr);
             values.push(text.get(start..position)?);
@@ -181,12 +203,22 @@ impl Info {
         Self { values: values.text.into_boxed_str(), ends: values.ends.into_boxed_slice(), layout }
     }
 
+    /// The same keys with empty values.
+    pub(crate) fn without_values(&self) -> Self {
+        Self {
+            values: Box::default(),
+            ends: vec![0; self.ends.len()].into(),
+            layout: Arc::clone(&self.layout),
+        }
+    }
+
     /// The layout, with which similar texts can be parsed faster.
     pub fn layout(&self) -> &Arc<InfoLayout> {
         &self.layout
     }
 
-    fn value_at(&self, line: usize) -> &str {
+    /// The value in a line.
+    pub(super) fn value_at(&self, line: usize) -> &str {
         let start = line.checked_sub(1).map_or(0, |previous| self.ends[previous]);
         self.values.get(start as usize..self.ends[line] as usize).unwrap_or_default()
     }
@@ -203,29 +235,42 @@ impl Info {
 
     /// The value as an unsigned integer; `None` from 2^63 on, as in [`parse_number`].
     pub fn unsigned(&self, field: &str) -> Option<u64> {
-        self.text(field)?.parse().ok().filter(|number| *number <= i64::MAX as u64)
+        parse_unsigned(self.text(field)?)
+    }
+
+    /// The value of one of the most used fields, as text.
+    pub(crate) fn process_text(&self, field: ProcessField) -> Option<&str> {
+        Some(self.value_at(self.layout.process_lines[field as usize]?))
+    }
+
+    /// The same as in [`Self::unsigned`].
+    pub(crate) fn process_count(&self, field: ProcessField) -> Option<u64> {
+        parse_unsigned(self.process_text(field)?)
     }
 
     /// All lines, in the server's order.
     pub fn iter(&self) -> impl Iterator<Item = (&str, &str)> {
-        self.with_prefix("")
+        self.layout
+            .keys
+            .iter()
+            .enumerate()
+            .map(|(line, key)| (self.layout.key_name(*key), self.value_at(line)))
     }
 
     /// The lines whose keys begin with `prefix`: the rest of the key, and the value.
     pub fn with_prefix<'a>(&'a self, prefix: &'a str) -> impl Iterator<Item = (&'a str, &'a str)> {
-        let head = prefix.as_bytes().first_chunk();
-        let keys = self.layout.keys.iter().enumerate();
-        let keys = keys.filter(move |(_, key)| head.is_none_or(|head| *head == key.head));
-        keys.filter_map(move |(line, key)| {
-            Some((self.layout.key_name(*key).strip_prefix(prefix)?, self.value_at(line)))
-        })
+        let Some(&initial) = prefix.as_bytes().first() else { return Either::Left(self.iter()) };
+        let initials = &self.layout.initials;
+        let lines = initials[initials.partition_point(|(other, _)| *other < initial)..].iter();
+        Either::Right(lines.take_while(move |(other, _)| *other == initial).filter_map(move |(_, line)| {
+            let key = self.layout.key_name(self.layout.keys[*line as usize]);
+            Some((key.strip_prefix(prefix)?, self.value_at(*line as usize)))
+        }))
     }
 
     /// Whether the text has the heading `# name`, even without lines below it.
     pub fn has_section(&self, name: &str) -> bool {
-        let text = self.layout.text.as_bytes();
-        let mut starts = memchr::memmem::find_iter(text, name);
-        starts.any(|start| matches!(text[..start], [b'#', b' '] | [.., b'\n', b'#', b' ']))
+        self.layout.sections.iter().any(|section| section.starts_with(name))
     }
 }
 
@@ -261,6 +306,18 @@ pub fn parse_number(text: &str) -> Option<Number> {
     }
     let n = text.parse::<f64>().ok().filter(|n| n.is_finite())?;
     Some(Number::Float(n))
+}
+
+fn parse_unsigned(text: &str) -> Option<u64> {
+    text.parse().ok().filter(|number| *number <= i64::MAX as u64)
+}
+
+/// Parses decimal digits; `None` without any, with another byte, or if the number is too large.
+pub(crate) fn parse_digits(digits: &[u8]) -> Option<u64> {
+    let add = |number: u64, digit: &u8| {
+        number.checked_mul(10)?.checked_add(digit.is_ascii_digit().then(|| u64::from(digit - b'0'))?)
+    };
+    digits.iter().try_fold(0, add).filter(|_| !digits.is_empty())
 }
 
 /// Finds the value of `key` in `k=v,k=v`. Newer servers add keys.

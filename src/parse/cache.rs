@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use crate::model::address::Target;
 use crate::model::cluster_nodes::NodeTable;
+use crate::model::command_kinds::CommandName;
 use crate::model::info::{Info, InfoLayout};
 use crate::model::node_snapshot::Settings;
 
@@ -14,8 +15,9 @@ pub struct ParseCache {
     pub(super) node_tables: NodeTables,
     pub(super) info_layouts: LayoutCache,
     pub(super) cluster_info_layouts: LayoutCache,
-    pub(super) settings: Interner<Settings>,
+    pub(super) settings: KnownSettings,
     pub(super) user_names: Interner<BTreeSet<String>>,
+    command_names: BTreeSet<CommandName>,
 }
 
 impl ParseCache {
@@ -24,10 +26,24 @@ impl ParseCache {
         self.node_tables.remove_unused();
         self.info_layouts.remove_unused();
         self.cluster_info_layouts.remove_unused();
-        self.settings.remove_unused();
+        self.settings.retain(|_, settings| is_in_use(settings));
         self.user_names.remove_unused();
+        self.command_names.retain(CommandName::is_shared);
+    }
+
+    /// Returns the name of a command, which all nodes share.
+    pub(super) fn find_command_name(&mut self, text: &str) -> CommandName {
+        if let Some(known) = self.command_names.get(text) {
+            return known.clone();
+        }
+        let name = CommandName::new(text);
+        self.command_names.insert(name.clone());
+        name
     }
 }
+
+/// Known settings by fingerprint.
+pub(super) type KnownSettings = BTreeMap<u64, Arc<Settings>>;
 
 /// Known node tables by fingerprint.
 pub(super) type NodeTables = PollCache<u64, Arc<NodeTable>>;

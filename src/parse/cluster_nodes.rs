@@ -18,6 +18,7 @@ use crate::model::cluster_nodes::{
     ClusterNodes, FailureFlag, NodeId, NodeRow, NodeTable, OpenSlot, Role, SlotDirection,
 };
 use crate::model::errors::ParseError;
+use crate::model::info::parse_digits;
 use crate::model::reply::Reply;
 use crate::model::slots::SlotSet;
 use crate::model::time::{MonotonicTime, WallTime};
@@ -83,7 +84,7 @@ impl<'a> NodeLine<'a> {
 
     /// Time of the last pong, by the server's clock.
     fn last_pong(&self) -> WallTime {
-        WallTime(parse_number(self.pong).unwrap_or(0).saturating_mul(1000))
+        WallTime(parse_digits(self.pong).unwrap_or(0).saturating_mul(1000))
     }
 
     /// Hash of the topology columns. The hashes of all lines are added up, so that their order does not matter.
@@ -208,10 +209,6 @@ fn parse_id(number: usize, text: &[u8]) -> Result<NodeId, ParseError> {
     NodeId::parse(text).ok_or_else(|| error_in_line("a node id of 40 hexadecimal digits", number, text))
 }
 
-fn parse_number(text: &[u8]) -> Option<u64> {
-    std::str::from_utf8(text).ok()?.parse().ok()
-}
-
 fn parse_table(text: &[u8], fingerprint: u64, other: Option<&NodeTable>) -> Result<NodeTable, ParseError> {
     let mut rows = Vec::new();
     for (number, line) in split_lines(text) {
@@ -271,7 +268,7 @@ fn parse_row(number: usize, line: &NodeLine<'_>) -> Result<NodeRow, ParseError> 
         } else {
             Some(parse_id(number, line.primary)?)
         },
-        config_epoch: parse_number(line.epoch)
+        config_epoch: parse_digits(line.epoch)
             .ok_or_else(|| error_in_line("a config epoch", number, line.epoch))?,
         slots: parse_slots(line.owned_slots())
             .ok_or_else(|| error_in_line("slots as n or n-m", number, line.owned_slots()))?,

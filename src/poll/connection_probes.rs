@@ -1,8 +1,9 @@
 //! Probes each node with a new connection, in the background between polls: a node can serve the exporter's old connection and
 //! take no new one. The next poll includes the result.
 //!
-//! Each node is probed once per slow interval, at a random offset of its own. It is probed after every poll while its probes fail,
-//! and once when its replies show a sign of trouble. A node that does not reply is not probed, because polls connect to it anyway.
+//! Each node is probed once per slow interval, after a poll that is chosen at random. It is probed after every poll while its probes
+//! fail, and once when its replies show a sign of trouble. A node that does not reply is not probed, because polls connect to it
+//! anyway. The probes that are due run together, because waking the process for each costs more than the probe.
 //!
 //! A probe performs a full TLS handshake. Any reply is a success, even an error such as `LOADING`, unless it refuses the
 //! connection or demands a password. With `password_command`, a refused password is fetched again before the probe counts as
@@ -41,8 +42,6 @@ pub(super) struct Prober {
 
 struct ProbedNode {
     newest: ConnectionProbe,
-    /// Where within an interval its probes start, from 0 to 1.
-    offset: f64,
     /// When its next regular probe is due.
     due_at: Instant,
     /// The result of [`hash_signs`] in the last poll.
@@ -102,7 +101,7 @@ impl Prober {
         node.newest.clone()
     }
 
-    /// Starts the probes that are due before the next poll. Each waits for its own time.
+    /// Starts the probes that are due before the next poll.
     pub(super) fn start_due(&mut self, view: &ClusterView) {
         let now = Instant::now();
         for replying in view.replying_nodes() {
@@ -111,7 +110,9 @@ impl Prober {
                 continue;
             };
             let signs = hash_signs(replying, view.wall_time());
-            let Some(delay) = node.schedule(now, signs, self.settings) else { continue };
+            if !node.take_turn(now, signs, self.settings) {
+                continue;
+            }
             // A password that stays refused must not run `password_command` with every poll.
             let is_refused =
                 matches!(node.newest, ConnectionProbe::Failed { error: QueryError::Auth(_), .. });
@@ -121,16 +122,16 @@ impl Prober {
                 command: choose_command(replying.snapshot),
                 renewal_age: is_refused.then_some(self.settings.slow_interval),
             };
-            node.running = Some(self.runner.start(probe, delay));
+            node.running = Some(self.runner.start(probe));
         }
     }
 }
 
 impl ProbedNode {
-    /// A node to which a poll has just connected.
+    /// A node to which a poll has just connected. `offset` is where in the slow interval its probes are due, from 0 to 1.
     fn new(now: Instant, offset: f64, slow_interval: Duration) -> Self {
         let due_at = now + slow_interval.mul_f64(offset);
-        Self { newest: ConnectionProbe::Succeeded(None), offset, due_at, signs: None, running: None }
+        Self { newest: ConnectionProbe::Succeeded(None), due_at, signs: None, running: None }
     }
 
     fn add_result(&mut self, result: ProbeResult) {
@@ -149,18 +150,14 @@ impl ProbedNode {
         };
     }
 
-    /// Returns the time until the next probe, if one is due before the next poll.
-    fn schedule(&mut self, now: Instant, signs: u64, settings: Poll) -> Option<Duration> {
+    /// Returns whether a probe is due before the next poll, and then schedules the next regular one.
+    fn take_turn(&mut self, now: Instant, signs: u64, settings: Poll) -> bool {
         let has_new_sign = self.signs.replace(signs).is_some_and(|before| before != signs);
         let (due_at, next_poll) = (self.due_at, now + settings.interval);
         while self.due_at < next_poll {
             self.due_at += settings.slow_interval.max(settings.interval);
         }
-        if has_new_sign || matches!(self.newest, ConnectionProbe::Failed { .. }) {
-            // So early that the next poll has the result, even after a timeout.
-            return Some(settings.interval.saturating_sub(settings.timeout).mul_f64(self.offset));
-        }
-        (due_at < next_poll).then(|| due_at.saturating_duration_since(now))
+        has_new_sign || matches!(self.newest, ConnectionProbe::Failed { .. }) || due_at < next_poll
     }
 }
 
@@ -189,23 +186,23 @@ mod tests {
     use super::*;
 
     /// The seconds at which a node is probed during twelve polls with the default settings.
-    fn list_probes(offset: f64, mut before_poll: impl FnMut(u32, &mut ProbedNode) -> u64) -> Vec<f64> {
+    fn list_probes(offset: f64, mut before_poll: impl FnMut(u32, &mut ProbedNode) -> u64) -> Vec<u64> {
         let (start, settings) = (Instant::now(), Poll::default());
         let mut node = ProbedNode::new(start, offset, settings.slow_interval);
         let mut probes = Vec::new();
         for poll in 0..12 {
             let (signs, since_start) = (before_poll(poll, &mut node), settings.interval * poll);
-            let delay = node.schedule(start + since_start, signs, settings);
-            probes.extend(delay.map(|delay| (since_start + delay).as_secs_f64()));
+            let is_due = node.take_turn(start + since_start, signs, settings);
+            probes.extend(is_due.then_some(since_start.as_secs()));
         }
         probes
     }
 
     #[test]
-    fn probes_once_per_slow_interval_at_the_offset_of_the_node() {
-        assert_eq!(list_probes(0.0, |_, _| 0), [0.0, 30.0]);
-        assert_eq!(list_probes(0.25, |_, _| 0), [7.5, 37.5]);
-        assert_eq!(list_probes(0.75, |_, _| 0), [22.5, 52.5]);
+    fn probes_once_per_slow_interval_after_the_poll_before_its_offset() {
+        assert_eq!(list_probes(0.0, |_, _| 0), [0, 30]);
+        assert_eq!(list_probes(0.25, |_, _| 0), [5, 35]);
+        assert_eq!(list_probes(0.75, |_, _| 0), [20, 50]);
     }
 
     #[test]
@@ -218,7 +215,7 @@ mod tests {
             }
             0
         });
-        assert_eq!(probes, [7.5, 10.75, 15.75, 20.75, 37.5]);
+        assert_eq!(probes, [5, 10, 15, 20, 35]);
     }
 
     #[test]
@@ -230,6 +227,6 @@ mod tests {
 
     #[test]
     fn probes_once_when_a_sign_changes() {
-        assert_eq!(list_probes(0.25, |poll, _| u64::from(poll >= 3)), [7.5, 15.75, 37.5]);
+        assert_eq!(list_probes(0.25, |poll, _| u64::from(poll >= 3)), [5, 15, 35]);
     }
 }

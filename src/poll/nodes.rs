@@ -41,17 +41,31 @@ pub(super) struct Arrived {
     unresolved: usize,
 }
 
+/// What is kept of the replies after they were parsed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Kept {
+    /// The replies to single commands, and the snapshots.
+    Replies,
+    /// The snapshots.
+    Snapshots,
+    /// Only what the exporter itself reads of the snapshots. Users of the library may read more.
+    UsedValues,
+}
+
 impl PolledNodes {
     fn parse(
         replies: Vec<ClassifiedReplies>,
         cache: &mut ParseCache,
         previous: Option<&ClusterView>,
-        keeps_replies: bool,
+        kept: Kept,
     ) -> Self {
         let nodes = replies.iter().map(ClassifiedReplies::as_pair);
         let snapshots = poll_result::parse_all_nodes_with_causes(nodes, cache, previous);
         let mut polled = Self { replies, snapshots };
-        if !keeps_replies {
+        if kept == Kept::UsedValues {
+            polled.snapshots.iter_mut().filter_map(Arc::get_mut).for_each(NodeSnapshot::drop_command_texts);
+        }
+        if kept != Kept::Replies {
             polled.replies.iter_mut().for_each(|node| node.replies.command_replies = Vec::new());
         }
         polled
@@ -74,8 +88,7 @@ pub(super) struct Nodes {
     settings: Poll,
     pub(super) connector: Arc<Connector>,
     clients: BTreeMap<Target, NodeClient>,
-    /// Whether the replies to single commands are kept after they were parsed.
-    pub(super) keeps_replies: bool,
+    pub(super) kept: Kept,
     pub(super) worker: Worker,
 }
 
@@ -85,7 +98,7 @@ impl Nodes {
             settings,
             connector,
             clients: BTreeMap::new(),
-            keeps_replies: false,
+            kept: Kept::Snapshots,
             worker: Worker::default(),
         }
     }
@@ -117,9 +130,11 @@ impl Nodes {
                 client.make_due(CommandId::CommandStats);
             }
             let is_limited = client.is_connected() && targets.len() > self.settings.concurrency;
-            let query = client.query_with_cause(schedule.options(target));
-            // Boxed because an idle socket keeps the waker of its last query, and so the memory of a future that is not boxed.
-            if is_limited { connected.push(query) } else { unlimited.push(Box::pin(query)) }
+            let options = schedule.options(target);
+            // Boxed when it starts, so that a query takes memory only while it runs. An idle socket keeps the waker of its last
+            // query, and so the memory of a future that is not boxed.
+            let query = async move { Box::pin(client.query_with_cause(options)).await };
+            if is_limited { connected.push(query) } else { unlimited.push(query) }
         }
         let limit = ConcurrencyLimit::new(self.settings.concurrency, self.settings.timeout);
         let mut nodes = pin!(select(limit.run_all(connected), unlimited));
@@ -133,7 +148,7 @@ impl Nodes {
                     batch,
                     &mut history.parse_cache,
                     previous,
-                    self.keeps_replies,
+                    self.kept,
                 ));
             }
         }
@@ -171,9 +186,9 @@ impl Nodes {
     async fn parse_replies(&self, history: &mut History, replies: Vec<ClassifiedReplies>) -> PolledNodes {
         // If this future is dropped early, the history loses only parsed replies, which can be parsed again.
         let (mut cache, previous) = (std::mem::take(&mut history.parse_cache), history.last_view.clone());
-        let keeps_replies = self.keeps_replies;
+        let kept = self.kept;
         let parsing = self.worker.run(replies.len(), move || {
-            (PolledNodes::parse(replies, &mut cache, previous.as_deref(), keeps_replies), cache)
+            (PolledNodes::parse(replies, &mut cache, previous.as_deref(), kept), cache)
         });
         let (polled, cache) = parsing.await;
         history.parse_cache = cache;
@@ -219,7 +234,7 @@ impl Nodes {
                 has_changed |= then.table.fingerprint != now.table.fingerprint;
             }
             polled.snapshots[index] = Arc::new(snapshot);
-            if self.keeps_replies {
+            if self.kept == Kept::Replies {
                 polled.replies[index] = node;
             }
         }

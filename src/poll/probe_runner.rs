@@ -1,20 +1,16 @@
-//! Runs the probes of one cluster on a single task, each at its own time.
-
-use std::time::Duration;
+//! Runs the probes of one cluster on a single task.
 
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::sync::oneshot;
 use tokio::task::JoinSet;
-use tokio::time::sleep;
 
 use super::concurrency_limit::ConcurrencyLimit;
 use crate::query::{Probe, ProbeResult};
 
 struct Job {
     probe: Probe,
-    delay: Duration,
     result: oneshot::Sender<ProbeResult>,
 }
 
@@ -30,8 +26,8 @@ impl ProbeRunner {
         Self { limit, jobs: None, task: JoinSet::new() }
     }
 
-    /// Runs a probe after a delay. It is cancelled when the returned receiver is dropped.
-    pub(super) fn start(&mut self, probe: Probe, delay: Duration) -> oneshot::Receiver<ProbeResult> {
+    /// Runs a probe as soon as the limit allows. It is cancelled when the returned receiver is dropped.
+    pub(super) fn start(&mut self, probe: Probe) -> oneshot::Receiver<ProbeResult> {
         // The task has ended only if it panicked.
         let jobs = self.jobs.take().filter(|jobs| !jobs.is_closed()).unwrap_or_else(|| {
             let (sender, receiver) = unbounded_channel();
@@ -40,7 +36,7 @@ impl ProbeRunner {
             sender
         });
         let (result, receiver) = oneshot::channel();
-        drop(self.jobs.insert(jobs).send(Job { probe, delay, result }));
+        drop(self.jobs.insert(jobs).send(Job { probe, result }));
         receiver
     }
 }
@@ -56,13 +52,9 @@ async fn run_jobs(mut jobs: UnboundedReceiver<Job>, limit: ConcurrencyLimit) {
     }
 }
 
-async fn run_job(Job { probe, delay, mut result }: Job, limit: ConcurrencyLimit) {
-    let run = async {
-        sleep(delay).await;
-        limit.run(Box::pin(probe.run())).await
-    };
+async fn run_job(Job { probe, mut result }: Job, limit: ConcurrencyLimit) {
     tokio::select! {
-        outcome = run => drop(result.send(outcome)),
+        outcome = limit.run(Box::pin(probe.run())) => drop(result.send(outcome)),
         () = result.closed() => {}
     }
 }

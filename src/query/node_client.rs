@@ -34,7 +34,8 @@ type QueryResult = Result<Responses, QueryFailure>;
 pub struct NodeClient {
     target: Target,
     connector: Arc<Connector>,
-    connection: Option<Connection>,
+    /// Boxed because it is large, and moves through the futures of each query.
+    connection: Option<Box<Connection>>,
     /// Set while the last attempt to connect failed.
     backoff: Option<Backoff>,
     /// The addresses to which the target's host name last resolved.
@@ -235,7 +236,7 @@ impl NodeClient {
         deadline: Deadline,
     ) -> QueryResult {
         let mut connection =
-            self.connector.connect(&self.target, login, &mut self.addresses, deadline).await?;
+            Box::new(self.connector.connect(&self.target, login, &mut self.addresses, deadline).await?);
         self.refused_users.copy_to(&mut connection.last_replies, system_clock::now());
         let mut result = self.send_over(connection, commands, deadline).await;
         if let (Commands::Due(..), Err(QueryFailure { reason, .. })) = (commands, &mut result)
@@ -271,7 +272,7 @@ impl NodeClient {
             return false;
         };
         let has_replied =
-            self.send_over(connection, Commands::Only(&[CommandId::Ping]), deadline).await.is_ok();
+            self.send_over(Box::new(connection), Commands::Only(&[CommandId::Ping]), deadline).await.is_ok();
         self.connection = None;
         has_replied
     }
@@ -280,7 +281,7 @@ impl NodeClient {
     /// reply can be taken for that to a later command.
     async fn send_over(
         &mut self,
-        mut connection: Connection,
+        mut connection: Box<Connection>,
         commands: Commands<'_>,
         deadline: Deadline,
     ) -> QueryResult {

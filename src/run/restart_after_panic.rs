@@ -60,7 +60,8 @@ impl Supervisor {
     ) -> History {
         let (started, mut panics, mut all_panics) = (Instant::now(), 0, 0);
         loop {
-            let mut poller = Poller::new(&self.cluster, self.poll, history, self.context.clone());
+            let mut poller =
+                Poller::new(&self.cluster, self.poll, history, self.context.clone()).with_small_snapshots();
             let results = self.publisher.subscribe();
             let publish = |result, history: &History| {
                 self.publish(result, history, &mut saver);

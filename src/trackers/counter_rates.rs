@@ -70,7 +70,7 @@ fn read_counter(snapshot: &NodeSnapshot, counter: Counter) -> Option<u64> {
         Counter::GossipMessages => cluster_info?.gossip_messages_sent(),
         Counter::PublishedMessages => Some(cluster_info?.sum_lines(&ClusterInfo::PUBLISHED_MESSAGES)),
         Counter::TopologyMessages => Some(cluster_info?.sum_lines(&TOPOLOGY_MESSAGES)),
-        Counter::Commands => snapshot.unsigned("total_commands_processed"),
+        Counter::Commands => snapshot.count_commands(),
         Counter::ExporterCommands => Some(snapshot.exporter_commands),
         Counter::MovedReplies => snapshot.error_counts.get("MOVED"),
         Counter::MasterDownReplies => snapshot.error_counts.get("MASTERDOWN"),

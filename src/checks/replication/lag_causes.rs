@@ -7,7 +7,6 @@
 use super::lagging_replica::LaggingReplica;
 use crate::checks::load_causes::{compare_rates, find_load, find_load_cause};
 use crate::checks::prelude::*;
-use crate::model::command_kinds::{CommandKind, is_sent_to_replicas_by_clients};
 use crate::model::formats::format_byte_rate;
 use crate::trackers::load::{Activity, NodeLoad, TimeUse};
 use crate::trackers::replication::StreamRates;
@@ -169,9 +168,10 @@ fn explain_busy(context: &Context<'_>, replica: &LaggingReplica<'_>, node: Node<
 
 /// Whether the work of a replica comes from its primary, and not from its clients. The primary gets no replies.
 fn is_applying_writes(time: &TimeUse, activity: Activity) -> bool {
-    let is_from_primary = time.commands.first().is_some_and(|command| {
-        CommandKind::from_name(&command.name).is_request() && !is_sent_to_replicas_by_clients(&command.name)
-    });
+    let is_from_primary = time
+        .commands
+        .first()
+        .is_some_and(|command| command.name.is_request() && !command.name.is_sent_to_replicas_by_clients());
     is_from_primary
         && (activity == Activity::Commands || time.traffic.bytes_received > time.traffic.bytes_sent)
 }

@@ -103,8 +103,9 @@ pub(super) fn describe_errors(
 
 /// The commands that fail, most first. A script precedes the command inside it that fails as often.
 pub(super) fn list_failing_commands(rates: &RequestRates) -> Vec<&CommandRates> {
-    let weigh =
-        |command: &CommandRates| command.failed * if command.is_script() { 1.0 + TOLERANCE } else { 1.0 };
+    let weigh = |command: &CommandRates| {
+        command.failed * if command.name.is_script() { 1.0 + TOLERANCE } else { 1.0 }
+    };
     let failing = rates.commands.iter().filter(|command| command.failed > 0.0);
     failing.sorted_by(|a, b| weigh(b).total_cmp(&weigh(a))).collect()
 }
@@ -112,7 +113,7 @@ pub(super) fn list_failing_commands(rates: &RequestRates) -> Vec<&CommandRates> 
 pub(super) fn find_main_command<'a>(rates: &'a RequestRates, failure: &Failure) -> Option<&'a CommandRates> {
     list_failing_commands(rates).into_iter().find(|command| match failure {
         Failure::Command(name) => command.name == *name,
-        Failure::Scripts => command.is_script(),
+        Failure::Scripts => command.name.is_script(),
         Failure::Requests | Failure::Logins => true,
     })
 }

@@ -1,9 +1,9 @@
 //! The numbers in INFO commandstats.
 
-use std::ops::Range;
 use std::sync::Arc;
 
-use crate::model::info::{Info, InfoLayout};
+use crate::model::command_kinds::CommandName;
+use crate::model::info::{Info, InfoLayout, parse_digits};
 
 /// The beginning of the key of each line.
 const PREFIX: &str = "cmdstat_";
@@ -11,7 +11,7 @@ const PREFIX: &str = "cmdstat_";
 /// Stands for a field that a line lacks. An `Option` for each field would double the memory.
 const MISSING: u64 = u64::MAX;
 
-/// A field in the line of a command.
+/// A field in the line of a command, in the order of [`CallCounts::parse`].
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum CallField {
     /// `calls`: those that ran, with or without an error.
@@ -29,17 +29,20 @@ pub(crate) enum CallField {
 pub(crate) struct CallCounts([u64; 4]);
 
 impl CallCounts {
+    /// Parses `calls=1,usec=2,…`. It reads bytes, because a poll can have 60 such lines for each node.
     fn parse(line: &str) -> Self {
-        let mut counts = [MISSING; 4];
-        for (key, count) in line.split(',').filter_map(|pair| pair.split_once('=')) {
-            let field = match key {
-                "calls" => CallField::Calls,
-                "usec" => CallField::Micros,
-                "rejected_calls" => CallField::Rejected,
-                "failed_calls" => CallField::Failed,
-                _ => continue,
-            };
-            counts[field as usize] = count.parse().unwrap_or(MISSING);
+        let (mut counts, mut rest) = ([MISSING; 4], line.as_bytes());
+        while !rest.is_empty() {
+            let mut fields =
+                [&b"calls="[..], b"usec=", b"rejected_calls=", b"failed_calls="].into_iter().enumerate();
+            let field = fields.find_map(|(field, key)| Some((field, rest.strip_prefix(key)?)));
+            let value = field.map_or(rest, |(_, value)| value);
+            let (value, more) =
+                value.split_at(value.iter().position(|byte| *byte == b',').unwrap_or(value.len()));
+            if let Some((field, _)) = field {
+                counts[field] = parse_digits(value).unwrap_or(MISSING);
+            }
+            rest = more.get(1..).unwrap_or_default();
         }
         Self(counts)
     }
@@ -60,63 +63,94 @@ impl CallCounts {
     }
 }
 
-/// The counters of all commands that a node has run. The names stay in the layout of the reply, which later replies share.
+/// The counters of all commands that a node has run. Trackers keep those of several polls.
 #[derive(Debug)]
 pub struct CommandCounts {
+    commands: Arc<CommandList>,
+    /// The calls and the time of each command.
+    calls: Box<[[u64; 2]]>,
+    /// The rejected and the failed calls of the commands that have any, by their index. Most commands have none.
+    errors: Box<[(usize, [u64; 2])]>,
+}
+
+/// The commands in a reply. Later replies share it until the node has run a new command.
+#[derive(Debug)]
+struct CommandList {
     layout: Arc<InfoLayout>,
-    /// The lines of the commands. A recorded reply can have other sections, too.
-    lines: Range<usize>,
-    counts: Box<[CallCounts]>,
+    /// The first line of a command. A recorded reply can have other sections, too.
+    first_line: usize,
+    names: Box<[CommandName]>,
+}
+
+impl CommandList {
+    fn from_info(info: &Info, find_name: impl FnMut(&str) -> CommandName) -> Self {
+        let first_line = info.iter().take_while(|(key, _)| !key.starts_with(PREFIX)).count();
+        let names = info.iter().skip(first_line).map_while(|(key, _)| key.strip_prefix(PREFIX));
+        Self { layout: Arc::clone(info.layout()), first_line, names: names.map(find_name).collect() }
+    }
 }
 
 impl CommandCounts {
-    /// Parses the lines of the commands.
-    pub(crate) fn from_info(info: &Info) -> Self {
-        let is_command = |(key, _): &(&str, &str)| key.starts_with(PREFIX);
-        let first = info.iter().take_while(|line| !is_command(line)).count();
-        let lines = info.iter().skip(first).take_while(is_command);
-        let mut counts = Vec::with_capacity(info.layout().count_lines() - first);
-        counts.extend(lines.map(|(_, line)| CallCounts::parse(line)));
-        Self { layout: Arc::clone(info.layout()), lines: first..first + counts.len(), counts: counts.into() }
+    /// Parses the lines of the commands. `find_name` is called only if they differ from those in the `previous` reply.
+    pub(crate) fn from_info(
+        info: &Info,
+        previous: Option<&Self>,
+        find_name: impl FnMut(&str) -> CommandName,
+    ) -> Self {
+        let commands = match previous.filter(|previous| Arc::ptr_eq(&previous.commands.layout, info.layout()))
+        {
+            Some(previous) => Arc::clone(&previous.commands),
+            None => Arc::new(CommandList::from_info(info, find_name)),
+        };
+        let (mut calls, mut errors) = (Vec::with_capacity(commands.names.len()), Vec::new());
+        for index in 0..commands.names.len() {
+            let CallCounts([count, micros, rejected, failed]) =
+                CallCounts::parse(info.value_at(commands.first_line + index));
+            calls.push([count, micros]);
+            if [rejected, failed] != [0, 0] {
+                errors.push((index, [rejected, failed]));
+            }
+        }
+        Self { commands, calls: calls.into(), errors: errors.into() }
+    }
+
+    fn get(&self, index: usize) -> Option<CallCounts> {
+        let [count, micros] = *self.calls.get(index)?;
+        let errors = self.errors.binary_search_by_key(&index, |(index, _)| *index);
+        let [rejected, failed] = errors.map_or([0, 0], |position| self.errors[position].1);
+        Some(CallCounts([count, micros, rejected, failed]))
     }
 
     /// The counters of a command, such as `get` or `client|pause`; `None` if the node has not run it.
     pub(crate) fn find(&self, name: &str) -> Option<CallCounts> {
-        self.find_key(&format!("{PREFIX}{name}"))
-    }
-
-    fn find_key(&self, key: &str) -> Option<CallCounts> {
-        let line = self.layout.find_line(key).filter(|line| self.lines.contains(line))?;
-        self.counts.get(line - self.lines.start).copied()
+        let line = self.commands.layout.find_line(&[PREFIX, name].concat())?;
+        self.get(line.checked_sub(self.commands.first_line)?)
     }
 
     /// The name and the counters of each command, in the server's order.
-    pub(crate) fn iter(&self) -> impl Iterator<Item = (&str, CallCounts)> {
-        self.lines.clone().zip(&self.counts).map(|(line, counts)| (self.name_at(line), *counts))
+    pub(crate) fn iter(&self) -> impl ExactSizeIterator<Item = (&CommandName, CallCounts)> {
+        self.commands
+            .names
+            .iter()
+            .enumerate()
+            .map(|(index, name)| (name, self.get(index).unwrap_or_default()))
     }
 
     /// The same, with the counters in an earlier reply.
     pub(crate) fn iter_with<'a>(
         &'a self,
         earlier: &Self,
-    ) -> impl Iterator<Item = (&'a str, CallCounts, CallCounts)> {
-        let has_same_lines = Arc::ptr_eq(&self.layout, &earlier.layout);
-        self.lines.clone().zip(&self.counts).map(move |(line, counts)| {
-            let before = match has_same_lines {
-                true => earlier.counts.get(line - self.lines.start).copied(),
-                false => earlier.find_key(self.layout.name_at(line as u32)),
-            };
-            (self.name_at(line), *counts, before.unwrap_or_default())
+    ) -> impl ExactSizeIterator<Item = (&'a CommandName, CallCounts, CallCounts)> {
+        let has_same_lines = Arc::ptr_eq(&self.commands, &earlier.commands);
+        self.iter().enumerate().map(move |(index, (name, counts))| {
+            let before = if has_same_lines { earlier.get(index) } else { earlier.find(name) };
+            (name, counts, before.unwrap_or_default())
         })
     }
 
     /// Whether the server counts the failures of commands.
     pub(crate) fn has_failures(&self) -> bool {
-        self.counts.first().is_some_and(|counts| counts.get(CallField::Rejected).is_some())
-    }
-
-    fn name_at(&self, line: usize) -> &str {
-        self.layout.name_at(line as u32).get(PREFIX.len()..).unwrap_or_default()
+        self.get(0).is_some_and(|counts| counts.get(CallField::Rejected).is_some())
     }
 }
 
@@ -128,10 +162,11 @@ mod tests {
     fn tells_missing_fields_from_zero_and_skips_other_sections() {
         let text =
             "a:1\r\ncmdstat_get:calls=7,usec=0,usec_per_call=0.00\r\ncmdstat_set:calls=x\r\nb:calls=2\r\n";
-        let counts = CommandCounts::from_info(&Info::parse(text));
+        let counts = CommandCounts::from_info(&Info::parse(text), None, CommandName::new);
         let fields = [CallField::Calls, CallField::Micros, CallField::Failed];
-        let all =
-            Vec::from_iter(counts.iter().map(|(name, counts)| (name, fields.map(|field| counts.get(field)))));
+        let all = Vec::from_iter(
+            counts.iter().map(|(name, counts)| (&**name, fields.map(|field| counts.get(field)))),
+        );
         assert_eq!(all, [("get", [Some(7), Some(0), None]), ("set", [None; 3])]);
         assert!(!counts.has_failures() && counts.find("del").is_none());
     }
@@ -142,9 +177,9 @@ mod tests {
         let same = Info::parse_with_layout(first.layout(), "cmdstat_get:calls=3\r\ncmdstat_set:calls=4\r\n")
             .unwrap();
         let other = Info::parse("cmdstat_del:calls=5\r\ncmdstat_set:calls=6\r\n");
-        let earlier = CommandCounts::from_info(&first);
+        let earlier = CommandCounts::from_info(&first, None, CommandName::new);
         let pair = |info| {
-            let now = CommandCounts::from_info(info);
+            let now = CommandCounts::from_info(info, Some(&earlier), CommandName::new);
             Vec::from_iter(
                 now.iter_with(&earlier)
                     .map(|(_, now, before)| [now, before].map(|it| it.count(CallField::Calls))),

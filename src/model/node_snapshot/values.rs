@@ -1,10 +1,13 @@
 //! Values that are computed from the replies of a node.
 
+use std::sync::Arc;
+
 use super::NodeSnapshot;
 use super::error_counts::STOPPED;
 use crate::model::clock_offset::ClockReading;
 use crate::model::cluster_nodes::{NodeId, NodeRow};
 use crate::model::errors::QueryError;
+use crate::model::info::ProcessField;
 use crate::model::slots::SlotSet;
 use crate::model::time::{WallClock, WallTime};
 
@@ -31,12 +34,27 @@ impl NodeSnapshot {
 
     /// The process of the server (INFO `run_id`): a restarted server has another one. `None` if it does not report it.
     pub fn run_id(&self) -> Option<&str> {
-        self.text("run_id")
+        self.info.as_ref().ok()?.process_text(ProcessField::RunId)
     }
 
     /// Seconds since the server was started; `None` if it does not report them.
     pub fn uptime_seconds(&self) -> Option<u64> {
-        self.unsigned("uptime_in_seconds")
+        self.info.as_ref().ok()?.process_count(ProcessField::Uptime)
+    }
+
+    /// Commands that the server has run since its start or its last `CONFIG RESETSTAT` (INFO `total_commands_processed`).
+    pub(crate) fn count_commands(&self) -> Option<u64> {
+        self.info.as_ref().ok()?.process_count(ProcessField::Commands)
+    }
+
+    /// Keeps only the keys of `command_stats`. The exporter reads its numbers from `command_counts`, which needs a quarter of the
+    /// memory.
+    pub(crate) fn drop_command_texts(&mut self) {
+        let is_new = self.command_stats_at == Some(self.queried_at);
+        // They are shared if the reply to INFO has that section.
+        if let Some(stats) = self.command_stats.as_mut().ok().and_then(Arc::get_mut).filter(|_| is_new) {
+            *stats = stats.without_values();
+        }
     }
 
     /// Availability zone of the server (INFO `availability_zone`, Valkey 8.0 and later); `None` if none is configured.

@@ -5,6 +5,7 @@ use std::borrow::Cow;
 
 use super::Reply;
 use super::bulk_text::BulkText;
+use crate::model::info::parse_digits;
 
 /// Longest text that is read, in bytes. Most of such an INFO is not kept: see [`BulkText`].
 const MAX_TEXT_BYTES: usize = 256 << 20;
@@ -58,7 +59,7 @@ impl ReplyDecoder {
                     Some(Reply::Bulk(text))
                 }
                 Some(_) => return Err(DecodeError::Malformed),
-                None => self.begin_reply(&line)?,
+                None => self.begin_reply(&line, input)?,
             };
             if let Some(reply) = reply.and_then(|reply| self.add_to_arrays(reply)) {
                 return Ok(Some(reply));
@@ -89,20 +90,27 @@ impl ReplyDecoder {
         Ok(Some(Cow::Owned(line)))
     }
 
-    /// The reply that a line is; `None` if the line begins a text or an array.
-    fn begin_reply(&mut self, line: &[u8]) -> Result<Option<Reply>, DecodeError> {
+    /// The reply that a line is; `None` if the line begins a text or an array. A text in an array is taken from `input` at once if it
+    /// is complete: such texts are many and short.
+    fn begin_reply(&mut self, line: &[u8], input: &mut &[u8]) -> Result<Option<Reply>, DecodeError> {
         let (kind, rest) = line.split_first().ok_or(DecodeError::Malformed)?;
-        let rest = String::from_utf8_lossy(rest);
-        let number = rest.parse::<i64>().map_err(|_| DecodeError::Malformed);
+        let number = parse_integer(rest).ok_or(DecodeError::Malformed);
         let length = number.and_then(|number| usize::try_from(number).map_err(|_| DecodeError::Malformed));
         self.memory += rest.len();
         Ok(Some(match kind {
-            b'+' => Reply::Status(rest.into_owned()),
-            b'-' => Reply::error(&rest),
+            b'+' => Reply::Status(String::from_utf8_lossy(rest).into_owned()),
+            b'-' => Reply::error(&String::from_utf8_lossy(rest)),
             b':' => Reply::Int(number?),
-            _ if rest == "-1" => Reply::Nil,
+            _ if rest == b"-1" => Reply::Nil,
             b'$' if length? > MAX_TEXT_BYTES => return Err(DecodeError::TooLarge),
             b'$' => {
+                if let Some((text, [b'\r', b'\n', more @ ..])) = input.split_at_checked(length?)
+                    && !self.arrays.is_empty()
+                {
+                    self.check_memory(text.len() + 2)?;
+                    (self.memory, *input) = (self.memory + text.len(), more);
+                    return Ok(Some(Reply::Bulk(text.to_vec())));
+                }
                 self.text = Some(BulkText::new(length?, self.arrays.is_empty()));
                 return Ok(None);
             }
@@ -120,17 +128,17 @@ impl ReplyDecoder {
 
     /// Adds a reply to the array that it belongs to. Returns it if it belongs to none, or the array that it completes.
     fn add_to_arrays(&mut self, mut reply: Reply) -> Option<Reply> {
-        while let Some((mut items, missing)) = self.arrays.pop() {
+        while let Some((items, missing)) = self.arrays.last_mut() {
             if items.len() == items.capacity() {
                 // Grows with what has arrived, and never beyond the length that counts towards the limit.
-                items.reserve_exact(items.len().max(4).min(missing));
+                items.reserve_exact(items.len().max(16).min(*missing));
             }
             items.push(reply);
-            if missing > 1 {
-                self.arrays.push((items, missing - 1));
+            *missing -= 1;
+            if *missing > 0 {
                 return None;
             }
-            reply = Reply::Array(items);
+            reply = Reply::Array(self.arrays.pop()?.0);
         }
         Some(reply)
     }
@@ -140,6 +148,13 @@ impl ReplyDecoder {
         let text = self.text.as_ref().map_or(0, BulkText::memory);
         let used = self.memory.saturating_add(self.line.len()).saturating_add(text).saturating_add(more);
         if used > self.memory_limit { Err(DecodeError::TooLarge) } else { Ok(()) }
+    }
+}
+
+fn parse_integer(text: &[u8]) -> Option<i64> {
+    match parse_digits(text) {
+        Some(number) => number.try_into().ok(),
+        None => std::str::from_utf8(text).ok()?.parse().ok(),
     }
 }
 

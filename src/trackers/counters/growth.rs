@@ -24,7 +24,7 @@ pub(in crate::trackers) struct Totals {
 
 impl Totals {
     pub(super) fn from_snapshot(snapshot: &NodeSnapshot) -> Self {
-        Self { commands: snapshot.unsigned("total_commands_processed"), errors: snapshot.error_counts.sum() }
+        Self { commands: snapshot.count_commands(), errors: snapshot.error_counts.sum() }
     }
 
     /// Creates them from the number of commands, which is all that state files have.

@@ -71,7 +71,7 @@ impl Reading {
             published: cluster_info.sum_lines(&["cluster_stats_messages_publish_sent"]) / peers,
             at: snapshot.queried_at,
             successful: member.is_primary().then_some(requests.successful_total as u64),
-            commands: snapshot.unsigned("total_commands_processed")?,
+            commands: snapshot.count_commands()?,
             exporter_commands: snapshot.exporter_commands,
             replicas: member.replication()?.replicas.len(),
             lookups: hits.saturating_add(misses),

@@ -27,6 +27,6 @@ pub(super) fn has_run_in_background(snapshot: &NodeSnapshot, command: &str, seco
     else {
         return false;
     };
-    let commands = counts.iter().map(|(name, counts)| (name, counts.count(CallField::Micros) as f64));
+    let commands = counts.iter().map(|(name, counts)| (&**name, counts.count(CallField::Micros) as f64));
     is_flush(command) && measure_time_left(micros as f64, commands) / 1e6 < seconds / 2.0
 }

@@ -12,7 +12,7 @@ use std::sync::Arc;
 
 use super::background_flush::{MAIN_THREAD_MICROS, is_flush, measure_time_left};
 use super::facts::{Busy, ThreadTime};
-use crate::model::command_kinds::CommandKind;
+use crate::model::command_kinds::CommandName;
 use crate::model::node_snapshot::NodeSnapshot;
 use crate::model::node_snapshot::command_counts::{CallField, CommandCounts};
 use crate::model::time::MonotonicTime;
@@ -124,8 +124,7 @@ impl Counters {
 
 /// The calls of one command between two replies.
 pub(super) struct Calls<'a> {
-    pub(super) name: &'a str,
-    pub(super) kind: CommandKind,
+    pub(super) name: &'a CommandName,
     pub(super) count: f64,
     pub(super) seconds: f64,
 }
@@ -146,27 +145,23 @@ impl CommandReading {
     /// The commands that ran since an earlier reply. EXEC is left out, because its time is that of the commands in the transaction.
     /// A flush has only its time in the main thread.
     pub(super) fn list_calls_since(&self, earlier: &Self, span: Span) -> Vec<Calls<'_>> {
-        let mut all = Vec::new();
-        for (name, now, before) in self.counts.iter_with(&earlier.counts) {
+        let commands = self.counts.iter_with(&earlier.counts);
+        let mut all = Vec::with_capacity(commands.len());
+        for (name, now, before) in commands {
             let growth = [CallField::Calls, CallField::Micros]
                 .map(|field| span.growth(now.count(field), before.count(field)));
             if let [Some(count @ 1..), Some(micros)] = growth
-                && name != "exec"
+                && &**name != "exec"
             {
-                all.push(Calls {
-                    name,
-                    kind: CommandKind::from_name(name),
-                    count: count as f64,
-                    seconds: micros as f64 / 1e6,
-                });
+                all.push(Calls { name, count: count as f64, seconds: micros as f64 / 1e6 });
             }
         }
         // The counter grows with each poll on servers that have it. A script has the time of its commands a second time.
         let main_thread =
             self.counters.growth_since(&earlier.counters, Counter::MainThreadMicros, span) / 1e6;
         if main_thread > 0.0 && all.iter().any(|calls| is_flush(calls.name)) {
-            let commands = all.iter().filter(|calls| calls.kind != CommandKind::Script);
-            let left = measure_time_left(main_thread, commands.map(|calls| (calls.name, calls.seconds)));
+            let commands = all.iter().filter(|calls| !calls.name.is_script());
+            let left = measure_time_left(main_thread, commands.map(|calls| (&**calls.name, calls.seconds)));
             for flush in all.iter_mut().filter(|calls| is_flush(calls.name)) {
                 flush.seconds = flush.seconds.min(left);
             }

@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use crate::model::command_kinds::CommandKind;
+use crate::model::command_kinds::CommandName;
 use crate::model::info::Number;
 use crate::model::node_snapshot::NodeSnapshot;
 use crate::model::time::MonotonicTime;
@@ -65,8 +65,7 @@ impl Busy {
 /// The time of one command.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct CommandTime {
-    /// Its name in INFO commandstats.
-    pub(crate) name: Box<str>,
+    pub(crate) name: CommandName,
     /// The share of a script includes that of the commands which it calls.
     pub(crate) share: f64,
     pub(crate) calls_per_second: f64,
@@ -75,10 +74,6 @@ pub(crate) struct CommandTime {
 impl CommandTime {
     pub(crate) fn seconds_per_call(&self) -> f64 {
         self.share / self.calls_per_second
-    }
-
-    pub(crate) fn is_script(&self) -> bool {
-        CommandKind::from_name(&self.name) == CommandKind::Script
     }
 }
 

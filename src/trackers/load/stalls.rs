@@ -13,7 +13,6 @@ use super::busy_time::{Calls, CommandReading, Counter};
 use super::facts::{NodeLoad, TimeUse};
 use crate::model::check_limits::Limits;
 use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::command_kinds::CommandKind;
 use crate::model::event_log::Event;
 use crate::model::event_log::stall::{Stall, StallCause};
 use crate::model::node_snapshot::NodeSnapshot;
@@ -68,9 +67,9 @@ pub(super) fn find_stall(
     for calls in now.list_calls_since(last, span) {
         let seconds = measure_blocking(&calls, earlier_use, span.seconds, waited, limit);
         // The command inside a script says more than the script.
-        let weight = if calls.kind == CommandKind::Script { 0.5 } else { 1.0 };
+        let weight = if calls.name.is_script() { 0.5 } else { 1.0 };
         causes.extend(
-            seconds.map(|seconds| (seconds * weight, seconds, StallCause::Command(calls.name.into()))),
+            seconds.map(|seconds| (seconds * weight, seconds, StallCause::Command((**calls.name).into()))),
         );
     }
     if growth(Counter::Forks) > 0.0 && now.fork_seconds >= limit {
@@ -113,9 +112,9 @@ fn measure_blocking(
     if average >= limit && (waited.is_some() || !calls.name.contains('.')) {
         return Some(average);
     }
+    let waited = waited?;
     let earlier = earlier_use.and_then(|time| time.find_command(calls.name));
     let excess = calls.seconds - earlier.map_or(0.0, |it| it.seconds_per_call() * calls.count).min(passed);
-    let waited = waited?;
     // Without an earlier measurement, the excess can be the sum of many fast calls.
     (excess >= limit.max(waited / 2.0)).then(|| if earlier.is_some() { excess } else { excess.min(waited) })
 }

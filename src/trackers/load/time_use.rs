@@ -8,7 +8,6 @@
 
 use super::busy_time::{Calls, CommandReading, Counter};
 use super::facts::{Activity, CommandTime, TimeUse, Traffic};
-use crate::model::command_kinds::{CommandKind, is_callable_in_scripts};
 use crate::trackers::counters::Span;
 
 /// Microseconds for each of these.
@@ -58,13 +57,14 @@ pub(super) fn measure_time_use(now: &CommandReading, earlier: &CommandReading, s
 
 fn list_longest(calls: &[Calls<'_>], seconds: f64) -> Vec<CommandTime> {
     let is_listed =
-        |calls: &&Calls<'_>| calls.seconds >= MIN_OVERHEAD_SHARE * seconds || calls.kind.is_request();
-    let mut listed = Vec::from_iter(calls.iter().filter(is_listed));
+        |calls: &&Calls<'_>| calls.seconds >= MIN_OVERHEAD_SHARE * seconds || calls.name.is_request();
+    let mut listed = Vec::with_capacity(calls.len());
+    listed.extend(calls.iter().filter(is_listed));
     listed.sort_by(|one, other| other.seconds.total_cmp(&one.seconds));
     let longest = listed.into_iter().take(TimeUse::MAX_COMMANDS);
     longest
         .map(|it| CommandTime {
-            name: it.name.into(),
+            name: it.name.clone(),
             share: it.seconds / seconds,
             calls_per_second: it.count / seconds,
         })
@@ -76,12 +76,10 @@ fn list_longest(calls: &[Calls<'_>], seconds: f64) -> Vec<CommandTime> {
 fn sum_commands(calls: &[Calls<'_>], reads: f64) -> f64 {
     let (mut scripts, mut script_calls, mut callable, mut callable_calls) = (0.0, 0.0, 0.0, 0.0);
     for it in calls {
-        match it.kind {
-            CommandKind::Script => (scripts, script_calls) = (scripts + it.seconds, script_calls + it.count),
-            CommandKind::Request if is_callable_in_scripts(it.name) => {
-                (callable, callable_calls) = (callable + it.seconds, callable_calls + it.count);
-            }
-            _ => {}
+        if it.name.is_script() {
+            (scripts, script_calls) = (scripts + it.seconds, script_calls + it.count);
+        } else if it.name.is_callable_in_scripts() {
+            (callable, callable_calls) = (callable + it.seconds, callable_calls + it.count);
         }
     }
     let outside = ((reads - script_calls) / f64::max(callable_calls, 1.0)).clamp(0.0, 1.0);

@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 
 use super::facts::{CommandRates, RequestRates, is_own_error};
 use super::reading::{Calls, Growth, IGNORED};
-use crate::model::command_kinds::{CommandKind, is_sent_to_replicas_by_clients};
+use crate::model::command_kinds::{CommandKind, CommandName};
 use crate::model::error_codes::{
     NOAUTH, NOPERM, NOSCRIPT, OTHER, PERMANENT_REFUSALS, REDIRECTS, REPORTED_ELSEWHERE,
 };
@@ -66,7 +66,7 @@ impl Errors {
 }
 
 /// Computes the rates of requests. `usual` has the successful calls per second of each command before the errors.
-pub(super) fn measure_requests(growth: &Growth<'_>, usual: &BTreeMap<Box<str>, f32>) -> RequestRates {
+pub(super) fn measure_requests(growth: &Growth<'_>, usual: &BTreeMap<CommandName, f32>) -> RequestRates {
     let mut errors = Errors(growth.errors.clone().unwrap_or_default());
     let all_errors = errors.0.values().sum();
     let redirects = errors.take_all(&REDIRECTS);
@@ -83,7 +83,7 @@ pub(super) fn measure_requests(growth: &Growth<'_>, usual: &BTreeMap<Box<str>, f
         .commands
         .iter()
         .flatten()
-        .filter(|calls| matches!(calls.name, "cluster|slots" | "cluster|shards"));
+        .filter(|calls| matches!(&**calls.name, "cluster|slots" | "cluster|shards"));
     rates.slot_lookups = lookups.map(|calls| calls.executed).sum::<f64>() / growth.seconds;
     RequestRates { seconds: growth.seconds, errors: errors.into_rates(growth.seconds), ..rates }
 }
@@ -110,7 +110,7 @@ fn measure_without_commands(growth: &Growth<'_>, wrong_logins: f64, errors: &mut
 struct Attribution<'a> {
     growth: &'a Growth<'a>,
     commands: &'a [Calls<'a>],
-    usual: &'a BTreeMap<Box<str>, f32>,
+    usual: &'a BTreeMap<CommandName, f32>,
     all_errors: f64,
     redirects: f64,
     wrong_logins: f64,
@@ -135,9 +135,10 @@ impl Attribution<'_> {
         let seconds = self.growth.seconds;
         let missing_scripts = errors.sum(&[NOSCRIPT]);
         let failed_scripts = self.sum(CommandKind::Script, |calls| calls.failed) - missing_scripts;
+        let possibly_in_scripts = self.count_errors_possibly_in_scripts();
         // A script that fails by one of its commands is one error, and two failed calls.
         let in_failed_scripts = (failed_scripts + self.growth.in_ignored_scripts)
-            .clamp(0.0, self.count_errors_possibly_in_scripts())
+            .clamp(0.0, possibly_in_scripts)
             .max(self.growth.in_ignored_scripts);
         let by_command: f64 = self.commands.iter().map(|calls| calls.failed + calls.rejected).sum();
         let mut unknown = (self.all_errors - by_command + in_failed_scripts).clamp(0.0, errors.sum(&["ERR"]));
@@ -145,7 +146,7 @@ impl Attribution<'_> {
         self.take_errors_of_overhead(errors);
         unknown -= errors.take(unknown.min(self.growth.count_tolerated_unknown_commands()), &["ERR"]);
         let mut explained = self.take_expected_errors(errors);
-        let candidates = self.count_errors_possibly_in_scripts() - in_failed_scripts + unknown;
+        let candidates = possibly_in_scripts - in_failed_scripts + unknown;
         explained.handled_by_scripts = self.take_handled_errors(errors, candidates, failed_scripts);
         explained.anywhere +=
             errors.0.iter().filter(|(code, _)| !is_own_error(code)).map(|(_, count)| count).sum::<f64>();
@@ -157,18 +158,19 @@ impl Attribution<'_> {
             true => errors.sum(&["ERR"]).min(failed_functions.map(|calls| calls.failed).sum()),
             false => 0.0,
         };
-        let mut commands = Vec::new();
-        for calls in self.commands.iter().filter(|calls| calls.kind.is_request()) {
-            let is_from_clients = self.growth.is_primary || is_sent_to_replicas_by_clients(calls.name);
+        let requests = self.commands.iter().filter(|calls| calls.name.is_request());
+        let mut commands = Vec::with_capacity(requests.clone().count());
+        for calls in requests {
+            let is_from_clients = self.growth.is_primary || calls.name.is_sent_to_replicas_by_clients();
             let successful = if is_from_clients { (calls.executed - calls.failed).max(0.0) } else { 0.0 };
             let failed = self.count_certain_failures(calls, &explained).min(own_errors);
-            let missing = match calls.name {
+            let missing = match &**calls.name {
                 "evalsha" | "evalsha_ro" => missing_scripts,
                 "fcall" | "fcall_ro" => missing_functions,
                 _ => 0.0,
             };
             commands.push(CommandRates {
-                name: calls.name.into(),
+                name: calls.name.clone(),
                 successful: successful / seconds,
                 failed: failed / seconds,
                 failed_calls: (calls.failed - missing).max(0.0) / seconds,
@@ -186,7 +188,7 @@ impl Attribution<'_> {
     }
 
     fn sum(&self, kind: CommandKind, count: fn(&Calls<'_>) -> f64) -> f64 {
-        self.commands.iter().filter(|calls| calls.kind == kind).map(count).sum()
+        self.commands.iter().filter(|calls| calls.name.kind() == kind).map(count).sum()
     }
 
     fn count_successful_scripts(&self) -> f64 {
@@ -202,9 +204,9 @@ impl Attribution<'_> {
         errors.take(self.sum(CommandKind::Overhead, |calls| calls.rejected), &CODES_OF_REJECTED_OVERHEAD);
         // A command of this exporter that is denied after INFO and before INFO commandstats appears in the two counts at different
         // times. So only as many denials count as requests were rejected. EXEC fails if a permission was removed after MULTI.
-        let requests = self.commands.iter().filter(|calls| calls.kind.is_request());
+        let requests = self.commands.iter().filter(|calls| calls.name.is_request());
         let rejected: f64 = requests.clone().map(|calls| calls.rejected).sum();
-        let failed: f64 = requests.filter(|calls| calls.name == "exec").map(|calls| calls.failed).sum();
+        let failed: f64 = requests.filter(|calls| &**calls.name == "exec").map(|calls| calls.failed).sum();
         errors.take(errors.sum(&[NOPERM]) - (rejected - self.redirects).max(0.0) - failed, &[NOPERM]);
     }
 
@@ -212,7 +214,7 @@ impl Attribution<'_> {
         let loading = self
             .commands
             .iter()
-            .filter(|calls| ["eval", "eval_ro", "script", "script|load"].contains(&calls.name));
+            .filter(|calls| ["eval", "eval_ro", "script", "script|load"].contains(&&**calls.name));
         let loads: f64 = loading.map(|calls| calls.executed).sum();
         Explained {
             missed_scripts: errors.take(MISSES_PER_LOAD * loads, &[NOSCRIPT]),
@@ -235,10 +237,10 @@ impl Attribution<'_> {
     /// than one for each script.
     fn may_be_in_scripts(&self, calls: &Calls<'_>) -> bool {
         let errors = calls.failed + calls.rejected;
-        if errors == 0.0 || !calls.is_callable_in_scripts() {
+        if errors == 0.0 || !calls.name.is_callable_in_scripts() {
             return false;
         }
-        let usual = self.usual.get(calls.name).map_or(0.0, |rate| f64::from(*rate) * self.growth.seconds);
+        let usual = self.usual.get(&**calls.name).map_or(0.0, |rate| f64::from(*rate) * self.growth.seconds);
         let has_broken = calls.executed - calls.failed < usual / 2.0;
         !has_broken || errors <= self.sum(CommandKind::Script, |calls| calls.executed) * (1.0 + TOLERANCE)
     }
@@ -260,15 +262,18 @@ impl Attribution<'_> {
 
     /// The errors of a command that remain, even if it got as many of the explained errors as it can have.
     fn count_certain_failures(&self, calls: &Calls<'_>, explained: &Explained) -> f64 {
-        let expected = match calls.name {
+        let errors = calls.failed + (calls.rejected - self.redirects).max(0.0);
+        if errors <= 0.0 {
+            return 0.0;
+        }
+        let expected = match &**calls.name {
             "evalsha" | "evalsha_ro" => explained.missed_scripts,
             "xgroup" | "xgroup|create" => explained.existing_groups,
             "exec" => explained.aborted_transactions,
             _ => 0.0,
         };
         let handled = if self.may_be_in_scripts(calls) { explained.handled_by_scripts } else { 0.0 };
-        let ignored = if calls.is_callable_in_scripts() { self.growth.in_ignored_scripts } else { 0.0 };
-        let errors = calls.failed + (calls.rejected - self.redirects).max(0.0);
+        let ignored = if calls.name.is_callable_in_scripts() { self.growth.in_ignored_scripts } else { 0.0 };
         (errors - expected - handled - ignored - explained.anywhere).max(0.0)
     }
 }

@@ -7,6 +7,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::facts::RequestRates;
+use crate::model::command_kinds::CommandName;
 use crate::model::time::MonotonicTime;
 use crate::trackers::statistics::lower_median;
 
@@ -85,7 +86,7 @@ pub(super) struct Baseline {
     /// Oldest first.
     levels: VecDeque<(MonotonicTime, Level)>,
     /// The commands that have worked, with their last successful calls per second.
-    pub(super) commands: BTreeMap<Box<str>, f32>,
+    pub(super) commands: BTreeMap<CommandName, f32>,
     /// By code. Only state files of version 0.4.0 fill it.
     old_errors: BTreeMap<Box<str>, OldCode>,
     /// The lowest usual rate of successful requests since each of these times. Oldest first.
@@ -143,14 +144,18 @@ impl Baseline {
         if let Some(usual) = self.usual().filter(|_| !self.is_learning(now)) {
             self.add_lowest(usual.successful, now);
         }
-        self.commands.values_mut().for_each(|rate| *rate = 0.0);
+        let mut commands = std::mem::take(&mut self.commands);
+        commands.values_mut().for_each(|rate| *rate = 0.0);
         for command in
             rates.commands.iter().filter(|it| it.successful > 0.0 && it.failed_share() <= 1.0 - WORKING_SHARE)
         {
-            if self.commands.len() < MAX_COMMANDS || self.commands.contains_key(&command.name) {
-                self.commands.insert(command.name.clone(), command.successful as f32);
+            // A name from a state file is replaced with the one that all nodes share.
+            if commands.remove(&command.name).is_some() || commands.len() < MAX_COMMANDS {
+                commands.insert(command.name.clone(), command.successful as f32);
             }
         }
+        // A tree that is built in one piece takes half the memory.
+        self.commands = commands.into_iter().collect();
     }
 
     /// The usual load; `None` if none was measured. Logins come in bursts when applications start, so their lowest rate counts.

@@ -39,7 +39,7 @@ impl NodeRates<'_> {
         let all = rates.sum_own_errors();
         // A command such as SUBSCRIBE may have run only before the first poll.
         let has_worked =
-            |it: &&CommandRates| self.baseline.commands.contains_key(&it.name) || it.has_ever_succeeded;
+            |it: &&CommandRates| self.baseline.commands.contains_key(&*it.name) || it.has_ever_succeeded;
         let broken = self.find_failing_command(new.commands.iter().filter(has_worked));
         // A share of all requests would be mostly old errors.
         let named = broken.clone().filter(|_| new.sum < all / 2.0);

@@ -61,7 +61,7 @@ impl NodeRates<'_> {
     fn do_clients_back_off(&self) -> bool {
         let (mut usual, mut calls, mut failed) = (0.0, 0.0, 0.0);
         for command in self.new_errors.commands.iter().filter(|command| command.failed > 0.0) {
-            let before = self.baseline.commands.get(&command.name).map_or(0.0, |rate| f64::from(*rate));
+            let before = self.baseline.commands.get(&*command.name).map_or(0.0, |rate| f64::from(*rate));
             if command.failed + command.successful <= before / 2.0 {
                 usual += before * self.rates.seconds;
                 calls += (command.failed + command.successful) * self.rates.seconds;

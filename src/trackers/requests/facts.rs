@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::command_kinds::CommandKind;
+use crate::model::command_kinds::CommandName;
 use crate::model::error_codes::{NOAUTH, NOSCRIPT, PERMANENT_REFUSALS, REPORTED_ELSEWHERE, WRONGPASS};
 use crate::model::time::MonotonicTime;
 
@@ -47,10 +47,9 @@ pub(crate) struct RequestRates {
 }
 
 /// The calls of one command per second.
-#[derive(Clone, Debug, Default, PartialEq)]
+#[derive(Clone, Debug, PartialEq)]
 pub(crate) struct CommandRates {
-    /// Its name in INFO commandstats.
-    pub(crate) name: Box<str>,
+    pub(crate) name: CommandName,
     pub(crate) successful: f64,
     /// Those that have certainly failed with one of the [`RequestRates::own_errors`].
     pub(crate) failed: f64,
@@ -60,19 +59,28 @@ pub(crate) struct CommandRates {
     pub(crate) has_ever_succeeded: bool,
 }
 
-impl CommandRates {
-    pub(crate) fn is_script(&self) -> bool {
-        CommandKind::from_name(&self.name) == CommandKind::Script
-    }
+/// The calls of all scripts and functions per second.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct ScriptRates {
+    pub(crate) successful: f64,
+    pub(crate) failed: f64,
+}
 
+impl ScriptRates {
+    pub(crate) fn failed_share(self) -> f64 {
+        divide(self.failed, self.failed + self.successful)
+    }
+}
+
+impl CommandRates {
     pub(crate) fn failed_share(&self) -> f64 {
         divide(self.failed, self.failed + self.successful)
     }
 
     /// All scripts and functions among some commands together.
-    pub(crate) fn sum_scripts(commands: &[Self]) -> Self {
-        let mut sum = Self::default();
-        for script in commands.iter().filter(|command| command.is_script()) {
+    pub(crate) fn sum_scripts(commands: &[Self]) -> ScriptRates {
+        let mut sum = ScriptRates::default();
+        for script in commands.iter().filter(|command| command.name.is_script()) {
             sum.successful += script.successful;
             sum.failed += script.failed;
         }
@@ -164,7 +172,7 @@ pub(crate) enum Failure {
     /// A share of the scripts and functions.
     Scripts,
     /// Most calls of this command.
-    Command(Box<str>),
+    Command(CommandName),
     /// Logins.
     Logins,
 }
@@ -199,7 +207,8 @@ pub(crate) struct SlotLookups {
 pub struct NodeRequests {
     /// The rates of the last 15 to 45 seconds; `None` until the node has replied twice.
     pub(crate) recent: Option<Arc<RequestRates>>,
-    /// The rates between the last two replies with counts by command, if the later one is from this poll.
+    /// The rates between the last two replies with counts by command, if the later one is from this poll. They do not list the
+    /// commands.
     pub(crate) latest: Option<Arc<RequestRates>>,
     /// Its usual successful requests per second, and when they were last measured.
     pub(crate) usual: Option<(f64, MonotonicTime)>,

@@ -6,7 +6,6 @@ use std::collections::BTreeMap;
 
 use super::facts::is_own_error;
 use super::reading::{Calls, Growth};
-use crate::model::command_kinds::CommandKind;
 use crate::model::error_codes::{NOSCRIPT, PERMANENT_REFUSALS, REDIRECTS, WRONGPASS};
 
 /// Removes the errors of the `ignored` commands. Their refusals stay, and so do the errors about the state of the server.
@@ -24,9 +23,8 @@ pub(super) fn remove_ignored_errors(growth: &mut Growth<'_>, ignored: &[String])
     let (listed, others): (Vec<_>, Vec<_>) =
         commands.iter_mut().partition(|calls| is_ignored(calls, ignored));
     let failed_others: f64 =
-        others.iter().filter(|calls| calls.is_callable_in_scripts()).map(|calls| calls.failed).sum();
-    let (scripts, requests): (Vec<_>, Vec<_>) =
-        listed.into_iter().partition(|calls| calls.kind == CommandKind::Script);
+        others.iter().filter(|calls| calls.name.is_callable_in_scripts()).map(|calls| calls.failed).sum();
+    let (scripts, requests): (Vec<_>, Vec<_>) = listed.into_iter().partition(|calls| calls.name.is_script());
 
     let (mut failed_scripts, mut removed) = (0.0, 0.0);
     for calls in scripts {
@@ -41,7 +39,7 @@ pub(super) fn remove_ignored_errors(growth: &mut Growth<'_>, ignored: &[String])
     let mut found = 0.0;
     for calls in requests {
         let count = remove_errors(calls, 0.0, refusals);
-        let of_scripts = if calls.is_callable_in_scripts() { count.min(in_listed - found) } else { 0.0 };
+        let of_scripts = if calls.name.is_callable_in_scripts() { count.min(in_listed - found) } else { 0.0 };
         take_best_fit(errors, count - of_scripts);
         found += of_scripts;
         removed += count;
@@ -64,8 +62,8 @@ fn remove_errors(calls: &mut Calls<'_>, kept_failed: f64, kept_rejected: f64) ->
 
 /// Whether a request is listed, with or without its subcommand.
 fn is_ignored(calls: &Calls<'_>, ignored: &[String]) -> bool {
-    let command = calls.name.split_once('|').map_or(calls.name, |(command, _)| command);
-    calls.kind.is_request()
+    let command = calls.name.split_once('|').map_or(&**calls.name, |(command, _)| command);
+    calls.name.is_request()
         && ignored
             .iter()
             .any(|name| name.eq_ignore_ascii_case(calls.name) || name.eq_ignore_ascii_case(command))

@@ -14,6 +14,7 @@ use super::facts::{CommandRates, RequestRates, divide};
 use super::reading::Reading;
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::ClusterView;
+use crate::model::command_kinds::CommandName;
 use crate::model::time::MonotonicTime;
 
 /// Failed calls in the cluster from which their share counts. Fewer may have been typed by hand.
@@ -59,7 +60,7 @@ impl Lifetimes {
         for command in measure_requests(&reading.measure_lifetime(), &BTreeMap::new()).commands {
             let share =
                 if command.failed_calls >= MIN_FAILED_CALLS_OF_NODE { find_share(&command) } else { 0.0 };
-            let sum = self.0.entry(command.name).or_default();
+            let sum = self.0.entry(Box::from(&*command.name)).or_default();
             sum.calls += command.failed_calls + command.successful;
             sum.failed += command.failed_calls;
             sum.highest_share = sum.highest_share.max(share);
@@ -70,7 +71,7 @@ impl Lifetimes {
 /// The errors of a node that are not old, per second.
 pub(super) struct NewErrors {
     pub(super) sum: f64,
-    /// The requests by command. Calls with old errors count as successful.
+    /// The scripts, and the other requests that have failed. Calls with old errors count as successful.
     pub(super) commands: Vec<CommandRates>,
 }
 
@@ -119,13 +120,15 @@ impl OldErrors {
     pub(super) fn find_new_errors(
         &mut self,
         rates: &RequestRates,
-        working: &BTreeMap<Box<str>, f32>,
+        working: &BTreeMap<CommandName, f32>,
         now: MonotonicTime,
     ) -> NewErrors {
-        let (mut commands, mut old_calls) = (rates.commands.clone(), 0.0);
+        let is_needed = |it: &&CommandRates| it.failed > 0.0 || it.failed_calls > 0.0 || it.name.is_script();
+        let (mut commands, mut old_calls) =
+            (Vec::from_iter(rates.commands.iter().filter(is_needed).cloned()), 0.0);
         for command in commands.iter_mut().filter(|command| command.failed_calls > 0.0) {
-            let Some(old) = self.shares.get_mut(&command.name) else { continue };
-            if working.contains_key(&command.name) && find_share(command) >= ALWAYS {
+            let Some(old) = self.shares.get_mut(&*command.name) else { continue };
+            if working.contains_key(&*command.name) && find_share(command) >= ALWAYS {
                 continue;
             }
             if find_share(command) >= old.share / 2.0 {

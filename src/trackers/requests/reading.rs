@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use crate::commands::CommandId;
 use crate::model::cluster_view::Member;
-use crate::model::command_kinds::{CommandKind, is_callable_in_scripts};
+use crate::model::command_kinds::CommandName;
 use crate::model::error_codes::to_public_code;
 use crate::model::impact::COMMANDS_OF_REPLICA;
 use crate::model::node_snapshot::command_counts::{CallField, CommandCounts};
@@ -56,8 +56,7 @@ pub(super) struct Reading {
 
 /// The calls of one command between two replies.
 pub(super) struct Calls<'a> {
-    pub(super) name: &'a str,
-    pub(super) kind: CommandKind,
+    pub(super) name: &'a CommandName,
     /// Those that ran, with or without an error.
     pub(super) executed: f64,
     /// Those that ran and returned an error.
@@ -66,12 +65,6 @@ pub(super) struct Calls<'a> {
     pub(super) rejected: f64,
     /// Whether any call has succeeded since the server started.
     pub(super) has_ever_succeeded: bool,
-}
-
-impl Calls<'_> {
-    pub(super) fn is_callable_in_scripts(&self) -> bool {
-        self.kind == CommandKind::Request && is_callable_in_scripts(self.name)
-    }
 }
 
 /// What a node has counted between two replies.
@@ -101,7 +94,7 @@ pub(super) struct Growth<'a> {
 impl Growth<'_> {
     /// The most commands that the server lacks, and that libraries and tools may have sent.
     pub(super) fn count_tolerated_unknown_commands(&self) -> f64 {
-        let info = self.commands.iter().flatten().find(|calls| calls.name == "info");
+        let info = self.commands.iter().flatten().find(|calls| &**calls.name == "info");
         let of_tools = (UNKNOWN_COMMANDS_OF_TOOLS * self.seconds)
             .max(UNKNOWN_COMMANDS_PER_INFO * info.map_or(0.0, |calls| calls.executed));
         GREETINGS_PER_CONNECTION * self.connections + of_tools.max(self.own_unknown_commands)
@@ -133,7 +126,7 @@ impl Reading {
         Some(Self {
             processed: Processed {
                 is_primary: member.is_primary(),
-                commands: snapshot.unsigned("total_commands_processed")?,
+                commands: snapshot.count_commands()?,
                 exporter_commands: snapshot.exporter_commands,
                 replicas: member.replication().map_or(0, |replication| replication.replicas.len()),
                 lookups: count("keyspace_hits").saturating_add(count("keyspace_misses")),
@@ -225,8 +218,9 @@ fn count_errors(
 
 /// The commands that were called between two replies to INFO commandstats.
 fn list_calls<'a>(now: &'a CommandCounts, before: &CommandCounts, span: Span) -> Vec<Calls<'a>> {
-    let mut calls = Vec::new();
-    for (name, now, before) in now.iter_with(before) {
+    let commands = now.iter_with(before);
+    let mut calls = Vec::with_capacity(commands.len());
+    for (name, now, before) in commands {
         let counts = [CallField::Calls, CallField::Failed, CallField::Rejected]
             .map(|field| span.count(now.count(field), before.count(field)));
         if counts == [0; 3] {
@@ -234,14 +228,7 @@ fn list_calls<'a>(now: &'a CommandCounts, before: &CommandCounts, span: Span) ->
         }
         let [executed, failed, rejected] = counts.map(|count| count as f64);
         let has_ever_succeeded = now.count(CallField::Calls) > now.count(CallField::Failed);
-        calls.push(Calls {
-            name,
-            kind: CommandKind::from_name(name),
-            executed,
-            failed,
-            rejected,
-            has_ever_succeeded,
-        });
+        calls.push(Calls { name, executed, failed, rejected, has_ever_succeeded });
     }
     calls
 }

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use super::attribution::measure_requests;
 use super::baseline::Baseline;
-use super::facts::{CommandRates, NodeRequests, RequestErrors, divide};
+use super::facts::{CommandRates, NodeRequests, RequestErrors, RequestRates, divide};
 use super::ignored_commands::remove_ignored_errors;
 use super::node_rates::OutsideFacts;
 use super::old_errors::{Lifetimes, OldErrors};
@@ -258,15 +258,15 @@ impl Counters {
         let measure_since = |earlier, span: Span| {
             let mut growth = reading.measure_growth_since(earlier, span, &limits.ignored_error_codes);
             remove_ignored_errors(&mut growth, &limits.ignored_error_commands);
-            Arc::new(measure_requests(&growth, &baseline.commands))
+            measure_requests(&growth, &baseline.commands)
         };
         let latest = measure_since(&last, step);
         self.counted += (latest.successful * latest.seconds).round();
         self.requests.successful_total = self.requests.successful_total.max(self.counted);
         let first = self.readings.since_first().filter(|(window, _)| window.seconds > step.seconds);
-        self.requests.recent =
-            Some(first.map_or_else(|| Arc::clone(&latest), |(window, first)| measure_since(first, window)));
-        self.requests.latest = Some(latest);
+        let recent = first.map_or_else(|| latest.clone(), |(window, first)| measure_since(first, window));
+        self.requests.recent = Some(Arc::new(recent));
+        self.requests.latest = Some(Arc::new(RequestRates { commands: Vec::new(), ..latest }));
     }
 
     /// Adds the latest failures to their total. While applications are locked out, each wrong login stands for a request.

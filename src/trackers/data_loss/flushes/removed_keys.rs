@@ -71,7 +71,7 @@ impl Reading {
             shard: Arc::clone(&member.shard),
             slots: member.slots.len(),
             is_primary: member.is_primary(),
-            commands: snapshot.unsigned("total_commands_processed").unwrap_or(0),
+            commands: snapshot.count_commands().unwrap_or(0),
         }
     }
 
