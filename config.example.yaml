@@ -24,6 +24,10 @@ poll:
 # Settings for all clusters. A cluster can set each of these keys again. A key without a value in a cluster removes the
 # default for that cluster.
 defaults:
+  # The team that gets the alerts of the cluster. Its alerts have this text as the label redis_owner. See docs/owners.md.
+  #owner: payments
+  # The environment of the cluster. Its alerts have this text as the label redis_environment.
+  #environment: production
   # Name of the ACL user. Without a name, the exporter logs in as the user `default`.
   #username: monitor
   # File that contains the user name; the exporter reads it again for every new connection.

@@ -5,7 +5,8 @@
 # For webhooks, replace the URLs; the rest works unchanged.
 #
 # Every alert has the labels priority, severity and redis_cluster (alerts about the exporter may lack redis_cluster), and the
-# annotations summary, description and runbook_url. Alerts about a cluster also have status_url.
+# annotations summary, description and runbook_url. Alerts about a cluster also have status_url, and the labels redis_owner
+# and redis_environment if the cluster has the keys owner and environment.
 route:
   receiver: default
   group_by: [redis_cluster]
@@ -22,6 +23,11 @@ route:
       # Not shorter: each Alertmanager of a cluster waits 15 s for the one before it, and would send resolved alerts again.
       group_interval: 1m
       repeat_interval: 1h
+      routes:
+        # An exporter that is cut off from many clusters sends one page to each owner. The alerts arrive in two evaluations.
+        - matchers: [together="true"]
+          group_by: [redis_owner, alertname]
+          group_wait: 20s
     - matchers: [priority="P2"]
       receiver: within-the-hour
       # Long enough for the cause to fire, too, so that it inhibits its symptoms.
@@ -31,7 +37,9 @@ route:
       routes:
         # An exporter that fails concerns all its clusters.
         - matchers: [alertname=~"RedisClusterNotWatched|RedisClusterExportersDisagree|RedisClusterFrameStale|RedisClusterExporterOutdated"]
-          group_by: [alertname]
+          group_by: [redis_owner, alertname]
+        - matchers: [together="true"]
+          group_by: [redis_owner, alertname]
         # Harm to clients does not wait for the next notification about another problem.
         - matchers: [alertname=~"RedisCluster(SlotsUncovered|SplitBrain|QuorumLost|FailoverStalled|CommandsRefused|MemoryExhaustion|ClusterUnreachable|ClustersMerged|AddressLost|ConnectionsRefused|DataLost|SlotsFlapping|ShardOverloaded|Partitioned|SlotMapsDisagree|NodeSlow|MemorySwapping|EvictionPressure|MigrationStalled|OrphanedKeys|RedirectStorm|ClusterNotFormed|SlotsInterrupted|HostnameUnresolved|ClientsRejected|FailoverTrafficMissing|RequestsFailing|KeysFlushed)"]
           group_by: [redis_cluster, alertname]
@@ -41,6 +49,9 @@ route:
       group_wait: 5m
       group_interval: 1h
       repeat_interval: 72h
+      routes:
+        - matchers: [together="true"]
+          group_by: [redis_owner, alertname]
 
 receivers:
   # Alerts without a priority do not come from this exporter: route them as before.

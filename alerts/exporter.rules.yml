@@ -1,4 +1,8 @@
 # Alerts about the exporter itself, keys lost in its absence, and memory that will be full soon. They work with any name of the scrape job.
+#
+# An alert about a cluster takes redis_owner and redis_environment from rediscluster_up. Exporters may disagree about them, and a plain
+# join would then fail. So there is either an alert for each owner, or topk chooses one. What follows `or on (redis_cluster)` keeps the
+# alert of a cluster that has no rediscluster_up.
 groups:
   - name: redis-cluster-exporter
     rules:
@@ -17,11 +21,15 @@ groups:
 
       - alert: RedisClusterNotWatched
         # For a day while the scrapes of its exporter fail, and for an hour if the target is gone. Not if the exporter is still
-        # scraped: then the cluster was removed from its configuration.
+        # scraped: then the cluster was removed from its configuration. The last four lines leave out its former owners.
         expr: |
-          group by (redis_cluster) (last_over_time(rediscluster_up[1h]) unless on (job, instance) up == 1
+          group by (redis_cluster, redis_owner, redis_environment) (last_over_time(rediscluster_up[1h]) unless on (job, instance) up == 1
             or last_over_time(rediscluster_up[1d:30m]) and on (job, instance) up == 0)
             unless on (redis_cluster) rediscluster_up
+            unless max by (redis_cluster, redis_owner, redis_environment) (max_over_time(timestamp(rediscluster_up)[1h:1m]) unless on (job, instance) up == 1
+                or max_over_time(timestamp(rediscluster_up)[1d:30m]) and on (job, instance) up == 0)
+              < on (redis_cluster) group_left () max by (redis_cluster) (max_over_time(timestamp(rediscluster_up)[1h:1m]) unless on (job, instance) up == 1
+                or max_over_time(timestamp(rediscluster_up)[1d:30m]) and on (job, instance) up == 0)
         for: 3m
         labels:
           priority: P2
@@ -52,7 +60,7 @@ groups:
       - alert: RedisClusterExporterOutdated
         # An exporter that has stopped polling decides nothing either: that is the next alert.
         expr: |
-          group by (redis_cluster) (last_over_time(rediscluster_up[2m]))
+          group by (redis_cluster, redis_owner, redis_environment) (last_over_time(rediscluster_up[2m]))
             unless on (redis_cluster) last_over_time(rediscluster_alert[2m])
             unless on (redis_cluster) min by (redis_cluster) (last_over_time(rediscluster_check_unknown[2m])) == 1
         for: 3m
@@ -70,9 +78,14 @@ groups:
         # Once the last poll is three intervals ago, an exporter reports the results of all checks as unknown. A poll loop that
         # panics in its first poll has no results. Version 0.1 only keeps the time of its last poll.
         expr: |
-          min without (check) (last_over_time(rediscluster_check_unknown[2m])) == 1
+          (min without (check) (last_over_time(rediscluster_check_unknown[2m])) == 1
             or increase(rediscluster_exporter_polls_panicked_total[15m]) > 3
-            or changes(rediscluster_poll_timestamp_seconds[3m]) == 0 unless on (job, instance, redis_cluster) last_over_time(rediscluster_alert[3m])
+            or changes(rediscluster_poll_timestamp_seconds[3m]) == 0 unless on (job, instance, redis_cluster) last_over_time(rediscluster_alert[3m]))
+            * on (redis_cluster) group_left (redis_owner, redis_environment) topk by (redis_cluster) (1, group by (redis_cluster, redis_owner, redis_environment) (
+              last_over_time(rediscluster_up[15m])
+              or on (redis_cluster) last_over_time(rediscluster_exporter_polls_panicked_total[15m])
+              or on (redis_cluster) last_over_time(rediscluster_poll_timestamp_seconds[3m])
+              or on (redis_cluster) last_over_time(rediscluster_check_unknown[2m])))
         for: 2m
         labels:
           priority: P2
@@ -87,7 +100,8 @@ groups:
 
       - alert: RedisClusterExportersDisagree
         expr: |
-          max by (redis_cluster) (last_over_time(rediscluster_up[90s])) != min by (redis_cluster) (last_over_time(rediscluster_up[90s]))
+          group by (redis_cluster, redis_owner, redis_environment) (last_over_time(rediscluster_up[90s])) and on (redis_cluster)
+            max by (redis_cluster) (last_over_time(rediscluster_up[90s])) != min by (redis_cluster) (last_over_time(rediscluster_up[90s]))
         for: 2m
         labels:
           priority: P2
@@ -105,8 +119,10 @@ groups:
       - alert: RedisClusterNameNotUnique
         # No node is known to all exporters that report a cluster of this name.
         expr: |
-          max by (redis_cluster) (count by (redis_cluster, node_id) (group by (redis_cluster, node_id, job, instance) (rediscluster_node_info)))
-            < count by (redis_cluster) (group by (redis_cluster, job, instance) (rediscluster_node_info))
+          (max by (redis_cluster) (count by (redis_cluster, node_id) (group by (redis_cluster, node_id, job, instance) (rediscluster_node_info)))
+            < count by (redis_cluster) (group by (redis_cluster, job, instance) (rediscluster_node_info)))
+            * on (redis_cluster) group_right ()
+              group by (redis_cluster, redis_owner, redis_environment) (last_over_time(rediscluster_up[2m]) or on (redis_cluster) rediscluster_node_info)
         for: 10m
         labels:
           priority: P2
@@ -134,7 +150,9 @@ groups:
           runbook_url: '{{ $externalURL }}/targets'
 
       - alert: RedisClusterFindingsDropped
-        expr: max by (redis_cluster) (rediscluster_findings_dropped) > 0
+        expr: |
+          (max by (redis_cluster) (rediscluster_findings_dropped) > 0) * on (redis_cluster) group_right ()
+            group by (redis_cluster, redis_owner, redis_environment) (last_over_time(rediscluster_up[2m]) or on (redis_cluster) rediscluster_findings_dropped)
         for: 5m
         labels:
           priority: P3
@@ -167,6 +185,8 @@ groups:
               * on (job, instance, redis_cluster, redis_node) group_left (redis_shard)
                 topk by (job, instance, redis_cluster, redis_node) (1, last_over_time(rediscluster_node_info[5m]))
           )
+            * on (redis_cluster) group_left (redis_owner, redis_environment) topk by (redis_cluster) (1, group by (redis_cluster, redis_owner, redis_environment) (
+              last_over_time(rediscluster_up[5m]) or on (redis_cluster) last_over_time(rediscluster_node_info[5m])))
         for: 15m
         labels:
           priority: P2
@@ -182,7 +202,10 @@ groups:
             {{- or (first . | label `exporter_url`) (first . | label `instance` | print `http://`) }}{{ end }}/runbooks/memory_exhaustion
 
       - alert: RedisClusterPollsOverrun
-        expr: increase(rediscluster_exporter_polls_overrun_total[15m]) > 5
+        expr: |
+          (increase(rediscluster_exporter_polls_overrun_total[15m]) > 5)
+            * on (redis_cluster) group_left (redis_owner, redis_environment) topk by (redis_cluster) (1, group by (redis_cluster, redis_owner, redis_environment) (
+              last_over_time(rediscluster_up[15m]) or on (redis_cluster) last_over_time(rediscluster_exporter_polls_overrun_total[15m])))
         for: 15m
         labels:
           priority: P3
@@ -261,6 +284,8 @@ groups:
                   unless on (redis_cluster, redis_node) rediscluster_node_info{role="replica"}))
               unless on (redis_cluster, redis_node) (rediscluster_node_info{role="replica"} or rediscluster_node_memory_evicting == 1)
           )
+            * on (redis_cluster) group_left (redis_owner, redis_environment) topk by (redis_cluster) (1, group by (redis_cluster, redis_owner, redis_environment) (
+              last_over_time(rediscluster_up[2m]) or on (redis_cluster) rediscluster_node_uptime_seconds))
             and on (redis_cluster, redis_node) (rediscluster_node_uptime_seconds < 3600 unless rediscluster_node_loading == 1)
             unless on (redis_cluster) rediscluster_slots_observed_seconds_total >= 16384 * 3600
         for: 5m

@@ -132,6 +132,8 @@ components:
       required: [name, verdict, judged_at, impact, stale, findings, migrations, unknown, not_applicable, notes]
       properties: &summary
         name: { type: string, description: The configured name. }
+        owner: { type: string, description: The configured owner; absent without one. }
+        environment: { type: string, description: The configured environment; absent without one. }
         verdict:
           enum: [P1, P2, P3, ok, unknown]
           description: "The highest priority that fires, ok, or unknown if too few nodes reply."
@@ -655,3 +657,5 @@ components:
             properties:
               __param_cluster: { type: string }
               redis_cluster: { type: string }
+              __meta_redis_owner: { type: string }
+              __meta_redis_environment: { type: string }

@@ -5,6 +5,7 @@ mod alert;
 mod carried_findings;
 mod due_alerts;
 mod fluctuating_findings;
+mod former_labels;
 mod lasting;
 mod open_findings;
 mod text;
@@ -14,9 +15,12 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::checks::CheckResult;
+use crate::model::cluster_labels::ClusterLabels;
 use crate::model::cluster_view::ClusterView;
+use crate::model::time::MonotonicTime;
 
 pub use alert::{Alert, AlertPlace};
+pub(crate) use former_labels::FormerAlert;
 pub(crate) use text::{FIRST_STEP, MORE_STEPS, NEXT_STEP};
 
 /// The findings and alerts of one cluster.
@@ -28,6 +32,8 @@ pub(crate) struct Alerts {
     pub(crate) fluctuating: fluctuating_findings::FluctuatingFindings,
     pub(crate) open: open_findings::FindingTracker,
     due: due_alerts::AlertTracker,
+    #[serde(default)]
+    labels: former_labels::FormerLabels,
 }
 
 impl Alerts {
@@ -39,6 +45,16 @@ impl Alerts {
         interval: Duration,
     ) -> Vec<Alert> {
         self.due.update(results, &self.carried, view, interval)
+    }
+
+    /// Sets the owner and the environment for the next decision.
+    pub(crate) fn set_labels(&mut self, labels: &ClusterLabels, now: MonotonicTime) {
+        self.labels.update(labels, self.due.list_due_as_ended(), now);
+    }
+
+    /// The alerts that have ended under former labels, to be reported next to these.
+    pub(crate) fn list_former(&self, alerts: &[Alert]) -> Vec<FormerAlert> {
+        self.labels.list_ended(alerts)
     }
 
     /// Prepares what was stored for the first poll after an absence of the exporter.

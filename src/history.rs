@@ -9,12 +9,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::alerts::Alert;
-use crate::alerts::Alerts;
+use crate::alerts::{Alert, Alerts, FormerAlert};
 use crate::checks::CheckResult;
 use crate::incidents::{Incident, Incidents, PollFacts};
 use crate::model::address::Target;
 use crate::model::check_limits::Limits;
+use crate::model::cluster_labels::ClusterLabels;
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::ClusterView;
 use crate::model::event_log::{Event, EventLog, LoggedEvent};
@@ -143,6 +143,19 @@ impl History {
     /// Decides which alerts are due.
     pub fn decide_alerts(&mut self, check_results: &[CheckResult], view: &ClusterView) -> Vec<Alert> {
         self.alerts.decide(check_results, view, self.interval)
+    }
+
+    /// Decides which alerts of a cluster with these labels are due. Also returns those that have ended under its former labels.
+    pub(crate) fn decide_labelled_alerts(
+        &mut self,
+        check_results: &[CheckResult],
+        view: &ClusterView,
+        labels: &ClusterLabels,
+    ) -> (Vec<Alert>, Vec<FormerAlert>) {
+        self.alerts.set_labels(labels, view.polled_at);
+        let alerts = self.decide_alerts(check_results, view);
+        let former = self.alerts.list_former(&alerts);
+        (alerts, former)
     }
 
     /// Holds back the findings about fluctuating values until several polls confirm them, and keeps those open that keep returning.

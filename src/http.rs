@@ -3,7 +3,7 @@
 //!
 //! | path | returns |
 //! |---|---|
-//! | `/`, `/clusters/NAME` | status pages: of all clusters; of one, with findings, load, slots, nodes and events |
+//! | `/`, `/clusters/NAME` | status pages: of all clusters, or of `?owner=…&environment=…`; of one, with findings, load, slots, nodes and events |
 //! | `/clusters/NAME/incidents/ID` | the page of one incident; with `.md` after the id, its Markdown |
 //! | `/metrics` | the metrics of all clusters, or of `?cluster=NAME` (400 if there is none of that name) |
 //! | `/-/healthy` | 200 while the poll loops run, 503 if one has had no poll for 3 intervals; names those that panicked |
@@ -45,6 +45,7 @@ use arc_swap::ArcSwap;
 use tokio::sync::{mpsc, oneshot, watch};
 
 use crate::exporter_metrics::ExporterMetrics;
+use crate::model::cluster_labels::ClusterLabels;
 use crate::poll_result::PollResult;
 pub use access_control::AccessControl;
 pub use connections::ConnectionLimits;
@@ -56,6 +57,7 @@ pub use server::serve;
 #[derive(Clone, Debug)]
 pub struct ServedCluster {
     name: Arc<str>,
+    labels: ClusterLabels,
     interval: Duration,
     results: watch::Receiver<Option<Arc<PollResult>>>,
     started: Instant,
@@ -70,8 +72,13 @@ impl ServedCluster {
         interval: Duration,
         results: watch::Receiver<Option<Arc<PollResult>>>,
     ) -> Self {
-        let (last_poll_end, metrics) = (Arc::default(), Arc::default());
-        Self { name, interval, results, started: Instant::now(), last_poll_end, metrics }
+        let (labels, last_poll_end, metrics) = Default::default();
+        Self { name, labels, interval, results, started: Instant::now(), last_poll_end, metrics }
+    }
+
+    /// Sets its owner and its environment.
+    pub(crate) fn with_labels(self, labels: ClusterLabels) -> Self {
+        Self { labels, ..self }
     }
 
     /// Records that a poll has ended, with a result or a panic. The loop continues at `next`, after a panic with a delay.

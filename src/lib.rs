@@ -15,6 +15,7 @@
 //! | `alerts` | since when findings are open, which alerts are due, and their texts |
 //! | [`history`] | owns trackers and alerts from poll to poll |
 //! | [`poll_result`] | builds the result of a poll from all replies |
+//! | `unreachable_together` | which clusters are unreachable together with many others |
 //! | `paste` | judges pasted replies and `nodes.conf` files |
 //! | [`maintenance`] | which nodes may be stopped, in which order to restart them, which slots to move |
 //! | [`metrics`], [`status`] | output: metrics; status pages and JSON |
@@ -94,3 +95,5 @@ pub mod storage;
 pub mod system_clock;
 pub mod systemd;
 mod trackers;
+#[doc(hidden)]
+pub mod unreachable_together;

@@ -5,6 +5,8 @@ pub mod address;
 pub mod check_limits;
 pub(crate) mod client_failures;
 pub mod clock_offset;
+#[doc(hidden)]
+pub mod cluster_labels;
 pub mod cluster_nodes;
 pub mod cluster_view;
 pub(crate) mod command_kinds;

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::alerts::Alert;
+use crate::alerts::{Alert, FormerAlert};
 use crate::checks::failover::count_survived_failures;
 use crate::checks::note::Note;
 use crate::checks::{self, CheckResult, CheckSettings, Context};
@@ -16,6 +16,7 @@ use crate::history::History;
 use crate::incidents::{Incident, PollFacts};
 use crate::model::address::AddressTranslator;
 use crate::model::check_limits::{Expect, Limits};
+use crate::model::cluster_labels::ClusterLabels;
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterSeeds, ClusterView, SeedAddress, build_view};
 use crate::model::errors::ErrorCause;
@@ -78,6 +79,16 @@ pub struct PollResult {
     /// Whether the series by command are left out of the metrics.
     #[doc(hidden)]
     pub hides_command_stats: bool,
+    /// The configured owner and environment.
+    #[doc(hidden)]
+    pub labels: ClusterLabels,
+    /// The alerts that were due when these labels changed.
+    #[doc(hidden)]
+    pub former_alerts: Vec<FormerAlert>,
+    /// Whether the cluster is unreachable together with many others. It is set when the result is published; see
+    /// [`UnreachableClusters::update`](crate::unreachable_together::UnreachableClusters::update).
+    #[doc(hidden)]
+    pub is_unreachable_together: Option<bool>,
 }
 
 /// A result older than this many poll intervals is stale.
@@ -98,6 +109,8 @@ impl PollResult {
         let mut stale = Self::clone(self);
         stale.impact = None;
         stale.alerts.clear();
+        stale.former_alerts.clear();
+        stale.is_unreachable_together = None;
         stale.redundancy.clear();
         for check_result in &mut stale.check_results {
             check_result.state = CheckState::Unknown("the last poll is too long ago".to_owned());
@@ -194,7 +207,8 @@ pub fn analyze_snapshots(
     let redundancy = count_survived_failures(&context);
     let (impact, notes) = (context.cluster_impact(), checks::notes(&context));
     let (failures, is_resuming) = (checks::measure_failures(&context), history.is_resuming());
-    let alerts = history.decide_alerts(&check_results, &view);
+    let labels = settings.service.labels.clone();
+    let (alerts, former_alerts) = history.decide_labelled_alerts(&check_results, &view, &labels);
     history.smooth_findings(&mut check_results, &alerts, &view);
     summary.event_log = history.record_findings(&mut check_results, &summary, view.polled_at);
     let incidents = history.record_incidents(&PollFacts {
@@ -218,6 +232,9 @@ pub fn analyze_snapshots(
         notes,
         incidents,
         hides_command_stats: settings.hides_command_stats,
+        labels,
+        former_alerts,
+        is_unreachable_together: None,
     }
 }
 

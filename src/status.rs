@@ -4,6 +4,7 @@
 mod agreeing_nodes;
 pub mod api;
 pub mod check_report;
+mod cluster_filter;
 mod cluster_page;
 mod events;
 mod findings;
@@ -25,12 +26,14 @@ mod start_page;
 pub mod stop_answer;
 mod text;
 
+pub(crate) use cluster_filter::ClusterFilter;
 pub use cluster_page::render_cluster_page;
 pub use html::{FAVICON, SCRIPT, STYLESHEET};
 #[doc(hidden)]
 pub use incidents::{render_incident_markdown, render_incident_page};
 pub(crate) use runbook_pages::render_procedures;
 pub use runbook_pages::{render_runbook, render_runbook_index};
+pub(crate) use start_page::render_filtered_start_page;
 pub use start_page::render_start_page;
 
 use std::sync::Arc;

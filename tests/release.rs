@@ -19,6 +19,7 @@ mod chaos_faults;
 mod common;
 mod exporter_kills;
 mod managed_services;
+mod owner_pages;
 mod paging_chain;
 mod results_page;
 mod soak_run;

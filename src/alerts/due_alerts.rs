@@ -34,7 +34,7 @@ const RECENT: Duration = Duration::from_secs(30);
 const EXTRA_TIME_OF_CAUSE: Duration = Duration::from_secs(30);
 
 /// How long an alert that has ended is reported as ended.
-const REPORTED_AFTER_END: Duration = Duration::from_secs(600);
+pub(super) const REPORTED_AFTER_END: Duration = Duration::from_secs(600);
 
 /// Maximum number of alerts of a check. One that concerns more places still fires.
 const MAX_PLACES: usize = 200;
@@ -139,6 +139,12 @@ impl AlertTracker {
         alerts
     }
 
+    /// The alerts that are due, in the form in which their end is reported.
+    pub(super) fn list_due_as_ended(&self) -> impl Iterator<Item = Alert> {
+        let checks = self.checks.iter().filter_map(|(code, tracked)| Some((find_check(code)?, tracked)));
+        checks.flat_map(|(check, tracked)| tracked.due.keys().map(move |key| new_ended_alert(check, key)))
+    }
+
     /// Prepares stored alerts for the first poll after an absence of the exporter. That time counts towards no hold, and ends
     /// no alert. After a long absence, a problem has to last for its whole hold again.
     pub(super) fn resume(&mut self, absence: Duration) {
@@ -240,14 +246,7 @@ impl CheckAlerts {
     }
 
     fn report(&self, check: &Check, result: Option<&CheckResult>, alerts: &mut Vec<Alert>) {
-        let not_due = |(severity, place): &(Severity, AlertPlace)| Alert {
-            check: check.code,
-            severity: *severity,
-            place: place.clone(),
-            is_due: false,
-            text: None,
-            is_planned: check.reports_planned_work.then_some(false),
-        };
+        let not_due = |key: &(Severity, AlertPlace)| new_ended_alert(check, key);
         for (key, due) in self.due.iter().filter(|(_, due)| due.is_confirmed) {
             alerts.push(Alert {
                 is_due: true,
@@ -264,6 +263,18 @@ impl CheckAlerts {
         if is_decided && !self.due.contains_key(&cluster) && !self.ended.contains_key(&cluster) {
             alerts.push(not_due(&cluster));
         }
+    }
+}
+
+/// An alert that is not due.
+fn new_ended_alert(check: &Check, (severity, place): &(Severity, AlertPlace)) -> Alert {
+    Alert {
+        check: check.code,
+        severity: *severity,
+        place: place.clone(),
+        is_due: false,
+        text: None,
+        is_planned: check.reports_planned_work.then_some(false),
     }
 }
 

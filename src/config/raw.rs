@@ -59,6 +59,10 @@ pub(super) struct RawCluster {
     /// `None` for a seed that could not be read.
     pub(super) seeds: Vec<Option<Seed>>,
     #[serde(deserialize_with = "units::text")]
+    pub(super) owner: Option<String>,
+    #[serde(deserialize_with = "units::text")]
+    pub(super) environment: Option<String>,
+    #[serde(deserialize_with = "units::text")]
     pub(super) username: Option<SecretString>,
     #[serde(deserialize_with = "units::text")]
     pub(super) username_file: Option<PathBuf>,

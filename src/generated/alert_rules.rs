@@ -16,10 +16,11 @@ const FILE_HEADER: &str = "\
 #   rediscluster_alert   1: the problem has lasted for the hold of its check.   0: it is over, or there is none.
 #                        Absent: the hold is running, or the result is unknown.
 #
-# All rules but RedisClusterClusterUnreachable are made of the same three lines. An alert fires
+# All rules but RedisClusterClusterUnreachable are made of the same parts. An alert fires
 #   1. if it is due for any exporter of the cluster, even if a scrape has just failed,
 #   2. or if it was due when an exporter last decided, so that it survives restarts and longer gaps,
-#   3. unless the newest decision about the cluster is that all is well.
+#   3. unless the newest decision about the cluster is that all is well,
+#   4. and unless it is now due only for another owner or environment, as after a restart with a new configuration.
 #
 # The first alert defines the annotations that all share. The description is the exporter's own text, with the steps to take.
 # Links lead to the address that Prometheus scrapes, or to the label `exporter_url` of the target.
@@ -29,11 +30,10 @@ groups:
 /// The annotations that are the same in all alerts. The text for rulers that cannot query recommends no change: whether one is
 /// safe depends on the situation. In vmalert a missing label is nil without the `or`, and the broken query would drop the alert.
 const SHARED_ANNOTATIONS: &str = r#"
-          <<: &shared
             description: >-
               {{ $labels.redis_cluster }}
               {{- with query (printf `rediscluster_alert_text{redis_cluster=%q,check=%q,redis_shard=%q,redis_node=%q}`
-              $labels.redis_cluster $labels.check (or $labels.redis_shard ``) (or $labels.redis_node ``)) }}:
+              $labels.redis_cluster $labels.check (or $labels.redis_shard ``) (or $labels.redis_node ``)) }}:BEFORE_FINDING
               {{ print (first . | label `text`) (first . | label `more_steps`) | reReplaceAll `MORE_STEPS ` ` ` }}
               {{- else }}{{ with $labels.redis_shard }}, shard {{ . }}{{ end }}{{ with $labels.redis_node }}, node {{ . }}{{ end }}.
               First: open the status page of the exporter, which has the steps for this case.{{ end }}
@@ -49,12 +49,27 @@ const EXPORTER_URL: &str = "\
               $labels.redis_cluster $labels.check) }}
               {{- or (first . | label `exporter_url`) (first . | label `instance` | print `http://`) }}{{ end }}";
 
-/// The expression of an alert on which all exporters must agree. `CODE` stands for the code of its check.
-const UNREACHABLE_EXPRESSION: &str = r#"# Not while another exporter reaches the cluster. Those before 0.3 report that only as rediscluster_up.
+/// The labels by which the alerts of a cluster are routed.
+const CLUSTER_LABELS: &str = "redis_cluster, redis_owner, redis_environment";
+
+/// The expression of an alert on which all exporters must agree. `SERIES` stands for their decisions, and `CURRENT_LABELS` for
+/// [`format_current_labels`].
+const UNREACHABLE_EXPRESSION: &str = r#"# Not while another exporter reaches the cluster. Those before 0.3 report that only as rediscluster_up. A series that has
+        # ended because its labels have changed does not count. The label together needs all exporters that have the gauge.
         expr: |
-          max by (redis_cluster, check, priority, severity) (last_over_time(rediscluster_alert{check="CODE"}[10m])) == 1
-            unless on (redis_cluster) (last_over_time(rediscluster_alert{check="CODE"}[2m]) == 0
+          max by (CLUSTER_LABELS, check, priority, severity) (
+            last_over_time(SERIES[10m])
+            CURRENT_LABELS)
+          * on (redis_cluster) group_left (together) (
+            label_replace(min by (redis_cluster) (last_over_time(rediscluster_unreachable_together[90s])
+              or on (redis_cluster) last_over_time(rediscluster_unreachable_together[10m])) == 1, "together", "true", "", "")
+            or on (redis_cluster) group by (redis_cluster) (last_over_time(SERIES[10m]))) == 1
+          unless on (redis_cluster) (
+            max without (redis_owner, redis_environment, priority, severity) (last_over_time(SERIES[2m])) == 0
             or last_over_time(rediscluster_up[2m]) == 1 and on (instance) last_over_time(rediscluster_exporter_build_info{version=~"0[.][12][.].*"}[2m]))"#;
+
+/// What an alert with the label `together` says first.
+const TOGETHER: &str = "Many clusters are unreachable at once: the exporter's own network may be the cause.";
 
 /// The default limit of Mimir.
 const MAX_RULES_PER_GROUP: usize = 20;
@@ -69,8 +84,7 @@ const LONGEST_BRIDGED_HOLD: Duration = Duration::from_secs(3600);
 /// The alert rules of all checks: `alerts/health.rules.yml`.
 pub fn health_rules() -> String {
     let mut text = FILE_HEADER.to_owned();
-    let mut shared =
-        Some(SHARED_ANNOTATIONS.replace("EXPORTER", EXPORTER_URL).replace("MORE_STEPS", MORE_STEPS));
+    let mut shared = Some(format!("\n          <<: &shared{}", format_shared_annotations("")));
     for severity in Severity::ALL {
         let checks: Vec<&Check> = CHECKS.into_iter().filter(|check| check.severity == severity).collect();
         for (index, group) in checks.chunks(MAX_RULES_PER_GROUP).enumerate() {
@@ -102,6 +116,7 @@ fn format_rule(check: &Check, shared: Option<String>) -> String {
     let Check { code, summary, .. } = check;
     let annotations = match shared {
         Some(shared) => format!("\n          summary: {summary:?}{shared}"),
+        None if check.needs_all_exporters => format_unreachable_annotations(summary),
         None => format!(" {{ summary: {summary:?}, <<: *shared }}"),
     };
     let (name, expression) = (alert_name(check), format_expression(check));
@@ -113,18 +128,40 @@ fn format_rule(check: &Check, shared: Option<String>) -> String {
     )
 }
 
+fn format_shared_annotations(before_finding: &str) -> String {
+    let text = SHARED_ANNOTATIONS.replace("EXPORTER", EXPORTER_URL).replace("MORE_STEPS", MORE_STEPS);
+    text.replace("BEFORE_FINDING", before_finding)
+}
+
+/// Formats the annotations of the alert that can have the label `together`. They repeat the shared ones, because strict parsers of
+/// YAML refuse a key that replaces a merged one.
+fn format_unreachable_annotations(summary: &str) -> String {
+    let before_finding = format!("\n              {{{{- if $labels.together }}}} {TOGETHER}{{{{ end }}}}");
+    let others = format_shared_annotations(&before_finding).replace("\n  ", "\n");
+    format!(
+        "
+          summary: >-
+            {summary}
+            {{{{- if $labels.together }}}} {TOGETHER}{{{{ end }}}}{others}"
+    )
+}
+
 fn format_expression(check: &Check) -> String {
-    if check.needs_all_exporters {
-        return UNREACHABLE_EXPRESSION.replace("CODE", check.code);
-    }
     let series = format!("rediscluster_alert{{check=\"{}\"}}", check.code);
     let window = format_duration(bridged_time(check));
+    let current_labels = format_current_labels(&series, &window);
+    if check.needs_all_exporters {
+        let expression = UNREACHABLE_EXPRESSION.replace("CURRENT_LABELS", &current_labels);
+        return expression.replace("CLUSTER_LABELS", CLUSTER_LABELS).replace("SERIES", &series);
+    }
     let step = if check.severity == Severity::P1 { "15s" } else { "1m" };
-    let combine = "max by (redis_cluster, redis_shard, redis_node, check, priority, severity)";
+    let combine = format!("max by ({CLUSTER_LABELS}, redis_shard, redis_node, check, priority, severity)");
     let decisions = format!(
-        "(last_over_time({series}[40s])
+        "(
+            last_over_time({series}[40s])
             or last_over_time({series}[{window}])
-            unless on (redis_cluster) last_over_time(max by (redis_cluster) ({series})[{window}:{step}]) == 0)"
+            unless on (redis_cluster) last_over_time(max by (redis_cluster) ({series})[{window}:{step}]) == 0
+            {current_labels})"
     );
     if !check.reports_planned_work {
         return format!("expr: |\n          {combine} {decisions} == 1");
@@ -134,10 +171,19 @@ fn format_expression(check: &Check) -> String {
         "# The same lines twice: the alert has the label planned only if no exporter reports anything but planned work.
         expr: |
           {combine} ({decisions}
-            unless last_over_time({planned}[{window}]) == 1) == 1
+            unless ignoring (redis_owner, redis_environment) last_over_time({planned}[{window}]) == 1) == 1
           or ignoring (planned) label_replace(
             {combine} {decisions} == 1,
             \"planned\", \"true\", \"check\", \".*\")"
+    )
+}
+
+/// Formats the condition that keeps the series of the owners and environments for which an alert was due lately, or all series
+/// if there is none. An exporter without a state file, or at a new address, cannot end the series with its former labels.
+fn format_current_labels(series: &str, window: &str) -> String {
+    format!(
+        "and on ({CLUSTER_LABELS}) (max_over_time({series}[90s]) == 1
+              or on (redis_cluster) last_over_time({series}[{window}]))"
     )
 }
 

@@ -15,10 +15,14 @@ To change a template, define it again in a file of your own that Alertmanager lo
 pub(super) const PREFIX: &str = "redis_cluster.";
 
 /// Takes one alert apart. Only the descriptions of checks begin with the cluster and a finding; the others need their summary.
+/// The owner and the environment follow the cluster in parentheses.
 const READ_ALERT: &str = r#"{{- $cluster := "" }}{{ with .Labels.redis_cluster }}{{ $cluster = print . ": " }}{{ end }}
 {{- $text := .Annotations.description }}
 {{- if and $cluster (gt (len $text) (len $cluster)) (eq (slice $text 0 (len $cluster)) $cluster) }}{{ $text = slice $text (len $cluster) }}
 {{- else }}{{ $text = print .Annotations.summary " " $text }}{{ end }}
+{{- $labels := .Labels.redis_owner }}{{ with .Labels.redis_environment }}{{ if $labels }}{{ $labels = print $labels ", " }}{{ end }}{{ $labels = print $labels . }}{{ end }}
+{{- if and $cluster $labels }}{{ $cluster = print .Labels.redis_cluster " (" $labels "): " }}{{ end }}
+{{- if IS_ABOUT_OWNER }}{{ $cluster = "" }}{{ with $.CommonLabels.redis_owner }}{{ $cluster = print . ": " }}{{ end }}{{ end }}
 {{- $start := print .Labels.priority " " $cluster }}{{ if eq .Status "resolved" }}{{ $start = print "Resolved: " $start }}{{ end }}
 {{- $finding := reReplaceAll "(?s)FIRST_STEP.*" "" $text }}
 {{- $sentence := reReplaceAll "(?s)^(.*?[.]) .*" "$1" $finding }}
@@ -35,16 +39,26 @@ READ_ALERT
 {{- end }}
 {{- if gt (len $alerts) 1 }} ({{ len $alerts }} alerts){{ end }}"#;
 
+/// Whether a group has several clusters that are unreachable together. Its title then names their owner, and no cluster.
+const IS_TOGETHER: &str = "(and $.CommonLabels.together (gt (len $.Alerts) 1))";
+
+/// Begins the text of such a group with its clusters. Only one of their alerts follows, because all have the same steps.
+const LIST_CLUSTERS: &str = r#"{{- if IS_TOGETHER }}{{ $limit = 1 }}{{ $names := "" }}
+{{- range or .Alerts.Firing .Alerts.Resolved }}{{ if lt (len $names) 1500 }}{{ $names = print $names ", " .Labels.redis_cluster }}
+{{- else if not (match ", …$" $names) }}{{ $names = print $names ", …" }}{{ end }}{{ end }}
+{{- print "Clusters: " (slice $names 2) ESCAPE_FINDINGFINISH}}LINE_END{{ end }}"#;
+
 /// The text of a group, with the firing alerts first, and among them those about clients. An alert has all its steps or none: beyond 5000 bytes only titles follow, and
 /// no more than ten. That stays below the smallest limit of the services, the 8000 characters of Slack. Resolved alerts have no steps,
 /// because nobody should follow them any more. They link to the incidents, which have the times of the problem itself.
-const TEXT: &str = r#"{{- $written := "" }}{{ $count := "" }}
+const TEXT: &str = r#"{{- $written := "" }}{{ $count := "" }}{{ $limit := 10 }}
+LIST_CLUSTERS
 {{- range $rank := stringSlice "firing true" "firing false" "resolved true" "resolved false" }}{{ range $.Alerts }}
-{{- if and (eq (print .Status " " HURTS_CLIENTS) $rank) (lt (len $count) 10) }}
+{{- if and (eq (print .Status " " HURTS_CLIENTS) $rank) (lt (len $count) $limit) }}
 READ_ALERT
 {{- $steps := "" }}{{ if eq .Status "firing" }}{{ $steps = slice $text (len $finding) }}{{ end }}
 {{- $steps = $steps ESCAPE_STEPS| reReplaceAll "(FIRST_STEP|NEXT_STEP)" "\n$1" | reReplaceAll "\n " "\n" }}
-{{- if and SHOWS_TITLE (not $count) (eq $title (print $start $sentence)) }}{{ $finding = slice $finding (len $sentence) }}
+{{- if and SHOWS_TITLE (not IS_TOGETHER) (not $count) (eq $title (print $start $sentence)) }}{{ $finding = slice $finding (len $sentence) }}
 {{- else }}{{ $finding = print $start $finding }}{{ end }}
 {{- $text = print ($finding ESCAPE_FINDING) $steps | reReplaceAll "^\\s+" "" BREAK_COMMANDSBREAK_COMMANDS}}
 {{- $written = print $written $text .Annotations.status_url .Annotations.runbook_url }}
@@ -60,7 +74,7 @@ READ_ALERT
 {{- end }}
 {{- $count = print $count "." }}
 {{- end }}{{ end }}{{ end }}
-{{- if or (gt (len .Alerts) 10) (and (gt (len .Alerts) 1) (gt (len $written) 5000)) }}LINE_END
+{{- if or (gt (len .Alerts) $limit) (and (gt (len .Alerts) 1) (gt (len $written) 5000)) }}LINE_END
 {{- "" }}This group has {{ len .Alerts }} alerts. The status page has all of them, with their steps.{{ end }}"#;
 
 /// Begins a line with each command. A match takes the backquote that the next command needs, so this is applied twice.
@@ -165,6 +179,9 @@ impl Format {
         let link = |name| self.link.replace("NAME", name);
         let values = [
             ("READ_ALERT", READ_ALERT.to_owned()),
+            ("LIST_CLUSTERS", LIST_CLUSTERS.to_owned()),
+            ("IS_ABOUT_OWNER", if template == TITLE { IS_TOGETHER } else { "false" }.to_owned()),
+            ("IS_TOGETHER", IS_TOGETHER.to_owned()),
             ("HURTS_CLIENTS", format!("(match \"^{}$\" .Labels.alertname)", format_client_alerts())),
             ("BREAK_COMMANDS", BREAK_COMMANDS.to_owned()),
             ("FIRST_STEP", FIRST_STEP.to_owned()),

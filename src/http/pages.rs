@@ -17,9 +17,10 @@ use crate::advice::PROCEDURES_PAGE;
 use crate::checks::CHECKS;
 use crate::maintenance::node_selection::NodeNames;
 use crate::maintenance::ok_to_stop::{self, Answer};
+use crate::model::cluster_labels::ClusterLabels;
 use crate::model::time::Now;
 use crate::poll_result::PollResult;
-use crate::status::{self, ClusterStatus, stop_answer};
+use crate::status::{self, ClusterFilter, ClusterStatus, stop_answer};
 use crate::system_clock;
 
 /// Content-Security-Policy of the pages: nothing from other sites, no inline script or style, no frame around them.
@@ -31,13 +32,19 @@ const MARKDOWN: &str = "text/markdown; charset=utf-8";
 /// The newest result of a cluster at the time of a request.
 pub(super) struct LatestResult {
     name: Arc<str>,
+    labels: ClusterLabels,
     result: Option<Arc<PollResult>>,
     now: Now,
 }
 
 impl LatestResult {
     fn new(cluster: &ServedCluster) -> Self {
-        Self { name: Arc::clone(cluster.name()), result: cluster.result(), now: system_clock::read_clocks() }
+        Self {
+            name: Arc::clone(cluster.name()),
+            labels: cluster.labels.clone(),
+            result: cluster.result(),
+            now: system_clock::read_clocks(),
+        }
     }
 
     fn nodes(&self) -> usize {
@@ -98,11 +105,16 @@ async fn json(headers: &HeaderMap, nodes: usize, make: impl FnOnce() -> Json + S
     send(headers, "application/json", nodes, || make().to_string() + "\n").await
 }
 
-pub(super) async fn fleet(State(app): State<Arc<AppState>>, headers: HeaderMap) -> Response {
+pub(super) async fn fleet(
+    State(app): State<Arc<AppState>>,
+    Query(query): Query<Vec<(String, String)>>,
+    headers: HeaderMap,
+) -> Response {
     let (clusters, can_reload) = (all_results(&app), app.reload.is_some());
     let nodes = clusters.iter().map(LatestResult::nodes).sum();
     page(&headers, nodes, move || {
-        status::render_start_page(&clusters.iter().map(LatestResult::polled).collect::<Vec<_>>(), can_reload)
+        let clusters = Vec::from_iter(clusters.iter().map(|cluster| (cluster.polled(), &cluster.labels)));
+        status::render_filtered_start_page(&clusters, &ClusterFilter::from_query(&query), can_reload)
     })
     .await
 }
@@ -158,13 +170,25 @@ pub(super) async fn clusters_json(State(app): State<Arc<AppState>>, headers: Hea
     let clusters = all_results(&app);
     let nodes = clusters.iter().map(LatestResult::nodes).sum();
     json(&headers, nodes, move || {
-        status::api::render_clusters(&clusters.iter().map(LatestResult::polled).collect::<Vec<_>>())
+        let report = status::api::render_clusters(&Vec::from_iter(clusters.iter().map(LatestResult::polled)));
+        add_labels(report, &clusters)
     })
     .await
 }
 
 pub(super) async fn cluster_json(cluster: LatestResult, headers: HeaderMap) -> Response {
-    json(&headers, cluster.nodes(), move || status::api::render_cluster(&cluster.polled())).await
+    json(&headers, cluster.nodes(), move || {
+        add_labels(status::api::render_cluster(&cluster.polled()), &[cluster])
+    })
+    .await
+}
+
+/// Adds the owner and the environment to the clusters of a report that have had no poll yet.
+fn add_labels(mut report: Json, clusters: &[LatestResult]) -> Json {
+    for (index, cluster) in clusters.iter().enumerate().filter(|(_, cluster)| cluster.result.is_none()) {
+        status::check_report::add_labels(&mut report["clusters"][index], &cluster.labels);
+    }
+    report
 }
 
 pub(super) async fn events_json(cluster: LatestResult, headers: HeaderMap) -> Response {

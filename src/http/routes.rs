@@ -19,6 +19,7 @@ use super::access_control::Admission;
 use super::health::{HEALTHY, READY};
 use super::metrics_endpoint::metrics;
 use super::{AppState, health, pages};
+use crate::model::cluster_labels::ClusterLabels;
 use crate::status;
 
 /// How long `POST /-/reload` waits for the result.
@@ -155,9 +156,13 @@ async fn service_discovery(
         None => addresses.server.ok_or((StatusCode::BAD_REQUEST, "Host is missing\n"))?.to_string(),
     };
     let mut targets = Vec::new();
-    for name in app.clusters.load().iter().map(|cluster| &*cluster.name) {
-        targets
-            .push(json!({ "targets": [host], "labels": { "__param_cluster": name, "redis_cluster": name } }));
+    for cluster in app.clusters.load().iter() {
+        let mut labels = json!({ "__param_cluster": &*cluster.name, "redis_cluster": &*cluster.name });
+        // Prometheus would add a label without this prefix to every series.
+        for (name, value) in cluster.labels.pair_with(ClusterLabels::NAMES) {
+            labels[format!("__meta_{name}")] = value.into();
+        }
+        targets.push(json!({ "targets": [host], "labels": labels }));
     }
     Ok(([(header::CONTENT_TYPE, "application/json")], Value::from(targets).to_string()).into_response())
 }

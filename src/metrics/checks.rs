@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use super::SampleSource::{Cluster, ClusterBy};
 use super::{EmitSample, Metric, SampleValue};
 use crate::alerts::Alert;
+use crate::model::cluster_labels::ClusterLabels;
 use crate::model::finding::CheckState;
 use crate::poll_result::PollResult;
 
@@ -56,13 +57,19 @@ pub(super) static METRICS: &[Metric] = &[
         "1 if the alert of the check is due, because its problem has lasted long enough. 0 if the check is \
          clear, and for ten minutes after an alert has ended. Otherwise absent, for example while a problem \
          is too recent",
-        ClusterBy(ALERT_LABELS, |result, emit| emit_alerts(result, emit, |alert| Some(alert.is_due))),
+        ClusterBy(&ROUTED_ALERT_LABELS, emit_alerts),
     ),
     Metric::gauge(
         "alert_planned",
         "1 if the alert is due for nothing but planned work, such as a confirmed handover, else 0. Present for \
          each series of rediscluster_alert whose check can report planned work",
-        ClusterBy(ALERT_LABELS, |result, emit| emit_alerts(result, emit, |alert| alert.is_planned)),
+        ClusterBy(&ALERT_LABELS, |result, emit| {
+            for alert in &result.alerts {
+                if let Some(is_planned) = alert.is_planned {
+                    emit(&list_alert_labels(alert), is_planned.into());
+                }
+            }
+        }),
     ),
     Metric::gauge(
         "alert_text",
@@ -92,20 +99,31 @@ pub(super) static METRICS: &[Metric] = &[
 ];
 
 /// The labels of an alert. The alert rules match the series of both metrics by them.
-const ALERT_LABELS: &[&str] = &["check", "priority", "severity", "redis_shard", "redis_node"];
+const ALERT_LABELS: [&str; 5] = ["check", "priority", "severity", "redis_shard", "redis_node"];
 
-/// Emits one sample for each alert that has a value.
-fn emit_alerts(result: &PollResult, emit: &mut EmitSample<'_>, read: fn(&Alert) -> Option<bool>) {
-    for alert in &result.alerts {
-        let Some(value) = read(alert) else { continue };
-        let labels = [
-            ("check", alert.check),
-            ("priority", alert.severity.as_str()),
-            ("severity", alert.severity.alert_severity()),
-            ("redis_shard", &*alert.place.shard),
-            ("redis_node", &*alert.place.node),
-        ];
-        emit(&labels, value.into());
+/// The same, followed by those of its cluster.
+const ROUTED_ALERT_LABELS: [&str; 7] = {
+    let ([check, priority, severity, shard, node], [owner, environment]) =
+        (ALERT_LABELS, ClusterLabels::NAMES);
+    [check, priority, severity, shard, node, owner, environment]
+};
+
+fn list_alert_labels(alert: &Alert) -> [(&'static str, &str); 5] {
+    let Alert { check, severity, place, .. } = alert;
+    let values = [*check, severity.as_str(), severity.alert_severity(), &place.shard, &place.node];
+    std::array::from_fn(|index| (ALERT_LABELS[index], values[index]))
+}
+
+/// Emits one sample for each alert, and one for each alert that has ended under former labels of the cluster.
+fn emit_alerts(result: &PollResult, emit: &mut EmitSample<'_>) {
+    let current = result.alerts.iter().map(|alert| (alert, &result.labels));
+    let former = result.former_alerts.iter().map(|former| (&former.alert, &former.labels));
+    let mut labels = Vec::new();
+    for (alert, of_cluster) in current.chain(former) {
+        labels.clear();
+        labels.extend(list_alert_labels(alert));
+        labels.extend(of_cluster.pair_with(ClusterLabels::NAMES));
+        emit(&labels, alert.is_due.into());
     }
 }
 

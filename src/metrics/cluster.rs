@@ -2,6 +2,7 @@
 
 use super::SampleSource::{Cluster, ClusterBy, ClusterTime};
 use super::{EmitSample, Metric, SampleValue};
+use crate::model::cluster_labels::ClusterLabels;
 use crate::model::cluster_nodes::Role;
 use crate::model::event_log::TopologyChange;
 use crate::model::migration::MigrationMechanism;
@@ -12,7 +13,16 @@ pub(super) static METRICS: &[Metric] = &[
     Metric::gauge(
         "up",
         "1 if at least one node replied in the last poll",
-        Cluster(|result| Some((result.view.has_reply()).into())),
+        ClusterBy(&ClusterLabels::NAMES, |result, emit| {
+            let labels = Vec::from_iter(result.labels.pair_with(ClusterLabels::NAMES));
+            emit(&labels, result.view.has_reply().into());
+        }),
+    ),
+    Metric::gauge(
+        "unreachable_together",
+        "1 if the cluster is unreachable, and so are at least three and at least half of the exporter's clusters. 0 if \
+         it is unreachable alone. After the cluster has returned, the value stays until its alert ends. Otherwise absent",
+        Cluster(|result| result.is_unreachable_together.map(SampleValue::from)),
     ),
     Metric::gauge(
         "poll_timestamp_seconds",

@@ -12,6 +12,7 @@ pub use crate::released::service_actions::{Action, find_action};
 pub use replacements::Replacement;
 pub use table::{SELF_HOSTED, SERVICES};
 
+use super::cluster_labels::ClusterLabels;
 use super::units;
 
 /// A managed service, or a server that is not Redis or Valkey: a row of [`SERVICES`].
@@ -98,6 +99,9 @@ pub struct ServiceSettings {
     /// Key `name_lookups` is `false`.
     #[doc(hidden)]
     pub skips_name_lookups: bool,
+    /// Keys `owner` and `environment`: who runs the cluster, and for what.
+    #[doc(hidden)]
+    pub labels: ClusterLabels,
 }
 
 /// Facts about the servers of a cluster. Keys of `service_facts:`; an absent key has the value that holds for the service.

@@ -1,7 +1,7 @@
 //! Starts and stops the poll loops of all configured clusters. A reload replaces only those whose settings have changed.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
@@ -15,6 +15,7 @@ use crate::model::log_message;
 use crate::poll::{ConcurrencyLimit, OtherClusters, PollerContext};
 use crate::poll_result::PollResult;
 use crate::storage::Storage;
+use crate::unreachable_together::UnreachableClusters;
 
 /// How many clusters have their first poll at the same time. Later polls are spread over the interval. Without this limit,
 /// the first replies of hundreds of clusters would be in memory at once, and the allocator would not return that memory.
@@ -29,6 +30,7 @@ type StoppedLoop = (Publisher, Start);
 pub(super) struct PollLoops {
     exporter_metrics: Arc<ExporterMetrics>,
     other_clusters: OtherClusters,
+    unreachable: Arc<Mutex<UnreachableClusters>>,
     running: BTreeMap<Arc<str>, PollLoop>,
     /// Where they save their states.
     storage: Option<Storage>,
@@ -47,6 +49,7 @@ impl PollLoops {
         Self {
             exporter_metrics,
             other_clusters: OtherClusters::default(),
+            unreachable: Arc::default(),
             running: BTreeMap::new(),
             storage: None,
         }
@@ -77,7 +80,9 @@ impl PollLoops {
                 Some((name, (Publisher::default(), stopped.remove(&former)?.1)))
             }));
         stopped.extend(renamed);
-        self.exporter_metrics.set_clusters(config.clusters.iter().map(|cluster| Arc::clone(&cluster.name)));
+        let names = config.clusters.iter().map(|cluster| Arc::clone(&cluster.name));
+        self.exporter_metrics.set_clusters(names.clone());
+        self.unreachable.lock().unwrap_or_else(PoisonError::into_inner).set_clusters(names);
         let first_polls = ConcurrencyLimit::new(FIRST_POLLS_AT_ONCE, config.poll.timeout);
         for cluster in &config.clusters {
             if !self.running.contains_key(&cluster.name) {
@@ -144,7 +149,8 @@ impl PollLoops {
         (publisher, start): StoppedLoop,
         first_polls: ConcurrencyLimit,
     ) -> PollLoop {
-        let published = ServedCluster::new(Arc::clone(&cluster.name), poll.interval, publisher.subscribe());
+        let published = ServedCluster::new(Arc::clone(&cluster.name), poll.interval, publisher.subscribe())
+            .with_labels(cluster.service.labels.clone());
         let context = PollerContext {
             counters: self.exporter_metrics.cluster_counters(&cluster.name),
             other_clusters: self.other_clusters.clone(),
@@ -153,7 +159,8 @@ impl PollLoops {
         };
         let saver =
             self.storage.as_ref().map(|storage| storage.new_saver(cluster, Arc::clone(&context.counters)));
-        let supervisor = Supervisor { cluster: Arc::clone(cluster), poll, context, publisher, published };
+        let (cluster, unreachable) = (Arc::clone(cluster), Arc::clone(&self.unreachable));
+        let supervisor = Supervisor { cluster, poll, context, publisher, published, unreachable };
         let (stop, stopped) = watch::channel(false);
         let task = tokio::spawn(supervisor.clone().run(start, saver, stopped));
         PollLoop { supervisor, stop, task }

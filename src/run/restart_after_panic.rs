@@ -3,7 +3,7 @@
 
 use std::any::Any;
 use std::panic::AssertUnwindSafe;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use futures_util::FutureExt;
@@ -18,6 +18,7 @@ use crate::model::log_message;
 use crate::poll::{Poller, PollerContext};
 use crate::poll_result::PollResult;
 use crate::storage::Saver;
+use crate::unreachable_together::UnreachableClusters;
 
 /// Longest pause before a restart, unless the poll interval is longer.
 const MAX_PAUSE: Duration = Duration::from_secs(60);
@@ -36,6 +37,7 @@ pub(super) struct Supervisor {
     pub(super) context: PollerContext,
     pub(super) publisher: Arc<watch::Sender<Option<Arc<PollResult>>>>,
     pub(super) published: ServedCluster,
+    pub(super) unreachable: Arc<Mutex<UnreachableClusters>>,
 }
 
 /// What a poll loop begins with.
@@ -99,7 +101,9 @@ impl Supervisor {
         }
     }
 
-    fn publish(&self, result: PollResult, history: &History, saver: &mut Option<Saver>) {
+    fn publish(&self, mut result: PollResult, history: &History, saver: &mut Option<Saver>) {
+        result.is_unreachable_together =
+            self.unreachable.lock().unwrap_or_else(PoisonError::into_inner).update(&result);
         let result = Arc::new(result);
         self.publisher.send_replace(Some(Arc::clone(&result)));
         self.published.poll_ended(Instant::now());

@@ -10,6 +10,7 @@ use super::{impact, open_migrations};
 use crate::advice::{self, Causes, LastResort, MarkedStep, ShellCommand, Step};
 use crate::checks::note::Note;
 use crate::checks::{CheckResult, RequiredReplies};
+use crate::model::cluster_labels::ClusterLabels;
 use crate::model::finding::{CheckState, EvidenceValue, Finding, Severity, Subject};
 use crate::model::time::{MonotonicTime, WallClock};
 use crate::poll_result::PollResult;
@@ -137,7 +138,7 @@ pub fn render_json<'a>(results: impl Iterator<Item = &'a PollResult>) -> Json {
 /// Returns one cluster of the report. `wall` converts timestamps to Unix time.
 pub(super) fn cluster_to_json(result: &PollResult, wall: WallClock) -> Json {
     let findings: Json = findings_by_severity(result).iter().map(|it| finding_to_json(it, wall)).collect();
-    json!({
+    let mut cluster = json!({
         "name": &*result.cluster,
         "verdict": compute_verdict(result).as_str(),
         "judged_at": wall.to_wall_time(result.view.polled_at).as_seconds(),
@@ -147,7 +148,16 @@ pub(super) fn cluster_to_json(result: &PollResult, wall: WallClock) -> Json {
         "unknown": reasons_to_json(unknown_checks(result)),
         "not_applicable": reasons_to_json(not_applicable_checks(result)),
         "notes": result.notes.iter().map(note_to_json).collect::<Vec<_>>(),
-    })
+    });
+    add_labels(&mut cluster, &result.labels);
+    cluster
+}
+
+/// Adds the owner and the environment to the JSON of a cluster, if it has them.
+pub(crate) fn add_labels(cluster: &mut Json, labels: &ClusterLabels) {
+    for (key, value) in labels.pair_with(ClusterLabels::KEYS) {
+        cluster[key] = value.into();
+    }
 }
 
 fn reasons_to_json<'a>(checks: impl Iterator<Item = (&'static str, &'a str)>) -> Json {

@@ -67,7 +67,7 @@ let lastRefresh = new Date();
 async function refresh() {
   if (document.hidden) return;
   try {
-    const response = await fetch(location.pathname, { headers: { accept: "text/html" }, signal: AbortSignal.timeout(10000) });
+    const response = await fetch(location.pathname + location.search, { headers: { accept: "text/html" }, signal: AbortSignal.timeout(10000) });
     if (!response.ok) throw new Error("HTTP status " + response.status);
     const text = await response.text();
     while (performance.now() - pressedAt < CLICK_MS) await sleep(CLICK_MS / 4);

@@ -5,6 +5,7 @@ use std::cmp::Reverse;
 use maud::{Markup, html};
 
 use super::check_report::{self, Verdict};
+use super::cluster_filter::ClusterFilter;
 use super::headline::Headline;
 use super::html::{
     Page, encode_path_segment, render_badge, render_name, render_table_head, render_time_ago, verdict_class,
@@ -13,6 +14,7 @@ use super::impact::format_impact;
 use super::text::format_covered_slots;
 use super::{ClusterStatus, incidents};
 use crate::advice::Causes;
+use crate::model::cluster_labels::ClusterLabels;
 use crate::model::finding::Severity;
 use crate::model::plural::{choose_form, format_count};
 use crate::poll_result::PollResult;
@@ -26,14 +28,27 @@ const COLUMNS: [&str; 7] =
 
 /// Renders the start page. `reload` is whether `POST /-/reload` is enabled.
 pub fn render_start_page(clusters: &[ClusterStatus<'_>], reload: bool) -> String {
-    let mut rows: Vec<_> = clusters.iter().map(|status| (status.verdict(), status)).collect();
+    let none = ClusterLabels::default();
+    let clusters =
+        clusters.iter().map(|status| (*status, status.result.map_or(&none, |result| &result.labels)));
+    render_filtered_start_page(&Vec::from_iter(clusters), &ClusterFilter::default(), reload)
+}
+
+/// Renders the start page for the clusters that a filter selects.
+pub(crate) fn render_filtered_start_page(
+    clusters: &[(ClusterStatus<'_>, &ClusterLabels)],
+    filter: &ClusterFilter,
+    reload: bool,
+) -> String {
+    let selected = clusters.iter().filter(|(_, labels)| filter.matches(labels));
+    let mut rows: Vec<_> = selected.map(|(status, labels)| (status.verdict(), status, *labels)).collect();
     // A stable sort: clusters with the same verdict keep the order of the configuration.
-    rows.sort_by_key(|(verdict, status)| Reverse((verdict.rank(), status.is_stale())));
-    let worst = check_report::worst_verdict(rows.iter().map(|(verdict, _)| *verdict));
-    let unhealthy = rows.iter().filter(|(verdict, _)| *verdict != Verdict::Ok).count();
+    rows.sort_by_key(|(verdict, status, _)| Reverse((verdict.rank(), status.is_stale())));
+    let worst = check_report::worst_verdict(rows.iter().map(|(verdict, ..)| *verdict));
+    let unhealthy = rows.iter().filter(|(verdict, ..)| *verdict != Verdict::Ok).count();
     let refresh = clusters
         .iter()
-        .filter_map(ClusterStatus::refresh_seconds)
+        .filter_map(|(status, _)| status.refresh_seconds())
         .reduce(f64::min)
         .unwrap_or(DEFAULT_REFRESH_SECONDS);
     let content = html! {
@@ -41,18 +56,23 @@ pub fn render_start_page(clusters: &[ClusterStatus<'_>], reload: bool) -> String
             h1 {
                 (render_badge(worst))
                 @match (rows.len(), unhealthy) {
+                    (0, _) if !filter.is_empty() => " No cluster matches the filter",
                     (0, _) => " No clusters configured",
                     (1, 0) => " Cluster healthy",
                     (all, 0) => { " All " (all) " clusters healthy" }
                     (all, some) => { " " (some) " of " (format_count(all, "cluster")) " " (choose_form(some, "needs", "need")) " attention" }
                 }
             }
+            @if rows.len() < clusters.len() {
+                p { "The filter hides " (clusters.len() - rows.len()) " of " (format_count(clusters.len(), "cluster")) "." }
+            }
         }
         section #clusters aria-label="Clusters" {
+            (filter.render_links(&Vec::from_iter(clusters.iter().map(|(_, labels)| *labels))))
             div.scroll tabindex="0" role="group" aria-label="Clusters" {
                 table.clusters {
                     (render_table_head(&COLUMNS))
-                    tbody { @for (verdict, status) in &rows { (render_row(*verdict, status)) } }
+                    tbody { @for (verdict, status, labels) in &rows { (render_row(*verdict, status, labels)) } }
                 }
             }
         }
@@ -65,11 +85,17 @@ pub fn render_start_page(clusters: &[ClusterStatus<'_>], reload: bool) -> String
         .render()
 }
 
-fn render_row(verdict: Verdict, status: &ClusterStatus<'_>) -> Markup {
+fn render_row(verdict: Verdict, status: &ClusterStatus<'_>, labels: &ClusterLabels) -> Markup {
+    let labels = Vec::from_iter(labels.values().into_iter().flatten());
     html! {
         tr {
             td { (render_badge(verdict)) }
-            th scope="row" { a href={ "/clusters/" (encode_path_segment(status.name)) } { (render_name(status.name)) } }
+            th scope="row" {
+                a href={ "/clusters/" (encode_path_segment(status.name)) } { (render_name(status.name)) }
+                @if let [first, others @ ..] = &labels[..] {
+                    div.quiet { (render_name(first)) @for other in others { " · " (render_name(other)) } }
+                }
+            }
             @match status.result {
                 Some(result) => (render_state(result, status)),
                 None => td colspan="4" { "first poll still running" },

@@ -4,6 +4,7 @@
 //! `RCE_PROMTOOL`, `RCE_AMTOOL` and `RCE_ALERTMANAGER` choose other programs than the installed ones.
 
 pub(crate) mod inhibition;
+mod owners;
 pub(crate) mod promtool;
 mod timelines;
 
@@ -85,11 +86,21 @@ fn run(program: &str, words: &[&str], files: &[PathBuf]) -> String {
 #[test]
 fn health_rules_are_short_enough_to_read() {
     let text = generated::health_rules();
-    assert!(text.lines().count() <= 50 + 7 * CHECKS.len());
+    assert!(text.lines().count() <= 70 + 10 * CHECKS.len());
     assert_eq!(text.lines().find(|line| line.len() > 160), None);
     for alert in alerts().iter().filter(|alert| alert["labels"]["check"].is_string()) {
         let expression = alert["expr"].as_str().unwrap();
-        assert!(expression.lines().count() <= if expression.contains("planned") { 9 } else { 3 }, "{alert}");
+        assert!(
+            expression.lines().count()
+                <= if expression.contains("planned") {
+                    15
+                } else if expression.contains("together") {
+                    11
+                } else {
+                    6
+                },
+            "{alert}"
+        );
         assert!(alert["for"].is_null(), "{alert}");
     }
 }
@@ -172,7 +183,10 @@ fn every_check_has_an_alert_with_all_labels_and_annotations() {
             assert_eq!(alert["labels"][label].is_string(), !names.contains(name), "{name}: {label}");
         }
         let summary = alert["annotations"]["summary"].as_str().unwrap();
-        assert!(summary.starts_with(char::is_uppercase) && summary.ends_with('.'), "{name}: {summary}");
+        assert!(
+            summary.starts_with(char::is_uppercase) && summary.trim_end_matches("{{ end }}").ends_with('.'),
+            "{name}: {summary}"
+        );
         for annotation in ["description", "runbook_url"] {
             assert!(alert["annotations"][annotation].is_string(), "{name}: {annotation}");
         }
@@ -203,6 +217,9 @@ fn every_priority_is_routed_to_its_receiver() {
         (&["priority=P3", "severity=info", "redis_cluster=orders"], "ticket"),
         (&["priority=P2", "alertname=RedisClusterExporterAbsent"], "within-the-hour"),
         (&["priority=P2", "alertname=RedisClusterNotWatched"], "within-the-hour"),
+        (&["priority=P1", "together=true"], "pager"),
+        (&["priority=P2", "together=true"], "within-the-hour"),
+        (&["priority=P3", "together=true"], "ticket"),
         (&["alertname=SomethingElse"], "default"),
         (&["priority=P3", "alertname=RedisClusterFailoverHappened"], "ticket"),
         (&["priority=P3", "alertname=RedisClusterFailoverHappened", "planned=true"], "planned-work"),

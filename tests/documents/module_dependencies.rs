@@ -19,7 +19,7 @@ const LAYERS: [&[&str]; 21] = [
     &["incidents"],
     &["history"],
     &["poll_result"],
-    &["maintenance", "paste"],
+    &["maintenance", "paste", "unreachable_together"],
     &["metrics", "status"],
     &["generated"],
     &["fault_injection", "bounded_read"],

@@ -53,7 +53,7 @@ pub(crate) struct AlertingChain {
     prometheus: String,
     alertmanager: String,
     children: Vec<Child>,
-    _dir: TempDir,
+    dir: TempDir,
 }
 
 /// A shipped file with replaced parts; fails if one of them does not occur.
@@ -132,7 +132,7 @@ impl AlertingChain {
         ];
         let clusters = clusters.iter().map(|(name, seed)| ((*name).to_owned(), (*seed).to_owned())).collect();
         let clusters = Mutex::new(clusters);
-        let this = Self { receiver, exporters, clusters, prometheus, alertmanager, children, _dir: dir };
+        let this = Self { receiver, exporters, clusters, prometheus, alertmanager, children, dir };
         await_that("Alertmanager is ready", || get(&this.alertmanager, "/-/ready").is_some());
         await_that("Prometheus is ready", || get(&this.prometheus, "/-/ready").is_some());
         await_that("Prometheus has scraped both exporters", || {
@@ -150,6 +150,23 @@ impl AlertingChain {
         let pairs: Vec<_> = clusters.iter().map(|(name, seed)| (&**name, &**seed)).collect();
         let yaml = exporter_config(&pairs);
         self.exporters.iter().for_each(|exporter| exporter.reload(&yaml));
+    }
+
+    /// One of the two exporters.
+    pub(crate) fn exporter(&self, index: usize) -> &Exporter {
+        &self.exporters[index]
+    }
+
+    /// Changes the configuration of Alertmanager, and waits until it is loaded.
+    pub(crate) fn change_routes(&self, change: impl FnOnce(&mut Value)) {
+        let file = self.dir.path().join("alertmanager.yml");
+        let mut config = serde_saphyr::from_str(&fs::read_to_string(&file).expect("a file")).expect("YAML");
+        change(&mut config);
+        fs::write(file, config.to_string()).expect("configuration");
+        crate::common::tools::run(
+            "curl",
+            &["-sSf", "-X", "POST", &format!("http://{}/-/reload", self.alertmanager)],
+        );
     }
 
     /// Sends a signal to the first `count` exporters.

@@ -7,7 +7,7 @@
 //! `RCE_PROMETHEUS` and `RCE_ALERTMANAGER` choose other programs than the installed ones; `CAMPAIGN_ONLY=WORD` selects the
 //! clusters whose name contains the word.
 
-mod chain;
+pub(crate) mod chain;
 mod faults;
 mod incident;
 mod receiver;

@@ -62,9 +62,13 @@ impl Receiver {
 
     /// All notices about a cluster since `since`.
     pub(crate) fn notices_about(&self, cluster: &str, since: Instant) -> Vec<Notice> {
+        self.notices(since).into_iter().filter(|notice| notice.label("redis_cluster") == cluster).collect()
+    }
+
+    /// All notices since `since`.
+    pub(crate) fn notices(&self, since: Instant) -> Vec<Notice> {
         let book = self.log.lock().expect("no panic while it is held");
-        let about = |told: &&Notice| told.at >= since && told.label("redis_cluster") == cluster;
-        book.notices.iter().filter(about).cloned().collect()
+        book.notices.iter().filter(|notice| notice.at >= since).cloned().collect()
     }
 }
 

@@ -12,6 +12,7 @@ mod incidents;
 mod log_output;
 mod logins_in_addresses;
 mod notifications;
+mod owners;
 mod pasted_files;
 mod saved_files;
 mod secrets;

@@ -199,6 +199,44 @@ fn alert_about_clients_comes_first_in_a_group_of_other_routes() {
 }
 
 #[test]
+fn owner_is_in_the_title_and_clusters_that_are_unreachable_together_share_one_message() {
+    let cause = "Many clusters are unreachable at once: the exporter's own network may be the cause.";
+    let mut alerts = Vec::new();
+    for number in 0..200 {
+        let cluster = format!("cluster-{number:03}");
+        let labels = json!({ "alertname": "RedisClusterClusterUnreachable", "priority": "P1", "together": "true",
+            "redis_cluster": cluster, "redis_owner": "<a>", "redis_environment": "test" });
+        let description = format!("{cluster}: {cause} No node replies. First: Test a node.");
+        alerts.push(json!({ "labels": labels, "annotations": { "description": description } }));
+    }
+    let mut alone = to_alert("node_slow", "P2", "Node is slow.", "exporter.example");
+    alone["labels"]["redis_environment"] = json!("test");
+    for alertmanager in start_alertmanagers() {
+        for (service, message) in alertmanager.send(&alerts) {
+            let text = unescape(service, &message).replace("&lt;", "<");
+            let owner = match service {
+                "slack" => "&lt;a&gt;",
+                "teams" => r"\<a>",
+                _ => "<a>",
+            };
+            assert!(
+                service == "email" || message.title == format!("P1 {owner}: {cause} (200 alerts)"),
+                "{message:#?}"
+            );
+            assert!(
+                text.contains("Clusters: cluster-000, cluster-001, ") && text.contains(", …"),
+                "{message:#?}"
+            );
+            assert!(text.contains(&format!("P1 cluster-000 (<a>, test): {cause}")), "{message:#?}");
+            assert!(!text.contains("cluster-001 (") && text.contains("has 200 alerts"), "{message:#?}");
+        }
+        for message in alertmanager.send(std::slice::from_ref(&alone)).into_values() {
+            assert_eq!(message.title, format!("P2 {CLUSTER} (test): Node is slow."));
+        }
+    }
+}
+
+#[test]
 fn text_from_servers_stays_text() {
     let name = "<!channel> <a href=x>a</a> *b* [c](http://d) {{ .e }} &lt;";
     let alert = to_alert(

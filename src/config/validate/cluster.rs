@@ -16,10 +16,12 @@ use crate::config::tls_key::TlsKey;
 use crate::config::{Cluster, Credentials, PasswordProgram, Secret, Tls};
 use crate::model::address::{Address, Target};
 use crate::model::check_limits::Expect;
+use crate::model::cluster_labels::ClusterLabels;
+use crate::model::control_characters::is_misleading;
 use crate::model::service::ServiceSettings;
 use crate::model::units::{Text, quote_value};
 
-/// Longest name of a cluster, in bytes.
+/// Longest name of a cluster, of its owner and of its environment, in bytes.
 const LONGEST_NAME: usize = 128;
 
 pub(super) fn validate(mut raw: RawCluster, section: &mut Section<'_>) -> Cluster {
@@ -50,6 +52,10 @@ pub(super) fn validate(mut raw: RawCluster, section: &mut Section<'_>) -> Cluste
             uses_tls: tls.is_some(),
             skips_probes: raw.connection_probes == Some(false),
             skips_name_lookups: raw.name_lookups == Some(false),
+            labels: ClusterLabels {
+                owner: label(section, "owner", raw.owner),
+                environment: label(section, "environment", raw.environment),
+            },
         },
         tls,
         expect: raw.expect.0,
@@ -71,6 +77,20 @@ fn name(section: &mut Section<'_>, name: Option<String>) -> Arc<str> {
         section.invalid("name", format!("wanted 1 to {LONGEST_NAME} bytes without / and control characters"));
     }
     name.into()
+}
+
+/// The value of a label. Routes compare it exactly, so what cannot be seen in it would send alerts to the wrong team.
+fn label(section: &mut Section<'_>, key: &str, value: Option<String>) -> Option<Arc<str>> {
+    let value = value?;
+    if value.is_empty() {
+        section.invalid(key, "empty: leave the key out, or write it without a value to remove a default");
+    } else if value.len() > LONGEST_NAME || value.contains(is_misleading) || value.trim() != value {
+        let wanted = format!(
+            "wanted 1 to {LONGEST_NAME} bytes without control characters, and no space at either end"
+        );
+        section.invalid(key, wanted);
+    }
+    Some(value.into())
 }
 
 fn credentials(section: &mut Section<'_>, raw: &RawCluster, seeds: &mut [Seed]) -> Credentials {

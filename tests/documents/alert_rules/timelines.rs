@@ -132,7 +132,7 @@ fn minutes(timeline: &str) -> impl Iterator<Item = char> {
 }
 
 /// The samples of a timeline in promtool's notation.
-fn format_samples(timeline: &str, per_minute: usize) -> String {
+pub(super) fn format_samples(timeline: &str, per_minute: usize) -> String {
     let (mut samples, mut value) = (Vec::new(), "stale");
     for minute in minutes(timeline) {
         value = match minute {

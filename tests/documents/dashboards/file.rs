@@ -61,7 +61,7 @@ impl Dashboard {
     /// regular expressions only where several values can be chosen, and `[::1]:6379` is not a regular expression that
     /// matches itself.
     pub(crate) fn operator(&self, variable: &str) -> &'static str {
-        if variable == "job" || (variable == "redis_cluster" && self.name == "fleet") { "=~" } else { "=" }
+        if variable == "job" || (variable.starts_with("redis_") && self.name == "fleet") { "=~" } else { "=" }
     }
 
     /// Annotations.

@@ -27,6 +27,19 @@ const VARIABLES: [(&str, &str); 4] = [
     ),
 ];
 
+/// What the fleet dashboard has in place of `redis_cluster`. Most series have no owner, so the filters narrow the list of clusters.
+const FLEET_FILTERS: [(&str, &str); 3] = [
+    ("redis_owner", r#"label_values(rediscluster_up{job=~"$job"}, redis_owner)"#),
+    (
+        "redis_environment",
+        r#"label_values(rediscluster_up{job=~"$job", redis_owner=~"$redis_owner"}, redis_environment)"#,
+    ),
+    (
+        "redis_cluster",
+        r#"label_values(rediscluster_up{job=~"$job", redis_owner=~"$redis_owner", redis_environment=~"$redis_environment"}, redis_cluster)"#,
+    ),
+];
+
 fn data_source() -> Value {
     json!({"type": "prometheus", "uid": "${datasource}"})
 }
@@ -82,7 +95,10 @@ fn check_variables(dashboard: &Dashboard, problems: &mut Problems) {
     let queries = of_kind("query");
     let matcher = format!("redis_cluster{}\"$redis_cluster\"", dashboard.operator("redis_cluster"));
     let wanted = VARIABLES.iter().filter(|(v, _)| *v != "redis_node" || name == "node");
-    let wanted: Vec<_> = wanted.map(|(v, query)| (*v, query.replace("CLUSTER", &matcher))).collect();
+    let mut wanted: Vec<_> = wanted.map(|(v, query)| (*v, query.replace("CLUSTER", &matcher))).collect();
+    if name == "fleet" {
+        wanted.splice(1..2, FLEET_FILTERS.map(|(v, query)| (v, query.to_owned())));
+    }
     let found = queries.iter().map(|v| (text(&v["name"]), text(&v["query"]["query"]).to_owned()));
     problems.require(found.eq(wanted), name, "variables");
     for variable in queries {
@@ -92,7 +108,13 @@ fn check_variables(dashboard: &Dashboard, problems: &mut Problems) {
         problems.require(variable["definition"] == variable["query"]["query"], &at, "definition");
         let many = dashboard.operator(text(&variable["name"])) == "=~";
         problems.require(variable["multi"] == many && variable["includeAll"] == many, &at, "multi");
-        problems.require(!many || variable["allValue"] == ".+", &at, "allValue");
+        let all = match text(&variable["name"]) {
+            // Without a value, "All" stands for the clusters that the filters leave.
+            "redis_cluster" => Value::Null,
+            "redis_owner" | "redis_environment" => json!(".*"),
+            _ => json!(".+"),
+        };
+        problems.require(!many || variable["allValue"] == all, &at, "allValue");
     }
 }
 
