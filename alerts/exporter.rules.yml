@@ -1,7 +1,7 @@
 # Alerts about the exporter itself, keys lost in its absence, and memory that will be full soon. They work with any name of the scrape job.
 #
 # An alert about a cluster takes redis_owner and redis_environment from rediscluster_up. Exporters may disagree about them, and a plain
-# join would then fail. So there is either an alert for each owner, or topk chooses one. What follows `or on (redis_cluster)` keeps the
+# join would then fail. So there is either an alert for each owner, or topk chooses one. The other metrics after `or on` keep the
 # alert of a cluster that has no rediscluster_up.
 groups:
   - name: redis-cluster-exporter
@@ -81,11 +81,12 @@ groups:
           (min without (check) (last_over_time(rediscluster_check_unknown[2m])) == 1
             or increase(rediscluster_exporter_polls_panicked_total[15m]) > 3
             or changes(rediscluster_poll_timestamp_seconds[3m]) == 0 unless on (job, instance, redis_cluster) last_over_time(rediscluster_alert[3m]))
-            * on (redis_cluster) group_left (redis_owner, redis_environment) topk by (redis_cluster) (1, group by (redis_cluster, redis_owner, redis_environment) (
-              last_over_time(rediscluster_up[15m])
-              or on (redis_cluster) last_over_time(rediscluster_exporter_polls_panicked_total[15m])
-              or on (redis_cluster) last_over_time(rediscluster_poll_timestamp_seconds[3m])
-              or on (redis_cluster) last_over_time(rediscluster_check_unknown[2m])))
+            * on (job, instance, redis_cluster) group_left (redis_owner, redis_environment) topk by (job, instance, redis_cluster) (1,
+              group by (job, instance, redis_cluster, redis_owner, redis_environment) (rediscluster_up
+              or on (job, instance, redis_cluster) last_over_time(rediscluster_up[15m])
+              or on (job, instance, redis_cluster) last_over_time(rediscluster_exporter_polls_panicked_total[15m])
+              or on (job, instance, redis_cluster) last_over_time(rediscluster_poll_timestamp_seconds[3m])
+              or on (job, instance, redis_cluster) last_over_time(rediscluster_check_unknown[2m])))
         for: 2m
         labels:
           priority: P2
@@ -204,8 +205,10 @@ groups:
       - alert: RedisClusterPollsOverrun
         expr: |
           (increase(rediscluster_exporter_polls_overrun_total[15m]) > 5)
-            * on (redis_cluster) group_left (redis_owner, redis_environment) topk by (redis_cluster) (1, group by (redis_cluster, redis_owner, redis_environment) (
-              last_over_time(rediscluster_up[15m]) or on (redis_cluster) last_over_time(rediscluster_exporter_polls_overrun_total[15m])))
+            * on (job, instance, redis_cluster) group_left (redis_owner, redis_environment) topk by (job, instance, redis_cluster) (1,
+              group by (job, instance, redis_cluster, redis_owner, redis_environment) (rediscluster_up
+              or on (job, instance, redis_cluster) last_over_time(rediscluster_up[15m])
+              or on (job, instance, redis_cluster) last_over_time(rediscluster_exporter_polls_overrun_total[15m])))
         for: 15m
         labels:
           priority: P3

@@ -86,7 +86,7 @@ fn run(program: &str, words: &[&str], files: &[PathBuf]) -> String {
 #[test]
 fn health_rules_are_short_enough_to_read() {
     let text = generated::health_rules();
-    assert!(text.lines().count() <= 70 + 10 * CHECKS.len());
+    assert!(text.lines().count() <= 90 + 10 * CHECKS.len());
     assert_eq!(text.lines().find(|line| line.len() > 160), None);
     for alert in alerts().iter().filter(|alert| alert["labels"]["check"].is_string()) {
         let expression = alert["expr"].as_str().unwrap();

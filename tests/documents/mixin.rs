@@ -114,7 +114,7 @@ fn thresholds_and_alerts_can_be_changed() {
                     alerts+: { RedisClusterPollsOverrun+: { 'for': '1h', labels+: { team: 'cache' } } } }";
     let rules = evaluate(config, "mixin.prometheusAlerts").unwrap();
     let changed = alert(&rules, "RedisClusterPollsOverrun").unwrap();
-    assert!(changed["expr"].as_str().unwrap().ends_with("> 9"), "{changed}");
+    assert!(changed["expr"].as_str().unwrap().contains("[15m]) > 9)"), "{changed}");
     assert_eq!((&changed["for"], &changed["labels"]["team"]), (&json!("1h"), &json!("cache")));
     assert_eq!(changed["labels"]["priority"], "P3");
     assert!(alert(&rules, "RedisClusterFindingsDropped").is_none());

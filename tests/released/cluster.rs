@@ -67,7 +67,8 @@ pub(super) fn broken_cluster() -> Arc<PollResult> {
     }
     // Slot maps that differ and keys at risk hide these for now.
     let PollResult { redundancy, alerts, .. } = results[3].clone();
-    let mut result = PollResult { redundancy, alerts, ..results.pop().unwrap() };
+    let mut result =
+        PollResult { redundancy, alerts, is_unreachable_together: Some(false), ..results.pop().unwrap() };
     add_long_history(&mut result);
     Arc::new(result)
 }
