@@ -123,7 +123,7 @@ groups:
           (max by (redis_cluster) (count by (redis_cluster, node_id) (group by (redis_cluster, node_id, job, instance) (rediscluster_node_info)))
             < count by (redis_cluster) (group by (redis_cluster, job, instance) (rediscluster_node_info)))
             * on (redis_cluster) group_right ()
-              group by (redis_cluster, redis_owner, redis_environment) (last_over_time(rediscluster_up[2m]) or on (redis_cluster) rediscluster_node_info)
+              group by (redis_cluster, redis_owner, redis_environment) (last_over_time(rediscluster_up[5m]) or on (redis_cluster) rediscluster_node_info)
         for: 10m
         labels:
           priority: P2
@@ -153,7 +153,7 @@ groups:
       - alert: RedisClusterFindingsDropped
         expr: |
           (max by (redis_cluster) (rediscluster_findings_dropped) > 0) * on (redis_cluster) group_right ()
-            group by (redis_cluster, redis_owner, redis_environment) (last_over_time(rediscluster_up[2m]) or on (redis_cluster) rediscluster_findings_dropped)
+            group by (redis_cluster, redis_owner, redis_environment) (last_over_time(rediscluster_up[5m]) or on (redis_cluster) rediscluster_findings_dropped)
         for: 5m
         labels:
           priority: P3
@@ -288,7 +288,7 @@ groups:
               unless on (redis_cluster, redis_node) (rediscluster_node_info{role="replica"} or rediscluster_node_memory_evicting == 1)
           )
             * on (redis_cluster) group_left (redis_owner, redis_environment) topk by (redis_cluster) (1, group by (redis_cluster, redis_owner, redis_environment) (
-              last_over_time(rediscluster_up[2m]) or on (redis_cluster) rediscluster_node_uptime_seconds))
+              last_over_time(rediscluster_up[5m]) or on (redis_cluster) rediscluster_node_uptime_seconds))
             and on (redis_cluster, redis_node) (rediscluster_node_uptime_seconds < 3600 unless rediscluster_node_loading == 1)
             unless on (redis_cluster) rediscluster_slots_observed_seconds_total >= 16384 * 3600
         for: 5m

@@ -384,6 +384,7 @@ tests:
     interval: 5m
     external_url: http://prometheus:9090
     input_series:
+      - { series: 'rediscluster_up{redis_cluster="a",redis_owner="x"}', values: '1+0x30' }
       - { series: 'rediscluster_node_keys{redis_cluster="a",redis_node="emptied",db="0"}', values: '1000x12' }
       - { series: 'rediscluster_node_uptime_seconds{redis_cluster="a",redis_node="emptied"}', values: '9000x12 60x4' }
       - { series: 'rediscluster_node_keys{redis_cluster="a",redis_node="loaded",db="0"}', values: '1000x17' }
@@ -398,7 +399,7 @@ tests:
       - eval_time: 76m
         alertname: RedisClusterKeysMissing
         exp_alerts:
-          - exp_labels: { redis_cluster: a, redis_node: emptied, priority: P2, severity: warning }
+          - exp_labels: { redis_cluster: a, redis_owner: x, redis_node: emptied, priority: P2, severity: warning }
             exp_annotations:
               summary: "Keys missing: a node lost more than half of its keys in a restart that the exporter did not see."
               description: "a: emptied has fewer than half of the keys of an hour ago. First: copy the data directories of all nodes in its shard before the next save. Do not start any node that is down."
