@@ -23,6 +23,7 @@ const READ_BY_RULES: &[&str] = &[
     "rediscluster_node_uptime_seconds",
     "rediscluster_poll_timestamp_seconds",
     "rediscluster_slots_observed_seconds_total",
+    "rediscluster_unreachable_together",
     "rediscluster_up",
     // The rules of 0.2.0 fire on these two. Without the first, the dashboards would also show every cluster as healthy.
     "rediscluster_check_firing",
