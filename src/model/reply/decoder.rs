@@ -55,7 +55,7 @@ impl ReplyDecoder {
             let reply = match self.text.take() {
                 Some(text) if line.is_empty() => {
                     let text = text.finish();
-                    self.memory += text.len();
+                    self.add_memory(text.len());
                     Some(Reply::Bulk(text))
                 }
                 Some(_) => return Err(DecodeError::Malformed),
@@ -96,7 +96,7 @@ impl ReplyDecoder {
         let (kind, rest) = line.split_first().ok_or(DecodeError::Malformed)?;
         let number = parse_integer(rest).ok_or(DecodeError::Malformed);
         let length = number.and_then(|number| usize::try_from(number).map_err(|_| DecodeError::Malformed));
-        self.memory += rest.len();
+        self.add_memory(rest.len());
         Ok(Some(match kind {
             b'+' => Reply::Status(String::from_utf8_lossy(rest).into_owned()),
             b'-' => Reply::error(&String::from_utf8_lossy(rest)),
@@ -108,7 +108,8 @@ impl ReplyDecoder {
                     && !self.arrays.is_empty()
                 {
                     self.check_memory(text.len() + 2)?;
-                    (self.memory, *input) = (self.memory + text.len(), more);
+                    self.add_memory(text.len());
+                    *input = more;
                     return Ok(Some(Reply::Bulk(text.to_vec())));
                 }
                 self.text = Some(BulkText::new(length?, self.arrays.is_empty()));
@@ -119,7 +120,7 @@ impl ReplyDecoder {
             _ => {
                 let memory = length?.saturating_mul(size_of::<Reply>());
                 self.check_memory(memory)?;
-                self.memory += memory;
+                self.add_memory(memory);
                 self.arrays.push((Vec::new(), length?));
                 return Ok(None);
             }
@@ -141,6 +142,11 @@ impl ReplyDecoder {
             reply = Reply::Array(self.arrays.pop()?.0);
         }
         Some(reply)
+    }
+
+    /// The sum can overflow if there is no limit.
+    fn add_memory(&mut self, bytes: usize) {
+        self.memory = self.memory.saturating_add(bytes);
     }
 
     /// Fails if the limit is exceeded with so many more bytes.
@@ -175,6 +181,11 @@ mod tests {
             }
         }
         Ok(replies)
+    }
+
+    #[test]
+    fn waits_for_a_huge_array_if_there_is_no_limit() {
+        assert_eq!(decode(b"*9223372036854775807\r\n$1\r\na\r\n:1\r\n", 100, usize::MAX), Ok(Vec::new()));
     }
 
     #[test]
