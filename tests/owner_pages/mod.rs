@@ -89,7 +89,9 @@ impl Platform {
                     .insert(notice.label("redis_cluster").to_owned());
             }
         }
-        Vec::from_iter(BTreeSet::from_iter(pages.into_values()))
+        let mut pages = Vec::from_iter(pages.into_values());
+        pages.sort();
+        pages
     }
 
     /// Waits for so many pages, and for another evaluation and group wait. Fails unless exactly these pages have arrived.

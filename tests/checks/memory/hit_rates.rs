@@ -249,6 +249,23 @@ fn mass_eviction_is_found_within_seconds_and_stays_while_the_hit_rate_suffers() 
 }
 
 #[test]
+fn reads_of_the_client_that_caused_a_mass_eviction_do_not_hide_it() {
+    for burst in [(400.0, 0.75), (2000.0, 0.1)] {
+        let mut cache = lose_keys(7_000);
+        cache.poll(&[(20.0, 0.6), burst]);
+        let checked = cache.await_findings(1, 20, &[(20.0, 0.3)]);
+        assert!(
+            evidence(checked.finding(CODE), "hit_rate_before").parse::<f64>().unwrap() > 0.9,
+            "{burst:?}"
+        );
+
+        let mut cache = lose_keys(7_000);
+        cache.poll(&[(20.0, 0.99), burst]);
+        cache.assert_quiet(120, &[(20.0, 0.99)]);
+    }
+}
+
+#[test]
 fn loss_of_keys_is_no_finding_without_evictions_or_without_misses() {
     lose_keys(0).assert_quiet(300, &[(20.0, 0.3)]);
     lose_keys(7_000).assert_quiet(300, &[(20.0, 0.99)]);

@@ -72,6 +72,11 @@ impl EvictionWatch {
         Some(loss.clone())
     }
 
+    /// Whether a mass eviction goes on, or has ended only seconds ago.
+    pub(super) fn is_ongoing(&self) -> bool {
+        self.is_ongoing
+    }
+
     /// The mass eviction that goes on, or that has ended some minutes ago.
     pub(super) fn recent(&self) -> Option<&MassEviction> {
         self.recent.as_ref().map(|(loss, _)| loss)

@@ -13,6 +13,8 @@ use crate::model::time::MonotonicTime;
 const STEP_SECONDS: f32 = 15.0;
 /// The same after a mass eviction.
 const SHORT_STEP_SECONDS: f32 = 5.0;
+/// Multiple of the usual reads from which they are a burst.
+const BURST: f32 = 3.0;
 /// Number of steps that are kept.
 const MAX_STEPS: usize = 240;
 
@@ -85,16 +87,29 @@ impl Series {
         primary: Option<Node<'_>>,
         now: MonotonicTime,
     ) -> Option<MassEviction> {
-        self.current = self.current.plus(counts);
         if self.steps.is_empty() {
             self.earlier = self.usual;
         }
-        let ended = self.evictions.add_poll(primary?, counts.evicted, now);
+        let ended = primary.and_then(|primary| self.evictions.add_poll(primary, counts.evicted, now));
+        self.current = self.current.plus(self.leave_out_burst(counts));
+        primary?;
         self.end_step(now);
         if let Some((decrease, loss)) = self.decrease.as_mut().zip(self.evictions.recent()) {
             (decrease.lost_keys, decrease.cause) = (Some(loss.share), loss.cause);
         }
         ended
+    }
+
+    /// Keeps only the evictions of a poll that has far more reads than usual during a mass eviction. Those reads are probably of the
+    /// client that causes it, and show neither the hit rate before the eviction nor the one after it.
+    fn leave_out_burst(&self, counts: Counts) -> Counts {
+        let usual = self.evictions.is_ongoing().then(|| sum_past(self.earlier, &self.steps, USUAL_SECONDS));
+        match usual.and_then(Counts::per_second) {
+            Some(usual) if counts.reads() > BURST * usual.reads() * counts.seconds => {
+                Counts { evicted: counts.evicted, ..Counts::default() }
+            }
+            _ => counts,
+        }
     }
 
     /// Ends the current step if it is long enough.
