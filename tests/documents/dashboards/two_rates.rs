@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use super::file::{all_dashboards, text};
+use super::file::{Panel, all_dashboards, text};
 use super::promql::{Query, seconds};
 use crate::common::real_servers::available;
 use crate::common::tools::run;
@@ -14,7 +14,7 @@ const SHORTEST_WINDOW_SECONDS: f64 = 120.0;
 #[test]
 fn every_window_has_four_slow_scrapes() {
     for dashboard in all_dashboards() {
-        let targets = dashboard.data_panels().into_iter().flat_map(|panel| panel.targets());
+        let targets = dashboard.data_panels().into_iter().flat_map(Panel::targets);
         let targets = targets.map(|target| (target, "interval"));
         for (query, key) in
             targets.chain(dashboard.annotations().iter().map(|annotation| (annotation, "step")))
