@@ -68,7 +68,7 @@ const UNREACHABLE_EXPRESSION: &str = r#"# Not while another exporter reaches the
             max without (redis_owner, redis_environment, priority, severity) (last_over_time(SERIES[2m])) == 0
             or last_over_time(rediscluster_up[2m]) == 1 and on (instance) last_over_time(rediscluster_exporter_build_info{version=~"0[.][12][.].*"}[2m]))"#;
 
-/// What an alert with the label `together` says first.
+/// The first sentence in the description of an alert with the label `together`.
 const TOGETHER: &str = "Many clusters are unreachable at once: the exporter's own network may be the cause.";
 
 /// The default limit of Mimir.

@@ -104,7 +104,7 @@ struct ClusterSamples<'a> {
 }
 
 impl<'a> ClusterSamples<'a> {
-    /// `is_in_set` says for each row of the table whether its values are needed.
+    /// `is_in_set` is true for each row of the table whose values are needed.
     fn new(result: &'a PollResult, now: Now, is_in_set: &[bool]) -> Self {
         let (members, stale) = (&result.view.members, result.is_stale(now.monotonic));
         let mut node_values = vec![Vec::new(); all_metrics().count()];
