@@ -3,7 +3,7 @@
 //!
 //! Each node is probed once per slow interval, after a poll that is chosen at random. It is probed after every poll while its probes
 //! fail, and once when its replies show a sign of trouble. A node that does not reply is not probed, because polls connect to it
-//! anyway. The probes that are due run together, because waking the process for each costs more than the probe.
+//! anyway. The probes that are due run together, so that the process is not woken for each.
 //!
 //! A probe performs a full TLS handshake. Any reply is a success, even an error such as `LOADING`, unless it refuses the
 //! connection or demands a password. With `password_command`, a refused password is fetched again before the probe counts as

@@ -154,7 +154,7 @@ impl Baseline {
                 commands.insert(command.name.clone(), command.successful as f32);
             }
         }
-        // A tree that is built in one piece takes half the memory.
+        // A tree that is built in one piece has full nodes, and so takes less memory.
         self.commands = commands.into_iter().collect();
     }
 
