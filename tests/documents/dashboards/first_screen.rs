@@ -38,7 +38,7 @@ fn assert_rows(location: &str, input: &[Value], rows: &[(&str, f64)]) {
     }
     let (_, query) =
         all_dashboards().iter().flat_map(Dashboard::queries).find(|(at, _)| at == location).unwrap();
-    let query = query.replace("$job", "j").replace("$redis_cluster", "c");
+    let query = query.replace("$job", ".+").replace("$redis_cluster", "c");
     let mut samples = Vec::new();
     for (says, value) in rows {
         let labels = if says.is_empty() { "{}".to_owned() } else { format!("{{says={says:?}}}") };
@@ -92,6 +92,16 @@ fn unknown_share_of_failing_commands_sorts_above_any_other() {
     assert_rows(failing, &[series("up", "", 0.0)], &[("", 2.0)]);
     let share = series("impact_commands_ratio", r#"effect="commands_fail""#, 0.25);
     assert_rows(failing, &[series("up", "", 1.0), share], &[("", 0.25)]);
+}
+
+#[test]
+fn exporters_down_leaves_out_the_targets_of_other_programs() {
+    let target = |job: &str, host: &str, value: &str| json!({"series": format!("up{{job={job:?},instance={host:?}}}"), "values": value});
+    let mut input =
+        vec![series("up", r#"instance="a""#, 1.0), target("j", "a", "1"), target("node", "b", "0")];
+    assert_rows("fleet: Exporters down A", &input, &[("", 0.0)]);
+    input.push(target("j", "c", "0"));
+    assert_rows("fleet: Exporters down A", &input, &[("", 1.0)]);
 }
 
 #[test]

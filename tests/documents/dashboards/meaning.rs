@@ -89,7 +89,8 @@ impl Catalogue {
         if name != "ALERTS" {
             wanted.push("job");
         }
-        if has("redis_cluster") {
+        // That function finds the jobs of exporters, also if they are down and no cluster can be selected.
+        if has("redis_cluster") && selector.function != "present_over_time" {
             wanted.push("redis_cluster");
         }
         if dashboard.name == "node" && has("redis_node") {
