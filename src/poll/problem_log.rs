@@ -9,7 +9,7 @@ use crate::incidents::Incident;
 use crate::model::event_log::restart::RestartSign;
 use crate::model::event_log::setting_event::SettingEvent;
 use crate::model::event_log::{Event, LoggedEvent};
-use crate::model::finding::Severity;
+use crate::model::finding::{Severity, Subject};
 use crate::model::formats::join_first;
 use crate::model::log_message;
 use crate::model::time::WallClock;
@@ -117,12 +117,33 @@ fn log_event(cluster: &str, record: &LoggedEvent, suppressed: Option<u64>) {
     match &record.event {
         Event::FindingOpened { check, severity, subject, summary } => {
             let (priority, shard) = (severity.as_str(), subject.shard.as_deref());
-            tracing::warn!(event = log_message::FINDING_OPENED, cluster, check, priority, shard, %subject, summary, suppressed, "finding opened");
+            tracing::warn!(
+                event = log_message::FINDING_OPENED,
+                cluster,
+                check,
+                priority,
+                shard,
+                subject = describe_subject(subject),
+                summary,
+                suppressed,
+                "finding opened"
+            );
         }
         Event::FindingClosed { check, severity, subject, since, reason } => {
             let (priority, shard, ending) = (severity.as_str(), subject.shard.as_deref(), reason.as_str());
             let seconds = record.seen_at.seconds_since(*since).round() as u64;
-            tracing::info!(event = log_message::FINDING_CLOSED, cluster, check, priority, shard, %subject, seconds, ending, suppressed, "finding closed");
+            tracing::info!(
+                event = log_message::FINDING_CLOSED,
+                cluster,
+                check,
+                priority,
+                shard,
+                subject = describe_subject(subject),
+                seconds,
+                ending,
+                suppressed,
+                "finding closed"
+            );
         }
         Event::KeysFlushed { command, keys, .. } => {
             tracing::warn!(
@@ -188,6 +209,16 @@ fn log_event(cluster: &str, record: &LoggedEvent, suppressed: Option<u64>) {
     }
 }
 
+/// A finding about a whole large cluster can have all its nodes as its subject.
+fn describe_subject(subject: &Subject) -> String {
+    let mut shortened = subject.clone();
+    shortened.nodes.truncate(MAX_NODES);
+    match subject.nodes.len() - shortened.nodes.len() {
+        0 => shortened.to_string(),
+        more => format!("{shortened} and {more} more"),
+    }
+}
+
 fn log_alert(cluster: &str, alert: &Alert, suppressed: Option<u64>) {
     let (check, priority) = (alert.check, alert.severity.as_str());
     let [shard, node] =
@@ -243,6 +274,16 @@ fn round(value: f64) -> f64 {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn subject_names_at_most_twenty_nodes() {
+        let describe = |count: usize| {
+            let nodes = (1..=count).map(|port| format!("a:{port}").into()).collect();
+            describe_subject(&Subject { nodes, ..Subject::default() })
+        };
+        assert!(describe(20).ends_with("a:19, a:20"));
+        assert_eq!(describe(1000), format!("{} and 980 more", describe(20)));
+    }
 
     #[test]
     fn alert_ends_only_when_a_poll_decides_that() {
