@@ -11,6 +11,9 @@ use super::watched_clusters::{LIMITS, WatchedClusters, exporter_config};
 use crate::common::real_servers::Cluster;
 use crate::common::real_servers::set;
 
+/// Polls until a fluctuating value is reported: six in a row must show it, and the first may have begun too early.
+const POLLS_TO_CONFIRM: usize = 7;
+
 pub(crate) fn scene(table: &Results) {
     let cluster = Cluster::of(3, 0).node_timeout_ms(3000).boot();
     let truth = ServerState::of(&[&cluster]);
@@ -74,7 +77,7 @@ pub(crate) fn scene(table: &Results) {
     let clients: Vec<_> = (0..50).map(|_| TcpStream::connect(second).expect("connect")).collect();
     let connected = || truth.info(second, "connected_clients").and_then(|count| count.parse::<u32>().ok());
     act.wait_until_visible(|| connected() >= Some(50));
-    let finding = act.expect_finding("clients_near_limit", Subject::Node(second));
+    let finding = act.expect_finding_within(POLLS_TO_CONFIRM, "clients_near_limit", Subject::Node(second));
     assert_eq!(evidence(&finding, "maxclients"), "60");
     act.allow("nodes_differ", "its replica has the old limit");
     act.mark_repaired();
