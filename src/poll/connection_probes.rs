@@ -110,7 +110,7 @@ impl Prober {
                 continue;
             };
             let signs = hash_signs(replying, view.wall_time());
-            if !node.take_turn(now, signs, self.settings) {
+            if !node.schedule_if_due(now, signs, self.settings) {
                 continue;
             }
             // A password that stays refused must not run `password_command` with every poll.
@@ -151,7 +151,7 @@ impl ProbedNode {
     }
 
     /// Returns whether a probe is due before the next poll, and then schedules the next regular one.
-    fn take_turn(&mut self, now: Instant, signs: u64, settings: Poll) -> bool {
+    fn schedule_if_due(&mut self, now: Instant, signs: u64, settings: Poll) -> bool {
         let has_new_sign = self.signs.replace(signs).is_some_and(|before| before != signs);
         let (due_at, next_poll) = (self.due_at, now + settings.interval);
         while self.due_at < next_poll {
@@ -192,7 +192,7 @@ mod tests {
         let mut probes = Vec::new();
         for poll in 0..12 {
             let (signs, since_start) = (before_poll(poll, &mut node), settings.interval * poll);
-            let is_due = node.take_turn(start + since_start, signs, settings);
+            let is_due = node.schedule_if_due(start + since_start, signs, settings);
             probes.extend(is_due.then_some(since_start.as_secs()));
         }
         probes
