@@ -2,7 +2,7 @@
 
 use crate::checks::prelude::*;
 use crate::model::address::{Address, Target, is_loopback};
-use crate::model::cluster_view::ENDPOINT_TYPE;
+use crate::model::cluster_view::{ClusterView, ENDPOINT_TYPE};
 use crate::model::errors::{ErrorCause, QueryError};
 
 /// Valkey's settings for an address that only clients are sent to.
@@ -32,13 +32,11 @@ pub(in crate::checks) fn find_wrong_address<'a>(
     member: &'a Member,
 ) -> Option<WrongAddress<'a>> {
     let error = member.query_error().or(member.announced_address_error.as_ref());
-    let is_refused =
-        member.error_cause().or(member.announced_address_cause) == Some(ErrorCause::ConnectionRefused);
     let is_wrong = error.is_none()
         || has_wrong_client_address(context, member)
         || match has_connected_replica(context, member) {
             Some(is_connected) => !is_connected,
-            None => is_refused && member.is_up(),
+            None => is_refused(member) && member.is_up(),
         };
     if !is_wrong {
         return None;
@@ -50,8 +48,7 @@ pub(in crate::checks) fn find_wrong_address<'a>(
     let port_setting = port_setting.unwrap_or(usual_port_setting);
     if !member.is_up() {
         let announced = member.announced_address.as_ref()?;
-        let runs = is_refused && is_connected_to_peers(context, member);
-        return runs.then_some(WrongAddress {
+        return runs_behind_closed_port(context, member).then_some(WrongAddress {
             announced,
             replies_at: None,
             error,
@@ -116,9 +113,20 @@ pub(super) fn has_connected_replica(context: &Context<'_>, primary: &Member) -> 
         .or(by_primary.then_some(true))
 }
 
-/// Whether most peers have a connection to the cluster bus of a node: its server runs.
-fn is_connected_to_peers(context: &Context<'_>, member: &Member) -> bool {
-    context.view.count_connected_peers(member.id) * 2 > context.view.peer_rows(member.id).count()
+/// Whether the announced address of a node refuses the connections of the exporter.
+fn is_refused(member: &Member) -> bool {
+    member.error_cause().or(member.announced_address_cause) == Some(ErrorCause::ConnectionRefused)
+}
+
+/// Whether a node refuses the exporter while most peers are connected to its cluster bus. One poll also shows that for a server that
+/// has just stopped or started, so the previous poll must show it, too.
+fn runs_behind_closed_port(context: &Context<'_>, member: &Member) -> bool {
+    let shows_it = |view: &ClusterView| {
+        view.member(member.id).is_none_or(|node| {
+            is_refused(node) && view.count_connected_peers(node.id) * 2 > view.peer_rows(node.id).count()
+        })
+    };
+    shows_it(context.view) && context.previous.view.as_deref().is_none_or(shows_it)
 }
 
 impl<'a> WrongAddress<'a> {

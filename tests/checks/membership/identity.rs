@@ -361,6 +361,27 @@ fn primary_that_announces_a_closed_port_is_reported_with_the_right_one() {
 }
 
 #[test]
+fn primary_that_stops_or_starts_during_a_poll_has_no_wrong_address() {
+    for replicas in [0, 1] {
+        let ours = Cluster::healthy(3, replicas);
+        let refusing = |seconds| match replicas {
+            0 => later(&ours, seconds).hide("m1"),
+            _ => later(&ours, seconds).hide("m1").link("r1", Link::Down { seconds: 1 }),
+        };
+        let mut analyzer = Analyzer::new();
+        analyzer.poll(&ours);
+        // The peers reply before they notice the end of the process.
+        assert!(!analyzer.poll(&refusing(5)).firing().contains(&"address_lost"));
+        analyzer.poll(&later(&ours, 10).kill("m1"));
+        // It runs again, but the exporter pauses between its attempts to connect.
+        assert!(!analyzer.poll(&refusing(15)).firing().contains(&"address_lost"));
+        let is_reported = analyzer.poll(&refusing(20)).firing().contains(&"address_lost");
+        // Without a replica, nothing shows that others cannot connect.
+        assert_eq!(is_reported, replicas == 1);
+    }
+}
+
+#[test]
 fn separated_clusters_keep_their_own_nodes_after_a_merge() {
     let (ours, theirs) = two_clusters();
     let mut analyzer = watch(&ours, vec![seed(target(&ours, "m1"), true)]);
