@@ -7,10 +7,6 @@ use crate::campaign_scenes::bus::BusRelays;
 use crate::campaign_scenes::load::write_bytes;
 use crate::common::real_servers::set;
 
-/// Runs for 300 ms.
-const SLOW_SCRIPT: &str = "local function now() local t = redis.call('TIME') return t[1] + t[2] / 1e6 end \
-                           local stop = now() + 0.3 while now() < stop do end";
-
 pub(super) static SCENES: &[Scene] = &[
     Scene("failover_not_ready failover_is_disabled", |name| {
         let stage = Stage::new(name, in_memory());
@@ -123,15 +119,20 @@ pub(super) static SCENES: &[Scene] = &[
         stage.finish()
     }),
     Scene("replication_lag_critical buffers_too_small", |name| {
+        // A replica of Valkey reads so much between two pauses that it catches up within seconds.
+        if super::super::version().starts_with("Valkey") {
+            return Err("Redis");
+        }
         let shape = without_failover().conf("client-output-buffer-limit replica 0 2mb 600");
-        let mut stage = Stage::new(name, shape.conf("repl-backlog-size 1mb"));
-        // The replica reads only a little between two scripts.
+        let mut stage =
+            Stage::new(name, shape.conf("repl-backlog-size 1mb").conf("enable-debug-command yes"));
+        // The replica reads only a little between two pauses.
         let mut client = super::client_view::connect(&stage.cluster, &stage.replica).expect("a connection");
-        let scripts = repeat(0, move || drop(redis::cmd("EVAL").arg(SLOW_SCRIPT).arg(0).exec(&mut client)));
+        let pauses = repeat(0, move || drop(redis::cmd("DEBUG").arg("SLEEP").arg(0.3).exec(&mut client)));
         // The lag must outlast the 20 seconds in which the rates still show this burst.
         write_bytes(&stage.primary, 250_000_000, 500);
         stage.follow_until("Let");
-        drop(scripts);
+        drop(pauses);
         stage.finish()
     }),
     Scene("resync_loop buffers_too_small", |name| {
