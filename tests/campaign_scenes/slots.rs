@@ -9,7 +9,7 @@ use crate::common::real_servers::id;
 
 /// Polls until orphaned keys are reported. The three primaries are counted in turn. The first count may have begun too early, and
 /// two counts in a row must find the keys. Each of them is followed by one of all slots, and takes many polls on a busy machine.
-const POLLS_TO_COUNT: usize = 240;
+const POLLS_TO_COUNT: usize = 160;
 
 /// `{06S}` hashes to slot 0, which the first primary owns.
 pub(crate) fn scene(table: &Results) {

@@ -176,10 +176,13 @@ impl<'t> WatchedClusters<'t> {
     /// Waits for this number of polls of every cluster that begin at `since` or later; returns the start of the last one.
     pub(crate) fn wait_for_polls(&self, since: MonotonicTime, polls: usize) -> MonotonicTime {
         let mut at = None;
-        wait_until("new polls", || {
-            at = self.nth_poll_since(since, polls);
-            at.is_some()
-        });
+        // The time limit applies to each poll.
+        for count in 1..=polls {
+            wait_until("new polls", || {
+                at = self.nth_poll_since(since, count);
+                at.is_some()
+            });
+        }
         at.expect("it was awaited")
     }
 }
