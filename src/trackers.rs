@@ -187,7 +187,8 @@ impl Trackers {
         let transfers = self.slot_transfers.update(view, previous, &migrations);
         update_key_histories(&mut self.key_histories, view);
         update_orphaned_keys(&mut self.orphaned_keys, view);
-        let (moved_losses, nodes_with_moves) = self.moves.update(view, changes, &self.orphaned_keys);
+        let (moved_losses, nodes_with_moves) =
+            self.moves.update(view, changes, &migrations, &self.orphaned_keys);
         let data_losses = self.data_loss.update(view, previous, changes);
         let (fullest_slots, full_nodes) = self.fullest_slots.update(view, limits);
         let flushes = self.flushes.update(view, limits.flush_recent_seconds);

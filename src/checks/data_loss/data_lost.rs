@@ -149,10 +149,16 @@ fn build_move_finding(context: &Context<'_>, loss: &MovedLoss) -> Finding {
     let ago = format_seconds(context.view.polled_at.seconds_since(loss.held_until));
     let range =
         if slots.ranges().len() > 3 { format!("{} slots", slots.len()) } else { format!("slots {slots}") };
+    // They may have returned since, or have no owner now.
+    let others = owners.iter().filter(|owner| owner.id != *old_owner).join(", ");
+    let moved = if others.is_empty() {
+        format!("left {old_label}")
+    } else {
+        format!("went from {old_label} to {others}")
+    };
     let summary = format!(
-        "Data lost: {range} went from {old_label} to {} without their keys. There were {keys_before} keys {ago} ago, and \
-         {keys_after} after the move; {advice}.",
-        owners.iter().join(", ")
+        "Data lost: {range} {moved} without their keys. There were {keys_before} keys {ago} ago, and {keys_after} after the \
+         move; {advice}."
     );
     Finding::new(Subject { shard: Some(old_shard.clone()), ..Subject::nodes([old_label]) }, summary)
         .with_evidence("keys_before", Count(*keys_before))

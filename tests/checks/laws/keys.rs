@@ -3,12 +3,13 @@
 use std::collections::BTreeSet;
 
 use proptest::prelude::*;
-use redis_cluster_exporter::model::cluster_nodes::NodeId;
+use redis_cluster_exporter::commands::CommandId;
+use redis_cluster_exporter::model::cluster_nodes::{FailureFlag, NodeId};
 use redis_cluster_exporter::model::node_snapshot::KeyCount;
 
 use super::Timeline;
 use crate::common::scenario::{CheckedPoll, evidence};
-use crate::common::simulated_cluster::Cluster;
+use crate::common::simulated_cluster::{Cluster, Server};
 
 /// The only slots with keys: two of each shard at the start.
 const SLOTS: [u16; 6] = [0, 1, 6000, 6001, 12000, 12001];
@@ -192,6 +193,55 @@ fn keys_that_arrived_and_were_deleted_are_no_loss_whatever_follows() {
         }
         assert!(dataset.settle().is_clear("data_lost"), "{removal:?}, {next:?}");
     }
+}
+
+/// The first primary fails in the state `before`. Then its slot 0 goes to the second, and it has `keys` keys there.
+fn move_after_failure(before: Cluster, is_back: bool, keys: u64) -> CheckedPoll {
+    let mut dataset = Dataset::new([1000; 6]);
+    let moved = dataset.cluster.clone().assign("m2", 0..=0);
+    let fail = |cluster: Cluster| cluster.hang("m1").seen_by_all("m1", FailureFlag::Fail);
+    dataset.cluster = fail(before);
+    dataset.settle();
+    dataset.cluster = if is_back { moved } else { fail(moved) };
+    dataset.keys[0] = keys;
+    dataset.settle()
+}
+
+#[test]
+fn keys_that_a_migration_took_from_a_failed_owner_are_lost_only_if_they_did_not_arrive() {
+    let healthy = || Cluster::healthy(3, 1);
+    let without_log = healthy()
+        .server(Server::Redis84)
+        .refuse("m2", CommandId::MigrationStatus, "NOPERM User mon has no permissions")
+        .cluster_info("m2", "cluster_slot_migration_active_tasks", "1");
+    let migrations = [
+        ("SETSLOT", healthy().open_slot(0, "m1", "m2")),
+        ("atomic", healthy().server(Server::Valkey9).atomic("m1", "m2", 0..=0, "replicating")),
+        ("atomic without its log", without_log),
+    ];
+    for ((name, before), is_back, keys) in itertools::iproduct!(migrations, [true, false], [1000, 0]) {
+        let is_lost = move_after_failure(before, is_back, keys).firing().contains(&"data_lost");
+        assert_eq!(is_lost, keys == 0, "{name}, old owner is back: {is_back}, {keys} keys");
+    }
+}
+
+#[test]
+fn failed_owner_that_is_back_may_have_handed_over_its_keys() {
+    assert!(move_after_failure(Cluster::healthy(3, 1), true, 1000).is_clear("data_lost"));
+    assert!(move_after_failure(Cluster::healthy(3, 1), true, 0).firing().contains(&"data_lost"));
+}
+
+#[test]
+fn slot_that_returns_without_its_keys_names_no_other_owner() {
+    let mut dataset = Dataset::new([1000; 6]);
+    dataset.apply(Change::Move, 0);
+    dataset.apply(Change::Delete, 0);
+    let [old, new] = ["m1", "m2"].map(|name| dataset.cluster.address(name));
+    let summary = dataset.settle().finding("data_lost").summary.clone();
+    assert!(summary.contains(&format!("went from {old} to {new} without")), "{summary}");
+    dataset.apply(Change::Move, 0);
+    let summary = dataset.settle().finding("data_lost").summary.clone();
+    assert!(summary.contains(&format!("left {old} without")), "{summary}");
 }
 
 #[test]

@@ -2,6 +2,7 @@
 //!
 //! Before: the last key count, lowered by what the owner has lost since. After: a new count, once the slots have stayed
 //! where they are for two polls. Without counts, only moves of all slots of a node are judged, by the totals of the nodes.
+//! Slots of an owner that is down need no new count, unless a migration may have taken their keys.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -14,6 +15,7 @@ use super::{KeyCounts, count_keys};
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::event_log::{NodeChange, TopologyChange};
+use crate::model::migration::OpenMigration;
 use crate::model::node_snapshot::NodeSnapshot;
 use crate::model::slots::{SLOT_COUNT, SlotSet};
 use crate::model::time::MonotonicTime;
@@ -41,8 +43,11 @@ struct Holder {
     keys: KeyCounts,
     total: u64,
     replied_at: MonotonicTime,
-    /// Whether it has been down since: then no key has left with its slots.
+    /// Whether it was down in the last poll in which it had them.
     has_failed: bool,
+    /// Whether a migration from it has been open since. Its target may have the keys already.
+    #[serde(default)]
+    was_migrating: bool,
 }
 
 /// Slots that have left one owner.
@@ -50,6 +55,7 @@ struct Holder {
 struct Move {
     /// What is lost if no key has arrived.
     loss: MovedLoss,
+    /// Whether no key can have left with the slots, because their owner is down.
     has_failed: bool,
     before: KeysByNode,
     /// The keys of the nodes that owned the slots in the last poll.
@@ -75,11 +81,12 @@ pub(in crate::trackers) struct MoveTracker {
 }
 
 impl MoveTracker {
-    /// Adds a view with its topology changes. Returns the losses, and the nodes whose keys are to be counted now.
+    /// Adds a view with its topology changes and open migrations. Returns the losses, and the nodes whose keys are to be counted now.
     pub(in crate::trackers) fn update(
         &mut self,
         view: &ClusterView,
         changes: &[NodeChange],
+        migrations: &[OpenMigration],
         orphaned: &BTreeMap<NodeId, OrphanedKeys>,
     ) -> (Vec<MovedLoss>, BTreeSet<NodeId>) {
         let mut to_count = BTreeSet::new();
@@ -90,7 +97,7 @@ impl MoveTracker {
                 self.holders.insert(event.id, Holder { has_failed: false, ..holder });
             }
         }
-        self.detect_moves(view);
+        self.detect_moves(view, migrations);
         for owner in view.owners() {
             self.update_holder(view, owner, &mut to_count);
         }
@@ -135,13 +142,15 @@ impl MoveTracker {
         slots.iter().filter_map(|slot| self.counts.get(usize::from(slot))).map(|keys| u64::from(*keys)).sum()
     }
 
-    fn detect_moves(&mut self, view: &ClusterView) {
+    fn detect_moves(&mut self, view: &ClusterView, migrations: &[OpenMigration]) {
         let mut left = Vec::new();
         for (id, holder) in &mut self.holders {
             let member = view.member(*id);
             let released = match member {
                 Some(member) if member.slots == holder.slots => {
-                    holder.has_failed |= member.is_failed && member.info().is_none();
+                    holder.has_failed = member.is_failed && member.info().is_none();
+                    holder.was_migrating |=
+                        migrations.iter().any(|open| open.source.is_none_or(|source| source == *id));
                     continue;
                 }
                 Some(member) => holder.slots.difference(&member.slots),
@@ -159,9 +168,12 @@ impl MoveTracker {
     fn add_move(&mut self, view: &ClusterView, id: NodeId, slots: SlotSet) {
         let (holder, now) = (&self.holders[&id], view.polled_at);
         let (kept, unseen) = (holder.slots.difference(&slots), now.seconds_since(holder.replied_at));
+        let is_back = view.member(id).is_some_and(|old| old.info().is_some());
         // A node without slots may have been its replica.
-        let has_failed =
-            holder.has_failed && owners_of(view, &slots).all(|new| self.holders.contains_key(&new.id));
+        let has_failed = holder.has_failed
+            && !holder.was_migrating
+            && !is_back
+            && owners_of(view, &slots).all(|new| self.holders.contains_key(&new.id));
         let is_same = |moved: &Move| {
             moved.loss.old_owner == id && now.seconds_since(moved.loss.seen_at) < MAX_MOVE_TIME
         };
@@ -189,7 +201,7 @@ impl MoveTracker {
         moved.loss.keys_before = moved.loss.keys_before.saturating_add(keys).min(moved.before[&id]);
         moved.loss.slots = moved.loss.slots.union(&slots);
         (moved.unchanged_polls, moved.uncounted) = (0, moved.loss.slots.clone());
-        self.moves.extend(Some(moved).filter(|_| has_failed || unseen < MAX_COMPARED_TIME));
+        self.moves.extend(Some(moved).filter(|_| holder.has_failed || unseen < MAX_COMPARED_TIME));
         self.holders.entry(id).and_modify(|holder| holder.slots = kept);
     }
 
@@ -225,6 +237,7 @@ impl MoveTracker {
             total,
             replied_at: view.polled_at,
             has_failed: false,
+            was_migrating: false,
         };
         self.holders.insert(owner.id, holder);
         Some(())
