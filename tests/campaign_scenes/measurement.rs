@@ -127,10 +127,9 @@ impl<'s> Measurement<'s> {
     ) -> Finding {
         self.awaited.entry(code).or_insert(self.visible);
         let mut found = None;
-        wait_until(&self.name, || {
-            let due = self.stage.nth_poll_since(self.visible, polls);
-            found = self.find_finding(code, about, due);
-            found.is_some() || due.is_some()
+        self.stage.wait_for_polls_or(self.visible, polls, || {
+            found = self.find_finding(code, about, self.stage.nth_poll_since(self.visible, polls));
+            found.is_some()
         });
         let firing = self.stage.firing().into_keys().collect::<Vec<_>>();
         let what = &self.name;

@@ -175,15 +175,24 @@ impl<'t> WatchedClusters<'t> {
 
     /// Waits for this number of polls of every cluster that begin at `since` or later; returns the start of the last one.
     pub(crate) fn wait_for_polls(&self, since: MonotonicTime, polls: usize) -> MonotonicTime {
-        let mut at = None;
-        // The time limit applies to each poll.
+        self.wait_for_polls_or(since, polls, || false);
+        self.nth_poll_since(since, polls).expect("it was awaited")
+    }
+
+    /// Waits for these polls, unless a condition holds sooner. The time limit applies to each poll.
+    pub(crate) fn wait_for_polls_or(
+        &self,
+        since: MonotonicTime,
+        polls: usize,
+        mut holds: impl FnMut() -> bool,
+    ) {
         for count in 1..=polls {
             wait_until("new polls", || {
-                at = self.nth_poll_since(since, count);
-                at.is_some()
+                // First, so that the condition sees this poll.
+                let has_polled = self.nth_poll_since(since, count).is_some();
+                holds() || has_polled
             });
         }
-        at.expect("it was awaited")
     }
 }
 
