@@ -56,7 +56,8 @@ struct Move {
     /// What is lost if no key has arrived.
     loss: MovedLoss,
     /// Whether no key can have left with the slots, because their owner is down.
-    has_failed: bool,
+    #[serde(rename = "has_failed")]
+    is_without_keys: bool,
     before: KeysByNode,
     /// The keys of the nodes that owned the slots in the last poll.
     #[serde(rename = "highest")]
@@ -170,7 +171,7 @@ impl MoveTracker {
         let (kept, unseen) = (holder.slots.difference(&slots), now.seconds_since(holder.replied_at));
         let is_back = view.member(id).is_some_and(|old| old.info().is_some());
         // A node without slots may have been its replica.
-        let has_failed = holder.has_failed
+        let is_without_keys = holder.has_failed
             && !holder.was_migrating
             && !is_back
             && owners_of(view, &slots).all(|new| self.holders.contains_key(&new.id));
@@ -189,7 +190,7 @@ impl MoveTracker {
                 held_until: holder.replied_at,
                 seen_at: now,
             },
-            has_failed,
+            is_without_keys,
             before: self.holders.iter().map(|(id, holder)| (*id, holder.total)).collect(),
             latest: KeysByNode::new(),
             deleted: 0,
@@ -279,7 +280,7 @@ impl MoveTracker {
         {
             return None;
         }
-        if moved.has_failed {
+        if moved.is_without_keys {
             return Some(0);
         }
         if moved.uncounted.is_empty() {
