@@ -195,14 +195,17 @@ fn keys_that_arrived_and_were_deleted_are_no_loss_whatever_follows() {
     }
 }
 
+fn fail_first_primary(cluster: Cluster) -> Cluster {
+    cluster.hang("m1").seen_by_all("m1", FailureFlag::Fail)
+}
+
 /// The first primary fails in the state `before`. Then its slot 0 goes to the second, and it has `keys` keys there.
 fn move_after_failure(before: Cluster, is_back: bool, keys: u64) -> CheckedPoll {
     let mut dataset = Dataset::new([1000; 6]);
     let moved = dataset.cluster.clone().assign("m2", 0..=0);
-    let fail = |cluster: Cluster| cluster.hang("m1").seen_by_all("m1", FailureFlag::Fail);
-    dataset.cluster = fail(before);
+    dataset.cluster = fail_first_primary(before);
     dataset.settle();
-    dataset.cluster = if is_back { moved } else { fail(moved) };
+    dataset.cluster = if is_back { moved } else { fail_first_primary(moved) };
     dataset.keys[0] = keys;
     dataset.settle()
 }
@@ -229,6 +232,36 @@ fn keys_that_a_migration_took_from_a_failed_owner_are_lost_only_if_they_did_not_
 fn failed_owner_that_is_back_may_have_handed_over_its_keys() {
     assert!(move_after_failure(Cluster::healthy(3, 1), true, 1000).is_clear("data_lost"));
     assert!(move_after_failure(Cluster::healthy(3, 1), true, 0).firing().contains(&"data_lost"));
+}
+
+#[test]
+fn owner_that_only_the_exporter_still_misses_may_have_handed_over_its_keys() {
+    for keys in [1000, 0] {
+        let mut dataset = Dataset::new([1000; 6]);
+        let unreachable = dataset.cluster.clone().hang("m1");
+        for cluster in [fail_first_primary(unreachable.clone()), unreachable] {
+            dataset.cluster = cluster;
+            dataset.settle();
+        }
+        dataset.apply(Change::Move, 0);
+        dataset.keys[0] = keys;
+        assert_eq!(dataset.settle().firing().contains(&"data_lost"), keys == 0, "{keys} keys");
+    }
+}
+
+#[test]
+fn keys_of_an_owner_that_was_down_for_long_are_still_counted_after_a_migration() {
+    for keys in [1000, 0] {
+        let mut dataset = Dataset::new([1000; 6]);
+        let moved = dataset.cluster.clone().assign("m2", 0..=0);
+        dataset.cluster = fail_first_primary(dataset.cluster.clone().open_slot(0, "m1", "m2"));
+        while dataset.timeline.seconds < 20 * 60 {
+            dataset.poll();
+        }
+        dataset.cluster = fail_first_primary(moved);
+        dataset.keys[0] = keys;
+        assert_eq!(dataset.settle().firing().contains(&"data_lost"), keys == 0, "{keys} keys");
+    }
 }
 
 #[test]
