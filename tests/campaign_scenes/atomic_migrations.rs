@@ -1,13 +1,14 @@
 //! Atomic slot migrations on servers that have them, once with all rights and once with the recommended ones.
 
 use redis_cluster_exporter::model::finding::Finding;
+use redis_cluster_exporter::system_clock::now;
 
 use super::access::add_monitor;
 use super::measurement::{Measurement, Subject, evidence};
 use super::results::Results;
 use super::server_state::ServerState;
 use super::watched_clusters::{
-    LIMITS, MIGRATION_FAILED, MIGRATION_SILENT, MIGRATION_SLOW, WatchedClusters, exporter_config,
+    LIMITS, MIGRATION_FAILED, MIGRATION_SILENT, MIGRATION_SLOW, WatchedClusters, exporter_config, wait_until,
 };
 use crate::common::real_servers::{Cluster, cli, id, set};
 
@@ -177,6 +178,11 @@ pub(crate) fn with_recommended_rights(table: &Results) {
         act.expect_finding("node_unreachable", Subject::Node(stopped));
         let finding = act.expect_finding_within(100, "migration_stalled", Subject::Whole);
         assert_eq!((evidence(&finding, "source"), evidence(&finding, "target")), (from.into(), to.into()));
+        if stopped == from {
+            // A source that is flagged FAIL may hand its slots over as soon as it is back, and no key is lost.
+            wait_until("the source is flagged FAIL", || truth.is_failed(from));
+            stage.wait_for_polls(now(), 2);
+        }
         act.mark_repaired();
         cluster.resume(stopped);
         act.expect_clear_after(MIGRATION_FAILED, is_over);
