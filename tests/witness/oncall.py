@@ -16,7 +16,8 @@ from scene import Scene, markers_in, within
 
 LIMIT = 20  # seconds for a command
 BACKUP_IP = "127.0.0.50"
-PLACEHOLDER = re.compile(r"\b(?:[A-Z]+_[A-Z_]+|HOST|PORT|FILE|SETTING|VALUE|FOREIGN|(?<!CLUSTER )SLOTS)\b")
+# A variable of the shell, such as `${REDISCLI_AUTH}`, is no placeholder.
+PLACEHOLDER = re.compile(r"(?<![${])\b(?:[A-Z]+_[A-Z_]+|HOST|PORT|FILE|SETTING|VALUE|FOREIGN|(?<!CLUSTER )SLOTS)\b")
 CHANGES = re.compile(
     r"FAILOVER|CONFIG SET|SETSLOT|ADDSLOTS|MEET|FORGET|REPLICATE|BGSAVE|BGREWRITE|PAUSE|MIGRATE|BUMPEPOCH|add-node"
 )
