@@ -102,7 +102,8 @@ impl CommandCounts {
             Some(previous) => Arc::clone(&previous.commands),
             None => Arc::new(CommandList::from_info(info, find_name)),
         };
-        let (mut calls, mut errors) = (Vec::with_capacity(commands.names.len()), Vec::new());
+        let mut calls = Vec::with_capacity(commands.names.len());
+        let mut errors = Vec::with_capacity(previous.map_or(0, |previous| previous.errors.len()));
         for index in 0..commands.names.len() {
             let CallCounts([count, micros, rejected, failed]) =
                 CallCounts::parse(info.value_at(commands.first_line + index));
@@ -129,11 +130,14 @@ impl CommandCounts {
 
     /// The name and the counters of each command, in the server's order.
     pub(crate) fn iter(&self) -> impl ExactSizeIterator<Item = (&CommandName, CallCounts)> {
-        self.commands
-            .names
-            .iter()
-            .enumerate()
-            .map(|(index, name)| (name, self.get(index).unwrap_or_default()))
+        let mut errors = self.errors.iter().peekable();
+        self.commands.names.iter().zip(&self.calls).enumerate().map(
+            move |(index, (name, [count, micros]))| {
+                let [rejected, failed] =
+                    errors.next_if(|(at, _)| *at == index).map_or([0, 0], |(_, errors)| *errors);
+                (name, CallCounts([*count, *micros, rejected, failed]))
+            },
+        )
     }
 
     /// The same, with the counters in an earlier reply.
@@ -141,9 +145,12 @@ impl CommandCounts {
         &'a self,
         earlier: &Self,
     ) -> impl ExactSizeIterator<Item = (&'a CommandName, CallCounts, CallCounts)> {
-        let has_same_lines = Arc::ptr_eq(&self.commands, &earlier.commands);
-        self.iter().enumerate().map(move |(index, (name, counts))| {
-            let before = if has_same_lines { earlier.get(index) } else { earlier.find(name) };
+        let mut same_lines = Arc::ptr_eq(&self.commands, &earlier.commands).then(|| earlier.iter());
+        self.iter().map(move |(name, counts)| {
+            let before = match &mut same_lines {
+                Some(lines) => lines.next().map(|(_, before)| before),
+                None => earlier.find(name),
+            };
             (name, counts, before.unwrap_or_default())
         })
     }
@@ -169,6 +176,23 @@ mod tests {
         );
         assert_eq!(all, [("get", [Some(7), Some(0), None]), ("set", [None; 3])]);
         assert!(!counts.has_failures() && counts.find("del").is_none());
+    }
+
+    #[test]
+    fn gives_errors_to_their_commands_only() {
+        let lines = [("a", 0), ("b", 1), ("c", 2), ("d", 0), ("e", 3), ("f", 0)];
+        let text =
+            lines.map(|(name, n)| format!("cmdstat_{name}:calls=9,rejected_calls=0,failed_calls={n}\r\n"));
+        let counts = CommandCounts::from_info(&Info::parse(&text.concat()), None, CommandName::new);
+        assert_eq!(
+            Vec::from_iter(counts.iter().map(|(name, it)| (&**name, it.count(CallField::Failed)))),
+            lines
+        );
+        assert!(
+            counts
+                .iter_with(&counts)
+                .all(|(name, now, before)| now == before && counts.find(name) == Some(now))
+        );
     }
 
     #[test]

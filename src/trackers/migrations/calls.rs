@@ -7,14 +7,10 @@ use std::sync::Arc;
 
 use crate::model::error_codes::{NOAUTH, NOPERM, to_public_code};
 use crate::model::node_snapshot::NodeSnapshot;
-use crate::model::node_snapshot::command_counts::{CallField, CommandCounts};
+use crate::model::node_snapshot::command_counts::{CallCounts, CallField, CommandCounts};
 use crate::model::node_snapshot::error_counts::ErrorCounts;
 use crate::model::time::MonotonicTime;
 use crate::trackers::counters::{Readings, Span, Window};
-
-const MIGRATE: &str = "migrate";
-const RESTORE: &str = "restore-asking";
-const SELECT: &str = "select";
 
 /// Microseconds within which a call cannot have waited for a timeout.
 const INSTANT_MICROS: u64 = 5_000;
@@ -67,14 +63,27 @@ struct Growth<'a> {
     before: &'a Counts,
 }
 
-impl Growth<'_> {
-    fn count_calls(&self, command: &str, field: CallField) -> u64 {
-        let read = |counts: &Counts| Some(counts.commands.as_ref()?.find(command)?.count(field));
-        self.span.count(read(self.now).unwrap_or(0), read(self.before).unwrap_or(0))
+/// The counters of one command in two readings.
+struct CallGrowth {
+    span: Span,
+    now: CallCounts,
+    before: CallCounts,
+}
+
+impl CallGrowth {
+    fn count(&self, field: CallField) -> u64 {
+        self.span.count(self.now.count(field), self.before.count(field))
     }
 
-    fn has_calls(&self, command: &str, field: CallField) -> bool {
-        self.count_calls(command, field) > 0
+    fn has(&self, field: CallField) -> bool {
+        self.count(field) > 0
+    }
+}
+
+impl Growth<'_> {
+    fn find_calls(&self, command: &str) -> CallGrowth {
+        let [now, before] = [self.now, self.before].map(|counts| counts.commands.as_ref()?.find(command));
+        CallGrowth { span: self.span, now: now.unwrap_or_default(), before: before.unwrap_or_default() }
     }
 
     fn count_errors(&self, code: &str) -> u64 {
@@ -82,17 +91,17 @@ impl Growth<'_> {
     }
 
     /// A refusal outranks a lost connection, because the retry after a timeout is refused.
-    fn find_source_error(&self) -> Option<SourceError> {
+    fn find_source_error(&self, migrate: &CallGrowth) -> Option<SourceError> {
         let lost = self.count_errors("IOERR");
-        let micros = self.count_calls(MIGRATE, CallField::Micros);
-        if self.count_calls(MIGRATE, CallField::Failed) > lost {
+        let micros = migrate.count(CallField::Micros);
+        if migrate.count(CallField::Failed) > lost {
             Some(SourceError::Refused)
         } else if lost > 0 && micros > 0 && micros / lost < INSTANT_MICROS {
             Some(SourceError::NoConnection)
         } else if lost > 0 {
             Some(SourceError::NoReply)
         } else {
-            let is_denied = self.has_calls(MIGRATE, CallField::Rejected) && self.count_errors(NOPERM) > 0;
+            let is_denied = migrate.has(CallField::Rejected) && self.count_errors(NOPERM) > 0;
             is_denied.then_some(SourceError::Denied)
         }
     }
@@ -142,31 +151,33 @@ impl NodeCalls {
         self.queried_at = snapshot.command_stats_at;
         self.has_failure_counts = counts.commands.as_ref().is_some_and(|all| all.has_failures());
         let growth = Growth { span, now: &counts, before: &before };
-        let has_successes =
-            growth.count_calls(MIGRATE, CallField::Calls) > growth.count_calls(MIGRATE, CallField::Failed);
+        let migrate = growth.find_calls("migrate");
+        let has_successes = migrate.count(CallField::Calls) > migrate.count(CallField::Failed);
         self.succeeded_after = after.filter(|_| has_successes);
-        if let Some(error) = growth.find_source_error() {
+        if let Some(error) = growth.find_source_error(&migrate) {
             self.failure = Some(SourceFailure { error, after, has_successes, at: None });
         }
         self.add_received_calls(&growth, now);
     }
 
     fn add_received_calls(&mut self, growth: &Growth<'_>, now: MonotonicTime) {
-        let has_run = growth.has_calls(RESTORE, CallField::Failed);
-        if has_run || growth.has_calls(RESTORE, CallField::Rejected) {
+        let [restore, select, auth] =
+            ["restore-asking", "select", "auth"].map(|name| growth.find_calls(name));
+        let has_run = restore.has(CallField::Failed);
+        if has_run || restore.has(CallField::Rejected) {
             let codes = growth.now.errors.iter().filter(|(code, _)| growth.count_errors(code) > 0);
             let codes = codes.map(|(code, _)| to_public_code(code)).collect();
             self.refusal = Some(Refusal { at: now, has_run, codes });
         }
-        let is_reached = [RESTORE, SELECT].iter().any(|command| {
-            growth.has_calls(command, CallField::Calls) || growth.has_calls(command, CallField::Rejected)
-        });
-        let lacks_login = growth.has_calls(SELECT, CallField::Rejected) && growth.count_errors(NOAUTH) > 0;
+        let is_reached = [&restore, &select]
+            .iter()
+            .any(|calls| calls.has(CallField::Calls) || calls.has(CallField::Rejected));
+        let lacks_login = select.has(CallField::Rejected) && growth.count_errors(NOAUTH) > 0;
         for (seen_at, is_seen) in [
             (&mut self.reached_at, is_reached),
-            (&mut self.failed_login_at, growth.has_calls("auth", CallField::Failed)),
+            (&mut self.failed_login_at, auth.has(CallField::Failed)),
             (&mut self.missing_login_at, lacks_login),
-            (&mut self.missing_database_at, growth.has_calls(SELECT, CallField::Failed)),
+            (&mut self.missing_database_at, select.has(CallField::Failed)),
         ] {
             *seen_at = is_seen.then_some(now).or(*seen_at);
         }

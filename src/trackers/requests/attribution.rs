@@ -73,7 +73,9 @@ pub(super) fn measure_requests(growth: &Growth<'_>, usual: &BTreeMap<CommandName
     let wrong_logins = errors.take_all(&["WRONGPASS"]);
     let mut rates = match &growth.commands {
         Some(commands) => {
-            Attribution { growth, commands, usual, all_errors, redirects, wrong_logins }.measure(&mut errors)
+            let scripts = Vec::from_iter(commands.iter().filter(|calls| calls.name.is_script()));
+            Attribution { growth, commands, scripts, usual, all_errors, redirects, wrong_logins }
+                .measure(&mut errors)
         }
         None => measure_without_commands(growth, wrong_logins, &mut errors),
     };
@@ -110,6 +112,8 @@ fn measure_without_commands(growth: &Growth<'_>, wrong_logins: f64, errors: &mut
 struct Attribution<'a> {
     growth: &'a Growth<'a>,
     commands: &'a [Calls<'a>],
+    /// Those of the commands that run a script or function.
+    scripts: Vec<&'a Calls<'a>>,
     usual: &'a BTreeMap<CommandName, f32>,
     all_errors: f64,
     redirects: f64,
@@ -134,7 +138,7 @@ impl Attribution<'_> {
     fn measure(&self, errors: &mut Errors) -> RequestRates {
         let seconds = self.growth.seconds;
         let missing_scripts = errors.sum(&[NOSCRIPT]);
-        let failed_scripts = self.sum(CommandKind::Script, |calls| calls.failed) - missing_scripts;
+        let failed_scripts = self.sum_scripts(|calls| calls.failed) - missing_scripts;
         let possibly_in_scripts = self.count_errors_possibly_in_scripts();
         // A script that fails by one of its commands is one error, and two failed calls.
         let in_failed_scripts = (failed_scripts + self.growth.in_ignored_scripts)
@@ -153,7 +157,7 @@ impl Attribution<'_> {
 
         let own_errors: f64 =
             errors.0.iter().filter(|(code, _)| is_own_error(code)).map(|(_, count)| count).sum();
-        let failed_functions = self.commands.iter().filter(|calls| calls.name.starts_with("fcall"));
+        let failed_functions = self.scripts.iter().filter(|calls| calls.name.starts_with("fcall"));
         let missing_functions = match self.growth.lacks_functions {
             true => errors.sum(&["ERR"]).min(failed_functions.map(|calls| calls.failed).sum()),
             false => 0.0,
@@ -191,8 +195,8 @@ impl Attribution<'_> {
         self.commands.iter().filter(|calls| calls.name.kind() == kind).map(count).sum()
     }
 
-    fn count_successful_scripts(&self) -> f64 {
-        self.sum(CommandKind::Script, |calls| (calls.executed - calls.failed).max(0.0))
+    fn sum_scripts(&self, count: fn(&Calls<'_>) -> f64) -> f64 {
+        self.scripts.iter().copied().map(count).sum()
     }
 
     fn take_errors_of_overhead(&self, errors: &mut Errors) {
@@ -214,7 +218,7 @@ impl Attribution<'_> {
         let loading = self
             .commands
             .iter()
-            .filter(|calls| ["eval", "eval_ro", "script", "script|load"].contains(&&**calls.name));
+            .filter(|calls| matches!(&**calls.name, "eval" | "eval_ro" | "script" | "script|load"));
         let loads: f64 = loading.map(|calls| calls.executed).sum();
         Explained {
             missed_scripts: errors.take(MISSES_PER_LOAD * loads, &[NOSCRIPT]),
@@ -237,18 +241,18 @@ impl Attribution<'_> {
     /// than one for each script.
     fn may_be_in_scripts(&self, calls: &Calls<'_>) -> bool {
         let errors = calls.failed + calls.rejected;
-        if errors == 0.0 || !calls.name.is_callable_in_scripts() {
+        if self.scripts.is_empty() || errors == 0.0 || !calls.name.is_callable_in_scripts() {
             return false;
         }
         let usual = self.usual.get(&**calls.name).map_or(0.0, |rate| f64::from(*rate) * self.growth.seconds);
         let has_broken = calls.executed - calls.failed < usual / 2.0;
-        !has_broken || errors <= self.sum(CommandKind::Script, |calls| calls.executed) * (1.0 + TOLERANCE)
+        !has_broken || errors <= self.sum_scripts(|calls| calls.executed) * (1.0 + TOLERANCE)
     }
 
     /// Takes out up to `candidates` errors that successful scripts may have handled, and returns their number. Those of the
     /// `failed_scripts` stay.
     fn take_handled_errors(&self, errors: &mut Errors, candidates: f64, failed_scripts: f64) -> f64 {
-        let scripts = self.count_successful_scripts();
+        let scripts = self.sum_scripts(|calls| (calls.executed - calls.failed).max(0.0));
         let all_commands: f64 = self.commands.iter().map(|calls| calls.executed + calls.rejected).sum();
         let unknown_commands = errors.sum(&["ERR"]);
         let in_scripts = all_commands + unknown_commands - self.growth.min_direct_commands;

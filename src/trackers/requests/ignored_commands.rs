@@ -10,11 +10,11 @@ use crate::model::error_codes::{NOSCRIPT, PERMANENT_REFUSALS, REDIRECTS, WRONGPA
 
 /// Removes the errors of the `ignored` commands. Their refusals stay, and so do the errors about the state of the server.
 pub(super) fn remove_ignored_errors(growth: &mut Growth<'_>, ignored: &[String]) {
-    let unknown_commands = growth.count_tolerated_unknown_commands();
-    let (Some(commands), Some(errors)) = (&mut growth.commands, &mut growth.errors) else { return };
     if ignored.is_empty() {
         return;
     }
+    let unknown_commands = growth.count_tolerated_unknown_commands();
+    let (Some(commands), Some(errors)) = (&mut growth.commands, &mut growth.errors) else { return };
     // A script that fails by one of its commands is one error, and two failed calls.
     let by_command: f64 = commands.iter().map(|calls| calls.failed + calls.rejected).sum();
     let counted_twice = by_command - errors.values().sum::<f64>();
