@@ -12,6 +12,7 @@ mod migrations;
 mod partitions;
 mod pasted;
 mod presence;
+mod response_times;
 mod service_facts;
 mod shard_names;
 mod slot_coverage;

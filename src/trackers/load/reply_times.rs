@@ -67,23 +67,12 @@ impl<'a> Surroundings<'a> {
         seconds - usual > usual.max(self.limits.slow_reply_seconds)
     }
 
-    /// The response time of a node, without the pauses of the exporter that may have held up the query or the reply. After any other
-    /// pause, the exporter has seen that the reply was still missing.
-    fn measure_response(&self, snapshot: &NodeSnapshot) -> Option<f64> {
-        let time = snapshot.response_time?;
-        let (sent, received) = (snapshot.queried_at, snapshot.queried_at.plus(time));
-        let pauses = self.view.own_pauses.iter().filter(|it| it.contains(&sent) || it.end >= received);
-        let paused = pauses.map(|pause| pause.end.min(received).duration_since(pause.start.max(sent)));
-        Some(time.saturating_sub(paused.sum()).as_secs_f64())
-    }
-
     /// Whether a late reply is to be blamed on the node or on its own path.
     fn concerns_node(&self, snapshot: &NodeSnapshot, clock: Option<ClockOffset>, seconds: f64) -> bool {
-        let waited = || {
-            let reading = snapshot.info_clock_reading()?;
-            Some(reading.local_time(clock?).seconds_since(reading.sent))
-        };
-        !self.are_most_late || waited().is_some_and(|waited| waited >= seconds * MIN_WAITED)
+        !self.are_most_late
+            || snapshot
+                .measure_wait_for_info(clock)
+                .is_some_and(|waited| waited.as_secs_f64() >= seconds * MIN_WAITED)
     }
 }
 
@@ -128,7 +117,10 @@ impl ReplyTimes {
         surroundings: &Surroundings<'_>,
     ) -> Option<SlowReplies> {
         let snapshot = member.snapshot.as_deref()?;
-        let (at, seconds) = (snapshot.queried_at, surroundings.measure_response(snapshot));
+        let (at, seconds) = (
+            snapshot.queried_at,
+            surroundings.view.measure_response(snapshot).map(|time| time.as_secs_f64()),
+        );
         let is_missing = member.error_cause().is_some_and(ErrorCause::is_missing_reply)
             || matches!(member.query_error(), Some(QueryError::Busy(_)));
         let seconds = seconds.filter(|_| !is_missing);

@@ -65,7 +65,7 @@ impl GapTracker {
         for open in &mut self.open {
             open.add_evidence(view);
         }
-        let (by_counters, by_slow_log) = self.stalls.update(view, max_response);
+        let (by_counters, by_slow_log) = self.stalls.update(view, clocks, max_response);
         for (id, after) in by_counters.iter().chain(&by_slow_log) {
             self.confirm_gaps(view.member(*id).map(|owner| &owner.label), *after);
         }
@@ -231,10 +231,8 @@ impl OpenGap {
 
 /// Whether the clock of a server shows that it ran the commands of a late reply at once: the delay was on the way back.
 fn has_run_at_once(member: &Member, clock: Option<ClockOffset>, max_response: f64) -> bool {
-    let reading = member.snapshot.as_ref().and_then(|snapshot| snapshot.info_clock_reading());
-    let run_after =
-        reading.zip(clock).map(|(reading, clock)| reading.local_time(clock).seconds_since(reading.sent));
-    run_after.is_some_and(|seconds| seconds < max_response / 4.0)
+    let waited = member.snapshot.as_ref().and_then(|snapshot| snapshot.measure_wait_for_info(clock));
+    waited.is_some_and(|waited| waited.as_secs_f64() < max_response / 4.0)
 }
 
 fn are_most_silent(view: &ClusterView, max_response: f64) -> bool {

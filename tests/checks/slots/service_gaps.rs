@@ -43,6 +43,10 @@ fn three_outages_page_together_unless_each_has_paged() {
 enum Delay {
     /// It runs the commands at once, and the reply is held up.
     OnTheWayBack,
+    /// It runs the commands half a second late, and the reply is held up for the rest of the time.
+    BothWays,
+    /// It runs the commands at once, and the exporter does not run. The server does not report its clock.
+    ExporterPauses,
     /// It serves its clients as usual, and gets the commands late.
     OnTheWayThere,
     /// The same without clients. It is probed between all polls, and the delay holds up the probe, too.
@@ -57,35 +61,42 @@ enum Delay {
 fn poll_with_delays(delay: Delay, count: u64) -> CheckedPoll {
     const LATE: Duration = Duration::from_secs(2);
     let (mut timeline, mut cycles, mut busy, mut last) = (Timeline::new(), 0, 0, None);
+    let run_after = match delay {
+        Delay::OnTheWayBack | Delay::ExporterPauses => 0,
+        Delay::BothWays => 500,
+        _ => 2000,
+    };
     for poll in 1..=5 * count + 1 {
         let is_late = poll % 5 == 0;
-        let seconds = if is_late {
-            7
-        } else if poll % 5 == 1 {
-            3
-        } else {
-            5
+        // The counters are those of the moment in which the server ran INFO.
+        let millis = match poll % 5 {
+            0 => 5000 + run_after,
+            1 => 5000 - run_after,
+            _ => 5000,
         };
-        let blocked = if is_late && matches!(delay, Delay::Sleeps | Delay::Computes) { 2 } else { 0 };
+        let blocked = if is_late && matches!(delay, Delay::Sleeps | Delay::Computes) { 2000 } else { 0 };
         cycles += match delay {
             Delay::WithProbes => 1 + 4 * u64::from(!is_late),
-            Delay::Computes => seconds * 200,
-            _ => (seconds - blocked) * 200,
+            Delay::Computes => millis / 5,
+            _ => (millis - blocked) / 5,
         };
         if delay == Delay::WithProbes {
             timeline.analyzer.add_to_snapshot =
                 Some(Box::new(move |node| node.exporter_connections = poll - poll / 5));
         }
-        busy += seconds * 100_000 + if delay == Delay::Computes { blocked * 1_000_000 } else { 0 };
+        busy += millis * 100 + if delay == Delay::Computes { blocked * 1000 } else { 0 };
         let mut cluster = timeline.advance(&Cluster::healthy(3, 1));
         cluster = cluster.info("m1", "eventloop_cycles", &cycles.to_string());
         cluster = cluster.info("m1", "eventloop_duration_sum", &busy.to_string());
-        if is_late && delay != Delay::OnTheWayBack {
-            cluster = cluster.clock_ahead("m1", LATE);
+        let wait = if is_late { LATE } else { Duration::ZERO };
+        if delay == Delay::ExporterPauses {
+            timeline.analyzer.own_pause = wait;
+            cluster = cluster.info("m1", "server_time_usec", "?");
+        } else if is_late {
+            cluster = cluster.clock_ahead("m1", Duration::from_millis(run_after));
         }
         let mut replies = cluster.replies();
         let slow_commands = if delay == Delay::SlowLog { poll / 5 } else { 0 };
-        let wait = if is_late { LATE } else { Duration::ZERO };
         replies[0].duration += wait;
         replies[0].response_time = replies[0].response_time.map(|time| time + wait);
         for reply in &mut replies[0].command_replies {
@@ -120,4 +131,13 @@ fn late_replies_page_only_if_the_server_shows_that_it_was_blocked() {
     let disproven = poll_with_delays(Delay::OnTheWayBack, 5);
     // Replies of only one node are late, as with packet loss: that is worth a P2, but no slot was unserved.
     assert_eq!((disproven.firing(), disproven.0.history.service.unserved), (vec!["node_slow"], [0.0; 4]));
+}
+
+#[test]
+fn reply_that_is_held_up_after_the_server_ran_the_commands_is_no_stall() {
+    let outcomes = [Delay::OnTheWayBack, Delay::BothWays, Delay::ExporterPauses].map(|delay| {
+        let firing = poll_with_delays(delay, 3).firing();
+        (delay, firing.contains(&"node_stalled"), firing.contains(&"slots_flapping"))
+    });
+    assert_eq!(outcomes, outcomes.map(|(delay, ..)| (delay, false, false)));
 }

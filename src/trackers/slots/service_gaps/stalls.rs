@@ -3,10 +3,14 @@
 //!
 //! A blocked server either works for longer than usual, or wakes up for its clients less often than usual: when it sleeps, waits
 //! for a disk or is stopped. Without clients, only its slow log shows it.
+//!
+//! The counters are those of the moment in which the server ran INFO. If they were dated by the arrival of the reply, the wake-ups
+//! of its way back would seem to be missing.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
+use crate::model::clock_offset::ClockOffset;
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::info::Number;
@@ -49,7 +53,7 @@ impl Activity {
 struct OwnerActivity {
     /// Its counters, with the connections that this exporter has opened.
     readings: Readings<(Activity, u64)>,
-    /// When its last reply arrived.
+    /// When it wrote its last reply.
     replied_at: Option<MonotonicTime>,
     /// Whether a reply has been missing since then.
     has_missed_reply: bool,
@@ -68,14 +72,22 @@ pub(super) struct StallTracker {
 
 impl StallTracker {
     /// Adds a view. Returns the owners whose counters show a stall, and those whose slow log does. A reply is late after
-    /// `max_response` seconds.
-    pub(super) fn update(&mut self, view: &ClusterView, max_response: f64) -> (BlockedOwners, BlockedOwners) {
+    /// `max_response` seconds. `clocks` is by index of the member.
+    pub(super) fn update(
+        &mut self,
+        view: &ClusterView,
+        clocks: &[Option<ClockOffset>],
+        max_response: f64,
+    ) -> (BlockedOwners, BlockedOwners) {
         self.owners.retain(|id, _| view.member(*id).is_some_and(Member::owns_slots));
         let (mut by_counters, mut by_slow_log) = (Vec::new(), Vec::new());
-        for owner in view.owners() {
+        for (owner, clock) in view.members.iter().zip(clocks).filter(|(member, _)| member.owns_slots()) {
             let Some(snapshot) = &owner.snapshot else { continue };
             let known = self.owners.entry(owner.id).or_default();
-            by_counters.extend(known.add_counters(snapshot, max_response).map(|after| (owner.id, after)));
+            let waited = snapshot.measure_wait_for_info(*clock).or_else(|| view.measure_response(snapshot));
+            let waited = waited.unwrap_or_default();
+            by_counters
+                .extend(known.add_counters(snapshot, waited, max_response).map(|after| (owner.id, after)));
             by_slow_log.extend(known.add_slow_log(snapshot, view.polled_at).map(|after| (owner.id, after)));
         }
         (by_counters, by_slow_log)
@@ -83,15 +95,20 @@ impl StallTracker {
 }
 
 impl OwnerActivity {
-    /// Returns the time of the last reply before a stall, if the counters show one since.
-    fn add_counters(&mut self, snapshot: &NodeSnapshot, max_response: f64) -> Option<MonotonicTime> {
+    /// Returns the time of the last reply before a stall, if the counters show one since. The server ran INFO after the
+    /// query had `waited` so long.
+    fn add_counters(
+        &mut self,
+        snapshot: &NodeSnapshot,
+        waited: Duration,
+        max_response: f64,
+    ) -> Option<MonotonicTime> {
         let Some(now) = Activity::from_snapshot(snapshot) else {
             self.has_missed_reply = true;
             return None;
         };
-        let response = snapshot.response_time.unwrap_or_default();
-        let is_late = std::mem::take(&mut self.has_missed_reply) || response.as_secs_f64() > max_response;
-        let replied_at = snapshot.queried_at.plus(response);
+        let is_late = std::mem::take(&mut self.has_missed_reply) || waited.as_secs_f64() > max_response;
+        let replied_at = snapshot.queried_at.plus(waited);
         let is_restarted = self.readings.follow(snapshot) == Continuity::Restarted;
         let step =
             self.readings.add(snapshot, replied_at, (now, snapshot.exporter_connections), Window::PREVIOUS);
@@ -104,7 +121,7 @@ impl OwnerActivity {
             span.growth(now.busy, before.busy).zip(span.growth(now.wake_ups, before.wake_ups))?;
         let (growth, seconds) = (Activity { busy, wake_ups }, span.seconds);
         if is_late {
-            let delay = response.as_secs_f64().max(max_response);
+            let delay = waited.as_secs_f64().max(max_response);
             return self.is_stall(growth, seconds, delay).then_some(before_at);
         }
         if seconds > 0.0 {
