@@ -199,12 +199,16 @@ fn fail_first_primary(cluster: Cluster) -> Cluster {
     cluster.hang("m1").seen_by_all("m1", FailureFlag::Fail)
 }
 
-/// The first primary fails in the state `before`. Then its slot 0 goes to the second, and it has `keys` keys there.
-fn move_after_failure(before: Cluster, is_back: bool, keys: u64) -> CheckedPoll {
+/// The first primary fails in the state `before`, and stays down until so many minutes have passed.
+/// Then its slot 0 goes to the second, and it has `keys` keys there.
+fn move_after_failure(before: Cluster, down_minutes: u64, is_back: bool, keys: u64) -> CheckedPoll {
     let mut dataset = Dataset::new([1000; 6]);
     let moved = dataset.cluster.clone().assign("m2", 0..=0);
     dataset.cluster = fail_first_primary(before);
     dataset.settle();
+    while dataset.timeline.seconds < down_minutes * 60 {
+        dataset.poll();
+    }
     dataset.cluster = if is_back { moved } else { fail_first_primary(moved) };
     dataset.keys[0] = keys;
     dataset.settle()
@@ -223,15 +227,15 @@ fn keys_that_a_migration_took_from_a_failed_owner_are_lost_only_if_they_did_not_
         ("atomic without its log", without_log),
     ];
     for ((name, before), is_back, keys) in itertools::iproduct!(migrations, [true, false], [1000, 0]) {
-        let is_lost = move_after_failure(before, is_back, keys).firing().contains(&"data_lost");
+        let is_lost = move_after_failure(before, 0, is_back, keys).firing().contains(&"data_lost");
         assert_eq!(is_lost, keys == 0, "{name}, old owner is back: {is_back}, {keys} keys");
     }
 }
 
 #[test]
 fn failed_owner_that_is_back_may_have_handed_over_its_keys() {
-    assert!(move_after_failure(Cluster::healthy(3, 1), true, 1000).is_clear("data_lost"));
-    assert!(move_after_failure(Cluster::healthy(3, 1), true, 0).firing().contains(&"data_lost"));
+    assert!(move_after_failure(Cluster::healthy(3, 1), 0, true, 1000).is_clear("data_lost"));
+    assert!(move_after_failure(Cluster::healthy(3, 1), 0, true, 0).firing().contains(&"data_lost"));
 }
 
 #[test]
@@ -252,15 +256,8 @@ fn owner_that_only_the_exporter_still_misses_may_have_handed_over_its_keys() {
 #[test]
 fn keys_of_an_owner_that_was_down_for_long_are_still_counted_after_a_migration() {
     for keys in [1000, 0] {
-        let mut dataset = Dataset::new([1000; 6]);
-        let moved = dataset.cluster.clone().assign("m2", 0..=0);
-        dataset.cluster = fail_first_primary(dataset.cluster.clone().open_slot(0, "m1", "m2"));
-        while dataset.timeline.seconds < 20 * 60 {
-            dataset.poll();
-        }
-        dataset.cluster = fail_first_primary(moved);
-        dataset.keys[0] = keys;
-        assert_eq!(dataset.settle().firing().contains(&"data_lost"), keys == 0, "{keys} keys");
+        let checked = move_after_failure(Cluster::healthy(3, 1).open_slot(0, "m1", "m2"), 20, false, keys);
+        assert_eq!(checked.firing().contains(&"data_lost"), keys == 0, "{keys} keys");
     }
 }
 
