@@ -64,15 +64,9 @@ fn main() {
     add("30 nodes: million instructions of a scrape", counts.map(|it| it.scrape / 1e6));
     add("30 nodes: both", counts.map(|it| (it.poll + it.scrape) / 1e6));
     if flags.iter().any(|flag| flag == "--clusters") {
-        // The four runs take a quarter of an hour each, and mostly wait.
-        let [few, many] = std::thread::scope(|scope| {
-            let runs = [30, 300].map(|clusters| {
-                programs
-                    .each_ref()
-                    .map(|program| scope.spawn(move || count_among_clusters(program, clusters)))
-            });
-            runs.map(|runs| runs.map(|run| run.join().expect("a count") / 1e6))
-        });
+        let count =
+            |clusters| programs.each_ref().map(|program| count_among_clusters(program, clusters) / 1e6);
+        let (few, many) = (count(30), count(300));
         add("6 nodes: million instructions of a poll among 30 clusters", few);
         add("6 nodes: million instructions of a poll among 300 clusters", many);
         add("6 nodes: 300 clusters / 30 clusters", [many[0] / few[0], many[1] / few[1]]);
