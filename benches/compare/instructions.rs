@@ -4,8 +4,9 @@
 use std::fs;
 use std::process::Command;
 use std::thread::sleep;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
+use redis_cluster_exporter::model::slots::SLOT_COUNT;
 use tempfile::TempDir;
 
 use crate::common::simulated_servers::{Fleet, Shape};
@@ -15,6 +16,11 @@ use crate::measure::fleet::start_fleet;
 
 /// The number of polls from one slow poll to the next, as by default. So many polls are counted.
 const POLLS: u32 = 6;
+
+/// The share of the due polls that the exporter must make while it is counted.
+const MIN_POLL_SHARE: f64 = 0.98;
+
+const KEY_COUNT_TIMEOUT: Duration = Duration::from_secs(1200);
 
 /// The mean numbers of instructions.
 #[derive(Clone, Copy)]
@@ -61,18 +67,33 @@ impl CountedRun {
         let pace = Pace { interval, timeout: interval * 4 / 5, slow_interval: interval * POLLS };
         let run =
             Self { exporter: start_command(command, &clusters, pace), fleet, interval, directory, dumps: 0 };
-        // The first polls open connections, count keys and learn the layout of all replies.
-        sleep(interval * 2);
+        run.wait_for_key_counts();
+        // The next poll includes the counts.
+        sleep(interval);
         run.control(&["instrumentation", "on"]);
         sleep(interval);
         run
     }
 
+    /// Waits until the keys of every slot were counted. With 300 clusters, these are five million commands.
+    fn wait_for_key_counts(&self) {
+        let (slots, started) = (u64::from(SLOT_COUNT) * self.fleet.shape().clusters as u64, Instant::now());
+        while self.fleet.heard_by_all().counted_slots < slots {
+            assert!(started.elapsed() < KEY_COUNT_TIMEOUT, "keys were not counted:\n{}", self.exporter.log());
+            sleep(Duration::from_secs(1));
+        }
+    }
+
+    /// Fails if the counted time has other work than [`POLLS`] polls of each cluster.
     fn count_polls(&mut self) -> f64 {
         self.wait_for_end_of_poll();
-        let before = self.fleet.heard_by_all().infos;
+        let (before, shape) = (self.fleet.heard_by_all(), self.fleet.shape());
         let instructions = self.count(|run| sleep(run.interval * POLLS));
-        let polls = (self.fleet.heard_by_all().infos - before) as f64 / self.fleet.shape().nodes() as f64;
+        let after = self.fleet.heard_by_all();
+        assert_eq!(after.counted_slots, before.counted_slots, "keys were counted during the polls");
+        let polls = (after.infos - before.infos) as f64 / shape.nodes() as f64;
+        let due = f64::from(POLLS) * shape.clusters as f64;
+        assert!(polls >= MIN_POLL_SHARE * due, "{polls} of {due} polls were made: the interval is too short");
         instructions / polls
     }
 

@@ -39,10 +39,11 @@ pub(crate) fn start_command(mut command: Command, clusters: &[(String, String)],
     Daemon::start(command, "/-/ready", Duration::from_secs(300))
 }
 
+/// Keys are counted only at the start, so that a second count does not fall into some measurements and not into others.
 fn config(clusters: &[(String, String)], pace: Pace) -> String {
     let millis = |duration: Duration| format!("{}ms", duration.as_millis());
     let mut text = format!(
-        "poll:\n  interval: {}\n  timeout: {}\n  slow_interval: {}\nclusters:\n",
+        "poll:\n  interval: {}\n  timeout: {}\n  slow_interval: {}\n  sweep_interval: 1h\nclusters:\n",
         millis(pace.interval),
         millis(pace.timeout),
         millis(pace.slow_interval)

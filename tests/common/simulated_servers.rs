@@ -67,6 +67,8 @@ pub(crate) struct RequestCounts {
     pub(crate) infos: u64,
     /// `CLUSTER NODES`
     pub(crate) tables: u64,
+    /// `CLUSTER COUNTKEYSINSLOT`
+    pub(crate) counted_slots: u64,
     pub(crate) bytes: u64,
 }
 
@@ -158,6 +160,7 @@ impl RequestCounts {
         self.commands += more.commands;
         self.infos += more.infos;
         self.tables += more.tables;
+        self.counted_slots += more.counted_slots;
         self.bytes += more.bytes;
     }
 }

@@ -17,6 +17,7 @@ pub(super) fn answers(node: &Node, requests: &[u8]) -> (usize, Vec<u8>) {
         heard.commands += 1;
         heard.infos += u64::from(words == ["INFO"]);
         heard.tables += u64::from(words == ["CLUSTER", "NODES"]);
+        heard.counted_slots += u64::from(words.starts_with(&["CLUSTER", "COUNTKEYSINSLOT"]));
         if act != Deviation::Silent {
             answer(&moment, &table, &words, &mut out).unwrap();
         }
