@@ -1,7 +1,8 @@
 //! Compares two builds of the exporter on the same simulated clusters. `make bench-compare` builds two commits and runs this.
 //!
 //! `cargo bench --bench compare -- OLD_PROGRAM` counts the instructions of a poll and of a scrape of 30 nodes, with valgrind.
-//! `--clusters` adds those of a poll among 30 and among 300 clusters. `--large` adds the CPU time and the memory for 1000 nodes.
+//! `--large` adds the CPU time and the memory for 1000 nodes. `--clusters` adds the instructions of a poll among 30 and among 300
+//! clusters, for the new program only.
 #![allow(clippy::print_stdout, clippy::print_stderr, reason = "prints its results")]
 #![allow(clippy::unwrap_used, clippy::expect_used, reason = "a benchmark fails by panicking")]
 #![allow(
@@ -63,18 +64,20 @@ fn main() {
     add("30 nodes: million instructions of a poll", counts.map(|it| it.poll / 1e6));
     add("30 nodes: million instructions of a scrape", counts.map(|it| it.scrape / 1e6));
     add("30 nodes: both", counts.map(|it| (it.poll + it.scrape) / 1e6));
-    if flags.iter().any(|flag| flag == "--clusters") {
-        let count =
-            |clusters| programs.each_ref().map(|program| count_among_clusters(program, clusters) / 1e6);
-        let (few, many) = (count(30), count(300));
-        add("6 nodes: million instructions of a poll among 30 clusters", few);
-        add("6 nodes: million instructions of a poll among 300 clusters", many);
-        add("6 nodes: 300 clusters / 30 clusters", [many[0] / few[0], many[1] / few[1]]);
-    }
     if flags.iter().any(|flag| flag == "--large") {
         let costs = large_cluster::measure(&programs);
         add("1000 nodes: CPU time of a poll and a scrape, ms", costs.map(|it| it.cpu_ms));
         add("1000 nodes: peak RSS, MB", costs.map(|it| it.peak_mb));
+    }
+    if flags.iter().any(|flag| flag == "--clusters") {
+        let [few, many] = [30, 300].map(|clusters| count_among_clusters(&programs[1], clusters) / 1e6);
+        for (what, new) in [
+            ("6 nodes: million instructions of a poll among 30 clusters", few),
+            ("6 nodes: million instructions of a poll among 300 clusters", many),
+            ("6 nodes: 300 clusters / 30 clusters", many / few),
+        ] {
+            table.row([what, "-", &figure(new), "-"].map(str::to_owned));
+        }
     }
     println!();
     table.print();

@@ -42,7 +42,8 @@ pub(crate) fn count_poll_and_scrape(program: &str) -> Counts {
 /// Counts the instructions of one poll of one cluster, among so many clusters of six nodes.
 pub(crate) fn count_among_clusters(program: &str, clusters: usize) -> f64 {
     // Under callgrind, the polls of 300 clusters take a large part of this interval.
-    let interval = Duration::from_secs(20);
+    let seconds = std::env::var("POLL_SECONDS").map_or(Ok(20), |text| text.parse());
+    let interval = Duration::from_secs(seconds.expect("POLL_SECONDS is a whole number"));
     CountedRun::start(program, Shape { clusters, primaries: 3, replicas: 1 }, interval).count_polls()
 }
 
@@ -93,7 +94,7 @@ impl CountedRun {
         assert_eq!(after.counted_slots, before.counted_slots, "keys were counted during the polls");
         let polls = (after.infos - before.infos) as f64 / shape.nodes() as f64;
         let due = f64::from(POLLS) * shape.clusters as f64;
-        assert!(polls >= MIN_POLL_SHARE * due, "{polls} of {due} polls were made: the interval is too short");
+        assert!(polls >= MIN_POLL_SHARE * due, "{polls} of {due} polls were made: raise POLL_SECONDS");
         instructions / polls
     }
 
