@@ -36,6 +36,7 @@ pub(crate) mod stored;
 pub mod text_encoding;
 pub mod time;
 pub mod units;
+pub(crate) mod word_search;
 
 pub use crate::released::model::{
     alert, failover_traffic, forecast, history_summary, hot_slots, key_loss, note, previous_poll,

@@ -87,8 +87,8 @@ pub struct ClusterView {
     pub(crate) tls_options: TlsOptions,
     /// Whether the replies are from pasted text. A member without a snapshot has not failed to reply then.
     pub(crate) is_pasted: bool,
-    /// Indices into `members`, ascending by id.
-    by_id: Vec<usize>,
+    /// The ids, ascending, with their indices in `members`.
+    by_id: Vec<(NodeId, usize)>,
     /// Indices into `members` of nodes that have a primary, ascending by its id.
     by_primary: Vec<usize>,
 }
@@ -194,13 +194,13 @@ impl ClusterView {
 
     /// The index of the member with this id in `members`.
     pub fn index_of(&self, id: NodeId) -> Option<usize> {
-        let position = self.by_id.binary_search_by_key(&id, |index| self.members[*index].id).ok()?;
-        Some(self.by_id[position])
+        let position = self.by_id.binary_search_by_key(&id, |(id, _)| *id).ok()?;
+        Some(self.by_id[position].1)
     }
 
     /// The ids of all members, ascending.
     pub fn ids(&self) -> impl Iterator<Item = NodeId> + Clone {
-        self.by_id.iter().map(|index| self.members[*index].id)
+        self.by_id.iter().map(|(id, _)| *id)
     }
 
     /// The members that replicate this one, whatever role they have.

@@ -22,6 +22,7 @@ use crate::model::info::parse_digits;
 use crate::model::reply::Reply;
 use crate::model::slots::SlotSet;
 use crate::model::time::{MonotonicTime, WallTime};
+use crate::model::word_search::{WORD, find_in_word};
 
 /// The columns of one line, not parsed yet.
 struct NodeLine<'a> {
@@ -115,23 +116,17 @@ fn find_column<'a>(line: &'a [u8], ends: &[usize; 8], number: usize) -> Option<&
 /// Positions of the first eight spaces; the end of the line for missing ones. Compares eight bytes at a time, because N
 /// nodes send N lines each.
 fn find_spaces(line: &[u8]) -> [usize; 8] {
-    const SPACES: u64 = u64::from_le_bytes([b' '; 8]);
-    const SEVEN_BITS: u64 = u64::from_le_bytes([0x7f; 8]);
     let mut ends = [line.len(); 8];
     let mut next_end = ends.iter_mut();
-    let (words, rest) = line.as_chunks::<8>();
+    let (words, rest) = line.as_chunks::<WORD>();
     for (index, word) in words.iter().enumerate() {
-        let other = u64::from_le_bytes(*word) ^ SPACES;
-        // The high bit of each byte that is a space.
-        let mut found = !(((other & SEVEN_BITS) + SEVEN_BITS) | other | SEVEN_BITS);
-        while found != 0 {
+        for space in find_in_word(*word, b' ') {
             let Some(position) = next_end.next() else { return ends };
-            *position = index * 8 + found.trailing_zeros() as usize / 8;
-            found &= found - 1;
+            *position = index * WORD + space;
         }
     }
     let rest = rest.iter().enumerate().filter(|(_, byte)| **byte == b' ');
-    next_end.zip(rest).for_each(|(position, (index, _))| *position = words.len() * 8 + index);
+    next_end.zip(rest).for_each(|(position, (index, _))| *position = words.len() * WORD + index);
     ends
 }
 

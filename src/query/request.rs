@@ -166,7 +166,7 @@ impl Request {
 }
 
 pub(super) fn command(words: &[&str]) -> redis::Cmd {
-    let mut command = redis::Cmd::new();
+    let mut command = redis::Cmd::with_capacity(words.len(), words.iter().map(|word| word.len()).sum());
     command.arg(words);
     command
 }

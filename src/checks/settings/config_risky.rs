@@ -92,8 +92,9 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     let (mut settings, mut without_limit) = (Vec::new(), Vec::new());
     for rule in RULES.iter().filter(|rule| is_on(context, rule.setting)) {
         let risky = nodes.iter().filter_map(|node| {
+            let risk = (rule.find_risk)(context, *node)?;
             let value = node.setting(rule.setting).unwrap_or_default().to_owned();
-            Some((node.member.label.clone(), (value, (rule.find_risk)(context, *node)?)))
+            Some((node.member.label.clone(), (value, risk)))
         });
         let (known, unknown): (BTreeMap<_, _>, BTreeMap<_, _>) =
             risky.partition(|(_, (_, risk))| !risk.changes.is_empty());

@@ -117,7 +117,7 @@ impl ClusterView {
     }
 
     fn index_members(&mut self) {
-        self.by_id = (0..self.members.len()).sorted_by_key(|index| self.members[*index].id).collect();
+        self.by_id = self.members.iter().map(|member| member.id).zip(0..).sorted().collect();
         self.by_primary = self.members.iter().positions(|member| member.primary.is_some()).collect();
         self.by_primary.sort_by_key(|index| self.members[*index].primary);
     }

@@ -12,11 +12,11 @@ impl QueryError {
     /// wrong.
     pub fn is_unsupported_reply(code: &str, text: &str) -> bool {
         const STARTS: [&str; 6] = [
+            "unknown subcommand",
+            "unknown command",
             "command is not allowed",
             "wrong number of arguments",
             "unsupported",
-            "unknown command",
-            "unknown subcommand",
             "syntax error",
         ];
         let is_unknown = STARTS

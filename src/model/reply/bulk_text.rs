@@ -1,9 +1,16 @@
 //! A text that is arriving, and what is kept of it.
 
+use std::sync::LazyLock;
+
+use memchr::memmem::Finder;
+
 use crate::model::error_codes::is_server_error_code;
 
 /// Bytes that are reserved for a text before they have arrived.
 const MAX_RESERVED: usize = 64 << 10;
+
+/// Finds the lines with counts of errors.
+static ERROR_LINE: LazyLock<Finder<'_>> = LazyLock::new(|| Finder::new("errorstat_"));
 
 /// A text that is arriving.
 ///
@@ -46,7 +53,7 @@ impl BulkText {
         self.missing -= part.len();
         // Most lines come before the first error code, and are copied at once.
         if self.line_start == Some(self.text.len()) {
-            let before = &part[..memchr::memmem::find(part, b"errorstat_").unwrap_or(part.len())];
+            let before = &part[..ERROR_LINE.find(part).unwrap_or(part.len())];
             let (lines, more) = part.split_at(memchr::memrchr(b'\n', before).map_or(0, |end| end + 1));
             self.text.extend_from_slice(lines);
             (part, self.line_start) = (more, Some(self.text.len()));

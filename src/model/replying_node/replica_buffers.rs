@@ -18,18 +18,19 @@ impl Node<'_> {
     /// Redis 6.2 closes the connection at a limit below the size of the backlog. Since 7.0 replicas share the memory of the
     /// backlog, and its size counts instead of a smaller hard limit; since Valkey 9.1 also instead of a smaller soft limit.
     pub(crate) fn replica_buffer_limits(&self) -> Option<ReplicaBufferLimits> {
-        let fields: Vec<&str> = self.setting("client-output-buffer-limit")?.split_whitespace().collect();
-        let class = fields.chunks(4).find(|class| matches!(class.first(), Some(&"slave" | &"replica")))?;
+        let words = self.setting("client-output-buffer-limit")?.split_ascii_whitespace();
+        let mut class = words.skip_while(|word| !matches!(*word, "slave" | "replica"));
+        class.next()?;
         // INFO fields that came with these versions.
         Some(ReplicaBufferLimits {
-            hard: self.effective_limit(class.get(1), "mem_total_replication_buffers"),
-            soft: self.effective_limit(class.get(2), "mem_replicas_repl_buffer"),
-            soft_seconds: class.get(3).and_then(|seconds| seconds.parse::<u32>().ok()).map_or(0.0, f64::from),
+            hard: self.effective_limit(class.next(), "mem_total_replication_buffers"),
+            soft: self.effective_limit(class.next(), "mem_replicas_repl_buffer"),
+            soft_seconds: class.next().and_then(|seconds| seconds.parse::<u32>().ok()).map_or(0.0, f64::from),
         })
     }
 
     /// A configured limit, raised to the size of the backlog on servers that have this field of INFO.
-    fn effective_limit(&self, configured: Option<&&str>, field: &str) -> Option<u64> {
+    fn effective_limit(&self, configured: Option<&str>, field: &str) -> Option<u64> {
         let limit = configured?.parse::<u64>().ok().filter(|limit| *limit > 0)?;
         Some(self.unsigned(field).map_or(limit, |_| limit.max(self.amount("repl_backlog_size"))))
     }
