@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use super::ClusterView;
-use crate::model::clock_offset::ClockOffset;
 use crate::model::node_snapshot::NodeSnapshot;
 
 impl ClusterView {
@@ -15,13 +14,5 @@ impl ClusterView {
         let pauses = self.own_pauses.iter().filter(|it| it.contains(&sent) || it.end >= received);
         let paused = pauses.map(|pause| pause.end.min(received).duration_since(pause.start.max(sent)));
         Some(time.saturating_sub(paused.sum()))
-    }
-}
-
-impl NodeSnapshot {
-    /// The time from the query until the server ran INFO, by its own clock; `None` if it does not report the time.
-    pub(crate) fn measure_wait_for_info(&self, clock: Option<ClockOffset>) -> Option<Duration> {
-        let reading = self.info_clock_reading()?;
-        Some(reading.local_time(clock?).duration_since(reading.sent))
     }
 }

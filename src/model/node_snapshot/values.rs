@@ -1,10 +1,11 @@
 //! Values that are computed from the replies of a node.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use super::NodeSnapshot;
 use super::error_counts::STOPPED;
-use crate::model::clock_offset::ClockReading;
+use crate::model::clock_offset::{ClockOffset, ClockReading};
 use crate::model::cluster_nodes::{NodeId, NodeRow};
 use crate::model::errors::QueryError;
 use crate::model::info::ProcessField;
@@ -110,6 +111,12 @@ impl NodeSnapshot {
     pub fn info_clock_reading(&self) -> Option<ClockReading> {
         let server = self.replication.as_ref().ok()?.server_time?;
         Some(ClockReading { server, sent: self.queried_at, received: self.queried_at.plus(self.duration) })
+    }
+
+    /// The time from the query until the server ran INFO, by its own clock; `None` if it does not report the time.
+    pub(crate) fn measure_wait_for_info(&self, clock: Option<ClockOffset>) -> Option<Duration> {
+        let reading = self.info_clock_reading()?;
+        Some(reading.local_time(clock?).duration_since(reading.sent))
     }
 
     /// All readings of the server's clock in this poll: from INFO, and from TIME if it was sent in this poll.
