@@ -37,6 +37,7 @@ mod pages;
 mod rate_limit;
 mod routes;
 mod server;
+mod unchanged_metrics;
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};

@@ -7,6 +7,7 @@ mod availability;
 mod bus;
 mod checks;
 mod cluster;
+mod cluster_samples;
 mod collector;
 mod commands;
 mod exposition_format;
@@ -20,7 +21,7 @@ mod replication;
 mod series_set;
 mod stats;
 
-pub(crate) use collector::SeriesSetCollector;
+pub(crate) use collector::Scrape;
 pub use collector::{ClusterCollector, encode};
 pub use exposition_format::ExpositionFormat;
 pub(crate) use family::{FamilyName, encode_sample};

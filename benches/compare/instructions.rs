@@ -34,7 +34,7 @@ pub(crate) fn count_poll_and_scrape(program: &str) -> Counts {
     let shape = Shape { clusters: 1, primaries: 15, replicas: 1 };
     let mut run = CountedRun::start(program, shape, Duration::from_secs(5));
     let poll = run.count_polls();
-    // A probe of an older version can fall into a scrape, so the lowest count is taken.
+    // The first scrape has to encode all metrics, and a probe of an older version can fall into a scrape. So the lowest count is taken.
     let scrape = (0..3).map(|_| run.count_scrape()).fold(f64::INFINITY, f64::min);
     Counts { poll, scrape }
 }
@@ -94,7 +94,10 @@ impl CountedRun {
         assert_eq!(after.counted_slots, before.counted_slots, "keys were counted during the polls");
         let polls = (after.infos - before.infos) as f64 / shape.nodes() as f64;
         let due = f64::from(POLLS) * shape.clusters as f64;
-        assert!(polls >= MIN_POLL_SHARE * due, "{polls} of {due} polls were made: raise POLL_SECONDS");
+        assert!(
+            polls >= MIN_POLL_SHARE * due,
+            "only {polls} of {due} polls were made: the machine is too slow or too busy"
+        );
         instructions / polls
     }
 

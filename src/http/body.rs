@@ -1,6 +1,7 @@
 //! Response bodies: written on a thread of their own if that takes long, and compressed if the client accepts it.
 
-use std::fmt::{self, Write};
+use std::fmt::Write;
+use std::io;
 
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
@@ -26,39 +27,37 @@ pub struct Body {
 #[derive(Debug)]
 pub struct BodyError;
 
+/// Runs `make`, which makes a body about so many nodes.
+///
+/// # Errors
+/// `make` failed or panicked.
+pub(super) async fn make_body<T: Send + 'static>(
+    nodes: usize,
+    make: impl FnOnce() -> io::Result<T> + Send + 'static,
+) -> Result<T, BodyError> {
+    let made = if nodes > MANY_NODES { spawn_blocking(make).await } else { Ok(make()) };
+    made.map_err(|_| BodyError)?.map_err(|_| BodyError)
+}
+
 impl Body {
-    /// Makes a body about so many nodes of what `write` writes. `expected_bytes` is the size of the same body last time, or 0: a
-    /// buffer that grows step by step leaves holes in the heap.
-    ///
-    /// # Errors
-    /// `write` failed or panicked.
-    pub(super) async fn new(
-        nodes: usize,
-        gzip: bool,
-        expected_bytes: usize,
-        write: impl FnOnce(&mut dyn Write) -> fmt::Result + Send + 'static,
-    ) -> Result<Self, BodyError> {
-        let made = if nodes > MANY_NODES {
-            spawn_blocking(move || Self::write(gzip, expected_bytes, write)).await
-        } else {
-            Ok(Self::write(gzip, expected_bytes, write))
-        };
-        made.map_err(|_| BodyError)?.map_err(|_| BodyError)
+    /// A body that is not compressed.
+    pub(super) fn from_text(text: String) -> Self {
+        Self { bytes: text.into(), is_gzip: false }
     }
 
-    fn write(
-        gzip: bool,
-        expected_bytes: usize,
-        write: impl FnOnce(&mut dyn Write) -> fmt::Result,
-    ) -> Result<Self, fmt::Error> {
+    /// A compressed body.
+    pub(super) fn from_gzip(writer: GzipWriter) -> io::Result<Self> {
+        Ok(Self { bytes: writer.finish()?, is_gzip: true })
+    }
+
+    /// A body with this text, which is compressed if `gzip` is set.
+    pub(super) fn new(text: String, gzip: bool) -> io::Result<Self> {
         if !gzip {
-            let mut text = String::with_capacity(expected_bytes.next_power_of_two());
-            write(&mut text)?;
-            return Ok(Self { bytes: text.into(), is_gzip: false });
+            return Ok(Self::from_text(text));
         }
-        let mut writer = GzipWriter::with_capacity(expected_bytes + expected_bytes / 8);
-        write(&mut writer)?;
-        Ok(Self { bytes: writer.finish().map_err(|_| fmt::Error)?, is_gzip: true })
+        let mut writer = GzipWriter::default();
+        writer.write_str(&text).map_err(io::Error::other)?;
+        Self::from_gzip(writer)
     }
 
     /// The response with this body.

@@ -3,6 +3,7 @@
 //! A response is made when a client asks for it, and served to all others for a second. So many clients cost no more than
 //! one, and those that read slowly share one text instead of taking 1.5 MB each with 100 nodes.
 
+use std::io;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -12,11 +13,13 @@ use axum::response::{IntoResponse, Response};
 use prometheus_client::registry::Registry;
 use tokio::sync::Mutex;
 
-use super::body::{Body, BodyError};
+use super::body::{Body, BodyError, make_body};
 use super::content_negotiation::{accepts_gzip, metrics_format};
+use super::gzip::GzipWriter;
+use super::unchanged_metrics::UnchangedMetrics;
 use super::{AppState, ServedCluster};
 use crate::exporter_metrics::ExporterMetrics;
-use crate::metrics::{ClusterCollector, ExpositionFormat, SeriesSet, SeriesSetCollector};
+use crate::metrics::{ExpositionFormat, Scrape, SeriesSet};
 use crate::model::time::{MonotonicTime, Now, WallClock};
 use crate::poll_result::PollResult;
 
@@ -45,6 +48,8 @@ struct CachedBody {
     made: Option<Instant>,
     contents: Contents,
     body: Body,
+    /// Stays empty for a body that is not compressed: the text of these metrics would take ten times the memory.
+    unchanged: UnchangedMetrics,
 }
 
 /// Which polls a body shows, and by which wall clock.
@@ -55,13 +60,38 @@ impl MetricsSource {
         (self.now.wall_clock, self.results.iter().map(|result| result.view.polled_at).collect())
     }
 
-    fn registry(&self, set: SeriesSet) -> Registry {
+    /// The registry with the exporter's own metrics.
+    fn own_registry(&self, set: SeriesSet) -> Registry {
         let mut registry = Registry::default();
-        let (results, now) = (self.results.clone(), self.now);
-        registry.register_collector(Box::new(SeriesSetCollector(ClusterCollector { results, now }, set)));
-        let own = self.exporter.collector_of_set(set, self.cluster.as_deref(), now.wall_clock);
+        let own = self.exporter.collector_of_set(set, self.cluster.as_deref(), self.now.wall_clock);
         registry.register_collector(Box::new(own));
         registry
+    }
+
+    /// `old_bytes` is the size of the same body last time, or 0: a buffer that grows step by step leaves holes in the heap.
+    fn write_text(&self, set: SeriesSet, format: ExpositionFormat, old_bytes: usize) -> io::Result<Body> {
+        let mut text = String::with_capacity(old_bytes.next_power_of_two());
+        let own = self.own_registry(set);
+        Scrape::new(&self.results, self.now, set)
+            .encode_all_rows(format, &mut text)
+            .map_err(io::Error::other)?;
+        format.encode(&mut text, &own).map_err(io::Error::other)?;
+        Ok(Body::from_text(text))
+    }
+
+    /// The same with compression.
+    fn write_gzip(
+        &self,
+        set: SeriesSet,
+        format: ExpositionFormat,
+        old_bytes: usize,
+        unchanged: &mut UnchangedMetrics,
+    ) -> io::Result<Body> {
+        let mut writer = GzipWriter::with_capacity(old_bytes + old_bytes / 8);
+        let own = self.own_registry(set);
+        unchanged.write(&Scrape::new(&self.results, self.now, set), format, &mut writer)?;
+        format.encode(&mut writer, &own).map_err(io::Error::other)?;
+        Body::from_gzip(writer)
     }
 }
 
@@ -94,13 +124,18 @@ impl MetricsCache {
         let is_young = cached.made.is_some_and(|made| now.saturating_duration_since(made) < MAX_AGE);
         if !is_young || cached.contents != contents {
             let nodes = source.results.iter().map(|result| result.view.members.len()).sum();
-            // The old body is dropped first, so that the new one can take its memory.
-            let old_bytes = std::mem::take(&mut *cached).body.bytes.len();
-            let body = Body::new(nodes, gzip, old_bytes, move |mut out| {
-                format.encode(&mut out, &source.registry(set))
-            })
-            .await?;
-            *cached = CachedBody { made: Some(now), contents, body };
+            let CachedBody { body: old_body, mut unchanged, .. } = std::mem::take(&mut *cached);
+            let old_bytes = old_body.bytes.len();
+            // The new body can take its memory.
+            drop(old_body);
+            let make = move || {
+                let body = match gzip {
+                    true => source.write_gzip(set, format, old_bytes, &mut unchanged)?,
+                    false => source.write_text(set, format, old_bytes)?,
+                };
+                Ok(CachedBody { made: Some(now), contents, body, unchanged })
+            };
+            *cached = make_body(nodes, make).await?;
         }
         Ok(cached.body.clone())
     }

@@ -10,7 +10,7 @@ use axum::routing::{MethodRouter, get};
 use serde::Deserialize;
 use serde_json::Value as Json;
 
-use super::body::Body;
+use super::body::{Body, make_body};
 use super::content_negotiation::{accepts_gzip, prefers_html, prefers_text};
 use super::{AppState, ServedCluster};
 use crate::advice::PROCEDURES_PAGE;
@@ -89,7 +89,8 @@ async fn send(
     nodes: usize,
     make: impl FnOnce() -> String + Send + 'static,
 ) -> Response {
-    let body = Body::new(nodes, accepts_gzip(headers), 0, |out| out.write_str(&make())).await;
+    let gzip = accepts_gzip(headers);
+    let body = make_body(nodes, move || Body::new(make(), gzip)).await;
     body.map(|body| body.into_response(content_type)).into_response()
 }
 

@@ -1,24 +1,30 @@
 //! Encodes the cluster metrics with the prometheus-client library.
 
-use std::fmt::Result;
+use std::fmt::{Result, Write};
+use std::hash::{BuildHasher, Hasher};
+use std::ops::Range;
 use std::sync::{Arc, LazyLock};
 
+use foldhash::quality::FixedState;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::DescriptorEncoder;
 use prometheus_client::registry::Registry;
 
-use super::labels::{CommonLabels, SampleLabels, hash_label_values};
-use super::{
-    EmitSample, ExpositionFormat, FamilyName, Metric, SampleSource, SampleValue, SeriesSet, all_metrics,
-    apply_scale, encode_sample,
-};
-use crate::model::cluster_view::Member;
+use super::cluster_samples::{ClusterSamples, Duplicates};
+use super::{ExpositionFormat, FamilyName, Metric, SeriesSet, all_metrics, encode_sample};
 use crate::model::time::Now;
 use crate::poll_result::PollResult;
 
-/// The name and the help text of each metric, in the order of the table.
-static DESCRIPTORS: LazyLock<Vec<(String, String)>> =
-    LazyLock::new(|| all_metrics().map(|metric| (metric.full_name(), metric.help_text())).collect());
+/// A row of the table of metrics, with its texts.
+struct Row {
+    metric: &'static Metric,
+    name: String,
+    help: String,
+}
+
+static ROWS: LazyLock<Vec<Row>> = LazyLock::new(|| {
+    all_metrics().map(|metric| Row { metric, name: metric.full_name(), help: metric.help_text() }).collect()
+});
 
 /// Collector for the newest poll results of several clusters. It covers all of them at once because a metric family must
 /// occur only once in the exposition.
@@ -37,38 +43,88 @@ pub fn encode(results: &[Arc<PollResult>], now: impl Into<Now>, format: Expositi
     format.encode_to_string(&registry)
 }
 
-/// Collector for one set of the series of a [`ClusterCollector`].
-#[derive(Debug)]
-pub(crate) struct SeriesSetCollector(pub(crate) ClusterCollector, pub(crate) SeriesSet);
-
-impl Collector for SeriesSetCollector {
-    fn encode(&self, encoder: DescriptorEncoder<'_>) -> Result {
-        self.0.encode_set(self.1, encoder)
-    }
-}
-
 impl Collector for ClusterCollector {
     fn encode(&self, encoder: DescriptorEncoder<'_>) -> Result {
-        self.encode_set(SeriesSet::All, encoder)
+        let scrape = Scrape::new(&self.results, self.now, SeriesSet::All);
+        RowCollector { scrape, rows: 0..ROWS.len() }.encode(encoder)
     }
 }
 
-impl ClusterCollector {
-    fn encode_set(&self, set: SeriesSet, mut encoder: DescriptorEncoder<'_>) -> Result {
-        let is_in_set: Vec<bool> = DESCRIPTORS.iter().map(|(name, _)| set.contains(name)).collect();
-        let results: Vec<Arc<PollResult>> =
-            self.results.iter().map(|result| result.with_stale_checks_unknown(self.now.monotonic)).collect();
-        let clusters: Vec<ClusterSamples<'_>> =
-            results.iter().map(|result| ClusterSamples::new(result, self.now, &is_in_set)).collect();
-        for (index, (metric, (name, help))) in all_metrics().zip(&*DESCRIPTORS).enumerate() {
-            if !is_in_set[index] {
-                continue;
-            }
+/// The samples of several clusters at one time. They can be encoded row by row.
+#[derive(Clone, Debug)]
+pub(crate) struct Scrape {
+    clusters: Arc<[ClusterSamples]>,
+    /// The rows of other sets have no samples.
+    set: SeriesSet,
+}
+
+impl Scrape {
+    /// `now` determines which results are stale, and converts timestamps.
+    pub(crate) fn new(results: &[Arc<PollResult>], now: Now, set: SeriesSet) -> Self {
+        let rows = ROWS.iter().enumerate().filter(|(_, row)| set.contains(&row.name));
+        let sources: Vec<_> = rows.map(|(index, row)| (index, row.metric.source)).collect();
+        Self {
+            clusters: results.iter().map(|result| ClusterSamples::new(result, now, &sources)).collect(),
+            set,
+        }
+    }
+
+    /// Returns the number of rows in the table of metrics.
+    pub(crate) fn count_rows() -> usize {
+        ROWS.len()
+    }
+
+    /// Returns a hash of everything in the samples of a row; `None` if there are no samples.
+    pub(crate) fn hash_samples(&self, row: usize) -> Option<u64> {
+        let (mut hash, mut has_samples) = (FixedState::default().build_hasher(), false);
+        for cluster in self.list_clusters(row) {
+            cluster.emit_metric(row, ROWS[row].metric, Duplicates::Kept, &mut |labels, value| {
+                labels.add_to_hash(&mut hash);
+                value.add_to_hash(&mut hash);
+                has_samples = true;
+            });
+        }
+        has_samples.then(|| hash.finish())
+    }
+
+    /// Writes the metric of a row.
+    pub(crate) fn encode_row(&self, row: usize, format: ExpositionFormat, writer: &mut impl Write) -> Result {
+        self.encode_rows(row..row + 1, format, writer)
+    }
+
+    /// Writes all metrics, without the end of the exposition.
+    pub(crate) fn encode_all_rows(&self, format: ExpositionFormat, writer: &mut impl Write) -> Result {
+        self.encode_rows(0..ROWS.len(), format, writer)
+    }
+
+    fn encode_rows(&self, rows: Range<usize>, format: ExpositionFormat, writer: &mut impl Write) -> Result {
+        let mut registry = Registry::default();
+        registry.register_collector(Box::new(RowCollector { scrape: self.clone(), rows }));
+        format.encode_without_end(writer, &registry)
+    }
+
+    /// The clusters that can have samples in a row.
+    fn list_clusters(&self, row: usize) -> &[ClusterSamples] {
+        if self.set.contains(&ROWS[row].name) { &self.clusters } else { &[] }
+    }
+}
+
+/// Collector for some rows of a scrape.
+#[derive(Debug)]
+struct RowCollector {
+    scrape: Scrape,
+    rows: Range<usize>,
+}
+
+impl Collector for RowCollector {
+    fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> Result {
+        for row in self.rows.clone() {
+            let Row { metric, name, help } = &ROWS[row];
             let name = FamilyName::parse(name);
             // The HELP and TYPE lines are written before the first sample, and omitted if there is none.
             let (mut unopened, mut family, mut result) = (Some(&mut encoder), None, Ok(()));
-            for samples in &clusters {
-                samples.emit_metric(index, metric, &mut |labels, value| {
+            for cluster in self.scrape.list_clusters(row) {
+                cluster.emit_metric(row, metric, Duplicates::Dropped, &mut |labels, value| {
                     if let Some(encoder) = unopened.take() {
                         match name.encode_descriptor(encoder, help) {
                             Ok(opened) => family = Some(opened),
@@ -83,124 +139,5 @@ impl ClusterCollector {
             result?;
         }
         Ok(())
-    }
-}
-
-/// Callback for one sample with all its labels.
-type EmitLabelledSample<'a> = dyn FnMut(&SampleLabels<'_>, SampleValue) + 'a;
-
-/// Produces the samples of one cluster.
-struct ClusterSamples<'a> {
-    result: &'a PollResult,
-    now: Now,
-    stale: bool,
-    cluster_labels: CommonLabels,
-    /// By member.
-    node_labels: Vec<CommonLabels>,
-    /// The results of [`read_node_value`] by metric, then by member. They are read in advance, node by node: the exposition
-    /// is written metric by metric, which would load the INFO of every node into the processor's cache again for each
-    /// metric. Empty for a metric without any such value.
-    node_values: Vec<Vec<Option<SampleValue>>>,
-}
-
-impl<'a> ClusterSamples<'a> {
-    /// `is_in_set` is true for each row of the table whose values are needed.
-    fn new(result: &'a PollResult, now: Now, is_in_set: &[bool]) -> Self {
-        let (members, stale) = (&result.view.members, result.is_stale(now.monotonic));
-        let mut node_values = vec![Vec::new(); all_metrics().count()];
-        for index in 0..members.len() {
-            let rows = node_values.iter_mut().zip(all_metrics()).zip(is_in_set);
-            for ((values, metric), _) in rows.filter(|(_, is_in_set)| **is_in_set) {
-                let Some(value) = read_node_value(metric.source, result, index) else { continue };
-                values.resize(members.len(), None);
-                values[index] = Some(value);
-            }
-        }
-        let cluster_labels = CommonLabels::from_cluster(&result.cluster);
-        let node_labels = members.iter().map(|member| cluster_labels.with_node(&member.label)).collect();
-        Self { result, now, stale, cluster_labels, node_labels, node_values }
-    }
-
-    /// Emits the samples of the metric in this row of the table. Nodes of a stale result have no samples.
-    fn emit_metric(&self, row: usize, metric: &Metric, emit: &mut EmitLabelledSample<'_>) {
-        let labels = SampleLabels { common: &self.cluster_labels, extra: &[] };
-        let value = match metric.source {
-            SampleSource::Cluster(read) => read(self.result),
-            SampleSource::ClusterTime(read) => {
-                read(self.result).map(|at| self.now.to_wall_time(at).as_seconds().into())
-            }
-            SampleSource::ClusterBy(_, read) => {
-                return read(self.result, &mut |extra, value| emit(&SampleLabels { extra, ..labels }, value));
-            }
-            _ if self.stale => None,
-            _ => return self.emit_node_samples(row, metric, emit),
-        };
-        if let Some(value) = value {
-            emit(&labels, value);
-        }
-    }
-
-    fn emit_node_samples(&self, row: usize, metric: &Metric, emit: &mut EmitLabelledSample<'_>) {
-        let view = &self.result.view;
-        let values = self.node_values[row].iter().chain(std::iter::repeat(&None));
-        let nodes = itertools::izip!(&view.members, &self.node_labels, values);
-        let mut emitted = Vec::new();
-        for (member, common, value) in nodes.filter(|(member, ..)| member.owns_label) {
-            if let Some(value) = *value {
-                emit(&SampleLabels { common, extra: &[] }, value);
-                continue;
-            }
-            emitted.clear();
-            read_labelled_values(metric.source, self.result, member, &mut |extra, value| {
-                let hash = hash_label_values(extra);
-                if emitted.len() < MAX_SAMPLES_PER_NODE
-                    && let Err(position) = emitted.binary_search(&hash)
-                {
-                    emitted.insert(position, hash);
-                    emit(&SampleLabels { common, extra }, value);
-                }
-            });
-        }
-        // Until a node is known, the configured seeds are exported in its place.
-        for seed in &view.failed_seeds {
-            super::node::emit_seed(metric.name, seed, &mut |extra, value| {
-                let common = &self.cluster_labels.with_node(&seed.target.to_string());
-                emit(&SampleLabels { common, extra }, value);
-            });
-        }
-    }
-}
-
-/// Maximum number of samples per metric and node, which limits label values that nodes choose (commands, events, databases).
-/// Several times the number of commands of a server with all its modules.
-const MAX_SAMPLES_PER_NODE: usize = 2048;
-
-/// Reads the value of the member at this index, if the source is one with a single value per node.
-fn read_node_value(source: SampleSource, result: &PollResult, index: usize) -> Option<SampleValue> {
-    let snapshot = result.view.members[index].snapshot.as_deref();
-    let info = snapshot.and_then(|snapshot| snapshot.info.as_ref().ok());
-    match source {
-        SampleSource::KnownNode(read) => read(result, index),
-        SampleSource::Node(read) => read(snapshot?),
-        SampleSource::Info(field, scale) => apply_scale(info?.number(field)?, scale),
-        SampleSource::InfoEquals(field, value) => Some((info?.text(field)? == value).into()),
-        SampleSource::ClusterInfo(field, scale) => {
-            apply_scale(snapshot?.cluster_info.as_ref().ok()?.lines.number(field)?, scale)
-        }
-        _ => None,
-    }
-}
-
-/// Reads the values of a member, if the source is one with labels of its own.
-fn read_labelled_values(
-    source: SampleSource,
-    result: &PollResult,
-    member: &Member,
-    emit: &mut EmitSample<'_>,
-) {
-    match (source, &member.snapshot) {
-        (SampleSource::KnownNodeBy(_, read), _) => read(result, member, emit),
-        (SampleSource::NodeBy(_, read), Some(snapshot)) => read(snapshot, emit),
-        _ => {}
     }
 }

@@ -41,4 +41,12 @@ impl ExpositionFormat {
             Self::PrometheusText => prometheus_text::encode(writer, registry),
         }
     }
+
+    /// Writes the metrics of a registry without the end of the exposition, so that others can follow.
+    pub(super) fn encode_without_end(self, writer: &mut impl Write, registry: &Registry) -> Result {
+        match self {
+            Self::OpenMetrics => text::encode_registry(writer, registry),
+            Self::PrometheusText => prometheus_text::encode(writer, registry),
+        }
+    }
 }

@@ -1,6 +1,7 @@
 //! Names and samples of metrics in the form that the prometheus-client library encodes.
 
 use std::fmt::{Error, Result};
+use std::hash::Hasher;
 
 use prometheus_client::encoding::{DescriptorEncoder, EncodeLabelSet, MetricEncoder, NoLabelSet};
 use prometheus_client::metrics::MetricType;
@@ -24,6 +25,19 @@ pub enum SampleValue {
     Int(i64),
     /// A floating-point number.
     Float(f64),
+}
+
+impl SampleValue {
+    /// Adds it to a hash. Equal numbers of different variants differ, as their texts do.
+    #[inline]
+    pub(super) fn add_to_hash(self, hash: &mut impl Hasher) {
+        let (variant, bits) = match self {
+            Self::Uint(n) => (1, n),
+            Self::Int(n) => (2, n.cast_unsigned()),
+            Self::Float(n) => (3, n.to_bits()),
+        };
+        hash.write_u128(variant << 64 | u128::from(bits));
+    }
 }
 
 impl From<bool> for SampleValue {

@@ -1,5 +1,6 @@
 //! Encodes the labels of a sample, and limits the length of their values.
 
+use std::borrow::Cow;
 use std::fmt::{Result, Write};
 use std::hash::{BuildHasher, Hash, Hasher};
 
@@ -9,20 +10,30 @@ use prometheus_client::encoding::{EncodeLabel, EncodeLabelSet, LabelSetEncoder};
 /// The labels that all series of a cluster or of a node have, as they appear in the exposition. They are formatted once for each
 /// scrape.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(super) struct CommonLabels(String);
+pub(super) struct CommonLabels {
+    text: String,
+    hash: u64,
+}
 
 impl CommonLabels {
+    fn new(text: String) -> Self {
+        Self { hash: foldhash::quality::FixedState::default().hash_one(&text), text }
+    }
+
     pub(super) fn from_cluster(cluster: &str) -> Self {
-        Self(["redis_cluster=\"", &escape(cluster), "\""].concat())
+        Self::new(["redis_cluster=\"", &escape(cluster), "\""].concat())
     }
 
     pub(super) fn with_node(&self, node: &str) -> Self {
-        Self([&self.0, ",redis_node=\"", &escape(node), "\""].concat())
+        Self::new([&self.text, ",redis_node=\"", &escape(node), "\""].concat())
     }
 }
 
-fn escape(value: &str) -> String {
-    value.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n")
+fn escape(value: &str) -> Cow<'_, str> {
+    if !value.contains(['\\', '"', '\n']) {
+        return value.into();
+    }
+    value.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n").into()
 }
 
 /// Labels of one sample.
@@ -32,10 +43,23 @@ pub(super) struct SampleLabels<'a> {
     pub(super) extra: &'a [(&'a str, &'a str)],
 }
 
+impl SampleLabels<'_> {
+    /// Adds all names and values to a hash.
+    #[inline]
+    pub(super) fn add_to_hash(&self, hash: &mut impl Hasher) {
+        hash.write_u64(self.common.hash);
+        for (name, value) in self.extra {
+            hash.write(name.as_bytes());
+            hash.write(value.as_bytes());
+            hash.write_usize(value.len());
+        }
+    }
+}
+
 impl EncodeLabelSet for SampleLabels<'_> {
     fn encode(&self, encoder: &mut LabelSetEncoder<'_>) -> Result {
         // In both text formats, the library writes the name of a label unchanged.
-        encoder.encode_label().encode_label_key()?.write_str(&self.common.0)?;
+        encoder.encode_label().encode_label_key()?.write_str(&self.common.text)?;
         self.extra.iter().try_for_each(|(name, value)| {
             (*name, limit_label_value(name, value)).encode(encoder.encode_label())
         })

@@ -1,6 +1,7 @@
 //! The text of `/metrics`: how long it is cached, and what promtool finds in it.
 
-use crate::common::web;
+use crate::common::analyzed_replies::analyze_replies;
+use crate::common::{captures, web};
 
 use std::io::{Read, Write};
 use std::process::{Command, Stdio};
@@ -11,6 +12,8 @@ use redis_cluster_exporter::exporter_metrics::ExporterMetrics;
 use redis_cluster_exporter::http::body::Body;
 use redis_cluster_exporter::http::metrics_endpoint::{MetricsCache, MetricsSource};
 use redis_cluster_exporter::metrics::ExpositionFormat;
+use redis_cluster_exporter::model::address::AddressTranslator;
+use redis_cluster_exporter::model::time::MonotonicTime;
 use redis_cluster_exporter::poll_result::PollResult;
 use web::{get, limits, now, result, start};
 
@@ -91,6 +94,73 @@ async fn compressed_body_holds_the_same_text() {
             assert_eq!(plain.matches("rediscluster_up{").count(), clusters);
         }
     }
+}
+
+/// Scrapes one cache again and again, so that compressed bodies repeat the metrics that have not changed.
+struct Scraper {
+    cache: MetricsCache,
+    exporter: Arc<ExporterMetrics>,
+    time: Instant,
+}
+
+impl Scraper {
+    fn new() -> Self {
+        let exporter = Arc::new(ExporterMetrics::new(["a".into()], now()));
+        Self { cache: MetricsCache::default(), exporter, time: Instant::now() }
+    }
+
+    /// Fails unless three compressed bodies in a row have the text of the plain one. A changed metric is kept from the second on.
+    async fn assert_current(&mut self, results: &[Arc<PollResult>], at: MonotonicTime, case: &str) {
+        let source = MetricsSource { now: at.into(), ..source(&self.exporter, results) };
+        for format in [ExpositionFormat::OpenMetrics, ExpositionFormat::PrometheusText] {
+            self.time += Duration::from_secs(1);
+            let plain = self.cache.body(source.clone(), format, false, self.time).await.unwrap();
+            let plain = without_process(std::str::from_utf8(&plain.bytes).unwrap());
+            for _ in 0..3 {
+                self.time += Duration::from_secs(1);
+                let compressed = self.cache.body(source.clone(), format, true, self.time).await.unwrap();
+                let text = without_process(&decompress(&compressed.bytes));
+                let difference = text.lines().zip(plain.lines()).find(|(one, other)| one != other);
+                assert!(text == plain, "{case}: {difference:?}");
+            }
+        }
+    }
+}
+
+#[tokio::test]
+async fn compressed_body_follows_a_cluster_through_its_recorded_states() {
+    let mut scraper = Scraper::new();
+    let states = captures::states();
+    let server = &states[0].server;
+    for state in states.iter().filter(|state| state.server == *server) {
+        let replies: Vec<_> = state.nodes().into_iter().map(|(_, replies)| replies).collect();
+        let result = analyze_replies(&replies, AddressTranslator::default(), 2);
+        let at = result.view.polled_at;
+        scraper.assert_current(&[result], at, &state.to_string()).await;
+    }
+}
+
+#[tokio::test]
+async fn compressed_body_follows_changes_that_leave_all_values_as_they_are() {
+    let (mut scraper, at) = (Scraper::new(), now());
+    let plain = result("a", at);
+    let mut with_owner = PollResult::clone(&plain);
+    with_owner.labels.owner = Some("x".into());
+    let mut with_environment = PollResult::clone(&plain);
+    with_environment.labels.environment = Some("x".into());
+    for (case, results) in [
+        ("the first scrape", vec![Arc::clone(&plain)]),
+        ("a new label", vec![Arc::new(with_owner)]),
+        ("another label with the same value", vec![Arc::new(with_environment)]),
+        ("another cluster", vec![result("b", at)]),
+        ("a second cluster", vec![result("b", at), Arc::clone(&plain)]),
+        ("another order", vec![Arc::clone(&plain), result("b", at)]),
+        ("no cluster", Vec::new()),
+        ("the first cluster again", vec![Arc::clone(&plain)]),
+    ] {
+        scraper.assert_current(&results, at, case).await;
+    }
+    scraper.assert_current(&[plain], at.plus(web::HOUR * 4), "the same result, which is stale").await;
 }
 
 #[tokio::test]

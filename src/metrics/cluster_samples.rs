@@ -1,0 +1,201 @@
+//! Reads the samples of one cluster from its poll result, as the table of metrics defines them.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use super::labels::{CommonLabels, SampleLabels, hash_label_values};
+use super::{EmitSample, Metric, SampleSource, SampleValue, apply_scale};
+use crate::model::cluster_view::Member;
+use crate::model::info::{InfoLayout, parse_number};
+use crate::model::time::Now;
+use crate::poll_result::PollResult;
+
+/// Maximum number of samples per metric and node, which limits label values that nodes choose (commands, events, databases).
+/// Several times the number of commands of a server with all its modules.
+const MAX_SAMPLES_PER_NODE: usize = 2048;
+
+/// What happens to samples of a node that have the same labels as an earlier one, or that exceed [`MAX_SAMPLES_PER_NODE`].
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Duplicates {
+    /// For the exposition.
+    Dropped,
+    /// For a hash. The search for them would take longer than the hash itself.
+    Kept,
+}
+
+/// Produces the samples of one cluster.
+#[derive(Debug)]
+pub(super) struct ClusterSamples {
+    result: Arc<PollResult>,
+    now: Now,
+    cluster_labels: CommonLabels,
+    /// The members that have series, by their index. Empty if the result is stale.
+    nodes: Vec<(usize, CommonLabels)>,
+    /// The results of [`read_node_value`] by row, then in the order of `nodes`. They are read in advance, node by node: the
+    /// exposition is written metric by metric, which would load the INFO of every node into the processor's cache again for each
+    /// metric. Empty for a metric without any such value.
+    node_values: Vec<Vec<Option<SampleValue>>>,
+}
+
+impl ClusterSamples {
+    /// `sources` has the rows of the table whose values are needed, ascending.
+    pub(super) fn new(result: &Arc<PollResult>, now: Now, sources: &[(usize, SampleSource)]) -> Self {
+        let result = result.with_stale_checks_unknown(now.monotonic);
+        let cluster_labels = CommonLabels::from_cluster(&result.cluster);
+        let members = if result.is_stale(now.monotonic) { &[][..] } else { &result.view.members };
+        let members = members.iter().enumerate().filter(|(_, member)| member.owns_label);
+        let nodes: Vec<_> =
+            members.map(|(index, member)| (index, cluster_labels.with_node(&member.label))).collect();
+
+        let mut node_values = vec![Vec::new(); sources.last().map_or(0, |(row, _)| row + 1)];
+        let mut readable_by_layout = BTreeMap::new();
+        for (position, (index, _)) in nodes.iter().enumerate() {
+            let layout = result.view.members[*index].info().map(|info| &**info.layout());
+            let readable = readable_by_layout
+                .entry(layout.map(std::ptr::from_ref))
+                .or_insert_with(|| list_readable_sources(sources, layout));
+            for source in readable {
+                let Some(value) = read_node_value(source, &result, *index) else { continue };
+                let values = &mut node_values[source.row];
+                values.resize(nodes.len(), None);
+                values[position] = Some(value);
+            }
+        }
+        Self { result, now, cluster_labels, nodes, node_values }
+    }
+
+    /// Emits the samples of the metric in this row of the table. Nodes of a stale result have no samples.
+    pub(super) fn emit_metric(
+        &self,
+        row: usize,
+        metric: &Metric,
+        duplicates: Duplicates,
+        emit: &mut impl FnMut(&SampleLabels<'_>, SampleValue),
+    ) {
+        let labels = SampleLabels { common: &self.cluster_labels, extra: &[] };
+        let value = match metric.source {
+            SampleSource::Cluster(read) => read(&self.result),
+            SampleSource::ClusterTime(read) => {
+                read(&self.result).map(|at| self.now.to_wall_time(at).as_seconds().into())
+            }
+            SampleSource::ClusterBy(_, read) => {
+                return read(&self.result, &mut |extra, value| {
+                    emit(&SampleLabels { extra, ..labels }, value);
+                });
+            }
+            SampleSource::KnownNodeBy(..) | SampleSource::NodeBy(..) => {
+                self.emit_labelled_values(metric.source, duplicates, emit);
+                return self.emit_seeds(metric, emit);
+            }
+            _ => {
+                self.emit_node_values(row, emit);
+                return self.emit_seeds(metric, emit);
+            }
+        };
+        if let Some(value) = value {
+            emit(&labels, value);
+        }
+    }
+
+    fn emit_node_values(&self, row: usize, emit: &mut impl FnMut(&SampleLabels<'_>, SampleValue)) {
+        for ((_, common), value) in self.nodes.iter().zip(&self.node_values[row]) {
+            if let Some(value) = *value {
+                emit(&SampleLabels { common, extra: &[] }, value);
+            }
+        }
+    }
+
+    fn emit_labelled_values(
+        &self,
+        source: SampleSource,
+        duplicates: Duplicates,
+        emit: &mut impl FnMut(&SampleLabels<'_>, SampleValue),
+    ) {
+        let mut emitted = Vec::new();
+        for (index, common) in &self.nodes {
+            emitted.clear();
+            let member = &self.result.view.members[*index];
+            read_labelled_values(source, &self.result, member, &mut |extra, value| {
+                if duplicates == Duplicates::Kept || add_new_labels(&mut emitted, extra) {
+                    emit(&SampleLabels { common, extra }, value);
+                }
+            });
+        }
+    }
+
+    /// Until a node is known, the configured seeds are exported in its place.
+    fn emit_seeds(&self, metric: &Metric, emit: &mut impl FnMut(&SampleLabels<'_>, SampleValue)) {
+        for seed in self.result.view.failed_seeds.iter().filter(|_| !self.result.is_stale(self.now.monotonic))
+        {
+            super::node::emit_seed(metric.name, seed, &mut |extra, value| {
+                let common = &self.cluster_labels.with_node(&seed.target.to_string());
+                emit(&SampleLabels { common, extra }, value);
+            });
+        }
+    }
+}
+
+/// Adds the hash of the labels to the sorted hashes of a node. Returns false if it is among them, or if they are too many.
+fn add_new_labels(emitted: &mut Vec<u64>, labels: &[(&str, &str)]) -> bool {
+    let hash = hash_label_values(labels);
+    let position = emitted.binary_search(&hash).err().filter(|_| emitted.len() < MAX_SAMPLES_PER_NODE);
+    position.map(|position| emitted.insert(position, hash)).is_some()
+}
+
+/// A source with a single value per node.
+struct NodeSource {
+    row: usize,
+    source: SampleSource,
+    /// The line of its field, if that is in INFO. Nodes with the same layout share it.
+    line: Option<usize>,
+}
+
+/// Lists the sources that can have a single value on nodes whose INFO has this layout.
+fn list_readable_sources(sources: &[(usize, SampleSource)], layout: Option<&InfoLayout>) -> Vec<NodeSource> {
+    let mut readable = Vec::with_capacity(sources.len());
+    for &(row, source) in sources {
+        match source {
+            SampleSource::Info(field, _) | SampleSource::InfoEquals(field, _) => {
+                let line = layout.and_then(|layout| layout.find_line(field));
+                readable.extend(line.is_some().then_some(NodeSource { row, source, line }));
+            }
+            SampleSource::KnownNode(_) | SampleSource::Node(_) | SampleSource::ClusterInfo(..) => {
+                readable.push(NodeSource { row, source, line: None });
+            }
+            _ => {}
+        }
+    }
+    readable
+}
+
+/// Reads the value of the member at this index.
+fn read_node_value(source: &NodeSource, result: &PollResult, index: usize) -> Option<SampleValue> {
+    let member = &result.view.members[index];
+    let snapshot = member.snapshot.as_deref();
+    match source.source {
+        SampleSource::KnownNode(read) => read(result, index),
+        SampleSource::Node(read) => read(snapshot?),
+        SampleSource::Info(_, scale) => {
+            apply_scale(parse_number(member.info()?.value_at(source.line?))?, scale)
+        }
+        SampleSource::InfoEquals(_, value) => Some((member.info()?.value_at(source.line?) == value).into()),
+        SampleSource::ClusterInfo(field, scale) => {
+            apply_scale(snapshot?.cluster_info.as_ref().ok()?.lines.number(field)?, scale)
+        }
+        _ => None,
+    }
+}
+
+/// Reads the values of a member, if the source is one with labels of its own.
+fn read_labelled_values(
+    source: SampleSource,
+    result: &PollResult,
+    member: &Member,
+    emit: &mut EmitSample<'_>,
+) {
+    match (source, &member.snapshot) {
+        (SampleSource::KnownNodeBy(_, read), _) => read(result, member, emit),
+        (SampleSource::NodeBy(_, read), Some(snapshot)) => read(snapshot, emit),
+        _ => {}
+    }
+}
