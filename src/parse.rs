@@ -73,6 +73,11 @@ pub(crate) fn parse_replies_with_cause(
     });
     let replication = info.clone().and_then(|info| Ok(info::parse_replication(&info)?));
     let command_stats = parse_command_stats(&mut parser, &info, previous);
+    let setting_index = parser.parse(CommandId::ConfigGet, |reply| {
+        config_get::parse_settings(reply, &mut cache.settings, |text| {
+            cache.setting_layouts.parse_info(target, text)
+        })
+    });
     let counts = replies.slot_key_counts.iter();
     let mut snapshot = NodeSnapshot {
         target: replies.target.clone(),
@@ -92,8 +97,8 @@ pub(crate) fn parse_replies_with_cause(
         cluster_nodes: parse_node_table(&mut parser, cache),
         shard_id: parser.parse(CommandId::ShardId, scalars::parse_text),
         bus_links: parser.parse(CommandId::ClusterLinks, cluster_links::parse_bus_links),
-        settings: parser
-            .parse(CommandId::ConfigGet, |reply| config_get::parse_settings(reply, &mut cache.settings)),
+        setting_index: setting_index.as_ref().ok().cloned(),
+        settings: setting_index.map(|index| Arc::clone(&index.settings)),
         migration_log: parse_migration_log(&mut parser),
         last_save: parser.parse(CommandId::LastSave, scalars::parse_unix_seconds),
         clock_reading: parser.parse(CommandId::Time, |reply| {
@@ -198,6 +203,9 @@ fn add_previous_results(snapshot: &mut NodeSnapshot, previous: &NodeSnapshot) {
     let table = reuse(&mut snapshot.cluster_nodes, &previous.cluster_nodes);
     let links = are_links_valid(previous, snapshot) && reuse(&mut snapshot.bus_links, &previous.bus_links);
     let settings = reuse(&mut snapshot.settings, &previous.settings);
+    if settings {
+        snapshot.setting_index.clone_from(&previous.setting_index);
+    }
     let stats = reuse(&mut snapshot.command_stats, &previous.command_stats);
     if stats {
         snapshot.command_stats_at = previous.command_stats_at;

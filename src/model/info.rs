@@ -7,7 +7,6 @@ use std::sync::Arc;
 use itertools::Either;
 
 pub use layout::InfoLayout;
-pub(crate) use layout::ProcessField;
 use layout::Values;
 
 /// A number as the server wrote it.
@@ -38,6 +37,9 @@ pub struct Info {
     /// End of each value.
     ends: Box<[u32]>,
     layout: Arc<InfoLayout>,
+    /// Each tracker reads these two to detect a restart or a reset, so they are parsed only once.
+    pub(super) uptime: Option<u64>,
+    pub(super) commands: Option<u64>,
 }
 
 impl Info {
@@ -53,16 +55,21 @@ impl Info {
     }
 
     fn from_values(values: Values, layout: Arc<InfoLayout>) -> Self {
-        Self { values: values.text.into_boxed_str(), ends: values.ends.into_boxed_slice(), layout }
+        let (ends, values) = (values.ends.into_boxed_slice(), values.text.into_boxed_str());
+        let info = Self { values, ends, layout, uptime: None, commands: None };
+        Self {
+            uptime: info.unsigned("uptime_in_seconds"),
+            commands: info.unsigned("total_commands_processed"),
+            ..info
+        }
     }
 
     /// The same keys with empty values.
     pub(crate) fn without_values(&self) -> Self {
-        Self {
-            values: Box::default(),
-            ends: vec![0; self.ends.len()].into(),
-            layout: Arc::clone(&self.layout),
-        }
+        Self::from_values(
+            Values { text: String::new(), ends: vec![0; self.ends.len()] },
+            Arc::clone(&self.layout),
+        )
     }
 
     /// The layout, with which similar texts can be parsed faster.
@@ -91,14 +98,9 @@ impl Info {
         parse_unsigned(self.text(field)?)
     }
 
-    /// The value of one of the most used fields, as text.
-    pub(crate) fn process_text(&self, field: ProcessField) -> Option<&str> {
-        Some(self.value_at(self.layout.process_lines[field as usize]?))
-    }
-
-    /// The same as in [`Self::unsigned`].
-    pub(crate) fn process_count(&self, field: ProcessField) -> Option<u64> {
-        parse_unsigned(self.process_text(field)?)
+    /// The value of `run_id`.
+    pub(super) fn run_id(&self) -> Option<&str> {
+        Some(self.value_at(self.layout.run_id_line?))
     }
 
     /// All lines, in the server's order.
@@ -169,7 +171,7 @@ pub(crate) fn parse_digits(digits: &[u8]) -> Option<u64> {
 
 /// Finds the value of `key` in `k=v,k=v`. Newer servers add keys.
 pub fn sub_value<'a>(value: &'a str, key: &str) -> Option<&'a str> {
-    value.split(',').find_map(|pair| pair.strip_prefix(key)?.strip_prefix('='))
+    value.split([',']).find_map(|pair| pair.strip_prefix(key)?.strip_prefix('='))
 }
 
 #[cfg(test)]

@@ -4,6 +4,7 @@ mod alternative_sources;
 pub(crate) mod command_counts;
 pub(crate) mod error_counts;
 pub(crate) mod new_connections;
+pub(crate) mod setting_index;
 mod values;
 
 use std::collections::BTreeSet;
@@ -21,6 +22,7 @@ use super::time::{MonotonicTime, WallTime};
 use command_counts::CommandCounts;
 use error_counts::ErrorCounts;
 use new_connections::ConnectionProbe;
+use setting_index::SettingIndex;
 
 /// All parsed replies of one node in one poll.
 #[derive(Clone, Debug)]
@@ -58,6 +60,9 @@ pub struct NodeSnapshot {
     pub bus_links: CommandResult<BusLinks>,
     /// `CONFIG GET` of selected settings
     pub settings: CommandResult<Arc<Settings>>,
+    /// Lets [`Self::setting`] find them faster. It is ignored if `settings` was replaced.
+    #[doc(hidden)]
+    pub setting_index: Option<Arc<SettingIndex>>,
     /// `CLUSTER GETSLOTMIGRATIONS` (Valkey 9) or `CLUSTER MIGRATION STATUS ALL` (Redis 8.4 and later)
     pub migration_log: CommandResult<Vec<MigrationLogEntry>>,
     /// `LASTSAVE`, by the server's clock

@@ -7,7 +7,7 @@ use crate::model::address::Target;
 use crate::model::cluster_nodes::NodeTable;
 use crate::model::command_kinds::CommandName;
 use crate::model::info::{Info, InfoLayout};
-use crate::model::node_snapshot::Settings;
+use crate::model::node_snapshot::setting_index::SettingIndex;
 
 /// Values that were parsed from replies of the last poll.
 #[derive(Clone, Debug, Default)]
@@ -16,6 +16,7 @@ pub struct ParseCache {
     pub(super) info_layouts: LayoutCache,
     pub(super) cluster_info_layouts: LayoutCache,
     pub(super) settings: KnownSettings,
+    pub(super) setting_layouts: LayoutCache,
     pub(super) user_names: Interner<BTreeSet<String>>,
     command_names: BTreeSet<CommandName>,
 }
@@ -26,7 +27,8 @@ impl ParseCache {
         self.node_tables.remove_unused();
         self.info_layouts.remove_unused();
         self.cluster_info_layouts.remove_unused();
-        self.settings.retain(|_, settings| is_in_use(settings));
+        self.settings.retain(|_, index| is_in_use(&index.settings));
+        self.setting_layouts.remove_unused();
         self.user_names.remove_unused();
         self.command_names.retain(CommandName::is_shared);
     }
@@ -43,7 +45,7 @@ impl ParseCache {
 }
 
 /// Known settings by fingerprint.
-pub(super) type KnownSettings = BTreeMap<u64, Arc<Settings>>;
+pub(super) type KnownSettings = BTreeMap<u64, Arc<SettingIndex>>;
 
 /// Known node tables by fingerprint.
 pub(super) type NodeTables = PollCache<u64, Arc<NodeTable>>;

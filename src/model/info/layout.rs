@@ -40,18 +40,10 @@ pub struct InfoLayout {
     hasher: RandomState,
     /// The first byte of each key and its line, sorted. A search by prefix reads only the keys with its first byte.
     pub(super) initials: Box<[(u8, u32)]>,
-    /// The numbers of the lines of [`ProcessField`].
-    pub(super) process_lines: [Option<usize>; 3],
+    /// The line of `run_id`. Each tracker reads it to detect a restart.
+    pub(super) run_id_line: Option<usize>,
     /// The names in the headings.
     pub(super) sections: Box<[Box<str>]>,
-}
-
-/// The fields that show a restart or a reset. Each tracker reads them, so their lines are looked up only once.
-#[derive(Clone, Copy)]
-pub(crate) enum ProcessField {
-    RunId,
-    Uptime,
-    Commands,
 }
 
 #[derive(Clone, Copy)]
@@ -84,7 +76,7 @@ impl InfoLayout {
         let initials = (0..).zip(&keys).map(|(line, key)| (text.as_bytes()[key.key as usize], line));
         let initials = initials.sorted_unstable().collect();
         let (lines, hasher) = (HashTable::new(), RandomState::default());
-        let mut layout = Self { text, keys, lines, hasher, initials, process_lines: [None; 3], sections };
+        let mut layout = Self { text, keys, lines, hasher, initials, run_id_line: None, sections };
         let mut lines = HashTable::with_capacity(layout.keys.len());
         for line in 0..layout.keys.len() as u32 {
             let name = layout.name_at(line);
@@ -92,8 +84,7 @@ impl InfoLayout {
             lines.entry(rehash(&line), |other| layout.name_at(*other) == name, rehash).or_insert(line);
         }
         layout.lines = lines;
-        layout.process_lines =
-            ["run_id", "uptime_in_seconds", "total_commands_processed"].map(|key| layout.find_line(key));
+        layout.run_id_line = layout.find_line("run_id");
         layout
     }
 

@@ -15,11 +15,20 @@ const SETTINGS_IN_INFO: [(&str, &str); 4] = [
 impl NodeSnapshot {
     /// A setting: from CONFIG GET, else from INFO.
     pub fn setting(&self, name: &str) -> Option<&str> {
-        if let Some(value) = self.settings.as_ref().ok().and_then(|settings| settings.get(name)) {
+        if let Some(value) = self.queried_setting(name) {
             return Some(value);
         }
         let (_, field) = SETTINGS_IN_INFO.iter().find(|(setting, _)| *setting == name)?;
         self.text(field)
+    }
+
+    /// A setting in the reply to CONFIG GET.
+    fn queried_setting(&self, name: &str) -> Option<&str> {
+        let settings = self.settings.as_ref().ok()?;
+        match self.setting_index.as_ref().and_then(|index| index.lines_of(settings)) {
+            Some(lines) => lines.text(name),
+            None => settings.get(name),
+        }
     }
 
     /// The settings that INFO shows, by name.

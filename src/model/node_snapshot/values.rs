@@ -8,7 +8,6 @@ use super::error_counts::STOPPED;
 use crate::model::clock_offset::{ClockOffset, ClockReading};
 use crate::model::cluster_nodes::{NodeId, NodeRow};
 use crate::model::errors::QueryError;
-use crate::model::info::ProcessField;
 use crate::model::slots::SlotSet;
 use crate::model::time::{WallClock, WallTime};
 
@@ -35,17 +34,17 @@ impl NodeSnapshot {
 
     /// The process of the server (INFO `run_id`): a restarted server has another one. `None` if it does not report it.
     pub fn run_id(&self) -> Option<&str> {
-        self.info.as_ref().ok()?.process_text(ProcessField::RunId)
+        self.info.as_ref().ok()?.run_id()
     }
 
     /// Seconds since the server was started; `None` if it does not report them.
     pub fn uptime_seconds(&self) -> Option<u64> {
-        self.info.as_ref().ok()?.process_count(ProcessField::Uptime)
+        self.info.as_ref().ok()?.uptime
     }
 
     /// Commands that the server has run since its start or its last `CONFIG RESETSTAT` (INFO `total_commands_processed`).
     pub(crate) fn count_commands(&self) -> Option<u64> {
-        self.info.as_ref().ok()?.process_count(ProcessField::Commands)
+        self.info.as_ref().ok()?.commands
     }
 
     /// Keeps only the keys of `command_stats`. The exporter reads its numbers from `command_counts`, which needs a quarter of the

@@ -1,0 +1,33 @@
+//! Finds a setting by its name without a search.
+//!
+//! Checks read dozens of settings of every node in every poll. Nodes often differ in one setting, such as their announced address,
+//! and then do not share their [`Settings`]. A search would load the names of each node into the processor's cache.
+
+use std::sync::Arc;
+
+use super::Settings;
+use crate::model::info::Info;
+
+/// Settings, and a copy of them in the form of INFO. The copies of all nodes share their names.
+#[derive(Debug)]
+pub struct SettingIndex {
+    pub(crate) settings: Arc<Settings>,
+    /// `None` if a setting is no such line, for example because its value has a line break.
+    lines: Option<Info>,
+}
+
+impl SettingIndex {
+    /// `parse_lines` splits a text of lines `name:value`.
+    pub(crate) fn new(settings: Settings, parse_lines: impl FnOnce(&str) -> Info) -> Self {
+        let pairs = settings.0.iter().map(|(name, value)| (name.as_str(), value.as_str()));
+        let lines =
+            parse_lines(&String::from_iter(pairs.clone().flat_map(|(name, value)| [name, ":", value, "\n"])));
+        let lines = lines.iter().eq(pairs).then_some(lines);
+        Self { settings: Arc::new(settings), lines }
+    }
+
+    /// Returns the copy of these settings; `None` if this is the index of others.
+    pub(super) fn lines_of(&self, settings: &Arc<Settings>) -> Option<&Info> {
+        self.lines.as_ref().filter(|_| Arc::ptr_eq(&self.settings, settings))
+    }
+}
