@@ -38,8 +38,7 @@ pub(crate) fn report(sizes: &[SizeResults], hang: &HangResults) {
 }
 
 fn summary_table(sizes: &[SizeResults]) -> Table {
-    let mut table =
-        Table::new(["nodes", "program", "CPU, ms", "peak RSS, MB", "CPU of a server, ms", "series"]);
+    let mut table = Table::new(["nodes", "program", "CPU, ms", "peak RSS, MB", "in commands, ms", "series"]);
     for size in sizes {
         for name in ["redis_exporter", "without latency histograms", MeasuredProgram::ThisExporter.name()] {
             let Some(rounds) = rounds_of(size, |contender| contender.name() == name) else { continue };
@@ -49,7 +48,7 @@ fn summary_table(sizes: &[SizeResults]) -> Table {
                 name.to_owned(),
                 cell(|pass| pass.cpu_ms),
                 cell(|pass| pass.peak_mb),
-                cell(|pass| pass.server_cpu_ms),
+                cell(|pass| pass.in_commands_ms),
                 cell(|pass| pass.series),
             ]);
         }
