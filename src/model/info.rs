@@ -37,7 +37,8 @@ pub struct Info {
     /// End of each value.
     ends: Box<[u32]>,
     layout: Arc<InfoLayout>,
-    /// Each tracker reads these two to detect a restart or a reset, so they are parsed only once.
+    /// Each tracker reads these three to detect a restart or a reset, so they are parsed only once. The trackers share the id.
+    pub(super) run_id: Option<Arc<str>>,
     pub(super) uptime: Option<u64>,
     pub(super) commands: Option<u64>,
 }
@@ -56,8 +57,9 @@ impl Info {
 
     fn from_values(values: Values, layout: Arc<InfoLayout>) -> Self {
         let (ends, values) = (values.ends.into_boxed_slice(), values.text.into_boxed_str());
-        let info = Self { values, ends, layout, uptime: None, commands: None };
+        let info = Self { values, ends, layout, run_id: None, uptime: None, commands: None };
         Self {
+            run_id: info.text("run_id").map(Arc::from),
             uptime: info.unsigned("uptime_in_seconds"),
             commands: info.unsigned("total_commands_processed"),
             ..info
@@ -98,11 +100,6 @@ impl Info {
         parse_unsigned(self.text(field)?)
     }
 
-    /// The value of `run_id`.
-    pub(super) fn run_id(&self) -> Option<&str> {
-        Some(self.value_at(self.layout.run_id_line?))
-    }
-
     /// All lines, in the server's order.
     pub fn iter(&self) -> impl Iterator<Item = (&str, &str)> {
         self.layout
@@ -115,11 +112,9 @@ impl Info {
     /// The lines whose keys begin with `prefix`: the rest of the key, and the value.
     pub fn with_prefix<'a>(&'a self, prefix: &'a str) -> impl Iterator<Item = (&'a str, &'a str)> {
         let Some(&initial) = prefix.as_bytes().first() else { return Either::Left(self.iter()) };
-        let initials = &self.layout.initials;
-        let lines = initials[initials.partition_point(|(other, _)| *other < initial)..].iter();
-        Either::Right(lines.take_while(move |(other, _)| *other == initial).filter_map(move |(_, line)| {
-            let key = self.layout.key_name(self.layout.keys[*line as usize]);
-            Some((key.strip_prefix(prefix)?, self.value_at(*line as usize)))
+        Either::Right(self.layout.find_lines_by_initial(initial).filter_map(move |line| {
+            let key = self.layout.key_name(self.layout.keys[line]);
+            Some((key.strip_prefix(prefix)?, self.value_at(line)))
         }))
     }
 

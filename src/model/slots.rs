@@ -147,14 +147,10 @@ impl SlotSet {
         }
     }
 
-    /// The slots that are in `self` and not in `other`.
+    /// The slots that are in `self` and not in `other`. If no slot is removed, the result shares the memory of `self`.
     #[must_use]
     pub fn difference(&self, other: &Self) -> Self {
-        if self.is_empty() || other.is_empty() {
-            self.clone()
-        } else {
-            self.combine_words(other, |a, b| a & !b)
-        }
+        if self.is_disjoint(other) { self.clone() } else { self.combine_words(other, |a, b| a & !b) }
     }
 
     /// The slots in ascending order.

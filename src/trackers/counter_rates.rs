@@ -23,7 +23,26 @@ const TOPOLOGY_MESSAGES: [&str; 4] = [
     "cluster_stats_messages_update_sent",
 ];
 
-type Counts = [Option<u64>; Counter::ALL.len()];
+/// The counters of one reply. An `Option` for each counter would nearly double its memory.
+#[derive(Clone, Copy, Debug)]
+struct Counts {
+    values: [u64; Counter::ALL.len()],
+    is_reported: [bool; Counter::ALL.len()],
+}
+
+impl Counts {
+    fn from_snapshot(snapshot: &NodeSnapshot) -> Self {
+        let counts = Counter::ALL.map(|counter| read_counter(snapshot, counter));
+        Self {
+            values: counts.map(Option::unwrap_or_default),
+            is_reported: counts.map(|count| count.is_some()),
+        }
+    }
+
+    fn get(&self, counter: Counter) -> Option<u64> {
+        self.is_reported[counter as usize].then_some(self.values[counter as usize])
+    }
+}
 
 /// Counters of all nodes of a cluster.
 #[derive(Clone, Debug, Default)]
@@ -43,7 +62,7 @@ impl CounterRateTracker {
         let rates = view.members.iter().map(|member| {
             let snapshot = member.snapshot_with_info()?;
             let readings = self.counters.entry(member.id).or_default();
-            let counts = Counter::ALL.map(|counter| read_counter(snapshot, counter));
+            let counts = Counts::from_snapshot(snapshot);
             let bus = BusCounts::from_snapshot(snapshot);
             let step = readings.add(snapshot, snapshot.queried_at, (counts, bus), WINDOW);
             let window = readings.since_first().filter(|(span, _)| span.seconds >= MIN_RATE_WINDOW);
@@ -54,7 +73,7 @@ impl CounterRateTracker {
             }
             let (span, (first, first_bus)) = window?;
             let rates = CounterRates::from_fn(|counter| {
-                let (now, before) = counts[counter as usize].zip(first[counter as usize])?;
+                let (now, before) = counts.get(counter).zip(first.get(counter))?;
                 span.rate(now, before)
             });
             let bus = bus.zip(*first_bus).map(|(now, first)| now.measure_rates(&first, span));

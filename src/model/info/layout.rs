@@ -2,6 +2,7 @@
 
 use std::hash::{BuildHasher, Hasher};
 use std::ops::Range;
+use std::sync::OnceLock;
 
 use foldhash::fast::RandomState;
 use hashbrown::HashTable;
@@ -38,10 +39,8 @@ pub struct InfoLayout {
     /// The number of the first line with each key, by the hash of the key.
     lines: HashTable<u32>,
     hasher: RandomState,
-    /// The first byte of each key and its line, sorted. A search by prefix reads only the keys with its first byte.
-    pub(super) initials: Box<[(u8, u32)]>,
-    /// The line of `run_id`. Each tracker reads it to detect a restart.
-    pub(super) run_id_line: Option<usize>,
+    /// The first byte of each key and its line, sorted. They are listed for the first search by prefix, which most layouts never get.
+    initials: OnceLock<Box<[(u8, u32)]>>,
     /// The names in the headings.
     pub(super) sections: Box<[Box<str>]>,
 }
@@ -73,10 +72,8 @@ impl InfoLayout {
 
     fn new(text: Box<str>, keys: Box<[Key]>) -> Self {
         let sections = text.lines().filter_map(|line| line.strip_prefix("# ")).map(Box::from).collect();
-        let initials = (0..).zip(&keys).map(|(line, key)| (text.as_bytes()[key.key as usize], line));
-        let initials = initials.sorted_unstable().collect();
         let (lines, hasher) = (HashTable::new(), RandomState::default());
-        let mut layout = Self { text, keys, lines, hasher, initials, run_id_line: None, sections };
+        let mut layout = Self { text, keys, lines, hasher, initials: OnceLock::new(), sections };
         let mut lines = HashTable::with_capacity(layout.keys.len());
         for line in 0..layout.keys.len() as u32 {
             let name = layout.name_at(line);
@@ -84,7 +81,6 @@ impl InfoLayout {
             lines.entry(rehash(&line), |other| layout.name_at(*other) == name, rehash).or_insert(line);
         }
         layout.lines = lines;
-        layout.run_id_line = layout.find_line("run_id");
         layout
     }
 
@@ -93,6 +89,17 @@ impl InfoLayout {
         let line =
             self.lines.find(self.hash_key(name.as_bytes()), |line| self.name_at(*line) == name.as_bytes())?;
         Some(*line as usize)
+    }
+
+    /// The numbers of the lines whose keys begin with this byte, ascending.
+    pub(super) fn find_lines_by_initial(&self, initial: u8) -> impl Iterator<Item = usize> {
+        let initials = self.initials.get_or_init(|| {
+            let initials =
+                (0..).zip(&self.keys).map(|(line, key)| (self.text.as_bytes()[key.key as usize], line));
+            initials.sorted_unstable().collect()
+        });
+        let later = initials[initials.partition_point(|(other, _)| *other < initial)..].iter();
+        later.take_while(move |(other, _)| *other == initial).map(|(_, line)| *line as usize)
     }
 
     fn hash_key(&self, key: &[u8]) -> u64 {

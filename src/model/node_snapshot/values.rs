@@ -34,7 +34,12 @@ impl NodeSnapshot {
 
     /// The process of the server (INFO `run_id`): a restarted server has another one. `None` if it does not report it.
     pub fn run_id(&self) -> Option<&str> {
-        self.info.as_ref().ok()?.run_id()
+        self.shared_run_id().map(|id| &**id)
+    }
+
+    /// The run id in a form that trackers can keep without copying it.
+    pub(crate) fn shared_run_id(&self) -> Option<&Arc<str>> {
+        self.info.as_ref().ok()?.run_id.as_ref()
     }
 
     /// Seconds since the server was started; `None` if it does not report them.

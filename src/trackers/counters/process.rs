@@ -1,5 +1,7 @@
 //! Whether two replies of a node are from the same process.
 
+use std::sync::Arc;
+
 use serde::{Deserialize, Serialize};
 
 use crate::model::node_snapshot::NodeSnapshot;
@@ -7,13 +9,13 @@ use crate::model::node_snapshot::NodeSnapshot;
 /// The process of a server at one of its replies.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(in crate::trackers) struct Process {
-    run_id: Option<String>,
+    run_id: Option<Arc<str>>,
     uptime: u64,
 }
 
 impl Process {
     pub(in crate::trackers) fn from_snapshot(snapshot: &NodeSnapshot) -> Self {
-        Self { run_id: snapshot.run_id().map(str::to_owned), uptime: read_uptime(snapshot) }
+        Self { run_id: snapshot.shared_run_id().cloned(), uptime: read_uptime(snapshot) }
     }
 
     /// Whether a later reply to INFO is from this process. The uptime decides only where servers report no run id: it becomes
@@ -54,7 +56,7 @@ pub(in crate::trackers) mod as_run_id {
     }
 
     pub(in crate::trackers) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<Process, D::Error> {
-        Ok(Process { run_id: Option::<String>::deserialize(from)?, uptime: 0 })
+        Ok(Process { run_id: Option::deserialize(from)?, uptime: 0 })
     }
 }
 
@@ -69,6 +71,9 @@ pub(in crate::trackers) mod as_run_id_text {
     }
 
     pub(in crate::trackers) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<Process, D::Error> {
-        Ok(Process { run_id: Some(String::deserialize(from)?).filter(|id| !id.is_empty()), uptime: 0 })
+        Ok(Process {
+            run_id: Some(String::deserialize(from)?).filter(|id| !id.is_empty()).map(Into::into),
+            uptime: 0,
+        })
     }
 }
