@@ -63,14 +63,29 @@ impl CallCounts {
     }
 }
 
+/// The calls and the time of a command without errors, in a quarter of the memory. Only the busiest commands outgrow them.
+#[derive(Clone, Copy, Debug, Default)]
+struct ShortCounts([u32; 2]);
+
+impl ShortCounts {
+    fn from_counts(counts: CallCounts) -> Option<Self> {
+        let CallCounts([calls, micros, 0, 0]) = counts else { return None };
+        Some(Self([calls.try_into().ok()?, micros.try_into().ok()?]))
+    }
+
+    fn to_counts(self) -> CallCounts {
+        CallCounts([self.0[0].into(), self.0[1].into(), 0, 0])
+    }
+}
+
 /// The counters of all commands that a node has run. Trackers keep those of several polls.
 #[derive(Debug)]
 pub struct CommandCounts {
     commands: Arc<CommandList>,
-    /// The calls and the time of each command.
-    calls: Box<[[u64; 2]]>,
-    /// The rejected and the failed calls of the commands that have any, by their index. Most commands have none.
-    errors: Box<[(usize, [u64; 2])]>,
+    /// The counters of each command; 0 for the commands in `full`.
+    short: Box<[ShortCounts]>,
+    /// The counters that have no short form, by the index of their command.
+    full: Box<[(usize, CallCounts)]>,
 }
 
 /// The commands in a reply. Later replies share it until the node has run a new command.
@@ -102,24 +117,23 @@ impl CommandCounts {
             Some(previous) => Arc::clone(&previous.commands),
             None => Arc::new(CommandList::from_info(info, find_name)),
         };
-        let mut calls = Vec::with_capacity(commands.names.len());
-        let mut errors = Vec::with_capacity(previous.map_or(0, |previous| previous.errors.len()));
-        for index in 0..commands.names.len() {
-            let CallCounts([count, micros, rejected, failed]) =
-                CallCounts::parse(info.value_at(commands.first_line + index));
-            calls.push([count, micros]);
-            if [rejected, failed] != [0, 0] {
-                errors.push((index, [rejected, failed]));
+        let mut short = vec![ShortCounts::default(); commands.names.len()];
+        let mut full = Vec::with_capacity(previous.map_or(0, |previous| previous.full.len()));
+        for (index, place) in short.iter_mut().enumerate() {
+            let counts = CallCounts::parse(info.value_at(commands.first_line + index));
+            match ShortCounts::from_counts(counts) {
+                Some(counts) => *place = counts,
+                None => full.push((index, counts)),
             }
         }
-        Self { commands, calls: calls.into(), errors: errors.into() }
+        Self { commands, short: short.into(), full: full.into() }
     }
 
     fn get(&self, index: usize) -> Option<CallCounts> {
-        let [count, micros] = *self.calls.get(index)?;
-        let errors = self.errors.binary_search_by_key(&index, |(index, _)| *index);
-        let [rejected, failed] = errors.map_or([0, 0], |position| self.errors[position].1);
-        Some(CallCounts([count, micros, rejected, failed]))
+        match self.full.binary_search_by_key(&index, |(index, _)| *index) {
+            Ok(position) => Some(self.full[position].1),
+            Err(_) => Some(self.short.get(index)?.to_counts()),
+        }
     }
 
     /// The counters of a command, such as `get` or `client|pause`; `None` if the node has not run it.
@@ -130,14 +144,10 @@ impl CommandCounts {
 
     /// The name and the counters of each command, in the server's order.
     pub(crate) fn iter(&self) -> impl ExactSizeIterator<Item = (&CommandName, CallCounts)> {
-        let mut errors = self.errors.iter().peekable();
-        self.commands.names.iter().zip(&self.calls).enumerate().map(
-            move |(index, (name, [count, micros]))| {
-                let [rejected, failed] =
-                    errors.next_if(|(at, _)| *at == index).map_or([0, 0], |(_, errors)| *errors);
-                (name, CallCounts([*count, *micros, rejected, failed]))
-            },
-        )
+        let mut full = self.full.iter().peekable();
+        self.commands.names.iter().zip(&self.short).enumerate().map(move |(index, (name, short))| {
+            (name, full.next_if(|(at, _)| *at == index).map_or(short.to_counts(), |(_, counts)| *counts))
+        })
     }
 
     /// The same, with the counters in an earlier reply.
@@ -193,6 +203,17 @@ mod tests {
                 .iter_with(&counts)
                 .all(|(name, now, before)| now == before && counts.find(name) == Some(now))
         );
+    }
+
+    #[test]
+    fn keeps_counts_beyond_32_bits() {
+        for numbers @ [calls, micros] in [[(1 << 32) - 1; 2], [1 << 32, 5], [5, 1 << 32]] {
+            let text = format!("cmdstat_get:calls={calls},usec={micros},rejected_calls=0,failed_calls=0");
+            let counts = CommandCounts::from_info(&Info::parse(&text), None, CommandName::new);
+            let (_, listed) = counts.iter().next().unwrap();
+            assert_eq!([CallField::Calls, CallField::Micros].map(|field| listed.count(field)), numbers);
+            assert_eq!(counts.find("get"), Some(listed));
+        }
     }
 
     #[test]
