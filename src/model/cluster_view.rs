@@ -16,6 +16,7 @@ mod response_times;
 mod service_facts;
 mod shard_names;
 mod slot_coverage;
+mod sync_fallback;
 pub(crate) mod tls_options;
 mod unlisted_migrations;
 

@@ -100,6 +100,13 @@ fn replica_that_is_far_behind_gets_no_handover() {
 }
 
 #[test]
+fn replica_that_fell_back_to_sync_gets_no_handover() {
+    let cluster = healthy().info("m1", "slave0", "ip=10.0.0.4,port=6379,state=online,offset=0,lag=13");
+    let answer = ask(&cluster, &["m1"]);
+    assert_eq!((codes(&answer), answer.handovers.len()), (vec!["failover_needed"], 0));
+}
+
+#[test]
 fn majority_of_the_voting_primaries_must_remain() {
     let answer = ask(&healthy(), &["m1", "m2"]);
     assert_eq!(codes(&answer), ["failover_needed", "failover_needed", "quorum_lost"]);

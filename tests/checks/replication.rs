@@ -8,3 +8,4 @@ mod lag_causes;
 mod links;
 mod replicas;
 mod stream;
+mod sync_fallback;

@@ -215,9 +215,8 @@ pub(crate) fn refused_writes_and_full_memory(cluster: &Cluster, watched: Watched
             assert_eq!(cluster.cli(primary, &["CLIENT", "KILL", "TYPE", "replica"]), "1");
         },
         is_visible: &|| reply_contains(cluster, replica, &["INFO", "replication"], "master_link_status:down"),
-        end: &|| {
-            assert_eq!(cluster.cli(primary, &["ACL", "SETUSER", "default", "+psync", "+sync"]), "OK");
-        },
+        // SYNC stays refused: a replica whose PSYNC has just failed would fall back to it, which is another fault.
+        end: &|| assert_eq!(cluster.cli(primary, &["ACL", "SETUSER", "default", "+psync"]), "OK"),
     });
     drop(load);
     watched.play(&Fault {

@@ -9,6 +9,8 @@
 //! slow replica extends it only until the link breaks. As in `replication_lag`, only the lag of a link that is up and within
 //! one replication history counts. The exception is a frozen process: a replica that neither replies nor has acknowledged
 //! anything for some seconds while its primary still sends to it. It is compared with the limit in bytes only.
+//!
+//! A replica that has fallen back to `SYNC` has no known lag, but needs a full sync after every break of its link.
 
 use super::lag_finding::start_finding;
 use super::lagging_replica::{LaggingReplica, evaluate_lags};
@@ -39,11 +41,24 @@ fn evaluate_replica(
             CheckState::from_findings(find_critical_lag(context, &replica))
         }
         (_, None) => Clear,
+        (None, _) if context.view.has_fallen_back_to_sync(member) => {
+            CheckState::from_findings(describe_sync_fallback(context, member))
+        }
         (_, Some(_)) => {
             let why = "its primary does not report its offset";
             Unknown(format!("the lag of {member} is not known: {why}"))
         }
     }
+}
+
+fn describe_sync_fallback(context: &Context<'_>, replica: &Member) -> Option<Finding> {
+    let primary = context.view.primary_of(replica)?;
+    let summary = format!(
+        "Replica {replica} receives writes from {primary} and acknowledges none: PSYNC was refused, so it uses SYNC. \
+         Its lag is not known, and a handover to it fails. If the link breaks, the replica needs a full sync."
+    );
+    let finding = Finding::new(Subject::node(replica), summary).with_evidence("primary", &primary.label);
+    Some(finding.with_nodes("PRIMARY", [primary]).with_fluctuation(Gauge).in_situation("psync_refused"))
 }
 
 fn find_critical_lag(context: &Context<'_>, replica: &LaggingReplica<'_>) -> Option<Finding> {

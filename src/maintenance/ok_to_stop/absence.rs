@@ -101,10 +101,12 @@ impl StopSimulation<'_> {
         }
     }
 
-    /// Whether a replica receives the writes of its primary.
+    /// Whether a replica receives and acknowledges the writes of its primary.
     fn is_connected(&self, replica: usize) -> bool {
         let member = &self.context.view.members[replica];
-        self.restarted.contains(&replica) || (member.is_up() && link_down_reason(member).is_none())
+        let is_receiving = member.is_up() && link_down_reason(member).is_none();
+        self.restarted.contains(&replica)
+            || (is_receiving && !self.context.view.has_fallen_back_to_sync(member))
     }
 
     fn failover_needed(&self, shard: &ShardRoles, primary: &Member, candidate: &Member) -> Reason {

@@ -96,7 +96,7 @@ impl ReplicationTracker {
     }
 
     fn compute_lag(&self, view: &ClusterView, member: &Member) -> Option<Measured> {
-        if member.role != Some(Role::Replica) {
+        if member.role != Some(Role::Replica) || view.has_fallen_back_to_sync(member) {
             return None;
         }
         let primary = view.member(member.primary?)?;

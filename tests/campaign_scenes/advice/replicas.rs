@@ -135,6 +135,17 @@ pub(super) static SCENES: &[Scene] = &[
         drop(pauses);
         stage.finish()
     }),
+    Scene("replication_lag_critical psync_refused", |name| {
+        let mut stage = Stage::new(name, without_failover());
+        stage.change(&stage.primary, "ACL SETUSER default -psync");
+        stage.send(&stage.primary, "CLIENT KILL TYPE replica");
+        stage.fill_in(" USER ", " default ");
+        stage.follow_all();
+        // The first sync, that by SYNC, and that of the repair. A partial sync would resume at the wrong offset.
+        stage.await_reply(&stage.primary, "INFO stats", "sync_full:3");
+        assert!(stage.send(&stage.primary, "INFO stats").contains("sync_partial_ok:0"));
+        stage.finish()
+    }),
     Scene("resync_loop buffers_too_small", |name| {
         let stage =
             Stage::with_config(name, without_failover(), "limits: {full_resyncs_window_seconds: 15s}");
