@@ -6,10 +6,11 @@ use std::process::Command;
 use crate::common::authority::Authority;
 use crate::common::real_servers::{Cluster, available, await_that, cli_program, id, server, skip};
 
-/// A cluster, and the options with which the exporter reaches it.
+/// A cluster, and the options with which the exporter and redis-cli reach it.
 struct Setup {
     cluster: Cluster,
     options: String,
+    cli_options: String,
     authority: Authority,
 }
 
@@ -25,6 +26,7 @@ impl Setup {
         let authority = Authority::new();
         let (certificate, key) = authority.issue("node", "redis.test");
         let (certificate, key, ca) = (certificate.display(), key.display(), authority.path("ca.pem"));
+        let cli_options = format!("--tls --cacert {} --cert {certificate} --key {key}", ca.display());
         let cluster = Cluster::of(3, 1)
             .host("::1")
             .conf("port 0\ntls-port {port}\ntls-cluster yes\ntls-replication yes")
@@ -32,7 +34,7 @@ impl Setup {
                 "tls-ca-cert-file {}\ntls-cert-file {certificate}\ntls-key-file {key}",
                 ca.display()
             ))
-            .cli_options(&format!("--tls --cacert {} --cert {certificate} --key {key}", ca.display()))
+            .cli_options(&cli_options)
             .boot();
         let with_space = authority.path("own authority.pem");
         std::fs::copy(&ca, &with_space).unwrap();
@@ -46,7 +48,7 @@ impl Setup {
                 cluster.cli(replica, &["INFO"]).contains("link_status:up")
             });
         }
-        Some(Self { cluster, options, authority })
+        Some(Self { cluster, options, cli_options, authority })
     }
 
     /// Runs a line in a shell that refuses unquoted patterns, as zsh does. Returns whether it succeeded, and its output.
@@ -131,13 +133,14 @@ fn step_of_check_prints_a_plan_whose_commands_balance_the_slots() {
     let Some(setup) = Setup::boot() else { return };
     let (cluster, seed) = (&setup.cluster, setup.cluster.primary(0));
     let (from, to) = (id(cluster, cluster.primary(1)), id(cluster, seed));
-    let slots = ["--cluster-from", &from, "--cluster-to", &to, "--cluster-slots", "500", "--cluster-yes"];
+    let slots = format!("--cluster-from {from} --cluster-to {to} --cluster-slots 500 --cluster-yes");
     let node = seed.replace(['[', ']'], "");
     for _ in 0..4 {
         await_that("the nodes agree", || {
             cluster.cli(seed, &["--cluster", "check", &node]).contains("All nodes agree")
         });
-        cluster.cli(seed, &[&["--cluster", "reshard", &node][..], &slots].concat());
+        // On a busy machine, the timeout of `Cluster::cli` would end the reshard and leave a slot open.
+        setup.follow(&format!("$ redis-cli {} --cluster reshard {node} {slots}", setup.cli_options), "");
     }
     let report = setup.print("check");
     assert!(report.contains("slots_imbalanced"), "{report}");
