@@ -51,9 +51,9 @@ pub(crate) fn scene(table: &Results) {
     stage.measure("memory above 80 % with allkeys-lru").assert_no_findings_for(Duration::from_secs(3));
 
     let mut act = stage.measure("memory limit removed");
-    everywhere("maxmemory-policy", "noeviction");
+    // In the other order, the fault would return for a moment, and a finding that returns stays open for a minute.
     everywhere("maxmemory", "0");
-    act.allow("memory_exhaustion", "the policy changes before the limit is removed");
+    everywhere("maxmemory-policy", "noeviction");
     act.allow("config_drift", "the settings change on one node after the other");
     act.mark_repaired();
     act.expect_clear(|| truth.is_healthy());

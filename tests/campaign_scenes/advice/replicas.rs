@@ -136,7 +136,8 @@ pub(super) static SCENES: &[Scene] = &[
         stage.finish()
     }),
     Scene("replication_lag_critical psync_refused", |name| {
-        let mut stage = Stage::new(name, without_failover());
+        // After a diskless SYNC, Redis 7.0 sometimes sends nothing until `repl-timeout` ends the link. That is another fault.
+        let mut stage = Stage::new(name, without_failover().conf("repl-diskless-sync no"));
         stage.change(&stage.primary, "ACL SETUSER default -psync");
         stage.send(&stage.primary, "CLIENT KILL TYPE replica");
         stage.fill_in(" USER ", " default ");
