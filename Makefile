@@ -58,7 +58,7 @@ docs: ## regenerate documents and golden files; check the diff before you commit
 
 campaign: ## test every fault, its notifications and every procedure on real clusters; ten minutes without a fault; needs root or sudo
 	@scripts/setup
-	CAMPAIGN=full $(CARGO) test --locked --test release campaign_scenes
+	CAMPAIGN=full $(CARGO) test --locked --test release campaign_scenes -- --test-threads 1
 	CAMPAIGN=full $(CARGO) test --locked --test release paging_chain
 	ulimit -n 4096 && CAMPAIGN=full $(CARGO) test --locked --release --test release owner_pages -- --nocapture
 	CARGO="$(CARGO)" scripts/witness procedures $(if $(JOBS),--jobs $(JOBS))

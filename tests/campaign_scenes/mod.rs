@@ -4,7 +4,8 @@
 //! a time. Other checks that may fire as well are listed with each fault, with the reason; any further finding is a
 //! failure.
 //!
-//! The module `advice` runs the commands that findings recommend.
+//! The module `advice` runs the commands that findings recommend. Run the two tests one after the other: together they overload two
+//! cores, and healthy servers miss the timeout of a poll.
 //!
 //! `RCE_SERVER` and `RCE_CLI` choose another server than the installed one, `CAMPAIGN=full` watches a healthy cluster
 //! for ten minutes, `CAMPAIGN_ONLY=WORD` plays only the scenarios whose name contains the word, and `UPDATE=1` writes the

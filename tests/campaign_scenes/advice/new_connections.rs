@@ -13,7 +13,7 @@ use crate::common::authority::Authority;
 pub(super) static SCENES: &[Scene] = &[
     Scene("connections_refused limit_reached", |name| {
         let mut stage = Stage::new(name, primaries().conf("maxclients 100"));
-        let clients = (open_connections(&stage, 100), keep_connecting(&stage));
+        let clients = (open_connections(&stage, 100), keep_full(&stage));
         stage.follow_until("Stop");
         drop(clients);
         stage.await_reply(&stage.primary, "PING", "PONG");
@@ -43,6 +43,19 @@ pub(super) static SCENES: &[Scene] = &[
 fn keep_connecting(stage: &Stage) -> Sender<()> {
     let address = stage.primary.clone();
     repeat(50, move || drop(TcpStream::connect(&address)))
+}
+
+/// The same, but accepted connections stay open. They take the place that a probe or a key count of the exporter leaves.
+fn keep_full(stage: &Stage) -> Sender<()> {
+    let client = redis::Client::open(format!("redis://{}", stage.primary)).expect("an address");
+    let mut accepted = Vec::new();
+    repeat(50, move || {
+        if let Ok(mut connection) = client.get_connection()
+            && redis::cmd("PING").exec(&mut connection).is_ok()
+        {
+            accepted.push(connection);
+        }
+    })
 }
 
 fn listen_elsewhere(name: &'static str) -> Outcome {

@@ -20,6 +20,8 @@ pub(super) static SCENES: &[Scene] = &[
         stage.cluster.kill(&stage.primary);
         stage.follow_up_to("reconnect");
         bus.reconnect();
+        // Its own election can succeed after the step has read its role.
+        stage.expected_errors = &["You should send CLUSTER FAILOVER to a replica"];
         stage.finish_with_takeover()
     }),
     Scene("slots_uncovered replica_has_old_keys", |name| {
