@@ -3,7 +3,7 @@
 mod boundaries;
 mod figures;
 mod rendering;
-mod storage;
+pub(super) mod storage;
 
 use redis_cluster_exporter::status::{ClusterStatus, api};
 use serde_json::Value as Json;

@@ -85,7 +85,8 @@ fn poll_minute(timeline: &mut Timeline, minute: u64) -> CheckedPoll {
         let total_keys = keys_by_slot.iter().map(|(_, keys)| keys).sum();
         replies.full_key_count = Ok(KeyCount { total_keys, slots, keys_by_slot });
     }
-    timeline.analyzer.replies(&replies)
+    // A replay with one more poll would see a restart and a move of slots at one instant, which this sample joins for brevity.
+    CheckedPoll(timeline.analyzer.analyze_without_replays(&replies))
 }
 
 fn seeds() -> [Target; 1] {

@@ -122,7 +122,7 @@ impl Analyzer {
         (self.replay, self.missed_polls, self.shifted_polls) = Default::default();
     }
 
-    fn analyze_without_replays(&mut self, replies: &[Replies]) -> PollResult {
+    pub(crate) fn analyze_without_replays(&mut self, replies: &[Replies]) -> PollResult {
         let mut history = std::mem::take(&mut self.history);
         let result = self.analyze(replies, &|_| (), &mut history);
         self.history = history;

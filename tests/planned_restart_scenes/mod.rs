@@ -5,6 +5,6 @@
 //! server.
 
 mod outages;
-mod scripts;
+pub(crate) mod scripts;
 mod slot_moves;
 mod stateful_set;

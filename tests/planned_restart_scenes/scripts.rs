@@ -1,5 +1,6 @@
-//! Runs the scripts of the documentation exactly as printed there.
+//! Runs the scripts of the documentation exactly as printed there, and as released versions have printed them.
 
+use std::collections::BTreeSet;
 use std::fs::Permissions;
 use std::io::Write;
 use std::os::unix::fs::PermissionsExt;
@@ -22,6 +23,27 @@ pub(super) fn read_document(name: &str) -> String {
     std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("docs").join(name)).expect("a page")
 }
 
+/// The scripts of the documentation, by name.
+pub(crate) fn list_documented_scripts() -> Vec<(String, String)> {
+    let mut scripts = Vec::new();
+    for block in read_document("maintenance.md").split("```bash\n").skip(1) {
+        let script = block.split("```").next().expect("a block");
+        let name = script.lines().nth(1).and_then(|line| line.split(' ').nth(1)).expect("a name");
+        scripts.push((name.to_owned(), script.to_owned()));
+    }
+    scripts
+}
+
+/// Each distinct text of a script: the documented one, and those that users have installed from released versions.
+fn list_versions(name: &str) -> BTreeSet<String> {
+    let documented = list_documented_scripts().into_iter().filter(|(other, _)| other == name);
+    let versions = std::fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released"));
+    let paths = versions.expect("versions").map(|it| it.expect("an entry").path().join("scripts").join(name));
+    let released = BTreeSet::from_iter(paths.filter_map(|path| std::fs::read_to_string(path).ok()));
+    assert!(!released.is_empty(), "no released version has {name}");
+    released.into_iter().chain(documented.map(|(_, script)| script)).collect()
+}
+
 /// Whether every case is played, and not only the short form.
 pub(super) fn is_full_run() -> bool {
     std::env::var("MAINTENANCE").is_ok_and(|how| how == "full")
@@ -40,10 +62,8 @@ impl Tools {
         tools.add("redis-cli", &cli);
         let program = env!("CARGO_BIN_EXE_redis-cluster-exporter");
         tools.add("redis-cluster-exporter", &format!("#!/bin/sh\nexec {program} \"$@\"\n"));
-        for script in read_document("maintenance.md").split("```bash\n").skip(1) {
-            let script = script.split("```").next().expect("a block");
-            let name = script.lines().nth(1).and_then(|line| line.split(' ').nth(1)).expect("a name");
-            tools.add(name, script);
+        for (name, script) in list_documented_scripts() {
+            tools.add(&name, &script);
         }
         // What `systemctl restart` does on a machine of its own.
         let nodes =
@@ -133,8 +153,13 @@ fn documented_script_restarts_all_nodes_without_a_failed_command() {
     if !available(&server()) || !available("jq") {
         return;
     }
+    list_versions("rolling-restart").iter().for_each(|script| restart_all_nodes(script));
+}
+
+fn restart_all_nodes(script: &str) {
     let cluster = boot();
     let tools = Tools::new(&cluster);
+    tools.add("rolling-restart", script);
     let exporter = Arc::new(Exporter::start(&[cluster.primary(0)]));
     let pids: Vec<u32> = cluster.nodes().iter().map(|node| cluster.pid(node)).collect();
     let (observer, load) = (Observer::start(&exporter), LoadGenerator::start(cluster.nodes()));
@@ -161,8 +186,13 @@ fn documented_hook_hands_over_before_a_primary_stops() {
     if !available(&server()) {
         return;
     }
+    list_versions("wait-ok-to-stop").iter().for_each(|script| hand_over_with_hook(script));
+}
+
+fn hand_over_with_hook(script: &str) {
     let cluster = boot();
     let tools = Tools::new(&cluster);
+    tools.add("wait-ok-to-stop", script);
     let exporter = Exporter::start(&[cluster.primary(0)]);
     let node = cluster.primary(0);
     let is_replica = || cluster.cli(node, &["INFO", "replication"]).contains("role:slave");

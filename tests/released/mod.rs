@@ -19,6 +19,7 @@
 //! | `library/` | Rust code that uses its public items; `tests/released_library.rs` compiles it |
 //! | `log_messages.txt` | names of all log messages, since 0.3.0 |
 //! | `public_items.txt` | its public Rust items, since 0.4.0; `tests/public_items/` writes and reads it |
+//! | `scripts/` | the scripts of `docs/maintenance.md`, since 0.5.0; `tests/planned_restart_scenes/` runs them |
 //! | `settings.json` | the configurations of `tests/released/settings.yaml` that it accepted, and what they mean |
 //! | `state/` | state files and their format, since 0.4.0; `tests/checks/released_state/` writes and reads them |
 //! | `values.yaml` | all values of the Helm chart |
@@ -124,5 +125,9 @@ fn write_directory_of_this_version() {
     deployment::write(new.path());
     flags::write(new.path());
     log_messages::write(new.path());
+    fs::create_dir(new.path().join("scripts")).unwrap();
+    for (name, script) in crate::planned_restart_scenes::scripts::list_documented_scripts() {
+        fs::write(new.path().join("scripts").join(name), script).unwrap();
+    }
     fs::rename(new.keep(), version).unwrap();
 }

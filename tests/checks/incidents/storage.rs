@@ -93,9 +93,8 @@ fn frozen_file_with_incidents_opens_whole() {
     assert_eq!(Vec::from_iter(all.iter().map(|it| &it["failed_requests"]["at_least"])), [2400, 16_500]);
 }
 
-#[test]
-#[ignore = "writes tests/released/state-1-incidents.json, once"]
-fn write_sample_with_incidents() {
+/// A history with two incidents: an outage during which the exporter restarts, and refused writes that still last.
+pub(in crate::checks) fn watch_two_incidents() -> Timeline {
     let mut shop = Shop::open();
     shop.healthy = shop.healthy.clone().setting("m1", "timeout", "7");
     shop.serve(2);
@@ -104,6 +103,5 @@ fn write_sample_with_incidents() {
     shop.lose_cluster(6);
     shop.serve(70);
     shop.fill_memory(16);
-    assert!(!std::fs::exists(SAMPLE).unwrap(), "{SAMPLE} exists: a released format never changes");
-    std::fs::write(SAMPLE, save(&shop.traffic.timeline)).unwrap();
+    shop.traffic.timeline
 }

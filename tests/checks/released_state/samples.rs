@@ -8,6 +8,7 @@ use redis_cluster_exporter::model::cluster_view::SeedAddress;
 use redis_cluster_exporter::model::node_snapshot::KeyCount;
 
 use super::{LAST_MINUTE, cluster_at, poll_minute, seeds};
+use crate::checks::incidents::storage::watch_two_incidents;
 use crate::checks::timeline::{Timeline, failed, restarted, with_keys};
 use crate::common::simulated_cluster::{Cluster, Link, Server};
 
@@ -15,6 +16,7 @@ use crate::common::simulated_cluster::{Cluster, Link, Server};
 pub(super) fn save_samples() -> BTreeMap<&'static str, Vec<u8>> {
     let timelines = [
         ("incidents", watch_incidents()),
+        ("incident_records", watch_two_incidents()),
         ("flush_and_stall", watch_flush_and_stall()),
         ("membership", watch_membership()),
         ("keys_and_migration", watch_keys_and_migration()),

@@ -86,6 +86,12 @@ fn released_files_fill_every_tracker_and_have_every_kind_of_event() {
     }
 }
 
+#[test]
+fn samples_for_the_next_release_hold_incidents() {
+    let samples = save_samples();
+    assert!(is_filled(&parse(&samples["incident_records"])["state"]["incidents"]));
+}
+
 /// A released version ignores unknown fields. But it discards the whole file for a missing field, for another type, and for an
 /// unknown variant, such as a new kind of event.
 #[test]
