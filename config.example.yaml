@@ -43,6 +43,15 @@ defaults:
   # poll.timeout for the password. Under the systemd unit, the program has the same restrictions as the exporter: it cannot
   # read home directories, and most of the file system is read-only.
   #password_command: [/usr/local/bin/print-token, --user, monitor]
+  # How the person on call runs the commands that findings print. See docs/repair.md.
+  #operator:
+    # The ACL user whose password that person puts into REDISCLI_AUTH. Printed commands name this user. Without a name, they
+    # log in as the user `default`.
+    #username: admin
+    # The words that start redis-cli, in the commands that people read. If they end with `--`, the name of the program follows.
+    #redis_cli: kubectl exec -it -n shop redis-0 --
+    # The words that start the exporter, in the same way. Neither key changes the commands in JSON.
+    #exporter: kubectl exec -it -n monitoring deploy/redis-cluster-exporter --
   # Whether connections to the servers use TLS: true, false, or the keys below. `tls: true` is enough if the system trusts the
   # certificate authority of the servers. Seeds with rediss:// or valkeys:// turn TLS on, too. If the key has no value, the
   # exporter warns and tries TLS. It then uses plain text only if the servers do not use TLS and no user or password is

@@ -65,7 +65,7 @@ pub fn load(sources: &Sources) -> Result<Config, ConfigErrors> {
     let mut report = errors::Report::default();
     let (file, mut values) = read_values(sources, &mut report)?;
     let raw = read::read(&mut values, "", &mut report);
-    let mut config = validate::validate(raw, sources.state_directory(), &mut report);
+    let mut config = validate::validate(raw, sources, &mut report);
     misplaced_keys::explain_misplaced_keys(&mut report);
     config.warnings = origins::locate_errors(report, file.as_ref(), sources.given_keys())?;
     if let Some(file) = &config.web.config_file {

@@ -23,6 +23,8 @@ pub mod info;
 pub mod log_message;
 pub mod migration;
 pub mod node_snapshot;
+#[doc(hidden)]
+pub mod operator;
 pub mod persistence;
 pub(crate) mod plural;
 pub mod reply;

@@ -71,6 +71,7 @@ pub(super) struct RawCluster {
     #[serde(deserialize_with = "units::text")]
     pub(super) password_file: Option<PathBuf>,
     pub(super) password_command: Option<Vec<Text>>,
+    pub(super) operator: Keys<RawOperator>,
     pub(super) tls: TlsKey,
     pub(super) address_map: BTreeMap<String, Text>,
     #[serde(deserialize_with = "units::switch")]
@@ -91,6 +92,17 @@ pub(super) struct RawCluster {
     pub(super) connection_probes: Option<bool>,
     #[serde(deserialize_with = "units::switch")]
     pub(super) name_lookups: Option<bool>,
+}
+
+#[derive(Default, serde::Deserialize)]
+#[serde(deny_unknown_fields, default)]
+pub(super) struct RawOperator {
+    #[serde(deserialize_with = "units::text")]
+    pub(super) username: Option<String>,
+    #[serde(deserialize_with = "units::text")]
+    pub(super) redis_cli: Option<String>,
+    #[serde(deserialize_with = "units::text")]
+    pub(super) exporter: Option<String>,
 }
 
 #[derive(Default, serde::Deserialize)]

@@ -66,6 +66,12 @@ impl Sources {
         !self.seeds.is_empty() || self.config_file().is_some() || has_seeds_variable
     }
 
+    /// The absolute path of the configuration file, unless seeds replace its clusters.
+    pub(super) fn find_file_of_clusters(&self) -> Option<PathBuf> {
+        let is_replaced = self.given_keys().keys().any(|key| key.starts_with(CLUSTER));
+        self.config_file().filter(|_| !is_replaced).and_then(|file| std::path::absolute(file).ok())
+    }
+
     /// The directory of systemd credentials, where relative names of files with secrets begin.
     pub(super) fn credentials_directory(&self) -> Option<PathBuf> {
         self.environment.get("CREDENTIALS_DIRECTORY").filter(|path| !path.is_empty()).map(PathBuf::from)

@@ -4,7 +4,7 @@ mod cluster;
 mod warnings;
 
 use std::collections::BTreeSet;
-use std::path::PathBuf;
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -13,21 +13,23 @@ use config::Value;
 use super::errors::Report;
 use super::raw::{RawCluster, RawConfig, RawPoll, RawShard};
 use super::read::read;
-use super::{Cluster, Config, ExporterShard, Poll, Web};
+use super::{Cluster, Config, ExporterShard, Poll, Sources, Web};
 
 /// Shortest interval of the polls.
 const SHORTEST_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Makes a configuration, which is only valid if the report has no errors afterwards.
-pub(super) fn validate(raw: RawConfig, state_directory: Option<PathBuf>, report: &mut Report) -> Config {
+pub(super) fn validate(raw: RawConfig, sources: &Sources, report: &mut Report) -> Config {
     let poll = poll(&raw.poll.0, report);
-    let mut clusters = clusters(raw.defaults, raw.clusters, report);
+    let mut clusters =
+        clusters(raw.defaults, raw.clusters, sources.find_file_of_clusters().as_deref(), report);
     let shard = shard(&raw.shard.0, report);
     let watched =
         clusters.iter().map(Arc::as_ref).enumerate().filter(|(_, cluster)| shard.watches(&cluster.name));
     warnings::add_warnings(watched, report);
     clusters.retain(|cluster| shard.watches(&cluster.name));
-    let storage_path = raw.storage.0.path.or(state_directory).filter(|path| !path.as_os_str().is_empty());
+    let storage_path =
+        raw.storage.0.path.or(sources.state_directory()).filter(|path| !path.as_os_str().is_empty());
     let web = web(raw.web.0, report);
     Config { poll, clusters, shard, web, log: raw.log.0, warnings: Vec::new(), storage_path }
 }
@@ -65,7 +67,12 @@ fn poll(raw: &RawPoll, report: &mut Report) -> Poll {
     poll
 }
 
-fn clusters(mut defaults: Value, raw: Vec<Value>, report: &mut Report) -> Vec<Arc<Cluster>> {
+fn clusters(
+    mut defaults: Value,
+    raw: Vec<Value>,
+    file: Option<&Path>,
+    report: &mut Report,
+) -> Vec<Arc<Cluster>> {
     let shared: RawCluster = read(&mut defaults, "defaults", report);
     let mut section = report.section("defaults");
     if shared.name.is_some() {
@@ -85,7 +92,7 @@ fn clusters(mut defaults: Value, raw: Vec<Value>, report: &mut Report) -> Vec<Ar
         let path = format!("clusters[{n}]");
         let raw = read(&mut raw, &path, report);
         let mut section = report.section(path);
-        let cluster = cluster::validate(raw, &mut section);
+        let cluster = cluster::validate(raw, file, &mut section);
         if !cluster.name.is_empty() && !names.insert(Arc::clone(&cluster.name)) {
             section.invalid("name", "taken by another cluster");
         }

@@ -30,6 +30,7 @@ use super::address::Target;
 use super::cluster_nodes::{NodeId, NodeRow, NodeTable, Role};
 use super::errors::{ErrorCause, QueryError};
 use super::node_snapshot::{ConnectedReplica, NodeSnapshot};
+use super::operator::Operator;
 use super::service::ServiceFacts;
 use super::time::{MonotonicTime, OwnPause, WallClock, WallTime};
 use tls_options::TlsOptions;
@@ -86,6 +87,8 @@ pub struct ClusterView {
     pub(crate) out_of_files: Vec<QueryError>,
     /// What printed commands need for TLS. Empty unless they are printed on the machine that has the files.
     pub(crate) tls_options: TlsOptions,
+    /// How people run printed commands.
+    pub(crate) operator: Arc<Operator>,
     /// Whether the replies are from pasted text. A member without a snapshot has not failed to reply then.
     pub(crate) is_pasted: bool,
     /// The ids, ascending, with their indices in `members`.

@@ -12,7 +12,10 @@ pub use crate::released::service_actions::{Action, find_action};
 pub use replacements::Replacement;
 pub use table::{SELF_HOSTED, SERVICES};
 
+use std::sync::Arc;
+
 use super::cluster_labels::ClusterLabels;
+use super::operator::Operator;
 use super::units;
 
 /// A managed service, or a server that is not Redis or Valkey: a row of [`SERVICES`].
@@ -102,6 +105,9 @@ pub struct ServiceSettings {
     /// Keys `owner` and `environment`: who runs the cluster, and for what.
     #[doc(hidden)]
     pub labels: ClusterLabels,
+    /// Key `operator`: how people run printed commands.
+    #[doc(hidden)]
+    pub operator: Arc<Operator>,
 }
 
 /// Facts about the servers of a cluster. Keys of `service_facts:`; an absent key has the value that holds for the service.

@@ -1,7 +1,7 @@
 //! Validation of one cluster, which has been merged over the defaults already.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use secrecy::{ExposeSecret, SecretString};
@@ -18,13 +18,18 @@ use crate::model::address::{Address, Target};
 use crate::model::check_limits::Expect;
 use crate::model::cluster_labels::ClusterLabels;
 use crate::model::control_characters::is_misleading;
+use crate::model::operator::Operator;
 use crate::model::service::ServiceSettings;
 use crate::model::units::{Text, quote_value};
 
 /// Longest name of a cluster, of its owner and of its environment, in bytes.
 const LONGEST_NAME: usize = 128;
 
-pub(super) fn validate(mut raw: RawCluster, section: &mut Section<'_>) -> Cluster {
+/// Longest value of a key below `operator`, in bytes. Each printed command repeats it.
+const LONGEST_CALL: usize = 200;
+
+/// Validates a cluster. `file` is the configuration file, if the cluster is from there.
+pub(super) fn validate(mut raw: RawCluster, file: Option<&Path>, section: &mut Section<'_>) -> Cluster {
     let mut seeds: Vec<Seed> = raw.seeds.drain(..).flatten().collect();
     if seeds.is_empty() {
         section.inconsistent("seeds", "missing: wanted at least one address such as 10.0.0.1:6379");
@@ -40,8 +45,16 @@ pub(super) fn validate(mut raw: RawCluster, section: &mut Section<'_>) -> Cluste
             .invalid("service_facts.maxmemory_ratio", format!("{ratio}: wanted more than 0 and at most 1"));
     }
     let seed_hosts = seeds.iter().filter_map(|seed| seed.target.host()).map(str::to_owned).collect();
+    let name = name(section, raw.name);
+    let operator = Operator {
+        username: command_part(section, "operator.username", raw.operator.0.username),
+        redis_cli: command_part(section, "operator.redis_cli", raw.operator.0.redis_cli),
+        exporter: command_part(section, "operator.exporter", raw.operator.0.exporter),
+        configuration: file.map(|file| (file.to_owned(), Arc::clone(&name))),
+        needs_login: credentials.password.is_some() || credentials.password_command.is_some(),
+    };
     Cluster {
-        name: name(section, raw.name),
+        name,
         credentials,
         address_map: address_map(section, raw.address_map),
         prefer_hostnames: raw.prefer_hostnames,
@@ -56,6 +69,7 @@ pub(super) fn validate(mut raw: RawCluster, section: &mut Section<'_>) -> Cluste
                 owner: label(section, "owner", raw.owner),
                 environment: label(section, "environment", raw.environment),
             },
+            operator: Arc::new(operator),
         },
         tls,
         expect: raw.expect.0,
@@ -91,6 +105,18 @@ fn label(section: &mut Section<'_>, key: &str, value: Option<String>) -> Option<
         section.invalid(key, wanted);
     }
     Some(value.into())
+}
+
+/// A part of printed commands. People paste it, so it must be what it looks like. Backquotes would end the code in a notification.
+fn command_part(section: &mut Section<'_>, key: &str, value: Option<String>) -> Option<String> {
+    let value = value?.trim().to_owned();
+    if value.is_empty() || value.len() > LONGEST_CALL || value.contains(|c| is_misleading(c) || c == '`') {
+        let wanted = format!(
+            "wanted 1 to {LONGEST_CALL} bytes on one line, without control characters and backquotes"
+        );
+        section.invalid(key, wanted);
+    }
+    Some(value)
 }
 
 fn credentials(section: &mut Section<'_>, raw: &RawCluster, seeds: &mut [Seed]) -> Credentials {

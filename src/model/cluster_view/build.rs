@@ -65,6 +65,7 @@ fn fill_view(
     snapshots.retain(|snapshot| snapshot.id().is_none_or(|id| membership.ids.contains(&id)));
     let duplicates = remove_duplicates(translator, &mut snapshots, previous);
     view.facts = determine_facts(service, &snapshots, previous);
+    view.operator = Arc::clone(&service.operator);
     view.non_members = membership.non_members;
     view.is_other_cluster = membership.is_other_cluster;
     let ranked = rank_tables(&snapshots);
