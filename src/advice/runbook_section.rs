@@ -12,6 +12,7 @@
 //! | `*[reconnects nodes]*` | can end a partition, and thereby a split brain |
 //! | `*[action: NAME]*` | is done by hand, and programs know it by this name |
 //! | `*[must succeed]*` | proves something without which the later steps can do harm |
+//! | `*[outlasts the finding]*` | must still be done when the finding has closed |
 //! | `*[ends the list]*` | is the last one, because the later steps cannot work yet |
 //!
 //! A paragraph that begins with `**Last resort:**` ends the steps of a situation. A second list follows it.
@@ -42,6 +43,7 @@ pub(super) struct StepTemplate<'a> {
     pub(super) reconnects_nodes: bool,
     pub(super) action: Option<&'a str>,
     pub(super) must_succeed: bool,
+    pub(super) outlasts_finding: bool,
     pub(super) ends_list: bool,
 }
 
@@ -94,6 +96,8 @@ impl<'a> StepTemplate<'a> {
                 step.action = Some(name);
             } else if mark == "must succeed" {
                 step.must_succeed = true;
+            } else if mark == "outlasts the finding" {
+                step.outlasts_finding = true;
             } else if mark == "ends the list" {
                 step.ends_list = true;
             } else {

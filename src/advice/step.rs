@@ -33,6 +33,8 @@ pub struct MarkedStep {
     pub(crate) action: Option<HostAction>,
     /// Whether the later steps may be followed only if all its commands have succeeded.
     pub(crate) must_succeed: bool,
+    /// Whether it must still be done when the finding has closed, such as a restore or setting a value back.
+    pub(crate) outlasts_finding: bool,
     /// The procedures that it belongs to, the outermost first.
     pub(crate) procedures: Vec<&'static str>,
     /// The position of the step in the runbook that it comes from. The steps of a procedure are shown or withheld together.
@@ -46,6 +48,7 @@ impl MarkedStep {
             endangered: Vec::new(),
             action: None,
             must_succeed: false,
+            outlasts_finding: false,
             procedures: Vec::new(),
             operation,
         }

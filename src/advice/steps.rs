@@ -142,6 +142,7 @@ impl<'a> StepList<'a> {
         self.save_first(template, &endangered);
         let first = self.steps.len();
         self.call(call.name, &call.arguments, roles, &text);
+        self.steps[first..].iter_mut().for_each(|step| step.outlasts_finding |= template.outlasts_finding);
         if let Some(step) = self.steps.get_mut(first) {
             step.endangered.extend(endangered.iter().map(|node| node.id));
         }
@@ -191,6 +192,7 @@ impl<'a> StepList<'a> {
         }
         self.save_first(template, &endangered);
         marked.must_succeed = template.must_succeed;
+        marked.outlasts_finding = template.outlasts_finding;
         marked.action = template.action.map(|name| self.record_action(name, template, roles));
         self.has_ended = template.ends_list;
         self.steps.push(marked);
