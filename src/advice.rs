@@ -6,12 +6,13 @@
 //! steps that can delete that copy.
 
 mod causes;
+mod command_lines;
 mod placeholders;
-mod procedure_commands;
 mod procedures;
 mod replacements;
 mod runbook_section;
 mod step;
+mod step_list;
 mod steps;
 
 use pulldown_cmark::{Event, Parser};
@@ -21,7 +22,7 @@ use crate::model::cluster_view::ClusterView;
 use crate::model::finding::Finding;
 
 pub use causes::{Causes, RootCause};
-pub(crate) use procedure_commands::{write_handover, write_wait_for_demotion};
+pub(crate) use command_lines::Reader;
 pub(crate) use procedures::to_anchor;
 pub(crate) use step::is_caution;
 pub use step::{ShellCommand, Step};
@@ -32,7 +33,7 @@ pub use {
     steps::{find_last_resort, find_marked_steps},
 };
 
-/// Returns the steps for a finding, whether another one explains it or not.
+/// Returns the steps for a finding, whether another one explains it or not. Their commands are those of the JSON API.
 pub fn find_steps(check_result: &CheckResult, finding: &Finding, view: &ClusterView) -> Vec<Step> {
     find_marked_steps(check_result, finding, view).into_iter().map(|marked| marked.step).collect()
 }
@@ -45,4 +46,9 @@ pub fn to_plain_text(markdown: &str) -> String {
         _ => String::new(),
     });
     texts.collect()
+}
+
+/// Whether any of these steps has a command to run.
+pub(crate) fn has_commands(steps: &[MarkedStep]) -> bool {
+    steps.iter().flat_map(|marked| &marked.step.commands).any(|command| !command.line.is_empty())
 }

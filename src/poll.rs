@@ -143,7 +143,7 @@ impl Poller {
             blocked_client_reader: BlockedClientReader::default(),
             slow_log_reader: SlowLogReader::default(),
             problem_log: ProblemLog::default(),
-            tls_options: TlsOptions::default(),
+            tls_options: local_commands::list_remote_options(cluster),
             hot_slot_reader: HotSlotReader::new(poll_settings.slow_interval, connector),
         }
     }

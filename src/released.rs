@@ -1,6 +1,7 @@
 //! What exists only so that code which was written against a released version of the library still compiles. The exporter itself
 //! uses none of it.
 
+mod command_lines;
 pub(crate) mod exporter_metrics;
 pub(crate) mod model;
 pub(crate) mod poll_result;

@@ -268,6 +268,7 @@ impl Trackers {
                 persistence: states.persistence_seen_at,
                 followed_directions: states.directions_followed_at,
                 changed_settings: states.changed_settings,
+                replicated: states.replicated,
                 separate_clusters: Arc::clone(&self.separate_clusters.seen_at),
                 enlarged_buffers: self.settings.enlarged_buffers.clone(),
                 healthy_rates: self.healthy_rates.seen_at,

@@ -3,8 +3,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::command_lines::Reader;
 use super::step::{LastResort, MarkedStep, Step};
-use super::steps::{find_last_resort, find_marked_steps};
+use super::steps::{build_last_resort, build_steps, find_marked_steps};
 use crate::checks::CheckResult;
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::ClusterView;
@@ -104,10 +105,20 @@ impl<'a> Causes<'a> {
         steps.iter().find_map(|step| self.find_guard_of(step, check_result))
     }
 
-    /// Returns the steps for a finding. A warning stands in place of those that can delete a copy which another check guards.
+    /// Returns the steps for a finding as people read them.
     #[doc(hidden)]
     pub fn find_safe_steps(&self, check_result: &CheckResult, finding: &Finding) -> Vec<MarkedStep> {
-        let steps = find_marked_steps(check_result, finding, self.view);
+        self.find_steps_for(Reader::Person, check_result, finding)
+    }
+
+    /// Returns the steps for a finding. A warning stands in place of those that can delete a copy which another check guards.
+    pub(crate) fn find_steps_for(
+        &self,
+        reader: Reader,
+        check_result: &CheckResult,
+        finding: &Finding,
+    ) -> Vec<MarkedStep> {
+        let steps = build_steps(check_result.check, finding, self.view, reader);
         if is_never_withheld(check_result, finding) {
             return steps;
         }
@@ -140,13 +151,20 @@ impl<'a> Causes<'a> {
             .collect()
     }
 
+    /// Returns the way out if the steps of a finding cannot be followed, as people read it.
+    #[doc(hidden)]
+    pub fn find_last_resort(&self, check_result: &CheckResult, finding: &Finding) -> Option<LastResort> {
+        self.find_last_resort_for(Reader::Person, check_result, finding)
+    }
+
     /// Returns the way out if the steps of a finding cannot be followed.
-    pub(crate) fn find_last_resort(
+    pub(crate) fn find_last_resort_for(
         &self,
+        reader: Reader,
         check_result: &CheckResult,
         finding: &Finding,
     ) -> Option<LastResort> {
-        find_last_resort(check_result, finding, self.view)
+        build_last_resort(check_result.check, finding, self.view, reader)
     }
 
     /// Returns the check that explains a finding.

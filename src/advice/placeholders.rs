@@ -2,27 +2,21 @@
 //!
 //! A placeholder is a word in capitals. Nodes have a role: `REPLICA` is the name of a node in a text, and in a command it has
 //! `REPLICA_HOST`, `REPLICA_PORT` and `REPLICA_ID`. The node that the finding is about is `NODE` with `HOST`, `PORT` and
-//! `NODE_ID`; `ADDRESS` is both, with an IPv6 address in brackets. `ANY_HOST` and `ANY_PORT` lead to any node that replies. For
-//! `CLUSTER MEET`, which takes no host names, nodes have `REPLICA_IP`, `REPLICA_ANNOUNCED_PORT` and `REPLICA_BUS_PORT`. Servers
-//! that are not in the cluster have only a host and a port. `REPLICA_LIST` is the `host:port` of all nodes with the role, for a
-//! loop. Other placeholders are words that the check sets.
+//! `NODE_ID`; `ADDRESS` is both, with an IPv6 address in brackets. `ANY_HOST` and `ANY_PORT` lead to any node that replies. The
+//! address at which peers reach a node is `REPLICA_IP` with `REPLICA_ANNOUNCED_PORT` and `REPLICA_BUS_PORT`. `REPLICA_FILE` is the
+//! name of a file for its keys. Servers that are not in the cluster have only a host and a port. Other placeholders are words that
+//! the check sets.
 //!
 //! A command is repeated if a placeholder in it stands for several values, and left out if no node has the role. A step is left
 //! out if its text names such a role, or none of its commands remains.
 //!
 //! Each value is one quoted word of the shell. So in a command no placeholder may stand between quotes, except for an id.
 
-use std::net::IpAddr;
-
-use super::step::ShellCommand;
 use crate::model::address::Target;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::control_characters::replace_control_characters;
 use crate::model::finding::{Finding, Placeholder};
 use crate::model::shell_quote::quote_for_shell;
-
-/// Separates a command from what to know about it.
-const COMMENT: &str = "  # ";
 
 /// The role of the node that a finding is about.
 const SUBJECT: &str = "NODE";
@@ -31,7 +25,7 @@ const SUBJECT: &str = "NODE";
 const ANY: &str = "ANY";
 
 /// What a command can contain of a node: the endings of the placeholders. `PORT` comes after those that end with it.
-const NODE_FIELDS: [&str; 7] = ["ADDRESS", "HOST", "ANNOUNCED_PORT", "BUS_PORT", "PORT", "ID", "IP"];
+const NODE_FIELDS: [&str; 8] = ["FILE", "ADDRESS", "HOST", "ANNOUNCED_PORT", "BUS_PORT", "PORT", "ID", "IP"];
 
 /// Whether a text names a role that no node has.
 pub(super) fn lacks_a_node(text: &str, finding: &Finding) -> bool {
@@ -95,40 +89,28 @@ fn to_code(text: &str) -> String {
     format!("`{}`", replace_control_characters(text).replace('`', "'"))
 }
 
-/// Fills in a command line. It is repeated for each value of its placeholders; none is left if a role has no node.
-pub(super) fn fill_in_command(template: &str, finding: &Finding, view: &ClusterView) -> Vec<ShellCommand> {
-    let (line, comment) = template.split_once(COMMENT).unwrap_or((template, ""));
-    let comment = fill_in_text(comment, finding, view).replace('`', "");
-    let (mut repetitions, mut is_needed) = (1, true);
-    replace_words(line, |word| {
+/// How often a command with these words is needed: once for each value of its placeholders, and never if a role has no node.
+pub(super) fn count_repetitions(words: &[&str], finding: &Finding, view: &ClusterView) -> usize {
+    let mut repetitions = 1;
+    for word in words.iter().flat_map(|word| word.split(ends_word)) {
+        if has_no_node(word, finding) {
+            return 0;
+        }
         repetitions = repetitions.max(find_values(word, finding, view).len());
-        is_needed &= !has_no_node(word, finding);
-        None
-    });
-    if !is_needed {
-        return Vec::new();
     }
-    let mut commands = Vec::new();
-    for index in 0..repetitions {
-        let line = replace_words(line, |word| {
-            let values = find_values(word, finding, view);
-            values.get(index).or(values.last()).cloned()
-        });
-        commands.push(ShellCommand { line: with_connection_options(&line, view), comment: comment.clone() });
-    }
-    commands
+    repetitions
 }
 
-/// Lets `redis-cli` use TLS where the servers need it, and sockets where the host is the path of one.
-pub(super) fn with_connection_options(line: &str, view: &ClusterView) -> String {
-    let redis_cli = view.redis_cli();
-    let line = line.replace("redis-cli -h", &format!("{redis_cli} -h"));
-    let line = line.replace("redis-cli --cluster", &format!("{redis_cli} --cluster"));
-    line.replace(&format!("{redis_cli} -h {SOCKET}"), "redis-cli -s ").replace(&format!(" -p {SOCKET}"), "")
+/// Fills in a word of a command, for the repetition with this index.
+pub(super) fn fill_in_word(word: &str, index: usize, finding: &Finding, view: &ClusterView) -> String {
+    replace_words(word, |word| {
+        let values = find_values(word, finding, view);
+        values.get(index).or(values.last()).cloned()
+    })
 }
 
 /// Marks the path of a socket in place of a host, and the missing port.
-const SOCKET: &str = "unix:";
+pub(super) const SOCKET: &str = "unix:";
 
 /// Replaces the words of a text for which there is a value.
 fn replace_words(text: &str, mut find_value: impl FnMut(&str) -> Option<String>) -> String {
@@ -151,14 +133,10 @@ pub(super) fn find_values(word: &str, finding: &Finding, view: &ClusterView) -> 
             return words.clone();
         }
     }
-    if let Some(role) = word.strip_suffix("_LIST") {
-        let addresses = find_nodes(role, finding, view).into_iter().filter_map(format_for_loop);
-        return vec![Vec::from_iter(addresses).join(" ")];
-    }
     let Some(field) = NODE_FIELDS.into_iter().find(|field| word.ends_with(field)) else { return Vec::new() };
     let role = match word.strip_suffix(field).unwrap_or_default() {
-        // `ID` alone is a part of commands.
-        "" if field == "ID" => return Vec::new(),
+        // `ID` alone is a part of commands, and the reader fills in `FILE`.
+        "" if field == "ID" || field == "FILE" => return Vec::new(),
         "" => SUBJECT,
         role => match role.strip_suffix('_') {
             Some(role) => role,
@@ -175,7 +153,7 @@ pub(super) fn find_values(word: &str, finding: &Finding, view: &ClusterView) -> 
 }
 
 /// Whether a placeholder belongs to a role that no node has.
-fn has_no_node(word: &str, finding: &Finding) -> bool {
+pub(super) fn has_no_node(word: &str, finding: &Finding) -> bool {
     if finding.placeholders.iter().any(|(name, _)| *name == word) {
         return false;
     }
@@ -205,19 +183,11 @@ pub(super) fn find_nodes<'a>(role: &str, finding: &Finding, view: &'a ClusterVie
     }
 }
 
-/// Host and port of a node as one word. An IPv6 address has no brackets, so that the shell can split the word at its last colon.
-fn format_for_loop(member: &Member) -> Option<String> {
-    let address = match member.replies_at()? {
-        Target::Tcp(address) => address,
-        Target::Unix(_) => member.announced_address.as_ref()?,
-    };
-    Some(quote_for_shell(&format!("{}:{}", address.host, address.port)).into_owned())
-}
-
 fn read_field(member: &Member, field: &str, view: &ClusterView) -> Option<String> {
     match field {
         "ID" => Some(member.id.to_string()),
-        "IP" => member.current_address().map(|address| to_ip_address(&address.host)),
+        "IP" => member.current_address().map(|address| quote_for_shell(&address.host).into_owned()),
+        "FILE" => Some(name_file(member)),
         "ANNOUNCED_PORT" => member.current_address().map(|address| address.port.to_string()),
         "BUS_PORT" => {
             let own_row = member.cluster_nodes().and_then(|reply| reply.own_row());
@@ -241,11 +211,7 @@ fn read_target(target: &Target, field: &str) -> Option<String> {
     }
 }
 
-/// The word for an IP address. Some nodes announce a host name in its place: the shell looks that up.
-fn to_ip_address(host: &str) -> String {
-    let word = quote_for_shell(host);
-    match host.parse::<IpAddr>() {
-        Ok(_) => word.into_owned(),
-        Err(_) => format!("\"$(getent ahosts {word} | awk '{{print $1; exit}}')\""),
-    }
+/// The name of the file for the keys of a node. The epoch keeps it apart from that of an earlier failover.
+pub(super) fn name_file(member: &Member) -> String {
+    format!("keys-{:.8}-{}.resp", member.id.to_string(), member.config_epoch)
 }

@@ -6,8 +6,8 @@
 
 mod copies;
 mod promotions;
+mod returns;
 mod settings;
-mod slots;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
@@ -19,16 +19,17 @@ use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member, Presence};
 use crate::model::finding::Finding;
 
-pub(super) use copies::find_next_primaries;
-
 /// The page with the steps of all procedures, in Markdown.
 #[doc(hidden)]
 pub const PROCEDURES_PAGE: &str =
     include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/runbooks/procedures.md"));
 
-/// The procedures on which later steps depend.
+/// The procedures that are called without a step of a runbook, or on which later steps depend.
 pub(super) const SAVE_A_COPY: &str = "save-a-copy";
 pub(super) const HOLD_BACK_SYNCS: &str = "hold-back-full-syncs";
+pub(super) const CHANGE_SETTING: &str = "change-a-setting";
+pub(super) const REPAIR_DISK: &str = "repair-a-disk";
+pub(super) const REPLACE: &str = "replace-a-node";
 pub(super) const PROMOTE: &str = "promote-a-replica";
 pub(super) const TAKE_OVER: &str = "promote-without-an-election";
 pub(super) const RESTORE_KEYS: &str = "restore-keys";
@@ -37,29 +38,36 @@ pub(super) const RESTORE_KEYS: &str = "restore-keys";
 pub(super) struct Procedure {
     /// The anchor of its heading.
     pub(super) name: &'static str,
-    /// Returns the roles and words for its steps. The steps are repeated for each element.
-    pub(super) assign_roles: fn(&Call<'_>) -> Vec<Finding>,
+    /// Returns the roles and words for its steps.
+    pub(super) assign_roles: fn(&Call<'_>) -> Finding,
 }
 
 static PROCEDURES: &[Procedure] = &[
-    Procedure { name: "save-to-disk", assign_roles: copies::save_to_disk },
+    Procedure { name: "save-to-disk", assign_roles: |call| call.name_nodes("SAVING") },
     Procedure { name: SAVE_A_COPY, assign_roles: copies::save_copy },
     Procedure { name: "save-a-silent-node-on-its-host", assign_roles: copies::save_on_host },
+    Procedure { name: RESTORE_KEYS, assign_roles: copies::restore },
     Procedure { name: HOLD_BACK_SYNCS, assign_roles: settings::hold_back_syncs },
     Procedure { name: "allow-full-syncs", assign_roles: settings::allow_syncs },
-    Procedure { name: "change-a-setting", assign_roles: settings::change_setting },
-    Procedure { name: "resume-a-primary", assign_roles: copies::resume_primary },
-    Procedure { name: "start-a-primary", assign_roles: copies::start_primary },
-    Procedure { name: "bring-back-a-node", assign_roles: copies::bring_back },
-    Procedure { name: "let-a-node-rejoin", assign_roles: copies::rejoin },
+    Procedure { name: CHANGE_SETTING, assign_roles: settings::change_setting },
+    Procedure { name: REPAIR_DISK, assign_roles: returns::repair_disk },
+    Procedure { name: "resume-a-primary", assign_roles: promotions::resume_primary },
+    Procedure { name: "start-a-primary", assign_roles: |call| call.name_nodes("STOPPED") },
+    Procedure { name: "bring-back-a-node", assign_roles: returns::bring_back },
+    Procedure { name: "let-a-node-rejoin", assign_roles: returns::rejoin },
+    Procedure { name: REPLACE, assign_roles: returns::replace },
     Procedure { name: PROMOTE, assign_roles: promotions::promote },
     Procedure { name: TAKE_OVER, assign_roles: promotions::take_over },
     Procedure { name: "hand-over", assign_roles: promotions::hand_over },
     Procedure { name: "take-the-keys-back-from-a-replica", assign_roles: promotions::take_keys_back },
-    Procedure { name: RESTORE_KEYS, assign_roles: copies::restore },
-    Procedure { name: "close-an-open-slot", assign_roles: slots::close_slots },
+    Procedure { name: "close-an-open-slot", assign_roles: close_slots },
     Procedure { name: "give-up-a-shard", assign_roles: promotions::give_up_shard },
 ];
+
+/// The arguments are the owner of the slots, and the primary that gets them.
+fn close_slots(call: &Call<'_>) -> Finding {
+    call.name_nodes("OWNER").with_nodes("TARGET", call.nodes(1))
+}
 
 /// The steps of each section of the page, by its anchor.
 static STEPS: LazyLock<BTreeMap<String, Vec<StepTemplate<'static>>>> = LazyLock::new(|| {
@@ -85,12 +93,42 @@ pub(crate) fn to_anchor(heading: &str) -> String {
 /// What the earlier steps of a list have done.
 #[derive(Default)]
 pub(super) struct Progress {
-    /// The nodes of which there is a copy, as they were before any step.
+    /// The nodes of which there is a copy.
     pub(super) saved: BTreeSet<NodeId>,
+    /// The nodes whose keys are in a file of `repair save` that no step has restored yet.
+    pub(super) files: Vec<NodeId>,
+    /// Whether files of a server were copied that no step has restored yet.
+    pub(super) has_copied_files: bool,
     /// The primaries that hold back full syncs.
     pub(super) holding: BTreeSet<NodeId>,
+    /// The nodes whose disk was repaired.
+    pub(super) repaired: BTreeSet<NodeId>,
     /// The nodes that were resumed, started or reconnected.
     pub(super) returned: BTreeSet<NodeId>,
+    /// The replicas that were promoted.
+    pub(super) promoted: BTreeSet<NodeId>,
+}
+
+impl Progress {
+    /// Returns the primaries that a node may copy when it is back. If the shard of a former primary is not known, as on servers
+    /// without shard ids, it can be any owner that was a replica before.
+    pub(super) fn find_next_primaries<'a>(&self, node: &'a Member, view: &'a ClusterView) -> Vec<&'a Member> {
+        let followed = std::iter::successors(Some(node), |node| view.primary_of(node));
+        let mut candidates = followed.take(view.members.len()).filter(|node| node.owns_slots());
+        let Some(owner) = candidates.next().or_else(|| view.owners().find(|owner| owner.shard == node.shard))
+        else {
+            let (promoted, others): (Vec<_>, Vec<_>) =
+                view.owners().filter(|owner| owner.is_up()).partition(|owner| owner.was_promoted());
+            return if promoted.is_empty() { others } else { promoted };
+        };
+        let successor = view.followers(owner.id).find(|replica| self.promoted.contains(&replica.id));
+        vec![successor.unwrap_or(owner)]
+    }
+
+    /// Whether a node replies, or does after the earlier steps.
+    pub(super) fn is_running(&self, node: &Member, view: &ClusterView) -> bool {
+        view.is_running(node) || self.returned.contains(&node.id)
+    }
 }
 
 /// The call of a procedure.
@@ -110,6 +148,11 @@ impl<'a> Call<'a> {
     fn nodes(&self, position: usize) -> Vec<&'a Member> {
         let role = self.arguments.get(position);
         role.map(|role| placeholders::find_nodes(role, self.caller, self.view)).unwrap_or_default()
+    }
+
+    /// Gives the nodes of the first argument a role.
+    fn name_nodes(&self, role: &'static str) -> Finding {
+        Finding::default().with_nodes(role, self.nodes(0))
     }
 
     /// The nodes of the first argument that can be reached this far.

@@ -1,38 +1,57 @@
-//! Replaces the steps that the users of a managed service cannot follow by the way of their provider.
+//! Replaces what a person cannot do on these servers: on a managed service by the way of the provider, and on servers without
+//! `CONFIG` by a change of their configuration file.
 
-use super::placeholders;
-use super::step::{MarkedStep, ShellCommand, Step};
+use super::command_lines::Command;
+use super::step::{HostAction, MarkedStep, ShellCommand, Step};
 use crate::model::cluster_view::ClusterView;
 
-/// Adds the provider's way for each command of a step that the service refuses. Returns whether there was any.
-pub(super) fn add_if_refused(steps: &mut Vec<MarkedStep>, original: &MarkedStep, view: &ClusterView) -> bool {
-    let mut is_refused = false;
-    for command in &original.step.commands {
-        // Who may not stop a server has no access to its host.
-        let line = if command.line.is_empty() { "SHUTDOWN" } else { &command.line };
-        if view.facts.refuses_recommended(line) {
-            is_refused = true;
-            add_replacement(steps, original, line, view);
-        }
-    }
-    is_refused
+/// What remains of the commands of a step, and the steps that stand in for the others.
+pub(super) struct Replaced {
+    pub(super) commands: Vec<ShellCommand>,
+    pub(super) steps: Vec<MarkedStep>,
 }
 
-/// Adds the provider's way to do what a refused command does, to the step with the same text if there is one.
-fn add_replacement(steps: &mut Vec<MarkedStep>, original: &MarkedStep, refused: &str, view: &ClusterView) {
-    let Some(replacement) = view.facts.replace(refused) else { return };
-    let command = replacement.shell_command.map(|line| ShellCommand {
-        line: placeholders::with_connection_options(&line, view),
-        comment: String::new(),
-    });
-    match steps.iter_mut().map(|marked| &mut marked.step).find(|step| step.text == replacement.text) {
-        None => {
-            let step = Step { text: replacement.text.to_owned(), commands: Vec::from_iter(command) };
-            steps.push(MarkedStep { step, ..original.clone() });
+/// Sorts the commands of a step into those that work on these servers, and replacements. A refused command that nothing replaces
+/// is left out.
+pub(super) fn replace_refused(original: &MarkedStep, commands: Vec<Command>, view: &ClusterView) -> Replaced {
+    let mut replaced = Replaced { commands: Vec::new(), steps: Vec::new() };
+    for command in commands {
+        match command.sends.filter(|sent| view.facts.refuses_command(sent)) {
+            None => replaced.commands.push(command.shell),
+            Some(sent) if view.facts.has_provider() => {
+                replaced.steps.extend(find_way_of_provider(original, &sent, view))
+            }
+            Some(sent) => replaced.steps.extend(find_way_without_config(original, &sent)),
         }
-        Some(step) => {
-            let new = command.filter(|command| !step.commands.contains(command));
-            step.commands.extend(new);
+    }
+    replaced
+}
+
+fn find_way_of_provider(original: &MarkedStep, sent: &str, view: &ClusterView) -> Option<MarkedStep> {
+    let replacement = view.facts.replace_command(sent)?;
+    let commands = replacement.shell_command.map(|line| ShellCommand { line, comment: String::new() });
+    let step = Step { text: replacement.text.to_owned(), commands: Vec::from_iter(commands) };
+    Some(MarkedStep { step, ..original.clone() })
+}
+
+fn find_way_without_config(original: &MarkedStep, sent: &str) -> Option<MarkedStep> {
+    let setting = sent.strip_prefix("CONFIG SET ")?.replace('`', "'");
+    let text = format!(
+        "Write `{setting}` into the configuration file of each node that needs it, because these servers have no `CONFIG` \
+         command. It applies after a restart, for which `ok-to-stop` names a safe moment."
+    );
+    let action = Some(HostAction { name: "configure", nodes: Vec::new() });
+    Some(MarkedStep { step: Step { text, commands: Vec::new() }, action, ..original.clone() })
+}
+
+/// Adds a replacement to a list, or only its commands if the list has a step with the same text.
+pub(super) fn add_once(steps: &mut Vec<MarkedStep>, new: MarkedStep) {
+    let Some(known) = steps.iter_mut().find(|known| known.step.text == new.step.text) else {
+        return steps.push(new);
+    };
+    for command in new.step.commands {
+        if !known.step.commands.contains(&command) {
+            known.step.commands.push(command);
         }
     }
 }

@@ -12,6 +12,8 @@
 //! | `*[reconnects nodes]*` | can end a partition, and thereby a split brain |
 //! | `*[action: NAME]*` | is done by hand, and programs know it by this name |
 //! | `*[must succeed]*` | proves something without which the later steps can do harm |
+//! | `*[sends COMMAND]*` | has an operation of `repair` that a managed service allows if it allows this Redis command |
+//! | `*[commands are a choice]*` | has commands that a person must decide on, which JSON leaves out |
 //! | `*[outlasts the finding]*` | must still be done when the finding has closed |
 //! | `*[ends the list]*` | is the last one, because the later steps cannot work yet |
 //!
@@ -43,6 +45,8 @@ pub(super) struct StepTemplate<'a> {
     pub(super) reconnects_nodes: bool,
     pub(super) action: Option<&'a str>,
     pub(super) must_succeed: bool,
+    pub(super) sends: Option<&'a str>,
+    pub(super) is_choice: bool,
     pub(super) outlasts_finding: bool,
     pub(super) ends_list: bool,
 }
@@ -79,6 +83,11 @@ pub(super) enum Endangered<'a> {
 }
 
 impl<'a> StepTemplate<'a> {
+    /// Whether it calls this procedure.
+    pub(super) fn calls(&self, name: &str) -> bool {
+        self.call.as_ref().is_some_and(|call| call.name == name)
+    }
+
     /// Parses the line of a step without its number. An unknown mark stays a part of the text.
     fn parse(line: &'a str) -> Self {
         let mut step = Self { text: line, ..Self::default() };
@@ -96,6 +105,10 @@ impl<'a> StepTemplate<'a> {
                 step.action = Some(name);
             } else if mark == "must succeed" {
                 step.must_succeed = true;
+            } else if let Some(command) = mark.strip_prefix("sends ") {
+                step.sends = Some(command);
+            } else if mark == "commands are a choice" {
+                step.is_choice = true;
             } else if mark == "outlasts the finding" {
                 step.outlasts_finding = true;
             } else if mark == "ends the list" {

@@ -64,7 +64,7 @@ pub(crate) struct HostAction {
     pub(crate) nodes: Vec<Arc<str>>,
 }
 
-/// The way out of an outage if a node or volume is gone permanently. It loses keys, so it is a decision and not a step.
+/// The way out if a node or volume is gone permanently. Only a person can know that, so it is a decision and not a step.
 #[derive(Clone, Debug)]
 pub struct LastResort {
     /// When to choose it and what it loses, in Markdown.

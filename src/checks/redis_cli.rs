@@ -1,25 +1,7 @@
 //! Command lines of `redis-cli` for the nodes of the cluster.
 
 use crate::checks::prelude::*;
-use crate::commands::CommandId;
 use crate::model::address::{Address, Target};
-
-/// Sets a word to the slots of a command `CLUSTER ADDSLOTSRANGE`, for each of its repetitions. Servers before Redis 7.0 do not
-/// have the command: they get `ADDSLOTS` with all slots.
-pub(super) fn with_slot_ranges(
-    context: &Context<'_>,
-    finding: Finding,
-    name: &'static str,
-    slots: impl IntoIterator<Item = SlotSet>,
-) -> Finding {
-    // Both commands are new in Redis 7.0.
-    let is_old = context.replying_nodes().any(|node| context.lacks_command(node, CommandId::ClusterLinks));
-    if !is_old {
-        return finding.with_words(name, slots.into_iter().map(|slots| slots.to_range_arguments()).collect());
-    }
-    let words = slots.into_iter().map(|slots| format!("$({})", slots.to_seq_commands()));
-    finding.with_words(name, words.collect()).with_word("ADDSLOTSRANGE", "ADDSLOTS")
-}
 
 /// A `redis-cli` command line for one node.
 pub(crate) fn format_redis_cli(context: &Context<'_>, member: &Member, command: &str) -> String {

@@ -1,4 +1,5 @@
-//! Shell commands that wait for a node. They have the form of the waits in the procedures: they end, and fail at their limit.
+//! The shell commands of plans that wait for a node, or start a handover. They end, and fail at their limit. Scripts read them, so
+//! their form must stay.
 
 use crate::checks::Context;
 use crate::checks::redis_cli::format_redis_cli;
@@ -15,4 +16,15 @@ pub(super) fn write_wait(context: &Context<'_>, node: &Member, seconds: u64, tes
 pub(super) fn scale_by_memory(seconds: u64, node: &Member) -> u64 {
     let bytes = node.snapshot.as_ref().and_then(|snapshot| snapshot.unsigned("used_memory")).unwrap_or(0);
     seconds * (1 + (bytes >> 30))
+}
+
+/// The command that starts a handover to a replica. Installed copies of the script `wait-ok-to-stop` look for the words of the
+/// command directly after the port.
+pub(super) fn write_handover(context: &Context<'_>, replica: &Member) -> String {
+    format!("timeout 5 {}", format_redis_cli(context, replica, "CLUSTER FAILOVER"))
+}
+
+/// The command that waits until a primary has become a replica, and fails if it does not.
+pub(super) fn write_wait_for_demotion(context: &Context<'_>, primary: &Member) -> String {
+    write_wait(context, primary, 20, r#""$@" INFO replication | grep role:slave"#)
 }

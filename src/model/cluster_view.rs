@@ -85,7 +85,7 @@ pub struct ClusterView {
     pub(crate) host_names: BTreeMap<NodeId, Arc<str>>,
     /// For each address that was not queried because the exporter may open no more files, the error.
     pub(crate) out_of_files: Vec<QueryError>,
-    /// What printed commands need for TLS. Empty unless they are printed on the machine that has the files.
+    /// What printed commands need for TLS.
     pub(crate) tls_options: TlsOptions,
     /// How people run printed commands.
     pub(crate) operator: Arc<Operator>,
@@ -126,8 +126,12 @@ impl ClusterView {
 
     /// The beginning of a `redis-cli` command line for the nodes, with the options for TLS.
     pub(crate) fn redis_cli(&self) -> String {
-        let options = if self.facts.uses_tls { &*self.tls_options.redis_cli } else { "" };
-        format!("{}{options}", self.facts.redis_cli())
+        format!("redis-cli{}", self.redis_cli_options())
+    }
+
+    /// The options of `redis-cli` for TLS, each after a space; empty without TLS.
+    pub(crate) fn redis_cli_options(&self) -> String {
+        if self.facts.uses_tls { format!(" --tls{}", self.tls_options.redis_cli) } else { String::new() }
     }
 
     /// A view without any node, for the time before the first poll.

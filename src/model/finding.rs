@@ -126,8 +126,11 @@ pub enum Planning {
     Planned,
 }
 
-/// The role of nodes that may have keys which no other node has. A step that saves them precedes one that can delete them.
+/// The role of nodes for which there is evidence of keys that no other node has. A step that saves them precedes one that can delete them.
 pub(crate) const UNSAVED: &str = "UNSAVED";
+
+/// The role of missing nodes of which the exporter has seen too little to tell whether they have such keys.
+pub(crate) const MAYBE_UNSAVED: &str = "MAYBE_UNSAVED";
 
 /// The role of nodes that have lost most of their keys. They are never saved, because their old file may still have the keys.
 pub(crate) const LOST_KEYS: &str = "LOST_KEYS";

@@ -3,6 +3,12 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use super::shell_quote::quote_for_shell;
+
+/// The names of the programs that printed commands start.
+pub(crate) const EXPORTER: &str = "redis-cluster-exporter";
+pub(crate) const REDIS_CLI: &str = "redis-cli";
+
 /// How a person calls the programs and logs in. Key `operator:` of a cluster, and what follows from its other keys.
 #[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -17,4 +23,57 @@ pub struct Operator {
     pub configuration: Option<(PathBuf, Arc<str>)>,
     /// Whether the exporter logs in. A person must then log in, too.
     pub needs_login: bool,
+}
+
+impl Operator {
+    /// The words with which a person starts one of the two programs.
+    pub(crate) fn write_call(&self, program: &str) -> String {
+        match if program == EXPORTER { &self.exporter } else { &self.redis_cli } {
+            Some(words) if words.ends_with(" --") => format!("{words} {program}"),
+            Some(words) => words.clone(),
+            None => program.to_owned(),
+        }
+    }
+
+    /// A finished command line as a person types it.
+    pub(crate) fn adapt_line(&self, line: &str) -> String {
+        match line.split_once(' ') {
+            Some((REDIS_CLI, rest)) => {
+                let parts = [self.write_call(REDIS_CLI), self.write_user_option(), rest.to_owned()];
+                Vec::from_iter(parts.into_iter().filter(|part| !part.is_empty())).join(" ")
+            }
+            _ => line.to_owned(),
+        }
+    }
+
+    /// The option that names the user, which both programs have; empty for the user `default`.
+    pub(crate) fn write_user_option(&self) -> String {
+        self.username.as_ref().map_or_else(String::new, |name| format!("--user {}", quote_for_shell(name)))
+    }
+
+    /// The flags with which the exporter finds the cluster in its configuration file; `None` if no file has it.
+    pub(crate) fn write_configuration_options(&self) -> Option<String> {
+        let (file, name) = self.configuration.as_ref()?;
+        let file = file.to_string_lossy();
+        Some(format!("--config.file {} --cluster.name {}", quote_for_shell(&file), quote_for_shell(name)))
+    }
+
+    /// The sentence that says how printed commands log in, in Markdown; `None` if the servers need no login.
+    pub(crate) fn describe_login(&self) -> Option<String> {
+        let mut text = match &self.username {
+            Some(name) => format!("To log in, put the password of the user `{name}` into `REDISCLI_AUTH`"),
+            None if self.needs_login => {
+                "To log in, put the password into `REDISCLI_AUTH`, and add `--user NAME` for a \
+                                         user other than `default`"
+                    .to_owned()
+            }
+            None => return None,
+        };
+        // A variable of the shell does not reach a program in a container.
+        if self.redis_cli.is_some() || self.exporter.is_some() {
+            text +=
+                "; without that variable, `repair` asks for the login, and `redis-cli` does with `--askpass`";
+        }
+        Some(text + ".")
+    }
 }

@@ -165,9 +165,9 @@ impl SlotSet {
         })
     }
 
-    /// The slots as arguments in a shell: before Redis 7.0, no command takes ranges.
-    pub fn to_shell_arguments(&self) -> String {
-        self.join_ranges(|first, last| format!("$(seq {first} {last})"))
+    /// The slots as one argument of `repair`: `0-5460,7000`.
+    pub(crate) fn to_argument(&self) -> String {
+        self.to_string().replace(' ', ",")
     }
 
     /// The slots as arguments of a command that takes ranges: `0 5460 7000 7000`.
@@ -175,13 +175,8 @@ impl SlotSet {
         self.ranges().iter().map(|(first, last)| format!("{first} {last}")).join(" ")
     }
 
-    /// Shell commands that print the slots: `seq 0 5460; seq 7000 7000`.
-    pub fn to_seq_commands(&self) -> String {
-        self.ranges().iter().map(|(first, last)| format!("seq {first} {last}")).join("; ")
-    }
-
     /// Joins the ranges with spaces. A single slot is written as its number.
-    fn join_ranges(&self, format: fn(u16, u16) -> String) -> String {
+    pub(crate) fn join_ranges(&self, format: fn(u16, u16) -> String) -> String {
         let ranges = self.ranges().into_iter();
         ranges
             .map(|(first, last)| if first == last { first.to_string() } else { format(first, last) })

@@ -1,5 +1,5 @@
-//! Completes the commands that are printed in the user's shell with the TLS settings of the cluster. Pages and notifications are
-//! read on other machines, where the exporter's files do not exist.
+//! Completes printed commands with the TLS settings of the cluster. A call of the exporter always has them. `redis-cli` has them
+//! only in the user's shell: pages and notifications are read on other machines, where the exporter's files do not exist.
 
 use super::Poller;
 use crate::config::{Cluster, Tls};
@@ -11,6 +11,11 @@ impl Poller {
         self.tls_options = cluster.tls.as_ref().map(list_tls_options).unwrap_or_default();
         self
     }
+}
+
+/// The options for commands that may be read on another machine.
+pub(super) fn list_remote_options(cluster: &Cluster) -> TlsOptions {
+    TlsOptions { redis_cli: String::new(), ..cluster.tls.as_ref().map(list_tls_options).unwrap_or_default() }
 }
 
 fn list_tls_options(tls: &Tls) -> TlsOptions {

@@ -7,7 +7,7 @@ mod terminal;
 use serde_json::{Map, Value as Json, json};
 
 use super::{impact, open_migrations};
-use crate::advice::{self, Causes, LastResort, MarkedStep, ShellCommand, Step};
+use crate::advice::{self, Causes, LastResort, MarkedStep, Reader, ShellCommand, Step};
 use crate::checks::note::Note;
 use crate::checks::{CheckResult, RequiredReplies};
 use crate::model::cluster_labels::ClusterLabels;
@@ -93,7 +93,7 @@ struct ReportedFinding<'a> {
 }
 
 /// Returns all findings, worst first.
-fn findings_by_severity(result: &PollResult) -> Vec<ReportedFinding<'_>> {
+fn findings_by_severity(result: &PollResult, reader: Reader) -> Vec<ReportedFinding<'_>> {
     let causes = Causes::new(&result.check_results, &result.view);
     let mut findings = Vec::new();
     for check_result in &result.check_results {
@@ -103,8 +103,8 @@ fn findings_by_severity(result: &PollResult) -> Vec<ReportedFinding<'_>> {
             let (steps, last_resort) = match cause {
                 Some(_) => (Vec::new(), None),
                 None => (
-                    causes.find_safe_steps(check_result, finding),
-                    advice::find_last_resort(check_result, finding, &result.view),
+                    causes.find_steps_for(reader, check_result, finding),
+                    causes.find_last_resort_for(reader, check_result, finding),
                 ),
             };
             findings.push(ReportedFinding { check_result, finding, since, cause, steps, last_resort });
@@ -137,7 +137,8 @@ pub fn render_json<'a>(results: impl Iterator<Item = &'a PollResult>) -> Json {
 
 /// Returns one cluster of the report. `wall` converts timestamps to Unix time.
 pub(super) fn cluster_to_json(result: &PollResult, wall: WallClock) -> Json {
-    let findings: Json = findings_by_severity(result).iter().map(|it| finding_to_json(it, wall)).collect();
+    let findings: Json =
+        findings_by_severity(result, Reader::Program).iter().map(|it| finding_to_json(it, wall)).collect();
     let mut cluster = json!({
         "name": &*result.cluster,
         "verdict": compute_verdict(result).as_str(),

@@ -169,7 +169,7 @@ fn render_notes(result: &PollResult) -> Markup {
                     @for note in &result.notes {
                         p { bdi { (truncate(&note.content.summary)) } }
                         (findings::render_evidence(&note.content))
-                        (findings::render_commands(&note.shell_commands))
+                        (findings::render_commands(&note.shell_commands, &result.view.operator))
                     }
                 }
             }

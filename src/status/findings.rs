@@ -9,9 +9,10 @@ use super::headline::Headline;
 use super::html::{render_badge, render_command, render_comment, render_duration, truncate, verdict_class};
 use super::impact::{find_own_impact, format_impact};
 use super::runbook_pages;
-use crate::advice::{Causes, MarkedStep, RootCause, ShellCommand};
+use crate::advice::{Causes, MarkedStep, RootCause, ShellCommand, has_commands};
 use crate::checks::CheckResult;
 use crate::model::finding::{EvidenceValue, Finding, Severity};
+use crate::model::operator::Operator;
 use crate::model::plural::format_count;
 use crate::model::time::{Now, WallTime};
 use crate::parse::client_list::RedirectedClients;
@@ -23,9 +24,6 @@ const EXPANDED_FINDINGS: usize = 3;
 
 /// Number of findings per check that are shown with evidence and commands.
 const DETAILED_FINDINGS: usize = 8;
-
-/// Length of a command in bytes, above which the commands of its step are folded.
-const MAX_UNFOLDED_COMMAND: usize = 400;
 
 /// Maximum number of findings per check on the page.
 const MAX_FINDINGS: usize = 40;
@@ -169,12 +167,14 @@ impl Section<'_> {
         }
         let steps = self.causes.find_safe_steps(check_result, finding);
         let id = format!("{}-{n}", check_result.check.code);
+        let login = self.result.view.operator.describe_login().filter(|_| has_commands(&steps));
         let list = html! {
-            ol { (render_step_items(&steps, &id)) }
+            @if let Some(login) = &login { p.quiet { (runbook_pages::render_step(login)) } }
+            ol { (render_step_items(&steps)) }
             @if let Some(last_resort) = self.causes.find_last_resort(check_result, finding) {
                 details.last-resort #{ "last-resort-" (id) } {
                     summary { b { "Last resort:" } " " (runbook_pages::render_step(&last_resort.text)) }
-                    ol type="a" { (render_step_items(&last_resort.steps, &format!("last-resort-{id}"))) }
+                    ol type="a" { (render_step_items(&last_resort.steps)) }
                 }
             }
         };
@@ -192,18 +192,13 @@ impl Section<'_> {
     }
 }
 
-/// Renders steps as the items of a list. Very long commands are folded, such as a restore or a loop over many nodes.
-fn render_step_items(steps: &[MarkedStep], id: &str) -> Markup {
+/// Renders steps as the items of a list.
+fn render_step_items(steps: &[MarkedStep]) -> Markup {
     html! {
-        @for (position, marked) in steps.iter().enumerate() {
-            @let commands = html! { @for command in &marked.step.commands { (render_shell_command(command)) } };
+        @for marked in steps {
             li {
                 (runbook_pages::render_step(&marked.step.text))
-                @if marked.step.commands.iter().any(|command| command.line.len() > MAX_UNFOLDED_COMMAND) {
-                    details #{ "commands-" (id) "-" (position) } { summary { "Commands" } (commands) }
-                } @else {
-                    (commands)
-                }
+                @for command in &marked.step.commands { (render_shell_command(command)) }
             }
         }
     }
@@ -217,12 +212,12 @@ fn render_shell_command(command: &ShellCommand) -> Markup {
 }
 
 /// Renders the commands of a note with copy buttons.
-pub(super) fn render_commands(commands: &[String]) -> Markup {
+pub(super) fn render_commands(commands: &[String], operator: &Operator) -> Markup {
     html! {
         @for line in commands.iter().take(MAX_COMMANDS) {
             @match line.strip_prefix("# ") {
                 Some(comment) => p { (comment) },
-                None => (render_command(line)),
+                None => (render_command(&operator.adapt_line(line))),
             }
         }
         @if commands.len() > MAX_COMMANDS { p.quiet { "and " (format_count(commands.len() - MAX_COMMANDS, "more command")) } }

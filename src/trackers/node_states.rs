@@ -3,8 +3,11 @@
 //! - `cluster_state:fail`, which nodes report for some seconds after each start. Reported by `commands_refused`.
 //! - A failed RDB save, whose time servers do not report. Reported by `persistence_failing`.
 //! - What a node saves to disk: starting a failed primary that saved nothing deletes the keys of its replicas.
+//! - Which replicas have the last writes of a primary: otherwise it is rescued before it rejoins.
 //! - The settings that steps change for a while: a later step sets them back.
 //! - Whether the directions to a node could be followed. Reported by `hostname_unresolved`.
+
+mod last_writes;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -17,6 +20,8 @@ use crate::model::node_snapshot::NodeSnapshot;
 use crate::model::persistence::Persistence;
 use crate::model::slots::SLOT_COUNT;
 use crate::model::time::MonotonicTime;
+use last_writes::LastWrites;
+pub(crate) use last_writes::Replicated;
 
 /// The settings whose last change is kept.
 const TEMPORARY_SETTINGS: [&str; 3] =
@@ -40,6 +45,8 @@ struct NodeState {
     persistence: Option<(Persistence, MonotonicTime)>,
     settings: BTreeMap<String, Setting>,
     directions_followed_at: Option<MonotonicTime>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    last_writes: Option<LastWrites>,
 }
 
 /// How the last RDB save ended.
@@ -67,6 +74,7 @@ pub(super) struct NodeStates {
     pub(super) persistence: BTreeMap<NodeId, Persistence>,
     pub(super) persistence_seen_at: BTreeMap<NodeId, MonotonicTime>,
     pub(super) directions_followed_at: BTreeMap<NodeId, MonotonicTime>,
+    pub(super) replicated: BTreeMap<NodeId, Replicated>,
     pub(super) changed_settings: BTreeMap<(NodeId, String), ChangedSetting>,
 }
 
@@ -80,6 +88,7 @@ impl NodeStateTracker {
         self.nodes.retain(|id, _| view.member(*id).is_some());
         for member in &view.members {
             let node = self.nodes.entry(member.id).or_default();
+            last_writes::update(&mut node.last_writes, member, view);
             if let Some(snapshot) = &member.snapshot {
                 node.update_state_failure(snapshot, view.polled_at);
                 node.update_persistence(snapshot, view.polled_at);
@@ -87,7 +96,7 @@ impl NodeStateTracker {
             }
         }
         self.update_directions(view, resolved_names);
-        self.list_states()
+        self.list_states(view)
     }
 
     /// Adds the nodes to which clients are directed by an IP address, or by a name that resolves.
@@ -107,7 +116,7 @@ impl NodeStateTracker {
         }
     }
 
-    fn list_states(&self) -> NodeStates {
+    fn list_states(&self, view: &ClusterView) -> NodeStates {
         let mut states = NodeStates::default();
         for (id, node) in &self.nodes {
             states.state_failures.extend(node.state_failure.map(|failure| (*id, failure)));
@@ -121,6 +130,9 @@ impl NodeStateTracker {
                 states.persistence_seen_at.insert(*id, at);
             }
             states.directions_followed_at.extend(node.directions_followed_at.map(|at| (*id, at)));
+            let last_writes =
+                node.last_writes.as_ref().filter(|_| view.member(*id).is_some_and(|it| !it.is_up()));
+            states.replicated.extend(last_writes.and_then(LastWrites::judge).map(|it| (*id, it)));
             for (name, setting) in &node.settings {
                 let change = setting.change.clone().map(|change| ((*id, name.clone()), change));
                 states.changed_settings.extend(change);

@@ -11,7 +11,7 @@ use super::forecasts::{Forecast, NodeBuffer};
 use super::load::{HotSlot, NodeLoad, ShardSeries};
 use super::memory::{Defragmentation, FullestSlot, HitRate};
 use super::migrations::{CallsByMigration, Reshard, SlotTransfer, TransferTotals};
-use super::node_states::{ChangedSetting, StateFailure};
+use super::node_states::{ChangedSetting, Replicated, StateFailure};
 use super::replication::{FullSyncs, LagDetails, ReplicationLag};
 use super::requests::{NodeRequests, OwnerRate, WritePauses};
 use super::slots::{ServiceRecord, SlotConflicts};
@@ -180,6 +180,8 @@ pub struct FactTimes {
     pub(crate) enlarged_buffers: BTreeMap<NodeId, MonotonicTime>,
     /// The last poll in which the cluster was healthy.
     pub(crate) healthy_rates: Option<MonotonicTime>,
+    /// Whether a replica has the last writes of each primary that does not reply, as far as polls have shown that.
+    pub(crate) replicated: BTreeMap<NodeId, Replicated>,
     /// The last change of the settings that steps change for a while, by node and name.
     pub(crate) changed_settings: BTreeMap<(NodeId, String), ChangedSetting>,
 }

@@ -1,109 +1,136 @@
 //! The roles in the procedures that give slots another primary.
 
 use super::Call;
-use crate::model::cluster_view::Presence::{Connected, CutOff, Silent, Stopped};
+use crate::model::cluster_view::Presence::{Connected, CutOff};
 use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::finding::{Finding, UNELECTABLE};
+use crate::model::finding::{Finding, LOST_KEYS, UNELECTABLE};
 
-/// The time after which a server repeats a failed election, and some seconds for the next one.
-fn compute_election_limit(view: &ClusterView) -> u64 {
-    (4.0 * view.node_timeout()) as u64 + 15
+/// The options of `repair promote` with which a person states that a primary is gone, and that no election is needed.
+const PRIMARY_IS_GONE: &str = "--primary-is-gone";
+const WITHOUT_ELECTION: &str = "--without-election";
+
+/// Gives replicas the role `CHOSEN`, with their primaries and the options of their promotion. `stated` are options that the step
+/// itself implies.
+fn name_promotions(call: &Call<'_>, replicas: &[&Member], stated: &[&str]) -> Finding {
+    let view = call.view;
+    let (mut primaries, mut all_options) = (Vec::new(), Vec::new());
+    for replica in replicas {
+        let primary = call.nodes(1).first().copied().or_else(|| view.primary_of(replica));
+        let mut options = stated.to_vec();
+        match primary.filter(|primary| primary.owns_slots()) {
+            _ if stated.contains(&PRIMARY_IS_GONE) => {
+                let has_votes = view.can_elect() && !call.has_role(replica, UNELECTABLE);
+                options.extend((!has_votes).then_some(WITHOUT_ELECTION));
+            }
+            Some(primary) if primary.is_up() && !stated.contains(&WITHOUT_ELECTION) => {
+                options.extend(is_emptied(call, primary, replica).then_some("--primary-is-emptied"));
+            }
+            Some(primary) if primary.is_up() || primary.is_busy() => options.push("--primary-is-blocked"),
+            _ => {}
+        }
+        options.extend((replica.keys() == Some(0)).then_some("--min-keys 0"));
+        all_options.push(options.join(" "));
+        primaries.extend(primary);
+    }
+    if primaries.len() < replicas.len() {
+        primaries.clear();
+    }
+    Finding::default()
+        .with_nodes("CHOSEN", replicas.iter().copied())
+        .with_nodes("REPLACED", primaries)
+        .with_words("OPTIONS", all_options)
 }
 
-pub(super) fn promote(call: &Call<'_>) -> Vec<Finding> {
-    let (view, mut repetitions) = (call.view, Vec::new());
-    for replica in call.nodes(0) {
-        let is_running = view.is_running(replica);
-        let busy = view.primary_of(replica).filter(|primary| primary.is_busy());
-        let roles = Finding::default()
-            .with_nodes("SCRIPTING", busy)
-            .with_nodes("WAITING", busy.map(|_| replica))
-            .with_nodes("BLOCKED", (!view.can_elect()).then_some(replica))
-            .with_nodes("CUTOFF", (view.find_presence(replica) == CutOff).then_some(replica))
-            .with_nodes("DEMOTED", replica.is_primary().then_some(replica))
-            .with_nodes("CHOSEN", (is_running && busy.is_none()).then_some(replica))
-            .with_nodes("RETURNED", (!is_running).then_some(replica))
-            .with_word("MIN_KEYS", compute_min_keys(replica, view))
-            .with_word("LIMIT", compute_election_limit(view));
-        repetitions.push(roles);
-    }
-    repetitions
+fn is_emptied(call: &Call<'_>, primary: &Member, replica: &Member) -> bool {
+    call.has_role(primary, LOST_KEYS) || primary.keys() < replica.keys()
 }
 
-/// The number of keys in its first database without which a replica is not promoted. It is a power of ten, so that the command
-/// does not change with each write to the primary.
-fn compute_min_keys(replica: &Member, view: &ClusterView) -> u64 {
-    if let Some(snapshot) = replica.snapshot_with_info() {
-        return (replica.keys() > Some(0) && !snapshot.has_keys_in_other_databases()).into();
-    }
-    let primary = view.primary_of(replica).or_else(|| view.owners().find(|it| it.shard == replica.shard));
-    let digits = primary.and_then(Member::keys).and_then(u64::checked_ilog10).map_or(0, |log| log + 1);
-    10_u64.saturating_pow(digits)
+/// The second argument is the primary to replace, if the replica follows another node.
+pub(super) fn promote(call: &Call<'_>) -> Finding {
+    let replicas = call.nodes(0);
+    name_promotions(call, &replicas, &[])
+        .with_nodes("BLOCKED", replicas.iter().copied().filter(|_| !call.view.can_elect()))
+        .with_nodes("CUTOFF", call.nodes_that_are(&[CutOff]))
 }
 
-pub(super) fn take_over(call: &Call<'_>) -> Vec<Finding> {
-    let (view, mut repetitions) = (call.view, Vec::new());
-    for replica in call.nodes(0) {
-        let replaced = view.primary_of(replica).filter(|primary| !view.is_running(primary));
-        let roles = Finding::default()
-            .with_nodes("REPLACED", replaced)
-            .with_nodes("CUTOFF", (view.find_presence(replica) == CutOff).then_some(replica))
-            .with_nodes("CHOSEN", replaced.map(|_| replica))
-            .with_nodes("FOLLOWING", replaced.is_none().then_some(replica))
-            .with_word("LIMIT", view.node_timeout() as u64 + 15);
-        repetitions.push(roles);
-    }
-    repetitions
+pub(super) fn take_over(call: &Call<'_>) -> Finding {
+    name_promotions(call, &call.nodes(0), &[WITHOUT_ELECTION])
+        .with_nodes("CUTOFF", call.nodes_that_are(&[CutOff]))
 }
 
-pub(super) fn hand_over(call: &Call<'_>) -> Vec<Finding> {
-    let mut repetitions = Vec::new();
-    for replica in call.nodes(0) {
-        let blocked = (!call.view.can_elect()).then_some(replica);
-        repetitions.push(Finding::default().with_nodes("BLOCKED", blocked).with_nodes("REPLICA", [replica]));
+pub(super) fn hand_over(call: &Call<'_>) -> Finding {
+    let blocked = call.nodes(0).into_iter().filter(|_| !call.view.can_elect());
+    call.name_nodes("REPLICA").with_nodes("BLOCKED", blocked)
+}
+
+/// The replica of a primary that replies and is best suited to take over.
+fn find_best_replica<'a>(primary: &Member, view: &'a ClusterView) -> Option<&'a Member> {
+    let replicas = view.followers(primary.id).filter(|node| node.is_up() && !node.is_primary());
+    replicas.max_by_key(|it| (it.keys() > Some(0), it.replication().map(|it| it.offset)))
+}
+
+pub(super) fn resume_primary(call: &Call<'_>) -> Finding {
+    let view = call.view;
+    let (mut replicas, mut waiting, mut lone) = (Vec::new(), Vec::new(), Vec::new());
+    for primary in call.nodes(0) {
+        let best = find_best_replica(primary, view);
+        match best.filter(|replica| replica.keys() > Some(0) && view.find_presence(replica) == Connected) {
+            Some(replica) => replicas.push(replica),
+            None if view.followers(primary.id).all(|replica| replica.keys() == Some(0)) => lone.push(primary),
+            None => waiting.push(primary),
+        }
     }
-    repetitions
+    name_promotions(call, &replicas, &[PRIMARY_IS_GONE])
+        .with_nodes("SILENT", waiting)
+        .with_nodes("LONE", lone)
 }
 
 /// The arguments are the replicas that may have the keys, best first, and the node or server that they would copy.
-pub(super) fn take_keys_back(call: &Call<'_>) -> Vec<Finding> {
-    let (replicas, emptied) = (call.nodes(0), call.nodes(1));
-    let Some(replica) = replicas.first().copied() else { return Vec::new() };
-    let presence = call.view.find_presence(replica);
-    // A replica that is cut off from the cluster bus may still reach its primary.
-    let has_time = presence != Connected && !emptied.iter().any(|node| node.has_replica_waiting_for_sync());
-    let refilled = emptied.iter().copied().filter(|node| has_time && node.keys() > Some(0));
+pub(super) fn take_keys_back(call: &Call<'_>) -> Finding {
+    let (view, replicas, emptied) = (call.view, call.nodes(0), call.nodes(1));
+    let best = replicas.first().copied();
+    let is_ready = best.is_some_and(|best| view.find_presence(best) == Connected && !best.is_primary());
+    let away = replicas.iter().copied().filter(|_| !is_ready);
+    // Without votes the replica must wait, and the hold keeps its keys meanwhile.
+    let needs_hold = best.is_some() && (!is_ready || !view.can_elect());
+    let is_member = !emptied.is_empty();
+    let returned = best.filter(|_| !is_ready && !is_member);
     let roles = Finding::default()
-        .with_nodes("REFILLED", refilled)
-        .with_nodes("REPLICA", [replica])
-        .with_nodes("AWAY", matches!(presence, Silent | Stopped).then_some(replica))
-        .with_nodes("HOLDERS", emptied.iter().copied().chain([replica]));
-    vec![match call.servers(1) {
-        [] => roles.with_nodes("EMPTIED", emptied),
-        servers => roles.with_servers("EMPTIED", servers.to_vec()),
-    }]
+        .with_nodes("CHOSEN", best.filter(|_| is_ready))
+        .with_nodes("RETURNED", returned)
+        .with_nodes("REPLACED", returned.and_then(|replica| view.primary_of(replica)))
+        .with_nodes("RESCUED", away.clone().filter(|_| is_member))
+        .with_nodes("AWAY", away);
+    match is_member {
+        true => roles.with_nodes("EMPTIED", emptied.into_iter().filter(|_| needs_hold)),
+        false => {
+            roles.with_servers("EMPTIED", call.servers(1).iter().filter(|_| needs_hold).cloned().collect())
+        }
+    }
 }
 
-pub(super) fn give_up_shard(call: &Call<'_>) -> Vec<Finding> {
-    let (view, mut repetitions) = (call.view, Vec::new());
-    let live = || view.members.iter().filter(|node| node.is_up() && view.find_presence(node) == Connected);
+/// A primary that an earlier step has started keeps its slots if that has worked, so its replicas are left alone.
+pub(super) fn give_up_shard(call: &Call<'_>) -> Finding {
+    let view = call.view;
+    let live =
+        view.members.iter().filter(|it| it.is_up() && it.is_primary() && view.find_presence(it) == Connected);
+    let heir = live.min_by_key(|node| (node.slots.is_empty(), node.slots.len()));
+    let (mut abandoned, mut away, mut chosen, mut lost) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
     for gone in call.nodes(0) {
-        let replicas = view.followers(gone.id).filter(|node| node.is_up() && !node.is_primary());
-        let replica = replicas.max_by_key(|it| (it.keys() > Some(0), it.replication().map(|it| it.offset)));
-        let elected = replica.filter(|replica| view.can_elect() && !call.has_role(replica, UNELECTABLE));
-        let heirs = live().filter(|node| replica.is_none() && node.is_primary());
-        let heir = heirs.min_by_key(|node| (node.slots.is_empty(), node.slots.len()));
-        let witness = heir.map(|heir| live().find(|node| node.id != heir.id).unwrap_or(heir));
-        let roles = Finding::default()
-            .with_nodes("GONE", [gone])
-            .with_nodes("ABANDONED", heir.filter(|_| gone.owns_label).map(|_| gone))
-            .with_nodes("ELECTED", elected)
-            .with_nodes("UNELECTED", replica.filter(|_| elected.is_none()))
-            .with_nodes("HEIR", heir)
-            .with_nodes("WITNESS", witness)
-            .with_word("SLOTS", gone.slots.to_shell_arguments())
-            .with_word("LIMIT", view.node_timeout() as u64 + 15);
-        repetitions.push(roles);
+        let best = find_best_replica(gone, view);
+        if !call.progress.returned.contains(&gone.id) {
+            abandoned.extend((gone.owns_label && gone.has_its_address()).then_some(gone));
+            let missing = view.followers(gone.id).filter(|it| !it.is_up() && it.has_its_address());
+            let missing = Vec::from_iter(missing.filter(|_| best.is_none_or(|best| best.keys() == Some(0))));
+            away.extend(missing.iter().copied().chain(best));
+            chosen.extend(missing.into_iter().chain(best));
+        }
+        lost.extend((best.is_none() && heir.is_some()).then_some(gone));
     }
-    repetitions
+    name_promotions(call, &chosen, &[PRIMARY_IS_GONE])
+        .with_nodes("ABANDONED", abandoned)
+        .with_nodes("AWAY", away)
+        .with_nodes("HEIR", heir)
+        .with_words("SLOTS", lost.iter().map(|gone| gone.slots.to_argument()).collect())
+        .with_nodes("GONE", lost)
 }

@@ -12,7 +12,7 @@ use crate::checks::failover::link_down_reason;
 use crate::checks::prelude::*;
 use crate::checks::remembered::{last_key_loss, last_keys, setting_before_change};
 use crate::model::cluster_view::Presence;
-use crate::model::finding::WITHOUT_COPY;
+use crate::model::finding::{LOST_KEYS, WITHOUT_COPY};
 use crate::trackers::data_loss::{DataLoss, LossCause, MovedLoss, is_most_lost};
 
 pub(in crate::checks) static CHECK: Check = check! {
@@ -56,7 +56,7 @@ fn build_finding(context: &Context<'_>, owner: &Member, loss: &DataLoss) -> Find
     let (situation, advice) = match copies.first().map(|member| (member, member.keys())) {
         Some((member, Some(keys))) => (
             "replica_has_the_keys",
-            format!("{member} still has {keys}: promote it, before it copies this node"),
+            format!("{member} still has {keys}, and deletes them when it copies this node"),
         ),
         Some((member, None)) => (
             "silent_replica_may_have_the_keys",
@@ -83,8 +83,9 @@ fn build_finding(context: &Context<'_>, owner: &Member, loss: &DataLoss) -> Find
     finding
         .in_situation(situation)
         .guarding_last_copy()
-        .with_nodes("REPLICA", copies.iter().copied().find(|member| member.keys().is_some()))
+        .with_nodes("REPLICA", copies.iter().copied())
         .with_nodes("SILENT", copies.iter().copied().filter(|member| member.keys().is_none()))
+        .with_nodes(LOST_KEYS, [owner])
         .with_nodes(WITHOUT_COPY, emptied)
         .with_nodes("SHARD", [owner].into_iter().chain(context.view.followers(owner.id)))
         .with_nodes("HOLDING", owner.is_set_to_hold_back_syncs().then_some(owner))

@@ -1,17 +1,35 @@
-//! Which nodes may have keys that no other node has. What the exporter has not seen counts as possible.
+//! Which nodes may have keys that no other node has. A rescue takes time and brings deleted keys back, so it needs evidence. If the
+//! exporter has not seen enough, it says so, and the person decides.
 
-use crate::checks::failover::replicas_of;
+use crate::checks::failover::{group_candidates, replicas_of};
 use crate::checks::last_reply::{seconds_since_last_reply, was_seen_until_failure};
 use crate::checks::prelude::*;
 use crate::checks::remembered::{failed_save, last_key_loss, last_keys, last_persistence};
 use crate::model::cluster_view::Presence;
-use crate::model::finding::{FAILED_SAVE, LOST_KEYS, Placeholder, UNSAVED};
+use crate::model::finding::{FAILED_SAVE, LOST_KEYS, MAYBE_UNSAVED, Placeholder, UNSAVED};
 use crate::model::node_snapshot::command_counts::CallField;
 use crate::model::persistence::Persistence;
 use crate::trackers::data_loss::is_most_lost;
+use crate::trackers::node_states::Replicated;
 
 /// Seconds by which one event must precede another, for their order to be certain.
 const CERTAIN_SECONDS: f64 = 60.0;
+
+/// Whether a node has keys that it loses when it has to copy another node.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum LastCopy {
+    No,
+    /// The exporter has not seen the node before it failed.
+    Unknown,
+    /// There is evidence for it.
+    Probable,
+}
+
+impl From<bool> for LastCopy {
+    fn from(has_evidence: bool) -> Self {
+        if has_evidence { Self::Probable } else { Self::No }
+    }
+}
 
 /// What a node that is down saved to disk when it failed; `None` if that was not seen.
 pub(in crate::checks) fn persistence_at_failure(
@@ -29,6 +47,13 @@ pub(in crate::checks) fn was_empty_at_failure(context: &Context<'_>, member: &Me
     matches!(last_keys(context, member.id), Seen { value: 0, age } if was_seen_until_failure(context, member, age))
 }
 
+/// Whether a node that is down will come back without keys: it had none, or it has stopped and saved nothing.
+fn has_no_keys_left(context: &Context<'_>, member: &Member) -> bool {
+    was_empty_at_failure(context, member)
+        || (context.view.find_presence(member) == Presence::Stopped
+            && persistence_at_failure(context, member) == Some(Persistence::Nothing))
+}
+
 /// The replicas of a failed primary that do not show their keys, and may have more than the files of the primary.
 pub(in crate::checks) fn find_silent_copies<'a>(context: &Context<'a>, primary: &Member) -> Vec<&'a Member> {
     let persistence = persistence_at_failure(context, primary);
@@ -43,15 +68,15 @@ pub(in crate::checks) fn find_silent_copies<'a>(context: &Context<'a>, primary: 
             seconds_since_last_reply(context, replica.id).zip(seconds_since_last_reply(context, primary.id));
         let is_behind = since.is_some_and(|(replica, primary)| replica - primary > CERTAIN_SECONDS);
         let is_older = is_behind && persistence == Some(Persistence::Snapshots);
-        if !is_older && (replica.is_loading() || !was_empty_at_failure(context, replica)) {
+        if !is_older && (replica.is_loading() || !has_no_keys_left(context, replica)) {
             silent.push(replica);
         }
     }
     silent
 }
 
-/// Gives the role [`UNSAVED`] to those nodes of a finding, and to those of their replicas, whose keys are not known to exist
-/// elsewhere. Gives the role [`LOST_KEYS`] to those that were seen to lose their keys, and [`FAILED_SAVE`] to those that
+/// Gives the role [`UNSAVED`] to those nodes of a finding, and to those of their replicas, that probably have the last copy of some keys,
+/// and [`MAYBE_UNSAVED`] where that is unknown. Gives the role [`LOST_KEYS`] to those that were seen to lose their keys, and [`FAILED_SAVE`] to those that
 /// could not save before they went down.
 pub(in crate::checks) fn with_unsaved_nodes(context: &Context<'_>, finding: Finding) -> Finding {
     let view = context.view;
@@ -66,19 +91,23 @@ pub(in crate::checks) fn with_unsaved_nodes(context: &Context<'_>, finding: Find
     nodes.extend(replicas.collect_vec());
     nodes.sort_by_key(|node| (&node.label, node.id));
     nodes.dedup_by_key(|node| node.id);
-    let (mut unsaved, mut emptied, mut failing) = (Vec::new(), Vec::new(), Vec::new());
+    let (mut unsaved, mut unknown, mut emptied, mut failing) =
+        (Vec::new(), Vec::new(), Vec::new(), Vec::new());
     for node in nodes {
         failing.extend((!node.is_up() && failed_save(context, node.id) != NeverSeen).then_some(node));
-        if finding.nodes_with_role(UNSAVED).contains(&node.id) || may_have_last_copy(context, node) {
-            unsaved.push(node);
+        match judge_last_copy(context, node) {
+            _ if finding.nodes_with_role(UNSAVED).contains(&node.id) => unsaved.push(node),
+            LastCopy::Probable => unsaved.push(node),
+            LastCopy::Unknown => unknown.push(node),
+            LastCopy::No => {}
         }
         if finding.nodes_with_role(LOST_KEYS).contains(&node.id) || has_lost_keys(context, node) {
             emptied.push(node);
         }
     }
-    let finding = if failing.is_empty() { finding } else { finding.with_nodes(FAILED_SAVE, failing) };
-    let finding = if unsaved.is_empty() { finding } else { finding.with_nodes(UNSAVED, unsaved) };
-    if emptied.is_empty() { finding } else { finding.with_nodes(LOST_KEYS, emptied) }
+    let roles = [(FAILED_SAVE, failing), (UNSAVED, unsaved), (MAYBE_UNSAVED, unknown), (LOST_KEYS, emptied)];
+    let filled = roles.into_iter().filter(|(_, nodes)| !nodes.is_empty());
+    filled.fold(finding, |finding, (role, nodes)| finding.with_nodes(role, nodes))
 }
 
 /// The replicas of a primary that cannot save. Such a replica crashes at the next write that it receives.
@@ -94,40 +123,76 @@ fn has_lost_keys(context: &Context<'_>, node: &Member) -> bool {
 }
 
 /// Whether a node may have keys that it loses when it has to copy another node.
-fn may_have_last_copy(context: &Context<'_>, node: &Member) -> bool {
+pub(in crate::checks) fn may_have_last_copy(context: &Context<'_>, node: &Member) -> bool {
+    judge_last_copy(context, node) != LastCopy::No
+}
+
+fn judge_last_copy(context: &Context<'_>, node: &Member) -> LastCopy {
     let view = context.view;
     if view.is_pasted {
-        return false;
+        return LastCopy::No;
     }
     if node.is_up() {
-        return match view.primary_of(node) {
-            _ if node.keys() == Some(0) => false,
-            // Only the exporter does not reach the primary.
-            Some(primary) if !primary.is_up() && view.is_reported_healthy(primary) => !node.is_link_up(),
-            Some(primary) => !has_keys_of(primary, node),
-            // Its replica can be elected at any moment.
-            None => {
-                node.flagged_by > 0
-                    && view.followers(node.id).next().is_some()
-                    && view.find_presence(node) == Presence::CutOff
-            }
-        };
+        return has_last_copy_in_memory(view, node).into();
     }
-    if was_empty_at_failure(context, node) || view.count_connected_peers(node.id) > 0 {
-        return false;
+    if has_no_keys_left(context, node) || view.count_connected_peers(node.id) > 0 {
+        return LastCopy::No;
     }
     match view.primary_of(node) {
-        // Nothing shows that its last writes have reached a replica.
+        None => judge_failed_primary(context, node),
+        Some(primary) if primary.is_up() => judge_failed_replica(context, node, primary),
+        Some(primary) => (persistence_at_failure(context, primary) != Some(Persistence::EveryWrite)).into(),
+    }
+}
+
+fn has_last_copy_in_memory(view: &ClusterView, node: &Member) -> bool {
+    match view.primary_of(node) {
+        _ if node.keys() == Some(0) => false,
+        // Only the exporter does not reach the primary.
+        Some(primary) if !primary.is_up() && view.is_reported_healthy(primary) => !node.is_link_up(),
+        // A primary that continues has all its keys.
+        Some(primary) if view.find_presence(primary) == Presence::Silent => false,
+        Some(primary) => !has_keys_of(primary, node),
+        // Its replica can be elected at any moment.
         None => {
-            view.find_presence(node) == Presence::Silent
-                || persistence_at_failure(context, node) != Some(Persistence::Nothing)
+            node.flagged_by > 0
+                && view.followers(node.id).next().is_some()
+                && view.find_presence(node) == Presence::CutOff
         }
-        Some(primary) if primary.is_up() => {
-            last_keys(context, node.id) == NeverSeen
-                || has_started_since(context, primary, node, CERTAIN_SECONDS)
-                || has_lost_keys(context, primary)
+    }
+}
+
+fn judge_failed_primary(context: &Context<'_>, primary: &Member) -> LastCopy {
+    match context.history.times.replicated.get(&primary.id) {
+        Some(Replicated::Incompletely) => LastCopy::Probable,
+        Some(Replicated::UpTo(at))
+            if was_seen_until_failure(context, primary, context.view.polled_at.seconds_since(*at)) =>
+        {
+            LastCopy::No
         }
-        Some(primary) => persistence_at_failure(context, primary) != Some(Persistence::EveryWrite),
+        _ if primary.owns_slots() && group_candidates(context, primary).with_keys.is_empty() => {
+            LastCopy::Probable
+        }
+        _ => LastCopy::Unknown,
+    }
+}
+
+/// A replica has no keys of its own, unless its primary has lost some since.
+fn judge_failed_replica(context: &Context<'_>, replica: &Member, primary: &Member) -> LastCopy {
+    if has_lost_keys(context, primary) {
+        return LastCopy::Probable;
+    }
+    let has_restarted = has_started_since(context, primary, replica, 1.0);
+    match last_keys(context, replica.id) {
+        // The replica may have failed before it had copied a primary that was restarted shortly before.
+        Seen { value, .. } if primary.keys().is_some_and(|keys| is_most_lost(value, keys)) => {
+            LastCopy::Probable
+        }
+        Seen { .. } => has_restarted.into(),
+        NeverSeen if has_restarted && seconds_since_last_reply(context, replica.id).is_some() => {
+            LastCopy::Probable
+        }
+        NeverSeen => LastCopy::Unknown,
     }
 }
 

@@ -11,7 +11,6 @@
 use super::former_owner::slots_to_give_back;
 use crate::checks::prelude::*;
 use crate::commands::CommandId;
-use crate::model::cluster_nodes::ClusterNodes;
 use crate::model::errors::CommandError;
 use crate::trackers::data_loss::OrphanedKeys;
 
@@ -89,14 +88,14 @@ fn find_keys_of_unassigned_slots(context: &Context<'_>, node: Node<'_>) -> Optio
         .with_evidence("keys", Count(keys))
         .with_evidence("found_in", slots)
         .with_evidence("slots_have_owner", false)
-        .with_word("SLOTS", given_back.to_shell_arguments());
+        .with_word("SLOTS", given_back.to_argument());
     Some(finding.in_situation("no_node_owns_the_slots"))
 }
 
 /// The finding for keys of a primary in slots of others. `None` if their owner is not known: `slots_uncovered` reports that.
 fn build_finding(context: &Context<'_>, member: &Member, orphans: &OrphanedKeys) -> Option<Finding> {
     let (keys, found_in) = (orphans.keys, &orphans.slots);
-    let primaries = context.view.primaries().filter(|other| other.id != member.id);
+    let mut primaries = context.view.primaries().filter(|other| other.id != member.id);
     let summary = format!(
         "{} on {member}: it neither owns nor imports {}.",
         format_count(keys, "orphaned key"),
@@ -109,18 +108,9 @@ fn build_finding(context: &Context<'_>, member: &Member, orphans: &OrphanedKeys)
         .with_evidence("owned", member.slots.clone())
         .with_optional_evidence("found_in", found_in.non_empty())
         .with_evidence("slots_have_owner", true);
-    if !found_in.is_empty() {
-        let owners: Vec<&Member> = primaries.filter(|other| !other.slots.is_disjoint(found_in)).collect();
-        let slots =
-            owners.iter().map(|owner| owner.slots.intersection(found_in).to_shell_arguments()).collect();
-        let finding = finding.with_nodes("OWNER", owners.iter().copied()).with_words("SLOTS", slots);
-        return (!owners.is_empty()).then(|| finding.in_situation("another_node_owns_the_slots"));
+    if found_in.is_empty() {
+        return Some(finding.in_situation("server_hides_the_keys"));
     }
-    let own_slots = member.cluster_nodes().map(ClusterNodes::owned_or_importing_slots);
-    let others = SlotSet::all().difference(&own_slots.unwrap_or_default()).ranges();
-    let ranges = others.iter().map(|(first, last)| format!(" {first} {last}")).collect::<String>();
-    let finding = finding
-        .with_nodes("OWNER", primaries.filter(|other| other.is_up() && !other.slots.is_empty()))
-        .with_word("FOREIGN", format!("{}{ranges}", others.len()));
-    Some(finding.in_situation("server_hides_the_keys"))
+    let has_owner = primaries.any(|other| !other.slots.is_disjoint(found_in));
+    has_owner.then(|| finding.in_situation("another_node_owns_the_slots"))
 }

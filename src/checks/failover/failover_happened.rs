@@ -10,6 +10,7 @@ use crate::checks::prelude::*;
 use crate::checks::remembered::find_stall_since;
 use crate::checks::restarts::{Restarts, list_restarts};
 use crate::model::event_log::restart::Restart;
+use crate::model::event_log::stall::Stall;
 use crate::model::finding::Planning;
 use crate::trackers::failover::Failover;
 
@@ -94,10 +95,15 @@ fn describe(context: &Context<'_>, failover: &Failover) -> String {
         }
         None => format!("Failover {change}; {impact}."),
     };
-    let old = context.view.member_by_label(old_primary);
-    let stall = old.and_then(|old| find_stall_since(context, old.id, seen_at.minus(minutes(1))));
-    text.extend(stall.filter(|it| it.explains(*seen_at)).map(|it| format!(" {}.", it.describe())));
+    text.extend(find_explaining_stall(context, failover).map(|stall| format!(" {}.", stall.describe())));
     text
+}
+
+/// The stall of the old primary that has caused a failover.
+fn find_explaining_stall<'a>(context: &Context<'a>, failover: &Failover) -> Option<&'a Stall> {
+    let old = context.view.member_by_label(&failover.old_primary)?;
+    let stall = find_stall_since(context, old.id, failover.seen_at.minus(minutes(1)));
+    stall.filter(|stall| stall.explains(failover.seen_at))
 }
 
 /// The restarts of the old primary since it last served clients. After a request, it may have stopped a moment after the poll that
@@ -139,6 +145,7 @@ fn choose_steps(context: &Context<'_>, mut finding: Finding, failover: &Failover
     // The state files of 0.4.0 have only the seconds.
     let has_replied = failover.has_old_primary_replied || failover.uncovered_seconds == 0.0;
     let has_kept_replying = has_replied && old.is_none_or(Member::is_up);
+    let is_explained = !has_kept_replying && find_explaining_stall(context, failover).is_some();
     finding
         .in_situation(if has_kept_replying {
             "old_primary_kept_replying"
@@ -146,5 +153,6 @@ fn choose_steps(context: &Context<'_>, mut finding: Finding, failover: &Failover
             "old_primary_did_not_reply"
         })
         .with_nodes("STOPPED", old.filter(|old| !old.is_up()))
-        .with_nodes("RUNNING", old.filter(|old| old.is_up()))
+        .with_nodes("BLOCKED", old.filter(|old| old.is_up() && is_explained))
+        .with_nodes("RUNNING", old.filter(|old| old.is_up() && !is_explained))
 }

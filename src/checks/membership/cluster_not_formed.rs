@@ -6,7 +6,6 @@
 
 use super::cluster_formation::{has_dissolved, has_never_had_slots};
 use crate::checks::prelude::*;
-use crate::checks::redis_cli::with_slot_ranges;
 use crate::model::slots::SLOT_COUNT;
 
 pub(crate) static CHECK: Check = check! {
@@ -76,5 +75,5 @@ fn build_finding_without_slots(context: &Context<'_>) -> Finding {
         .in_situation("nodes_without_slots")
         .with_nodes("PRIMARY", primaries.iter().copied())
         .with_list("without_slots", members);
-    with_slot_ranges(context, finding, "SLOTS", shares)
+    finding.with_words("SLOTS", shares.map(|slots| slots.to_argument()).collect())
 }

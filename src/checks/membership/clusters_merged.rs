@@ -6,7 +6,6 @@
 use std::sync::Arc;
 
 use crate::checks::prelude::*;
-use crate::checks::redis_cli::with_slot_ranges;
 use crate::checks::remembered::separate_cluster;
 
 pub(in crate::checks) static CHECK: Check = check! {
@@ -71,14 +70,14 @@ fn add_separation(context: &Context<'_>, finding: Finding, foreign: &BTreeSet<No
     let (mut heirs, mut slots) = (Vec::new(), Vec::new());
     for owner in context.view.owners().filter(|owner| foreign.contains(&owner.id)) {
         heirs.extend(captured.iter().find(|member| member.primary == Some(owner.id)).or(fallback).copied());
-        slots.push(owner.slots.clone());
+        slots.push(owner.slots.to_argument());
     }
-    let finding = finding
+    finding
         .in_situation("joined_by_cluster_meet")
         .with_word("FOREIGN_IDS", foreign.iter().join(" "))
         .with_nodes("GUIDE", remaining.first().or(captured.first()).copied())
         .with_nodes("REMAINING", remaining)
         .with_nodes("CAPTURED", captured)
-        .with_nodes("HEIR", heirs);
-    with_slot_ranges(context, finding, "TAKEN_SLOTS", slots)
+        .with_nodes("HEIR", heirs)
+        .with_words("TAKEN_SLOTS", slots)
 }

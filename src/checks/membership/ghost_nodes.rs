@@ -86,10 +86,7 @@ fn build_ghost_finding(context: &Context<'_>, member: &Member, why: &'static str
         .with_evidence("may_be_forgotten", keep.is_none())
         .with_optional_evidence("keep_it", keep.as_deref())
         .with_list("known_to", &viewers);
-    finding
-        .with_nodes("GHOST", [member])
-        .with_nodes("VIEWER", viewers.first().copied())
-        .with_nodes("LISTING", viewers)
+    finding.with_nodes("GHOST", [member])
 }
 
 /// Why CLUSTER FORGET must not be run for a ghost now: the situation, and the reason as part of a sentence.

@@ -141,7 +141,7 @@ fn build_finding(context: &Context<'_>, ends: SourceAndTarget, stalled: &[Stalle
         return atomic::add_remedy(context, ends, stalled, finding);
     }
     let finding = failed_migrate::add_failed_calls(context, ends, finding);
-    let finding = setslot::add_remedy(context, ends, stalled, &open, finding).with_impact(measure_impact(
+    let finding = setslot::add_remedy(context, ends, &open, finding).with_impact(measure_impact(
         context,
         Effect::Redirected,
         &open,

@@ -110,13 +110,18 @@ fn find_situation(error: &QueryError) -> &'static str {
 
 /// Adds what the steps name that give the former primaries their slots back. `members` are the nodes with new ids.
 fn add_former_slots(finding: Finding, members: &[&Member]) -> Finding {
-    let primaries: Vec<&Member> = members.iter().copied().filter(|member| !member.slots.is_empty()).collect();
-    let slots = primaries.iter().map(|member| member.slots.to_seq_commands());
+    let (mut targets, mut slots) = (Vec::new(), Vec::new());
+    for member in members.iter().filter(|member| !member.slots.is_empty()) {
+        let Some(target) = &member.target else { continue };
+        targets.push(target.clone());
+        slots.push(member.slots.to_argument());
+    }
     finding
         .in_situation("lost_node_tables")
-        .with_words("LIST_SLOTS", slots.collect())
-        .with_nodes("GUIDE", primaries.first().copied())
-        .with_nodes("PRIMARY", primaries)
+        .with_words("SLOTS", slots)
+        .with_servers("GUIDE", targets.iter().take(1).cloned().collect())
+        .with_servers("OTHER", targets.iter().skip(1).cloned().collect())
+        .with_servers("PRIMARY", targets)
 }
 
 fn has_any_reply(snapshot: &NodeSnapshot) -> bool {

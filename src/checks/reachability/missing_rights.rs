@@ -56,9 +56,13 @@ impl<'a> MissingRights<'a> {
         self.acl_command().into_iter().map(quote_for_shell).join(" ")
     }
 
-    /// The same as shell commands, one for each node.
+    /// The same as shell commands, one for each node; on a managed service, the way of its provider.
     pub(super) fn shell_commands(&self, context: &Context<'_>) -> Vec<String> {
-        self.members.iter().map(|member| format_redis_cli(context, member, &self.quoted_acl_line())).collect()
+        let (facts, command) = (&context.view.facts, self.quoted_acl_line());
+        if facts.refuses_command(&command) {
+            return Vec::from_iter(facts.replace_command(&command).map(|replacement| replacement.to_line()));
+        }
+        self.members.iter().map(|member| format_redis_cli(context, member, &command)).collect()
     }
 
     fn acl_command(&self) -> Vec<&str> {

@@ -9,6 +9,7 @@ use super::bus_links::describe_bus_difference;
 use super::flagged_by::find_flagging_peers;
 use crate::checks::data_loss::find_emptied_primary;
 use crate::checks::prelude::*;
+use crate::checks::remembered::last_keys;
 use crate::model::finding::LOST_KEYS;
 
 pub(in crate::checks) static CHECK: Check = check! {
@@ -33,8 +34,8 @@ fn evaluate(context: &Context<'_>) -> CheckState {
 fn build_finding(context: &Context<'_>, member: &Member) -> Finding {
     let flagged_by = find_flagging_peers(context, member.id, FailureFlag::Fail);
     let role = member.role.map_or("node", |role| role.as_str());
-    let summary = format!(
-        "Failed {role} {member}: {} it as FAIL{}.",
+    let flags = format!(
+        "{} it as FAIL{}",
         format_count_with(flagged_by.count, "peer flags", "peers flag"),
         match member.is_up() {
             _ if context.view.is_pasted => "",
@@ -42,15 +43,30 @@ fn build_finding(context: &Context<'_>, member: &Member) -> Finding {
             false => ", and it does not reply",
         }
     );
+    let forgotten = list_forgotten_nodes(context);
+    let is_forgotten = forgotten.iter().any(|node| node.id == member.id);
+    let summary = match describe_takeover(context, member) {
+        _ if is_forgotten => {
+            format!(
+                "Failed {role} {member} was forgotten on only some nodes, and is back in the node tables: {flags}."
+            )
+        }
+        Some(takeover) => {
+            format!("Failed {role} {member}: {takeover}. The shard has one copy less; {flags}.")
+        }
+        None => format!("Failed {role} {member}: {flags}."),
+    };
     // If it owned slots that nobody has taken over, slots_uncovered explains this finding.
     let situation = match (member.is_up(), member.slots.is_empty()) {
         (true, _) => "cut_off_from_its_peers",
+        (false, true) if is_forgotten => "forgotten_node_is_listed_again",
         (false, true) => "replaced_or_replica",
         (false, false) => "owns_slots",
     };
     let mut finding =
         Finding::new(Subject::node(member), summary + &describe_bus_difference(context, member))
-            .in_situation(situation);
+            .in_situation(situation)
+            .with_nodes("FORGOTTEN", forgotten);
     if let Some(primary) = find_emptied_primary(context, member) {
         finding.summary += &match (primary.keys(), member.keys()) {
             (Some(0), _) => {
@@ -74,4 +90,36 @@ fn build_finding(context: &Context<'_>, member: &Member) -> Finding {
         .with_optional_evidence("and_more", flagged_by.unnamed_count())
         .with_optional_evidence("answers", (!context.view.is_pasted).then(|| member.is_up()))
         .with_optional_evidence("error", member.query_error().map(ToString::to_string))
+}
+
+/// The failed nodes without slots that are listed again after `CLUSTER FORGET`, although their servers do not reply.
+fn list_forgotten_nodes<'a>(context: &Context<'a>) -> Vec<&'a Member> {
+    let returned =
+        context.history.returned_at.iter().filter_map(|(id, at)| Some((context.view.member(*id)?, *at)));
+    let mut nodes = Vec::new();
+    for (node, at) in returned {
+        let since_return = context.view.polled_at.seconds_since(at);
+        let has_replied = matches!(last_keys(context, node.id), Seen { age, .. } if age <= since_return);
+        nodes.extend((!node.is_up() && !has_replied && node.slots.is_empty()).then_some(node));
+    }
+    nodes.sort_by_key(|node| &node.label);
+    nodes
+}
+
+/// Which node serves the slots of a failed primary now; `None` if it still owns slots, or nothing shows a failover.
+fn describe_takeover(context: &Context<'_>, failed: &Member) -> Option<String> {
+    let view = context.view;
+    if !failed.is_primary() || !failed.slots.is_empty() {
+        return None;
+    }
+    let serving = view.owners().filter(|owner| view.is_running(owner) && !owner.is_failed).collect_vec();
+    let served =
+        if view.coverage.covered == SlotSet::all() { "clients are served" } else { "serves its slots" };
+    if let Some(successor) = serving.iter().find(|owner| owner.shard == failed.shard) {
+        return Some(format!("its replica {successor} has taken over, and {served}"));
+    }
+    let promoted =
+        serving.iter().filter(|owner| owner.was_promoted() && owner.config_epoch > failed.config_epoch);
+    let latest = promoted.max_by_key(|owner| owner.config_epoch).filter(|_| failed.config_epoch > 0)?;
+    Some(format!("a replica has taken over, probably {latest}, and {served}"))
 }

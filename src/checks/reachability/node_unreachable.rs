@@ -137,6 +137,7 @@ fn build_finding(
         .with_evidence("error_kind", error.kind())
         .with_evidence("error", error.to_string())
         .with_optional_evidence("advice", cause.and_then(ErrorCause::advice))
+        .with_word("KIND", member.find_script_kind())
         .with_evidence("held_alive_by", Count(count_not_flagging(context, member) as u64))
         .with_evidence("suspected_by", flagging.labels())
         .with_optional_evidence("and_more", flagging.unnamed_count())

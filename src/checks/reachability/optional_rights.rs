@@ -42,6 +42,6 @@ fn note_missing_rights(context: &Context<'_>, missing: &MissingRights<'_>) -> No
     let content = Finding::new(subject, format!("{nodes} {commands} to {}", missing.describe_user()))
         .with_map("effects", effects)
         .with_evidence("acl", missing.acl_line());
-    let shell_commands = context.view.facts.replace_refused(missing.shell_commands(context));
+    let shell_commands = missing.shell_commands(context);
     Note { code: "optional_rights_missing", content, shell_commands }
 }

@@ -12,7 +12,6 @@ use crate::checks::membership::find_duplicates;
 use crate::checks::prelude::*;
 use crate::model::finding::LOST_KEYS;
 use crate::model::impact::Effect;
-use crate::model::server_version::ServerVersion;
 use crate::trackers::data_loss::is_most_lost;
 
 pub(crate) static CHECK: Check = check! {
@@ -64,14 +63,9 @@ fn build_finding(context: &Context<'_>, pair: (&Member, &Member), slots: &SlotSe
     };
     // A node that came back without its data has nothing to save, but its files may contain the only copy.
     let is_empty = loser_keys == Some(0);
-    // What it writes after the save would be lost all the same.
     let takes_writes = is_writable(loser);
-    let pauses = takes_writes == Some(true) && survives_pause(context, winner, loser);
-    let first_action = match (is_empty, pauses) {
-        (true, _) => "copy its files to a safe place: it has no keys in memory",
-        (false, true) => "pause its writes and save its RDB file",
-        (false, false) => "save its RDB file",
-    };
+    let first_action =
+        if is_empty { "copy its files to a safe place: it has no keys in memory" } else { "save its keys" };
     let noun = if slots.len() == 1 { "slot has" } else { "slots have" };
     let summary = format!(
         "Split brain: {} {noun} two primaries, {winner} (epoch {}) and {loser} (epoch {}): {slots}. When the network heals, {loser} \
@@ -103,8 +97,7 @@ fn build_finding(context: &Context<'_>, pair: (&Member, &Member), slots: &SlotSe
     finding
         .in_situation(if is_empty { "losing_side_has_no_keys" } else { "losing_side_has_keys" })
         .with_nodes("LOSER", [loser])
-        .with_nodes("WRITING", pauses.then_some(loser))
-        .with_nodes("UNPAUSED", (takes_writes == Some(true) && !pauses).then_some(loser))
+        .with_nodes("HOLDING", is_demoted.then_some(winner))
         .with_nodes("ENDANGERED", endangered)
         .with_nodes("DEMOTED", is_demoted.then_some(loser))
         .with_nodes("KEEPING", (!is_demoted).then_some(loser))
@@ -116,20 +109,6 @@ fn build_finding(context: &Context<'_>, pair: (&Member, &Member), slots: &SlotSe
 /// Whether a loser becomes a replica, which it does only if it loses all its slots.
 fn is_demoted(context: &Context<'_>, loser: &Member) -> bool {
     loser.slots.difference(&context.view.coverage.conflicting).is_empty()
-}
-
-/// Whether a loser may be paused. Redis 8 aborts if it deletes the keys of lost slots during a pause, and only Redis 7.0 and older
-/// are known not to. A loser deletes no keys if its own replica has taken all its slots, and it then follows that replica.
-fn survives_pause(context: &Context<'_>, winner: &Member, loser: &Member) -> bool {
-    let version = loser.server_version();
-    if version.is_some_and(|version| version < ServerVersion::new(7, 2)) {
-        return true;
-    }
-    let mut claimants = context.view.owners().filter(|owner| !owner.slots.is_disjoint(&loser.slots));
-    winner.shard == loser.shard
-        && loser.slots.difference(&winner.slots).is_empty()
-        && claimants.all(|owner| owner.id == winner.id || owner.id == loser.id)
-        && loser.setting("cluster-allow-replica-migration") == Some("yes")
 }
 
 /// Whether clients can write to a claimant; `None` if it does not reply.

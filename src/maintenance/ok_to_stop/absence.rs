@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::{Handover, MAX_HANDOVER_LAG, Reason, ShardRoles, StopAnswer, StopSimulation};
-use crate::advice::{write_handover, write_wait_for_demotion};
 use crate::checks::failover::{Promotion, check_promotion, link_down_reason};
 use crate::checks::replication::find_replication_lag;
+use crate::maintenance::waits::{write_handover, write_wait_for_demotion};
 use crate::model::cluster_view::Member;
 use crate::model::finding::{EvidenceValue, Finding, Subject};
 use crate::model::formats::format_seconds;
@@ -228,8 +228,8 @@ impl StopSimulation<'_> {
         Some(Handover {
             from: Arc::clone(&primary.label),
             to: Arc::clone(&member.label),
-            command: write_handover(member, view),
-            wait_command: write_wait_for_demotion(primary, view),
+            command: write_handover(&self.context, member),
+            wait_command: write_wait_for_demotion(&self.context, primary),
             replica,
         })
     }

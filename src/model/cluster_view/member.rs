@@ -178,6 +178,11 @@ impl Member {
         is_idle && replicas.any(|replica| replica.state == "wait_bgsave")
     }
 
+    /// Whether it reports that it has taken over the replication history of another primary.
+    pub(crate) fn was_promoted(&self) -> bool {
+        self.is_primary() && self.replication().is_some_and(|replication| replication.second_offset.is_some())
+    }
+
     /// Number of its keys in all databases.
     pub fn keys(&self) -> Option<u64> {
         Some(self.snapshot.as_ref()?.count_keys()?.0)
@@ -214,6 +219,14 @@ impl Member {
     /// Whether it runs a script that blocks all other commands.
     pub(crate) fn is_busy(&self) -> bool {
         matches!(self.query_error(), Some(QueryError::Busy(_)))
+    }
+
+    /// The first word of the command that ends the script which blocks it. The server names that command in its error.
+    pub(crate) fn find_script_kind(&self) -> &'static str {
+        match self.query_error() {
+            Some(QueryError::Busy(text)) if text.contains("FUNCTION KILL") => "FUNCTION",
+            _ => "SCRIPT",
+        }
     }
 
     /// Whether it is loading its dataset.

@@ -65,7 +65,7 @@ pub fn render_paste_text(paste: &PasteResult, options: &TextOptions) -> String {
             replace_control_characters(&describe_views(paste))
         )?;
         write_all_findings(out, result, options)?;
-        result.notes.iter().try_for_each(|note| write_note(out, note))?;
+        result.notes.iter().try_for_each(|note| write_note(out, note, &result.view))?;
         write_list(out, "what was judged", paste.replies.iter().map(describe_reply))?;
         write_list(out, "what this text cannot tell", paste.limits.iter().cloned())?;
         write_list(out, "lines that were skipped", list_skipped_lines(paste).into_iter())?;

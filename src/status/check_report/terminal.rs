@@ -5,7 +5,7 @@ use std::fmt::Write;
 use super::{
     ReportedFinding, Verdict, compute_verdict, findings_by_severity, not_applicable_checks, unknown_checks,
 };
-use crate::advice::{self, MarkedStep, ShellCommand};
+use crate::advice::{self, MarkedStep, Reader, ShellCommand};
 use crate::checks::note::Note;
 use crate::model::cluster_view::ClusterView;
 use crate::model::control_characters::replace_control_characters;
@@ -87,7 +87,7 @@ fn write_cluster(out: &mut String, result: &PollResult, options: &TextOptions) -
     write_all_findings(out, result, options)?;
     write_list(out, "open migrations", open_migrations::format_migrations(result))?;
     write_list(out, "speed of migrations", open_migrations::format_transfers(result))?;
-    result.notes.iter().try_for_each(|note| write_note(out, note))?;
+    result.notes.iter().try_for_each(|note| write_note(out, note, view))?;
     write_list(out, "checks with unknown result", list_by_reason(unknown_checks(result)))?;
     write_list(
         out,
@@ -102,7 +102,12 @@ pub(super) fn write_all_findings(
     result: &PollResult,
     options: &TextOptions,
 ) -> std::fmt::Result {
-    group_findings(result).iter().try_for_each(|group| write_findings(out, group, result, options))
+    let groups = group_findings(result);
+    let has_commands = groups.iter().any(|group| advice::has_commands(&group[0].steps));
+    if let Some(login) = result.view.operator.describe_login().filter(|_| has_commands) {
+        writeln!(out, "\n{login}")?;
+    }
+    groups.iter().try_for_each(|group| write_findings(out, group, result, options))
 }
 
 /// One line for each reason why checks have no result, in the order of the checks.
@@ -116,7 +121,7 @@ pub(super) fn list_by_reason<'a>(
 /// Maximum number of commands printed for a note: the report on a healthy cluster stays short.
 const MAX_NOTE_COMMANDS: usize = 1;
 
-pub(super) fn write_note(out: &mut String, note: &Note) -> std::fmt::Result {
+pub(super) fn write_note(out: &mut String, note: &Note, view: &ClusterView) -> std::fmt::Result {
     let Note { code, content, shell_commands } = note;
     writeln!(out, "\nnote: {code}")?;
     write_line(out, &format!("  {}", content.summary))?;
@@ -124,7 +129,7 @@ pub(super) fn write_note(out: &mut String, note: &Note) -> std::fmt::Result {
     shell_commands
         .iter()
         .take(MAX_NOTE_COMMANDS)
-        .try_for_each(|command| write_line(out, &format!("  $ {command}")))?;
+        .try_for_each(|command| write_line(out, &format!("  $ {}", view.operator.adapt_line(command))))?;
     match shell_commands.len().saturating_sub(MAX_NOTE_COMMANDS) {
         0 => Ok(()),
         more => writeln!(out, "  and {}, one per node (--format json)", format_count(more, "more command")),
@@ -133,7 +138,7 @@ pub(super) fn write_note(out: &mut String, note: &Note) -> std::fmt::Result {
 
 /// Groups the findings that differ only in their node and in numbers. A P1 with steps of its own stays alone.
 fn group_findings(result: &PollResult) -> Vec<Vec<ReportedFinding<'_>>> {
-    let mut findings = findings_by_severity(result);
+    let mut findings = findings_by_severity(result, Reader::Person);
     findings.sort_by_key(|reported| (reported.check_result.severity, reported.cause.is_some()));
     let keyed = findings.into_iter().enumerate().map(|(index, reported)| {
         let ReportedFinding { check_result, finding, cause, .. } = reported;

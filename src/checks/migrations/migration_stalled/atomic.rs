@@ -177,8 +177,6 @@ pub(super) fn add_remedy(
         _ => (None, None),
     };
     finding
-        .with_nodes("REPLYING", context.replying_nodes().map(|node| node.member))
-        .with_word("COUNT", context.replying_nodes().count())
         .with_nodes("REFUSING", refusing)
         .with_nodes("ENDS", source.into_iter().chain(target).filter(|_| refusing.is_none()))
         .with_nodes("SOURCE", start_on_source)

@@ -64,6 +64,5 @@ fn build_finding(
         .with_optional_evidence("keys_at_target", context.view.count_keys_at(target, slots).map(Count))
         .with_nodes("REPLICA", promoted)
         .with_nodes("PRIMARY", [closed_on])
-        .with_word("SLOTS", slots.to_shell_arguments())
         .in_situation("nothing_moves_the_slots")
 }

@@ -115,12 +115,10 @@ pub(super) fn find_unknown_progress(context: &Context<'_>) -> Option<String> {
 pub(super) fn add_remedy(
     context: &Context<'_>,
     ends: SourceAndTarget,
-    stalled: &[StalledSlots],
     open: &SlotSet,
     finding: Finding,
 ) -> Finding {
     let owner = find_owner(context.view, &SlotSet::from_slots(open.iter().take(1)));
-    let slots = owner.map_or_else(SlotSet::new, |owner| open.intersection(&owner.slots));
     let successor = ends.1.and_then(|id| find_successor(context, id));
     let failed = ends
         .1
@@ -129,14 +127,10 @@ pub(super) fn add_remedy(
     let other = successor.filter(|target| owner.is_some_and(|owner| owner.id != target.id));
     let stranded = owner.filter(|_| other.is_none() && failed.is_none());
     let (owner, target) = owner.zip(other.filter(|target| target.is_up())).unzip();
-    let has_new_owner = owner.is_some_and(|owner| Some(owner.id) != ends.0);
-    let is_waiting = has_new_owner || stalled.iter().any(|part| part.reason == "failed_over");
     finding
         .with_nodes("FAILED", failed)
         .with_nodes("STRANDED", stranded)
-        .with_nodes("WAITING", target.filter(|_| is_waiting))
         .with_nodes("OWNER", owner)
         .with_nodes("TARGET", target)
-        .with_word("SLOTS", slots.to_shell_arguments())
         .in_situation("slots_left_open")
 }

@@ -21,7 +21,20 @@ pub(super) fn add_roles(
         let is_on = node.setting(SETTING) != Some("no");
         let was_on = matches!(setting_before_change(context, node.id, SETTING), Seen { value: "yes", age } if age <= silent);
         refusing.extend((is_refusing && is_on).then_some(node));
-        relaxed.extend(((is_refusing && is_on) || (was_on && !is_on)).then_some(node));
+        // Settings are read less often than the state, which shows the change at once.
+        let has_changed = owner.is_some_and(|owner| {
+            node.row_of(owner.id).is_some_and(|row| row.failure_flag == FailureFlag::Fail)
+        }) && node.setting(SETTING).is_some()
+            && node.cluster_info().is_some_and(|info| info.state_ok);
+        relaxed.extend(if is_on { is_refusing || has_changed } else { was_on }.then_some(node));
     }
     finding.with_nodes("REFUSING", refusing).with_nodes("RELAXED", relaxed)
+}
+
+/// Removes the nodes from both roles on which no step has changed the setting yet.
+pub(super) fn leave_unchanged(context: &Context<'_>, finding: Finding) -> Finding {
+    let mut relaxed = finding.nodes_with_role("RELAXED").to_vec();
+    relaxed.retain(|id| !finding.nodes_with_role("REFUSING").contains(id));
+    let relaxed = relaxed.into_iter().filter_map(|id| context.view.member(id));
+    finding.with_nodes("REFUSING", []).with_nodes("RELAXED", relaxed)
 }

@@ -3,7 +3,6 @@
 
 use crate::checks::prelude::*;
 use crate::checks::remembered::last_keys;
-use crate::model::finding::UNSAVED;
 
 /// The primary that has taken over the other slots of a failed owner.
 pub(super) struct Heir<'a> {
@@ -49,7 +48,6 @@ pub(super) fn add_remedy(finding: Finding, owner: &Member, heir: &Heir<'_>) -> F
         .with_evidence("promoted_replica", &heir.member.label)
         .with_nodes("HEIR", [heir.member])
         .with_nodes("PROBABLE", (!heir.is_certain).then_some(heir.member))
-        .with_nodes(UNSAVED, [owner])
-        .with_word("SLOTS", owner.slots.to_shell_arguments())
+        .with_word("SLOTS", owner.slots.to_argument())
         .in_situation("slots_were_left_behind")
 }

@@ -5,7 +5,7 @@
 //! has old keys, and what the owner has on disk is newer. Only an owner that is known to write an AOF may be started while a
 //! replica may have keys: any other can come back empty, and the replica copies that.
 
-use super::left_behind;
+use super::{full_coverage, left_behind};
 use crate::checks::data_loss::{find_silent_copies, persistence_at_failure};
 use crate::checks::failover::{Candidates, describe_outdated_epoch, failover_candidates};
 use crate::checks::prelude::*;
@@ -31,18 +31,20 @@ pub(super) fn add_remedy(
     let finding = finding
         .with_nodes("OWNER", [owner])
         .with_nodes("REPLICA", best)
-        .with_nodes("UNSEEN", persistence.is_none().then_some(owner))
+        .with_nodes("UNSEEN", (persistence.is_none() && may_write_aof(context)).then_some(owner))
         .with_nodes(UNELECTABLE, outdated);
     if reason == "owner_loading" {
         return finding.in_situation("owner_is_loading");
     }
     if owner.is_busy() {
-        return finding.in_situation("owner_runs_a_script");
+        return finding.with_word("KIND", owner.find_script_kind()).in_situation("owner_runs_a_script");
     }
     if owner.is_up() {
         return finding.in_situation("owner_is_cut_off");
     }
     if !context.view.is_pasted && context.view.find_presence(owner) == Presence::Silent {
+        // A promotion ends the outage as quickly as a changed setting would.
+        let finding = if best.is_some() { full_coverage::leave_unchanged(context, finding) } else { finding };
         return finding.in_situation("owner_does_not_reply").guarding_last_copy();
     }
     let is_current = |replica: &Member| replicas.with_keys.iter().any(|current| current.id == replica.id);
@@ -64,6 +66,12 @@ pub(super) fn add_remedy(
     }
     add_recovery_from_files(context, owner, best, replicas.with_old_keys.first().copied(), finding)
         .guarding_last_copy()
+}
+
+/// Whether a node that the exporter has never seen may write an AOF: the nodes of a cluster are set up alike.
+fn may_write_aof(context: &Context<'_>) -> bool {
+    context.view.is_pasted
+        || context.replying_nodes().any(|node| node.snapshot.text("aof_enabled") != Some("0"))
 }
 
 /// The remedy if no replica that replies has the current keys. `old` has old ones, and so has `electable`, which would get votes.

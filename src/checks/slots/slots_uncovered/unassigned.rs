@@ -26,19 +26,19 @@ pub(super) fn build_finding(context: &Context<'_>, slots: &SlotSet) -> Finding {
     let former_owners: Vec<(&Member, SlotSet)> =
         primaries.filter_map(|node| Some((node.member, slots_to_give_back(context, node)?))).collect();
     if !former_owners.is_empty() {
-        let arguments = former_owners.iter().map(|(_, slots)| slots.to_shell_arguments()).collect();
+        let arguments = former_owners.iter().map(|(_, slots)| slots.to_argument()).collect();
         return finding
             .with_nodes("OWNER", former_owners.iter().map(|(owner, _)| *owner))
             .with_words("SLOTS", arguments)
             .in_situation("former_owner_has_the_keys");
     }
-    let finding = finding.with_word("SLOTS", slots.to_shell_arguments());
+    let finding = finding.with_word("SLOTS", slots.to_argument());
     if has_holders {
         return finding.in_situation("several_nodes_have_keys");
     }
     let finding = finding
         .with_nodes("OWNER", former.iter().map(|(owner, _)| *owner))
-        .with_words("OWNED", former.iter().map(|(_, slots)| slots.to_shell_arguments()).collect());
+        .with_words("OWNED", former.iter().map(|(_, slots)| slots.to_argument()).collect());
     match replica {
         Some(replica) => finding
             .with_nodes("REPLICA", [replica])

@@ -1,0 +1,204 @@
+//! Writes the command lines of a step: one program with its arguments, for a person or for a program that follows the JSON.
+//!
+//! A runbook has only the arguments that depend on the finding. The login, TLS and the configuration are added here.
+
+use super::placeholders::{self, SOCKET};
+use super::step::ShellCommand;
+use crate::model::address::Target;
+use crate::model::cluster_view::{ClusterView, Member};
+use crate::model::finding::Finding;
+use crate::model::operator::{EXPORTER, REDIS_CLI};
+use crate::model::shell_quote::quote_for_shell;
+
+/// Separates a command from what to know about it.
+const COMMENT: &str = "  # ";
+
+/// Who gets the commands.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Reader {
+    /// A person can answer a question and interrupt a command, and may need another way to start the programs.
+    Person,
+    /// A program has no terminal, needs a time limit, and makes no choice.
+    Program,
+}
+
+/// What an operation of `repair` sends unless its step names another command: it changes the cluster.
+const CHANGES_CLUSTER: &str = "CLUSTER SETSLOT";
+
+/// A command of a step.
+pub(super) struct Command {
+    pub(super) shell: ShellCommand,
+    /// The Redis command that it sends. It decides whether the users of a managed service can run it.
+    pub(super) sends: Option<String>,
+    /// Whether it is an operation of `repair`.
+    pub(super) is_repair: bool,
+}
+
+/// Writes the commands of one step.
+pub(super) struct CommandWriter<'a> {
+    pub(super) roles: &'a Finding,
+    pub(super) view: &'a ClusterView,
+    pub(super) reader: Reader,
+    /// The Redis command that the operations of `repair` in this step send, with placeholders.
+    pub(super) sends: Option<&'a str>,
+}
+
+impl CommandWriter<'_> {
+    /// Fills in a line of a runbook. It is repeated for each value of its placeholders; none is left if a role has no node.
+    pub(super) fn write(&self, template: &str) -> Vec<Command> {
+        let (line, comment) = template.split_once(COMMENT).unwrap_or((template, ""));
+        let comment = placeholders::fill_in_text(comment, self.roles, self.view).replace('`', "");
+        let words = self.remove_options_without_node(line);
+        let (limit, call) =
+            words.split_at(if words.first() == Some(&"timeout") { 2.min(words.len()) } else { 0 });
+        let limit = if self.reader == Reader::Program { limit } else { &[] };
+        let mut commands = Vec::new();
+        for index in 0..placeholders::count_repetitions(&words, self.roles, self.view) {
+            let is_repair = matches!(call, [EXPORTER, "repair", ..]);
+            let (call, sends) = match call {
+                [EXPORTER, arguments @ ..] if is_repair => self.write_repair(arguments, index),
+                [EXPORTER, arguments @ ..] => (self.write_exporter(arguments, index), None),
+                [REDIS_CLI, arguments @ ..] => self.write_redis_cli(arguments, index),
+                _ => (self.fill_in(call, index), None),
+            };
+            let line = join([self.fill_in(limit, index), call]);
+            commands.push(Command {
+                shell: ShellCommand { line, comment: comment.clone() },
+                sends,
+                is_repair,
+            });
+        }
+        commands
+    }
+
+    /// Splits a line into words, without each option such as `--replaces OLD_ADDRESS` whose role has no node.
+    fn remove_options_without_node<'t>(&self, line: &'t str) -> Vec<&'t str> {
+        let mut words: Vec<&str> = Vec::new();
+        for word in line.split(' ') {
+            let is_option = words.last().is_some_and(|last| last.starts_with("--"));
+            if is_option && word.ends_with("_ADDRESS") && placeholders::has_no_node(word, self.roles) {
+                words.pop();
+            } else {
+                words.push(word);
+            }
+        }
+        words
+    }
+
+    fn fill_in(&self, words: &[&str], index: usize) -> String {
+        join(words.iter().map(|word| placeholders::fill_in_word(word, index, self.roles, self.view)))
+    }
+
+    fn start(&self, program: &'static str) -> String {
+        match self.reader {
+            Reader::Person => self.view.operator.write_call(program),
+            Reader::Program => program.to_owned(),
+        }
+    }
+
+    fn write_redis_cli(&self, arguments: &[&str], index: usize) -> (String, Option<String>) {
+        let mut command = arguments;
+        loop {
+            command = match command {
+                ["-h" | "-p" | "-n", _, rest @ ..] | ["-e" | "-c" | "--insecure", rest @ ..] => rest,
+                _ => break,
+            };
+        }
+        let connection = self.fill_in(&arguments[..arguments.len() - command.len()], index);
+        let command = self.fill_in(command, index);
+        let (connection, tls) = match connection.strip_prefix(&format!("-h {SOCKET}")) {
+            Some(path) => (format!("-s {}", path.replace(&format!(" -p {SOCKET}"), "")), String::new()),
+            None => (connection, self.view.redis_cli_options()),
+        };
+        let user = self.view.operator.write_user_option();
+        let line = join([self.start(REDIS_CLI) + &tls, user, connection, command.clone()]);
+        (line, Some(command))
+    }
+
+    /// A command of the exporter that only reads. The word `SEED` stands for the way in which it finds the cluster.
+    fn write_exporter(&self, arguments: &[&str], index: usize) -> String {
+        let (arguments, flag) = match arguments {
+            [before @ .., flag @ "--seed", "SEED"] => (before, *flag),
+            [before @ .., "SEED"] => (before, ""),
+            _ => return join([self.start(EXPORTER), self.fill_in(arguments, index)]),
+        };
+        let cluster = self.view.operator.write_configuration_options();
+        let cluster =
+            cluster.unwrap_or_else(|| join([flag.to_owned(), self.write_seed()]) + self.tls_flags());
+        join([self.start(EXPORTER), self.fill_in(arguments, index), cluster])
+    }
+
+    fn write_repair(&self, arguments: &[&str], index: usize) -> (String, Option<String>) {
+        let (mut words, mut has_entry) = (vec![self.start(EXPORTER)], false);
+        for (position, word) in arguments.iter().enumerate() {
+            let Some(nodes) = self.find_arguments(word, index) else {
+                words.push(self.fill_in(&[word], index));
+                continue;
+            };
+            has_entry |= nodes.iter().any(|(_, replies)| *replies);
+            // An option is repeated for each node of a list.
+            let option = arguments[..position].last().filter(|last| last.starts_with("--"));
+            let separator = option.map_or(" ".to_owned(), |option| format!(" {option} "));
+            words.push(Vec::from_iter(nodes.into_iter().map(|(name, _)| name)).join(&separator));
+        }
+        if arguments.get(1) != Some(&"cut-aof") {
+            words.extend((!has_entry).then(|| format!("--seed {}", self.write_seed())));
+            words.push(self.view.operator.write_user_option());
+            let configuration = self.view.operator.write_configuration_options();
+            words.push(configuration.unwrap_or_else(|| self.tls_flags().trim_start().to_owned()));
+        }
+        words.extend((self.reader == Reader::Program).then(|| "--yes".to_owned()));
+        let sends = Vec::from_iter(self.sends.unwrap_or(CHANGES_CLUSTER).split(' '));
+        (join(words), Some(self.fill_in(&sends, index)))
+    }
+
+    /// The nodes that a word such as `REPLICA_ADDRESS` or `REPLICA_LIST` stands for, as `repair` takes them, each with whether it
+    /// replies. `None` for other words.
+    fn find_arguments(&self, word: &str, index: usize) -> Option<Vec<(String, bool)>> {
+        let list = word.strip_suffix("_LIST");
+        let role = if word == "ADDRESS" { "NODE" } else { list.or(word.strip_suffix("_ADDRESS"))? };
+        let servers = placeholders::find_servers(role, self.roles).iter();
+        let mut nodes = Vec::from_iter(servers.map(|target| (self.write_address(target), true)));
+        for member in placeholders::find_nodes(role, self.roles, self.view) {
+            nodes.push((self.write_node(member), member.is_up()));
+        }
+        if list.is_none() {
+            nodes = Vec::from_iter(nodes.get(index).or(nodes.last()).cloned());
+        }
+        (!nodes.is_empty()).then_some(nodes)
+    }
+
+    /// A node by its address; by its id if it has none, or if another server has it.
+    fn write_node(&self, member: &Member) -> String {
+        match member
+            .replies_at()
+            .filter(|_| member.is_up() || (member.owns_label && member.has_its_address()))
+        {
+            Some(target) => self.write_address(target),
+            None => member.id.to_string(),
+        }
+    }
+
+    fn write_address(&self, target: &Target) -> String {
+        let scheme =
+            if self.view.facts.uses_tls && matches!(target, Target::Tcp(_)) { "rediss://" } else { "" };
+        quote_for_shell(&format!("{scheme}{target}")).into_owned()
+    }
+
+    /// A node through which the exporter finds the cluster: that of the finding if it replies.
+    fn write_seed(&self) -> String {
+        let own =
+            placeholders::find_nodes("NODE", self.roles, self.view).into_iter().find(|node| node.is_up());
+        let seed = own.or(self.view.any_replying_member()).and_then(Member::replies_at);
+        seed.map_or_else(|| "SEED".to_owned(), |target| self.write_address(target))
+    }
+
+    fn tls_flags(&self) -> &str {
+        if self.view.facts.uses_tls { &self.view.tls_options.exporter } else { "" }
+    }
+}
+
+/// Joins the words that are not empty.
+fn join(words: impl IntoIterator<Item = String>) -> String {
+    Vec::from_iter(words.into_iter().filter(|word| !word.is_empty())).join(" ")
+}

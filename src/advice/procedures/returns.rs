@@ -1,0 +1,74 @@
+//! The roles in the procedures that bring missing nodes back, or replace them.
+
+use itertools::Itertools;
+
+use super::Call;
+use crate::model::cluster_view::Member;
+use crate::model::cluster_view::Presence::{CutOff, Silent, Stopped};
+use crate::model::finding::{FAILED_SAVE, Finding, MAYBE_UNSAVED, UNSAVED};
+
+pub(super) fn repair_disk(call: &Call<'_>) -> Finding {
+    let mut nodes = call.nodes(0);
+    nodes.retain(|node| node.has_failed_to_save() || call.has_role(node, FAILED_SAVE));
+    nodes.retain(|node| !call.progress.repaired.contains(&node.id));
+    Finding::default().with_nodes("FAILING", nodes)
+}
+
+pub(super) fn bring_back(call: &Call<'_>) -> Finding {
+    let [mut stopped, silent, mut cut_off] = [Stopped, Silent, CutOff].map(|it| call.nodes_that_are(&[it]));
+    stopped.retain(|node| node.has_its_address());
+    cut_off.retain(|node| !call.progress.returned.contains(&node.id));
+    Finding::default()
+        .with_nodes("STOPPED", stopped)
+        .with_nodes("SILENT", silent)
+        .with_nodes("CUTOFF", cut_off)
+}
+
+/// A node is rescued if there is evidence of keys that no other node has. If the exporter cannot tell, the person decides.
+pub(super) fn rejoin(call: &Call<'_>) -> Finding {
+    let mut joining = call.nodes(0);
+    joining.retain(|node| node.has_its_address());
+    let with_role = |role| {
+        let nodes = joining.iter().copied().filter(|node| !call.progress.saved.contains(&node.id));
+        nodes.filter(|node| call.has_role(node, role)).collect_vec()
+    };
+    let (rescued, holding) = pair_with_primaries(call, with_role(UNSAVED));
+    let (stopped, silent): (Vec<_>, Vec<_>) =
+        with_role(MAYBE_UNSAVED).into_iter().partition(|node| call.view.find_presence(node) == Stopped);
+    let (unseen, waiting) = pair_with_primaries(call, silent);
+    Finding::default()
+        .with_nodes("RESCUED", rescued)
+        .with_nodes("HOLDING", holding)
+        .with_nodes("UNCOPIED", stopped)
+        .with_nodes("UNSEEN", unseen)
+        .with_nodes("SUCCESSOR", waiting)
+        .with_nodes("JOINING", joining)
+}
+
+/// Each node with each primary that it may copy, and that can hold back the sync.
+fn pair_with_primaries<'a>(call: &Call<'a>, nodes: Vec<&'a Member>) -> (Vec<&'a Member>, Vec<&'a Member>) {
+    let mut pairs = Vec::new();
+    for node in nodes.into_iter().filter(|_| !call.view.facts.refuses("CONFIG SET")) {
+        let primaries = call.progress.find_next_primaries(node, call.view).into_iter();
+        let running = primaries.filter(|it| it.id != node.id && call.progress.is_running(it, call.view));
+        pairs.extend(running.map(|primary| (node, primary)));
+    }
+    pairs.into_iter().unzip()
+}
+
+/// The shard of each node gets one new replica. If its shard is not known, the primary with the fewest replicas gets it.
+pub(super) fn replace(call: &Call<'_>) -> Finding {
+    let view = call.view;
+    let mut primaries = Vec::new();
+    for node in call.nodes(0) {
+        let candidates = call.progress.find_next_primaries(node, view).into_iter();
+        let running = candidates.filter(|primary| call.progress.is_running(primary, view));
+        primaries
+            .extend(running.min_by_key(|it| view.followers(it.id).filter(|replica| replica.is_up()).count()));
+    }
+    let holding = call.progress.holding.iter().filter_map(|id| view.member(*id));
+    call.name_nodes("GONE").with_nodes("HOLDING", holding.filter(|_| !call.nodes(0).is_empty())).with_nodes(
+        "PRIMARY",
+        primaries.into_iter().sorted_by_key(|it| &it.label).dedup_by(|a, b| a.id == b.id),
+    )
+}

@@ -1,0 +1,265 @@
+//! Builds a list of steps from those of a runbook: inserts the steps of procedures, and those that must precede a dangerous one.
+
+use super::command_lines::{Command, CommandWriter, Reader};
+use super::procedures::{
+    CHANGE_SETTING, Call, HOLD_BACK_SYNCS, PROMOTE, Procedure, Progress, REPAIR_DISK, RESTORE_KEYS,
+    SAVE_A_COPY, TAKE_OVER,
+};
+use super::runbook_section::{Endangered, StepTemplate};
+use super::step::{HostAction, MarkedStep, ShellCommand, Step, is_caution};
+use super::{placeholders, replacements};
+use crate::checks::Check;
+use crate::model::cluster_view::{ClusterView, Member, Presence};
+use crate::model::finding::{Finding, UNSAVED};
+
+/// Precedes a step of any other check that would end a split brain, in whichever shard.
+const SAVE_LOSER_FIRST: &str = "Follow [split_brain](split_brain.md) before the next step: when the nodes reach each other \
+                                again, the losing primary deletes its writes.";
+
+/// The reason for saving a node with the role [`UNSAVED`].
+const MAY_HAVE_LAST_COPY: &str = "It may have keys that no other node has, and a later step can delete them.";
+
+/// Ends the step that restores keys from copies which were saved as a precaution.
+const IF_KEYS_ARE_MISSING: &str = "Leave this step out if applications miss no keys.";
+
+/// The actions after which a node runs and is connected.
+const RETURNING_ACTIONS: [&str; 4] = ["start", "resume", "resume_or_start", "reconnect"];
+
+/// The actions that leave a copy of the files of a server.
+const COPYING_ACTIONS: [&str; 3] = ["copy_data_directory", "copy_rdb_file", "save_on_host"];
+
+/// Stands for work on a host: who may not stop a server has no access to its host.
+const STOPS_SERVER: &str = "SHUTDOWN";
+
+/// The steps so far, and what they have done.
+pub(super) struct StepList<'a> {
+    finding: &'a Finding,
+    view: &'a ClusterView,
+    reader: Reader,
+    pub(super) steps: Vec<MarkedStep>,
+    progress: Progress,
+    /// Position in the runbook of the step that is being added.
+    operation: usize,
+    /// That of the first step which can do harm.
+    pub(super) first_dangerous: Option<usize>,
+    /// That of the last step before which a copy was saved.
+    last_saving: Option<usize>,
+    /// Whether settings that the list changes only for a while must stay as they are.
+    skips_settings: bool,
+    needs_split_brain_warning: bool,
+    has_ended: bool,
+}
+
+impl<'a> StepList<'a> {
+    pub(super) fn new(check: &Check, finding: &'a Finding, view: &'a ClusterView, reader: Reader) -> Self {
+        Self {
+            finding,
+            view,
+            reader,
+            steps: Vec::new(),
+            progress: Progress::default(),
+            operation: 0,
+            first_dangerous: None,
+            last_saving: None,
+            skips_settings: false,
+            needs_split_brain_warning: !view.coverage.conflicting.is_empty() && !check.ends_split_brain,
+            has_ended: false,
+        }
+    }
+
+    pub(super) fn add_all(&mut self, templates: &[StepTemplate<'static>]) {
+        // Without CONFIG, a change needs a restart, which does more harm than a temporary value prevents.
+        let is_set_back = |step: &StepTemplate<'_>| step.outlasts_finding && step.calls(CHANGE_SETTING);
+        self.skips_settings =
+            templates.len() > 1 && templates.iter().any(is_set_back) && self.view.facts.lacks_config_set();
+        for (position, template) in templates.iter().enumerate() {
+            self.operation = position;
+            self.add(template, self.finding, "");
+        }
+    }
+
+    /// Removes the steps, and returns the nodes that they wait for and that own no slots afterwards. A provider replaces these itself.
+    pub(super) fn start_again_without_missing_nodes(&mut self) -> Vec<&'a Member> {
+        let (view, promoted) = (self.view, &self.progress.promoted);
+        let mut missing = Vec::from_iter(self.progress.returned.iter().filter_map(|id| view.member(*id)));
+        missing.retain(|node| !node.is_up() && !promoted.contains(&node.id) && !view.facts.is_managed());
+        missing
+            .retain(|node| !node.owns_slots() || view.followers(node.id).any(|it| promoted.contains(&it.id)));
+        missing.sort_by_key(|node| &node.label);
+        self.progress.returned.retain(|id| missing.iter().all(|node| node.id != *id));
+        (self.steps, self.has_ended) = (Vec::new(), false);
+        missing
+    }
+
+    /// Adds a step, or those of the procedure that it calls. `reason` are the sentences that the caller of its own procedure adds.
+    fn add(&mut self, template: &StepTemplate<'static>, roles: &Finding, reason: &str) {
+        let is_skipped = self.skips_settings && template.calls(CHANGE_SETTING);
+        if self.has_ended || is_skipped || placeholders::lacks_a_node(template.text, roles) {
+            return;
+        }
+        let mut text = placeholders::fill_in_text(template.text, roles, self.view);
+        if template.takes_reason {
+            text = format!("{text} {reason}").trim().to_owned();
+        }
+        let Some(call) = &template.call else { return self.add_single(template, text, roles) };
+        let endangered = self.find_endangered(template, roles);
+        if !endangered.is_empty() {
+            self.first_dangerous.get_or_insert(self.operation);
+        }
+        self.save_first(template, &endangered);
+        let first = self.steps.len();
+        self.call(call.name, &call.arguments, roles, &text);
+        self.steps[first..].iter_mut().for_each(|step| step.outlasts_finding |= template.outlasts_finding);
+        if let Some(step) = self.steps.get_mut(first) {
+            step.endangered.extend(endangered.iter().map(|node| node.id));
+        }
+    }
+
+    /// Adds the steps of a procedure, and records what they do.
+    pub(super) fn call(&mut self, name: &str, arguments: &[&str], caller: &Finding, reason: &str) {
+        let Some(procedure) = Procedure::find(name) else { return };
+        let call =
+            Call { arguments, caller, finding: self.finding, view: self.view, progress: &self.progress };
+        let (roles, first) = ((procedure.assign_roles)(&call), self.steps.len());
+        for template in procedure.steps() {
+            self.add(template, &roles, reason);
+        }
+        self.steps[first..].iter_mut().for_each(|step| step.procedures.insert(0, procedure.name));
+        let nodes = arguments.first().map(|role| placeholders::find_nodes(role, caller, self.view));
+        let ids = nodes.iter().flatten().map(|node| node.id);
+        match name {
+            SAVE_A_COPY => {
+                self.progress.saved.extend(ids);
+                self.progress.files.extend(roles.nodes_with_role("RUNNING"));
+                if self.steps.len() > first {
+                    self.last_saving = Some(self.operation);
+                }
+            }
+            HOLD_BACK_SYNCS => self.progress.holding.extend(roles.nodes_with_role("HOLDING")),
+            REPAIR_DISK => self.progress.repaired.extend(ids),
+            PROMOTE | TAKE_OVER if !self.has_ended => self.progress.promoted.extend(ids),
+            RESTORE_KEYS if self.steps.len() > first => {
+                (self.progress.files, self.progress.has_copied_files, self.last_saving) =
+                    (Vec::new(), false, None);
+            }
+            _ => {}
+        }
+    }
+
+    fn add_single(&mut self, template: &StepTemplate<'static>, text: String, roles: &Finding) {
+        let Some(commands) = self.write_commands(template, roles) else { return };
+        let endangered = self.find_endangered(template, roles);
+        if template.endangers != Endangered::Nothing
+            || template.reconnects_nodes
+            || commands.iter().any(|command| command.is_repair || is_caution(&command.shell.comment))
+        {
+            self.first_dangerous.get_or_insert(self.operation);
+        }
+        let mut marked = MarkedStep::new(Step { text, commands: Vec::new() }, self.operation);
+        marked.endangered = endangered.iter().map(|node| node.id).collect();
+        marked.outlasts_finding = template.outlasts_finding;
+        let had_commands = !commands.is_empty();
+        let replaced = replacements::replace_refused(&marked, commands, self.view);
+        if !replaced.steps.is_empty() || (had_commands && replaced.commands.is_empty()) {
+            return replaced.steps.into_iter().for_each(|step| replacements::add_once(&mut self.steps, step));
+        }
+        marked.step.commands = replaced.commands;
+        if template.is_choice && self.reader == Reader::Program {
+            marked.step.commands.retain(|command| command.line.is_empty());
+        }
+        if template.reconnects_nodes && std::mem::take(&mut self.needs_split_brain_warning) {
+            let warning = Step { text: SAVE_LOSER_FIRST.to_owned(), commands: Vec::new() };
+            self.steps.push(MarkedStep::new(warning, self.operation));
+        }
+        self.save_first(template, &endangered);
+        marked.must_succeed = template.must_succeed;
+        marked.action = template.action.map(|name| self.prepare_action(name, template, roles));
+        self.has_ended = template.ends_list;
+        self.steps.push(marked);
+    }
+
+    /// The commands of a step, followed by its host. `None` if the step has commands, and none of them is needed.
+    fn write_commands(&self, template: &StepTemplate<'_>, roles: &Finding) -> Option<Vec<Command>> {
+        let writer = CommandWriter { roles, view: self.view, reader: self.reader, sends: template.sends };
+        let mut commands = Vec::from_iter(template.commands.iter().flat_map(|line| writer.write(line)));
+        if commands.is_empty() && !template.commands.is_empty() {
+            return None;
+        }
+        if let Some(host) = template.host {
+            let comment = placeholders::fill_in_text(host, roles, self.view).replace('`', "");
+            let shell = ShellCommand { line: String::new(), comment };
+            commands.push(Command { shell, sends: Some(STOPS_SERVER.to_owned()), is_repair: false });
+        }
+        Some(commands)
+    }
+
+    /// Returns the action of a step with its nodes: those that the step names as its hosts, or else in its text. A node with a full
+    /// disk exits when its topology changes, so its disk is repaired before it returns.
+    fn prepare_action(&mut self, name: &'static str, step: &StepTemplate<'_>, roles: &Finding) -> HostAction {
+        let mut nodes = placeholders::find_named_nodes(step.host.unwrap_or_default(), roles, self.view);
+        if nodes.is_empty() {
+            nodes = placeholders::find_named_nodes(step.text, roles, self.view);
+        }
+        if RETURNING_ACTIONS.contains(&name) {
+            let returning = Finding::default().with_nodes("RETURNING", nodes.iter().copied());
+            self.call(REPAIR_DISK, &["RETURNING"], &returning, "");
+            self.progress.returned.extend(nodes.iter().map(|node| node.id));
+        }
+        self.progress.has_copied_files |= COPYING_ACTIONS.contains(&name) && !step.is_choice;
+        HostAction { name, nodes: nodes.iter().map(|node| node.label.clone()).collect() }
+    }
+
+    /// The nodes whose copy a step can delete. A node that is reconnected may have to copy a primary, so that counts, too.
+    fn find_endangered(&self, template: &StepTemplate<'_>, roles: &Finding) -> Vec<&'a Member> {
+        let view = self.view;
+        let shards = match template.endangers {
+            Endangered::Nothing if !template.reconnects_nodes => return Vec::new(),
+            Endangered::Nodes(role) => return placeholders::find_nodes(role, roles, view),
+            Endangered::ShardsOf(role) => {
+                placeholders::find_nodes(role, roles, view).iter().map(|node| &*node.shard).collect()
+            }
+            Endangered::Nothing | Endangered::OwnShard => Vec::from_iter(self.finding.subject.shard_in(view)),
+        };
+        view.members.iter().filter(|node| shards.contains(&&*node.shard)).collect()
+    }
+
+    /// Adds the steps that save those of the endangered nodes whose keys may exist nowhere else.
+    fn save_first(&mut self, template: &StepTemplate<'_>, endangered: &[&'a Member]) {
+        let unsaved = self.finding.nodes_with_role(UNSAVED);
+        let is_named = matches!(template.endangers, Endangered::Nodes(_));
+        let mut nodes = endangered.to_vec();
+        // A step for a whole shard leaves its nodes alone that do not reply, and an owner keeps its keys when it returns.
+        nodes.retain(|node| is_named || node.is_up() || (!node.owns_slots() && !template.reconnects_nodes));
+        nodes.retain(|node| unsaved.contains(&node.id) && !self.progress.saved.contains(&node.id));
+        nodes.retain(|node| !self.progress.returned.contains(&node.id));
+        nodes.retain(|node| !self.keeps_keys_on_return(template, node));
+        if nodes.is_empty() {
+            return;
+        }
+        let roles = Finding::default().with_nodes(UNSAVED, nodes);
+        self.call(SAVE_A_COPY, &[UNSAVED], &roles, MAY_HAVE_LAST_COPY);
+    }
+
+    /// Whether a step only brings a node back that cannot copy another one: its primary holds back the sync, or stays down. A primary
+    /// that is started only if it has an AOF has all keys of its replicas.
+    fn keeps_keys_on_return(&self, template: &StepTemplate<'_>, node: &'a Member) -> bool {
+        let (view, progress) = (self.view, &self.progress);
+        let is_returning = template.action.is_some_and(|name| RETURNING_ACTIONS.contains(&name));
+        let primaries = progress.find_next_primaries(node, view);
+        let is_harmless = |primary: &&Member| {
+            let stays_down = matches!(template.endangers, Endangered::Nodes(_))
+                && primary.id != node.id
+                && !progress.is_running(primary, view)
+                && view.find_presence(primary) == Presence::Stopped;
+            progress.holding.contains(&primary.id) || stays_down
+        };
+        template.action == Some("start_if_aof") || (is_returning && primaries.iter().all(is_harmless))
+    }
+
+    /// Ends the list with the steps that restore keys from the copies, unless the runbook has done that.
+    pub(super) fn restore_copies(&mut self) {
+        let Some(operation) = self.last_saving else { return };
+        self.operation = operation;
+        self.call(RESTORE_KEYS, &["ANY"], &Finding::default(), IF_KEYS_ARE_MISSING);
+    }
+}
