@@ -18,3 +18,4 @@ mod common;
 mod fuzz;
 mod pastes;
 mod replies;
+mod situations;

@@ -78,7 +78,7 @@ fn growing_load_is_forecast_and_never_urgent() {
 fn forecast_names_the_buffer_that_grows_and_not_the_largest() {
     let cases = [
         ("mem_clients_normal", "from buffers of clients", "Close the connections"),
-        ("mem_cluster_links", "from buffers of the cluster bus", "Let the application publish less"),
+        ("mem_cluster_links", "from buffers of the cluster bus", "Limit the send buffer"),
     ];
     for (field, cause, step) in cases {
         let checked = watch(30, |cluster, at| {

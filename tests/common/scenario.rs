@@ -1,10 +1,13 @@
 //! Runs simulated clusters through the checks and returns which of them fire, with what evidence. Each scenario is also
-//! replayed without its history, with a missed poll, with shifted polls, and with hostile names.
+//! replayed without its history, with a missed poll, with shifted polls, and with hostile names. The steps are checked in
+//! each of these polls.
 
 pub(crate) mod hostile_names;
 mod missed_poll;
 pub(crate) mod replay;
 pub(crate) mod shifted_polls;
+pub(crate) mod step_rules;
+pub(crate) mod steps;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -159,6 +162,7 @@ impl Analyzer {
                 self.client_list.clone().map(|list| parse_blocked_clients(list.as_bytes())),
             );
         }
+        steps::assert_steps_can_be_followed(&result);
         result
     }
 }
@@ -179,6 +183,7 @@ pub(crate) fn analyze_second(before: &Cluster, after: &Cluster) -> CheckedPoll {
 pub(crate) struct CheckedPoll(pub(crate) PollResult);
 
 impl CheckedPoll {
+    #[must_use]
     pub(crate) fn check_state(&self, code: &str) -> &CheckState {
         let found = self.0.check_results.iter().find(|check_result| check_result.check.code == code);
         &found.unwrap_or_else(|| panic!("no check {code}")).state
@@ -187,11 +192,11 @@ impl CheckedPoll {
     /// Codes of the checks that fire, in the order of the table. Fails if a finding recommends a command that no test has
     /// tried.
     pub(crate) fn firing(&self) -> Vec<&'static str> {
+        steps::assert_steps_can_be_followed(&self.0);
         let mut lines = Vec::new();
         for check_result in &self.0.check_results {
             for finding in check_result.state.findings() {
                 let steps = advice::find_steps(check_result, finding, &self.0.view);
-                assert_steps_are_complete(check_result.check.code, finding, &steps);
                 lines.extend(steps.into_iter().flat_map(|step| step.commands).map(|command| command.line));
             }
         }
@@ -226,25 +231,30 @@ impl CheckedPoll {
     }
 
     /// Those of these codes that fire.
+    #[must_use]
     pub(crate) fn firing_of(&self, codes: &[&str]) -> Vec<&'static str> {
         self.firing().into_iter().filter(|code| codes.contains(code)).collect()
     }
 
+    #[must_use]
     pub(crate) fn is_clear(&self, code: &str) -> bool {
         *self.check_state(code) == CheckState::Clear
     }
 
     /// Whether a check that also compares rates has found nothing, in a poll that may have no rates yet.
+    #[must_use]
     pub(crate) fn is_clear_so_far(&self, code: &str) -> bool {
         self.is_clear(code) || self.unknown(code) == "rates are measured over several polls"
     }
 
     /// Whether an alert of a check is due; `None` if nothing is decided.
+    #[must_use]
     pub(crate) fn is_due(&self, code: &str) -> Option<bool> {
         self.0.alerts.iter().filter(|alert| alert.check == code).map(|alert| alert.is_due).max()
     }
 
     /// The texts of the steps that pages show for the one finding of a check.
+    #[must_use]
     pub(crate) fn shown_steps(&self, code: &str) -> Vec<String> {
         let causes = advice::Causes::new(&self.0.check_results, &self.0.view);
         let result =
@@ -266,6 +276,7 @@ impl CheckedPoll {
         assert!(are_expected && steps.len() == beginnings.len(), "{code}: {steps:#?}");
     }
 
+    #[must_use]
     pub(crate) fn findings(&self, code: &str) -> &[Finding] {
         self.check_state(code).findings()
     }
@@ -279,6 +290,7 @@ impl CheckedPoll {
     }
 
     /// Why the result of a check is unknown; empty if it is known.
+    #[must_use]
     pub(crate) fn unknown(&self, code: &str) -> &str {
         match self.check_state(code) {
             CheckState::Unknown(why) => why,
@@ -287,6 +299,7 @@ impl CheckedPoll {
     }
 
     /// Why a check does not apply to these servers; empty if it does.
+    #[must_use]
     pub(crate) fn not_applicable(&self, code: &str) -> &str {
         match self.check_state(code) {
             CheckState::NotApplicable(why) => why,
@@ -333,36 +346,6 @@ fn assert_no_plural_in_evidence(value: &EvidenceValue) {
 fn remove_time_limit(command: &str) -> &str {
     let limited = command.trim_start().strip_prefix("timeout ").and_then(|rest| rest.split_once(' '));
     limited.map_or(command.trim_start(), |(_, command)| command)
-}
-
-/// Placeholders that only the reader can fill in: a server that does not exist yet, a backup, a choice.
-const FILLED_IN_BY_READER: [&str; 12] = [
-    "USER",
-    "REDISCLI_AUTH",
-    "NEW_HOST",
-    "NEW_PORT",
-    "BACKUP_HOST",
-    "BACKUP_PORT",
-    "FORMER_HOST",
-    "FORMER_PORT",
-    "KEY",
-    "FILE",
-    "CLIENT_ID",
-    "VALUE",
-];
-
-/// Fails if there are no steps for a finding, or a command in them lacks a host, a port or another value.
-fn assert_steps_are_complete(code: &str, finding: &Finding, steps: &[Step]) {
-    let what = format!("{code} {:?}: {}", finding.situation, finding.summary);
-    assert!(!steps.is_empty(), "no steps for {what}");
-    for command in steps.iter().flat_map(|step| &step.commands) {
-        let words = command.line.split(|c: char| c != '_' && !c.is_ascii_alphanumeric());
-        for word in words.filter(|word| !FILLED_IN_BY_READER.contains(word)) {
-            let is_placeholder =
-                word == "HOST" || word == "PORT" || (word.contains('_') && *word == word.to_uppercase());
-            assert!(!is_placeholder, "{word} is not filled in: {}\n{what}", command.line);
-        }
-    }
 }
 
 /// The commands in the steps for the one finding of a check.

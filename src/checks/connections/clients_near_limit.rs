@@ -47,14 +47,21 @@ fn describe_full_node(context: &Context<'_>, finding: Finding, member: &Member) 
 
 /// Adds the changes that double `maxclients` of a node. A failover brings its clients to a replica, so they concern its shard.
 pub(super) fn with_higher_limit(context: &Context<'_>, finding: Finding, member: &Member) -> Finding {
-    let (nodes, limit) = match context.replying_node(member.id).and_then(|node| node.maxclients()) {
-        Some(limit) => (context.nodes_of_shard(member).iter().map(|node| node.member).collect(), Some(limit)),
-        None => (vec![member], context.replying_nodes().filter_map(|node| node.maxclients()).max()),
+    let nodes = match context.replying_node(member.id).and_then(|node| node.maxclients()) {
+        Some(_) => context.nodes_of_shard(member).iter().map(|node| node.member).collect(),
+        None => vec![member],
     };
-    let value = (limit.unwrap_or(DEFAULT_MAXCLIENTS) * 2).to_string();
+    let value = (estimate_maxclients(context, member) * 2).to_string();
     let changes =
         nodes.into_iter().map(|node| SettingChange { node, setting: "maxclients", value: value.clone() });
     with_changes(finding, &changes.collect_vec())
+}
+
+/// The `maxclients` of a node, or the highest one of its peers if it does not reply.
+pub(super) fn estimate_maxclients(context: &Context<'_>, member: &Member) -> u64 {
+    let own = context.replying_node(member.id).and_then(|node| node.maxclients());
+    let of_peers = || context.replying_nodes().filter_map(|node| node.maxclients()).max();
+    own.or_else(of_peers).unwrap_or(DEFAULT_MAXCLIENTS)
 }
 
 /// Connections per second that a node has rejected since the previous poll, without the exporter's own.

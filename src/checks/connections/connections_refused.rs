@@ -12,7 +12,7 @@
 //! connections of monitoring are those of this exporter, of up to two more like it, and `monitoring_connections_per_second`.
 //! While this alert is due, the alerts about the connection limit and the certificate of the primary are held back.
 
-use super::clients_near_limit::with_higher_limit;
+use super::clients_near_limit::{estimate_maxclients, with_higher_limit};
 use super::new_connections::{
     ConnectFailure, Refusal, find_connect_failure, find_new_connections, find_refusal, is_at_connection_limit,
 };
@@ -31,6 +31,9 @@ pub(in crate::checks) static CHECK: Check = check! {
     explains: &["node_unreachable"],
     inhibits: &["clients_near_limit", "cert_expiring"],
 };
+
+/// Open files that the steps allow a server next to those of its clients.
+const SPARE_FILES: u64 = 10_000;
 
 fn evaluate(context: &Context<'_>) -> CheckState {
     let findings = context.view.owners().filter_map(|owner| evaluate_owner(context, owner)).collect_vec();
@@ -88,6 +91,7 @@ fn evaluate_owner(context: &Context<'_>, owner: &Member) -> Option<Finding> {
             finding
                 .in_situation("no_descriptors")
                 .with_word("PID", id.map_or("PID".to_owned(), |id| id.to_string()))
+                .with_word("OPEN_FILES", estimate_maxclients(context, owner).saturating_add(SPARE_FILES))
         }
         Refusal::LimitReached(rate) => with_higher_limit(context, finding, owner)
             .in_situation("limit_reached")

@@ -15,6 +15,7 @@ use crate::checks::remembered::find_missing_rates;
 use crate::checks::requests::find_requests;
 use crate::model::formats::format_percent;
 use crate::model::node_snapshot::{HotKey, KeyLoad, SlotStat};
+use crate::model::server_version::ServerVersion;
 use crate::trackers::load::HotSlot;
 
 pub(in crate::checks) static CHECK: Check = check! {
@@ -192,5 +193,18 @@ fn with_steps_for_commands(context: &Context<'_>, finding: Finding, busy: Option
         .with_nodes("BUSY", member)
         .with_nodes("HOT", member.filter(|_| !slots.is_empty()))
         .with_words("BUSIEST", slots)
+        .with_words(
+            "SLOT_STATS",
+            unmeasured.iter().map(|member| choose_slot_stats(member).to_owned()).collect(),
+        )
         .with_nodes("UNMEASURED", unmeasured)
+}
+
+/// The value of `cluster-slot-stats-enabled` with which a running server measures CPU time. From Redis 8.6 on, `yes` includes
+/// memory, which only a server that starts can turn on.
+fn choose_slot_stats(member: &Member) -> &'static str {
+    let is_new = member.server_version().is_some_and(|version| version >= ServerVersion::new(8, 6));
+    let is_valkey =
+        member.snapshot.as_ref().is_some_and(|snapshot| snapshot.text("valkey_version").is_some());
+    if is_new && !is_valkey { "cpu" } else { "yes" }
 }

@@ -14,9 +14,6 @@ const SLOT_SHARE: f64 = 0.5;
 /// Fewer keys are no reason to name their slot, unless the node has no others.
 const MIN_KEYS_IN_SLOT: u64 = 100;
 
-/// Number of keys up to which a step lists the size of each, with two round trips per key.
-const MAX_LISTED_KEYS: u64 = 20_000;
-
 /// One slot that has most of the data of its node.
 #[derive(Clone, Copy)]
 struct LargeSlot {
@@ -60,10 +57,6 @@ pub(in crate::checks) fn with_large_data(
     let member = node.map(|node| node.member);
     finding
         .with_nodes("FULL", member)
-        .with_nodes(
-            "LISTED",
-            member.filter(|member| member.keys().is_some_and(|keys| keys <= MAX_LISTED_KEYS)),
-        )
         .with_nodes("TAGGED", member.filter(|_| large_slot.is_some()))
         .with_words("DATABASE", databases)
 }

@@ -83,9 +83,15 @@ fn build_finding(
     let owners: Vec<&Member> = owners.filter_map(|row| context.view.member(row.id)).collect();
     let has_deleted_its_slots =
         deviating.iter().any(|member| owners.iter().any(|owner| owner.id == member.id));
+    let situation = match (owners.is_empty(), has_deleted_its_slots) {
+        (true, _) => "unassigned_on_most_nodes",
+        (false, true) => "deleted_on_the_owner",
+        (false, false) => "cut_off_from_the_owner",
+    };
     Finding::new(Subject::slots(slots.clone(), &deviating), summary)
-        .in_situation(if has_deleted_its_slots { "deleted_on_the_owner" } else { "cut_off_from_the_owner" })
+        .in_situation(situation)
         .with_nodes("DEVIATING", deviating)
+        .with_nodes("REPLYING", owners.iter().copied().filter(|owner| owner.is_up()))
         .with_nodes("OWNER", owners)
         .with_impact(measure_impact(context, Effect::Redirected, &slots))
         .with_evidence("slots", slots)

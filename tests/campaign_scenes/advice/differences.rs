@@ -31,6 +31,7 @@ pub(super) static SCENES: &[Scene] = &[
     Scene("nodes_differ users_differ", |name| {
         let mut stage = Stage::new(name, without_failover());
         stage.change(&stage.primary, "ACL SETUSER it's;app on >secret +ping");
+        stage.expected_errors = &["not configured to use an ACL file"];
         stage.fill_in("RULES", "on '>secret' +ping");
         stage.follow_all();
         assert_eq!(stage.send(&stage.replica, "AUTH it's;app secret"), "OK");
@@ -54,7 +55,7 @@ fn deploy_to_one_primary(name: &'static str) -> Outcome {
     let (file, code) = (stage.cluster.file(&stage.primary, "app.lua"), [OLD_LIBRARY, NEW_FUNCTION].concat());
     std::fs::write(&file, &code).expect("a file");
     stage.cluster.cli(&stage.primary, &["FUNCTION", "LOAD", "REPLACE", &code]);
-    stage.fill_in("FILE", &file);
+    stage.fill_in("LOAD REPLACE", &format!("LOAD REPLACE <{file}"));
     stage.finish()
 }
 

@@ -52,12 +52,12 @@ pub(super) static SCENES: &[Scene] = &[
         // The first five elements say nothing about the size of these lists.
         let script =
             "for i = 1, 100 do redis.call('RPUSH', KEYS[1], string.rep('x', i > 20 and 100000 or 5000)) end";
-        let keys = ["{06S}first", "{06S}second", "{06S}third one"];
-        for key in keys {
+        for key in ["{06S}first", "{06S}second", "{06S}largest"] {
             assert_eq!(stage.cluster.cli(&stage.primary, &["EVAL", script, "1", key]), "");
         }
+        stage.send(&stage.primary, &format!("RPUSH {{06S}}largest {}", "x".repeat(100_000)));
         stage.follow_all();
-        keys.iter().for_each(|key| stage.assert_printed(&format!("\t\"{key}\"")));
+        stage.assert_printed("{06S}largest");
         stage.finish()
     }),
     Scene("load_imbalanced", |name| {

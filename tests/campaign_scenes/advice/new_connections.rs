@@ -35,6 +35,7 @@ pub(super) static SCENES: &[Scene] = &[
         stage.change(&stage.primary, &format!("CONFIG SET tls-cert-file {}", certificate.display()));
         stage.follow_up_to("configure");
         authority.issue("node", "127.0.0.1");
+        stage.fill_in("FILE", &certificate.display().to_string());
         stage.finish()
     }),
 ];

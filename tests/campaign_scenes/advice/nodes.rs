@@ -112,6 +112,7 @@ pub(super) static SCENES: &[Scene] = &[
         );
         stage.cluster.all(&["ACL", "SETUSER", "monitor", "-cluster"]);
         stage.fill_in(" USER ", " monitor ");
+        stage.expected_errors = &["not configured to use an ACL file"];
         stage.finish()
     }),
     Scene("cert_expiring certificate_of_a_node", renew_certificate),
@@ -171,5 +172,6 @@ fn renew_certificate(name: &'static str) -> Outcome {
     stage.change(&stage.primary, &format!("CONFIG SET tls-cert-file {}", certificate.display()));
     stage.follow_up_to("configure");
     authority.issue("node", "127.0.0.1");
+    stage.fill_in("FILE", &certificate.display().to_string());
     stage.finish()
 }

@@ -21,7 +21,7 @@ fn expiring_certificate_is_reported() {
     assert_eq!(soon.firing_of(&SETUP_CHECKS), ["cert_expiring"]);
     assert_eq!(evidence(soon.finding("cert_expiring"), "remaining"), "3.0 d");
     assert!(
-        commands(&soon, "cert_expiring")[2].starts_with("timeout 10 openssl s_client -connect 10.0.0.1:6379")
+        commands(&soon, "cert_expiring")[2].ends_with("-h 10.0.0.1 -p 6379 CONFIG SET tls-cert-file FILE")
     );
     assert!(PollSequence::default().poll_with(&healthy(), ends(15)).is_clear("cert_expiring"));
     let own = PollSequence::default().poll_with(&healthy(), |_, snapshot| {

@@ -19,7 +19,7 @@ fn steps_change_only_the_settings_of_the_exporter() {
             |cluster: Cluster, name: &String| cluster.silent(name, QueryError::Tls(error.to_owned()));
         let failing = healthy.names().iter().fold(healthy.clone(), lock_out);
         let steps = steps(&analyze_second(&healthy, &failing), "view_incomplete");
-        let [step] = &steps[..] else { panic!("{error}: {steps:#?}") };
-        assert!(step.text.contains(setting) && step.commands.is_empty(), "{error}: {step:#?}");
+        assert!(steps[0].text.contains(setting), "{error}: {steps:#?}");
+        assert!(steps.iter().all(|step| step.commands.is_empty()), "{error}: {steps:#?}");
     }
 }

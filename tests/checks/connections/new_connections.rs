@@ -262,7 +262,7 @@ fn primary_without_descriptors_pages_once_with_and_without_the_old_connection() 
     let mut probed = without_descriptors();
     let checked = probed.poll(2, 0, 0);
     assert_eq!(checked.firing(), [CHECK, "node_unreachable"]);
-    assert!(commands(&checked, CHECK)[0].starts_with("prlimit --pid 26963 "));
+    assert_eq!(commands(&checked, CHECK)[1], "prlimit --pid 26963 --nofile=20000");
 
     probed.change(|cluster| cluster.silent("m1", unanswered().0));
     let disconnected = probed.poll(50, 0, 0);
@@ -308,7 +308,10 @@ fn primary_at_which_no_connection_arrives_any_more_pages() {
     let checked = cut_off(&[50; 8], 0);
     assert_eq!(checked.firing(), [CHECK, "node_unreachable"]);
     assert_eq!(evidence(checked.finding(CHECK), "usual"), "10.0/s");
-    checked.assert_steps(CHECK, &["Hand the shard over to `10.0.0.4:6379`", "Compare where", "Test a new"]);
+    checked.assert_steps(
+        CHECK,
+        &["Hand the shard over to `10.0.0.4:6379`", "Undo the last change", "Test a new"],
+    );
 }
 
 #[test]

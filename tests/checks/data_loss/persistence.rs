@@ -52,7 +52,16 @@ fn failed_persistence_is_reported() {
             String::from_utf8(text.clone()).unwrap().replace("rdb_last_", "x_").replace("aof_last_", "x_");
         info.reply = Arc::new(Reply::Bulk(text.into_bytes()));
     };
-    poll_all_with(&setup(), &[Cluster::healthy(1, 0)], &cut).unknown("persistence_failing");
+    assert!(
+        poll_all_with(&setup(), &[healthy()], &cut).is_clear("persistence_failing"),
+        "the other nodes decide"
+    );
+    let on_all_nodes = poll_all_with(&setup(), &[Cluster::healthy(1, 0)], &cut);
+    assert!(
+        on_all_nodes
+            .not_applicable("persistence_failing")
+            .ends_with("does not report rdb_last_bgsave_status in INFO")
+    );
 }
 
 #[test]

@@ -144,7 +144,10 @@ fn node_that_loads_its_data_is_not_saturated() {
 
 #[test]
 fn busy_time_is_unknown_in_the_first_poll() {
-    Workload::unobserved().poll(&HOT, 1).unknown("node_saturated");
+    assert_eq!(
+        Workload::unobserved().poll(&HOT, 1).unknown("node_saturated"),
+        "the busy time of 10.0.0.1:6379 cannot be compared with an earlier poll"
+    );
 }
 
 #[test]

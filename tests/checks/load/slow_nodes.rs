@@ -38,7 +38,10 @@ fn slow_node_is_reported() {
     assert!(late(900).is_clear("node_slow"));
     assert!(poll_once(&healthy().hang("m3")).is_clear("node_slow"), "it does not reply at all");
     let mute = |cluster: &Cluster, replies: &mut Vec<Replies>| slow(cluster, replies, "m1", None);
-    poll_all_with(&setup(), &[Cluster::healthy(1, 0)], &mute).unknown("node_slow");
+    assert_eq!(
+        poll_all_with(&setup(), &[Cluster::healthy(1, 0)], &mute).unknown("node_slow"),
+        "the response time of 10.0.0.1:6379 is not known"
+    );
 }
 
 #[test]

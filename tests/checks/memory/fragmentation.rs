@@ -121,7 +121,7 @@ fn first_sentence_names_the_place_of_the_memory_and_why_it_stays() {
         (
             with_gaps().refuse("m1", CommandId::ConfigGet, "NOPERM no permissions"),
             "is off, or its thresholds",
-            "Read the settings",
+            "Change the setting",
         ),
         (with_gaps().info("m1", "mem_allocator", "libc"), "libc cannot defragment", "Check that"),
         (lost("allocator_rss_bytes"), "has not returned 490.0 MB of free pages", "Return"),

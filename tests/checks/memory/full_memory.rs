@@ -76,7 +76,10 @@ fn bus_link_that_does_not_drain_is_the_cause() {
     });
     let summary = &checked.finding(FULL).summary;
     assert!(summary.starts_with("The cluster bus link from 10.0.0.1:6379 to 10.0.0.2:6379 does not drain: "));
-    assert!(checked.shown_steps(FULL)[0].starts_with("Find out why"));
+    checked.assert_steps(
+        FULL,
+        &["Limit the send buffer", "Let the application", "Remove what keeps `10.0.0.2:6379`"],
+    );
 }
 
 #[test]
@@ -114,7 +117,7 @@ fn few_huge_keys_are_named_and_listed() {
     let checked = analyze(&full_of_keys(83));
     assert_summary_ends(&checked, "Big keys fill it: 83 keys take 900.0 MB.");
     checked.assert_steps(FULL, &["Make room", "Find the largest keys"]);
-    assert!(commands(&checked, FULL).last().unwrap().contains("MEMORY USAGE"));
+    assert!(commands(&checked, FULL).last().unwrap().contains(" --memkeys "));
     let other_database = analyze(&full_of_keys(1).info("m1", "db3", "keys=5,expires=0"));
     assert!(commands(&other_database, FULL).last().unwrap().contains("-n 3 "));
 }

@@ -99,7 +99,10 @@ fn swapped_memory_is_reported() {
         poll_once(&node("2000000000", "0.70").info("m1", "loading", "1")).firing_of(&NODE_CHECKS),
         [""; 0]
     );
-    poll_once(&Cluster::healthy(1, 0).info("m1", "loading", "1")).unknown("memory_swapping");
+    assert_eq!(
+        poll_once(&Cluster::healthy(1, 0).info("m1", "loading", "1")).unknown("memory_swapping"),
+        "10.0.0.1:6379 is loading"
+    );
 
     // Before Redis 7.0, a backlog of 2 GB is allocated at once, and resident only as far as it was written.
     let with_backlog = |written: &str| {

@@ -23,7 +23,10 @@ fn repeated_full_syncs_are_reported() {
 
     assert!(poll_all(&with_full_syncs(&[1, 2, 3, 3])).is_clear("resync_loop"), "two full syncs are fine");
     assert!(poll_all(&with_full_syncs(&[9, 1, 1])).is_clear("resync_loop"), "a restart");
-    poll_once(&healthy()).unknown("resync_loop");
+    assert_eq!(
+        poll_once(&healthy()).unknown("resync_loop"),
+        "full syncs are counted from the second poll on"
+    );
     let old = Duration::from_secs(1000);
     let mut polls = with_full_syncs(&[1, 2, 3, 4, 4]);
     polls[4] = polls[4].clone().later(old);

@@ -38,7 +38,7 @@ fn slow_link_is_named_with_both_rates_and_the_time_until_it_is_closed() {
                    The lag grows by 300.0 kB/s. The primary will close the link in about 4 min, because of its output buffer \
                    limit. The limit is 10.0 MB.";
     assert_eq!(describe(&checked), ("link_is_too_slow", summary));
-    checked.assert_steps("replication_lag_critical", &["Find the job", "Give the link"]);
+    checked.assert_steps("replication_lag_critical", &["Slow down the job", "Give the link"]);
 }
 
 #[test]

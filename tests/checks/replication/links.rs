@@ -44,7 +44,9 @@ fn replica_without_its_link_is_reported() {
     let orphan = poll_once(&healthy().kill("m1").link("r1", Link::Down { seconds: 9 }));
     assert_eq!(orphan.firing_of(&NODE_CHECKS), [""; 0], "its primary does not reply");
     let mute = Cluster::healthy(1, 0).info("m1", "role", "?");
-    poll_once(&mute).unknown("replica_link_down");
+    assert!(poll_once(&mute).is_clear("replica_link_down"), "a primary has no link that could be down");
+    let mute = poll_once(&Cluster::healthy(1, 1).info("r1", "role", "?"));
+    assert_eq!(mute.unknown("replica_link_down"), "10.0.0.2:6379 does not report its replication status");
 }
 
 #[test]

@@ -29,9 +29,15 @@ fn refused_commands_are_reported() {
     );
     assert!(poll_once(&refusing).unknown("commands_refused").contains("earlier poll"));
     let disabled = Cluster::healthy(1, 0).info("m1", "errorstat_ERRORSTATS_DISABLED", "count=1");
-    poll_twice(&disabled, &disabled).unknown("commands_refused");
+    assert_eq!(
+        poll_twice(&disabled, &disabled).unknown("commands_refused"),
+        "error counts of 10.0.0.1:6379 cannot be compared with an earlier poll"
+    );
     let restarted = Cluster::healthy(1, 0).info("m1", "errorstat_OOM", "count=3").info("m1", "run_id", "new");
-    poll_twice(&Cluster::healthy(1, 0), &restarted).unknown("commands_refused");
+    assert_eq!(
+        poll_twice(&Cluster::healthy(1, 0), &restarted).unknown("commands_refused"),
+        "error counts of 10.0.0.1:6379 cannot be compared with an earlier poll"
+    );
 }
 
 #[test]

@@ -57,7 +57,7 @@ fn new_shard_gets_the_functions_of_another_primary() {
         "Functions differ between primaries: 2 libraries with 3 functions on 3 nodes, no library on 10.0.0.7:6379."
     );
     let [copy] = &commands(&checked, CODE)[..] else { panic!("one command") };
-    assert!(copy.ends_with("FUNCTION DUMP | redis-cli -h 10.0.0.7 -p 6379 -x FUNCTION RESTORE"), "{copy}");
+    assert!(copy.contains(" repair copy-functions 10.0.0.1:6379 10.0.0.7:6379"), "{copy}");
 }
 
 #[test]

@@ -13,7 +13,7 @@ pub(crate) const HOSTILE: &str = "x$(>MARK)`>MARK`;>MARK;'$(>MARK)'\"$(>MARK)\"/
 
 /// The programs in the commands of runbooks that need a server or the network. Each prints a line that is also a key. A `grep`
 /// that finds everything ends each loop that waits.
-const STUBS: &str = "for name in redis-cli redis-cluster-exporter getent openssl find dmesg iostat ss grep sleep; do \
+const STUBS: &str = "for name in redis-cli redis-cluster-exporter getent openssl find dmesg journalctl iostat ss grep sleep; do \
                      printf '#!/bin/sh\\necho 1\\n' >$name; chmod +x $name; done; : >FILE; PATH=$PWD:$PATH";
 
 /// The command lines that have been run.

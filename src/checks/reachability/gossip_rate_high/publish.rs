@@ -91,6 +91,7 @@ pub(in crate::checks) fn note_publish_load(context: &Context<'_>) -> Option<Note
     let content = Finding::new(Subject::nodes(loads.iter().map(|(node, _)| node)), summary)
         .with_evidence("publish", PerSecond(sum.messages))
         .with_evidence("publish_bytes_per_second", Bytes(sum.bytes as u64));
-    let shell_commands = vec![format_redis_cli(context, largest.member, "CLIENT LIST | grep cmd=publish")];
+    let list = "CLIENT LIST TYPE normal  # the clients that publish have cmd=publish";
+    let shell_commands = vec![format_redis_cli(context, largest.member, list)];
     Some(Note { code: "publish_loads_bus", content, shell_commands })
 }

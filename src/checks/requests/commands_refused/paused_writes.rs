@@ -50,8 +50,8 @@ pub(in crate::checks) fn note_possible_pauses(context: &Context<'_>) -> Option<N
     );
     let content = Finding::new(Subject::nodes(suspects.iter().map(|(node, ..)| node)), summary)
         .with_map("blocked_clients", suspects.iter().map(|(node, clients, _)| (node, Count(*clients))));
-    let shell_commands =
-        vec![format_redis_cli(context, first.member, "CLIENT LIST | grep -E ' flags=[a-zA-Z]*b'")];
+    let list = "CLIENT LIST TYPE normal  # blocked clients have b in flags";
+    let shell_commands = vec![format_redis_cli(context, first.member, list)];
     Some(Note { code: "writes_may_be_paused", content, shell_commands })
 }
 

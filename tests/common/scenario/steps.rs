@@ -1,0 +1,170 @@
+//! Checks the steps and the last resort of every finding in every poll of a scenario, and records which situations were reached.
+
+use std::collections::BTreeSet;
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::sync::Mutex;
+
+use redis_cluster_exporter::advice::{self, Causes, Step};
+use redis_cluster_exporter::checks::CheckResult;
+use redis_cluster_exporter::model::cluster_view::ClusterView;
+use redis_cluster_exporter::model::finding::{Finding, Placeholder};
+use redis_cluster_exporter::poll_result::PollResult;
+
+use super::step_rules::{count_sentences, find_placeholder, find_shell_syntax, remove_code, remove_quoted};
+
+/// Temporary: the checks whose runbooks, or the procedures that these call, still break the rules.
+const NOT_REWRITTEN_YET: &[&str] = &[
+    "address_lost",
+    "clock_skew",
+    "cluster_not_formed",
+    "cluster_unreachable",
+    "clusters_merged",
+    "commands_refused",
+    "config_drift",
+    "connections_refused",
+    "data_lost",
+    "failover_happened",
+    "failover_not_ready",
+    "failure_domain_risk",
+    "ghost_nodes",
+    "keys_flushed",
+    "membership_disagrees",
+    "memory_swapping",
+    "migration_stalled",
+    "node_failed",
+    "node_slow",
+    "node_suspected",
+    "node_unreachable",
+    "orphaned_keys",
+    "partitioned",
+    "persistence_failing",
+    "quorum_lost",
+    "replica_link_down",
+    "replica_orphaned",
+    "replicas_missing",
+    "replication_lag",
+    "replication_lag_critical",
+    "resync_loop",
+    "slots_uncovered",
+    "split_brain",
+];
+
+const MAX_SENTENCES: usize = 3;
+
+/// Number of findings of one check and situation in a poll whose steps are built. Large clusters have hundreds.
+const MAX_FINDINGS: usize = 10;
+
+/// Hashes of what the steps depend on, for the findings that have passed. Most polls repeat the findings of an earlier one.
+static PASSED: Mutex<BTreeSet<u64>> = Mutex::new(BTreeSet::new());
+
+/// The checks and situations of the findings that have passed.
+static REACHED: Mutex<BTreeSet<(&str, &str)>> = Mutex::new(BTreeSet::new());
+
+/// Returns the checks and situations whose steps have been checked in this process.
+pub(crate) fn list_reached_situations() -> BTreeSet<(&'static str, &'static str)> {
+    REACHED.lock().unwrap().clone()
+}
+
+/// Fails unless each finding has steps that can be followed, and each command of a note is one program.
+pub(crate) fn assert_steps_can_be_followed(result: &PollResult) {
+    for line in result.notes.iter().flat_map(|note| &note.shell_commands) {
+        assert_eq!(find_shell_syntax(line), None, "not one program: {line}");
+    }
+    let mut cluster = None;
+    for check_result in &result.check_results {
+        let findings = check_result.state.findings();
+        for situation in BTreeSet::from_iter(findings.iter().map(|finding| finding.situation)) {
+            for finding in findings.iter().filter(|it| it.situation == situation).take(MAX_FINDINGS) {
+                let cluster = *cluster.get_or_insert_with(|| hash_cluster(&result.view));
+                assert_finding_has_steps(result, check_result, finding, cluster);
+            }
+        }
+    }
+}
+
+fn assert_finding_has_steps(
+    result: &PollResult,
+    check_result: &CheckResult,
+    finding: &Finding,
+    cluster: u64,
+) {
+    let (code, view) = (check_result.check.code, &result.view);
+    let hash = hash_finding(code, finding, cluster);
+    if PASSED.lock().unwrap().contains(&hash) {
+        return;
+    }
+    let mut steps = advice::find_steps(check_result, finding, view);
+    let mut faults = Vec::new();
+    if steps.is_empty() {
+        if Causes::new(&result.check_results, view).find_replacement(check_result, finding).is_some() {
+            return;
+        }
+        faults.push("it has no steps, and names no finding that has".to_owned());
+    }
+    if let Some(last_resort) = advice::find_last_resort(check_result, finding, view) {
+        let left = find_placeholder(&remove_code(&last_resort.text), finding);
+        faults.extend(left.map(|word| format!("{word} is not filled in: {}", last_resort.text)));
+        steps.extend(last_resort.steps.into_iter().map(|marked| marked.step));
+    }
+    for step in &steps {
+        faults.extend(find_placeholders(step, finding));
+        faults.extend(find_faults_of_form(step));
+    }
+    faults.retain(|_| !NOT_REWRITTEN_YET.contains(&code));
+    assert!(faults.is_empty(), "{code} {:?}: {}\n{faults:#?}", finding.situation, finding.summary);
+    PASSED.lock().unwrap().insert(hash);
+    REACHED.lock().unwrap().insert((code, finding.situation));
+}
+
+fn find_placeholders(step: &Step, finding: &Finding) -> Vec<String> {
+    let mut parts = vec![(remove_code(&step.text), &step.text)];
+    for command in &step.commands {
+        parts.extend([
+            (remove_quoted(&command.line), &command.line),
+            (command.comment.clone(), &command.comment),
+        ]);
+    }
+    let left = parts.iter().filter_map(|(words, whole)| Some((find_placeholder(words, finding)?, whole)));
+    left.map(|(word, whole)| format!("{word} is not filled in: {whole}")).collect()
+}
+
+fn find_faults_of_form(step: &Step) -> Vec<String> {
+    let mut faults = Vec::new();
+    if count_sentences(&step.text) > MAX_SENTENCES {
+        faults.push(format!("more than {MAX_SENTENCES} sentences: {}", step.text));
+    }
+    for line in step.commands.iter().map(|command| &command.line) {
+        faults.extend(find_shell_syntax(line).map(|syntax| format!("not one program, but {syntax}: {line}")));
+    }
+    faults
+}
+
+/// Hashes what the steps depend on in a cluster: the state of the nodes, without their counters.
+fn hash_cluster(view: &ClusterView) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    (view.facts.service.name, view.facts.uses_tls, &view.facts.absent_commands).hash(&mut hasher);
+    view.coverage.conflicting.is_empty().hash(&mut hasher);
+    for node in &view.members {
+        (&node.label, node.primary, node.owns_slots(), node.is_failed, node.is_up()).hash(&mut hasher);
+        (node.is_link_up(), node.is_loading(), node.keys().map(|keys| keys > 0)).hash(&mut hasher);
+        node.query_error().map(|error| error.kind()).hash(&mut hasher);
+    }
+    hasher.finish()
+}
+
+/// Hashes a finding without its measured values.
+fn hash_finding(code: &str, finding: &Finding, cluster: u64) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    (cluster, code, finding.situation, &finding.subject.nodes).hash(&mut hasher);
+    for (name, placeholder) in &finding.placeholders {
+        name.hash(&mut hasher);
+        match placeholder {
+            Placeholder::Nodes(ids) => ids.hash(&mut hasher),
+            Placeholder::Servers(targets) => targets.len().hash(&mut hasher),
+            Placeholder::Words(words) => {
+                words.iter().for_each(|word| word.parse::<u64>().map_or(&**word, |_| "0").hash(&mut hasher));
+            }
+        }
+    }
+    hasher.finish()
+}
