@@ -33,17 +33,3 @@ pub(crate) fn format_redis_cli_cluster(
     let redis_cli = context.view.redis_cli();
     format!("{redis_cli} --cluster {command} {} {arguments}", quote_for_shell(&node))
 }
-
-/// A node as an argument of this program, which finds the cluster through it. The options for TLS follow the node.
-pub(super) fn format_seed(context: &Context<'_>, member: &Member) -> String {
-    let address = member.replies_at().map_or_else(|| member.to_string(), Target::to_string);
-    if !context.view.facts.uses_tls || matches!(member.replies_at(), Some(Target::Unix(_))) {
-        return quote_for_shell(&address).into_owned();
-    }
-    format!("{}{}", quote_for_shell(&format!("rediss://{address}")), context.view.tls_options.exporter)
-}
-
-/// As [`format_seed`], for any node that replies.
-pub(super) fn format_any_seed(context: &Context<'_>) -> String {
-    context.view.any_replying_member().map_or_else(String::new, |member| format_seed(context, member))
-}

@@ -5,4 +5,6 @@ mod calculated_settings;
 mod command_lines;
 mod first_steps;
 mod incident_reports;
+mod missing_nodes;
 mod procedures;
+mod replacements;

@@ -269,6 +269,14 @@ impl CheckedPoll {
         }
     }
 
+    /// The commands that pages show in the steps for the one finding of a check.
+    pub(crate) fn shown_commands(&self, code: &str) -> Vec<String> {
+        let causes = advice::Causes::new(&self.0.check_results, &self.0.view);
+        let result = self.0.check_results.iter().find(|it| it.check.code == code).expect("the check exists");
+        let steps = causes.find_safe_steps(result, self.finding(code)).into_iter();
+        steps.flat_map(|it| it.step.commands).map(|it| it.line).filter(|line| !line.is_empty()).collect()
+    }
+
     /// Fails unless the steps that are shown for a check begin with these words, in this order.
     pub(crate) fn assert_steps(&self, code: &str, beginnings: &[&str]) {
         let steps = self.shown_steps(code);

@@ -158,14 +158,14 @@ fn steps_that_can_delete_a_copy_or_reconnect_nodes_are_marked() {
         "Restart NODE",
     ];
     const RECONNECTING: [&str; 4] =
-        ["PORT CLUSTER MEET", "SET cluster-announce-", ": firewall", "Open the cluster bus"];
+        ["repair meet", "SET cluster-announce-", ": firewall", "Open the cluster bus"];
     // These start nothing that has keys, or start it where it keeps them.
     const HARMLESS: [&str; 4] = ["Start a ", "Start an empty", "Start the migration", "It keeps its keys"];
     for step in steps() {
         let starts_a_node = step.starts_with("Start ") && !HARMLESS.iter().any(|words| step.contains(words));
         let deletes = starts_a_node || DELETING.iter().any(|words| step.contains(words));
         assert!(!deletes || step.contains(" *[can delete a copy"), "{step}");
-        let reconnects = RECONNECTING.iter().any(|words| step.contains(words));
+        let reconnects = RECONNECTING.iter().any(|words| step.contains(words)) && !step.contains("NEW_HOST");
         assert!(!reconnects || step.contains(" *[reconnects nodes]*"), "{step}");
     }
 }
@@ -175,7 +175,7 @@ fn dangerous_operations_are_written_only_in_the_procedures() {
     const OPERATIONS: [&str; 6] = [
         "CLUSTER FAILOVER",
         "BGSAVE",
-        "5000 COPY",
+        "MIGRATE ",
         "SET repl-diskless-sync-delay",
         "--cluster call",
         " MONITOR",
@@ -187,13 +187,28 @@ fn dangerous_operations_are_written_only_in_the_procedures() {
 }
 
 #[test]
-fn every_command_of_a_procedure_has_a_time_limit() {
+fn every_command_of_a_procedure_is_an_operation_of_repair_or_has_a_time_limit() {
     let commands = Vec::from_iter(PROCEDURES_PAGE.lines().filter_map(|line| line.strip_prefix("   $ ")));
-    assert!(commands.len() > 30);
+    assert!(commands.len() > 15);
     for command in commands {
-        // A script runs under the limit of the whole shell.
-        let limited = command.matches("timeout ").count();
-        assert!(limited >= command.matches("redis-cli -h").count().max(1), "{command}");
+        let starts = ["redis-cluster-exporter repair ", "timeout "];
+        assert!(starts.iter().any(|start| command.starts_with(start)), "{command}");
+    }
+}
+
+/// JSON names procedures by their anchors, and work on a host by its action.
+#[test]
+fn released_procedures_and_actions_stay() {
+    const HEADINGS: &str = "How to read the steps,Save to disk,Save a copy,Save a silent node on its host,Hold back full syncs,\
+        Allow full syncs,Change a setting,Resume a primary,Start a primary,Bring back a node,Let a node rejoin,Promote a replica,\
+        Promote without an election,Hand over,Take the keys back from a replica,Restore keys,Close an open slot,Give up a shard,\
+        Actions on a host";
+    const ACTIONS: &str = "configure copy_data_directory copy_rdb_file end_child_process find_volume inspect keep_stopped reconnect \
+        repair_disk restart resume resume_or_start save_on_host start start_if_aof start_empty start_temporary_server \
+        start_with_old_volume";
+    let headings = HEADINGS.split(',').map(|heading| format!("\n## {heading}\n"));
+    for text in headings.chain(ACTIONS.split(' ').map(|name| format!("\n| `{name}` | "))) {
+        assert!(PROCEDURES_PAGE.contains(&text), "{text}");
     }
 }
 

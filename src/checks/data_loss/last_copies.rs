@@ -6,7 +6,7 @@ use crate::checks::last_reply::{seconds_since_last_reply, was_seen_until_failure
 use crate::checks::prelude::*;
 use crate::checks::remembered::{failed_save, last_key_loss, last_keys, last_persistence};
 use crate::model::cluster_view::Presence;
-use crate::model::finding::{FAILED_SAVE, LOST_KEYS, MAYBE_UNSAVED, Placeholder, UNSAVED};
+use crate::model::finding::{FAILED_SAVE, LOST_KEYS, MAYBE_UNSAVED, MISSED_FLUSH, Placeholder, UNSAVED};
 use crate::model::node_snapshot::command_counts::CallField;
 use crate::model::persistence::Persistence;
 use crate::trackers::data_loss::is_most_lost;
@@ -105,7 +105,15 @@ pub(in crate::checks) fn with_unsaved_nodes(context: &Context<'_>, finding: Find
             emptied.push(node);
         }
     }
-    let roles = [(FAILED_SAVE, failing), (UNSAVED, unsaved), (MAYBE_UNSAVED, unknown), (LOST_KEYS, emptied)];
+    let flushed = unsaved.iter().copied().filter(|node| view.primary_of(node).is_some_and(has_run_flush));
+    let flushed = flushed.collect_vec();
+    let roles = [
+        (FAILED_SAVE, failing),
+        (UNSAVED, unsaved),
+        (MAYBE_UNSAVED, unknown),
+        (MISSED_FLUSH, flushed),
+        (LOST_KEYS, emptied),
+    ];
     let filled = roles.into_iter().filter(|(_, nodes)| !nodes.is_empty());
     filled.fold(finding, |finding, (role, nodes)| finding.with_nodes(role, nodes))
 }
@@ -192,6 +200,7 @@ fn judge_failed_replica(context: &Context<'_>, replica: &Member, primary: &Membe
         NeverSeen if has_restarted && seconds_since_last_reply(context, replica.id).is_some() => {
             LastCopy::Probable
         }
+        NeverSeen if primary.keys() == Some(0) && has_run_flush(primary) => LastCopy::Probable,
         NeverSeen => LastCopy::Unknown,
     }
 }

@@ -2,7 +2,6 @@
 //! happen. Every primary that owns slots is a voter, alive or not.
 
 use crate::checks::prelude::*;
-use crate::checks::redis_cli::format_any_seed;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "too_few_primaries",
@@ -36,7 +35,6 @@ fn evaluate(context: &Context<'_>) -> CheckState {
         .with_list("voters", voters)
         .with_evidence("limit", Count(least.into()))
         .with_evidence("may_be_lost", Count(may_be_lost as u64))
-        .with_nodes("VOTERS", owners)
-        .with_word("SEED", format_any_seed(context));
+        .with_nodes("VOTERS", owners);
     finding.into()
 }

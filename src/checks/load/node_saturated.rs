@@ -5,7 +5,6 @@ use super::slow_reply_sentence::describe_slow_replies;
 use crate::checks::load_causes::{find_load, find_load_cause, list_busy_peers, with_roles_for_load};
 use crate::checks::load_evidence::{RECENT_ENTRIES, with_load_evidence, with_slow_clients};
 use crate::checks::prelude::*;
-use crate::checks::redis_cli::format_seed;
 use crate::model::formats::format_busy;
 use crate::trackers::load::NodeLoad;
 
@@ -48,7 +47,6 @@ fn build_finding(context: &Context<'_>, node: Node<'_>, load: &NodeLoad, busy: f
     let finding = Finding::new(Subject::node(node.member), summary)
         .with_fluctuation(load.slow_replies.is_none().then_some(Gauge))
         .in_situation(cause.map_or("cause_is_unknown", |cause| cause.situation))
-        .with_word("SEED", format_seed(context, node.member))
         .with_evidence("limit", Ratio(context.limits.busy_ratio));
     let finding = with_roles_for_load(context, finding, node);
     with_slow_clients(context, with_load_evidence(context, finding, node), node, RECENT_ENTRIES)

@@ -14,7 +14,6 @@ use crate::checks::load_causes::{LoadCause, compare_rates, find_load, find_load_
 use crate::checks::load_evidence::{RECENT_ENTRIES, with_load_evidence, with_slow_clients};
 use crate::checks::memory::is_loading_or_forking;
 use crate::checks::prelude::*;
-use crate::checks::redis_cli::format_seed;
 use crate::checks::remembered::find_stall_since;
 use crate::model::formats::{format_busy, format_byte_rate, format_rate};
 use crate::trackers::load::{NodeLoad, SlowReplies, TimeUse};
@@ -105,7 +104,6 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>, slow: usize) -> CheckSta
         .with_evidence("node_timeout", Seconds(context.node_timeout()))
         .with_evidence("nodes_slow", Count(slow as u64))
         .with_evidence("nodes_answering", Count(replying as u64))
-        .with_word("SEED", format_seed(context, node.member))
         .with_nodes("REPLICA", replicas_for_handover(context, node.member).next());
     with_slow_clients(context, with_load_evidence(context, finding, node), node, RECENT_ENTRIES).into()
 }

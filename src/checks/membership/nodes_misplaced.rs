@@ -4,7 +4,6 @@
 
 use crate::checks::failover::{replicas_in_sync, replicas_of};
 use crate::checks::prelude::*;
-use crate::checks::redis_cli::format_seed;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "nodes_misplaced",
@@ -33,9 +32,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
         let Some(node) = view.member(*id).filter(|node| node.is_up() && !node.is_primary()) else { continue };
         let summary =
             format!("{node} was removed with CLUSTER FORGET and is a member again: its server still runs.");
-        let finding = Finding::new(Subject::node(node), summary)
-            .in_situation("forgotten_node_is_back")
-            .with_word("SEED", format_seed(context, node));
+        let finding = Finding::new(Subject::node(node), summary).in_situation("forgotten_node_is_back");
         findings.push(finding.with_evidence("returned_at", context.time(*at)));
     }
     // Nodes without slots may have the keys of uncovered ones.
@@ -64,9 +61,7 @@ fn describe_idle_primary(
         return Some(finding.in_situation("primary_with_keys"));
     }
     if replicas > 0 {
-        return Some(
-            finding.in_situation("shard_without_slots").with_word("SEED", format_seed(context, idle)),
-        );
+        return Some(finding.in_situation("shard_without_slots"));
     }
     let (count, primary) = shards.iter_mut().min_by_key(|(count, _)| *count)?;
     *count += 1;

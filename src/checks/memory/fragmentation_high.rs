@@ -13,7 +13,6 @@ mod gaps;
 mod lost_memory;
 
 use crate::checks::prelude::*;
-use crate::checks::redis_cli::format_seed;
 use lost_memory::LostMemory;
 
 pub(in crate::checks) static CHECK: Check = check! {
@@ -78,7 +77,6 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>, limit: f64) -> CheckStat
         .with_evidence("kept_by_allocator", Bytes(split.kept_by_allocator))
         .with_evidence("outside_allocator", Bytes(split.outside_allocator))
         .with_evidence("not_counted", Bytes(split.not_counted))
-        .with_optional_evidence("peak", node.unsigned("used_memory_peak").map(Bytes))
-        .with_word("SEED", format_seed(context, node.member));
+        .with_optional_evidence("peak", node.unsigned("used_memory_peak").map(Bytes));
     cause.add_steps(finding, node).into()
 }

@@ -5,7 +5,6 @@ use super::large_buffers::{
 };
 use super::large_keys_and_slots::{find_plan_for_data, with_large_data};
 use crate::checks::prelude::*;
-use crate::checks::redis_cli::format_seed;
 use crate::checks::setting_change::{raise_maxmemory, with_changes};
 
 /// Adds what fills a node whose `maxmemory` is reached, and the steps that make room. The runbook has a section for each
@@ -71,8 +70,5 @@ pub(in crate::checks) fn with_plan(
     plan: Option<(Node<'_>, &str)>,
 ) -> Finding {
     let Some((node, load)) = plan else { return finding.with_nodes("RELIEVED", []) };
-    finding
-        .with_nodes("RELIEVED", [node.member])
-        .with_word("LOAD", load)
-        .with_word("SEED", format_seed(context, node.member))
+    finding.with_nodes("RELIEVED", [node.member]).with_word("LOAD", load)
 }

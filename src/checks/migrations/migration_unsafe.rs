@@ -8,7 +8,6 @@
 
 use super::migration_memory::{MigrationMemory, estimate_migration_memory};
 use crate::checks::prelude::*;
-use crate::checks::redis_cli::format_seed;
 use crate::model::migration::{MigrationMechanism, OpenMigration};
 
 pub(in crate::checks) static CHECK: Check = check! {
@@ -77,8 +76,7 @@ fn evaluate_target(context: &Context<'_>, target: Option<NodeId>, open: &[&OpenM
         .with_evidence("used_limit", Ratio(limits.migration_target_memory_ratio))
         .with_evidence("free", Bytes(free))
         .with_optional_evidence("incoming", incoming.map(Bytes))
-        .with_evidence("incoming_limit", Ratio(limits.migration_incoming_ratio))
-        .with_word("SEED", format_seed(context, node.member));
+        .with_evidence("incoming_limit", Ratio(limits.migration_incoming_ratio));
     // Valkey cancels atomic migrations on their source, Redis on their target. Other nodes have nothing to cancel.
     let is_valkey = node.text("valkey_version").is_some();
     let is_atomic = open.iter().any(|open| open.mechanism == MigrationMechanism::Atomic);

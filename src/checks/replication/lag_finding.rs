@@ -5,7 +5,6 @@ use super::lagging_replica::LaggingReplica;
 use crate::checks::load_causes::with_roles_for_load;
 use crate::checks::load_evidence::{RECENT_ENTRIES, with_load_evidence, with_slow_clients};
 use crate::checks::prelude::*;
-use crate::checks::redis_cli::format_seed;
 use crate::model::formats::format_byte_rate;
 
 /// Seconds beyond which the rates of the last moments say nothing about when a buffer is full.
@@ -46,7 +45,7 @@ pub(super) fn start_finding(context: &Context<'_>, replica: &LaggingReplica<'_>,
     else {
         return finding;
     };
-    let finding = with_roles_for_load(context, finding, node).with_word("SEED", format_seed(context, member));
+    let finding = with_roles_for_load(context, finding, node);
     with_slow_clients(context, with_load_evidence(context, finding, node), node, RECENT_ENTRIES)
 }
 

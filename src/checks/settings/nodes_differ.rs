@@ -12,7 +12,6 @@ mod users;
 use super::known_settings::find_disabled_config;
 use super::missing_databases::compare_databases;
 use crate::checks::prelude::*;
-use crate::checks::redis_cli::format_any_seed;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "nodes_differ",
@@ -38,8 +37,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
         return CheckState::from_findings(findings)
             .or_unknown((!has_counts).then_some("no node reports its function libraries"));
     }
-    findings
-        .extend(modules::compare(&nodes, &nodes).map(|it| it.with_word("SEED", format_any_seed(context))));
+    findings.extend(modules::compare(&nodes, &nodes));
     findings.extend(settings::compare(&nodes));
     findings.extend(users::compare(&nodes, &nodes));
     let is_alone = nodes.len() < 2 && context.view.members.len() >= 2;

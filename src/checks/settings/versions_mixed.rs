@@ -5,7 +5,6 @@
 //! For old clients Valkey reports a `redis_version` of 7.2.4. Its own version is in another field, which counts.
 
 use crate::checks::prelude::*;
-use crate::checks::redis_cli::format_any_seed;
 use crate::model::server_version::ServerVersion;
 
 pub(in crate::checks) static CHECK: Check = check! {
@@ -41,6 +40,5 @@ fn build_finding(context: &Context<'_>, versions: &BTreeMap<String, Vec<Node<'_>
     Finding::new(Subject::cluster(), summary)
         .with_evidence("versions", evidence)
         .with_word("VERSION", numbers.max().map_or_else(String::new, |newest| newest.to_string()))
-        .with_word("SEED", format_any_seed(context))
         .in_situation(if products.len() == 1 { "upgrade_is_not_complete" } else { "redis_and_valkey" })
 }

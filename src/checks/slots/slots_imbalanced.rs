@@ -2,7 +2,6 @@
 //! new or about to leave, and does not count. `load_imbalanced` compares what the slots contain.
 
 use crate::checks::prelude::*;
-use crate::checks::redis_cli::format_seed;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "slots_imbalanced",
@@ -37,6 +36,5 @@ fn evaluate(context: &Context<'_>) -> CheckState {
         .with_evidence("limit", Ratio(context.limits.slots_imbalance_ratio))
         .with_evidence("mean", Count(mean as u64))
         .with_map("slots", slots)
-        .with_word("SEED", format_seed(context, largest))
         .into()
 }

@@ -203,13 +203,6 @@ impl Stage {
         }
     }
 
-    /// Follows the step that introduces a forgotten node, again and again until all nodes know it.
-    pub(super) fn introduce_again(&mut self, id: &str) {
-        self.repeat_next_step(|stage| {
-            stage.cluster.nodes().iter().all(|node| stage.send(node, "CLUSTER NODES").contains(id))
-        });
-    }
-
     /// Whether the servers hide the keys of slots that they do not own, as Redis does from 8.4 on.
     pub(super) fn hides_keys(&self) -> bool {
         !self.send(&self.primary, "TRIMSLOTS").starts_with("ERR unknown")

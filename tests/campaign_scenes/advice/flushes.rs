@@ -5,7 +5,6 @@ use std::path::Path;
 use tempfile::TempDir;
 
 use super::faults::{in_memory, without_failover};
-use super::fresh_check::IS_FRESH;
 use super::stage::Stage;
 use super::{Outcome, Scene};
 use crate::common::real_servers::Standalone;
@@ -15,8 +14,6 @@ pub(super) static SCENES: &[Scene] = &[
         let mut stage = Stage::new(name, without_failover());
         stage.break_link();
         flush(&mut stage, "FLUSHALL");
-        stage.follow_up_to("copy_rdb_file");
-        let _backup = stage.start_backup(&stage.node(3));
         stage.follow_all();
         stage.cluster.cli(&stage.replica, &["CONFIG", "SET", "masterauth", ""]);
         stage.finish()
@@ -31,7 +28,6 @@ pub(super) static SCENES: &[Scene] = &[
         stage.follow_up_to("copy_data_directory");
         let _backup = stage.start_backup(&stage.node(3));
         // Without the history, the steps start the replica. It gets the flush by a partial sync, so only its copy has the keys.
-        stage.failing_step = IS_FRESH.get().then_some("if it has the keys");
         stage.follow_all();
         stage.control_process("start", &stage.replica);
         stage.finish()
@@ -72,10 +68,7 @@ fn cut_aof(name: &'static str) -> Outcome {
     let (from, to) = (stage.cluster.file(&stage.primary, ""), copy.path().display());
     stage.run(&format!("cp -r {from}/appendonly* {to}"));
     let has_parts = Path::new(&from).join("appendonlydir").exists();
-    stage.fill_in(
-        "FILE",
-        &format!("{to}/{}", if has_parts { "appendonlydir/*.incr.aof" } else { "appendonly.aof" }),
-    );
+    stage.fill_in("FILE", &format!("{to}/{}", if has_parts { "appendonlydir" } else { "appendonly.aof" }));
     stage.follow_until("Cut");
     let backup = Standalone::with_files(copy.path());
     stage.fill_in_servers("BACKUP", std::slice::from_ref(&backup.address));

@@ -80,10 +80,10 @@ pub(super) static SCENES: &[Scene] = &[
         let mut stage = Stage::new(name, in_memory());
         let bus = split_first_shard(&stage);
         stage.change(&stage.primary, "SET {06S}late 1");
-        stage.follow_up_to("copy_rdb_file");
-        let _backup = stage.start_backup(&stage.node(0));
+        stage.follow_up_to("reconnect");
+        stage.change(&stage.primary, "SET {06S}after-the-save 2");
         reconnect_loser(&mut stage, &bus);
-        assert_eq!(stage.send(&stage.replica, "GET {06S}late"), "1");
+        assert_eq!(stage.send(&stage.replica, "MGET {06S}late {06S}after-the-save"), "1\n2");
         stage.finish()
     }),
     Scene("split_brain losing_side_has_no_keys", |name| {
@@ -127,11 +127,14 @@ fn empty_primary_of_stopped_replica(name: &'static str) -> Stage {
 
 fn restore_from_stopped_replica(mut stage: Stage) -> Outcome {
     stage.follow_up_to("start");
-    stage.follow_until("Wait until");
+    stage.follow_until("Start");
     stage.await_reply(&stage.primary, "INFO replication", "wait_bgsave");
     stage.exporter.fresh();
     stage.exporter.fresh();
-    stage.finish_with_takeover()
+    stage.change(&stage.primary, "SET {06S}since-the-loss 1");
+    stage.follow_all();
+    assert_eq!(stage.send(&stage.primary, "GET {06S}since-the-loss"), "1");
+    stage.finish()
 }
 
 /// Writes so many keys to slot 0 that their loss is reported.

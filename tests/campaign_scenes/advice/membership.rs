@@ -66,13 +66,12 @@ pub(super) static SCENES: &[Scene] = &[
         stage.finish()
     }),
     Scene("cluster_unreachable lost_node_tables", |name| {
-        let mut stage = Stage::new(name, primaries());
+        let stage = Stage::new(name, primaries());
         for node in stage.cluster.nodes() {
             stage.cluster.kill(node);
             std::fs::remove_file(stage.cluster.file(node, "nodes.conf")).expect("nodes.conf");
         }
         stage.cluster.nodes().iter().for_each(|node| stage.cluster.start(node));
-        stage.expected_errors = &["is already busy"];
         stage.finish()
     }),
     Scene("clusters_merged joined_by_cluster_meet", merge_clusters),
@@ -86,20 +85,58 @@ pub(super) static SCENES: &[Scene] = &[
         stage.exporter.fresh();
         stage.exporter.fresh();
         stage.cluster.kill(&ghost);
-        stage.expected_errors = &["Unknown node"];
         if IS_FRESH.get() {
             // Without history it may be a primary that was failed over, which should come back.
             stage.check_without_history = Some("node_failed");
-            // It is in no shard, so it comes back as a primary without slots.
-            stage.failing_step = Some("has copied the keys of its primary");
+        }
+        stage.finish()
+    }),
+    Scene("ghost_nodes may_return", |name| {
+        let mut stage = Stage::new(name, in_memory());
+        let added = stage.add_replica();
+        stage.cluster.lose_volume(&added);
+        stage.takes_last_resort = true;
+        stage.finish()
+    }),
+    Scene("node_failed forgotten_node_is_listed_again", |name| {
+        let mut stage = Stage::new(name, in_memory());
+        let spare = stage.add_replica();
+        let id = stage.id(&spare);
+        stage.exporter.fresh();
+        stage.cluster.kill(&spare);
+        (0..6).for_each(|node| stage.await_reply(&stage.node(node), "CLUSTER NODES", ",fail "));
+        (0..3).for_each(|node| stage.change(&stage.node(node), &format!("CLUSTER FORGET {id}")));
+        // The ban lasts for a minute.
+        std::thread::sleep(std::time::Duration::from_secs(55));
+        if !stage.send(&stage.replica, "CLUSTER NODES").contains(&id) {
+            return Err("a server that does not pass a removal on");
+        }
+        // Only the history shows the removal.
+        stage.serves_old_connections = true;
+        stage.finish()
+    }),
+    Scene("replica_link_down primary_has_another_address", |name| {
+        let mut stage = Stage::new(name, in_memory().conf("appendonly yes"));
+        let old = stage.cluster.nodes().to_vec();
+        old.iter().for_each(|node| stage.cluster.kill(node));
+        let new: Vec<String> = old.iter().map(|node| stage.cluster.start_elsewhere(node)).collect();
+        stage.exporter = watch(&new, "", "");
+        new[1..].iter().for_each(|node| stage.cluster.meet(node));
+        new.iter().for_each(|node| stage.await_reply(node, "CLUSTER INFO", "cluster_state:ok"));
+        std::thread::sleep(std::time::Duration::from_secs(8));
+        if new[3..].iter().all(|node| stage.send(node, "INFO replication").contains("link_status:up")) {
+            return Err("a server whose replicas keep an old address");
+        }
+        stage.follow_all();
+        while new[3..].iter().any(|node| stage.send(node, "INFO replication").contains("link_status:down")) {
+            stage.continue_with(name);
+            stage.follow_all();
         }
         stage.finish()
     }),
     Scene("membership_disagrees forgotten_nodes", |name| {
-        let mut stage = Stage::new(name, in_memory());
-        let id = stage.id(&stage.replica);
-        stage.forget(&id);
-        stage.introduce_again(&id);
+        let stage = Stage::new(name, in_memory());
+        stage.forget(&stage.id(&stage.replica));
         stage.finish()
     }),
     Scene("node_suspected wrong_bus_port", |name| {
@@ -174,10 +211,9 @@ fn merge_clusters(name: &'static str) -> Outcome {
     let _backup = stage.start_backup(&own[0]);
     stage.cluster.meet(&other[0]);
     let bus = BusRelays::start(&stage.cluster);
-    stage.expected_errors = &["Unknown node"];
     stage.follow_up_to("copy_data_directory");
     bus.isolate(&[&other[0], &other[1]]);
-    stage.follow_until("Prove");
+    stage.follow_until("Restore");
     // The other cluster had no keys.
     stage.fill_in_servers("BACKUP", &[]);
     stage.finish()

@@ -197,11 +197,6 @@ fn move_slot_without_keys(name: &'static str) -> Outcome {
     stage.change(&owner, "CLUSTER ADDSLOTS 0");
     stage.await_reply(&owner, "SET {06S} new", "OK");
     stage.exporter = watch(stage.cluster.nodes(), "", "sweep_interval: 3s");
-    stage.expected_errors = &["BUSYKEY", "MOVED"];
-    let _backup = hides_keys.then(|| {
-        stage.follow_up_to("copy_rdb_file");
-        stage.start_backup(&stage.node(0))
-    });
     stage.follow_all();
     assert_eq!(stage.send(&owner, "GET {06S}"), "new");
     stage.finish()

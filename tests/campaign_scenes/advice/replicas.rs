@@ -20,10 +20,9 @@ pub(super) static SCENES: &[Scene] = &[
     }),
     Scene("replica_link_down login_refused", |name| {
         let mut stage = Stage::with_config(name, in_memory().password("secret"), "password: secret");
-        let file = stage.cluster.file(&stage.replica, "password");
-        std::fs::write(&file, "secret\n").expect("a file");
-        stage.fill_in("FILE", &file);
         stage.break_link();
+        stage.follow_up_to("configure");
+        stage.change(&stage.replica, "CONFIG SET masterauth secret");
         stage.finish()
     }),
     Scene("replica_link_down primary_holds_back_syncs", |name| {
@@ -39,6 +38,20 @@ pub(super) static SCENES: &[Scene] = &[
         let stage = Stage::new(name, in_memory());
         stage.cluster.kill(&stage.primary);
         stage.finish_with_takeover()
+    }),
+    Scene("node_failed replaced_or_replica", |name| {
+        let mut stage = Stage::new(name, in_memory());
+        let id = stage.id(&stage.primary);
+        stage.cluster.kill(&stage.primary);
+        stage.takes_last_resort = true;
+        stage.read_finding();
+        stage.start_new_server();
+        stage.follow_all();
+        assert!(
+            !stage.send(&stage.replica, "CLUSTER NODES").contains(&id),
+            "the old primary is still listed"
+        );
+        stage.finish()
     }),
     Scene("node_failed cut_off_from_its_peers", |name| {
         let mut stage = Stage::new(name, in_memory());

@@ -50,19 +50,22 @@ impl Ran {
         Self { line: line.to_owned(), output, code: ended.status.code() }
     }
 
-    /// The first line of the output with an error that is not among the expected ones.
+    /// The first line of the output with an error that is not among the expected ones. `repair` reports errors by its exit code.
     pub(super) fn find_error(&self, expected: &[&str]) -> Option<&str> {
         let has_any = |line: &str, parts: &[&str]| parts.iter().any(|part| line.contains(part));
-        self.output.lines().find(|line| has_any(line, &ERRORS) && !has_any(line, expected))
+        self.output
+            .lines()
+            .find(|line| !self.is_repair() && has_any(line, &ERRORS) && !has_any(line, expected))
     }
 
-    /// Whether the exit code shows a failure. In a step that need not succeed, a command may be held back by a condition before
-    /// it, and a command that only looks at the host may find nothing.
+    /// Whether the exit code shows a failure. In a step that need not succeed, a command that only looks at the host may find nothing.
     pub(super) fn has_failed(&self, must_succeed: bool) -> bool {
-        let condition = self.line.split_once(" && ").map_or("", |(first, _)| first);
-        let is_conditional = condition.contains("| grep -q") && !condition.contains("sh -c");
-        let may_fail = !must_succeed && (is_conditional || !self.line.contains("redis-cli "));
+        let may_fail = !must_succeed && !self.line.contains("redis-cli ") && !self.is_repair();
         self.code != Some(0) && (!may_fail || self.code == Some(TIMED_OUT))
+    }
+
+    fn is_repair(&self) -> bool {
+        self.line.starts_with("redis-cluster-exporter repair ")
     }
 }
 

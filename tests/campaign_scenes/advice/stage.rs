@@ -17,9 +17,6 @@ use crate::common::real_servers::{Cluster, HANGS, Shape};
 /// Time that a person takes from one step to the next.
 const READING_TIME: Duration = Duration::from_secs(2);
 
-/// The errors that a restore announces: the target has the key already, or another node owns it. The next step proves the result.
-const ERRORS_OF_RESTORE: [&str; 2] = ["BUSYKEY", "MOVED"];
-
 /// Settings that steps change for a while only.
 const TEMPORARY_SETTINGS: [&str; 8] = [
     "auto-aof-rewrite-percentage",
@@ -178,19 +175,6 @@ impl Stage {
         }
     }
 
-    /// Follows the next step until it has had its effect.
-    pub(super) fn repeat_next_step(&mut self, is_done: impl Fn(&Self) -> bool) {
-        self.read_finding();
-        let step = self.steps.pop_front().unwrap_or_else(|| self.fail("a step"));
-        let until = Instant::now() + HANGS;
-        while !is_done(self) {
-            if Instant::now() > until {
-                self.fail("the repeated step has an effect");
-            }
-            self.follow(&step);
-        }
-    }
-
     pub(super) fn follow_all(&mut self) {
         self.read_finding();
         while let Some(step) = self.steps.pop_front() {
@@ -313,10 +297,9 @@ impl Stage {
         for node in list_strings(&step["nodes"]) {
             self.control_process(action.expect("nodes belong to an action"), node);
         }
-        let announced = if action == Some("start_temporary_server") { &ERRORS_OF_RESTORE[..] } else { &[] };
         let must_succeed = step["must_succeed"] == true;
         for line in lines {
-            let ran = self.execute(&line, announced);
+            let ran = self.execute(&line);
             if !ran.has_failed(must_succeed) {
                 continue;
             }
@@ -341,19 +324,19 @@ impl Stage {
 
     /// Runs a command line of the scene, which must succeed.
     pub(super) fn run(&mut self, line: &str) {
-        if self.execute(line, &[]).has_failed(true) {
+        if self.execute(line).has_failed(true) {
             self.fail("the command succeeds");
         }
     }
 
-    /// Runs a command line, which may print only the errors that are `announced` or expected by the scene.
-    fn execute(&mut self, line: &str, announced: &[&str]) -> Ran {
+    /// Runs a command line, which may print only the errors that the scene expects.
+    fn execute(&mut self, line: &str) -> Ran {
         assert!(!line.contains("HOST") && !line.contains("_PORT"), "{}: not filled in: {line}", self.name);
         let ran = Ran::run(line, self.directory.path(), self.cluster.password());
         let output = ran.output.replace(['\r', '\n'], " ");
-        self.transcript += &format!("  $ {line}\n    exit {}: {output:.200}\n", ran.code.unwrap_or(-1));
+        self.transcript += &format!("  $ {line}\n    exit {}: {output:.900}\n", ran.code.unwrap_or(-1));
         self.output += &ran.output;
-        if let Some(error) = ran.find_error(&[announced, self.expected_errors].concat()) {
+        if let Some(error) = ran.find_error(self.expected_errors) {
             self.fail(&format!("no error: {error}"));
         }
         ran

@@ -20,8 +20,6 @@ pub(super) static SCENES: &[Scene] = &[
         stage.cluster.kill(&stage.primary);
         stage.follow_up_to("reconnect");
         bus.reconnect();
-        // Its own election can succeed after the step has read its role.
-        stage.expected_errors = &["You should send CLUSTER FAILOVER to a replica"];
         stage.finish_with_takeover()
     }),
     Scene("slots_uncovered replica_has_old_keys", |name| {
@@ -58,7 +56,7 @@ pub(super) static SCENES: &[Scene] = &[
         stage.await_reply(&stage.node(1), "CLUSTER INFO", "cluster_state:fail");
         stage.follow_up_to("start");
         stage.await_reply(&stage.node(1), "CLUSTER INFO", "cluster_state:ok");
-        stage.follow_until("Wait until");
+        stage.follow_until("Start");
         stage.await_reply(&stage.node(1), "CLUSTER INFO", "cluster_slots_ok:16384");
         stage.follow_all();
         assert_eq!(stage.setting(&stage.node(1), "cluster-require-full-coverage"), "yes");
@@ -75,7 +73,7 @@ pub(super) static SCENES: &[Scene] = &[
         stage.await_reply(&stage.node(1), "CLUSTER INFO", "cluster_state:fail");
         stage.follow_up_to("start");
         stage.await_reply(&stage.node(1), "CLUSTER INFO", "cluster_state:ok");
-        stage.follow_until("Wait until");
+        stage.follow_until("Start");
         for node in stage.cluster.nodes() {
             stage.await_reply(node, "CLUSTER INFO", "cluster_slots_ok:16384");
         }
@@ -102,7 +100,7 @@ pub(super) static SCENES: &[Scene] = &[
     Scene("slots_uncovered owner_runs_a_script", |name| {
         let mut stage = Stage::new(name, without_failover());
         stage.block_by_script(&stage.primary, "");
-        stage.failing_step = Some("if the script still blocks its primary");
+        stage.failing_step = Some("Promote");
         stage.follow_all();
         assert!(stage.send(&stage.primary, "ROLE").starts_with("master"), "a failover without need");
         stage.finish()
@@ -114,10 +112,8 @@ pub(super) static SCENES: &[Scene] = &[
         stage.finish_with_takeover()
     }),
     Scene("slots_uncovered owner_was_forgotten", |name| {
-        let mut stage = Stage::new(name, primaries());
-        let id = stage.id(&stage.primary);
-        stage.forget(&id);
-        stage.introduce_again(&id);
+        let stage = Stage::new(name, primaries());
+        stage.forget(&stage.id(&stage.primary));
         stage.finish()
     }),
     Scene("slots_uncovered former_owner_has_the_keys", |name| {
@@ -138,8 +134,6 @@ pub(super) static SCENES: &[Scene] = &[
         stage.unassign_slot("0", true)?;
         // This exporter has not seen the former owner.
         stage.exporter = watch(stage.cluster.nodes(), "", "");
-        stage.fill_in_servers("FORMER", &[stage.primary.clone()]);
-        stage.follow_until("Look");
         stage.finish()
     }),
     Scene("slots_uncovered no_node_has_keys", |name| {
@@ -148,12 +142,11 @@ pub(super) static SCENES: &[Scene] = &[
         stage.finish()
     }),
     Scene("slots_uncovered replica_of_a_replica_has_the_keys", |name| {
-        let mut stage = Stage::new(name, in_memory().conf("appendonly yes"));
+        let stage = Stage::new(name, in_memory().conf("appendonly yes"));
         // Redis 8.6.3 hangs in an endless loop when two nodes are replicas of each other.
         if stage.hides_keys() {
             return Err("a server that survives such a cycle");
         }
-        stage.expected_errors = &["is already busy"];
         let (own, other) = (stage.id(&stage.primary), stage.id(&stage.replica));
         stage.cluster.kill(&stage.primary);
         stage.cluster.kill(&stage.replica);

@@ -1,9 +1,14 @@
 //! The options and addresses in printed commands.
 
+use std::sync::Arc;
+
 use redis_cluster_exporter::model::address::Address;
+use redis_cluster_exporter::model::operator::Operator;
+use redis_cluster_exporter::status::check_report::render_text;
 
 use crate::checks::polls::healthy;
-use crate::common::scenario::{Analyzer, analyze, commands};
+use crate::checks::timeline::failed;
+use crate::common::scenario::{Analyzer, CheckedPoll, analyze, commands};
 use crate::common::simulated_cluster::{Cluster, Link};
 
 #[test]
@@ -24,4 +29,63 @@ fn commands_for_the_whole_cluster_have_ipv6_addresses_without_brackets() {
     let alone = analyze(&Cluster::healthy(1, 0).at("m1", &Address::new("2001:db8::1", 6379)));
     let add = commands(&alone, "too_few_primaries");
     assert_eq!(add[0], "timeout 300 redis-cli --cluster add-node NEW_HOST:NEW_PORT 2001:db8::1:6379");
+}
+
+fn analyze_for(operator: Operator, cluster: &Cluster) -> CheckedPoll {
+    let mut analyzer = Analyzer::new();
+    analyzer.setup.service.operator = Arc::new(operator);
+    analyzer.poll(cluster)
+}
+
+#[test]
+fn people_get_the_configured_calls_and_programs_the_plain_ones() {
+    let operator = Operator {
+        username: Some("on call".into()),
+        redis_cli: Some("docker exec -it cache valkey-cli".into()),
+        exporter: Some("kubectl exec -it deploy/monitor --".into()),
+        configuration: Some(("/etc/my monitor.yaml".into(), "orders".into())),
+        needs_login: true,
+    };
+    let cluster = "--config.file '/etc/my monitor.yaml' --cluster.name orders";
+    let promote = format!(
+        "redis-cluster-exporter repair promote 10.0.0.4:6379 --replaces 10.0.0.1:6379 --user 'on call' {cluster}"
+    );
+    let outage = analyze_for(operator.clone(), &failed(healthy(), "m1"));
+    assert_eq!(
+        outage.shown_commands("slots_uncovered")[0],
+        format!("kubectl exec -it deploy/monitor -- {promote}")
+    );
+    assert_eq!(commands(&outage, "slots_uncovered")[0], format!("{promote} --yes"));
+
+    let link = analyze_for(operator.clone(), &healthy().link("r1", Link::Down { seconds: 60 }));
+    let ping = "--user 'on call' -h 10.0.0.1 -p 6379 PING";
+    assert_eq!(
+        link.shown_commands("replica_link_down"),
+        [format!("docker exec -it cache valkey-cli {ping}")]
+    );
+    assert_eq!(commands(&link, "replica_link_down")[1], format!("timeout 5 redis-cli {ping}"));
+
+    let uneven = analyze_for(operator, &Cluster::healthy(2, 0).assign("m1", 0..=16000));
+    assert_eq!(
+        commands(&uneven, "slots_imbalanced"),
+        [format!("redis-cluster-exporter plan rebalance {cluster}")]
+    );
+}
+
+#[test]
+fn one_line_before_the_commands_says_how_to_log_in_if_the_servers_need_that() {
+    for needs_login in [true, false] {
+        let checked = analyze_for(Operator { needs_login, ..Operator::default() }, &failed(healthy(), "m1"));
+        let text = render_text([&checked.0].into_iter());
+        let before_commands = text.split("$ ").next().unwrap();
+        assert_eq!(before_commands.matches("REDISCLI_AUTH").count(), usize::from(needs_login), "{text}");
+    }
+}
+
+#[test]
+fn repair_gets_tls_addresses_so_that_no_password_is_sent_as_plain_text() {
+    let mut analyzer = Analyzer::new();
+    analyzer.setup.service.uses_tls = true;
+    let promote = &commands(&analyzer.poll(&failed(healthy(), "m1")), "slots_uncovered")[0];
+    assert!(promote.contains(" promote rediss://10.0.0.4:6379 --replaces rediss://"), "{promote}");
 }

@@ -12,7 +12,7 @@ fn healthy() -> Cluster {
     Cluster::healthy(3, 1)
 }
 
-fn find_json(checked: &CheckedPoll, code: &str) -> Json {
+pub(super) fn find_json(checked: &CheckedPoll, code: &str) -> Json {
     let report = render_json([&checked.0].into_iter());
     let findings = report["clusters"][0]["findings"].as_array().unwrap();
     findings.iter().find(|finding| finding["check"] == code).unwrap().clone()
@@ -35,50 +35,75 @@ fn refill(cluster: Cluster) -> Cluster {
 }
 
 #[test]
-fn silent_primary_is_replaced_only_as_a_last_resort() {
+fn first_step_for_a_silent_primary_has_both_ways_but_json_promotes_only_as_a_last_resort() {
+    const PROMOTE: &str =
+        "redis-cluster-exporter repair promote 10.0.0.4:6379 --replaces 10.0.0.1:6379 --primary-is-gone";
     let checked = analyze(&healthy().hang("m1").seen_by_all("m1", FailureFlag::Fail));
+    checked.assert_steps("slots_uncovered", &["Look at the host of `10.0.0.1:6379`"]);
+    assert_eq!(checked.shown_commands("slots_uncovered"), [PROMOTE]);
     let finding = find_json(&checked, "slots_uncovered");
-    assert_eq!(finding["situation"], "owner_does_not_reply");
-    assert!(!finding["steps"].to_string().contains("FAILOVER"), "{finding:#}");
-    let resume = finding["steps"].as_array().unwrap().iter().find(|step| step["action"] == "resume");
-    assert_eq!(resume.unwrap()["nodes"], json!(["10.0.0.1:6379"]));
-    let promote = &finding["last_resort"]["steps"][0];
-    assert!(promote["commands"][0].as_str().unwrap().contains("CLUSTER FAILOVER FORCE"), "{promote:#}");
-    assert!(promote["comments"][0].as_str().unwrap().starts_with("Caution:"));
-    assert_eq!(promote["procedures"], json!(["give-up-a-shard", "promote-a-replica"]));
-    assert_eq!(promote["must_succeed"], true);
+    assert_eq!((&finding["situation"], &finding["commands"]), (&json!("owner_does_not_reply"), &json!([])));
+    let resume = &finding["steps"][0];
+    assert_eq!((&resume["action"], &resume["nodes"]), (&json!("resume"), &json!(["10.0.0.1:6379"])));
+    let [stop, promote] = &finding["last_resort"]["steps"].as_array().unwrap()[..] else {
+        panic!("{finding:#}")
+    };
+    assert_eq!(stop["action"], "keep_stopped");
+    assert_eq!(promote["commands"], json!([format!("{PROMOTE} --yes")]));
+    assert_eq!(promote["procedures"], json!(["give-up-a-shard"]));
 }
 
 #[test]
 fn silent_primaries_are_resumed_when_the_quorum_is_lost() {
     let lose = |cluster: Cluster, name| cluster.hang(name).seen_by_all(name, FailureFlag::Pfail);
     let checked = analyze(&lose(lose(healthy(), "m1"), "m2"));
-    assert!(!has_command(&checked, "quorum_lost", "FAILOVER"));
-    assert_order(&checked, "quorum_lost", &["Find out whether `10.0.0.1:6379`, `10.0.0.2:6379` still runs"]);
-    assert!(find_json(&checked, "quorum_lost")["last_resort"].to_string().contains("TAKEOVER"));
+    assert!(!has_command(&checked, "quorum_lost", "promote"));
+    checked.assert_steps("quorum_lost", &["Look at the host of `10.0.0.1:6379`, `10.0.0.2:6379`"]);
+    let last_resort = find_json(&checked, "quorum_lost")["last_resort"].to_string();
+    assert_eq!(last_resort.matches("--primary-is-gone --without-election").count(), 2, "{last_resort}");
 }
 
 #[test]
-fn last_resort_gives_the_slots_of_a_shard_without_a_replica_to_another_primary() {
+fn last_resort_gives_the_slots_of_a_shard_without_a_replica_to_another_primary_and_sets_the_setting_back() {
     let checked = analyze(&failed(Cluster::healthy(3, 0), "m1"));
     let finding = find_json(&checked, "slots_uncovered");
-    assert!(finding["last_resort"].to_string().contains("CLUSTER ADDSLOTS $(seq 0 5460)"), "{finding:#}");
-    assert!(!finding["commands"].to_string().contains("ADDSLOTS"));
+    let steps = finding["last_resort"]["steps"].as_array().unwrap();
+    assert!(steps[1]["commands"].to_string().contains("repair assign 0-5460 --to"), "{finding:#}");
+    assert!(steps[2]["commands"].to_string().contains("cluster-require-full-coverage yes"), "{finding:#}");
+    assert!(!finding["commands"].to_string().contains("assign"));
 }
 
 #[test]
-fn replica_that_is_cut_off_is_saved_and_reconnected_before_its_promotion() {
-    let cut_off = refill(healthy()).split(&["r1"]);
-    let steps =
-        ["Let `10.0.0.1:6379` hold back", "Save `10.0.0.4:6379`", "Open the cluster bus", "Promote", "Allow"];
-    for (checked, code) in
-        [(analyze_second(&healthy(), &cut_off), "data_lost"), (analyze(&cut_off), "node_failed")]
-    {
-        assert_order(&checked, code, &steps);
-        assert_order(&checked, code, &["Download the keys that `10.0.0.1:6379` has now", steps[0]]);
-        let saves = commands(&checked, code).into_iter().filter(|line| line.contains("BGSAVE"));
-        assert!(saves.into_iter().all(|line| !line.contains("10.0.0.1")), "the emptied primary is saved");
+fn missing_replica_of_a_dead_primary_is_brought_back_and_promoted_before_the_shard_is_given_away() {
+    let dead = healthy().hang("m1").seen_by_all("m1", FailureFlag::Fail);
+    for (away, action) in [(dead.clone().kill("r1"), "start"), (dead.hang("r1"), "resume_or_start")] {
+        let checked = analyze_second(&healthy(), &away.seen_by_all("r1", FailureFlag::Fail));
+        let finding = find_json(&checked, "slots_uncovered");
+        let steps = finding["last_resort"]["steps"].as_array().unwrap();
+        assert_eq!((&steps[1]["action"], &steps[1]["nodes"]), (&json!(action), &json!(["10.0.0.4:6379"])));
+        assert!(steps[2]["commands"].to_string().contains("promote 10.0.0.4:6379"), "{finding:#}");
+        assert!(steps[3]["commands"].to_string().contains("repair assign"), "{finding:#}");
     }
+}
+
+#[test]
+fn replica_that_is_cut_off_from_an_emptied_primary_is_reconnected_under_a_hold() {
+    let cut_off = refill(healthy()).split(&["r1"]);
+    let steps = ["Let `10.0.0.1:6379` hold back", "Open the cluster bus", "Let `10.0.0.4:6379` rejoin"];
+    analyze_second(&healthy(), &cut_off).assert_steps("data_lost", &steps);
+    analyze(&cut_off).assert_steps("node_failed", &steps);
+}
+
+#[test]
+fn replica_that_has_missed_a_flush_is_copied_because_a_partial_sync_passes_the_hold() {
+    let flushed =
+        with_keys(healthy(), &["m1"], 0).info("m1", "cmdstat_flushall", "calls=1,usec=5,failed_calls=0");
+    let checked = analyze(&failed(flushed, "r1"));
+    assert_order(
+        &checked,
+        "node_failed",
+        &["Copy the data directory of `10.0.0.4:6379`", "Start", "Restore"],
+    );
 }
 
 #[test]
@@ -87,53 +112,49 @@ fn no_failover_is_forced_without_a_quorum() {
     let emptied = refill(healthy()).link("r1", Link::Down { seconds: 5 });
     let checked = analyze_second(&healthy(), &lose(lose(emptied, "m2"), "m3"));
     assert!(
-        !has_command(&checked, "data_lost", "FAILOVER") && !has_command(&checked, "data_lost", "MIGRATE")
+        has_command(&checked, "data_lost", "repair hold") && !has_command(&checked, "data_lost", "promote")
     );
     assert!(checked.shown_steps("data_lost").last().unwrap().starts_with("Follow [quorum_lost]"));
     assert!(checked.shown_steps("quorum_lost").iter().all(|step| !step.starts_with("Follow")));
 }
 
 #[test]
-fn silent_replica_is_saved_while_its_primary_holds_back_syncs() {
-    let checked = analyze(&healthy().hang("r1").seen_by_all("r1", FailureFlag::Fail));
-    let steps =
-        ["Let `10.0.0.1:6379` hold back", "Find out whether", "Save `10.0.0.4:6379`", "Allow", "Restore"];
-    assert_order(&checked, "node_failed", &steps);
+fn replica_of_an_emptied_primary_takes_over_in_one_step() {
+    let checked = analyze(&with_keys(healthy(), &["m1"], 0).link("r1", Link::Down { seconds: 5 }));
+    let promote = "redis-cluster-exporter repair promote 10.0.0.4:6379 --replaces 10.0.0.1:6379 --primary-is-emptied --yes";
+    assert_eq!(commands(&checked, "replica_link_down"), [promote]);
 }
 
 #[test]
-fn full_syncs_are_allowed_again_with_the_old_values() {
-    let own =
-        healthy().setting("m1", "repl-diskless-sync", "no").setting("m1", "repl-diskless-sync-delay", "7");
-    let checked = analyze(&with_keys(own, &["m1"], 0).link("r1", Link::Down { seconds: 5 }));
-    let lines = commands(&checked, "replica_link_down");
-    let changes = Vec::from_iter(lines.iter().filter_map(|line| line.split("SET repl-diskless-").nth(1)));
-    assert_eq!(changes, ["sync-delay 86400", "sync yes", "sync no", "sync-delay 7"]);
-}
-
-#[test]
-fn loser_is_paused_only_if_it_will_follow_its_own_replica() {
+fn loser_of_a_split_brain_is_saved_and_waits_under_a_hold_if_it_becomes_a_replica() {
     let split = healthy().server(Server::Redis84).split(&["m1"]).promote("r1").claims("m1", 0..=5460);
-    assert!(has_command(&analyze(&split), "split_brain", "CLIENT PAUSE"));
-    let stays =
-        ["m1", "r1"].iter().fold(split, |it, name| it.setting(name, "cluster-allow-replica-migration", "no"));
-    assert!(!has_command(&analyze(&stays), "split_brain", "CLIENT PAUSE"));
+    let (save, restore) =
+        ("Save the keys of `10.0.0.1:6379`", "Restore the keys that the cluster lacks from the file");
+    let steps =
+        [save, "Let `10.0.0.4:6379` hold back", "Repair the network", "Let `10.0.0.1:6379` rejoin", restore];
+    analyze(&split).assert_steps("split_brain", &steps);
 
     let one_slot = analyze(&healthy().server(Server::Redis84).epoch("m2", 9).claims("m2", 5460..=10921));
-    assert!(!has_command(&one_slot, "split_brain", "CLIENT PAUSE"));
-    let steps = one_slot.shown_steps("split_brain").concat();
-    assert!(steps.contains("stays a primary") && !steps.contains("becomes a replica"), "{steps}");
+    one_slot.assert_steps("split_brain", &[save, "Repair the network", restore]);
 }
 
 #[test]
-fn setting_is_changed_only_on_nodes_that_reply() {
-    for (shards, lines) in [(3, 2), (12, 1)] {
+fn full_disk_is_repaired_before_a_node_is_reconnected() {
+    let full = healthy().info("m1", "rdb_last_bgsave_status", "err");
+    let checked = analyze(&full.split(&["m1"]).promote("r1").claims("m1", 0..=5460));
+    let steps =
+        ["Save the keys", "Give the data directory of `10.0.0.1:6379` free space", "Repair the network"];
+    assert_order(&checked, "split_brain", &steps);
+}
+
+#[test]
+fn setting_of_all_nodes_is_changed_by_one_command() {
+    for shards in [3, 12] {
         let checked = analyze(&failed(Cluster::healthy(shards, 0), "m1"));
-        let mut changes = commands(&checked, "slots_uncovered");
-        changes.retain(|line| line.contains("cluster-require-full-coverage no"));
-        assert_eq!(changes.len(), lines, "{changes:#?}");
-        assert!(changes.iter().all(|line| !line.contains("10.0.0.1 ") && !line.contains("10.0.0.1:")));
-        assert!(changes.concat().contains(&format!("10.0.0.{shards}")));
+        let change = &commands(&checked, "slots_uncovered")[0];
+        let seed =
+            change.strip_prefix("redis-cluster-exporter repair set cluster-require-full-coverage no --seed ");
+        assert!(seed.is_some_and(|seed| !seed.starts_with("10.0.0.1:")), "{change}");
     }
 }
 
@@ -153,5 +174,5 @@ fn disk_of_a_node_that_could_not_save_is_repaired_before_its_start() {
     timeline.poll(&healthy(), 1);
     timeline.poll(&healthy().info("r1", "rdb_last_bgsave_status", "err"), 1);
     let checked = timeline.poll(&failed(healthy(), "r1"), 2);
-    assert_order(&checked, "node_failed", &["Repair the data directory of `10.0.0.4:6379`", "Start"]);
+    assert_order(&checked, "node_failed", &["Give the data directory of `10.0.0.4:6379`", "Start"]);
 }

@@ -7,7 +7,7 @@ use redis_cluster_exporter::advice::{Causes, MarkedStep};
 use redis_cluster_exporter::history::{History, SavedState};
 use redis_cluster_exporter::model::address::Target;
 use redis_cluster_exporter::model::cluster_nodes::NodeId;
-use redis_cluster_exporter::model::cluster_view::Member;
+use redis_cluster_exporter::model::cluster_view::{ClusterView, Member};
 use redis_cluster_exporter::model::finding::{CheckState, Finding, Placeholder};
 use redis_cluster_exporter::model::time::MonotonicTime;
 use redis_cluster_exporter::poll_result::PollResult;
@@ -254,7 +254,9 @@ fn find_effects(result: &PollResult) -> Effects {
             }
             let mut saved = BTreeSet::new();
             for marked in causes.find_safe_steps(check_result, finding) {
-                saved.extend(view.members.iter().filter(|node| protects(&marked, node)).map(|node| node.id));
+                saved.extend(
+                    view.members.iter().filter(|node| protects(&marked, node, view)).map(|node| node.id),
+                );
                 let step = format!("{}: {}", check_result.check.code, marked.step.text);
                 let given_up = marked.endangered.iter().filter(|id| !saved.contains(id));
                 effects.given_up.extend(given_up.map(|id| (*id, step.clone())));
@@ -274,9 +276,14 @@ fn list_silent_copies(finding: &Finding) -> Vec<NodeId> {
     }
 }
 
-/// Whether a step saves the keys of a node, or makes them those of its shard.
-fn protects(marked: &MarkedStep, node: &Member) -> bool {
+/// Whether a step saves the keys of a node, makes them those of its shard, or lets the person decide about that.
+fn protects(marked: &MarkedStep, node: &Member, view: &ClusterView) -> bool {
     let text = &marked.step.text;
-    let saves = ["Promote `", "Save `", "Save the keys", "Copy the data director"];
-    saves.iter().any(|words| text.contains(words)) && text.contains(&format!("`{node}`"))
+    let is_named = |node: &Member| text.contains(&format!("`{node}`"));
+    if text.contains("hold back full syncs") {
+        return view.primary_of(node).is_some_and(is_named)
+            || (is_named(node) && !text.starts_with(&format!("Let `{node}`")));
+    }
+    let saves = ["Promote `", "Save `", "Save the keys", "Copy the data director", "Decide whether to"];
+    saves.iter().any(|words| text.contains(words)) && is_named(node)
 }

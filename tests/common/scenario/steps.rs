@@ -12,43 +12,6 @@ use redis_cluster_exporter::poll_result::PollResult;
 
 use super::step_rules::{count_sentences, find_placeholder, find_shell_syntax, remove_code, remove_quoted};
 
-/// Temporary: the checks whose runbooks, or the procedures that these call, still break the rules.
-const NOT_REWRITTEN_YET: &[&str] = &[
-    "address_lost",
-    "clock_skew",
-    "cluster_not_formed",
-    "cluster_unreachable",
-    "clusters_merged",
-    "commands_refused",
-    "config_drift",
-    "connections_refused",
-    "data_lost",
-    "failover_happened",
-    "failover_not_ready",
-    "failure_domain_risk",
-    "ghost_nodes",
-    "keys_flushed",
-    "membership_disagrees",
-    "memory_swapping",
-    "migration_stalled",
-    "node_failed",
-    "node_slow",
-    "node_suspected",
-    "node_unreachable",
-    "orphaned_keys",
-    "partitioned",
-    "persistence_failing",
-    "quorum_lost",
-    "replica_link_down",
-    "replica_orphaned",
-    "replicas_missing",
-    "replication_lag",
-    "replication_lag_critical",
-    "resync_loop",
-    "slots_uncovered",
-    "split_brain",
-];
-
 const MAX_SENTENCES: usize = 3;
 
 /// Number of findings of one check and situation in a poll whose steps are built. Large clusters have hundreds.
@@ -110,7 +73,6 @@ fn assert_finding_has_steps(
         faults.extend(find_placeholders(step, finding));
         faults.extend(find_faults_of_form(step));
     }
-    faults.retain(|_| !NOT_REWRITTEN_YET.contains(&code));
     assert!(faults.is_empty(), "{code} {:?}: {}\n{faults:#?}", finding.situation, finding.summary);
     PASSED.lock().unwrap().insert(hash);
     REACHED.lock().unwrap().insert((code, finding.situation));

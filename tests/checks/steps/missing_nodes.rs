@@ -1,0 +1,136 @@
+//! A missing node is rescued only with evidence, and each list says what to do if the node never returns.
+
+use redis_cluster_exporter::model::address::Address;
+use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
+
+use super::procedures::find_json;
+use crate::checks::polls::healthy;
+use crate::checks::timeline::{Timeline, failed};
+use crate::common::scenario::{CheckedPoll, analyze, commands};
+use crate::common::simulated_cluster::{Cluster, Link, Server};
+
+const HOLD: &str = "Let `10.0.0.4:6379` hold back";
+const REJOIN: &str = "Let `10.0.0.1:6379` rejoin";
+
+fn lose(cluster: Cluster, name: &str) -> Cluster {
+    cluster.hang(name).seen_by_all(name, FailureFlag::Fail)
+}
+
+/// The first replica has taken over, and has received the writes before this offset.
+fn fail_over(cluster: Cluster, offset: u64) -> Cluster {
+    cluster.promote("r1").info("r1", "second_repl_offset", &offset.to_string())
+}
+
+fn watch(clusters: &[Cluster]) -> CheckedPoll {
+    let mut timeline = Timeline::new();
+    clusters.iter().map(|cluster| timeline.poll(cluster, 2)).reduce(|_, last| last).unwrap()
+}
+
+fn list_last_resort(checked: &CheckedPoll, code: &str) -> Vec<String> {
+    let finding = find_json(checked, code);
+    let steps = finding["last_resort"]["steps"].as_array().unwrap_or_else(|| panic!("{finding:#}"));
+    let lines = steps.iter().flat_map(|step| step["commands"].as_array().unwrap());
+    lines.map(|line| line.as_str().unwrap().replace("redis-cluster-exporter ", "")).collect()
+}
+
+#[test]
+fn ordinary_failover_has_one_step_and_its_headline_tells_of_the_takeover() {
+    for server in [Server::Redis72, Server::Valkey9] {
+        let before = healthy().server(server).offset("m1", 5000).offset("r1", 5000);
+        for (down, step) in
+            [(failed(before.clone(), "m1"), "Start"), (lose(before.clone(), "m1"), "Bring back")]
+        {
+            let checked = watch(&[before.clone(), fail_over(down, 5001)]);
+            checked.assert_steps("node_failed", &[step]);
+            let summary = &checked.finding("node_failed").summary;
+            let takeover = "Failed primary 10.0.0.1:6379: its replica 10.0.0.4:6379 has taken over, and clients are served.";
+            assert!(summary.starts_with(takeover), "{summary}");
+            let last_resort = list_last_resort(&checked, "node_failed");
+            assert!(last_resort[0].starts_with("repair forget 10.0.0.1:6379 --seed"), "{last_resort:#?}");
+            assert_eq!(last_resort[1], "repair meet 10.0.0.4:6379 NEW_HOST:NEW_PORT --yes");
+        }
+    }
+}
+
+#[test]
+fn primary_is_rescued_if_its_successor_lagged_had_no_link_or_was_away() {
+    let before = healthy().offset("m1", 5000).offset("r1", 5000);
+    let after = |offset| fail_over(lose(before.clone(), "m1"), offset);
+    let histories = [
+        vec![before.clone().offset("r1", 4000), after(4001)],
+        vec![before.clone().link("r1", Link::Down { seconds: 3 }), after(5001)],
+        vec![before.clone(), lose(lose(before.clone(), "m1"), "r1"), after(5001)],
+    ];
+    for history in histories {
+        let checked = watch(&history);
+        checked.assert_steps("node_failed", &[HOLD, "Bring back", REJOIN]);
+        assert_eq!(list_last_resort(&checked, "node_failed")[0], "repair release 10.0.0.4:6379 --yes");
+    }
+}
+
+#[test]
+fn evidence_survives_a_restart_of_the_exporter() {
+    let before = healthy().offset("m1", 5000).offset("r1", 4000);
+    let mut timeline = Timeline::new();
+    timeline.poll(&before, 2);
+    timeline.restart(5);
+    timeline
+        .poll(&fail_over(lose(before, "m1"), 4001), 2)
+        .assert_steps("node_failed", &[HOLD, "Bring back", REJOIN]);
+}
+
+#[test]
+fn exporter_without_history_offers_the_rescue_as_a_choice_that_json_does_not_make() {
+    let silent = analyze(&fail_over(lose(healthy(), "m1"), 5001));
+    silent.assert_steps("node_failed", &["Decide whether to rescue", "Bring back"]);
+    assert!(silent.shown_commands("node_failed")[0].ends_with("repair hold 10.0.0.4:6379"));
+    assert!(commands(&silent, "node_failed").iter().all(String::is_empty));
+    assert!(silent.finding("node_failed").summary.contains("has taken over"));
+    let stopped = analyze(&fail_over(failed(healthy(), "m1"), 5001));
+    stopped.assert_steps("node_failed", &["Decide whether to copy", "Start"]);
+}
+
+#[test]
+fn spare_replica_is_replaced_and_forgotten_if_it_never_returns() {
+    let before = healthy().join_replica("x", "m1");
+    let checked = watch(&[before.clone(), lose(before.clone(), "x")]);
+    checked.assert_steps("node_failed", &["Bring back"]);
+    let last_resort = list_last_resort(&checked, "node_failed");
+    assert!(
+        last_resort[0].starts_with(&format!("repair forget {}", before.address("x"))),
+        "{last_resort:#?}"
+    );
+    assert!(last_resort[2].ends_with(&format!("CLUSTER REPLICATE {}", before.id("m1"))), "{last_resort:#?}");
+}
+
+#[test]
+fn dead_node_that_was_forgotten_on_some_nodes_only_is_forgotten_on_all() {
+    let before = healthy().join_replica("x", "m1");
+    let dead = lose(before.clone(), "x");
+    let forgotten = ["m1", "m2", "m3"].iter().fold(dead.clone(), |cluster, name| cluster.forget(name, "x"));
+    let mut timeline = Timeline::new();
+    timeline.poll(&before, 1);
+    timeline.poll(&dead, 2);
+    timeline.poll(&forgotten, 12);
+    let checked = timeline.poll(&dead, 2);
+    assert!(checked.finding("node_failed").summary.contains("was forgotten on only some nodes"));
+    checked.assert_steps("node_failed", &["Forget"]);
+}
+
+#[test]
+fn replica_that_calls_an_old_address_is_told_to_replicate_again() {
+    let moved = healthy().at("m1", &Address::new("10.0.1.1", 6379)).link("r1", Link::Down { seconds: 60 });
+    let checked = analyze(&moved.clone().info("r1", "master_host", "10.0.0.1"));
+    assert_eq!(checked.finding("replica_link_down").situation, "primary_has_another_address");
+    assert!(commands(&checked, "replica_link_down")[0].ends_with(&format!("REPLICATE {}", moved.id("m1"))));
+    assert_eq!(analyze(&moved).finding("replica_link_down").situation, "no_connection");
+}
+
+#[test]
+fn whole_unassigned_range_goes_back_to_the_only_node_with_keys_in_it() {
+    let unassigned = healthy().unassign(5461..=10921).key_count("m2", 5470, 8);
+    let assign = "redis-cluster-exporter repair assign 5461-10921 --to 10.0.0.2:6379 --yes";
+    assert_eq!(commands(&analyze(&unassigned), "slots_uncovered"), [assign]);
+    let shared = commands(&analyze(&unassigned.key_count("m3", 5480, 1)), "slots_uncovered");
+    assert!(shared.concat().contains("assign 5470 --to 10.0.0.2:6379"), "{shared:#?}");
+}

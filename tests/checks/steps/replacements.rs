@@ -1,0 +1,46 @@
+//! What stands in place of a step that the servers do not allow.
+
+use redis_cluster_exporter::commands::CommandId;
+use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
+use redis_cluster_exporter::model::service::Service;
+
+use crate::checks::polls::healthy;
+use crate::checks::timeline::failed;
+use crate::common::scenario::{Analyzer, analyze, commands};
+use crate::common::simulated_cluster::Cluster;
+
+fn without_config(cluster: Cluster) -> Cluster {
+    let error = "ERR unknown command 'CONFIG', with args beginning with: 'GET'";
+    cluster.names().iter().fold(cluster, |cluster, name| cluster.refuse(name, CommandId::ConfigGet, error))
+}
+
+#[test]
+fn outage_of_a_managed_service_is_left_to_the_provider_and_is_no_test_failover() {
+    let lose = |cluster: Cluster, name| cluster.kill(name).seen_by_all(name, FailureFlag::Pfail);
+    for (cluster, code) in
+        [(lose(lose(healthy(), "m1"), "m2"), "quorum_lost"), (failed(healthy(), "m1"), "slots_uncovered")]
+    {
+        let mut analyzer = Analyzer::new();
+        analyzer.setup.service.service = Service::find("elasticache");
+        let checked = analyzer.poll(&cluster);
+        checked.assert_steps(code, &["AWS repairs the nodes."]);
+        assert!(commands(&checked, code).is_empty());
+    }
+}
+
+#[test]
+fn setting_of_a_server_without_config_is_changed_in_its_file() {
+    for (field, value) in [("maxmemory", "2147483648"), ("maxmemory_policy", "allkeys-lru")] {
+        let checked = analyze(&without_config(healthy().info("r1", field, value)));
+        let steps = checked.shown_steps("config_drift").concat();
+        assert!(steps.contains(&format!("Write `{} ", field.replace('_', "-"))), "{steps}");
+        let lines = commands(&checked, "config_drift").concat();
+        assert!(!lines.contains("CONFIG") && !lines.contains("add-node"), "{lines}");
+    }
+}
+
+#[test]
+fn no_server_without_config_is_restarted_for_a_temporary_setting() {
+    analyze(&without_config(failed(Cluster::healthy(3, 0), "m1")))
+        .assert_steps("slots_uncovered", &["Start"]);
+}
