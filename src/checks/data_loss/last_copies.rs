@@ -141,7 +141,7 @@ fn judge_last_copy(context: &Context<'_>, node: &Member) -> LastCopy {
         return LastCopy::No;
     }
     if node.is_up() {
-        return has_last_copy_in_memory(view, node).into();
+        return has_last_copy_in_memory(context, node).into();
     }
     if has_no_keys_left(context, node) || view.count_connected_peers(node.id) > 0 {
         return LastCopy::No;
@@ -153,13 +153,17 @@ fn judge_last_copy(context: &Context<'_>, node: &Member) -> LastCopy {
     }
 }
 
-fn has_last_copy_in_memory(view: &ClusterView, node: &Member) -> bool {
+fn has_last_copy_in_memory(context: &Context<'_>, node: &Member) -> bool {
+    let view = context.view;
     match view.primary_of(node) {
         _ if node.keys() == Some(0) => false,
         // Only the exporter does not reach the primary.
         Some(primary) if !primary.is_up() && view.is_reported_healthy(primary) => !node.is_link_up(),
-        // A primary that continues has all its keys.
+        // A primary that continues has all its keys, and so has one that loads its AOF.
         Some(primary) if view.find_presence(primary) == Presence::Silent => false,
+        Some(primary) if !primary.is_up() && primary.has_its_address() => {
+            persistence_at_failure(context, primary) != Some(Persistence::EveryWrite)
+        }
         Some(primary) => !has_keys_of(primary, node),
         // Its replica can be elected at any moment.
         None => {

@@ -166,7 +166,7 @@ fn build_finding(context: &Context<'_>, node: Node<'_>, found: &[HighLoad<'_>]) 
     } else {
         find_plan_for_data(context, node, found.iter().any(|load| load.name == MEMORY))
     };
-    with_plan(context, finding, load.map(|load| (node, load)))
+    with_plan(finding, load.map(|load| (node, load)))
 }
 
 fn has_cpu_time(stat: &SlotStat) -> bool {

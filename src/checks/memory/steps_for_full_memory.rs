@@ -55,20 +55,12 @@ pub(in crate::checks) fn find_much_data<'a>(
 }
 
 fn with_steps_for_no_memory(context: &Context<'_>, finding: Finding, primary: Option<Node<'_>>) -> Finding {
-    with_plan(
-        context,
-        finding,
-        primary.and_then(|node| Some((node, find_plan_for_data(context, node, true)?))),
-    )
-    .in_situation("no_memory_left")
+    with_plan(finding, primary.and_then(|node| Some((node, find_plan_for_data(context, node, true)?))))
+        .in_situation("no_memory_left")
 }
 
 /// Sets the node that a plan of slot moves relieves, and the measure of that plan. Without them its step is left out.
-pub(in crate::checks) fn with_plan(
-    context: &Context<'_>,
-    finding: Finding,
-    plan: Option<(Node<'_>, &str)>,
-) -> Finding {
+pub(in crate::checks) fn with_plan(finding: Finding, plan: Option<(Node<'_>, &str)>) -> Finding {
     let Some((node, load)) = plan else { return finding.with_nodes("RELIEVED", []) };
     finding.with_nodes("RELIEVED", [node.member]).with_word("LOAD", load)
 }

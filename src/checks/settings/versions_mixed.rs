@@ -27,11 +27,11 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     match versions.len() {
         0 => Unknown("no node reports its version".to_owned()),
         1 => Clear,
-        _ => build_finding(context, &versions).into(),
+        _ => build_finding(&versions).into(),
     }
 }
 
-fn build_finding(context: &Context<'_>, versions: &BTreeMap<String, Vec<Node<'_>>>) -> Finding {
+fn build_finding(versions: &BTreeMap<String, Vec<Node<'_>>>) -> Finding {
     let (counts, evidence) = super::config_drift::describe_values(versions);
     let summary = format!("{} server versions in one cluster: {counts}.", versions.len());
     let products: BTreeSet<&str> = versions.keys().filter_map(|version| version.split(' ').next()).collect();

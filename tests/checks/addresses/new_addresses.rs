@@ -38,14 +38,9 @@ fn cluster_meet_is_recommended_when_all_nodes_have_new_addresses() {
         "3 live voting primaries have new addresses: see address_lost"
     );
     let commands = commands(&checked, "address_lost");
-    let meets: Vec<&String> = commands.iter().filter(|line| line.contains("CLUSTER MEET")).collect();
-    assert_eq!(meets.len(), 5, "{finding:#?}");
-    let meet = format!("grep -q {} && redis-cli -h", after.id("m3"));
-    assert!(
-        meets
-            .iter()
-            .any(|line| line.contains(&meet) && line.ends_with(&format!("MEET {} 6379 16379", new.host)))
-    );
+    let [meet] = &commands[..] else { panic!("{commands:#?}") };
+    assert!(meet.contains(" repair meet "), "{meet}");
+    assert!(after.names().iter().all(|name| meet.contains(&format!(" {} ", after.address(name)))), "{meet}");
     // A primary that is really gone counts as missing.
     let two_dead = after.clone().kill("m1").kill("m2");
     assert!(!analyze(&two_dead).findings("quorum_lost").is_empty());

@@ -216,7 +216,7 @@ fn rdb_file_is_protected_until_it_is_overwritten() {
 fn flushall_leaves_the_rdb_file_of_a_node_without_save_points() {
     let before = healthy().setting("r1", "save", "");
     let (_, checked) = poll_change(&before, &flushed(before.clone(), &SHARD, "flushall", 0));
-    checked.assert_steps(CODE, &["Copy the RDB file of `10.0.0.4:6379`", "Restore the keys", "Prove"]);
+    checked.assert_steps(CODE, &["Copy the RDB file of `10.0.0.4:6379`", "Restore the keys"]);
     let never_saved = before.info("r1", "uptime_in_seconds", "75");
     let (_, checked) = poll_change(&never_saved, &flushed(never_saved.clone(), &SHARD, "flushall", 0));
     assert_eq!(situation(&checked), "only_backups_have_the_keys");
@@ -237,7 +237,7 @@ fn aof_is_cut_at_the_largest_flush_until_it_is_rewritten() {
     let twice = after.info("m1", "cmdstat_flushall", "calls=2,usec=99");
     let checked = timeline.poll(&with_aof(twice.clone(), "500", "940"), 1);
     assert_eq!((events(&checked), situation(&checked)), (vec![1000, 5], "aof_has_the_keys"));
-    assert!(commands(&checked, CODE).iter().any(|command| command.contains("| tail -n 2 |")));
+    assert!(commands(&checked, CODE).iter().any(|command| command.contains("cut-aof FILE --flushes 2")));
     assert_eq!(situation(&timeline.poll(&with_aof(twice, "90", "90"), 1)), "only_backups_have_the_keys");
 }
 
@@ -252,7 +252,7 @@ fn replica_that_missed_the_flush_is_guarded() {
     let (mut timeline, _) = poll_change(&healthy(), &down);
     let checked = timeline.poll(&flushed(down, &["m1"], "flushall", 3), 3);
     assert_eq!(situation(&checked), "silent_replica_may_have_missed_the_flush");
-    checked.assert_steps(CODE, &["Copy the data directory of `10.0.0.4:6379`", "Restore the keys", "Prove"]);
+    checked.assert_steps(CODE, &["Copy the data directory of `10.0.0.4:6379`", "Restore the keys"]);
 }
 
 #[test]

@@ -67,7 +67,9 @@ fn replica_that_still_has_the_keys_is_named_and_its_sync_is_stopped() {
         let finding = checked.finding("data_lost");
         let r1 = before.address("r1");
         assert!(
-            finding.summary.contains(&format!("{r1} still has 1009: promote it, before it copies this node")),
+            finding
+                .summary
+                .contains(&format!("{r1} still has 1009, and deletes them when it copies this node")),
             "{finding:#?}"
         );
         assert_eq!(finding.situation, "replica_has_the_keys");

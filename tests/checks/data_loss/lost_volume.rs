@@ -96,10 +96,8 @@ fn replica_with_the_keys_is_to_be_promoted() {
     let r1 = cluster.address("r1");
     assert!(finding.summary.contains(&format!("{r1} still holds 1008 keys: promote it now")), "{finding:#?}");
     let commands = scenario::commands(&checked, "slots_uncovered");
-    let promote = commands.iter().find(|line| line.contains("CLUSTER FAILOVER FORCE")).unwrap();
-    assert!(promote.ends_with(&format!("redis-cli -h {} -p {} -e", r1.host, r1.port)));
-    // The command checks first whether the replica has copied the empty node in the meantime.
-    assert!(promote.contains("DBSIZE)\" -ge 1 || "), "{promote}");
+    let promote = format!("redis-cluster-exporter repair promote {r1} --replaces {} --yes", cluster.id("m1"));
+    assert_eq!(commands, [promote]);
 }
 
 #[test]

@@ -25,7 +25,8 @@ fn keys_in_foreign_slots_are_reported_after_a_second_count() {
     let finding = alone.finding("orphaned_keys");
     assert_eq!((evidence(finding, "keys"), evidence(finding, "found_in")), ("40".into(), "6000".into()));
     assert_eq!(finding.situation, "another_node_owns_the_slots");
-    assert!(commands(&alone, "orphaned_keys")[1].contains("0 5000\\n' 10.0.0.2 6379 \"$key\""));
+    let move_orphans = ["redis-cluster-exporter repair move-orphans 10.0.0.1:6379 --yes"];
+    assert_eq!(commands(&alone, "orphaned_keys"), move_orphans);
     assert_eq!(poll_once(&cluster).unknown("orphaned_keys"), "no node's keys have been counted yet");
 
     let mut watch = PollSequence::default();
@@ -52,8 +53,7 @@ fn keys_in_foreign_slots_are_reported_after_a_second_count() {
     }
     let hidden = PollSequence::default().poll_with(&cluster, counted_up_to(5460));
     assert_eq!(hidden.firing_of(&SETUP_CHECKS), ["orphaned_keys"]);
-    let trim = "timeout 5 redis-cli -h 10.0.0.1 -p 6379 -e TRIMSLOTS RANGES 1 5461 16383";
-    assert_eq!(commands(&hidden, "orphaned_keys").last().unwrap(), trim);
+    assert_eq!(commands(&hidden, "orphaned_keys"), move_orphans);
 
     // Keys in a slot without an owner are reported after one count, and `slots_uncovered` shows which node has them.
     let lost = healthy().unassign(400..=400).key_count("m1", 400, 40);
@@ -63,7 +63,10 @@ fn keys_in_foreign_slots_are_reported_after_a_second_count() {
     assert_eq!((evidence(finding, "keys"), evidence(finding, "found_in")), ("40".into(), "400".into()));
     let uncovered = checked.finding("slots_uncovered");
     assert_eq!(evidence(uncovered, "keys_held_by"), format!("{}: 40", lost.address("m1")));
-    assert_eq!(commands(&checked, "orphaned_keys"), ["redis-cli -h 10.0.0.1 -p 6379 CLUSTER ADDSLOTS 400"]);
+    assert_eq!(
+        commands(&checked, "orphaned_keys"),
+        ["redis-cluster-exporter repair assign 400 --to 10.0.0.1:6379 --yes"]
+    );
     let kept = healthy().key_count("m1", 400, 40);
     assert_eq!(poll_once(&kept).firing_of(&SETUP_CHECKS), [""; 0]);
     // Not while the slot is being imported.
@@ -75,7 +78,10 @@ fn keys_in_foreign_slots_are_reported_after_a_second_count() {
 fn slots_without_owner_are_given_to_one_node_only() {
     let lost = healthy().unassign(400..=400).key_count("m1", 400, 40);
     let contested = poll_once(&lost.clone().key_count("m2", 400, 41));
-    assert_eq!(commands(&contested, "orphaned_keys"), ["redis-cli -h 10.0.0.2 -p 6379 CLUSTER ADDSLOTS 400"]);
+    assert_eq!(
+        commands(&contested, "orphaned_keys"),
+        ["redis-cluster-exporter repair assign 400 --to 10.0.0.2:6379 --yes"]
+    );
     // Another owner may come back, and one of the two would delete its keys.
     let claimed = lost.noaddr("m3").told("r3", "m3", |row| row.slots.insert(400));
     assert!(poll_once(&claimed).findings("orphaned_keys").is_empty());

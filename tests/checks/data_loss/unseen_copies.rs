@@ -1,4 +1,5 @@
-//! Steps protect a copy of the keys unless the exporter has seen that another node or file has them.
+//! Steps protect a copy of the keys if there is evidence that no other node or file has them, and let the person decide if the
+//! exporter has not seen enough.
 
 use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
 
@@ -8,12 +9,10 @@ use crate::common::simulated_cluster::{Cluster, Link};
 
 const UNCOVERED: &str = "slots_uncovered";
 
-/// The beginnings of the steps that save the first replica.
-const SAVING: [&str; 2] = ["Save `10.0.0.4:6379`", "Copy the RDB file"];
-
-/// Those that let a stopped node rejoin, and those that also save it.
-const REJOINING: [&str; 3] = ["Start", "Wait", "Wait"];
-const COPYING: [&str; 6] = ["Copy the data directory", "Start", "Wait", "Wait", "Restore", "Prove"];
+/// The beginnings of the steps that let a stopped node rejoin: without a rescue, with one, and with the choice.
+const REJOINING: [&str; 1] = ["Start"];
+const RESCUING: [&str; 3] = ["Let", "Start", "Let"];
+const CHOOSING: [&str; 2] = ["Decide whether to copy", "Start"];
 
 /// A healthy cluster whose nodes save like this: `aof`, `rdb` or `nothing`.
 fn saving(how: &str) -> Cluster {
@@ -46,23 +45,13 @@ fn fail_primary(cluster: Cluster) -> Cluster {
 
 #[test]
 fn without_a_quorum_only_a_primary_that_was_seen_with_an_aof_is_started_first() {
+    let (promote, start) =
+        ("Promote `10.0.0.4:6379`, `10.0.0.5:6379` without", "Start `10.0.0.1:6379`, `10.0.0.2:6379`");
     for how in ["aof", "rdb", "nothing"] {
         let (healthy, broken) = (saving(how), lose_quorum(saving(how)));
-        let promoting = [
-            "Make sure that `10.0.0.1",
-            "Promote `10.0.0.4",
-            "Make sure that `10.0.0.2",
-            "Promote `10.0.0.5",
-        ];
-        let (starting, restoring) = (["Start `10.0.0.1:6379`", "Wait", "Wait"], ["Restore", "Prove"]);
-        let copying = [&promoting[..], &["Copy the data"], &starting, &restoring].concat();
-        let expected = match how {
-            "aof" => [&SAVING[..], &starting[..2], &restoring].concat(),
-            "rdb" => copying.clone(),
-            _ => [&promoting[..], &starting].concat(),
-        };
+        let expected = if how == "aof" { vec![start] } else { vec![promote, start] };
         watch(&healthy, &broken).assert_steps("quorum_lost", &expected);
-        analyze(&broken).assert_steps("quorum_lost", &copying);
+        analyze(&broken).assert_steps("quorum_lost", &[promote, CHOOSING[0], start]);
     }
 }
 
@@ -72,63 +61,45 @@ fn aof_that_was_seen_long_before_the_failure_does_not_count() {
     timeline.poll(&saving("aof"), 2);
     timeline.restart(3600);
     let checked = timeline.poll(&lose_quorum(saving("aof")), 2);
-    assert!(checked.shown_steps("quorum_lost")[1].starts_with("Promote"));
+    assert!(checked.shown_steps("quorum_lost")[0].starts_with("Promote"));
 }
 
 #[test]
 fn silent_replica_comes_back_before_a_primary_that_may_be_empty() {
     let mut steps = vec![
         "Set `cluster-require-full-coverage` to `no`",
-        "Copy the data directory of `10.0.0.1:6379`",
-        "Copy the data directory of `10.0.0.4:6379`",
         "Start `10.0.0.4:6379`",
-        "Wait",
         "Promote",
+        "Let `10.0.0.4:6379` hold back",
         "Start `10.0.0.1:6379`",
-        "Wait",
+        "Let `10.0.0.1:6379` rejoin",
         "Set `cluster-require-full-coverage` to `yes`",
-        "Restore",
-        "Prove",
     ];
-    for how in ["rdb", "nothing"] {
-        watch(&saving(how), &failed(failed(saving(how), "m1"), "r1")).assert_steps(UNCOVERED, &steps);
-    }
-    steps.insert(3, "Look whether `10.0.0.1:6379` writes an AOF");
+    watch(&saving("rdb"), &failed(failed(saving("rdb"), "m1"), "r1")).assert_steps(UNCOVERED, &steps);
+    analyze(&failed(failed(saving("rdb"), "m1"), "r1")).assert_steps(UNCOVERED, &steps);
+    let without_files = watch(&saving("nothing"), &failed(failed(saving("nothing"), "m1"), "r1"));
+    assert_eq!(without_files.finding(UNCOVERED).situation, "only_a_backup_has_the_keys");
+    steps.insert(1, "Look whether `10.0.0.1:6379` has `appendonly yes`");
     analyze(&failed(failed(saving("aof"), "m1"), "r1")).assert_steps(UNCOVERED, &steps);
     let with_aof = watch(&saving("aof"), &failed(failed(saving("aof"), "m1"), "r1"));
     assert_eq!(with_aof.finding(UNCOVERED).situation, "owner_has_the_keys");
     let without_quorum = lose_quorum(saving("nothing")).kill("r1");
     let steps = analyze(&without_quorum).shown_steps("quorum_lost");
-    assert!(
-        steps.iter().any(|step| step.starts_with("Copy the data directory of `10.0.0.4:6379`")),
-        "{steps:#?}"
-    );
+    assert!(steps.iter().any(|step| step.starts_with("Start `10.0.0.4:6379`")), "{steps:#?}");
     assert!(steps.iter().all(|step| !step.starts_with("Start `10.0.0.1:6379`")), "{steps:#?}");
 }
 
 #[test]
-fn stopped_node_is_saved_first_unless_its_keys_are_known_to_be_elsewhere() {
+fn stopped_node_is_rescued_only_if_its_primary_may_lack_its_keys() {
     let dead_replica = failed(saving("rdb"), "r1");
     watch(&saving("rdb"), &dead_replica).assert_steps("node_failed", &REJOINING);
-    analyze(&dead_replica).assert_steps("node_failed", &COPYING);
+    analyze(&dead_replica).assert_steps("node_failed", &CHOOSING);
     // A primary that has loaded its RDB file lacks the last writes, although it has nearly as many keys.
     let young_primary = restarted(dead_replica, "m1", 16_000);
-    watch(&saving("rdb"), &young_primary).assert_steps("node_failed", &COPYING);
+    watch(&saving("rdb"), &young_primary).assert_steps("node_failed", &RESCUING);
     let emptied = analyze(&with_keys(young_primary, &["m1"], 0));
-    emptied.assert_steps(
-        "node_failed",
-        &[
-            "Let `10.0.0.1:6379` hold back",
-            "Copy the data",
-            "Start",
-            "Wait",
-            "Promote",
-            "Allow",
-            "Restore",
-            "Prove",
-        ],
-    );
-    analyze(&saving("rdb").kill("m1").promote("r1")).assert_steps("node_failed", &COPYING);
+    emptied.assert_steps("node_failed", &RESCUING);
+    analyze(&saving("rdb").kill("m1").promote("r1")).assert_steps("node_failed", &CHOOSING);
 }
 
 #[test]
@@ -136,7 +107,7 @@ fn replica_with_far_more_keys_is_saved_before_its_link_is_repaired() {
     let cluster = with_keys(saving("rdb").link("r1", Link::Down { seconds: 30 }), &["m1"], 7);
     analyze(&cluster).assert_steps(
         "replica_link_down",
-        &["Read in the log", SAVING[0], SAVING[1], "Open the network", "Restore", "Prove"],
+        &["Read in the log", "Save the keys of `10.0.0.4:6379`", "Open the network", "Restore"],
     );
 }
 
@@ -157,7 +128,9 @@ fn old_loss_withholds_only_the_steps_that_can_delete_its_copy() {
         .poll(&refusing, 1)
         .assert_steps("commands_refused", &["Set `min-replicas", "Follow [data_lost]", "Set `min-replicas"]);
     let not_saving = emptied.clone().info("m1", "rdb_last_bgsave_status", "err");
-    timeline.poll(&not_saving, 1).assert_steps("persistence_failing", &["Repair", "Follow [data_lost]"]);
+    timeline
+        .poll(&not_saving, 1)
+        .assert_steps("persistence_failing", &["Give the data", "Follow [data_lost]"]);
     let checked = timeline.poll(&failed(emptied, "r1"), 2);
     assert_eq!(
         checked.finding("data_lost").situation,
@@ -180,12 +153,12 @@ fn last_step_sets_back_the_value_that_the_first_one_has_changed() {
     let down = failed(healthy, "m1");
     timeline
         .poll(&down, 2)
-        .assert_steps(UNCOVERED, &["Set", "Start", "Wait", "Set `cluster-require-full-coverage` to `yes`"]);
+        .assert_steps(UNCOVERED, &["Set", "Start", "Set `cluster-require-full-coverage` to `yes`"]);
     let relaxed =
         ["m2", "m3"].iter().fold(down, |it, name| it.setting(name, "cluster-require-full-coverage", "no"));
     timeline
         .poll(&relaxed, 2)
-        .assert_steps(UNCOVERED, &["Start", "Wait", "Set `cluster-require-full-coverage` to `yes`"]);
+        .assert_steps(UNCOVERED, &["Start", "Set `cluster-require-full-coverage` to `yes`"]);
 }
 
 #[test]
@@ -199,17 +172,14 @@ fn replica_with_an_outdated_epoch_takes_over_only_with_its_keys_and_a_failed_pri
             .contains("outdated epoch 1 for its primary, and the voting primaries have 9")
     );
     assert!(checked.finding("failover_stalled").summary.contains("outdated epoch"));
-    checked.assert_steps(
-        UNCOVERED,
-        &[&["Make sure that `10.0.0.1:6379` is stopped", "Promote `10.0.0.4:6379`"][..], &COPYING].concat(),
-    );
-    assert!(commands(&checked, UNCOVERED)[1].contains("CLUSTER FAILOVER TAKEOVER"));
+    checked.assert_steps(UNCOVERED, &[&["Promote `10.0.0.4:6379`"][..], &CHOOSING].concat());
+    assert!(commands(&checked, UNCOVERED)[0].contains("--without-election"));
 
     let suspected = fail_primary(saving("nothing")).seen_by_all("m1", FailureFlag::Pfail);
     let empty = with_keys(fail_primary(saving("nothing")), &["r1"], 0);
     for cluster in [suspected, empty] {
         let checked = analyze(&outdated(cluster));
-        assert!(commands(&checked, UNCOVERED).iter().all(|line| !line.contains("FAILOVER")));
+        assert!(commands(&checked, UNCOVERED).iter().all(|line| !line.contains("promote")));
     }
     // The other four votes of five are enough.
     let one_voter = fail_primary(Cluster::healthy(6, 1)).told("m2", "m1", |row| row.epoch = 9);
@@ -230,7 +200,7 @@ fn promoted_replica_gets_the_slots_that_stayed_with_its_primary() {
     let checked = timeline.poll(&left_behind, 2);
     assert!(checked.finding(UNCOVERED).summary.contains("10.0.0.4:6379, its former replica, has taken over"));
     assert_eq!(checked.0.history.change_totals.failovers, 1);
-    let steps = [&["Give the slots to `10.0.0.4:6379`"][..], &COPYING].concat();
+    let steps = [&["Give the slots to `10.0.0.4:6379`"][..], &RESCUING].concat();
     checked.assert_steps(UNCOVERED, &steps);
     analyze(&left_behind)
         .assert_steps(UNCOVERED, &[&["Confirm in the log of `10.0.0.4:6379`"][..], &steps].concat());

@@ -36,10 +36,10 @@ fn host_or_zone_whose_loss_costs_slots_or_quorum_is_reported() {
     let quorum = port(at(healthy(), "m2", "10.0.0.1"), "m2");
     let checked = poll_once(&quorum);
     assert_eq!(evidence(checked.finding("failure_domain_risk"), "quorum_lost"), "yes");
-    let [failover, _proof] = &commands(&checked, "failure_domain_risk")[..] else {
+    let [failover] = &commands(&checked, "failure_domain_risk")[..] else {
         panic!("one of the two is enough")
     };
-    assert_eq!(failover, "timeout 5 redis-cli -h 10.0.0.4 -p 6379 -e CLUSTER FAILOVER");
+    assert_eq!(failover, "redis-cluster-exporter repair promote 10.0.0.4:6379 --yes");
     // With two hosts only, a failover would move the problem to the other one.
     let two = ["r1", "r2"].into_iter().zip(7001..).fold(quorum, |cluster, (name, port)| {
         let cluster = at(cluster, name, "10.0.0.3");

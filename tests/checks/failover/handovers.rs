@@ -91,7 +91,8 @@ fn force_and_takeover_are_not_confirmed_even_after_a_request() {
     ] {
         let checked = poll_all(&polls);
         assert_unconfirmed(&checked, "old_primary_kept_replying");
-        checked.assert_steps(CHECK, &["Find out why `10.0.0.4:6379` took over", "Check whether"]);
+        checked
+            .assert_steps(CHECK, &["Read in the log of `10.0.0.4:6379` why it took over", "Check whether"]);
     }
 }
 

@@ -261,9 +261,7 @@ fn nodes_that_have_never_had_slots_are_a_new_cluster() {
     assert!(checked.finding("cluster_not_formed").summary.starts_with("3 nodes know each other"));
     assert!(checked.unknown("slots_uncovered").contains("cluster_not_formed"));
     let last = |checked| commands(&checked, "cluster_not_formed").pop().unwrap();
-    assert!(last(checked).ends_with("10.0.0.3 -p 6379 CLUSTER ADDSLOTSRANGE 10922 16383"));
-    let old = new.clone().refuse("m1", CommandId::ClusterLinks, "ERR Unknown subcommand");
-    assert!(last(analyze_second(&old, &later(&old, 5))).ends_with("CLUSTER ADDSLOTS $(seq 10922 16383)"));
+    assert!(last(checked).contains("repair assign 10922-16383 --to 10.0.0.3:6379"));
     // Nodes with keys, and nodes that had slots before, have lost them.
     let lost = analyze_second(&without_slots, &later(&without_slots, 5));
     assert!(lost.is_clear("cluster_not_formed") && !lost.findings("slots_uncovered").is_empty());
@@ -311,14 +309,9 @@ fn primary_that_announces_a_loopback_address_is_shown_where_it_was_reached() {
     let finding = checked.finding("address_lost");
     assert_eq!(*finding.subject.nodes[0], *ours.address("m1").to_string());
     assert_eq!(evidence(finding, "announces"), "127.0.0.1:6379");
-    let id = ours.id("m1");
     let meets = commands(&checked, "address_lost");
-    let meets: Vec<_> = meets.iter().filter(|line| line.contains("CLUSTER MEET")).collect();
     assert_eq!(meets.len(), 5);
-    assert!(
-        meets[0].contains(&format!("grep -q {id}")) && meets[0].ends_with("MEET 10.0.0.1 6379 16379"),
-        "{meets:?}"
-    );
+    assert_eq!(meets[0], "redis-cluster-exporter repair meet 10.0.0.2:6379 10.0.0.1:6379 --yes");
     // If a setting is the cause, the node would announce the address again.
     let set = lost.setting("m1", "cluster-announce-ip", "127.0.0.1");
     let checked = watch(&ours, vec![seed(target(&ours, "m1"), true)]).poll(&set);

@@ -63,12 +63,10 @@ fn merged_clusters_are_separated_by_the_steps() {
     let checked = analyzer.poll(&merged.everywhere("r1", |row| row.primary = Some("x1".to_owned())));
     let commands = commands(&checked, "clusters_merged");
     let count = |words: &str| commands.iter().filter(|command| command.contains(words)).count();
-    assert_eq!((count("CLUSTER RESET"), count("CLUSTER FORGET"), count("CLUSTER MEET")), (2, 4, 2));
-    assert!(
-        commands
-            .contains(&"timeout 10 redis-cli -h 10.0.0.1 -p 6379 CLUSTER ADDSLOTSRANGE 0 5460".to_owned())
-    );
-    let forget = commands.iter().find(|command| command.contains("CLUSTER FORGET")).unwrap();
+    assert_eq!((count("CLUSTER RESET"), count("repair forget"), count("repair meet")), (2, 1, 1));
+    assert_eq!(count("repair assign 0-5460 --to 10.0.0.1:6379"), 1, "{commands:#?}");
+    let forget = commands.iter().find(|command| command.contains("repair forget")).unwrap();
+    assert_eq!(forget.matches(" --on ").count(), 4, "{forget}");
     assert!(ids.iter().all(|id| forget.contains(&id.to_string())), "{forget}");
 }
 
@@ -138,12 +136,9 @@ fn ghost_nodes() {
     let finding = checked.finding("ghost_nodes");
     assert_eq!(evidence(finding, "why"), "no address (noaddr)");
     let commands = commands(&checked, "ghost_nodes");
-    // The command checks first whether the node has returned or owns slots in the meantime.
-    let id = cluster.id("r3");
-    let guard = format!(
-        "CLUSTER NODES | grep -qE '^{id} .*(fail[?]?|noaddr)[, ].*connected$' && for node in 10.0.0.1:6379 "
-    );
-    assert!(commands[0].contains(&guard) && commands[0].ends_with(&format!("CLUSTER FORGET {id}; done")));
+    let forget =
+        format!("redis-cluster-exporter repair forget {} --seed 10.0.0.1:6379 --yes", cluster.id("r3"));
+    assert_eq!(commands, [forget]);
     // The old primary after a failover.
     let taken = healthy().kill("m1").promote("r1");
     let checked = assert_fires_only(&taken, &["node_failed", "ghost_nodes"]);
@@ -160,11 +155,11 @@ fn with_last_reply(cluster: Cluster, name: &str, time: Duration) -> Cluster {
 }
 
 /// The reason why a ghost node must not be forgotten; empty if there is none. Also checks that only then the commands
-/// contain FORGET.
+/// forget it.
 fn reason_to_keep(cluster: &Cluster) -> String {
     let checked = analyze(cluster);
     let finding = checked.finding("ghost_nodes");
-    let forgets = commands(&checked, "ghost_nodes").iter().any(|command| command.contains("FORGET"));
+    let forgets = commands(&checked, "ghost_nodes").iter().any(|command| command.contains("repair forget"));
     let kept = evidence(finding, "keep_it");
     assert_ne!(forgets, !kept.is_empty(), "{finding:#?}");
     kept
@@ -208,5 +203,5 @@ fn ghost_node_that_may_return_must_not_be_forgotten() {
     let mut analyzer = Analyzer::new();
     analyzer.poll(&healthy());
     let checked = analyzer.poll(&taken(enough).later(minutes));
-    assert!(!commands(&checked, "ghost_nodes").concat().contains("FORGET"));
+    assert!(!commands(&checked, "ghost_nodes").concat().contains("repair forget"));
 }

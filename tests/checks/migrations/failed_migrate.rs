@@ -95,7 +95,7 @@ fn first_sentence_names_why_migrate_has_failed() {
         let checked = stall(&[open(cluster)]);
         assert_cause(checked.finding(STALLED), words, situation);
         assert!(!checked.finding(STALLED).summary.contains("earlier migration"));
-        assert!(commands(&checked, STALLED).concat().contains("REPLACE"), "{situation}");
+        assert!(commands(&checked, STALLED).concat().contains("repair close-slots"), "{situation}");
     }
 }
 

@@ -26,31 +26,15 @@ fn keys_of_the_owner_replace_those_of_the_other_node() {
     let reversed = Cluster::healthy(3, 1).importing("m1", 6000, "m2");
     for (cluster, owner, other) in [(half_open(), "10.0.0.1", "10.0.0.2"), (reversed, "10.0.0.2", "10.0.0.1")]
     {
-        let commands = commands(&analyze(&cluster), STALLED);
-        let moves: Vec<_> = commands.iter().filter(|line| line.contains("MIGRATE ")).collect();
-        let [line] = moves[..] else { panic!("{commands:#?}") };
-        assert!(line.contains(&format!(" {other} 6379 \"$key\" 0 10000")), "{line}");
-        assert!(line.contains(&format!("timeout 120 redis-cli -h {owner} ")), "{line}");
-        assert!(!commands.concat().contains("--cluster fix"));
-        let position =
-            |words: &str| commands.iter().position(|line| line.contains(words) && line.contains(other));
-        assert!(position("BGSAVE").is_some_and(|save| Some(save) < position("MIGRATE ")), "{commands:#?}");
+        let close = format!("redis-cluster-exporter repair close-slots {owner}:6379 {other}:6379 --yes");
+        assert_eq!(commands(&analyze(&cluster), STALLED), [close]);
     }
-}
-
-#[test]
-fn keys_of_all_databases_move_before_the_slot_is_closed() {
-    let cluster = half_open().info("m1", "db2", "keys=5,expires=0,avg_ttl=0");
-    let commands = commands(&analyze(&cluster), STALLED).join("\n");
-    assert!(commands.contains("SELECT 0") && commands.contains("SELECT 2"), "{commands}");
-    assert!(commands.contains("SLOT-STATS") && !commands.contains("COUNTKEYSINSLOT"), "{commands}");
 }
 
 #[test]
 fn slots_stay_with_their_owner_if_the_target_is_its_replica() {
     let commands = commands(&analyze(&Cluster::healthy(3, 1).migrating("m1", 300, "r1")), STALLED);
-    assert!(commands[0].contains("10.0.0.1 -p 6379 -e CLUSTER SETSLOT $slot STABLE"), "{commands:#?}");
-    assert!(!commands.concat().contains("MIGRATE"));
+    assert_eq!(commands, ["redis-cluster-exporter repair close-slots 10.0.0.1:6379 --yes"]);
 }
 
 #[test]
@@ -58,5 +42,5 @@ fn slots_are_not_closed_while_a_failed_target_may_have_their_keys() {
     let cluster = Cluster::healthy(3, 1).join("new").migrating("m1", 300, "new");
     let checked = analyze(&cluster.kill("new").seen_by_all("new", FailureFlag::Fail));
     assert!(steps(&checked, STALLED).iter().any(|step| step.text.contains("may have keys of the slots")));
-    assert!(!commands(&checked, STALLED).concat().contains("SETSLOT"));
+    assert!(!commands(&checked, STALLED).concat().contains("close-slots"));
 }

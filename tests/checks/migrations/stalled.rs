@@ -26,18 +26,7 @@ fn slot_that_waits_for_a_failed_node_is_reported_after_its_failover() {
     assert_eq!(evidence(finding, "owner"), owner);
     // The new owner and the target go on where the failed node stopped.
     let commands = commands(&checked, "migration_stalled");
-    assert!(
-        commands[0].contains(&format!("10.0.0.2 -p 6379 -e CLUSTER SETSLOT $slot NODE {}", after.id("r1")))
-    );
-    assert!(
-        commands[1]
-            .contains(&format!("10.0.0.2 -p 6379 -e CLUSTER SETSLOT $slot IMPORTING {}", after.id("r1")))
-    );
-    assert!(
-        commands[1]
-            .contains(&format!("10.0.0.4 -p 6379 -e CLUSTER SETSLOT $slot MIGRATING {}", after.id("m2")))
-    );
-    assert!(!commands.concat().contains("10.0.0.1"), "no command waits for the failed node");
+    assert_eq!(commands, ["redis-cluster-exporter repair close-slots 10.0.0.4:6379 10.0.0.2:6379 --yes"]);
 }
 
 #[test]
@@ -91,8 +80,7 @@ fn open_slot_on_a_former_owner_is_reported() {
     let finding = left.finding("migration_stalled");
     assert_eq!(evidence(finding, "reasons"), "left_on_former_owner: 6000");
     assert_eq!(finding.impact, None);
-    let close =
-        "for slot in 6000; do timeout 10 redis-cli -h 10.0.0.1 -p 6379 -e CLUSTER SETSLOT $slot STABLE; done";
+    let close = "redis-cluster-exporter repair close-slots 10.0.0.1:6379 --yes";
     assert_eq!(commands(&left, "migration_stalled")[0], close);
     let arrived = poll_once(&healthy().importing("m2", 6000, "m1"));
     assert_eq!(evidence(arrived.finding("migration_stalled"), "reasons"), "left_on_owner: 6000");
@@ -107,12 +95,12 @@ fn slot_that_only_a_replica_shows_as_open_is_closed_on_its_primary() {
     assert_eq!(checked.firing_of(&SETUP_CHECKS), ["migration_stalled"]);
     let finding = checked.finding("migration_stalled");
     assert_eq!((&*finding.subject.nodes[0], finding.impact), ("10.0.0.5:6379", None));
-    let [close, _] = &commands(&checked, "migration_stalled")[..] else { panic!("{finding:#?}") };
-    assert!(close.contains("in $(seq 6000 6001); do timeout 10 redis-cli -h 10.0.0.2 -p 6379"), "{close}");
+    let [close] = &commands(&checked, "migration_stalled")[..] else { panic!("{finding:#?}") };
+    assert!(close.contains("repair close-slots 10.0.0.2:6379"), "{close}");
 
     let redis = commands(&poll_once(&open(healthy())), "migration_stalled");
-    assert!(redis[0].ends_with("-h 10.0.0.5 -p 6379 -e CLUSTER FAILOVER"), "{redis:?}");
-    assert!(redis[2].contains("-h 10.0.0.5 -p 6379 -e CLUSTER SETSLOT $slot STABLE"), "{redis:?}");
+    assert!(redis[0].contains("repair promote 10.0.0.5:6379"), "{redis:?}");
+    assert!(redis[1].contains("repair close-slots 10.0.0.5:6379"), "{redis:?}");
     // Its primary may know of the migration.
     assert!(poll_once(&open(healthy()).hang("m2")).findings("migration_stalled").is_empty());
 }

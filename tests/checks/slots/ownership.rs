@@ -51,13 +51,13 @@ fn split_brain() {
     assert_eq!(evidence(finding, "winner"), label(&promoted, "r1"));
     assert_eq!(evidence(finding, "loser"), label(&promoted, "m1"));
     assert_eq!(evidence(finding, "slots"), "0-5460");
-    assert!(commands(&checked, "split_brain").iter().any(|line| line.contains("BGSAVE")));
+    assert!(commands(&checked, "split_brain").iter().any(|line| line.contains("repair save")));
     let claimants = evidence(finding, "claimants");
     assert!(claimants.contains("on_quorum_side: no"), "{claimants}");
-    // Without keys on the losing side no BGSAVE is recommended: it would overwrite a dump that may still have them.
+    // Without keys on the losing side there is nothing to save; its files may still have them.
     let empty = promoted.info("m1", "db0", "keys=0,expires=0,avg_ttl=0");
     let checked = analyze(&empty);
-    assert!(commands(&checked, "split_brain").iter().all(|line| !line.contains("BGSAVE")));
+    assert!(commands(&checked, "split_brain").iter().all(|line| !line.contains("repair save")));
 }
 
 #[test]

@@ -191,14 +191,17 @@ fn rejected_login_of_a_replica_is_repaired_by_its_password() {
         )
     };
     let refused = analyze_second(&poll("10"), &poll("25").later(POLL));
-    assert!(commands(&refused, "replica_link_down")[0].ends_with("-x CONFIG SET masterauth"));
+    refused.assert_steps(
+        "replica_link_down",
+        &["Give `10.0.0.4:6379` the password of `10.0.0.1:6379` as `masterauth`"],
+    );
 }
 
 #[test]
 fn primary_that_cannot_save_is_not_made_a_replica() {
     let failed = healthy().info("m1", "rdb_last_bgsave_status", "err");
     analyze(&failed)
-        .assert_steps("persistence_failing", &["Repair the data directory", "Save `10.0.0.1:6379`"]);
+        .assert_steps("persistence_failing", &["Give the data directory", "Save `10.0.0.1:6379`"]);
 }
 
 #[test]

@@ -23,6 +23,7 @@ fn commands_for_servers_with_tls_use_tls() {
 #[test]
 fn commands_for_the_whole_cluster_have_ipv6_addresses_without_brackets() {
     let cluster = Cluster::healthy(2, 0).assign("m1", 0..=16000).at("m1", &Address::new("2001:db8::1", 6379));
+    let cluster = cluster.at("m2", &Address::new("2001:db8::2", 6379));
     let checked = analyze(&cluster);
     let rebalance = commands(&checked, "slots_imbalanced");
     assert_eq!(rebalance, ["redis-cluster-exporter plan rebalance '[2001:db8::1]:6379'"]);

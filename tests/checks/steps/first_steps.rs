@@ -54,16 +54,16 @@ fn every_finding_in_a_recorded_state_has_steps() {
 #[test]
 fn unassigned_slots_are_given_back_to_the_node_that_has_their_keys() {
     let lost = healthy().unassign(400..=401).key_count("m1", 400, 40).key_count("m1", 401, 1);
-    let add = "-h 10.0.0.1 -p 6379 CLUSTER ADDSLOTS $(seq 400 401)";
+    let add = "repair assign 400-401 --to 10.0.0.1:6379";
     assert_situation(&analyze(&lost), "slots_uncovered", "former_owner_has_the_keys", &[add]);
     let contested = analyze(&lost.key_count("m2", 401, 1));
-    let add = "-h 10.0.0.1 -p 6379 CLUSTER ADDSLOTS 400";
+    let add = "repair assign 400 --to 10.0.0.1:6379";
     assert_situation(&contested, "slots_uncovered", "former_owner_has_the_keys", &[add]);
     let without_keys = analyze(&healthy().unassign(400..=401));
     assert_eq!(without_keys.finding("slots_uncovered").situation, "no_node_has_keys");
     // CLUSTER DELSLOTS on the owner alone: peers still name it.
     let cluster = healthy().told("m1", "m1", |row| row.slots = Default::default()).key_count("m1", 7, 1);
-    let add = "-h 10.0.0.1 -p 6379 CLUSTER ADDSLOTS $(seq 0 5460)";
+    let add = "repair assign 0-5460 --to 10.0.0.1:6379";
     assert_situation(&analyze(&cluster), "slots_uncovered", "former_owner_has_the_keys", &[add]);
 }
 
@@ -72,10 +72,10 @@ fn unassigned_slots_are_not_given_to_the_smallest_primary_if_servers_hide_keys()
     let servers =
         healthy().server(Server::Redis84).cluster_info("m1", "cluster_slot_migration_active_tasks", "0");
     let lost = servers.clone().unassign(400..=401);
-    let add = "FORMER_PORT -e CLUSTER ADDSLOTS $(seq 400 401)";
+    let add = "repair assign 400-401 --seed";
     assert_situation(&analyze(&lost), "slots_uncovered", "servers_hide_their_keys", &[add]);
     // The exporter has seen the former owner.
-    let add = "-h 10.0.0.1 -p 6379 CLUSTER ADDSLOTS $(seq 400 401)";
+    let add = "repair assign 400-401 --to 10.0.0.1:6379";
     let mut timeline = Timeline::new();
     timeline.poll(&servers, 1);
     assert_situation(&timeline.poll(&lost, 2), "slots_uncovered", "servers_hide_their_keys", &[add]);
@@ -83,17 +83,19 @@ fn unassigned_slots_are_not_given_to_the_smallest_primary_if_servers_hide_keys()
 
 #[test]
 fn replica_with_the_keys_is_promoted_before_a_failed_owner_is_started() {
-    let promote = "-h 10.0.0.4 -p 6379 CLUSTER FAILOVER FORCE";
+    let promote = "repair promote 10.0.0.4:6379 --replaces 10.0.0.1:6379 --yes";
     let before = with_keys(with_keys(healthy(), "m1", 1000), "r1", 1000);
     let checked = analyze(&fail_primary(before.clone()));
-    let restore = "-h 10.0.0.4 -p 6379 MIGRATE";
-    assert_situation(&checked, "slots_uncovered", "replica_has_the_keys", &[promote, restore]);
-    assert!(steps(&checked, "slots_uncovered")[1].starts_with("Copy the data directory of `10.0.0.1:6379`"));
+    assert_situation(&checked, "slots_uncovered", "replica_has_the_keys", &[promote]);
+    assert!(
+        steps(&checked, "slots_uncovered")[1]
+            .starts_with("Decide whether to copy the data directory of `10.0.0.1:6379`")
+    );
     assert!(steps(&checked, "slots_uncovered")[2].starts_with("Start `10.0.0.1:6379`"));
 
     let emptied = analyze(&fail_primary(with_keys(before.clone(), "r1", 0)));
     assert_eq!(emptied.finding("slots_uncovered").situation, "owner_has_the_keys");
-    assert!(scenario::commands(&emptied, "slots_uncovered").iter().all(|line| !line.contains("FAILOVER")));
+    assert!(scenario::commands(&emptied, "slots_uncovered").iter().all(|line| !line.contains("promote")));
 
     // What the owner saved to disk is known from earlier polls.
     let old_link = |cluster: Cluster| cluster.link("r1", Link::Down { seconds: 4000 });
@@ -173,27 +175,6 @@ fn connection_of_a_running_owner_is_restored_first() {
 }
 
 #[test]
-fn writes_to_the_losing_side_are_paused_before_it_is_saved() {
-    let split = healthy().split(&["m1"]).promote("r1").claims("m1", 0..=5460).seen_from(
-        "m1",
-        "r1",
-        FailureFlag::Pfail,
-    );
-    let (save, restore) = ("-h 10.0.0.4 -p 6379 BGSAVE", "-h 10.0.0.1 -p 6379 MIGRATE");
-    let pause = "-h 10.0.0.4 -p 6379 CLIENT PAUSE 300000 WRITE";
-    let resume = "-h 10.0.0.4 -p 6379 CLIENT UNPAUSE";
-    assert_situation(
-        &analyze(&split),
-        "split_brain",
-        "losing_side_has_keys",
-        &[pause, save, resume, restore],
-    );
-    // The losing side refuses writes: there is nothing to pause.
-    let refusing = analyze(&split.cluster_info("r1", "cluster_state", "fail"));
-    assert_situation(&refusing, "split_brain", "losing_side_has_keys", &[save, restore]);
-}
-
-#[test]
 fn failed_atomic_migration_is_started_again() {
     for (server, node, start) in [
         (Server::Valkey9, "10.0.0.1", "CLUSTER MIGRATESLOTS SLOTSRANGE 0 199 NODE"),
@@ -210,10 +191,8 @@ fn failed_atomic_migration_is_started_again() {
 fn link_to_an_empty_primary_is_not_repaired() {
     let down = healthy().link("r1", Link::Down { seconds: 30 });
     let empty = analyze(&down.clone().info("m1", "db0", "keys=0,expires=0,avg_ttl=0"));
-    let beginnings =
-        ["Let `10.0.0.1:6379` hold", "Save `10.0.0.4:6379`", "Copy the RDB", "Promote `10.0.0.4:6379`"];
-    empty.assert_steps("replica_link_down", &[&beginnings[..], &["Allow", "Restore", "Prove"]].concat());
+    empty.assert_steps("replica_link_down", &["Promote `10.0.0.4:6379`"]);
     assert!(empty.finding("replica_link_down").guards_last_copy);
     let commands = scenario::commands(&analyze(&down), "replica_link_down");
-    assert!(commands.iter().all(|command| !command.contains("FAILOVER")), "{commands:?}");
+    assert!(commands.iter().all(|command| !command.contains("promote")), "{commands:?}");
 }

@@ -66,7 +66,7 @@ fn killed_shard_is_named_with_the_reason_why_all_commands_fail() {
             _ => lose_first_shard(idle(seconds)),
         });
         let sentence = format!("{down} 100 % of commands fail because of cluster-require-full-coverage.");
-        assert_same_everywhere(&checked, &sentence, "CONFIG SET cluster-require-full-coverage no");
+        assert_same_everywhere(&checked, &sentence, "repair set cluster-require-full-coverage no");
         assert!(!page(&checked).id("shards").unwrap().text.contains("No slots"));
     }
     let partial = judge_of_busy_cluster().poll(&without_full_coverage(lose_first_shard(under_load(15))));

@@ -127,7 +127,7 @@ fn replica_of_an_emptied_primary_takes_over_in_one_step() {
 
 #[test]
 fn loser_of_a_split_brain_is_saved_and_waits_under_a_hold_if_it_becomes_a_replica() {
-    let split = healthy().server(Server::Redis84).split(&["m1"]).promote("r1").claims("m1", 0..=5460);
+    let split = healthy().server(Server::Redis84).split(&["m1"]).claims("r1", 0..=5460);
     let (save, restore) =
         ("Save the keys of `10.0.0.1:6379`", "Restore the keys that the cluster lacks from the file");
     let steps =
@@ -141,7 +141,7 @@ fn loser_of_a_split_brain_is_saved_and_waits_under_a_hold_if_it_becomes_a_replic
 #[test]
 fn full_disk_is_repaired_before_a_node_is_reconnected() {
     let full = healthy().info("m1", "rdb_last_bgsave_status", "err");
-    let checked = analyze(&full.split(&["m1"]).promote("r1").claims("m1", 0..=5460));
+    let checked = analyze(&full.split(&["m1"]).claims("r1", 0..=5460));
     let steps =
         ["Save the keys", "Give the data directory of `10.0.0.1:6379` free space", "Repair the network"];
     assert_order(&checked, "split_brain", &steps);
