@@ -4,6 +4,8 @@ mod completions;
 mod export;
 mod maintenance;
 mod mistaken_commands;
+#[doc(hidden)]
+pub mod repair;
 mod usage_error;
 
 use std::collections::BTreeMap;
@@ -68,6 +70,10 @@ pub enum Subcommand {
     /// Plan maintenance: print the steps and their commands, and run nothing
     #[command(subcommand)]
     Plan(Plan),
+    /// Repair a cluster: print the commands of one operation, ask, send them, and prove the result. The exit code is 0 if the
+    /// result is there, 1 if the operation was refused or has failed, and 3 if the cluster cannot be reached
+    #[doc(hidden)]
+    Repair(repair::Repair),
     /// Write the files for a monitoring setup into a directory: alert rules, dashboards, the command that creates the ACL user,
     /// and configurations for the exporter, Prometheus and Alertmanager
     Export(Export),
@@ -182,7 +188,8 @@ pub struct Flags {
     /// Timeout for querying one node [default: 2s, or 80 % of a shorter interval]
     #[arg(long = "poll.timeout", value_name = "DURATION", global = true)]
     poll_timeout: Option<String>,
-    /// Name of the cluster that SEED belongs to [default: default]
+    /// Name of the cluster that SEED belongs to [default: default]. Without SEED: the configured cluster for check, ok-to-stop,
+    /// plan and repair
     #[arg(long = "cluster.name", value_name = "NAME", global = true)]
     cluster_name: Option<String>,
     /// User name for the cluster that SEED belongs to

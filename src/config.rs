@@ -21,6 +21,7 @@ mod raw;
 mod read;
 mod redis_exporter;
 mod seed;
+mod selection;
 mod sharding;
 mod sources;
 mod stray_characters;
@@ -50,6 +51,8 @@ pub use credentials::{Credentials, PasswordProgram, Secret, decode_secret, find_
 pub use errors::ConfigErrors;
 pub use paths::describe_path;
 pub use redis_exporter::convert_redis_exporter;
+#[doc(hidden)]
+pub use selection::load_selected;
 pub use sharding::ExporterShard;
 pub use sources::{PREFIX, Sources};
 

@@ -18,6 +18,7 @@
 //! | `unreachable_together` | which clusters are unreachable together with many others |
 //! | `paste` | judges pasted replies and `nodes.conf` files |
 //! | [`maintenance`] | which nodes may be stopped, in which order to restart them, which slots to move |
+//! | `repair_plan` | what an operation of `repair` must send, or why it refuses |
 //! | [`metrics`], [`status`] | output: metrics; status pages and JSON |
 //! | [`generated`] | generates alerts and reference documents |
 //! | `bounded_read` | reads files up to a limit |
@@ -29,6 +30,7 @@
 //! | [`http`] | HTTP server |
 //! | [`systemd`], [`log`] | notifications to systemd; log lines |
 //! | [`mod@run`], [`cli`] | starts everything; command line |
+//! | `repair` | sends the commands of `repair`; no other module uses it |
 //! | `released` | what exists only for released versions of the library |
 //!
 //! # Compatibility
@@ -87,6 +89,10 @@ pub mod poll;
 pub mod poll_result;
 pub mod query;
 mod released;
+#[doc(hidden)]
+pub mod repair;
+#[doc(hidden)]
+pub mod repair_plan;
 pub mod run;
 pub mod schedule;
 pub mod status;

@@ -22,7 +22,8 @@ use redis_cluster_exporter::run::output::{self, print_error};
 use redis_cluster_exporter::run::pasted_files;
 use redis_cluster_exporter::run::slot_moves::{plan_drain, plan_rebalance};
 use redis_cluster_exporter::status::check_report::{self, TextOptions, Verdict};
-use redis_cluster_exporter::{log, poll, run};
+use redis_cluster_exporter::{log, poll, repair, run};
+use secrecy::SecretString;
 use tracing_subscriber::util::SubscriberInitExt;
 
 /// The files of the repository that `export` writes, by their names there.
@@ -78,7 +79,15 @@ fn run_in_runtime(cli: &Cli) -> ExitCode {
 /// Reads the configuration and runs the command. Some commands need no valid one.
 async fn run_command(cli: &Cli) -> ExitCode {
     let sources = cli.sources(environment(PREFIX));
-    let config = config::load(&sources);
+    let config = match &cli.command {
+        Some(Subcommand::Repair(command)) => {
+            return repair::run(command, &sources, find_operator_password()).await.into();
+        }
+        Some(Subcommand::Check(_) | Subcommand::OkToStop(_) | Subcommand::Plan(_)) => {
+            config::load_selected(&sources)
+        }
+        _ => config::load(&sources),
+    };
     if let Ok(config) = &config
         && let Some(message) = find_mistaken_command(&sources.seeds, config.poll.timeout).await
     {
@@ -256,6 +265,15 @@ fn environment(prefix: &str) -> BTreeMap<String, String> {
             name.starts_with(prefix) || ["CREDENTIALS_DIRECTORY", "STATE_DIRECTORY"].contains(&name.as_str())
         })
         .collect()
+}
+
+/// The password that `redis-cli` or `valkey-cli` would use.
+fn find_operator_password() -> Option<SecretString> {
+    let values = ["REDISCLI_AUTH", "VALKEYCLI_AUTH"].into_iter().filter_map(std::env::var_os);
+    values
+        .filter_map(|value| value.into_string().ok())
+        .find(|value| !value.is_empty())
+        .map(SecretString::from)
 }
 
 /// Clusters, number of seeds and shard, for `config check`.

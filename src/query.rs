@@ -18,6 +18,7 @@ mod excerpt;
 mod key_count;
 mod last_replies;
 mod limited_stream;
+mod login_stream;
 mod node_client;
 mod open_files;
 mod password_command;

@@ -31,4 +31,5 @@ mod program;
 mod queries;
 mod real_cluster;
 mod released;
+mod repair;
 mod state_files;

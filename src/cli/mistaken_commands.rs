@@ -38,7 +38,7 @@ const ELSEWHERE: [(&str, &str); 16] = [
 pub(super) fn parse_seed(text: &str) -> Result<String, String> {
     // Released versions accept hosts such as `exports`: those are explained only if they cannot be resolved.
     match find_command(|command| {
-        !["export", "completions"].contains(&command) && strsim::levenshtein(text, command) <= 1
+        !["export", "completions", "repair"].contains(&command) && strsim::levenshtein(text, command) <= 1
     }) {
         Some(command) => Err(format!(
             "did you mean the command `{command}`? If it is a host name, add the port, as in HOST:6379"

@@ -20,7 +20,7 @@ const LAYERS: [&[&str]; 21] = [
     &["history"],
     &["poll_result"],
     &["maintenance", "paste", "unreachable_together"],
-    &["metrics", "status"],
+    &["metrics", "status", "repair_plan"],
     &["generated"],
     &["fault_injection", "bounded_read"],
     &["system_clock", "config", "dns", "exporter_metrics", "capture"],
@@ -29,7 +29,7 @@ const LAYERS: [&[&str]; 21] = [
     &["poll", "storage"],
     &["http"],
     &["systemd", "log"],
-    &["cli", "run", "lib", "main", "released"],
+    &["cli", "run", "lib", "main", "released", "repair"],
 ];
 
 /// The last layer: its modules may use each other.
@@ -99,6 +99,15 @@ fn only_passes_on_released(file: &SourceFile) -> bool {
 fn modules_depend_only_on_earlier_layers_and_the_core_is_pure() {
     let violations = Vec::from_iter(read_sources().iter().flat_map(find_violations));
     assert!(violations.is_empty(), "\n{}", violations.join("\n"));
+}
+
+/// The daemon never changes a server: the code that can is reached only through the command `repair` in `main.rs`.
+#[test]
+fn only_main_uses_the_module_that_changes_servers() {
+    let uses_repair = |file: &&SourceFile| file.list_own_paths().iter().any(|(_, path)| path[0] == "repair");
+    let files = read_sources();
+    let users = files.iter().filter(|file| file.module[0] != "repair").filter(uses_repair);
+    assert_eq!(Vec::from_iter(users.map(|file| &file.name)), ["src/main.rs"]);
 }
 
 fn check(name: &str, source: &str) -> Vec<String> {

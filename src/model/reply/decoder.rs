@@ -24,6 +24,8 @@ pub struct ReplyDecoder {
     text: Option<BulkText>,
     /// Arrays that are not complete, each with the number of its missing elements.
     arrays: Vec<(Vec<Reply>, usize)>,
+    /// Whether texts are the values of keys: of any length, and kept byte for byte.
+    reads_values: bool,
 }
 
 /// Why no more replies can be decoded.
@@ -38,7 +40,19 @@ pub enum DecodeError {
 impl ReplyDecoder {
     /// Creates a decoder for replies that may need so many bytes of memory together.
     pub fn new(memory_limit: usize) -> Self {
-        Self { memory_limit, memory: 0, line: Vec::new(), text: None, arrays: Vec::new() }
+        Self {
+            memory_limit,
+            memory: 0,
+            line: Vec::new(),
+            text: None,
+            arrays: Vec::new(),
+            reads_values: false,
+        }
+    }
+
+    /// Creates a decoder without limits that never takes a text for INFO.
+    pub(crate) fn for_values() -> Self {
+        Self { reads_values: true, ..Self::new(usize::MAX) }
     }
 
     /// Takes one reply from the beginning of `input`; `None` if more is needed.
@@ -102,7 +116,7 @@ impl ReplyDecoder {
             b'-' => Reply::error(&String::from_utf8_lossy(rest)),
             b':' => Reply::Int(number?),
             _ if rest == b"-1" => Reply::Nil,
-            b'$' if length? > MAX_TEXT_BYTES => return Err(DecodeError::TooLarge),
+            b'$' if length? > MAX_TEXT_BYTES && !self.reads_values => return Err(DecodeError::TooLarge),
             b'$' => {
                 if let Some((text, [b'\r', b'\n', more @ ..])) = input.split_at_checked(length?)
                     && !self.arrays.is_empty()
@@ -112,7 +126,7 @@ impl ReplyDecoder {
                     *input = more;
                     return Ok(Some(Reply::Bulk(text.to_vec())));
                 }
-                self.text = Some(BulkText::new(length?, self.arrays.is_empty()));
+                self.text = Some(BulkText::new(length?, self.arrays.is_empty() && !self.reads_values));
                 return Ok(None);
             }
             _ if self.arrays.len() == MAX_DEPTH => return Err(DecodeError::Malformed),

@@ -1,0 +1,36 @@
+//! Selects one cluster of the configuration file by `--cluster.name`, for the commands that a person runs.
+
+use super::{Config, ConfigErrors, Sources, load};
+use crate::model::formats::join_first;
+use crate::model::units::quote_value;
+
+/// As [`load`]. But if `--cluster.name` is all that is given about a cluster, it selects that cluster of the file, whichever
+/// exporter watches it.
+///
+/// # Errors
+/// Those of [`load`], or the file has no such cluster.
+pub fn load_selected(sources: &Sources) -> Result<Config, ConfigErrors> {
+    let mut whole_file = sources.clone().without_sharding();
+    let name = whole_file.flags.remove("--cluster.name");
+    let Some(name) = name.filter(|_| whole_file.find_file_of_clusters().is_some()) else {
+        return load(sources);
+    };
+    let mut config = load(&whole_file)?;
+    let names = join_first(config.clusters.iter().map(|cluster| &cluster.name), 10);
+    config.clusters.retain(|cluster| *cluster.name == *name);
+    if config.clusters.is_empty() {
+        let message = format!("--cluster.name: the file has no cluster {}, only {names}", quote_value(&name));
+        return Err(ConfigErrors(vec![message]));
+    }
+    Ok(config)
+}
+
+impl Sources {
+    /// The same sources for an exporter that watches all configured clusters.
+    pub(crate) fn without_sharding(mut self) -> Self {
+        self.flags.extend(
+            [("--shard.index", "0"), ("--shard.count", "1")].map(|(flag, value)| (flag.into(), value.into())),
+        );
+        self
+    }
+}

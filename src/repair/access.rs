@@ -1,0 +1,218 @@
+//! Decides where the search for the cluster begins and which login goes to which server, and polls the cluster.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use secrecy::SecretString;
+
+use super::error::{RepairError, Result};
+use crate::cli::repair::Repair;
+use crate::config::{self, Cluster, Config, Credentials, Poll, Secret, Sources, describe_path};
+use crate::dns::Resolver;
+use crate::history::History;
+use crate::model::address::Target;
+use crate::model::cluster_view::ClusterView;
+use crate::model::errors::QueryError;
+use crate::model::formats::join_first;
+use crate::model::node_snapshot::NodeSnapshot;
+use crate::poll::{Poller, PollerContext};
+use crate::query::Connector;
+use crate::repair_plan::nodes::{is_id, parse_target};
+use crate::run::output::print_error;
+
+/// How long a connection and its TLS handshake may take.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The way into a cluster.
+pub(super) struct Access {
+    /// Its seeds are the configured ones, or else the first address in the arguments. Its login is that of the configuration.
+    cluster: Cluster,
+    poll: Poll,
+    /// The addresses in the arguments.
+    further_seeds: Vec<Target>,
+    /// The login that the person has given. It goes to every server.
+    operator_login: Option<Credentials>,
+    /// The addresses that were found from the configured seeds. Only they get the login of the configuration.
+    configured_nodes: BTreeSet<Target>,
+}
+
+impl Access {
+    /// Reads the configuration. `password` is that of the environment.
+    pub(super) fn new(command: &Repair, sources: &Sources, password: Option<SecretString>) -> Result<Self> {
+        let addresses = list_addresses(command, sources.names_clusters());
+        let mut sources = sources.clone().without_sharding();
+        let username = sources.flags.remove("--cluster.username").or(command.user.clone());
+        let password_file = sources.flags.remove("--cluster.password-file");
+        if let Some(file) = sources.config_file().filter(|file| !file.exists() && !addresses.is_empty()) {
+            print_error(&format!(
+                "warning: {} does not exist here: going on without it",
+                describe_path(&file)
+            ));
+            sources.file = None;
+            sources.environment.remove(&format!("{}CONFIG__FILE", config::PREFIX));
+        }
+        let mut this = match sources.names_clusters() {
+            true => Self::from_configuration(sources, addresses)?,
+            false => Self::from_arguments(sources, addresses)?,
+        };
+        let username = username.or(this.cluster.service.operator.username.clone());
+        match password_file.map(|file| Secret::File(file.into())).or(password.map(Secret::Value)) {
+            Some(password) => this.set_login(username, password),
+            None => this.configured_nodes.extend(this.cluster.seeds.iter().cloned()),
+        }
+        Ok(this)
+    }
+
+    fn from_arguments(sources: Sources, seeds: Vec<String>) -> Result<Self> {
+        if seeds.is_empty() {
+            let text = "No argument is an address. Name a node with --seed HOST:PORT, or give --config.file.";
+            return Err(RepairError::Invalid(text.to_owned()));
+        }
+        let (mut cluster, poll) = load_cluster(&Sources { seeds, ..sources }, &[])?;
+        let further_seeds = cluster.seeds.split_off(1);
+        Ok(Self { cluster, poll, further_seeds, operator_login: None, configured_nodes: BTreeSet::new() })
+    }
+
+    fn from_configuration(mut sources: Sources, addresses: Vec<String>) -> Result<Self> {
+        let (flags, other_flags) =
+            sources.flags.into_iter().partition(|(flag, _)| flag.starts_with("--cluster.tls."));
+        sources.flags = other_flags;
+        let mut given = Sources { flags, seeds: addresses, ..Sources::default() };
+        let (has_tls_flags, count) = (!given.flags.is_empty(), given.seeds.len());
+        // Flags for TLS are only valid with a seed.
+        given.seeds.resize(count.max(1), "localhost".to_owned());
+        let (mut arguments, _) = load_cluster(&given, &[])?;
+        arguments.seeds.truncate(count);
+        let (mut cluster, poll) = load_cluster(&sources, &arguments.seeds)?;
+        if has_tls_flags || cluster.tls.is_none() {
+            cluster.service.uses_tls = arguments.tls.is_some();
+            cluster.tls = arguments.tls;
+        }
+        let translate = |seed: Target| match &seed {
+            Target::Tcp(address) => cluster.address_map.get(address).cloned().unwrap_or(seed),
+            Target::Unix(_) => seed,
+        };
+        let further_seeds = arguments.seeds.into_iter().map(translate).collect();
+        Ok(Self { cluster, poll, further_seeds, operator_login: None, configured_nodes: BTreeSet::new() })
+    }
+
+    /// Uses the login of a person from now on. With the name `default`, a server without a password accepts any password.
+    pub(super) fn set_login(&mut self, username: Option<String>, password: Secret) {
+        let username = Some(Secret::Value(username.unwrap_or_else(|| "default".to_owned()).into()));
+        self.operator_login =
+            Some(Credentials { username, password: Some(password), password_command: None });
+    }
+
+    /// The configuration of the cluster.
+    pub(super) fn cluster(&self) -> &Cluster {
+        &self.cluster
+    }
+
+    /// The login that a server gets.
+    pub(super) fn login_for(&self, target: &Target) -> Credentials {
+        let configured = self.configured_nodes.contains(target).then_some(&self.cluster.credentials);
+        self.operator_login.as_ref().or(configured).cloned().unwrap_or_default()
+    }
+
+    /// A connector for one server. Without `may_use_tls` it connects in plain text.
+    pub(super) fn create_connector(&self, target: &Target, may_use_tls: bool) -> Connector {
+        let tls = self.cluster.tls.clone().filter(|_| may_use_tls);
+        let cluster = Cluster { credentials: self.login_for(target), tls, ..self.cluster.clone() };
+        Connector::new(Arc::new(cluster), CONNECT_TIMEOUT.max(self.poll.timeout), Resolver::system())
+    }
+
+    /// Polls the cluster without any history. `previous` helps if no seed replies any longer.
+    pub(super) async fn poll(&mut self, previous: &ClusterView) -> Arc<ClusterView> {
+        let has_configured_login =
+            self.operator_login.is_none() && self.cluster.credentials != Credentials::default();
+        if has_configured_login {
+            let seeds = Vec::from_iter(
+                self.configured_nodes.iter().filter(|node| self.is_configured_seed(node, previous)).cloned(),
+            );
+            let view = self.poll_from(seeds, self.cluster.credentials.clone()).await;
+            self.configured_nodes.extend(view.known_addresses().into_iter().cloned());
+            if view.has_reply() || self.further_seeds.iter().all(|seed| self.configured_nodes.contains(seed))
+            {
+                return view;
+            }
+            return self.poll_from(self.further_seeds.clone(), Credentials::default()).await;
+        }
+        let login = self.operator_login.clone().unwrap_or_default();
+        let view = self.poll_all_seeds(previous, &login).await;
+        let is_refused = view.query_errors.iter().any(|error| matches!(error, QueryError::Auth(_)));
+        if view.has_reply() || !is_refused || self.operator_login.is_none() {
+            return view;
+        }
+        let without_login = self.poll_all_seeds(previous, &Credentials::default()).await;
+        if without_login.has_reply() { without_login } else { view }
+    }
+
+    /// Whether a configured node is a seed, or a member that replied in the previous poll.
+    fn is_configured_seed(&self, node: &Target, previous: &ClusterView) -> bool {
+        self.cluster.seeds.contains(node)
+            || previous.members.iter().any(|member| member.replies_at() == Some(node) && member.is_up())
+    }
+
+    async fn poll_all_seeds(&self, previous: &ClusterView, login: &Credentials) -> Arc<ClusterView> {
+        let view =
+            self.poll_from([&self.cluster.seeds[..], &self.further_seeds].concat(), login.clone()).await;
+        let other_seeds = if view.non_members.iter().any(|node| node.is_seed && !node.is_alone) {
+            // The arguments lead to several clusters. The first seeds decide, not the most.
+            self.cluster.seeds.clone()
+        } else if !view.has_reply() {
+            previous.known_addresses().into_iter().cloned().collect()
+        } else {
+            Vec::new()
+        };
+        if other_seeds.is_empty() {
+            return view;
+        }
+        let other = self.poll_from(other_seeds, login.clone()).await;
+        if other.count_reachable() > 0 { other } else { view }
+    }
+
+    async fn poll_from(&self, seeds: Vec<Target>, credentials: Credentials) -> Arc<ClusterView> {
+        self.create_poller(seeds, credentials).poll().await.view
+    }
+
+    /// The replies of one server, whichever cluster it is in.
+    pub(super) async fn query_server(&self, target: &Target) -> Option<Arc<NodeSnapshot>> {
+        let (_, snapshots) =
+            self.create_poller(vec![target.clone()], self.login_for(target)).query_cluster().await;
+        snapshots.nodes.into_iter().next()
+    }
+
+    fn create_poller(&self, seeds: Vec<Target>, credentials: Credentials) -> Poller {
+        let cluster = Arc::new(Cluster { seeds, credentials, ..self.cluster.clone() });
+        Poller::new(&cluster, self.poll, History::default(), PollerContext::default())
+            .with_complete_first_poll()
+    }
+}
+
+/// The arguments that are addresses. A host without a port counts only if nothing else leads to the cluster.
+fn list_addresses(command: &Repair, has_configuration: bool) -> Vec<String> {
+    let nodes = command.operation.list_nodes();
+    let with_port = nodes.iter().copied().filter(|name| parse_target(name).is_some() || name.contains("://"));
+    let addresses = Vec::from_iter(command.seeds.iter().chain(with_port).cloned());
+    if addresses.is_empty() && !has_configuration {
+        return nodes.into_iter().filter(|name| !is_id(name)).cloned().collect();
+    }
+    addresses
+}
+
+/// Loads the only cluster of the configuration, or the only one that has one of the addresses as a seed.
+fn load_cluster(sources: &Sources, addresses: &[Target]) -> Result<(Cluster, Poll)> {
+    let Config { clusters, poll, .. } =
+        config::load_selected(sources).map_err(|errors| RepairError::Invalid(errors.to_string()))?;
+    let matching = Vec::from_iter(
+        clusters.iter().filter(|cluster| clusters.len() == 1 || cluster.has_any_seed(addresses)),
+    );
+    if let [cluster] = matching[..] {
+        return Ok((Cluster::clone(cluster), poll));
+    }
+    let names = join_first(clusters.iter().map(|cluster| &cluster.name), 10);
+    Err(RepairError::Invalid(format!(
+        "The configuration has several clusters. Choose one with --cluster.name: {names}"
+    )))
+}

@@ -1,0 +1,210 @@
+//! A connection that sends any command to one server. No wait on it is endless.
+//!
+//! The `redis` crate packs the commands. Its own connection is not used: it keeps several copies of a large value, and its time
+//! limit cannot tell a long transfer from a server that hangs.
+
+use std::time::Duration;
+
+use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
+use tokio::time::timeout;
+
+use super::error::{RepairError, Result};
+use crate::model::address::Target;
+use crate::model::error_codes::NOPERM;
+use crate::model::errors::QueryError;
+use crate::model::info::Info;
+use crate::model::reply::{Reply, ReplyDecoder};
+use crate::query::{ByteStream, Connector};
+
+/// How long a server may be silent, unless [`Connection::patience`] is changed.
+const REPLY_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// How long a server may be silent while it works on a huge key.
+pub(super) const LONG_REPLY_TIMEOUT: Duration = Duration::from_secs(120);
+
+/// Bytes that are read or written at once.
+const CHUNK: usize = 64 << 10;
+
+/// Commands whose second word belongs to their name.
+const CONTAINERS: [&str; 6] = ["ACL", "CLIENT", "CLUSTER", "CONFIG", "FUNCTION", "MEMORY"];
+
+/// An open connection. After [`RepairError::NoReply`] it cannot be used again.
+pub(super) struct Connection {
+    pub(super) target: Target,
+    /// How long the server may neither read nor send a byte.
+    pub(super) patience: Duration,
+    stream: BufReader<Box<dyn ByteStream>>,
+    decoder: ReplyDecoder,
+}
+
+impl Connection {
+    /// Connects and logs in. A server that needs no login is accepted although it refuses ours.
+    pub(super) async fn open(connector: &Connector, target: &Target) -> Result<Self> {
+        let to_error = |reason| RepairError::from_query(target, reason);
+        let stream = connector.open_bare_stream(target, LONG_REPLY_TIMEOUT).await.map_err(to_error)?;
+        let (stream, decoder) = (BufReader::with_capacity(CHUNK, stream), ReplyDecoder::for_values());
+        let mut this = Self { target: target.clone(), patience: REPLY_TIMEOUT, stream, decoder };
+        let mut refusal = None;
+        for login in connector.list_login_commands().await.map_err(to_error)? {
+            this.write(&login.get_packed_command()).await?;
+            match Connector::check_login(&this.read().await?) {
+                Ok(()) => return Ok(this),
+                Err(reason) => refusal = refusal.or(Some(reason)),
+            }
+        }
+        match (this.call(&["PING"]).await, refusal) {
+            (Err(RepairError::Login { .. } | RepairError::Denied { .. }), Some(reason)) => {
+                Err(to_error(reason))
+            }
+            (Err(error @ (RepairError::Login { .. } | RepairError::NoReply { .. })), _) => Err(error),
+            _ => Ok(this),
+        }
+    }
+
+    /// Sends a command, and returns its reply. An error reply is an error.
+    pub(super) async fn call(&mut self, words: &[impl AsRef<[u8]>]) -> Result<Reply> {
+        let mut bytes = Vec::new();
+        pack_command(&mut bytes, words);
+        self.write(&bytes).await?;
+        let reply = self.read().await?;
+        self.check(&name_command(words), reply)
+    }
+
+    /// The same for a reply that is a text.
+    pub(super) async fn call_for_text(&mut self, words: &[impl AsRef<[u8]>]) -> Result<String> {
+        let reply = self.call(words).await?;
+        let text = reply.bytes().map(|bytes| String::from_utf8_lossy(bytes).into_owned());
+        text.ok_or_else(|| self.reject_reply(&name_command(words)))
+    }
+
+    /// The same for a reply that is a number of zero or more.
+    pub(super) async fn call_for_count(&mut self, words: &[impl AsRef<[u8]>]) -> Result<u64> {
+        self.call(words).await?.unsigned().ok_or_else(|| self.reject_reply(&name_command(words)))
+    }
+
+    /// Sends commands in one pipeline, and returns their replies or the first error. The server runs all of them in any case.
+    pub(super) async fn call_all<W: AsRef<[u8]>>(
+        &mut self,
+        commands: &[impl AsRef<[W]>],
+    ) -> Result<Vec<Reply>> {
+        let mut bytes = Vec::new();
+        commands.iter().for_each(|words| pack_command(&mut bytes, words.as_ref()));
+        self.write(&bytes).await?;
+        let mut replies = Vec::with_capacity(commands.len());
+        for _ in commands {
+            replies.push(self.read().await?);
+        }
+        let checked = commands.iter().zip(replies).map(|(words, reply)| match reply {
+            Reply::Error { .. } => self.check(&name_command(words.as_ref()), reply),
+            reply => Ok(reply),
+        });
+        checked.collect()
+    }
+
+    /// The default sections of INFO.
+    pub(super) async fn read_info(&mut self) -> Result<Info> {
+        Ok(Info::parse(&self.call_for_text(&["INFO"]).await?))
+    }
+
+    /// The value of a setting; `None` if the server has no such setting.
+    pub(super) async fn read_setting(&mut self, name: &str) -> Result<Option<String>> {
+        let reply = self.call(&["CONFIG", "GET", name]).await?;
+        let value = reply.pairs().find(|(key, _)| key.eq_ignore_ascii_case(name));
+        Ok(value.and_then(|(_, value)| value.text()).map(str::to_owned))
+    }
+
+    /// Fails if the login may not run this command. A server tests that when it queues a command in a transaction, which is then
+    /// discarded. Nothing is known if the login may not use transactions.
+    pub(super) async fn check_permission(&mut self, words: &[impl AsRef<[u8]>]) -> Result<()> {
+        if self.call(&["MULTI"]).await.is_err() {
+            return Ok(());
+        }
+        let queued = self.call(words).await;
+        self.call(&["DISCARD"]).await?;
+        match queued {
+            Ok(_) | Err(RepairError::ErrorReply { .. }) => Ok(()),
+            Err(error) => Err(error),
+        }
+    }
+
+    /// Sends packed commands. Their replies must be taken with [`Self::read`].
+    pub(super) async fn write(&mut self, bytes: &[u8]) -> Result<()> {
+        for chunk in bytes.chunks(CHUNK) {
+            let stream = self.stream.get_mut();
+            let written =
+                timeout(self.patience, async { stream.write_all(chunk).await.and(stream.flush().await) })
+                    .await;
+            written.map_err(|_| self.time_out("sending"))?.map_err(|error| self.lose(error))?;
+        }
+        Ok(())
+    }
+
+    /// The next reply, also if it is an error.
+    pub(super) async fn read(&mut self) -> Result<Reply> {
+        loop {
+            let mut rest = self.stream.buffer();
+            let decoded = self.decoder.decode(&mut rest);
+            let used = self.stream.buffer().len() - rest.len();
+            self.stream.consume(used);
+            if let Some(reply) = decoded.map_err(|_| self.lose("the reply is not in the Redis protocol"))? {
+                return Ok(reply);
+            }
+            let arrived =
+                timeout(self.patience, async { self.stream.fill_buf().await.map(<[u8]>::len) }).await;
+            if arrived.map_err(|_| self.time_out("waiting for a reply"))?.map_err(|error| self.lose(error))?
+                == 0
+            {
+                return Err(self.lose("the server has closed the connection"));
+            }
+        }
+    }
+
+    /// Turns an error reply to this command into an error.
+    pub(super) fn check(&self, command: &str, reply: Reply) -> Result<Reply> {
+        let Reply::Error { code, text } = reply else { return Ok(reply) };
+        let (node, command) = (self.target.clone(), command.to_owned());
+        // A server repeats the arguments of an unknown command, and those of MIGRATE have a password.
+        let text = text.split(", with args beginning with").next().unwrap_or_default().to_owned();
+        Err(match &*code {
+            NOPERM => RepairError::Denied { node, command, text },
+            "NOAUTH" => RepairError::Login { node, text: "the server requires a password".to_owned() },
+            _ => RepairError::ErrorReply { node, command, code, text },
+        })
+    }
+
+    /// The error for a reply that does not fit its command.
+    pub(super) fn reject_reply(&self, command: &str) -> RepairError {
+        RepairError::Failed(format!("{} has sent an unexpected reply to {command}.", self.target))
+    }
+
+    fn time_out(&self, during: &'static str) -> RepairError {
+        RepairError::from_query(
+            &self.target,
+            QueryError::Timeout { during, after_ms: self.patience.as_millis() as u64 },
+        )
+    }
+
+    fn lose(&self, reason: impl ToString) -> RepairError {
+        RepairError::from_query(&self.target, QueryError::Connect(reason.to_string()))
+    }
+}
+
+/// Appends a command in the Redis protocol.
+pub(super) fn pack_command(bytes: &mut Vec<u8>, words: &[impl AsRef<[u8]>]) {
+    let size = words.iter().map(|word| word.as_ref().len()).sum();
+    let mut command = redis::Cmd::with_capacity(words.len(), size);
+    for word in words {
+        command.arg(word.as_ref());
+    }
+    command.write_packed_command(bytes);
+}
+
+/// The name of a command, without its arguments.
+fn name_command(words: &[impl AsRef<[u8]>]) -> String {
+    let mut words = words.iter().map(|word| String::from_utf8_lossy(word.as_ref()));
+    let first = words.next().unwrap_or_default();
+    match words.next().filter(|_| CONTAINERS.contains(&&*first)) {
+        Some(second) => format!("{first} {second}"),
+        None => first.into_owned(),
+    }
+}

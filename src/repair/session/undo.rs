@@ -1,0 +1,110 @@
+//! Undoes temporary changes at the end of a run, and names what has to stay.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use itertools::Itertools;
+
+use super::Session;
+use crate::model::address::Target;
+use crate::model::shell_quote::quote_for_shell;
+use crate::repair::connection::Connection;
+use crate::repair::error::{RepairError, Result};
+use crate::run::output::print_error;
+
+/// What a run has to undo or to name when it ends.
+#[derive(Default)]
+pub(super) struct Leftovers {
+    /// Commands that undo temporary changes, oldest first.
+    commands: Vec<(Target, Vec<String>)>,
+    /// Servers whose hold may protect keys.
+    holds: BTreeSet<Target>,
+    /// Sentences that the person needs if the run fails now, by their subject.
+    notes: BTreeMap<&'static str, String>,
+}
+
+impl Session {
+    /// Changes a setting until [`Self::undo`] or the end of the run. It prints the way back first.
+    pub(in crate::repair) async fn set_temporarily(
+        &mut self,
+        server: &mut Connection,
+        name: &str,
+        value: &str,
+    ) -> Result<()> {
+        let Some(old) = server.read_setting(name).await?.filter(|old| old != value) else { return Ok(()) };
+        let back = ["CONFIG", "SET", name, &old];
+        self.print(format!(
+            "If this run is killed, send: {}> {}",
+            server.target,
+            back.map(quote_for_shell).join(" ")
+        ));
+        self.add_undo(&server.target, &back);
+        let result = server.call(&["CONFIG", "SET", name, value]).await;
+        if matches!(result, Err(RepairError::Denied { .. } | RepairError::ErrorReply { .. })) {
+            self.leftovers.commands.pop();
+        }
+        result.map(drop)
+    }
+
+    /// Adds a command that [`Self::undo`] sends. Call it before the change, which may be interrupted.
+    pub(in crate::repair) fn add_undo(&mut self, target: &Target, words: &[&str]) {
+        self.leftovers.commands.push((target.clone(), words.iter().map(|word| (*word).to_owned()).collect()));
+    }
+
+    /// Undoes the temporary changes, newest first. Those that fail are kept.
+    pub(in crate::repair) async fn undo(&mut self) -> Result<()> {
+        let mut result = Ok(());
+        let targets = self.leftovers.commands.iter().rev().map(|(target, _)| target.clone());
+        for target in targets.sorted().dedup().collect_vec() {
+            let commands = self.leftovers.commands.iter().rev().filter(|(other, _)| *other == target);
+            let commands = commands.map(|(_, words)| words).collect_vec();
+            match async { self.connect(&target).await?.call_all(&commands).await }.await {
+                Ok(_) => self.leftovers.commands.retain(|(other, _)| *other != target),
+                Err(error) => result = Err(error),
+            }
+        }
+        result
+    }
+
+    /// Records whether a server has a hold that must be named if the run fails.
+    pub(in crate::repair) fn record_hold(&mut self, target: &Target, is_held: bool) {
+        match is_held {
+            true => self.leftovers.holds.insert(target.clone()),
+            false => self.leftovers.holds.remove(target),
+        };
+    }
+
+    /// Sets or removes the sentence about a subject that is printed if the run fails, such as what it has done so far.
+    pub(in crate::repair) fn set_failure_note(&mut self, subject: &'static str, text: Option<String>) {
+        match text {
+            Some(text) => self.leftovers.notes.insert(subject, text),
+            None => self.leftovers.notes.remove(subject),
+        };
+    }
+
+    /// Ends a run with this result: prints its error, undoes what is temporary, and names what is left. Returns the exit code.
+    pub(in crate::repair) async fn finish(&mut self, result: Result<()>) -> u8 {
+        let mut code = result.as_ref().map_or_else(|error| self.terminal.report(error), |()| 0);
+        if let Err(error) = self.undo().await {
+            print_error(&error.to_string());
+            print_error("Temporary changes are left. Send these commands when the node replies:");
+            for (target, words) in self.leftovers.commands.iter().rev() {
+                print_error(&format!(
+                    "  {target}> {}",
+                    words.iter().map(|word| quote_for_shell(word)).join(" ")
+                ));
+            }
+            code = code.max(error.exit_code());
+        }
+        if code != 0 {
+            self.leftovers.notes.values().for_each(|note| print_error(note));
+            for target in &self.leftovers.holds {
+                let name = quote_for_shell(&target.to_string()).into_owned();
+                print_error(&format!(
+                    "{target} still holds back its full syncs, which protects the keys of its replicas. `repair rejoin {name}` saves \
+                     them and ends the hold. `repair release {name}` only ends it."
+                ));
+            }
+        }
+        code
+    }
+}

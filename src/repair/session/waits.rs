@@ -1,0 +1,169 @@
+//! Waits for the cluster, for a node and for a result. Each wait ends.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use tokio::time::sleep;
+
+use super::Session;
+use crate::model::address::Target;
+use crate::model::cluster_nodes::NodeId;
+use crate::model::cluster_view::{ClusterView, Member};
+use crate::model::errors::QueryError;
+use crate::model::formats::{format_bytes, join_first};
+use crate::model::info::Info;
+use crate::repair::connection::Connection;
+use crate::repair::error::{RepairError, Result};
+use crate::repair::terminal::Progress;
+use crate::repair_plan::decision::Refusal;
+use crate::repair_plan::nodes::parse_target;
+
+/// How long a server that was just started may take to reply, or to load more of its data.
+pub(in crate::repair) const NODE_WAIT: Duration = Duration::from_secs(15);
+
+/// Time between two looks at something that is awaited.
+pub(in crate::repair) const PAUSE: Duration = Duration::from_millis(250);
+
+impl Session {
+    /// The longest time for a change of the topology: an election that has failed is repeated after four node timeouts.
+    pub(in crate::repair) fn topology_wait(&self) -> Duration {
+        Duration::from_secs_f64(4.0 * self.view.node_timeout()) + NODE_WAIT
+    }
+
+    /// Polls until a node replies.
+    pub(in crate::repair) async fn reach_cluster(&mut self) -> Result<Arc<ClusterView>> {
+        let (end, mut progress) = (Instant::now() + NODE_WAIT, Progress::new(self.terminal));
+        loop {
+            let view = self.look().await;
+            if view.has_reply() || view.members.iter().any(|member| member.info().is_some()) {
+                return Ok(view);
+            }
+            if let Some(seed) = view.failed_seeds.iter().find(|seed| is_about_login(&seed.error)) {
+                return Err(RepairError::from_query(&seed.target, seed.error.clone()));
+            }
+            let is_lasting =
+                |error: &QueryError| matches!(error, QueryError::Unsupported(_) | QueryError::Tls(_));
+            if Instant::now() >= end || view.query_errors.iter().all(is_lasting) {
+                let errors = view.failed_seeds.iter().map(|seed| format!("{}: {}", seed.target, seed.error));
+                return Err(RepairError::Unreachable(join_first(errors, 3)));
+            }
+            progress.report(|| "Waiting for a node to reply.".to_owned());
+            sleep(PAUSE).await;
+        }
+    }
+
+    /// Polls until `find` has a result; `None` if it has none within the limit. `what` follows "Waiting for".
+    pub(in crate::repair) async fn wait_for<T>(
+        &mut self,
+        what: &str,
+        limit: Duration,
+        mut find: impl FnMut(&ClusterView) -> Option<T>,
+    ) -> Option<T> {
+        let (end, mut progress) = (Instant::now() + limit, Progress::new(self.terminal));
+        loop {
+            let found = find(&*self.look().await);
+            if found.is_some() || Instant::now() >= end {
+                return found;
+            }
+            progress.report(|| format!("Waiting for {what}."));
+            sleep(PAUSE).await;
+        }
+    }
+
+    /// Waits until the member with this name replies and has loaded its data. The newest poll then shows it. Fails with
+    /// [`RepairError::NoReply`] if it stays away.
+    pub(in crate::repair) async fn wait_for_node(&mut self, name: &str) -> Result<NodeId> {
+        let mut wait = LoadingWait::new(self);
+        loop {
+            let id = match self.find(name).await {
+                Ok(id) => id,
+                // A server that was just started at a new address is not in the node tables yet.
+                Err(RepairError::Refused(Refusal::UnknownNode(_)))
+                    if parse_target(name).is_some() && wait.goes_on(name, None).await =>
+                {
+                    self.look().await;
+                    continue;
+                }
+                Err(error) => return Err(error),
+            };
+            let view = Arc::clone(&self.view);
+            let member = view.member(id);
+            if member.is_some_and(|member| member.is_up() && !member.is_loading()) {
+                return Ok(id);
+            }
+            let reason = member.and_then(Member::query_error).cloned();
+            if reason.as_ref().is_some_and(is_about_login)
+                || !wait.goes_on(name, member.and_then(Member::info)).await
+            {
+                let target = member.and_then(Member::replies_at).cloned().or(parse_target(name));
+                let target = target.unwrap_or_else(|| Target::Unix(name.into()));
+                let reason = reason
+                    .unwrap_or_else(|| QueryError::Connect("the node is not at its address".to_owned()));
+                return Err(RepairError::from_query(&target, reason));
+            }
+            self.look().await;
+        }
+    }
+
+    /// Connects to a server that may just have been started, whether or not it is a member. With `needs_data` it also waits until the
+    /// server has loaded its data.
+    pub(in crate::repair) async fn wait_for_server(
+        &self,
+        target: &Target,
+        needs_data: bool,
+    ) -> Result<Connection> {
+        let mut wait = LoadingWait::new(self);
+        loop {
+            let attempt = async {
+                let mut server = self.connect(target).await?;
+                Ok((server.read_info().await?, server))
+            };
+            let (info, error) = match attempt.await {
+                Ok((info, server)) if !needs_data || info.text("loading") != Some("1") => return Ok(server),
+                Ok((info, _)) => {
+                    (Some(info), RepairError::Failed(format!("{target} does not finish loading its data.")))
+                }
+                Err(error @ RepairError::NoReply { .. }) => (None, error),
+                Err(error) => return Err(error),
+            };
+            if !wait.goes_on(&target.to_string(), info.as_ref()).await {
+                return Err(error);
+            }
+        }
+    }
+}
+
+fn is_about_login(error: &QueryError) -> bool {
+    matches!(error, QueryError::Auth(_) | QueryError::Denied(_))
+}
+
+/// The wait for a server. It begins again whenever the server has loaded more of its data.
+struct LoadingWait {
+    end: Instant,
+    loaded_bytes: Option<u64>,
+    progress: Progress,
+}
+
+impl LoadingWait {
+    fn new(session: &Session) -> Self {
+        Self {
+            end: Instant::now() + NODE_WAIT,
+            loaded_bytes: None,
+            progress: Progress::new(session.terminal),
+        }
+    }
+
+    /// Pauses, and returns whether to try again. `info` is the reply of the server, if there was one.
+    async fn goes_on(&mut self, name: &str, info: Option<&Info>) -> bool {
+        let loaded_bytes = info.and_then(|info| info.unsigned("loading_loaded_bytes"));
+        if loaded_bytes > self.loaded_bytes {
+            (self.end, self.loaded_bytes) = (Instant::now() + NODE_WAIT, loaded_bytes);
+        }
+        self.progress.report(|| match loaded_bytes {
+            Some(bytes) => format!("{name} has loaded {}.", format_bytes(bytes)),
+            None => format!("Waiting for {name} to reply."),
+        });
+        sleep(PAUSE).await;
+        Instant::now() < self.end
+    }
+}

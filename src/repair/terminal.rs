@@ -1,0 +1,130 @@
+//! What the person reads and answers.
+
+use std::io::{self, IsTerminal, Write};
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use rustix::termios::{LocalModes, OptionalActions, Termios, tcgetattr, tcsetattr};
+use secrecy::SecretString;
+
+use super::error::{RepairError, Result};
+use crate::cli::repair::{Operation, Repair};
+use crate::model::control_characters::replace_in_lines;
+use crate::run::output::print_error;
+
+/// Time between two lines about the progress of long work.
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(3);
+
+/// Prints messages and asks questions.
+#[derive(Clone, Copy)]
+pub(super) struct Terminal {
+    pub(super) is_dry_run: bool,
+    answers_yes: bool,
+    /// Whether standard output has the saved keys, so that messages go to standard error.
+    prints_keys: bool,
+}
+
+impl Terminal {
+    pub(super) fn new(command: &Repair) -> Self {
+        let prints_keys = matches!(&command.operation, Operation::Save(save) if save.file.as_deref() == Some(Path::new("-")));
+        Self { is_dry_run: command.dry_run, answers_yes: command.yes, prints_keys }
+    }
+
+    /// Prints a line. The operation goes on if nobody reads it.
+    pub(super) fn print(self, text: &str) {
+        if self.prints_keys {
+            return print_error(text);
+        }
+        writeln!(io::stdout(), "{}", replace_in_lines(text)).unwrap_or_default();
+    }
+
+    /// Prints why an operation has ended, and returns the exit code.
+    pub(super) fn report(self, error: &RepairError) -> u8 {
+        match error {
+            RepairError::DryRun => self.print(&error.to_string()),
+            _ => print_error(&error.to_string()),
+        }
+        error.exit_code()
+    }
+
+    /// Whether a question waits for a person.
+    pub(super) fn is_interactive(self) -> bool {
+        !self.answers_yes && io::stdin().is_terminal()
+    }
+
+    /// Asks a question, and fails unless the answer is yes. A dry run ends here.
+    pub(super) async fn ask(self, question: &str) -> Result<()> {
+        if self.is_dry_run {
+            return Err(RepairError::DryRun);
+        }
+        if self.answers_yes {
+            return Ok(());
+        }
+        if !self.is_interactive() {
+            return Err(RepairError::Invalid(
+                "There is no terminal to ask on. Add --yes to go on.".to_owned(),
+            ));
+        }
+        match read_answer(&format!("{question} [y/N] ")).await.trim().to_lowercase().as_str() {
+            "y" | "yes" => Ok(()),
+            _ => Err(RepairError::Cancelled),
+        }
+    }
+
+    /// Asks for a user name and its password; `None` if the person enters no password.
+    pub(super) async fn ask_for_login(self) -> Option<(Option<String>, SecretString)> {
+        let username = read_answer("Log in as another user. Name [default]: ").await.trim().to_owned();
+        let hidden = HiddenInput::start()?;
+        let password = read_answer("Password (none to give up): ").await;
+        drop(hidden);
+        let password = password.trim_end_matches(['\r', '\n']);
+        (!password.is_empty()).then(|| (Some(username).filter(|name| !name.is_empty()), password.into()))
+    }
+}
+
+/// Reads a line on another thread, so that signals are still handled. It is empty if the input has ended.
+async fn read_answer(prompt: &str) -> String {
+    write!(io::stderr(), "{}", replace_in_lines(prompt)).unwrap_or_default();
+    let line = tokio::task::spawn_blocking(|| io::stdin().lines().next()?.ok()).await;
+    line.ok().flatten().unwrap_or_default()
+}
+
+/// While it exists, the terminal does not show what is typed.
+struct HiddenInput(Termios);
+
+impl HiddenInput {
+    fn start() -> Option<Self> {
+        let shown = tcgetattr(io::stdin()).ok()?;
+        let mut hidden = shown.clone();
+        hidden.local_modes.remove(LocalModes::ECHO);
+        hidden.local_modes.insert(LocalModes::ECHONL);
+        tcsetattr(io::stdin(), OptionalActions::Now, &hidden).ok()?;
+        Some(Self(shown))
+    }
+}
+
+impl Drop for HiddenInput {
+    fn drop(&mut self) {
+        tcsetattr(io::stdin(), OptionalActions::Now, &self.0).unwrap_or_default();
+    }
+}
+
+/// Prints the progress of long work every few seconds, and nothing about short work.
+pub(super) struct Progress {
+    terminal: Terminal,
+    printed_at: Instant,
+}
+
+impl Progress {
+    pub(super) fn new(terminal: Terminal) -> Self {
+        Self { terminal, printed_at: Instant::now() }
+    }
+
+    /// Prints this line if it is time for one.
+    pub(super) fn report(&mut self, describe: impl FnOnce() -> String) {
+        if self.printed_at.elapsed() >= PROGRESS_INTERVAL {
+            self.terminal.print(&describe());
+            self.printed_at = Instant::now();
+        }
+    }
+}

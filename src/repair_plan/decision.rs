@@ -1,0 +1,74 @@
+//! The result of a decision, and what the person reads before anything changes.
+
+use std::fmt;
+
+use crate::model::formats::join_first;
+
+/// What an operation has to do.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Decision<T> {
+    /// Nothing: the result is there already. The text describes it.
+    Done(String),
+    /// This work, after the person has agreed.
+    Do(T, Announcement),
+}
+
+/// Why an operation does nothing.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Refusal {
+    /// The state of the cluster forbids it. The text has the reason, and what to do instead.
+    #[error("{0}")]
+    Unsafe(String),
+    /// No node has this name.
+    #[error("No node of the cluster is called {0}. Wanted host:port, a node id, or the beginning of one.")]
+    UnknownNode(String),
+    /// Several nodes have this name.
+    #[error("{0} stands for several nodes. Give host:port or the whole node id.")]
+    AmbiguousNode(String),
+}
+
+/// What an operation will do.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Announcement {
+    /// One sentence.
+    pub summary: String,
+    /// The commands in their order, each with the nodes that get it.
+    pub commands: Vec<(Vec<String>, String)>,
+    /// What can be lost, in sentences.
+    pub cautions: Vec<String>,
+}
+
+impl Announcement {
+    /// An announcement without commands.
+    pub fn new(summary: impl Into<String>) -> Self {
+        Self { summary: summary.into(), ..Self::default() }
+    }
+
+    /// Adds a command. If it is the same as the previous one, both are printed in one line.
+    #[must_use]
+    pub fn send(mut self, node: impl fmt::Display, command: impl Into<String>) -> Self {
+        let command = command.into();
+        match self.commands.last_mut() {
+            Some((nodes, last)) if *last == command => nodes.push(node.to_string()),
+            _ => self.commands.push((vec![node.to_string()], command)),
+        }
+        self
+    }
+
+    /// Adds what can be lost.
+    #[must_use]
+    pub fn caution(mut self, text: impl Into<String>) -> Self {
+        self.cautions.push(text.into());
+        self
+    }
+}
+
+impl fmt::Display for Announcement {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.summary)?;
+        for (nodes, command) in &self.commands {
+            write!(f, "\n  {}> {command}", join_first(nodes, 6))?;
+        }
+        self.cautions.iter().try_for_each(|caution| write!(f, "\nCaution: {caution}"))
+    }
+}

@@ -1,0 +1,145 @@
+//! A hold: settings with which a primary delays its full syncs, so that a replica that waits for one keeps its keys.
+//!
+//! The delay of a hold has nine digits, and contains the values that the three settings had before. So nothing is stored, and a
+//! second hold cannot take the first for the old value. The digits are 86, one for `repl-diskless-sync`, two for
+//! `repl-diskless-sync-max-replicas`, and four for the old delay.
+
+use itertools::Itertools;
+
+use super::decision::{Announcement, Refusal};
+use crate::model::address::Target;
+use crate::model::cluster_view::{ClusterView, Member};
+use crate::model::plural::format_count;
+use crate::model::shell_quote::quote_for_shell;
+
+const DISKLESS: &str = "repl-diskless-sync";
+const DELAY: &str = "repl-diskless-sync-delay";
+const MAX_REPLICAS: &str = "repl-diskless-sync-max-replicas";
+
+/// A delay of so many seconds is a hold, whoever has set it.
+const SHORTEST_HOLD: u64 = 300;
+
+/// The delay of a hold whose old values are all zero.
+const HOLD_BASE: u64 = 860_000_000;
+
+/// The settings that decide when a full sync begins.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct SyncSettings {
+    /// `repl-diskless-sync`: the delay applies only to diskless syncs.
+    pub is_diskless: bool,
+    /// `repl-diskless-sync-delay`, in seconds.
+    pub delay: u64,
+    /// `repl-diskless-sync-max-replicas`: so many waiting replicas end the delay, unless it is 0.
+    pub max_replicas: u64,
+}
+
+impl SyncSettings {
+    /// The defaults of the servers.
+    const DEFAULT: Self = Self { is_diskless: true, delay: 5, max_replicas: 0 };
+
+    /// Takes them from the settings of a server; `None` if one is missing.
+    pub fn from_settings<'a>(setting: impl Fn(&str) -> Option<&'a str>) -> Option<Self> {
+        let number = |name| setting(name)?.parse().ok();
+        Some(Self {
+            is_diskless: setting(DISKLESS)? == "yes",
+            delay: number(DELAY)?,
+            max_replicas: number(MAX_REPLICAS)?,
+        })
+    }
+
+    /// Those of a member; `None` if it has not reported them.
+    pub fn from_member(member: &Member) -> Option<Self> {
+        Self::from_settings(|name| member.setting(name))
+    }
+
+    /// Whether the delay is that of a hold.
+    pub fn is_hold(self) -> bool {
+        self.delay >= SHORTEST_HOLD
+    }
+
+    /// The settings with a hold.
+    #[must_use]
+    pub fn to_held(self, view: &ClusterView) -> Self {
+        let old = self.to_released(view);
+        let delay = HOLD_BASE
+            + u64::from(old.is_diskless) * 1_000_000
+            + old.max_replicas.min(99) * 10_000
+            + old.delay;
+        Self { is_diskless: true, delay, max_replicas: 0 }
+    }
+
+    /// The settings without a hold. If the delay does not contain them, they are those of most other nodes, or the defaults.
+    #[must_use]
+    pub fn to_released(self, view: &ClusterView) -> Self {
+        if !self.is_hold() {
+            return self;
+        }
+        let digits = self.delay.checked_sub(HOLD_BASE).filter(|digits| *digits < 2_000_000);
+        let old = digits.map(|digits| Self {
+            is_diskless: digits >= 1_000_000,
+            delay: digits % 10_000,
+            max_replicas: digits / 10_000 % 100,
+        });
+        let peers = view.members.iter().filter_map(Self::from_member).filter(|peer| !peer.is_hold());
+        let usual = peers.sorted().dedup_with_count().max().map(|(_, settings)| settings);
+        old.filter(|old| !old.is_hold()).or(usual).unwrap_or(Self::DEFAULT)
+    }
+
+    /// The command that changes these settings into `wanted`, all at once.
+    pub fn to_command(self, wanted: Self) -> Vec<String> {
+        let mut words =
+            vec!["CONFIG".to_owned(), "SET".to_owned(), DELAY.to_owned(), wanted.delay.to_string()];
+        if wanted.max_replicas != self.max_replicas {
+            words.extend([MAX_REPLICAS.to_owned(), wanted.max_replicas.to_string()]);
+        }
+        if wanted.is_diskless != self.is_diskless {
+            words.extend([DISKLESS, if wanted.is_diskless { "yes" } else { "no" }].map(str::to_owned));
+        }
+        words
+    }
+}
+
+/// Whether a member holds back its full syncs.
+pub fn has_hold(member: &Member) -> bool {
+    SyncSettings::from_member(member).is_some_and(SyncSettings::is_hold)
+}
+
+/// The replicas without a link that follow the server at `primary`, whether or not that is a member.
+pub fn find_waiting_replicas<'a>(view: &'a ClusterView, primary: &Target) -> Vec<&'a Member> {
+    let follows = |replica: &Member| view.primary_of(replica).and_then(Member::replies_at) == Some(primary);
+    let calls = |replica: &Member| {
+        let (Some(info), Target::Tcp(address)) = (replica.info(), primary) else { return false };
+        info.text("master_host") == Some(&address.host)
+            && info.unsigned("master_port") == Some(address.port.into())
+    };
+    let unlinked = view.members.iter().filter(|member| member.link().is_some_and(|link| !link.up));
+    unlinked.filter(|replica| follows(replica) || calls(replica)).collect()
+}
+
+/// Refuses a release after which a replica would delete its keys.
+///
+/// # Errors
+/// A replica that has keys, or that still loads them, waits for the server at `primary`.
+pub fn check_release(view: &ClusterView, primary: &Target) -> Result<(), Refusal> {
+    let waiting = find_waiting_replicas(view, primary);
+    let Some(replica) = waiting.iter().find(|replica| replica.keys() != Some(0) || replica.is_loading())
+    else {
+        return Ok(());
+    };
+    Err(Refusal::Unsafe(format!(
+        "{replica} waits for a full sync, and would delete its {}. Run `repair rejoin {}`, which saves them first. If nobody \
+         needs them, add --discard-keys.",
+        replica.keys().filter(|keys| *keys > 0).map_or("keys".to_owned(), |keys| format_count(keys, "key")),
+        quote_for_shell(&replica.label)
+    )))
+}
+
+/// Adds the command that changes the settings of a server.
+pub fn announce_change(
+    announcement: Announcement,
+    target: &Target,
+    now: SyncSettings,
+    wanted: SyncSettings,
+) -> Announcement {
+    announcement.send(target, now.to_command(wanted).join(" "))
+}

@@ -1,0 +1,29 @@
+//! Refuses what only the provider of a managed service can do.
+
+use super::decision::Refusal;
+use crate::model::service::ServiceFacts;
+
+/// Refuses a command that the servers do not accept from anybody, with the way of the provider.
+///
+/// # Errors
+/// The service refuses the command, given by its first words.
+pub fn check_command(facts: &ServiceFacts, command: &str) -> Result<(), Refusal> {
+    // Who may not assign slots may not change the cluster in any other way.
+    let is_refused =
+        facts.refuses(command) || (command.starts_with("CLUSTER") && facts.refuses("CLUSTER SETSLOT"));
+    if !is_refused {
+        return Ok(());
+    }
+    let instruction = match command {
+        "CONFIG SET" => facts.service.change_setting,
+        "CLUSTER FAILOVER" => facts.service.start_failover,
+        "BGSAVE" | "BGREWRITEAOF" => facts.service.save_data,
+        _ => facts.service.repair_cluster,
+    };
+    let line = instruction.shell_command.map(|line| format!("\n  {line}")).unwrap_or_default();
+    Err(Refusal::Unsafe(format!(
+        "{command} is not available on {}. {}{line}",
+        facts.server_name(),
+        instruction.text
+    )))
+}

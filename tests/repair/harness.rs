@@ -1,0 +1,222 @@
+//! Runs `repair` as a process, and breaks nodes of real clusters.
+
+use std::fs::File;
+use std::net::{SocketAddr, TcpStream};
+use std::path::PathBuf;
+use std::process::{Child, Command, Stdio};
+use std::time::Duration;
+
+use tempfile::TempDir;
+
+use crate::common::real_servers::{Cluster, Shape, available, await_that, end, field, server, signal};
+
+/// Whether the long tests run.
+pub(super) fn is_full() -> bool {
+    std::env::var("REPAIR").is_ok_and(|value| value == "full")
+}
+
+/// Boots a cluster that fails over quickly; `None` if no server is installed.
+pub(super) fn boot(shape: Shape) -> Option<Cluster> {
+    available(&server()).then(|| shape.node_timeout_ms(2000).boot())
+}
+
+/// A person with a working directory and an environment, and without a terminal, a shell or `redis-cli`.
+pub(super) struct Operator {
+    dir: TempDir,
+    environment: Vec<(String, String)>,
+}
+
+impl Operator {
+    pub(super) fn new() -> Self {
+        Self { dir: TempDir::with_prefix("rce-repair-").unwrap(), environment: Vec::new() }
+    }
+
+    /// Sets an environment variable.
+    pub(super) fn with(mut self, name: &str, value: &str) -> Self {
+        self.environment.push((name.to_owned(), value.to_owned()));
+        self
+    }
+
+    /// A file in the working directory.
+    pub(super) fn path(&self, name: &str) -> PathBuf {
+        self.dir.path().join(name)
+    }
+
+    /// The command `repair` with these arguments, which are separated by spaces.
+    pub(super) fn command(&self, arguments: &str) -> Command {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_redis-cluster-exporter"));
+        command.arg("repair").args(arguments.split_whitespace()).current_dir(&self.dir).stdin(Stdio::null());
+        command.env_clear().envs(self.environment.iter().cloned());
+        command
+    }
+
+    /// Starts `repair`.
+    pub(super) fn start(&self, arguments: &str) -> Running {
+        Running::start(self.command(arguments))
+    }
+
+    /// Runs `repair` to its end.
+    pub(super) fn run(&self, arguments: &str) -> Ended {
+        self.start(arguments).wait()
+    }
+}
+
+/// A process of `repair`. It is killed when dropped.
+pub(super) struct Running {
+    child: Child,
+    output: tempfile::NamedTempFile,
+}
+
+impl Running {
+    pub(super) fn start(mut command: Command) -> Self {
+        let output = tempfile::NamedTempFile::new().unwrap();
+        let file = File::options().append(true).open(output.path()).unwrap();
+        Self { child: command.stdout(file.try_clone().unwrap()).stderr(file).spawn().unwrap(), output }
+    }
+
+    /// Standard output and standard error so far.
+    pub(super) fn printed(&self) -> String {
+        String::from_utf8_lossy(&std::fs::read(self.output.path()).unwrap()).into_owned()
+    }
+
+    /// Waits until it has printed this text.
+    pub(super) fn await_text(&mut self, text: &str) {
+        await_that(text, || {
+            let has_ended = self.child.try_wait().unwrap().is_some();
+            let printed = self.printed();
+            assert!(printed.contains(text) || !has_ended, "it has ended without {text:?}:\n{printed}");
+            printed.contains(text)
+        });
+    }
+
+    /// Sends a signal, such as `INT`, and waits for the end.
+    pub(super) fn interrupt(self, name: &str) -> Ended {
+        signal(self.child.id(), name);
+        self.wait()
+    }
+
+    pub(super) fn wait(mut self) -> Ended {
+        await_that("repair ends", || self.child.try_wait().unwrap().is_some());
+        Ended { code: self.child.wait().unwrap().code(), printed: self.printed() }
+    }
+}
+
+impl Drop for Running {
+    fn drop(&mut self) {
+        end(&mut self.child);
+    }
+}
+
+/// The result of a run.
+#[must_use]
+pub(super) struct Ended {
+    pub(super) code: Option<i32>,
+    pub(super) printed: String,
+}
+
+impl Ended {
+    /// Asserts the exit code and a part of the output, and returns the output.
+    #[track_caller]
+    pub(super) fn expect(self, code: i32, text: &str) -> String {
+        println!("{}", self.printed);
+        assert!(
+            self.code == Some(code) && self.printed.contains(text),
+            "wanted {code} and {text:?}, got {:?}",
+            self.code
+        );
+        self.printed
+    }
+}
+
+/// The ways in which a node is away.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Fault {
+    /// Its host refuses connections.
+    Killed,
+    /// It accepts connections, and never replies.
+    Frozen,
+    /// New connections get no answer at all, as from a dead host: the node is frozen, and its queue of connections is full.
+    BlackHoled,
+}
+
+/// A node that is away.
+pub(super) struct Broken<'a> {
+    cluster: &'a Cluster,
+    node: &'a str,
+    fault: Fault,
+    /// The connections that fill the queue.
+    queued: Vec<TcpStream>,
+}
+
+impl Fault {
+    /// The faults to test: all in the long run, else this one.
+    pub(super) fn or_all(self) -> Vec<Self> {
+        if is_full() { vec![Self::Killed, Self::Frozen, Self::BlackHoled] } else { vec![self] }
+    }
+
+    pub(super) fn apply<'a>(self, cluster: &'a Cluster, node: &'a str) -> Broken<'a> {
+        match self {
+            Self::Killed => cluster.kill(node),
+            Self::Frozen | Self::BlackHoled => cluster.stop(node),
+        }
+        let address: SocketAddr = node.parse().unwrap();
+        let mut queued = Vec::new();
+        while self == Self::BlackHoled {
+            match TcpStream::connect_timeout(&address, Duration::from_millis(500)) {
+                Ok(stream) => queued.push(stream),
+                Err(error) if error.kind() == std::io::ErrorKind::TimedOut => break,
+                Err(error) => panic!("cannot fill the queue of {node}: {error}"),
+            }
+        }
+        Broken { cluster, node, fault: self, queued }
+    }
+}
+
+impl Broken<'_> {
+    /// Starts the node again, or lets it continue.
+    pub(super) fn bring_back(self) {
+        drop(self.queued);
+        match self.fault {
+            Fault::Killed => self.cluster.start(self.node),
+            Fault::Frozen | Fault::BlackHoled => self.cluster.resume(self.node),
+        }
+    }
+}
+
+/// The value of a setting.
+pub(super) fn setting(cluster: &Cluster, node: &str, name: &str) -> String {
+    cluster.cli(node, &["CONFIG", "GET", name]).lines().nth(1).unwrap_or_default().to_owned()
+}
+
+/// All settings of a node, to compare them before and after an operation.
+pub(super) fn all_settings(cluster: &Cluster, node: &str) -> Vec<(String, String)> {
+    let reply = cluster.cli(node, &["--no-raw", "CONFIG", "GET", "*"]);
+    let words = Vec::from_iter(reply.lines().map(|line| line.split_once(") ").unwrap().1.to_owned()));
+    let mut settings = Vec::from_iter(words.chunks(2).map(|pair| (pair[0].clone(), pair[1].clone())));
+    settings.retain(|(name, _)| !["\"replicaof\"", "\"slaveof\""].contains(&name.as_str()));
+    settings.sort();
+    settings
+}
+
+/// Waits until a field of INFO has this value.
+pub(super) fn await_info(cluster: &Cluster, node: &str, name: &str, value: &str) {
+    await_that(&format!("{node} has {name}:{value}"), || {
+        field(&cluster.cli(node, &["INFO"]), name).as_deref() == Some(value)
+    });
+}
+
+/// Writes the keys `{tag}prefix1` and so on to the primary that owns the slot of the tag. With three primaries, the tags `b`, `c`
+/// and `a` belong to the first, the second and the third.
+pub(super) fn write_keys(cluster: &Cluster, node: &str, tag: &str, prefix: &str, count: usize) {
+    let script =
+        "for n = 1, tonumber(ARGV[1]) do redis.call('SET', KEYS[1] .. n, 'value' .. n) end return 'OK'";
+    assert_eq!(
+        cluster.cli(node, &["EVAL", script, "1", &format!("{{{tag}}}{prefix}"), &count.to_string()]),
+        "OK"
+    );
+}
+
+/// The number of keys in the first database.
+pub(super) fn count_keys(cluster: &Cluster, node: &str) -> usize {
+    cluster.cli(node, &["DBSIZE"]).parse().unwrap()
+}

@@ -1,0 +1,53 @@
+//! `hold` and `release`.
+
+use super::harness::{Fault, Operator, all_settings, boot, setting};
+use crate::common::real_servers::{Cluster, Standalone, cli, id, set};
+
+const DELAY: &str = "repl-diskless-sync-delay";
+
+#[test]
+fn release_sets_back_what_hold_has_changed() {
+    for fault in Fault::Killed.or_all() {
+        let Some(cluster) = boot(Cluster::of(3, 0)) else { return };
+        let (node, operator) = (cluster.primary(0), Operator::new());
+        for (name, value) in
+            [("repl-diskless-sync", "no"), (DELAY, "7"), ("repl-diskless-sync-max-replicas", "2")]
+        {
+            set(&cluster, node, name, value);
+        }
+        let (before, _broken) = (all_settings(&cluster, node), fault.apply(&cluster, cluster.primary(1)));
+        operator.run(&format!("hold {node}")).expect(4, "Add --yes");
+        operator
+            .run(&format!("hold {node} --dry-run"))
+            .expect(0, "> CONFIG SET repl-diskless-sync-delay 860020007");
+        assert_eq!(all_settings(&cluster, node), before);
+
+        operator.run(&format!("hold {node} --yes")).expect(0, "holds back");
+        operator
+            .run(&format!("hold {} --seed {} --yes", &id(&cluster, node)[..8], cluster.primary(2)))
+            .expect(0, "holds back");
+        assert_eq!(setting(&cluster, node, DELAY), "860020007");
+        assert_eq!(setting(&cluster, node, "repl-diskless-sync"), "yes");
+        operator.run(&format!("release {node} --yes")).expect(0, "allows full syncs again");
+        assert_eq!(all_settings(&cluster, node), before);
+        operator.run(&format!("release {node}")).expect(0, "does not hold back");
+
+        // The hold of version 0.5.0 does not contain the old values.
+        set(&cluster, node, DELAY, "86400");
+        operator.run(&format!("release {node} --yes")).expect(0, "allows full syncs again");
+        assert_eq!(setting(&cluster, node, DELAY), setting(&cluster, cluster.primary(2), DELAY));
+    }
+}
+
+#[test]
+fn holds_a_server_that_is_in_no_cluster() {
+    let Some(cluster) = boot(Cluster::of(3, 0)) else { return };
+    let (server, operator) = (Standalone::start(), Operator::new().with("REDISCLI_AUTH", "unused"));
+    let read_delay = || cli(&server.address, None, &["CONFIG", "GET", DELAY]);
+    operator.run(&format!("hold {} --yes", server.address)).expect(0, "holds back");
+    assert!(read_delay().ends_with("\n861000005"));
+    operator
+        .run(&format!("release {} --seed {} --user nobody --yes", server.address, cluster.primary(0)))
+        .expect(0, "again");
+    assert!(read_delay().ends_with("\n5"));
+}

@@ -1,0 +1,4 @@
+//! The operations of `repair` on real servers. `REPAIR=full` adds the long tests.
+
+mod harness;
+mod holds;
