@@ -12,6 +12,7 @@ mod hold;
 mod rejoin;
 mod session;
 mod terminal;
+mod topology;
 
 use secrecy::SecretString;
 use tokio::signal::unix::{SignalKind, signal};
@@ -75,8 +76,14 @@ async fn run_operation(session: &mut Session, operation: &Operation) -> Result<(
         Operation::Save(_) | Operation::Restore(_) | Operation::MoveOrphans(_) | Operation::CutAof(_) => {
             Err(RepairError::Invalid("KEYS: not built yet".to_owned()))
         }
-        // The operations on the topology.
-        _ => Err(RepairError::Invalid("TOPOLOGY: not built yet".to_owned())),
+        Operation::Promote(arguments) => topology::promote::run(session, arguments).await,
+        Operation::Assign(arguments) => topology::assign::run(session, arguments).await,
+        Operation::CloseSlots(arguments) => topology::close_slots::run(session, arguments).await,
+        Operation::Set(arguments) => topology::set::run(session, arguments).await,
+        Operation::Forget(arguments) => topology::membership::run_forget(session, arguments).await,
+        Operation::Meet(arguments) => topology::membership::run_meet(session, arguments).await,
+        Operation::Resync(arguments) => topology::membership::run_resync(session, arguments).await,
+        Operation::CopyFunctions(arguments) => topology::functions::run(session, arguments).await,
     }
 }
 

@@ -5,3 +5,4 @@ pub mod decision;
 pub mod holds;
 pub mod managed;
 pub mod nodes;
+pub mod topology;

@@ -1,0 +1,12 @@
+//! The operations on the topology. Their decisions are in `repair_plan::topology`.
+
+pub(super) mod assign;
+mod census;
+pub(super) mod close_slots;
+pub(super) mod functions;
+pub(super) mod membership;
+mod migrate;
+mod plans;
+pub(super) mod promote;
+mod servers;
+pub(super) mod set;

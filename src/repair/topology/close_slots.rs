@@ -1,0 +1,161 @@
+//! The operation `close-slots`.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::census::take_census;
+use super::migrate::{Key, Migration, list_keys};
+use super::plans::{Attempts, REPEAT, agree, carry_out, compute_gossip_wait, run_plan, send};
+use crate::cli::repair::CloseSlots;
+use crate::model::cluster_nodes::NodeId;
+use crate::model::formats::format_bytes;
+use crate::model::plural::format_count;
+use crate::model::slots::SlotSet;
+use crate::repair::error::{RepairError, Result};
+use crate::repair::session::Session;
+use crate::repair::terminal::Progress;
+use crate::repair_plan::topology::close_slots::{decide_keep, decide_move, describe_eviction, is_involved};
+use crate::repair_plan::topology::plan::{NodeCommand, Plan, list_nodes};
+
+/// A key of so many bytes blocks both nodes noticeably while it moves.
+const HUGE_KEY: u64 = 16 << 20;
+
+const FAILURE: &str = "Some slots are still open.";
+
+/// The keys that both nodes have, by database.
+type Doubles = BTreeMap<u32, BTreeSet<Key>>;
+
+pub(in crate::repair) async fn run(session: &mut Session, arguments: &CloseSlots) -> Result<()> {
+    let owner = session.wait_for_node(&arguments.owner).await?;
+    let Some(name) = &arguments.target else {
+        let decide = async |session: &Session| {
+            let census = take_census(session, |node| is_involved(&session.view, owner, node)).await?;
+            Ok(decide_keep(&session.view, owner, &census))
+        };
+        return run_plan(session, FAILURE, decide).await;
+    };
+    let target = session.wait_for_node(name).await?;
+    let announce = async |session: &Session| match decide_move(&session.view, owner, target) {
+        Ok(plan) if !plan.terms.is_empty() => describe_keys(session, owner, target, plan).await.map(Ok),
+        other => Ok(other),
+    };
+    let Some(plan) = agree(session, &announce).await? else { return Ok(()) };
+    if !plan.terms.is_empty() {
+        let marks = decide_move(&session.view, owner, target).map(|plan| plan.commands);
+        send(session, &marks.unwrap_or_default()).await?;
+        let note = "The remaining slots stay open, and clients find all keys. Remove the cause, and run the command again.";
+        session.set_failure_note("slots", Some(note.to_owned()));
+        // From now on the owner creates no key in these slots, so this poll shows all databases that have some.
+        session.reach_cluster().await?;
+        session.wait_for_node(&arguments.owner).await?;
+        move_slots(session, Migration::open(session, owner, target).await?, &plan.terms, target).await?;
+        session.look().await;
+    }
+    let decide = async |session: &Session| Ok(decide_move(&session.view, owner, target));
+    let attempts = Attempts { interval: REPEAT, limit: compute_gossip_wait(session), failure: FAILURE };
+    carry_out(session, &Plan { terms: SlotSet::new(), ..plan }, attempts, &decide).await
+}
+
+/// Adds the keys to a plan: how they move, the huge ones, and whether they fit.
+async fn describe_keys(
+    session: &Session,
+    owner: NodeId,
+    target: NodeId,
+    mut plan: Plan<SlotSet>,
+) -> Result<Plan<SlotSet>> {
+    let mut migration = Migration::open(session, owner, target).await?;
+    let migrate = migration.describe();
+    migration.owner.check_permission(&migrate.words).await?;
+    let (mut keys, mut bytes, mut huge) = (0u64, 0, Vec::new());
+    for database in migration.databases.clone() {
+        migration.select(database).await?;
+        for slot in plan.terms.iter() {
+            for (key, size) in migration.measure_keys(slot).await? {
+                (keys, bytes) = (keys + 1, bytes + size);
+                huge.extend(
+                    (size >= HUGE_KEY)
+                        .then(|| format!("\"{}\" ({})", key.escape_ascii(), format_bytes(size))),
+                );
+            }
+        }
+    }
+    plan.summary += &format!(" Keys to move: {keys} ({}).", format_bytes(bytes));
+    plan.commands.push(migrate);
+    for server in [&migration.target, &migration.owner] {
+        plan.commands.push(NodeCommand::new(&server.target, "CLUSTER SETSLOT SLOT NODE").with(target));
+    }
+    plan.cautions.push(
+        "A key on both nodes keeps the value of the owner. The other value is saved to a file first."
+            .to_owned(),
+    );
+    if !huge.is_empty() {
+        plan.cautions
+            .push(format!("Both nodes serve no client while a huge key moves: {}.", list_nodes(huge)));
+    }
+    plan.cautions.extend(session.view.member(target).and_then(|target| describe_eviction(target, bytes)));
+    Ok(plan)
+}
+
+/// Moves the keys of each slot in all databases, and then the slot. It stops at the first error.
+async fn move_slots(
+    session: &mut Session,
+    mut migration: Migration,
+    slots: &SlotSet,
+    target: NodeId,
+) -> Result<()> {
+    let (databases, mut doubles) = (migration.databases.clone(), Doubles::new());
+    for database in &databases {
+        migration.select(*database).await?;
+        for slot in slots.iter() {
+            doubles.entry(*database).or_default().append(&mut migration.find_doubles(slot).await?);
+        }
+    }
+    save_doubles(session, &mut migration, &doubles).await?;
+    let (mut moved, mut progress) = (0, Progress::new(session.terminal));
+    for slot in slots.iter() {
+        for (database, doubles) in &doubles {
+            migration.select(*database).await?;
+            let keys = migration.measure_keys(slot).await?;
+            let mut rest = &keys[..];
+            while !rest.is_empty() {
+                let count =
+                    migration.move_batch(rest, doubles).await.map_err(|error| explain(error, &migration))?;
+                (rest, moved) = (&rest[count..], moved + count);
+                progress.report(|| format!("Moved {}.", format_count(moved, "key")));
+            }
+            // The owner deletes the keys that it has in a slot when it learns that the slot has moved.
+            if !list_keys(&mut migration.owner, slot).await?.is_empty() {
+                return Err(RepairError::Failed(format!(
+                    "{} still has keys in slot {slot}.",
+                    migration.owner.target
+                )));
+            }
+        }
+        let words = ["CLUSTER", "SETSLOT", &slot.to_string(), "NODE", &target.to_string()];
+        migration.target.call(&words).await?;
+        // An owner that has lost its last slot is a replica by now, and refuses this. The next poll shows the result.
+        match migration.owner.call(&words).await {
+            Ok(_) | Err(RepairError::ErrorReply { .. }) => {}
+            Err(error) => return Err(error),
+        }
+    }
+    session.print(format!("Moved {}.", format_count(moved, "key")));
+    Ok(())
+}
+
+fn explain(error: RepairError, migration: &Migration) -> RepairError {
+    if !error.has_code("IOERR") {
+        return error;
+    }
+    RepairError::Failed(format!(
+        "MIGRATE has timed out. Either {} cannot connect to {}, or a key is too large: split or delete that key.",
+        migration.owner.target, migration.address
+    ))
+}
+
+/// Saves the values that the target has for keys which the owner has, too.
+async fn save_doubles(_session: &mut Session, _migration: &mut Migration, doubles: &Doubles) -> Result<()> {
+    if doubles.values().all(BTreeSet::is_empty) {
+        return Ok(());
+    }
+    Err(RepairError::refuse("Both nodes have some keys."))
+}

@@ -1,0 +1,117 @@
+//! The operations `forget`, `meet` and `resync`.
+
+use std::time::Duration;
+
+use super::plans::{Attempts, REPEAT, agree, carry_out, find_absent, run_plan, send, wait_for_nodes};
+use super::servers::read_server;
+use crate::cli::repair::{Forget, Meet, Resync};
+use crate::model::cluster_nodes::NodeId;
+use crate::model::cluster_view::{ClusterView, Member};
+use crate::repair::connection::LONG_REPLY_TIMEOUT;
+use crate::repair::error::{RepairError, Result};
+use crate::repair::session::Session;
+use crate::repair_plan::decision::Refusal;
+use crate::repair_plan::nodes::find_target;
+use crate::repair_plan::topology::plan::NodeCommand;
+use crate::repair_plan::topology::{forget, meet, resync};
+
+/// A node ignores a forgotten node for a minute.
+const BAN_WAIT: Duration = Duration::from_secs(70);
+
+pub(in crate::repair) async fn run_forget(session: &mut Session, arguments: &Forget) -> Result<()> {
+    let (on, mut ids) = (wait_for_nodes(session, &arguments.on).await?, Vec::new());
+    for name in &arguments.nodes {
+        match find_absent(session, name).await {
+            Ok(id) => ids.push(id),
+            Err(RepairError::Refused(Refusal::UnknownNode(_))) => {
+                session.print(format!("No node lists {name}."))
+            }
+            Err(error) => return Err(error),
+        }
+    }
+    if ids.is_empty() {
+        return Ok(());
+    }
+    let decide = async |session: &Session| Ok(forget::decide(&session.view, &ids, &on));
+    run_plan(session, "Some nodes still list the entry.", decide).await
+}
+
+pub(in crate::repair) async fn run_meet(session: &mut Session, arguments: &Meet) -> Result<()> {
+    let guide = find_target(&session.view, &arguments.guide)?;
+    let mut targets = Vec::new();
+    for name in &arguments.nodes {
+        targets.push(find_target(&session.view, name)?);
+    }
+    for target in [&guide].into_iter().chain(&targets) {
+        session.wait_for_server(target, true).await?;
+    }
+    session.look().await;
+    let decide = async |session: &Session| {
+        let mut nodes = Vec::new();
+        for target in &targets {
+            nodes.push(read_server(session, target).await?);
+        }
+        Ok(meet::decide(&session.view, &read_server(session, &guide).await?, &nodes))
+    };
+    let Some(plan) = agree(session, &decide).await? else { return Ok(()) };
+    let failure = "Not all nodes reach each other. Check that their cluster bus ports are open, and announced correctly.";
+    carry_out(session, &plan, Attempts { interval: REPEAT, limit: BAN_WAIT, failure }, &decide).await
+}
+
+pub(in crate::repair) async fn run_resync(session: &mut Session, arguments: &Resync) -> Result<()> {
+    let id = session.wait_for_node(&arguments.node).await?;
+    let target = find_target(&session.view, &id.to_string())?;
+    let decide = async |session: &Session| {
+        let mut plan = match resync::decide(&session.view, id) {
+            Ok(plan) => plan,
+            stop => return Ok(stop),
+        };
+        let primary = read_server(session, &find_target(&session.view, &plan.terms.to_string())?).await?;
+        plan.commands.extend([
+            primary.write_meet(&target),
+            NodeCommand::new(&target, "CLUSTER REPLICATE").with(primary.id),
+        ]);
+        Ok(Ok(plan))
+    };
+    let Some(plan) = agree(session, &decide).await? else { return Ok(()) };
+    let [reset, meet, replicate] = &plan.commands[..] else {
+        return Err(RepairError::refuse("The plan is incomplete."));
+    };
+    let mut server = session.connect(&target).await?;
+    for command in [meet, replicate] {
+        server.check_permission(&command.words).await?;
+    }
+    let note = format!("If {target} is no replica now, send it the last two commands above.");
+    session.set_failure_note("reset", Some(note));
+    // Deleting many keys takes long. Both commands go out together, so that an interruption leaves the node in the cluster.
+    server.patience = LONG_REPLY_TIMEOUT;
+    session.has_changed = true;
+    server.call_all(&[&reset.words, &meet.words]).await?;
+    let knows_primary = |view: &ClusterView| {
+        view.member(id)?.row_of(plan.terms).filter(|row| row.is_voting_primary()).map(drop)
+    };
+    session.wait_for("the handshake", session.topology_wait(), knows_primary).await;
+    send(session, std::slice::from_ref(replicate)).await?;
+    session.set_failure_note("reset", None);
+    wait_for_sync(session, id).await
+}
+
+/// Waits until a replica acknowledges writes. The wait begins again while its full sync goes on.
+async fn wait_for_sync(session: &mut Session, id: NodeId) -> Result<()> {
+    let mut received = 0;
+    loop {
+        let outcome = session
+            .wait_for("the full sync", session.topology_wait(), |view| resync::find_outcome(view, id))
+            .await;
+        let read = session.view.member(id).and_then(Member::link).map_or(0, |link| link.sync_read_bytes);
+        match outcome {
+            Some(result) => return result.map(|text| session.print(text)).map_err(RepairError::Failed),
+            None if read > received => received = read,
+            None => {
+                return Err(RepairError::Failed(
+                    "The replica has no link yet. Its log has the reason.".to_owned(),
+                ));
+            }
+        }
+    }
+}

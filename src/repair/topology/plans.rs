@@ -1,0 +1,196 @@
+//! Carries out a plan: waits for one, asks, sends its commands, and decides again until the work is done.
+
+use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
+use std::time::{Duration, Instant};
+
+use itertools::Itertools;
+use tokio::time::sleep;
+
+use crate::model::cluster_nodes::NodeId;
+use crate::model::formats::format_seconds;
+use crate::repair::error::{RepairError, Result};
+use crate::repair::session::{NODE_WAIT, PAUSE, Session};
+use crate::repair::terminal::Progress;
+use crate::repair_plan::topology::addresses::find_former_holder;
+use crate::repair_plan::topology::plan::{Decision, NodeCommand, Plan, Stop};
+
+/// Time after which the commands of a plan are sent again. A request for a failover lasts five seconds.
+pub(super) const REPEAT: Duration = Duration::from_secs(3);
+
+/// So many polls in a row must show an obstacle. A poll reads the nodes at different moments, so one can show half of a change.
+const CONFIRMATIONS: u32 = 3;
+
+/// The most lines of commands that are printed, except in a dry run.
+const PRINTED_COMMANDS: usize = 12;
+
+/// The most connections that are open at once.
+const OPEN_CONNECTIONS: usize = 64;
+
+/// How long nodes may take to flag a dead node, or to clear the flag of one that has returned.
+pub(super) fn compute_gossip_wait(session: &Session) -> Duration {
+    Duration::from_secs_f64(2.0 * session.view.node_timeout()) + NODE_WAIT
+}
+
+/// The id of a node that is expected to be down. Its address may belong to another server by now.
+pub(super) async fn find_absent(session: &Session, name: &str) -> Result<NodeId> {
+    match find_former_holder(&session.view, name) {
+        Some(id) => Ok(id),
+        None => session.find(name).await,
+    }
+}
+
+/// Waits for these nodes, and returns their ids.
+pub(super) async fn wait_for_nodes(session: &mut Session, names: &[String]) -> Result<Vec<NodeId>> {
+    let mut ids = Vec::new();
+    for name in names {
+        ids.push(session.wait_for_node(name).await?);
+    }
+    Ok(ids)
+}
+
+/// Waits for a plan, prints it, and asks. If a person has answered, it decides once more. `None` if the work is done already.
+pub(super) async fn agree<T: PartialEq>(
+    session: &mut Session,
+    decide: &impl AsyncFn(&Session) -> Result<Decision<T>>,
+) -> Result<Option<Plan<T>>> {
+    let Some(plan) = wait_for_plan(session, decide).await? else { return Ok(None) };
+    let samples = plan
+        .commands
+        .iter()
+        .dedup_by(|one, other| one.target == other.target && one.words[..2] == other.words[..2]);
+    for command in samples.take(PRINTED_COMMANDS) {
+        session.connect(&command.target).await?.check_permission(&command.words).await?;
+    }
+    let limit = if session.terminal.is_dry_run { usize::MAX } else { PRINTED_COMMANDS };
+    if !session.confirm(&plan.announce(limit)).await? {
+        return Ok(Some(plan));
+    }
+    session.reach_cluster().await?;
+    match wait_for_plan(session, decide).await? {
+        Some(new) if new.terms != plan.terms => {
+            Err(RepairError::refuse("The cluster has changed. Run the command again."))
+        }
+        new => Ok(new),
+    }
+}
+
+async fn wait_for_plan<T>(
+    session: &mut Session,
+    decide: &impl AsyncFn(&Session) -> Result<Decision<T>>,
+) -> Result<Option<Plan<T>>> {
+    let (limit, start, mut printed) = (compute_gossip_wait(session), Instant::now(), None);
+    loop {
+        match decide(session).await? {
+            Ok(plan) => return Ok(Some(plan)),
+            Err(Stop::Done(text)) => {
+                session.print(text);
+                return Ok(None);
+            }
+            Err(Stop::Wait(text)) if start.elapsed() < limit => {
+                if printed.as_ref() != Some(&text) {
+                    let left = format_seconds(limit.saturating_sub(start.elapsed()).as_secs_f64().ceil());
+                    session.print(format!("Waiting up to {left}: {text}"));
+                }
+                printed = Some(text);
+            }
+            Err(Stop::Wait(text) | Stop::Refuse(text)) => return Err(RepairError::refuse(text)),
+        }
+        sleep(PAUSE).await;
+        session.reach_cluster().await?;
+    }
+}
+
+/// Sends commands in their order, and stops at the first error.
+pub(super) async fn send(session: &mut Session, commands: &[NodeCommand]) -> Result<()> {
+    let mut connections = BTreeMap::new();
+    for command in commands {
+        if connections.len() == OPEN_CONNECTIONS {
+            connections.clear();
+        }
+        let server = match connections.entry(&command.target) {
+            Entry::Occupied(open) => open.into_mut(),
+            Entry::Vacant(place) => place.insert(session.connect(&command.target).await?),
+        };
+        server.call(&command.words).await?;
+        session.has_changed = true;
+    }
+    Ok(())
+}
+
+/// How a plan is carried out.
+pub(super) struct Attempts<'a> {
+    /// Time after which its commands are sent again.
+    pub(super) interval: Duration,
+    /// Time after which it has failed.
+    pub(super) limit: Duration,
+    /// The sentences for that case.
+    pub(super) failure: &'a str,
+}
+
+/// Sends the commands of a plan, and polls until the decision is that the work is done. Commands are sent again only if the
+/// newest poll gives the same terms.
+pub(super) async fn carry_out<T: PartialEq>(
+    session: &mut Session,
+    plan: &Plan<T>,
+    attempts: Attempts<'_>,
+    decide: &impl AsyncFn(&Session) -> Result<Decision<T>>,
+) -> Result<()> {
+    let (start, mut progress) = (Instant::now(), Progress::new(session.terminal));
+    let (mut sent_at, mut obstacles, mut errors) = (None, 0, 0);
+    loop {
+        let (mut reason, mut obstacle) = (attempts.failure.to_owned(), None);
+        match decide(session).await? {
+            Ok(new) if new.terms != plan.terms => {
+                obstacle = Some("The cluster has changed. Run the command again.".to_owned())
+            }
+            Ok(new) if sent_at.is_none_or(|at: Instant| at.elapsed() >= attempts.interval) => {
+                sent_at = Some(Instant::now());
+                if let Err(error) = send_to_each(session, &new.commands).await {
+                    errors += 1;
+                    if errors == CONFIRMATIONS
+                        || error.needs_other_login()
+                        || attempts.interval >= attempts.limit
+                    {
+                        return Err(error);
+                    }
+                }
+            }
+            Ok(_) => {}
+            Err(Stop::Done(text)) => {
+                session.print(text);
+                return Ok(());
+            }
+            Err(Stop::Wait(text)) => reason = text,
+            Err(Stop::Refuse(text)) => obstacle = Some(text),
+        }
+        obstacles = if obstacle.is_some() { obstacles + 1 } else { 0 };
+        if obstacles == CONFIRMATIONS || start.elapsed() >= attempts.limit {
+            return Err(RepairError::Failed(obstacle.unwrap_or(reason)));
+        }
+        let left = attempts.limit.saturating_sub(start.elapsed()).as_secs_f64().ceil();
+        progress.report(|| format!("Waiting for the result, up to {}.", format_seconds(left)));
+        sleep(PAUSE).await;
+        session.look().await;
+    }
+}
+
+/// Sends each server its commands, up to its first error. An error does not keep the other servers from getting theirs.
+pub(super) async fn send_to_each(session: &mut Session, commands: &[NodeCommand]) -> Result<()> {
+    let mut result = Ok(());
+    for own in commands.chunk_by(|one, other| one.target == other.target) {
+        result = result.and(send(session, own).await);
+    }
+    result
+}
+
+/// Agrees on a plan and carries it out, with the usual time limits.
+pub(super) async fn run_plan<T: PartialEq>(
+    session: &mut Session,
+    failure: &str,
+    decide: impl AsyncFn(&Session) -> Result<Decision<T>>,
+) -> Result<()> {
+    let Some(plan) = agree(session, &decide).await? else { return Ok(()) };
+    let attempts = Attempts { interval: REPEAT, limit: compute_gossip_wait(session), failure };
+    carry_out(session, &plan, attempts, &decide).await
+}

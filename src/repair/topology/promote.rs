@@ -1,0 +1,195 @@
+//! The operation `promote`.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::plans::{Attempts, REPEAT, agree, carry_out, find_absent};
+use crate::cli::repair::{Promote, Rejoin};
+use crate::model::address::{Address, Target};
+use crate::model::cluster_nodes::NodeId;
+use crate::model::cluster_view::Member;
+use crate::model::plural::format_count;
+use crate::repair::error::{RepairError, Result};
+use crate::repair::hold::{hold, release};
+use crate::repair::rejoin;
+use crate::repair::session::{NODE_WAIT, Session};
+use crate::repair_plan::holds::{SyncSettings, check_release, has_hold};
+use crate::repair_plan::nodes::parse_target;
+use crate::repair_plan::topology::plan::{Decision, NodeCommand, Plan};
+use crate::repair_plan::topology::promote::{self, Method, Promotion, Request, Threat, require_votes};
+
+pub(in crate::repair) async fn run(session: &mut Session, arguments: &Promote) -> Result<()> {
+    let id = session.wait_for_node(&arguments.node).await?;
+    let request = read_request(session, arguments, id).await?;
+    let view = Arc::clone(&session.view);
+    let primary = view.member(id).and_then(|node| view.primary_of(node));
+    if let Some(target) = primary.filter(|primary| has_hold(primary)).and_then(Member::replies_at) {
+        session.record_hold(target, true);
+    }
+    let decide = async |session: &Session| Ok(announce(session, id, &request));
+    let newcomer = match agree(session, &decide).await? {
+        Some(plan) => promote(session, id, &request, &plan).await?,
+        // An earlier run, or the step before this one, may have left a hold there.
+        None => {
+            let target = arguments.replaces.as_deref().and_then(parse_target);
+            target.filter(|target| view.non_members.iter().any(|node| node.target == *target))
+        }
+    };
+    if let Some(target) = newcomer {
+        check_release(&session.view, &target)?;
+        release(session, &target).await?;
+    }
+    if request.is_emptied {
+        merge_keys(session, id).await?;
+    }
+    if let slots @ 1.. = session.view.coverage.count_uncovered() {
+        session.print(format!(
+            "The cluster still has {} without a working primary.",
+            format_count(slots, "slot")
+        ));
+    }
+    Ok(())
+}
+
+async fn read_request(session: &Session, arguments: &Promote, id: NodeId) -> Result<Request> {
+    let replaces = match &arguments.replaces {
+        None => None,
+        Some(name) => match find_absent(session, name).await {
+            Ok(replaced) => Some(replaced),
+            // The replaced primary may be forgotten by now, or have lost its address.
+            Err(_) if session.view.member(id).is_some_and(Member::owns_slots) => None,
+            Err(error) => return Err(error),
+        },
+    };
+    Ok(Request {
+        replaces,
+        min_keys: arguments.min_keys,
+        is_gone: arguments.primary_is_gone,
+        is_emptied: arguments.primary_is_emptied,
+        is_blocked: arguments.primary_is_blocked,
+        skips_election: arguments.without_election,
+    })
+}
+
+/// The plan as the person reads it, with the holds.
+fn announce(session: &Session, id: NodeId, request: &Request) -> Decision<Promotion> {
+    let view = &session.view;
+    let mut plan = promote::decide(view, id, request)?;
+    match &plan.terms.threat {
+        None => require_votes(view, id, plan.terms.method)?,
+        Some(Threat::Newcomer(address)) => {
+            plan.summary += &format!(" Meanwhile, a server at {address} gets `repair hold`.");
+        }
+        Some(Threat::Emptied) => {
+            for node in [id, plan.terms.primary].into_iter().filter_map(|id| view.member(id)) {
+                let Some((target, now)) = node.replies_at().zip(SyncSettings::from_member(node)) else {
+                    continue;
+                };
+                plan.commands.insert(
+                    0,
+                    NodeCommand { target: target.clone(), words: now.to_command(now.to_held(view)) },
+                );
+            }
+            plan.summary +=
+                " Both hold back their full syncs until `repair rejoin`, which this command runs, too.";
+        }
+    }
+    Ok(plan)
+}
+
+/// Sets the holds, and promotes the node. Returns the server outside the shard that has got a hold.
+async fn promote(
+    session: &mut Session,
+    id: NodeId,
+    request: &Request,
+    plan: &Plan<Promotion>,
+) -> Result<Option<Target>> {
+    let terms = &plan.terms;
+    let mut newcomer = None;
+    match &terms.threat {
+        None => {}
+        Some(Threat::Newcomer(address)) => newcomer = hold_newcomer(session, address).await,
+        Some(Threat::Emptied) => {
+            for node in [terms.primary, id] {
+                hold(session, &find_address(session, node)?).await?;
+            }
+        }
+    }
+    let decide = async |session: &Session| {
+        Ok(promote::decide(&session.view, id, request).and_then(|mut new| {
+            require_votes(&session.view, id, new.terms.method)?;
+            // A server that has taken the address since is one more reason to go on.
+            if new.terms.threat != Some(Threat::Emptied) {
+                new.terms.threat.clone_from(&terms.threat);
+            }
+            Ok(new)
+        }))
+    };
+    let attempts = match terms.method {
+        // Each request for a handover pauses the writes.
+        Method::Handover => Attempts {
+            interval: Duration::MAX,
+            limit: NODE_WAIT,
+            failure: "The handover has not happened, and the old primary still serves. The log of the replica has the reason.",
+        },
+        Method::Force | Method::Takeover => Attempts {
+            interval: REPEAT,
+            limit: session.topology_wait(),
+            failure: "The replica was not elected. The logs of the other primaries have the reason, after \"Failover auth denied\".",
+        },
+    };
+    session.set_failure_note(
+        "failover",
+        Some("A failover that was requested can still happen within five seconds.".to_owned()),
+    );
+    let result = carry_out(session, plan, attempts, &decide).await;
+    session.set_failure_note("failover", None);
+    if result.is_err() && terms.threat == Some(Threat::Emptied) {
+        release_replica(session, id).await?;
+    }
+    result.map(|()| newcomer)
+}
+
+fn find_address(session: &Session, id: NodeId) -> Result<Target> {
+    let target = session.view.member(id).and_then(Member::replies_at).cloned();
+    target.ok_or_else(|| RepairError::Failed(format!("The cluster has no address for the node {id}.")))
+}
+
+/// The promotion is what saves the keys, so it goes on without this hold.
+async fn hold_newcomer(session: &mut Session, address: &Address) -> Option<Target> {
+    let target =
+        session.access.cluster().address_map.get(address).cloned().unwrap_or(Target::Tcp(address.clone()));
+    match hold(session, &target).await {
+        Ok(()) => return Some(target),
+        Err(RepairError::NoReply { .. }) => {}
+        Err(error) => session.print(format!("Going on without a hold on {target}. {error}")),
+    }
+    None
+}
+
+/// Ends the hold of a node whose promotion has failed, when its last request for a failover has expired.
+async fn release_replica(session: &mut Session, id: NodeId) -> Result<()> {
+    let late = session.wait_for("a late election", 2 * REPEAT, |view| {
+        view.member(id).filter(|it| it.is_primary()).map(drop)
+    });
+    if late.await.is_none() && session.view.member(id).is_some_and(Member::is_up) {
+        release(session, &find_address(session, id)?).await?;
+    }
+    Ok(())
+}
+
+/// Saves and restores what the emptied primary has taken, and ends the holds of the shard.
+async fn merge_keys(session: &mut Session, id: NodeId) -> Result<()> {
+    let view = Arc::clone(&session.view);
+    let Some(node) = view.member(id) else { return Ok(()) };
+    let primary = view.primary_of(node).unwrap_or(node);
+    let held = Vec::from_iter(view.followers(primary.id).filter(|replica| has_hold(replica)));
+    if has_hold(primary) {
+        let node = held.first().unwrap_or(&primary).id.to_string();
+        rejoin::run(session, &Rejoin { node, file: None, primary: Some(primary.id.to_string()) }).await?;
+    }
+    for target in held.into_iter().filter_map(Member::replies_at) {
+        release(session, target).await?;
+    }
+    Ok(())
+}

@@ -1,0 +1,73 @@
+//! Reads from a server who it is, and where other nodes reach it.
+
+use std::net::IpAddr;
+
+use crate::model::address::{Address, Target};
+use crate::model::cluster_nodes::NodeRow;
+use crate::parse::parse_node_row;
+use crate::repair::connection::Connection;
+use crate::repair::error::{RepairError, Result};
+use crate::repair::session::Session;
+use crate::repair_plan::topology::meet::Server;
+
+/// Reads the node table and the address of a server, which need not be a member.
+pub(super) async fn read_server(session: &Session, target: &Target) -> Result<Server> {
+    let mut server = session.connect(target).await?;
+    let (mut rows, mut disconnected, mut own) = (Vec::new(), Vec::new(), None);
+    for line in server.call_for_text(&["CLUSTER", "NODES"]).await?.lines() {
+        let Some(row) = parse_node_row(line).filter(|row| !row.handshake) else { continue };
+        let columns = Vec::from_iter(line.split(' ').take(8));
+        if columns.get(2).is_some_and(|flags| flags.split(',').any(|flag| flag == "myself")) {
+            own = Some(row.clone());
+        } else if columns.last() == Some(&"disconnected") {
+            disconnected.push(row.id);
+        }
+        rows.push(row);
+    }
+    let own = own.ok_or_else(|| server.reject_reply("CLUSTER NODES"))?;
+    let host = find_ip(session, &mut server, &own).await?;
+    let uses_tls = server.read_setting("tls-cluster").await?.as_deref() == Some("yes");
+    let address = Address::new(&host, read_port(&mut server, uses_tls).await?);
+    Ok(Server { target: target.clone(), id: own.id, rows, disconnected, address, bus_port: own.bus_port })
+}
+
+/// The port with or without TLS that a server announces. `CLUSTER NODES` shows only the port for the kind of connection that asks.
+pub(super) async fn read_port(server: &mut Connection, uses_tls: bool) -> Result<u16> {
+    let names: &[&str] = match uses_tls {
+        true => &["cluster-announce-tls-port", "tls-port"],
+        false => &["cluster-announce-port", "port"],
+    };
+    // A server with one port takes `cluster-announce-port` for it, also with TLS.
+    let has_one_port = uses_tls && server.read_setting("port").await?.as_deref() == Some("0");
+    let only = has_one_port.then_some(&"cluster-announce-port");
+    for name in names[..1].iter().chain(only).chain(&names[1..]) {
+        if let Some(port @ 1..) = server.read_setting(name).await?.and_then(|port| port.parse().ok()) {
+            return Ok(port);
+        }
+    }
+    let kind = if uses_tls { "with" } else { "without" };
+    Err(RepairError::refuse(format!("{} has no port {kind} TLS, which tls-cluster demands.", server.target)))
+}
+
+/// `CLUSTER MEET` takes no host name. The own row of a node keeps its old address after a restart with a new one, so the address
+/// of our connection counts, unless that connection goes through `address_map` or a socket.
+async fn find_ip(session: &Session, server: &mut Connection, own: &NodeRow) -> Result<String> {
+    let announced = server.read_setting("cluster-announce-ip").await?.filter(|host| !host.is_empty());
+    let mut mapped = session.access.cluster().address_map.iter().filter(|(_, to)| **to == server.target);
+    let listed = own.address.as_ref().map(|address| &*address.host).filter(|host| !host.is_empty());
+    let host = announced
+        .as_deref()
+        .or(mapped.next().map(|(from, _)| &*from.host))
+        .or(server.target.host())
+        .or(listed);
+    let host = host.ok_or_else(|| {
+        RepairError::refuse(format!("{} does not know its IP address. Name it as HOST:PORT.", server.target))
+    })?;
+    if host.parse::<IpAddr>().is_ok() {
+        return Ok(host.to_owned());
+    }
+    // The server knows at which of the addresses of the name it was reached.
+    let client = server.call_for_text(&["CLIENT", "INFO"]).await?;
+    let local = client.split(' ').find_map(|field| field.strip_prefix("laddr=")?.parse::<Address>().ok());
+    local.map(|address| address.host.to_string()).ok_or_else(|| server.reject_reply("CLIENT INFO"))
+}

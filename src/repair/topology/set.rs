@@ -1,0 +1,73 @@
+//! The operation `set`.
+
+use std::collections::BTreeMap;
+
+use super::plans::{agree, send_to_each, wait_for_nodes};
+use crate::cli::repair::Set;
+use crate::model::address::Target;
+use crate::model::plural::format_count;
+use crate::repair::error::{RepairError, Result};
+use crate::repair::session::Session;
+use crate::repair_plan::topology::plan::{NodeCommand, Stop, list_nodes};
+use crate::repair_plan::topology::set::{decide, is_secret};
+
+pub(in crate::repair) async fn run(session: &mut Session, arguments: &Set) -> Result<()> {
+    let (name, value) = (&arguments.name.to_ascii_lowercase(), &arguments.value);
+    if is_secret(name) {
+        return Err(RepairError::Invalid(format!(
+            "{name} is a password, and no password is an argument. Use redis-cli -x."
+        )));
+    }
+    let named = wait_for_nodes(session, &arguments.nodes).await?;
+    let decide = async |session: &Session| {
+        let mut plan = match decide(&session.view, name, value, &named) {
+            Ok(plan) => plan,
+            stop => return Ok(stop),
+        };
+        let old = read_values(session, name, &plan.commands).await?;
+        if old.keys().all(|old| old == value) {
+            let done = [describe_values(name, &old)]
+                .into_iter()
+                .chain(plan.cautions.into_iter().filter(|_| named.is_empty()));
+            return Ok(Err(Stop::Done(Vec::from_iter(done).join(" "))));
+        }
+        plan.summary += &format!(" Until now, {}", describe_values(name, &old));
+        Ok(Ok(plan))
+    };
+    let Some(plan) = agree(session, &decide).await? else { return Ok(()) };
+    session.set_failure_note("set", Some("Some nodes may have the new value already.".to_owned()));
+    send_to_each(session, &plan.commands).await?;
+    let new = read_values(session, name, &plan.commands).await?;
+    // A server shows a size in bytes, and a list in full. It shows a switch or a number as it was given.
+    let is_plain = |text: &str| {
+        ["yes", "no"].contains(&text) || text.parse::<i64>().is_ok_and(|it| it.to_string() == text)
+    };
+    if is_plain(value) && new.keys().any(|new| is_plain(new) && new != value) {
+        return Err(RepairError::Failed(describe_values(name, &new)));
+    }
+    session.print(describe_values(name, &new));
+    Ok(())
+}
+
+/// The values of a setting on the servers of these commands, each with the servers that have it.
+async fn read_values(
+    session: &Session,
+    name: &str,
+    commands: &[NodeCommand],
+) -> Result<BTreeMap<String, Vec<Target>>> {
+    let mut values = BTreeMap::<_, Vec<_>>::new();
+    for NodeCommand { target, .. } in commands {
+        let value = session.connect(target).await?.read_setting(name).await?;
+        let value = value.ok_or_else(|| RepairError::refuse(format!("{target} has no setting {name}.")))?;
+        values.entry(value).or_default().push(target.clone());
+    }
+    Ok(values)
+}
+
+fn describe_values(name: &str, values: &BTreeMap<String, Vec<Target>>) -> String {
+    let parts = values.iter().map(|(value, nodes)| match values.len() {
+        1 => format!("\"{value}\" on {}", format_count(nodes.len(), "node")),
+        _ => format!("\"{value}\" on {}", list_nodes(nodes)),
+    });
+    format!("{name} is {}.", Vec::from_iter(parts).join("; "))
+}

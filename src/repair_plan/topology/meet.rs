@@ -1,0 +1,148 @@
+//! Decides which nodes are introduced to a guide, and which replicas must call the new address of their primary.
+
+use std::fmt;
+
+use super::addresses::find_called_address;
+use super::plan::{Decision, NodeCommand, Plan, Stop, list_nodes};
+use super::replicas::is_emptied;
+use crate::model::address::{Address, Target};
+use crate::model::cluster_nodes::{NodeId, NodeRow};
+use crate::model::cluster_view::{ClusterView, Member};
+use crate::repair_plan::holds::has_hold;
+
+/// A server that replies, and that need not be a member of the cluster.
+#[derive(Clone, Debug)]
+pub struct Server {
+    /// Where it replies.
+    pub target: Target,
+    /// Its id.
+    pub id: NodeId,
+    /// Its node table, without handshakes.
+    pub rows: Vec<NodeRow>,
+    /// The peers to which it has no bus link.
+    pub disconnected: Vec<NodeId>,
+    /// The IP address and client port at which other nodes reach it.
+    pub address: Address,
+    /// Its bus port.
+    pub bus_port: u16,
+}
+
+impl Server {
+    fn row_of(&self, id: NodeId) -> Option<&NodeRow> {
+        self.rows.iter().find(|row| row.id == id)
+    }
+
+    /// Whether it lists another server as healthy and connected. A link to a silent old address looks connected, too.
+    pub(crate) fn reaches(&self, other: &Self) -> bool {
+        let is_current = |row: &NodeRow| row.address.is_some() && row.bus_port == other.bus_port;
+        self.row_of(other.id).is_some_and(|row| is_current(row) && !row.is_flagged())
+            && !self.disconnected.contains(&other.id)
+    }
+
+    fn lists_address_of(&self, other: &Self) -> bool {
+        self.row_of(other.id)
+            .and_then(|row| row.address.as_ref())
+            .is_some_and(|it| it.host == other.address.host)
+    }
+
+    /// The command that introduces it to the server at `to`.
+    pub(crate) fn write_meet(&self, to: &Target) -> NodeCommand {
+        let Address { host, port } = &self.address;
+        NodeCommand::new(to, "CLUSTER MEET").with(host).with(port).with(self.bus_port)
+    }
+}
+
+impl fmt::Display for Server {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.target.fmt(f)
+    }
+}
+
+/// Decides how to introduce nodes to a guide. It is done when each node and the guide reach each other, and no replica calls an
+/// old address.
+pub fn decide(view: &ClusterView, guide: &Server, nodes: &[Server]) -> Decision {
+    let (mut commands, mut unmet, mut waiting) = (Vec::new(), Vec::new(), Vec::new());
+    for node in nodes.iter().filter(|node| node.id != guide.id) {
+        require_same_cluster(guide, node, nodes)?;
+        if !guide.reaches(node) || !guide.lists_address_of(node) || node.row_of(guide.id).is_none() {
+            commands.push(node.write_meet(&guide.target));
+            unmet.push(node);
+        } else if let Some(peer) =
+            nodes.iter().chain([guide]).find(|it| it.id != node.id && !node.reaches(it))
+        {
+            // Gossip replaces an address only after its node is flagged, which takes a node timeout.
+            commands.push(peer.write_meet(&node.target));
+            waiting.push(node);
+        }
+    }
+    let is_named = |member: &Member| nodes.iter().chain([guide]).any(|node| node.id == member.id);
+    for replica in view.members.iter().filter(|member| member.link().is_some_and(|link| !link.up)) {
+        let Some(primary) = view.primary_of(replica).filter(|it| it.is_up() && !it.is_loading()) else {
+            continue;
+        };
+        let is_behind = calls_old_address(replica, primary);
+        let is_joined = !unmet.is_empty() && (is_named(replica) || is_named(primary));
+        if (is_behind || is_joined) && is_emptied(primary, replica) && !has_hold(primary) {
+            return Err(Stop::Refuse(format!(
+                "{replica} would delete its keys to copy {primary}, which has far fewer. Run `repair hold {primary}` first."
+            )));
+        }
+        if let Some(target) = replica.replies_at().filter(|_| is_behind) {
+            commands.push(NodeCommand::new(target, "CLUSTER REPLICATE").with(primary.id));
+        }
+    }
+    if commands.is_empty() {
+        return Err(Stop::Done(format!("{guide} and {} reach each other.", list_nodes(nodes))));
+    }
+    let summary = match unmet.into_iter().chain(waiting).collect::<Vec<_>>() {
+        unmet if unmet.is_empty() => "Replicas call the new address of their primary.".to_owned(),
+        unmet => format!(
+            "{guide} meets {}. Replicas that call an old address then get the new one.",
+            list_nodes(unmet)
+        ),
+    };
+    let is_conflict = !view.coverage.conflicting.is_empty();
+    let caution = is_conflict.then(|| {
+        "Two primaries claim the same slots. One of them deletes its keys when they meet.".to_owned()
+    });
+    Ok(Plan { summary, commands, cautions: Vec::from_iter(caution), terms: () })
+}
+
+/// Succeeds unless meeting a node would merge two clusters, or make a primary delete its keys.
+fn require_same_cluster(guide: &Server, node: &Server, nodes: &[Server]) -> Result<(), Stop> {
+    // A guide that is alone joins the cluster of the first node that has one.
+    let cluster = nodes.iter().find(|it| guide.rows.len() == 1 && it.rows.len() > 1).unwrap_or(guide);
+    if node.rows.len() > 1 && node.rows.iter().all(|row| cluster.row_of(row.id).is_none()) {
+        return Err(Stop::Refuse(format!(
+            "{node} belongs to another cluster than {cluster}. Meeting it would merge the two."
+        )));
+    }
+    let Some(own) = node.row_of(node.id).filter(|_| guide.row_of(node.id).is_none()) else { return Ok(()) };
+    let claims = guide.rows.iter().chain(nodes.iter().filter_map(|other| other.row_of(other.id)));
+    match claims.filter(|row| row.id != node.id).find(|row| !row.slots.is_disjoint(&own.slots)) {
+        Some(rival) => Err(Stop::Refuse(format!(
+            "{node} and the node {} both claim the slots {}. One of them would delete its keys.",
+            rival.id,
+            rival.slots.intersection(&own.slots)
+        ))),
+        None => Ok(()),
+    }
+}
+
+/// Whether a replica has the new address of its primary in its node table, but still calls another one.
+fn calls_old_address(replica: &Member, primary: &Member) -> bool {
+    let row = replica
+        .row_of(primary.id)
+        .filter(|row| !row.is_flagged() && !replica.is_disconnected_from(primary.id));
+    let (Some(listed), Some(called)) =
+        (row.and_then(|row| row.address.as_ref()), find_called_address(replica))
+    else {
+        return false;
+    };
+    // With TLS, replication can use another port than the node table shows. Valkey can show clients another address.
+    let has_one_address =
+        ["tls-cluster", "tls-replication"].iter().all(|name| replica.setting(name) != Some("yes"));
+    let is_syncing =
+        replica.link().is_some_and(|link| link.sync_in_progress) || primary.has_replica_waiting_for_sync();
+    !is_syncing && (listed.host != called.host || (has_one_address && listed.port != called.port))
+}
