@@ -1,0 +1,120 @@
+//! Which primary gets slots, and which open slots are closed.
+
+use std::ops::RangeInclusive;
+
+use redis_cluster_exporter::model::slots::SlotSet;
+use redis_cluster_exporter::repair_plan::topology::assign::{self, Census, KeyPlaces, Request};
+use redis_cluster_exporter::repair_plan::topology::close_slots;
+
+use super::{assert_begins, describe, poll, with_failed_m1, with_keys};
+use crate::common::simulated_cluster::Cluster;
+
+/// Each entry is a node, the slots in which it shows keys, and the number of its hidden keys.
+fn count(cluster: &Cluster, places: &[(&str, &[u16], u64)]) -> Census {
+    let mut census = Census::new();
+    for (name, slots, hidden) in places {
+        census.insert(
+            cluster.id(name),
+            KeyPlaces { slots: SlotSet::from_slots(slots.to_vec()), hidden: *hidden },
+        );
+    }
+    census
+}
+
+fn request(cluster: &Cluster, slots: RangeInclusive<u16>, to: Option<&str>, from: Option<&str>) -> Request {
+    let [to, from] = [to, from].map(|name| name.map(|name| cluster.id(name)));
+    Request { slots: SlotSet::from_slots(slots), to, from, is_gone: false }
+}
+
+fn assign(cluster: &Cluster, request: &Request, places: &[(&str, &[u16], u64)]) -> String {
+    describe(cluster, assign::decide(&poll(cluster), request, &count(cluster, places)))
+}
+
+#[test]
+fn whole_range_goes_to_the_only_node_with_keys_also_hidden_ones() {
+    let cluster = Cluster::healthy(3, 1).unassign(0..=99);
+    let any = request(&cluster, 0..=99, None, None);
+    assert_eq!(
+        assign(&cluster, &any, &[("m1", &[7], 0), ("m2", &[6000], 0)]),
+        "m1 CLUSTER ADDSLOTSRANGE 0 99"
+    );
+    assert_eq!(assign(&cluster, &any, &[("m2", &[], 5)]), "m2 CLUSTER ADDSLOTSRANGE 0 99");
+    assert_begins(&assign(&cluster, &any, &[]), "refuse: No primary");
+    assert_begins(
+        &assign(&cluster, &any, &[("m1", &[7], 0), ("m2", &[8], 0)]),
+        "refuse: Keys of these slots",
+    );
+}
+
+#[test]
+fn slots_do_not_go_past_the_node_with_their_keys() {
+    let cluster = Cluster::healthy(3, 1).unassign(0..=99);
+    let to_m3 = request(&cluster, 0..=99, Some("m3"), None);
+    assert_eq!(assign(&cluster, &to_m3, &[]), "m3 CLUSTER ADDSLOTSRANGE 0 99");
+    for places in [("m1", &[7][..], 0), ("m1", &[], 1)] {
+        assert_begins(&assign(&cluster, &to_m3, &[places]), "refuse: Keys of these slots may be on m1");
+    }
+    assert_begins(
+        &assign(&cluster, &request(&cluster, 0..=100, Some("m3"), None), &[]),
+        "refuse: m1 owns the slots 100",
+    );
+    assert_eq!(
+        assign(&cluster, &request(&cluster, 0..=100, Some("m1"), None), &[]),
+        "m1 CLUSTER ADDSLOTSRANGE 0 99"
+    );
+}
+
+#[test]
+fn slots_are_taken_only_from_a_gone_owner_without_a_replica() {
+    let failed = with_failed_m1(Cluster::healthy(3, 1).kill("m1"), &["r1"]);
+    let from = request(&failed, 0..=99, Some("m2"), Some("m1"));
+    assert_begins(&assign(&failed, &from, &[]), "refuse: The replica r1 has keys of m1");
+    let empty = with_keys(failed, "r1", 0);
+    let commands = "m2 CLUSTER DELSLOTSRANGE 0 99; m2 CLUSTER ADDSLOTSRANGE 0 99; m2 CLUSTER BUMPEPOCH";
+    assert_eq!(assign(&empty, &from, &[]), commands);
+    assert_begins(&assign(&empty, &Request { from: None, ..from.clone() }, &[]), "refuse: m1 owns the slots");
+    let silent = empty.hang("m1");
+    assert_begins(&assign(&silent, &from, &[]), "refuse: m1 does not reply");
+    let gone = Request { is_gone: true, ..from };
+    assert_eq!(assign(&silent, &gone, &[]), commands);
+    assert_begins(&assign(&silent.promote("r1"), &gone, &[]), "done: The slots 0-99 are served by r1");
+    assert_begins(&assign(&Cluster::healthy(3, 1), &gone, &[]), "done: The slots 0-99 are served by m1");
+}
+
+#[test]
+fn half_open_slot_is_marked_on_both_nodes_before_keys_move() {
+    let decide = |cluster: &Cluster, owner, target| {
+        describe(cluster, close_slots::decide_move(&poll(cluster), cluster.id(owner), cluster.id(target)))
+    };
+    let healthy = Cluster::healthy(3, 1);
+    for cluster in [healthy.clone().migrating("m1", 7, "m2"), healthy.clone().importing("m2", 7, "r1")] {
+        let marks = "m2 CLUSTER SETSLOT 7 IMPORTING m1; m1 CLUSTER SETSLOT 7 MIGRATING m2";
+        assert_eq!(decide(&cluster, "m1", "m2"), marks);
+    }
+    assert_begins(&decide(&healthy, "m1", "m2"), "done:");
+    let open = healthy.open_slot(7, "m1", "m2");
+    assert_begins(&decide(&open, "m2", "m1"), "refuse: m2 does not own");
+    assert_begins(&decide(&open.importing("m3", 7, "m1"), "m1", "m2"), "refuse: Slot 7 is open on m3, too");
+}
+
+#[test]
+fn marks_are_removed_only_if_no_key_has_moved() {
+    let cluster = Cluster::healthy(3, 1).open_slot(7, "m1", "m2");
+    let decide = |places| {
+        describe(
+            &cluster,
+            close_slots::decide_keep(&poll(&cluster), cluster.id("m1"), &count(&cluster, places)),
+        )
+    };
+    assert_eq!(
+        decide(&[("m1", &[7], 0), ("m2", &[6000], 0)]),
+        "m1 CLUSTER SETSLOT 7 STABLE; m2 CLUSTER SETSLOT 7 STABLE"
+    );
+    assert!(decide(&[("m2", &[7], 0)]).ends_with("Run `repair close-slots m1 m2`."));
+}
+
+#[test]
+fn migrate_ends_before_the_owner_is_flagged() {
+    let cluster = Cluster::healthy(3, 1).setting("m1", "cluster-node-timeout", "3000");
+    assert_eq!(close_slots::compute_migrate_timeout(&poll(&cluster)).as_millis(), 2000);
+}

@@ -1,0 +1,123 @@
+//! `forget`, `meet`, `resync`, `set` and `copy-functions`, and the refusal on a managed service.
+
+use super::harness::{Fault, Operator, await_info, boot, count_keys, is_full, setting, write_keys};
+use crate::common::real_servers::{Cluster, await_that, id};
+
+#[test]
+fn dead_replica_is_forgotten_on_all_nodes_at_once() {
+    for fault in Fault::Killed.or_all() {
+        let Some(cluster) = boot(Cluster::of(2, 1)) else { return };
+        let (ghost, operator) = (id(&cluster, cluster.replica(1)), Operator::new());
+        let call = format!("forget {ghost} --seed {} --yes", cluster.primary(0));
+        operator.run(&call).expect(1, "runs and replies");
+        let _broken = fault.apply(&cluster, cluster.replica(1));
+        operator.run(&call).expect(0, "gone from the tables of 3 nodes");
+        for node in &cluster.nodes()[..3] {
+            assert!(!cluster.cli(node, &["CLUSTER", "NODES"]).lines().any(|line| line.starts_with(&ghost)));
+        }
+        operator.run(&call).expect(0, "No node lists");
+    }
+}
+
+#[test]
+fn nodes_at_new_addresses_meet_and_replicas_follow() {
+    let Some(mut cluster) = boot(Cluster::of(3, 1).conf("appendonly yes\nappendfsync always")) else {
+        return;
+    };
+    write_keys(&cluster, cluster.primary(0), "b", "", 20);
+    let old = cluster.nodes().to_vec();
+    old.iter().for_each(|node| cluster.kill(node));
+    let new = Vec::from_iter(old.iter().map(|node| cluster.start_elsewhere(node)));
+    Operator::new().run(&format!("meet {} --yes", new.join(" "))).expect(0, "reach each other");
+    for shard in 0..3 {
+        await_info(&cluster, cluster.replica(shard), "master_link_status", "up");
+    }
+    assert_eq!(count_keys(&cluster, cluster.replica(0)), 20);
+}
+
+#[test]
+fn meet_refuses_another_cluster_and_a_broken_node_and_outlasts_a_ban() {
+    let Some(cluster) = is_full().then(|| boot(Cluster::of(3, 0))).flatten() else { return };
+    let (guide, node, operator) = (cluster.primary(0), cluster.primary(2), Operator::new());
+    let other = boot(Cluster::of(3, 0)).unwrap();
+    operator.run(&format!("meet {guide} {} --yes", other.primary(0))).expect(1, "another cluster");
+    for fault in Fault::Killed.or_all() {
+        let broken = fault.apply(&other, other.primary(1));
+        operator
+            .run(&format!("meet {} {} --yes", other.primary(0), other.primary(1)))
+            .expect(1, "does not reply");
+        broken.bring_back();
+    }
+    operator.run(&format!("forget {node} --on {guide} --on {} --yes", cluster.primary(1))).expect(0, "gone");
+    let mut first = operator.start(&format!("meet {guide} {} --yes", node.replace("127.0.0.1", "localhost")));
+    first.await_text("CLUSTER MEET 127.0.0.1");
+    drop(first.interrupt("HUP"));
+    operator.run(&format!("meet {guide} {node} --yes")).expect(0, "reach each other");
+    await_that("all slots are served", || {
+        cluster.cli(guide, &["CLUSTER", "INFO"]).contains("cluster_state:ok")
+    });
+}
+
+#[test]
+fn replica_that_uses_sync_is_reset_and_attached_again() {
+    let Some(cluster) = is_full().then(|| boot(Cluster::of(3, 1))).flatten() else { return };
+    let (primary, replica, operator) = (cluster.primary(0), cluster.replica(0), Operator::new());
+    write_keys(&cluster, primary, "b", "", 20);
+    assert_eq!(cluster.cli(primary, &["ACL", "SETUSER", "default", "-psync"]), "OK");
+    cluster.cli(primary, &["CLIENT", "KILL", "TYPE", "replica"]);
+    await_that("it uses SYNC", || cluster.cli(primary, &["INFO"]).contains("state=online,offset=0,"));
+    await_info(&cluster, replica, "master_link_status", "up");
+    assert_eq!(cluster.cli(primary, &["ACL", "SETUSER", "default", "+psync"]), "OK");
+    operator.run(&format!("resync {replica} --yes")).expect(0, "acknowledges its writes");
+    assert_eq!(count_keys(&cluster, replica), 20);
+    operator.run(&format!("resync {replica}")).expect(0, "acknowledges its writes");
+    cluster.all(&["CONFIG", "SET", "cluster-replica-no-failover", "yes"]);
+    for fault in Fault::Killed.or_all().into_iter().rev() {
+        let broken = fault.apply(&cluster, primary);
+        operator.run(&format!("resync {replica} --yes")).expect(1, "cannot be queried");
+        assert_eq!(count_keys(&cluster, replica), 20);
+        broken.bring_back();
+    }
+}
+
+#[test]
+fn copies_functions_and_settings_unless_a_provider_runs_the_servers() {
+    let Some(cluster) = boot(Cluster::of(3, 0)) else { return };
+    let ([source, other, third], operator) = ([0, 1, 2].map(|shard| cluster.primary(shard)), Operator::new());
+    for (node, result) in [(source, 1), (other, 2)] {
+        let code = format!("#!lua name=lib\nredis.register_function('f', function() return {result} end)");
+        assert_eq!(cluster.cli(node, &["FUNCTION", "LOAD", &code]), "lib");
+    }
+    let call = format!("copy-functions {source} {other} {third} --yes");
+    operator.run(&call).expect(1, "add --replace");
+    operator.run(&format!("{call} --replace")).expect(0, "has the libraries lib");
+    assert_eq!([other, third].map(|node| cluster.cli(node, &["FCALL", "f", "0"])), ["1", "1"]);
+
+    operator.run(&format!("set repl-backlog-size 2mb {other} --yes")).expect(0, "is \"2097152\" on 1 node");
+    operator.run(&format!("set maxmemory-policy none {other} --yes")).expect(1, "refuses CONFIG SET");
+    operator.run(&format!("set nonsense 1 {other} --yes")).expect(1, "has no setting");
+    assert!(
+        !operator
+            .run(&format!("set requirepass hidden {other} --yes"))
+            .expect(4, "password")
+            .contains("hidden")
+    );
+
+    let config = format!("clusters:\n  - name: c\n    service: elasticache\n    seeds: [\"{source}\"]\n");
+    std::fs::write(operator.path("config.yaml"), config).unwrap();
+    let calls = [
+        "promote N",
+        "assign 1 --to N",
+        "close-slots N",
+        "set maxclients 99 N",
+        "forget N",
+        "meet N N",
+        "resync N",
+    ];
+    for call in calls.map(|call| call.replace('N', other)) {
+        operator
+            .run(&format!("{call} --yes --config.file config.yaml"))
+            .expect(1, "not available on AWS ElastiCache");
+    }
+    assert_ne!(setting(&cluster, other, "maxclients"), "99");
+}

@@ -1,0 +1,195 @@
+//! `promote`.
+
+use super::harness::{
+    Fault, Operator, all_settings, await_info, boot, count_keys, is_full, setting, write_keys,
+};
+use crate::common::real_servers::{Cluster, Shape, await_that, field, id, set};
+
+const DELAY: &str = "repl-diskless-sync-delay";
+
+/// Boots a cluster whose replicas are not elected unless somebody asks. The first two shards have 100 keys.
+fn boot_filled(shape: Shape) -> Option<Cluster> {
+    let cluster = boot(shape)?;
+    cluster.all(&["CONFIG", "SET", "cluster-replica-no-failover", "yes"]);
+    for (shard, tag) in ["b", "c"].into_iter().enumerate() {
+        write_keys(&cluster, cluster.primary(shard), tag, "old", 100);
+        await_that("the replica has the keys", || count_keys(&cluster, cluster.replica(shard)) == 100);
+    }
+    Some(cluster)
+}
+
+fn is_primary(cluster: &Cluster, node: &str) -> bool {
+    field(&cluster.cli(node, &["INFO"]), "role").as_deref() == Some("master")
+}
+
+fn await_serving(cluster: &Cluster, node: &str) {
+    await_that("the node serves", || cluster.cli(node, &["CLUSTER", "INFO"]).contains("cluster_state:ok"));
+}
+
+/// Restarts the first primary without its keys, and writes 10 new ones. Its replica is frozen, and has not noticed.
+fn empty_primary(cluster: &Cluster) {
+    cluster.stop(cluster.replica(0));
+    cluster.kill(cluster.primary(0));
+    // A full sync may have left a file.
+    std::fs::remove_file(cluster.file(cluster.primary(0), "dump.rdb")).unwrap_or_default();
+    cluster.start(cluster.primary(0));
+    await_serving(cluster, cluster.primary(0));
+    write_keys(cluster, cluster.primary(0), "b", "new", 10);
+}
+
+#[test]
+fn replaces_a_broken_primary_with_a_named_user_and_without_stale_reads() {
+    for fault in Fault::Killed.or_all() {
+        let Some(cluster) = boot_filled(Cluster::of(3, 1).conf("replica-serve-stale-data no")) else {
+            return;
+        };
+        let (old, new) = (cluster.primary(0), cluster.replica(0));
+        cluster.all(&["ACL", "SETUSER", "admin", "on", ">test-only", "~*", "&*", "+@all"]);
+        let (before, _broken) = (all_settings(&cluster, new), fault.apply(&cluster, old));
+        let others = || cluster.nodes().iter().filter(|node| *node != old);
+        others().for_each(|node| assert_eq!(cluster.cli(node, &["ACL", "SETUSER", "default", "off"]), "OK"));
+        let operator = Operator::new().with("REDISCLI_AUTH", "test-only");
+        let call = format!("promote {new} --replaces {old}");
+        operator.run(&format!("{call} --yes")).expect(3, "--user NAME");
+        let mut call = format!("{call} --user admin");
+        if fault != Fault::Killed {
+            operator.run(&format!("{call} --yes")).expect(1, "add --primary-is-gone");
+            call += " --primary-is-gone";
+        }
+        operator.run(&format!("{call} --dry-run")).expect(0, &format!("{new}> CLUSTER FAILOVER FORCE"));
+        operator.run(&format!("{call} --yes")).expect(0, &format!("{new} is the primary of 5461 slots"));
+        operator.run(&call).expect(0, "is the primary");
+        for node in others() {
+            let words = ["--user", "admin", "--pass", "test-only", "ACL", "SETUSER", "default", "on"];
+            assert_eq!(cluster.cli(node, &words), "OK");
+        }
+        assert!(is_primary(&cluster, new));
+        assert_eq!((count_keys(&cluster, new), all_settings(&cluster, new)), (100, before));
+    }
+}
+
+#[test]
+fn working_primary_only_hands_over() {
+    let Some(cluster) = boot_filled(Cluster::of(3, 1)) else { return };
+    let (old, new, operator) = (cluster.primary(0), cluster.replica(0), Operator::new());
+    // The replica waits for a sync, while its primary accepts writes.
+    set(&cluster, new, "masteruser", "nobody");
+    set(&cluster, new, "masterauth", "wrong");
+    cluster.cli(old, &["CLIENT", "KILL", "TYPE", "replica"]);
+    write_keys(&cluster, old, "b", "new", 50);
+    for flags in ["", "--primary-is-gone --without-election", "--primary-is-blocked", "--primary-is-emptied"]
+    {
+        operator.run(&format!("promote {new} --replaces {old} {flags} --yes")).expect(1, "Refused");
+    }
+    assert!(is_primary(&cluster, old) && !is_primary(&cluster, new));
+    set(&cluster, new, "masterauth", "");
+    await_info(&cluster, new, "master_link_status", "up");
+    operator.run(&format!("promote {new} --yes")).expect(0, "by a handover");
+    assert!(is_primary(&cluster, new));
+    assert_eq!(count_keys(&cluster, new), 150);
+}
+
+#[test]
+fn emptied_primary_is_replaced_and_keeps_its_new_keys() {
+    let Some(cluster) = boot_filled(Cluster::of(3, 1)) else { return };
+    let (old, new, operator) = (cluster.primary(0), cluster.replica(0), Operator::new());
+    empty_primary(&cluster);
+    operator.run(&format!("hold {old} --yes")).expect(0, "holds back");
+    cluster.resume(new);
+    await_info(&cluster, new, "master_link_status", "down");
+    operator.run(&format!("promote {new} --yes")).expect(1, "still holds back");
+    operator.run(&format!("promote {new} --primary-is-emptied --yes")).expect(0, "is the primary");
+    assert_eq!(count_keys(&cluster, new), 110);
+    assert_eq!([old, new].map(|node| setting(&cluster, node, DELAY)), ["0", "0"]);
+    await_that("the old primary has copied the keys", || count_keys(&cluster, old) == 110);
+}
+
+#[test]
+fn failed_or_interrupted_election_leaves_a_named_hold_and_all_keys() {
+    let Some(cluster) = is_full().then(|| boot_filled(Cluster::of(3, 1))).flatten() else { return };
+    let (old, new, operator) = (cluster.primary(0), cluster.replica(0), Operator::new());
+    empty_primary(&cluster);
+    set(&cluster, old, DELAY, "200");
+    cluster.resume(new);
+    await_info(&cluster, new, "master_link_status", "down");
+    let voters = [1, 2].map(|shard| Fault::Frozen.apply(&cluster, cluster.primary(shard)));
+    let call = format!("promote {new} --primary-is-emptied --yes");
+    let mut running = operator.start(&call);
+    running.await_text("replaces");
+    await_that("the hold is set", || setting(&cluster, new, DELAY) != "0");
+    let printed = running.interrupt("INT").expect(1, &format!("{old} still holds back"));
+    assert!(printed.contains(&format!("{new} still holds back")));
+    let printed = operator.run(&call).expect(1, &format!("{old} still holds back"));
+    assert!(!printed.contains(&format!("{new} still holds back")));
+    assert_eq!((count_keys(&cluster, new), setting(&cluster, new, DELAY)), (100, "0".to_owned()));
+    voters.into_iter().for_each(super::harness::Broken::bring_back);
+    await_serving(&cluster, old);
+    operator.run(&call).expect(0, "is the primary");
+    assert_eq!(count_keys(&cluster, new), 110);
+    assert_eq!([old, new].map(|node| setting(&cluster, node, DELAY)), ["200", "0"]);
+}
+
+#[test]
+fn takes_over_without_a_quorum_only_on_request() {
+    for fault in Fault::Killed.or_all().into_iter().filter(|_| is_full()) {
+        let Some(cluster) = boot_filled(Cluster::of(3, 1)) else { return };
+        let (restarted, operator) = (cluster.replica(0), Operator::new());
+        assert_eq!(cluster.cli(restarted, &["SAVE"]), "OK");
+        let _broken = [0, 1].map(|shard| fault.apply(&cluster, cluster.primary(shard)));
+        cluster.kill(restarted);
+        cluster.start(restarted);
+        for shard in [0, 1] {
+            let (old, new) = (cluster.primary(shard), cluster.replica(shard));
+            let call = format!("promote {new} --replaces {old} --primary-is-gone --yes");
+            if shard == 0 {
+                operator.run(&call).expect(1, "--without-election");
+            }
+            operator.run(&format!("{call} --without-election")).expect(0, "is the primary");
+            assert_eq!(count_keys(&cluster, new), 100);
+        }
+        await_serving(&cluster, cluster.primary(2));
+    }
+}
+
+#[test]
+fn stale_replica_is_refused_and_its_sibling_is_promoted() {
+    let Some(cluster) = is_full().then(|| boot_filled(Cluster::of(3, 2))).flatten() else { return };
+    let (old, stale, current, operator) =
+        (cluster.primary(0), cluster.replica(0), cluster.replica(3), Operator::new());
+    set(&cluster, stale, "masteruser", "nobody");
+    set(&cluster, stale, "masterauth", "wrong");
+    cluster.cli(stale, &["CLIENT", "KILL", "TYPE", "master"]);
+    write_keys(&cluster, old, "b", "new", 20);
+    await_that("the sibling has the keys", || count_keys(&cluster, current) == 120);
+    cluster.kill(old);
+    operator.run(&format!("promote {stale} --yes")).expect(1, &format!("Promote {current} instead"));
+    operator.run(&format!("promote {current} --yes")).expect(0, "is the primary");
+    operator.run(&format!("promote {stale} --replaces {old} --yes")).expect(0, "has taken over");
+}
+
+#[test]
+fn newcomer_at_the_address_of_the_primary_is_held_and_released() {
+    let Some(cluster) = is_full().then(|| boot_filled(Cluster::of(3, 1))).flatten() else { return };
+    let (old, new, operator) = (cluster.primary(0), cluster.replica(0), Operator::new());
+    let old_id = id(&cluster, old);
+    cluster.stop(new);
+    cluster.lose_volume(old);
+    set(&cluster, old, DELAY, "100");
+    cluster.resume(new);
+    await_that("the address is lost", || cluster.cli(new, &["CLUSTER", "NODES"]).contains("noaddr"));
+    operator.run(&format!("promote {new} --replaces {old} --dry-run")).expect(0, "gets `repair hold`");
+    operator.run(&format!("promote {new} --replaces {old_id} --yes")).expect(0, "allows full syncs again");
+    assert_eq!((count_keys(&cluster, new), setting(&cluster, old, DELAY)), (100, "100".to_owned()));
+}
+
+#[test]
+fn primary_that_a_script_blocks_is_replaced_on_request() {
+    let shape = Cluster::of(3, 1).conf("busy-reply-threshold 100");
+    let Some(cluster) = is_full().then(|| boot_filled(shape)).flatten() else { return };
+    let (old, new, operator) = (cluster.primary(0), cluster.replica(0), Operator::new());
+    let mut client = std::net::TcpStream::connect(old).unwrap();
+    std::io::Write::write_all(&mut client, b"EVAL \"while true do end\" 0\r\n").unwrap();
+    await_that("the script blocks", || cluster.cli(old, &["PING"]).contains("BUSY"));
+    operator.run(&format!("promote {new} --primary-is-gone --yes")).expect(1, "a script blocks it");
+    operator.run(&format!("promote {new} --primary-is-blocked --yes")).expect(0, "is the primary");
+}

@@ -1,0 +1,200 @@
+//! `assign` and `close-slots`.
+
+use super::harness::{Fault, Operator, all_settings, boot, count_keys, is_full, setting, write_keys};
+use crate::common::authority::Authority;
+use crate::common::real_servers::{Cluster, await_that, id, set};
+
+/// The slot of the tag `b`, which the first of three primaries owns.
+const SLOT: &str = "3300";
+
+fn await_value(cluster: &Cluster, node: &str, key: &str, value: &str) {
+    await_that(&format!("{key} is {value}"), || cluster.cli(node, &["-c", "GET", key]) == value);
+}
+
+fn mark(cluster: &Cluster, node: &str, direction: &str, peer: &str) {
+    assert_eq!(cluster.cli(node, &["CLUSTER", "SETSLOT", SLOT, direction, &id(cluster, peer)]), "OK");
+}
+
+fn has_marks(cluster: &Cluster, node: &str) -> bool {
+    cluster.myself(node).iter().any(|column| column.starts_with('['))
+}
+
+#[test]
+fn whole_range_goes_back_to_the_node_with_a_few_keys() {
+    let Some(cluster) = boot(Cluster::of(3, 0)) else { return };
+    let (owner, other, operator) = (cluster.primary(0), cluster.primary(1), Operator::new());
+    write_keys(&cluster, owner, "b", "", 8);
+    await_that("no node lists the slots", || {
+        let deleted =
+            cluster.nodes().iter().map(|node| cluster.cli(node, &["CLUSTER", "DELSLOTSRANGE", "0", "5460"]));
+        deleted.filter(|reply| reply == "OK").count() == 0
+    });
+    operator.run(&format!("assign 0-5460 --to {other} --yes")).expect(1, &format!("may be on {owner}"));
+    operator
+        .run(&format!("assign 0-5460 --seed {other} --yes"))
+        .expect(0, &format!("{owner} owns the slots 0-5460"));
+    await_value(&cluster, other, "{b}8", "value8");
+    operator.run(&format!("assign 0-5460 --to {owner}")).expect(0, "owns the slots");
+}
+
+#[test]
+fn healthy_shard_serves_and_gets_the_slots_of_two_dead_ones() {
+    for fault in Fault::Killed.or_all() {
+        let Some(cluster) = boot(Cluster::of(3, 0)) else { return };
+        let (heir, operator) = (cluster.primary(2), Operator::new());
+        write_keys(&cluster, heir, "a", "", 1);
+        let (before, _first) = (all_settings(&cluster, heir), fault.apply(&cluster, cluster.primary(0)));
+        await_that("the cluster is down", || cluster.cli(heir, &["GET", "{a}1"]).contains("CLUSTERDOWN"));
+        let coverage = |value| format!("set cluster-require-full-coverage {value} --seed {heir} --yes");
+        operator.run(&coverage("no")).expect(0, &format!("keep their value: {}", cluster.primary(0)));
+        await_value(&cluster, heir, "{a}1", "value1");
+        let mut early = operator.start(&coverage("yes"));
+        early.await_text("would stop the healthy shards");
+        early.interrupt("TERM").expect(1, "Interrupted");
+        assert_eq!(setting(&cluster, heir, "cluster-require-full-coverage"), "no");
+
+        let _second = fault.apply(&cluster, cluster.primary(1));
+        for (shard, slots) in ["0-5460", "5461-10921"].into_iter().enumerate() {
+            let mut call = format!("assign {slots} --to {heir} --from {} --yes", cluster.primary(shard));
+            if fault != Fault::Killed {
+                operator.run(&call).expect(1, "add --owner-is-gone");
+                call += " --owner-is-gone";
+            }
+            operator.run(&call).expect(0, "owns the slots");
+        }
+        operator.run(&coverage("yes")).expect(0, "is \"yes\" on 1 node");
+        await_that("the heir serves", || cluster.cli(heir, &["SET", "{b}1", "x"]) == "OK");
+        assert_eq!(all_settings(&cluster, heir), before);
+    }
+}
+
+#[test]
+fn other_nodes_accept_the_heir_of_a_dead_shard() {
+    for fault in Fault::Killed.or_all().into_iter().filter(|_| is_full()) {
+        let Some(cluster) = boot(Cluster::of(3, 1)) else { return };
+        // The last primary has the highest epoch.
+        let (owner, heir, operator) = (cluster.primary(2), cluster.primary(0), Operator::new());
+        let _broken = [cluster.replica(2), owner].map(|node| fault.apply(&cluster, node));
+        operator
+            .run(&format!("assign 10922-16383 --to {heir} --from {owner} --owner-is-gone --yes"))
+            .expect(0, "owns the slots");
+        await_that("clients are served", || {
+            cluster.cli(cluster.primary(1), &["-c", "SET", "{a}1", "x"]) == "OK"
+        });
+        assert_eq!(count_keys(&cluster, heir), 1);
+    }
+}
+
+#[test]
+fn nodes_without_their_tables_get_their_slots_and_meet() {
+    let Some(cluster) =
+        is_full().then(|| boot(Cluster::of(3, 0).conf("appendonly yes\nappendfsync always"))).flatten()
+    else {
+        return;
+    };
+    let operator = Operator::new();
+    write_keys(&cluster, cluster.primary(0), "b", "", 5);
+    cluster.nodes().iter().for_each(|node| cluster.kill(node));
+    for (node, slots) in cluster.nodes().iter().zip(["0-5460", "5461-10921", "10922-16383"]) {
+        std::fs::remove_file(cluster.file(node, "nodes.conf")).unwrap();
+        cluster.start(node);
+        operator.run(&format!("assign {slots} --to {node} --yes")).expect(0, "owns the slots");
+    }
+    operator.run(&format!("meet {} --yes", cluster.nodes().join(" "))).expect(0, "reach each other");
+    await_value(&cluster, cluster.primary(2), "{b}5", "value5");
+}
+
+#[test]
+fn open_slot_moves_over_tls_with_a_password_and_a_doubled_key_is_saved() {
+    let authority = Authority::new();
+    let (certificate, key) = authority.issue("node", "127.0.0.1");
+    let files = [authority.path("ca.pem"), certificate, key].map(|path| path.display().to_string());
+    let shape = Cluster::of(3, 0)
+        .password("test-only")
+        .conf("tls-port {spare}\ntls-cluster yes\ntls-auth-clients no");
+    let shape = shape.conf(&format!(
+        "tls-ca-cert-file {}\ntls-cert-file {}\ntls-key-file {}",
+        files[0], files[1], files[2]
+    ));
+    let Some(cluster) = boot(shape) else { return };
+    let (owner, target) = (cluster.primary(0), cluster.primary(1));
+    let operator = Operator::new().with("REDISCLI_AUTH", "test-only");
+    write_keys(&cluster, owner, "b", "", 250);
+    mark(&cluster, target, "IMPORTING", owner);
+    let copy = [
+        "MIGRATE",
+        "127.0.0.1",
+        &setting(&cluster, target, "tls-port"),
+        "{b}1",
+        "0",
+        "5000",
+        "COPY",
+        "AUTH",
+        "test-only",
+    ];
+    assert_eq!(cluster.cli(owner, &copy), "OK");
+    assert_eq!(cluster.cli(owner, &["SET", "{b}1", "newer"]), "OK");
+    operator.run(&format!("close-slots {owner} --yes")).expect(1, &format!("close-slots {owner} {target}"));
+    let printed = operator.run(&format!("close-slots {owner} {target} --yes")).expect(0, "Moved 250 keys");
+    assert!(!printed.contains("test-only"));
+    assert_eq!(
+        [owner, target].map(|node| (count_keys(&cluster, node), has_marks(&cluster, node))),
+        [(0, false), (250, false)]
+    );
+    await_value(&cluster, cluster.primary(2), "{b}1", "newer");
+    let saved = std::fs::read_dir(operator.path("")).unwrap().next().unwrap().unwrap().path();
+    assert!(String::from_utf8_lossy(&std::fs::read(saved).unwrap()).contains("value1"));
+}
+
+#[test]
+fn first_error_of_migrate_and_a_signal_leave_all_keys_reachable() {
+    let Some(cluster) = is_full().then(|| boot(Cluster::of(3, 1))).flatten() else { return };
+    let (owner, target, operator) = (cluster.primary(0), cluster.primary(1), Operator::new());
+    write_keys(&cluster, owner, "b", "", 50_000);
+    assert_eq!(cluster.cli(owner, &["SETRANGE", "{b}huge", "20000000", "x"]), "20000001");
+    mark(&cluster, owner, "MIGRATING", target);
+    let call = format!("close-slots {owner} {target}");
+    operator.run(&format!("{call} --dry-run")).expect(0, "\"{b}huge\"");
+    set(&cluster, target, "maxmemory", "1");
+    operator.run(&format!("{call} --yes")).expect(1, "OOM");
+    assert!(cluster.cli(owner, &["INFO", "commandstats"]).contains("cmdstat_migrate:calls=1,"));
+    set(&cluster, target, "maxmemory", "0");
+    // The target accepts no key before the signal has arrived.
+    assert_eq!(cluster.cli(owner, &["CLIENT", "PAUSE", "60000", "WRITE"]), "OK");
+    let running = operator.start(&format!("{call} --yes"));
+    await_that("MIGRATE waits", || cluster.cli(owner, &["CLIENT", "LIST"]).contains("cmd=migrate"));
+    running.interrupt("INT").expect(1, "stay open");
+    assert_eq!(cluster.cli(owner, &["CLIENT", "UNPAUSE"]), "OK");
+    await_value(&cluster, owner, "{b}7", "value7");
+    operator.run(&format!("{call} --yes")).expect(0, "No slot is open");
+    assert_eq!([owner, target].map(|node| count_keys(&cluster, node)), [0, 50_001]);
+}
+
+#[test]
+fn owner_keeps_a_slot_whose_target_is_broken() {
+    for fault in Fault::Killed.or_all().into_iter().filter(|_| is_full()) {
+        let Some(cluster) = boot(Cluster::of(3, 0)) else { return };
+        let (owner, target, operator) = (cluster.primary(0), cluster.primary(1), Operator::new());
+        write_keys(&cluster, owner, "b", "", 5);
+        mark(&cluster, owner, "MIGRATING", target);
+        let _broken = fault.apply(&cluster, target);
+        operator.run(&format!("close-slots {owner} {target} --yes")).expect(1, "does not reply");
+        operator.run(&format!("close-slots {owner} --yes")).expect(0, "do not come back");
+        assert_eq!((has_marks(&cluster, owner), count_keys(&cluster, owner)), (false, 5));
+    }
+}
+
+#[test]
+fn keys_of_all_databases_move() {
+    let has_databases =
+        |cluster: &Cluster| !setting(cluster, cluster.primary(0), "cluster-databases").is_empty();
+    if !is_full() || !boot(Cluster::of(1, 0)).is_some_and(|cluster| has_databases(&cluster)) {
+        return;
+    }
+    let cluster = boot(Cluster::of(3, 1).conf("cluster-databases 4")).unwrap();
+    let (owner, target) = (cluster.primary(0), cluster.primary(1));
+    assert_eq!(cluster.cli(owner, &["-n", "3", "SET", "{b}1", "third"]), "OK");
+    mark(&cluster, target, "IMPORTING", owner);
+    Operator::new().run(&format!("close-slots {owner} {target} --yes")).expect(0, "Moved 1 key.");
+    assert_eq!(cluster.cli(target, &["-n", "3", "GET", "{b}1"]), "third");
+}
