@@ -23,7 +23,7 @@ pub(crate) mod slow_log;
 pub use blocked_clients::parse_blocked_clients;
 pub use cache::ParseCache;
 pub use client_list::parse_redirected_clients;
-pub(crate) use cluster_nodes::parse_node_row;
+pub(crate) use cluster_nodes::{parse_node_row, parse_single_table};
 pub(crate) use scalars::{is_slot_range, parse_slot_range};
 use slot_migrations::{REDIS, VALKEY, parse_log};
 pub use slot_stats::parse_slot_stats;

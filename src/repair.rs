@@ -7,16 +7,22 @@
 
 mod access;
 mod connection;
+mod cut_aof;
 mod error;
 mod hold;
+mod keys;
+mod move_orphans;
 mod rejoin;
+mod restore;
+mod save;
+mod save_on_server;
 mod session;
 mod terminal;
 
 use secrecy::SecretString;
 use tokio::signal::unix::{SignalKind, signal};
 
-use crate::cli::repair::{Operation, Repair};
+use crate::cli::repair::{Operation, Repair, Save};
 use crate::config::Sources;
 use crate::repair_plan::managed::check_command;
 use access::Access;
@@ -27,16 +33,20 @@ use terminal::Terminal;
 /// Runs an operation, and returns the exit code. `password` is that of the environment.
 pub async fn run(command: &Repair, sources: &Sources, password: Option<SecretString>) -> u8 {
     let terminal = Terminal::new(command);
+    if let Operation::CutAof(arguments) = &command.operation {
+        let result = run_until_signal(cut_aof::run(terminal, arguments)).await;
+        return result.map_or_else(|error| terminal.report(&error), |()| 0);
+    }
     let mut session = match Access::new(command, sources, password) {
         Ok(access) => Session::new(access, terminal),
         Err(error) => return terminal.report(&error),
     };
-    let result = run_until_signal(&mut session, &command.operation).await;
+    let result = run_until_signal(run_with_logins(&mut session, &command.operation)).await;
     session.finish(result).await
 }
 
 /// Runs the operation until it ends or a signal arrives. Later signals are ignored, so that they cannot end the undoing.
-async fn run_until_signal(session: &mut Session, operation: &Operation) -> Result<()> {
+async fn run_until_signal(operation: impl Future<Output = Result<()>>) -> Result<()> {
     let listen =
         |kind| signal(kind).map_err(|error| RepairError::Failed(format!("cannot handle signals: {error}")));
     let mut interrupt = listen(SignalKind::interrupt())?;
@@ -47,7 +57,7 @@ async fn run_until_signal(session: &mut Session, operation: &Operation) -> Resul
         _ = interrupt.recv() => Err(RepairError::Interrupted),
         _ = terminate.recv() => Err(RepairError::Interrupted),
         _ = hangup.recv() => Err(RepairError::Interrupted),
-        result = Box::pin(run_with_logins(session, operation)) => result,
+        result = Box::pin(operation) => result,
     }
 }
 
@@ -62,9 +72,9 @@ async fn run_with_logins(session: &mut Session, operation: &Operation) -> Result
 }
 
 async fn run_operation(session: &mut Session, operation: &Operation) -> Result<()> {
-    // These two also work on a server that is in no cluster.
+    // These also work on a server that is in no cluster.
     let view = match operation {
-        Operation::Hold(_) | Operation::Release(_) => session.look().await,
+        Operation::Hold(_) | Operation::Release(_) | Operation::Save(_) => session.look().await,
         _ => session.reach_cluster().await?,
     };
     check_command(&view.facts, name_main_command(operation))?;
@@ -72,9 +82,11 @@ async fn run_operation(session: &mut Session, operation: &Operation) -> Result<(
         Operation::Hold(arguments) => hold::run_hold(session, arguments).await,
         Operation::Release(arguments) => hold::run_release(session, arguments).await,
         Operation::Rejoin(arguments) => rejoin::run(session, arguments).await,
-        Operation::Save(_) | Operation::Restore(_) | Operation::MoveOrphans(_) | Operation::CutAof(_) => {
-            Err(RepairError::Invalid("KEYS: not built yet".to_owned()))
-        }
+        Operation::Save(Save { node, file: Some(file), .. }) => save::run(session, node, file).await,
+        Operation::Save(arguments) => save_on_server::run(session, arguments).await,
+        Operation::Restore(arguments) => restore::run(session, arguments).await,
+        Operation::MoveOrphans(arguments) => move_orphans::run(session, arguments).await,
+        Operation::CutAof(arguments) => cut_aof::run(session.terminal, arguments).await,
         // The operations on the topology.
         _ => Err(RepairError::Invalid("TOPOLOGY: not built yet".to_owned())),
     }

@@ -3,5 +3,8 @@
 
 pub mod decision;
 pub mod holds;
+pub mod key_access;
 pub mod managed;
 pub mod nodes;
+pub mod rejoin;
+pub mod routes;

@@ -177,6 +177,11 @@ pub(super) fn parse_cluster_nodes(
     Ok(ClusterNodes { queried_at, myself, table, open_slots, disconnected_peers, last_pongs, receives_pongs })
 }
 
+/// Parses a reply that is not part of a poll.
+pub(crate) fn parse_single_table(reply: &Reply) -> Option<ClusterNodes> {
+    parse_cluster_nodes(reply, MonotonicTime::default(), &mut NodeTables::default()).ok()
+}
+
 /// Parses a single line.
 pub(crate) fn parse_node_row(line: &str) -> Option<NodeRow> {
     parse_row(0, &NodeLine::split(line.as_bytes())?).ok()

@@ -122,6 +122,12 @@ impl Access {
         Connector::new(Arc::new(cluster), CONNECT_TIMEOUT.max(self.poll.timeout), Resolver::system())
     }
 
+    /// A connector without TLS and without a login.
+    pub(super) fn create_anonymous_connector(&self) -> Connector {
+        let cluster = Cluster { credentials: Credentials::default(), tls: None, ..self.cluster.clone() };
+        Connector::new(Arc::new(cluster), CONNECT_TIMEOUT, Resolver::system())
+    }
+
     /// Polls the cluster without any history. `previous` helps if no seed replies any longer.
     pub(super) async fn poll(&mut self, previous: &ClusterView) -> Arc<ClusterView> {
         let has_configured_login =

@@ -35,6 +35,7 @@ pub(super) struct Connection {
     pub(super) patience: Duration,
     stream: BufReader<Box<dyn ByteStream>>,
     decoder: ReplyDecoder,
+    database: u32,
 }
 
 impl Connection {
@@ -43,7 +44,7 @@ impl Connection {
         let to_error = |reason| RepairError::from_query(target, reason);
         let stream = connector.open_bare_stream(target, LONG_REPLY_TIMEOUT).await.map_err(to_error)?;
         let (stream, decoder) = (BufReader::with_capacity(CHUNK, stream), ReplyDecoder::for_values());
-        let mut this = Self { target: target.clone(), patience: REPLY_TIMEOUT, stream, decoder };
+        let mut this = Self { target: target.clone(), patience: REPLY_TIMEOUT, stream, decoder, database: 0 };
         let mut refusal = None;
         for login in connector.list_login_commands().await.map_err(to_error)? {
             this.write(&login.get_packed_command()).await?;
@@ -99,6 +100,15 @@ impl Connection {
             reply => Ok(reply),
         });
         checked.collect()
+    }
+
+    /// Selects a database, unless it is selected. Use no other way to send SELECT.
+    pub(super) async fn select(&mut self, database: u32) -> Result<()> {
+        if self.database != database {
+            self.call(&["SELECT", &database.to_string()]).await?;
+            self.database = database;
+        }
+        Ok(())
     }
 
     /// The default sections of INFO.

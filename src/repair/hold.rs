@@ -8,10 +8,9 @@ use crate::model::address::Target;
 use crate::model::shell_quote::quote_for_shell;
 use crate::repair_plan::decision::Announcement;
 use crate::repair_plan::holds::{SyncSettings, announce_change, check_release};
-use crate::repair_plan::nodes::{find_target, parse_target};
 
 pub(super) async fn run_hold(session: &mut Session, arguments: &Hold) -> Result<()> {
-    let mut server = connect(session, &arguments.node).await?;
+    let mut server = session.wait_for_named_server(&arguments.node, false).await?;
     let (target, now) = (server.target.clone(), read_settings(&mut server).await?);
     let wanted = now.to_held(&session.view);
     let way_back = format!("`repair release {}`", quote_for_shell(&target.to_string()));
@@ -26,7 +25,7 @@ pub(super) async fn run_hold(session: &mut Session, arguments: &Hold) -> Result<
 }
 
 pub(super) async fn run_release(session: &mut Session, arguments: &Release) -> Result<()> {
-    let mut server = connect(session, &arguments.node).await?;
+    let mut server = session.wait_for_named_server(&arguments.node, false).await?;
     let (target, now) = (server.target.clone(), read_settings(&mut server).await?);
     if !now.is_hold() {
         session.print(format!("{target} does not hold back its full syncs."));
@@ -71,14 +70,7 @@ pub(super) async fn release(session: &mut Session, target: &Target) -> Result<()
     Ok(())
 }
 
-async fn connect(session: &mut Session, name: &str) -> Result<Connection> {
-    if parse_target(name).is_none() && !session.view.has_reply() {
-        session.reach_cluster().await?;
-    }
-    session.wait_for_server(&find_target(&session.view, name)?, false).await
-}
-
-async fn read_settings(server: &mut Connection) -> Result<SyncSettings> {
+pub(super) async fn read_settings(server: &mut Connection) -> Result<SyncSettings> {
     let reply = server.call(&["CONFIG", "GET", "repl-diskless-sync*"]).await?;
     SyncSettings::from_settings(|name| reply.get(name)?.text())
         .ok_or_else(|| server.reject_reply("CONFIG GET"))

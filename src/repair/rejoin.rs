@@ -1,10 +1,269 @@
-//! The operation `rejoin`.
+//! The operation `rejoin`: saves the nodes that wait for a full sync, restores their keys, and ends the holds of their shard.
+
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+use std::time::Duration;
 
 use super::error::{RepairError, Result};
-use super::session::Session;
+use super::keys::batch::format_keys;
+use super::keys::file_writer::KeyWriter;
+use super::session::{NODE_WAIT, Session};
+use super::{hold, restore, save};
 use crate::cli::repair::Rejoin;
+use crate::model::address::Target;
+use crate::model::cluster_nodes::NodeId;
+use crate::model::cluster_view::{ClusterView, Member};
+use crate::model::shell_quote::quote_for_shell;
+use crate::repair_plan::decision::{Announcement, Refusal};
+use crate::repair_plan::holds::{SyncSettings, announce_change};
+use crate::repair_plan::nodes::{find_target, require_target};
+use crate::repair_plan::rejoin::{
+    describe_membership, have_requested_full_syncs, is_outdated_primary, list_endangered_nodes,
+    list_possible_holders, needs_replicas_to_write,
+};
 
-/// Saves the nodes that wait for a full sync with keys, releases the holds of the shard, and restores the missing keys.
-pub(super) async fn run(_session: &mut Session, _arguments: &Rejoin) -> Result<()> {
-    Err(RepairError::Invalid("KEYS: not built yet".to_owned()))
+/// How long a replica takes to call its primary. It tries once a second.
+const REQUEST_WAIT: Duration = Duration::from_secs(3);
+
+/// What to do if no file can be written.
+const WAY_OUT: &str = "Give a path that can be written with --file. Or run `repair save NODE - --yes > FILE`, `repair restore - SEED \
+                       --yes < FILE`, and `repair release PRIMARY --discard-keys`.";
+
+/// Saves the nodes that wait for a full sync with keys, restores the missing keys, and releases the holds of the shard.
+pub(super) async fn run(session: &mut Session, arguments: &Rejoin) -> Result<()> {
+    // Before the wait, so that a signal finds the holds to name.
+    find_holders(session, arguments).await?;
+    let node = match session.wait_for_node(&arguments.node).await {
+        Ok(id) => Some(id),
+        Err(RepairError::NoReply { .. }) => None,
+        Err(RepairError::Refused(Refusal::UnknownNode(_))) if arguments.primary.is_some() => None,
+        Err(error) => return Err(error),
+    };
+    if let Some(id) = node {
+        wait_until_settled(session, id).await?;
+    }
+    let held = find_holders(session, arguments).await?;
+    let mut nodes = BTreeSet::from_iter(node);
+    if !held.is_empty() {
+        nodes.extend(rescue(session, arguments, &held, node.is_none()).await?);
+    }
+    if node.is_none() {
+        let again = held
+            .iter()
+            .map(|(holder, _)| format!(" Before it returns, run `repair hold {}` again.", quote(holder)));
+        return Err(RepairError::Failed(format!(
+            "{} has not come back.{}",
+            arguments.node,
+            String::from_iter(again)
+        )));
+    }
+    for id in nodes {
+        prove_membership(session, id).await?;
+    }
+    Ok(())
+}
+
+/// The servers that hold back a sync for the shard, with their settings.
+async fn find_holders(session: &mut Session, arguments: &Rejoin) -> Result<Vec<(Target, SyncSettings)>> {
+    let node = session.find(&arguments.node).await.ok().and_then(|id| session.view.member(id));
+    let mut targets = node.map(|node| list_possible_holders(&session.view, node)).unwrap_or_default();
+    if let Some(primary) = &arguments.primary {
+        let target = find_target(&session.view, primary)?;
+        let is_silent = session.view.members.iter().any(|member| {
+            !member.is_up() && member.query_error().is_some() && member.replies_at() == Some(&target)
+        });
+        targets.extend((!is_silent).then_some(target));
+    }
+    let mut held = Vec::new();
+    for target in targets {
+        match async { hold::read_settings(&mut session.connect(&target).await?).await }.await {
+            Ok(settings) => {
+                session.record_hold(&target, settings.is_hold());
+                held.extend(settings.is_hold().then_some((target, settings)));
+            }
+            Err(RepairError::NoReply { .. }) => {
+                session.print(format!("{target} does not reply, so it may still have a hold."))
+            }
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(held)
+}
+
+/// Waits until a primary that has returned knows its successor. Until then it does not show that it needs a full sync.
+async fn wait_until_settled(session: &mut Session, id: NodeId) -> Result<()> {
+    let is_settled = |view: &ClusterView| {
+        view.member(id).is_some_and(|node| node.is_up() && !is_outdated_primary(view, node))
+    };
+    let (name, limit) = (name_node(session, id), session.topology_wait());
+    if is_settled(&session.view)
+        || session
+            .wait_for("the old primary to become a replica", limit, |view| is_settled(view).then_some(()))
+            .await
+            .is_some()
+    {
+        return Ok(());
+    }
+    Err(RepairError::Failed(format!(
+        "{name} and another primary still claim the same slots. Repair the network between them first."
+    )))
+}
+
+/// Asks, saves, restores and releases. Returns the saved nodes.
+async fn rescue(
+    session: &mut Session,
+    arguments: &Rejoin,
+    held: &[(Target, SyncSettings)],
+    is_away: bool,
+) -> Result<Vec<NodeId>> {
+    let holders = Vec::from_iter(held.iter().map(|(holder, _)| holder.clone()));
+    let have_requested = |view: &ClusterView| have_requested_full_syncs(view, &holders).then_some(());
+    if have_requested(&session.view).is_none() {
+        session.wait_for("the replicas to call their primary", REQUEST_WAIT, have_requested).await;
+    }
+    let first = list_endangered_nodes(&session.view, &holders).first().map(|node| node.id);
+    let mut file = first.map(|id| create_file(arguments, id)).transpose()?;
+    let announcement =
+        announce(session, arguments, held, file.as_ref().map(|(_, file)| &*file.name), is_away).await?;
+    if session.confirm(&announcement).await? {
+        session.reach_cluster().await?;
+    }
+    // Another node can return while one is saved.
+    let mut saved = Vec::new();
+    while let Some(id) = list_endangered_nodes(&session.view, &holders)
+        .iter()
+        .map(|node| node.id)
+        .find(|id| !saved.contains(id))
+    {
+        let (_, writer) = match &mut file {
+            Some(file) => file,
+            None => file.insert(create_file(arguments, id)?),
+        };
+        let target = session
+            .view
+            .member(id)
+            .map(require_target)
+            .ok_or_else(|| Refusal::UnknownNode(id.to_string()))??;
+        session.wait_for_server(&target, true).await?;
+        let keys = save::save_node(session, &target, writer).await?;
+        session.print(format!("Read {} of {target}.", format_keys(keys)));
+        saved.push(id);
+        session.reach_cluster().await?;
+    }
+    let Some((path, mut writer)) = file.filter(|_| !saved.is_empty()) else {
+        return release_all(session, &holders).await.map(|()| saved);
+    };
+    writer.finish().await?;
+    session.print(format!(
+        "Saved them to {}. Keep that file: it also has their values of the keys that both sides changed.",
+        writer.name
+    ));
+    let seed = holders.first().map(quote).unwrap_or_default();
+    let note =
+        format!("To restore the saved keys, run `repair restore {} {seed}`.", quote_for_shell(&writer.name));
+    session.set_failure_note("restore", Some(note));
+    // While the hold stays, a run that is interrupted can simply be repeated. So it is released last, if the cluster allows that.
+    if needs_replicas_to_write(&session.view, &holders) {
+        release_all(session, &holders).await?;
+        for id in &saved {
+            prove_membership(session, *id).await?;
+        }
+    }
+    match restore::restore_file(session, &path).await {
+        Ok(tally) => session.print(tally.to_string()),
+        Err(error) if error.needs_other_login() => return Err(error),
+        // The file has the keys now, and the shard needs its replicas.
+        Err(error) => return release_all(session, &holders).await.and(Err(error)),
+    }
+    session.set_failure_note("restore", None);
+    release_all(session, &holders).await.map(|()| saved)
+}
+
+fn create_file(arguments: &Rejoin, node: NodeId) -> Result<(PathBuf, KeyWriter)> {
+    let path = arguments.file.clone().unwrap_or_else(|| KeyWriter::choose_path(node));
+    KeyWriter::create(&path, WAY_OUT).map(|writer| (path, writer))
+}
+
+/// What the rescue will do. It also tests that the login may release the holds.
+async fn announce(
+    session: &Session,
+    arguments: &Rejoin,
+    held: &[(Target, SyncSettings)],
+    file: Option<&str>,
+    is_away: bool,
+) -> Result<Announcement> {
+    let mut announcement = Announcement::new(match (is_away, file) {
+        (true, _) => format!("{} does not reply. If it is gone permanently, end the hold.", arguments.node),
+        (false, Some(file)) => {
+            format!("Save the keys that a full sync would delete to {file}, restore them, and end the hold.")
+        }
+        (false, None) => "No node waits for a full sync with keys. End the hold.".to_owned(),
+    });
+    let holders = Vec::from_iter(held.iter().map(|(holder, _)| holder.clone()));
+    for node in list_endangered_nodes(&session.view, &holders) {
+        announcement = save::announce(announcement, &mut session.connect_to(node.id).await?).await?;
+    }
+    if file.is_some() {
+        announcement = restore::announce(announcement);
+    }
+    for (holder, now) in held {
+        let wanted = now.to_released(&session.view);
+        session.connect(holder).await?.check_permission(&now.to_command(wanted)).await?;
+        announcement = announce_change(announcement, holder, *now, wanted);
+    }
+    if is_away {
+        announcement = announcement
+            .caution(format!("If {} returns later, it deletes the keys that only it has.", arguments.node));
+    }
+    Ok(announcement)
+}
+
+async fn release_all(session: &mut Session, holders: &[Target]) -> Result<()> {
+    for holder in holders {
+        hold::release(session, holder).await?;
+    }
+    Ok(())
+}
+
+/// Waits until a node is a linked replica or serves its slots; longer while a full sync advances.
+async fn prove_membership(session: &mut Session, id: NodeId) -> Result<()> {
+    let measure_sync = |view: &ClusterView| {
+        let node = view.member(id);
+        let primary = node.and_then(|node| view.primary_of(node));
+        let fields = [
+            (node, "master_sync_read_bytes"),
+            (node, "loading_loaded_bytes"),
+            (primary, "current_save_keys_processed"),
+        ];
+        fields.map(|(member, field)| {
+            member.and_then(Member::info).and_then(|info| info.unsigned(field)).unwrap_or(0)
+        })
+    };
+    let (name, mut limit) = (name_node(session, id), session.topology_wait());
+    loop {
+        let before = measure_sync(&session.view);
+        if let Some(text) = session
+            .wait_for(&format!("{name} to copy its primary"), limit, |view| describe_membership(view, id))
+            .await
+        {
+            session.print(text);
+            return Ok(());
+        }
+        let after = measure_sync(&session.view);
+        if before.iter().zip(after).all(|(before, after)| after <= *before) {
+            let text = format!(
+                "{name} is neither a replica with a link nor a primary that serves slots. Run `check` for the reason."
+            );
+            return Err(RepairError::Failed(text));
+        }
+        limit = NODE_WAIT;
+    }
+}
+
+fn name_node(session: &Session, id: NodeId) -> String {
+    session.view.member(id).map_or_else(|| id.to_string(), Member::to_string)
+}
+
+fn quote(target: &Target) -> String {
+    quote_for_shell(&target.to_string()).into_owned()
 }

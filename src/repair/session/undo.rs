@@ -50,6 +50,31 @@ impl Session {
         self.leftovers.commands.push((target.clone(), words.iter().map(|word| (*word).to_owned()).collect()));
     }
 
+    /// The number of commands that [`Self::undo`] would send.
+    pub(in crate::repair) fn count_undo(&self) -> usize {
+        self.leftovers.commands.len()
+    }
+
+    /// Undoes the changes after the first `earlier` ones. All of them must have been made on this server.
+    pub(in crate::repair) async fn undo_since(
+        &mut self,
+        earlier: usize,
+        server: &mut Connection,
+    ) -> Result<()> {
+        server
+            .call_all(
+                &self.leftovers.commands.iter().skip(earlier).rev().map(|(_, words)| words).collect_vec(),
+            )
+            .await?;
+        self.forget_undo_since(earlier);
+        Ok(())
+    }
+
+    /// Drops the commands after the first `earlier` ones, because there is nothing to undo.
+    pub(in crate::repair) fn forget_undo_since(&mut self, earlier: usize) {
+        self.leftovers.commands.truncate(earlier);
+    }
+
     /// Undoes the temporary changes, newest first. Those that fail are kept.
     pub(in crate::repair) async fn undo(&mut self) -> Result<()> {
         let mut result = Ok(());

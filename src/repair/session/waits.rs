@@ -16,7 +16,7 @@ use crate::repair::connection::Connection;
 use crate::repair::error::{RepairError, Result};
 use crate::repair::terminal::Progress;
 use crate::repair_plan::decision::Refusal;
-use crate::repair_plan::nodes::parse_target;
+use crate::repair_plan::nodes::{find_target, parse_target};
 
 /// How long a server that was just started may take to reply, or to load more of its data.
 pub(in crate::repair) const NODE_WAIT: Duration = Duration::from_secs(15);
@@ -105,6 +105,18 @@ impl Session {
         }
     }
 
+    /// As [`Self::wait_for_server`], for an address or the name of a member.
+    pub(in crate::repair) async fn wait_for_named_server(
+        &mut self,
+        name: &str,
+        needs_data: bool,
+    ) -> Result<Connection> {
+        if parse_target(name).is_none() && !self.view.has_reply() {
+            self.reach_cluster().await?;
+        }
+        self.wait_for_server(&find_target(&self.view, name)?, needs_data).await
+    }
+
     /// Connects to a server that may just have been started, whether or not it is a member. With `needs_data` it also waits until the
     /// server has loaded its data.
     pub(in crate::repair) async fn wait_for_server(
@@ -112,10 +124,20 @@ impl Session {
         target: &Target,
         needs_data: bool,
     ) -> Result<Connection> {
+        self.wait_for_connection(target, needs_data, async |session| session.connect(target).await).await
+    }
+
+    /// The same with another way to connect.
+    pub(in crate::repair) async fn wait_for_connection(
+        &self,
+        target: &Target,
+        needs_data: bool,
+        connect: impl AsyncFn(&Self) -> Result<Connection>,
+    ) -> Result<Connection> {
         let mut wait = LoadingWait::new(self);
         loop {
             let attempt = async {
-                let mut server = self.connect(target).await?;
+                let mut server = connect(self).await?;
                 Ok((server.read_info().await?, server))
             };
             let (info, error) = match attempt.await {

@@ -1,0 +1,174 @@
+//! The operation `cut-aof`: cuts a flush command, and all after it, off the copy of an AOF.
+
+use std::fs::{self, File};
+use std::io::{self, Read, Seek, SeekFrom};
+use std::os::unix::fs::{FileExt, MetadataExt, OpenOptionsExt};
+use std::path::{Path, PathBuf};
+
+use super::error::{RepairError, Result};
+use super::keys::resp_reader::{ReadError, RespReader};
+use super::terminal::{Progress, Terminal};
+use crate::cli::repair::CutAof;
+use crate::model::formats::format_bytes;
+use crate::model::plural::format_count;
+use crate::repair_plan::decision::Announcement;
+
+/// The line that stands where a file was cut, so that a second run cuts no more. Servers skip such annotations.
+const MARK: &[u8] = b"#cut by redis-cluster-exporter\r\n";
+
+/// What a file of commands contains.
+#[derive(Default)]
+struct Contents {
+    /// Where each flush command begins, or the transaction that has it.
+    flushes: Vec<u64>,
+    has_mark: bool,
+    size: u64,
+}
+
+pub(super) async fn run(terminal: Terminal, arguments: &CutAof) -> Result<()> {
+    let name = arguments.file.display();
+    let paths = list_files(&arguments.file)
+        .map_err(|error| RepairError::Invalid(format!("Cannot read {name}: {error}")))?;
+    let (mut flushes, mut sizes) = (Vec::new(), Vec::new());
+    for (index, path) in paths.iter().enumerate() {
+        let contents = read_contents(path, terminal).await;
+        let contents =
+            contents.map_err(|error| RepairError::Invalid(format!("{} {error}.", path.display())))?;
+        if contents.has_mark {
+            terminal.print(&format!("{name} was cut already. To cut at another place, make a new copy."));
+            return Ok(());
+        }
+        flushes.extend(contents.flushes.into_iter().map(|offset| (index, offset)));
+        sizes.push(contents.size);
+    }
+    let Some(&(first, offset)) = flushes.iter().rev().nth(arguments.flushes as usize - 1) else {
+        return Err(RepairError::refuse(format!(
+            "{name} has {}, not {}. If the server has rewritten its AOF since the flush, this file lacks the keys.",
+            format_count(flushes.len(), "flush command"),
+            arguments.flushes
+        )));
+    };
+    check_is_copy(&paths, &sizes)?;
+    let bytes = format_bytes(sizes[first..].iter().sum::<u64>() - offset);
+    let announcement = Announcement::new(format!(
+        "Cut the last {bytes} off {name}, from byte {offset} of {}.",
+        paths[first].display()
+    ))
+    .caution("Do this only to a copy. The writes after the flush are cut off, too.");
+    terminal.print(&announcement.to_string());
+    terminal.ask("Go on?").await?;
+    check_is_copy(&paths, &sizes)?;
+    for (index, path) in paths.iter().enumerate().skip(first) {
+        let result = cut_file(path, if index == first { offset } else { 0 });
+        result.map_err(|error| {
+            RepairError::Failed(format!("Cannot cut {}: {error}. Make a new copy.", path.display()))
+        })?;
+    }
+    terminal.print("Cut. The removed part is in a file that ends in .cut-off. Now start a standalone server with the copy and `appendonly yes`.");
+    Ok(())
+}
+
+/// The files of commands in their order: the file itself, or those of a manifest. A directory may also be the data directory.
+fn list_files(path: &Path) -> io::Result<Vec<PathBuf>> {
+    let is_manifest = |path: &Path| path.extension().is_some_and(|ending| ending == "manifest");
+    let manifest = if path.is_dir() {
+        let directory =
+            Some(path.join("appendonlydir")).filter(|inner| inner.is_dir()).unwrap_or(path.to_owned());
+        let mut found = Vec::from_iter(
+            fs::read_dir(directory)?.flatten().map(|entry| entry.path()).filter(|it| is_manifest(it)),
+        );
+        found
+            .pop()
+            .filter(|_| found.is_empty())
+            .ok_or_else(|| io::Error::other("wanted a directory with one manifest"))?
+    } else if is_manifest(path) {
+        path.to_owned()
+    } else {
+        return Ok(vec![path.to_owned()]);
+    };
+    let mut files = Vec::new();
+    for line in fs::read_to_string(&manifest)?.lines() {
+        let Some((name, rest)) = line.strip_prefix("file ").and_then(|rest| rest.rsplit_once(" seq ")) else {
+            continue;
+        };
+        let file = manifest.with_file_name(Path::new(name.trim_matches('"')).file_name().unwrap_or_default());
+        if rest.contains("type i") || (rest.contains("type b") && !is_rdb(&file)?) {
+            files.push(file);
+        }
+    }
+    Ok(files)
+}
+
+fn is_rdb(path: &Path) -> io::Result<bool> {
+    let mut start = Vec::new();
+    File::open(path)?.take(5).read_to_end(&mut start)?;
+    Ok(start == b"REDIS" || start == b"VALKE")
+}
+
+async fn read_contents(path: &Path, terminal: Terminal) -> std::result::Result<Contents, ReadError> {
+    if is_rdb(path)? {
+        return Err(io::Error::other(
+            "it is in the RDB format. Give the directory of the AOF, or its last .incr.aof file",
+        )
+        .into());
+    }
+    let (mut input, mut progress) = (RespReader::new(File::open(path)?), Progress::new(terminal));
+    let (mut contents, mut transaction) = (Contents::default(), None);
+    loop {
+        while let Some(line) = input.read_annotation().await? {
+            contents.has_mark |= line == MARK;
+        }
+        let start = input.offset;
+        let words = match input.read_command().await {
+            Ok(Some(words)) => words,
+            // The copy of a file that a server writes can end within a command.
+            Ok(None) | Err(ReadError::CutOff) => return Ok(Contents { size: input.offset, ..contents }),
+            Err(error) => return Err(error),
+        };
+        match &*words.first().map(|name| name.to_ascii_uppercase()).unwrap_or_default() {
+            b"MULTI" => transaction = Some(start),
+            b"EXEC" => transaction = None,
+            b"FLUSHALL" | b"FLUSHDB" => contents.flushes.push(transaction.unwrap_or(start)),
+            _ => {}
+        }
+        progress.report(|| format!("Read {} of {}.", format_bytes(start), path.display()));
+    }
+}
+
+/// Refuses files that have grown since they were read, or that a visible process has open for writing, as a server has its AOF.
+fn check_is_copy(paths: &[PathBuf], sizes: &[u64]) -> Result<()> {
+    for (path, size) in paths.iter().zip(sizes) {
+        let metadata = path
+            .metadata()
+            .map_err(|error| RepairError::Invalid(format!("Cannot read {}: {error}", path.display())))?;
+        let is_same = |link: &Path| {
+            link.metadata().is_ok_and(|other| (other.dev(), other.ino()) == (metadata.dev(), metadata.ino()))
+        };
+        // The mode of the link shows how the file was opened.
+        let is_written = |link: &Path| link.symlink_metadata().is_ok_and(|link| link.mode() & 0o200 != 0);
+        let processes = fs::read_dir("/proc").into_iter().flatten().flatten();
+        let mut links = processes
+            .flat_map(|process| fs::read_dir(process.path().join("fd")).into_iter().flatten().flatten());
+        if metadata.len() != *size || links.any(|link| is_written(&link.path()) && is_same(&link.path())) {
+            return Err(RepairError::refuse(format!(
+                "A running server writes {}. Copy its directory, and cut the copy.",
+                path.display()
+            )));
+        }
+    }
+    Ok(())
+}
+
+/// Moves the end of a file into a new file next to it, and leaves the mark in its place.
+fn cut_file(path: &Path, offset: u64) -> io::Result<()> {
+    let mut file = File::options().read(true).write(true).open(path)?;
+    let mut name = path.as_os_str().to_owned();
+    name.push(".cut-off");
+    let mut rest = File::options().write(true).create(true).truncate(true).mode(0o600).open(name)?;
+    file.seek(SeekFrom::Start(offset))?;
+    io::copy(&mut file, &mut rest)?;
+    rest.sync_all()?;
+    file.write_all_at(MARK, offset)?;
+    file.set_len(offset + MARK.len() as u64)?;
+    file.sync_all()
+}

@@ -1,0 +1,82 @@
+//! Keys in transit, and the lines that frame them in a file.
+
+use std::borrow::Cow;
+use std::io::Write;
+
+use crate::model::formats::format_with_commas;
+use crate::model::plural::choose_form;
+use crate::repair::connection::pack_command;
+
+/// The text of the first command of a file, before the version of its format.
+pub(super) const FILE_HEAD: &str = "redis-cluster-exporter keys ";
+
+/// The version of the format. A reader refuses any other.
+pub(super) const FILE_VERSION: &str = "1";
+
+/// A value of so many bytes is sent from where it is, and not copied into a buffer.
+const LARGE_VALUE: usize = 64 << 10;
+
+/// One key with its value.
+pub(in crate::repair) struct SavedKey {
+    pub(in crate::repair) name: Vec<u8>,
+    /// Milliseconds since the Unix epoch; 0 if the key does not expire.
+    pub(super) expires_at: u64,
+    /// The reply to DUMP.
+    pub(super) value: Vec<u8>,
+}
+
+/// Keys of one database that move together.
+#[derive(Default)]
+pub(in crate::repair) struct Batch {
+    pub(in crate::repair) database: u32,
+    pub(in crate::repair) keys: Vec<SavedKey>,
+    /// The source code of function libraries.
+    pub(in crate::repair) libraries: Vec<Vec<u8>>,
+}
+
+impl Batch {
+    /// The size of names and values.
+    pub(in crate::repair) fn count_bytes(&self) -> u64 {
+        self.keys.iter().map(|key| (key.name.len() + key.value.len()) as u64).sum()
+    }
+}
+
+/// The text of the last command of a file. The checksum is the CRC-32 of all bytes before that command.
+pub(super) fn format_file_end(keys: u64, checksum: u32) -> String {
+    format!("end keys={keys} crc32={checksum:08x}")
+}
+
+/// Packs a command RESTORE for each key, after ASKING if its flag is set. The parts must be written in their order.
+pub(super) fn pack_restores<'a>(keys: impl Iterator<Item = (&'a SavedKey, bool)>) -> Vec<Cow<'a, [u8]>> {
+    let (mut parts, mut bytes) = (Vec::new(), Vec::new());
+    for (key, needs_asking) in keys {
+        if needs_asking {
+            pack_command(&mut bytes, &["ASKING"]);
+        }
+        let digits = key.expires_at.checked_ilog10().unwrap_or(0) + 1;
+        // Writing to memory cannot fail.
+        write!(bytes, "*5\r\n$7\r\nRESTORE\r\n${}\r\n", key.name.len()).unwrap_or_default();
+        bytes.extend_from_slice(&key.name);
+        write!(bytes, "\r\n${digits}\r\n{}\r\n${}\r\n", key.expires_at, key.value.len()).unwrap_or_default();
+        match key.value.len() {
+            LARGE_VALUE.. => {
+                parts.extend([Cow::Owned(std::mem::take(&mut bytes)), Cow::Borrowed(&key.value[..])])
+            }
+            _ => bytes.extend_from_slice(&key.value),
+        }
+        bytes.extend_from_slice(b"\r\n$6\r\nABSTTL\r\n");
+    }
+    parts.push(Cow::Owned(bytes));
+    parts
+}
+
+/// Writes `1 key`, `16,212 keys`.
+pub(in crate::repair) fn format_keys(count: u64) -> String {
+    format!("{} {}", format_with_commas(count), choose_form(count, "key", "keys"))
+}
+
+/// The beginning of the name of a key, in quotes and without special bytes.
+pub(in crate::repair) fn quote_key(name: &[u8]) -> String {
+    let (shown, rest) = name.split_at(name.len().min(80));
+    format!("\"{}{}\"", shown.escape_ascii(), if rest.is_empty() { "" } else { "…" })
+}

@@ -1,0 +1,105 @@
+//! Reads a file of `save`, and verifies it.
+
+use std::fs::File;
+use std::mem::take;
+use std::path::Path;
+
+use super::batch::{Batch, FILE_HEAD, FILE_VERSION, SavedKey, format_file_end};
+use super::resp_reader::{ReadError, RespReader};
+use crate::model::info::parse_digits;
+use crate::repair::error::{RepairError, Result};
+use crate::repair::terminal::{Progress, Terminal};
+use crate::repair_plan::key_access::BATCH_BYTES;
+
+/// The most keys in one batch.
+const BATCH_KEYS: usize = 4096;
+
+/// Reads the keys of a file in batches. The file is only known to be whole when the last batch was read.
+pub(in crate::repair) struct KeyReader {
+    input: RespReader,
+    /// The file in messages.
+    name: String,
+    database: u32,
+    keys: u64,
+    has_ended: bool,
+}
+
+impl KeyReader {
+    pub(in crate::repair) async fn open(path: &Path) -> Result<Self> {
+        let name = path.display().to_string();
+        let file =
+            File::open(path).map_err(|error| RepairError::Invalid(format!("Cannot read {name}: {error}")))?;
+        Self::from_file(file, name).await
+    }
+
+    /// Reads the first command, which has the version.
+    pub(in crate::repair) async fn from_file(file: File, name: String) -> Result<Self> {
+        let mut this = Self { input: RespReader::new(file), name, database: 0, keys: 0, has_ended: false };
+        let first = match this.input.read_command().await {
+            Ok(None) => return Err(this.reject(&ReadError::CutOff)),
+            Ok(Some(words)) => words,
+            Err(ReadError::Damaged) => Vec::new(),
+            Err(error) => return Err(this.reject(&error)),
+        };
+        let problem = match first.get(1).and_then(|text| text.strip_prefix(FILE_HEAD.as_bytes())) {
+            Some(version) if version == FILE_VERSION.as_bytes() => return Ok(this),
+            Some(_) => "has the format of a newer version of this program.",
+            None => {
+                "is no file of `repair save`. Load an RDB file or an AOF into a standalone server, and restore from its address."
+            }
+        };
+        Err(RepairError::Invalid(format!("{} {problem}", this.name)))
+    }
+
+    /// The next keys; `None` after the end of the file was verified.
+    pub(in crate::repair) async fn read_batch(&mut self) -> Result<Option<Batch>> {
+        if self.has_ended {
+            return Ok(None);
+        }
+        self.fill_batch().await.map(Some).map_err(|error| self.reject(&error))
+    }
+
+    /// Reads all the rest, and returns the number of keys in the file.
+    pub(in crate::repair) async fn verify(mut self, terminal: Terminal) -> Result<u64> {
+        let mut progress = Progress::new(terminal);
+        while self.read_batch().await?.is_some() {
+            progress.report(|| format!("Verifying {}.", self.name));
+        }
+        Ok(self.keys)
+    }
+
+    async fn fill_batch(&mut self) -> std::result::Result<Batch, ReadError> {
+        let (mut batch, start) = (Batch { database: self.database, ..Batch::default() }, self.input.offset);
+        while batch.keys.len() < BATCH_KEYS && self.input.offset - start < BATCH_BYTES {
+            let checksum = self.input.checksum.sum();
+            match &mut self.input.read_command().await?.ok_or(ReadError::CutOff)?[..] {
+                [command, name, expires_at, value, _] if command == b"RESTORE" => {
+                    let expires_at = parse_digits(expires_at).ok_or(ReadError::Damaged)?;
+                    batch.keys.push(SavedKey { name: take(name), expires_at, value: take(value) });
+                    self.keys += 1;
+                }
+                [command, _, code] if command == b"FUNCTION" => batch.libraries.push(take(code)),
+                [command, number] if command == b"SELECT" => {
+                    self.database =
+                        parse_digits(number).and_then(|it| it.try_into().ok()).ok_or(ReadError::Damaged)?;
+                    break;
+                }
+                [command, text]
+                    if command == b"ECHO" && *text == format_file_end(self.keys, checksum).as_bytes() =>
+                {
+                    self.has_ended = true;
+                    return self.input.read_command().await?.map_or(Ok(batch), |_| Err(ReadError::Damaged));
+                }
+                _ => return Err(ReadError::Damaged),
+            }
+        }
+        Ok(batch)
+    }
+
+    fn reject(&self, error: &ReadError) -> RepairError {
+        RepairError::Invalid(format!(
+            "{} {error}, after {} bytes. Copy or save it again.",
+            self.name, self.input.offset
+        ))
+    }
+}

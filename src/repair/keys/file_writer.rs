@@ -1,0 +1,140 @@
+//! Writes a file of `save`.
+
+use std::io::{self, ErrorKind, IsTerminal};
+use std::os::fd::AsFd;
+use std::os::unix::fs::OpenOptionsExt;
+use std::path::{Path, PathBuf};
+
+use flate2::Crc;
+use tokio::fs::File;
+use tokio::io::AsyncWriteExt;
+
+use super::batch::{Batch, FILE_HEAD, FILE_VERSION, format_file_end, format_keys, pack_restores};
+use crate::model::cluster_nodes::NodeId;
+use crate::repair::connection::pack_command;
+use crate::repair::error::{RepairError, Result};
+use crate::run::output::print_error;
+use crate::system_clock::wall_time;
+
+/// Writes keys into a new file. If it is dropped before [`Self::finish`], the file does not keep its name.
+pub(in crate::repair) struct KeyWriter {
+    output: File,
+    /// The file, until it is finished; `None` for standard output.
+    unfinished: Option<PathBuf>,
+    /// The file in messages.
+    pub(in crate::repair) name: String,
+    /// Commands that are written with the next keys.
+    pending: Vec<u8>,
+    database: u32,
+    checksum: Crc,
+    pub(in crate::repair) keys: u64,
+}
+
+impl KeyWriter {
+    /// A name in the current directory that no other run uses, for the keys of a node.
+    pub(in crate::repair) fn choose_path(node: NodeId) -> PathBuf {
+        PathBuf::from(format!("keys-{:.8}-{}.resp", node.to_string(), wall_time().0 / 1000))
+    }
+
+    /// Creates a file that only its owner can read. `way_out` says what to do if no file can be written here.
+    pub(in crate::repair) fn create(path: &Path, way_out: &str) -> Result<Self> {
+        let name = path.display().to_string();
+        match std::fs::File::options().write(true).create_new(true).mode(0o600).open(path) {
+            Ok(file) => Ok(Self::new(file, Some(path.to_owned()), name)),
+            Err(error) if error.kind() == ErrorKind::AlreadyExists => {
+                Err(RepairError::refuse(format!("{name} exists already. Choose another name.")))
+            }
+            Err(error) => Err(RepairError::refuse(format!("Cannot create {name}: {error}.\n{way_out}"))),
+        }
+    }
+
+    /// Writes to standard output.
+    pub(in crate::repair) fn for_standard_output() -> Result<Self> {
+        if io::stdout().is_terminal() {
+            let text = "A terminal would damage the keys. Redirect the output into a file, and use kubectl exec without -t.";
+            return Err(RepairError::Invalid(text.to_owned()));
+        }
+        let output = io::stdout().as_fd().try_clone_to_owned();
+        let output = output
+            .map_err(|error| RepairError::Failed(format!("Cannot write to standard output: {error}")))?;
+        Ok(Self::new(output.into(), None, "standard output".to_owned()))
+    }
+
+    fn new(file: std::fs::File, unfinished: Option<PathBuf>, name: String) -> Self {
+        let mut pending = Vec::new();
+        pack_command(&mut pending, &["ECHO", &format!("{FILE_HEAD}{FILE_VERSION}")]);
+        Self {
+            output: File::from_std(file),
+            unfinished,
+            name,
+            pending,
+            database: 0,
+            checksum: Crc::new(),
+            keys: 0,
+        }
+    }
+
+    pub(in crate::repair) async fn write_batch(&mut self, batch: &Batch) -> Result<()> {
+        for code in &batch.libraries {
+            pack_command(&mut self.pending, &[&b"FUNCTION"[..], b"LOAD", code]);
+        }
+        if std::mem::replace(&mut self.database, batch.database) != batch.database {
+            pack_command(&mut self.pending, &["SELECT", &batch.database.to_string()]);
+        }
+        self.write_pending().await?;
+        for part in pack_restores(batch.keys.iter().map(|key| (key, false))) {
+            self.write(&part).await?;
+        }
+        self.keys += batch.keys.len() as u64;
+        Ok(())
+    }
+
+    /// Writes the last command, and waits until a file is on the disk.
+    pub(in crate::repair) async fn finish(&mut self) -> Result<()> {
+        self.write_pending().await?;
+        pack_command(&mut self.pending, &["ECHO", &format_file_end(self.keys, self.checksum.sum())]);
+        self.write_pending().await?;
+        self.output.flush().await.map_err(|error| self.fail(&error))?;
+        if let Some(path) = &self.unfinished {
+            self.output.sync_all().await.map_err(|error| self.fail(&error))?;
+            // So that the name survives a crash, too. Not all file systems can do that.
+            let directory =
+                std::path::absolute(path).and_then(|path| std::fs::File::open(path.with_file_name(".")));
+            directory.and_then(|directory| directory.sync_all()).unwrap_or_default();
+        }
+        self.unfinished = None;
+        Ok(())
+    }
+
+    async fn write_pending(&mut self) -> Result<()> {
+        let pending = std::mem::take(&mut self.pending);
+        if pending.is_empty() { Ok(()) } else { self.write(&pending).await }
+    }
+
+    async fn write(&mut self, bytes: &[u8]) -> Result<()> {
+        self.checksum.update(bytes);
+        self.output.write_all(bytes).await.map_err(|error| self.fail(&error))
+    }
+
+    fn fail(&self, error: &io::Error) -> RepairError {
+        RepairError::Failed(format!("Cannot write to {}: {error}", self.name))
+    }
+}
+
+impl Drop for KeyWriter {
+    /// An unfinished file with keys is kept under another name: the node may have lost these keys by now.
+    fn drop(&mut self) {
+        let Some(path) = &self.unfinished else { return };
+        let mut kept = path.clone().into_os_string();
+        kept.push(format!(".incomplete-{}", wall_time().0 / 1000));
+        if self.keys == 0 {
+            std::fs::remove_file(path).unwrap_or_default();
+        } else if std::fs::rename(path, &kept).is_ok() {
+            print_error(&format!(
+                "The save is incomplete. {} has its first {}.",
+                kept.display(),
+                format_keys(self.keys)
+            ));
+        }
+    }
+}

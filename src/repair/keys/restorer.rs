@@ -1,0 +1,189 @@
+//! Restores batches of keys, each key to the primary that has its slot, and counts the outcomes.
+
+mod tally;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Instant;
+
+use futures_util::future::join_all;
+use itertools::Itertools;
+use tokio::sync::Mutex;
+
+use super::batch::{Batch, SavedKey};
+use super::owner::{Outcome, Owner};
+use crate::model::address::Target;
+use crate::model::reply::Reply;
+use crate::repair::error::{RepairError, Result};
+use crate::repair::session::{PAUSE, Session};
+use crate::repair::terminal::Progress;
+use crate::repair_plan::routes::{Route, Routes, compute_slot};
+pub(in crate::repair) use tally::Tally;
+
+/// The default of `proto-max-bulk-len`.
+const LONGEST_VALUE: u64 = 512 << 20;
+
+/// Restores keys to a cluster. It follows failovers and migrations.
+pub(in crate::repair) struct Restorer {
+    routes: Routes,
+    owners: BTreeMap<Target, Owner>,
+    /// By database and open slot: the keys that its owner still had. EXISTS would reply ASK for all others.
+    unmoved: BTreeMap<(u32, u16), BTreeSet<Vec<u8>>>,
+    /// Whether the person has accepted evictions.
+    may_evict: Mutex<bool>,
+    progress: Progress,
+    pub(in crate::repair) tally: Tally,
+}
+
+impl Restorer {
+    /// Begins with the routes of the newest poll.
+    pub(in crate::repair) fn new(session: &Session) -> Self {
+        let (owners, unmoved, may_evict, tally) = Default::default();
+        Self {
+            routes: Routes::from_view(&session.view),
+            owners,
+            unmoved,
+            may_evict,
+            progress: Progress::new(session.terminal),
+            tally,
+        }
+    }
+
+    /// Restores the keys and libraries that the cluster lacks. It waits for slots that are not served.
+    pub(in crate::repair) async fn restore(&mut self, session: &mut Session, batch: &Batch) -> Result<()> {
+        // SCAN can list a key twice.
+        let mut keys =
+            batch.keys.iter().sorted_by_key(|key| &key.name).dedup_by(|a, b| a.name == b.name).collect_vec();
+        let end = Instant::now() + session.topology_wait();
+        loop {
+            let outcomes = self.try_keys(session, batch.database, &keys).await;
+            let counted = self.tally.add(&mut keys, outcomes);
+            session.has_changed |= self.tally.restored > 0;
+            session.set_failure_note("tally", Some(format!("So far: {}", self.tally)));
+            let Some(obstacle) = counted? else { break };
+            if Instant::now() >= end {
+                return Err(RepairError::Failed(format!("Keys cannot be restored now: {obstacle}.")));
+            }
+            self.progress.report(|| format!("Waiting: {obstacle}."));
+            tokio::time::sleep(PAUSE).await;
+            self.routes = Routes::from_view(&*session.look().await);
+            (self.owners, self.unmoved) = Default::default();
+        }
+        for code in &batch.libraries {
+            self.restore_library(session, code).await?;
+        }
+        self.progress.report(|| format!("So far: {}", self.tally));
+        Ok(())
+    }
+
+    /// Fails if a server has rejected keys.
+    pub(in crate::repair) fn finish(self, session: &mut Session) -> Result<Tally> {
+        self.tally.check()?;
+        session.set_failure_note("tally", None);
+        Ok(self.tally)
+    }
+
+    /// Sends the keys to all their primaries at the same time, and returns the result for each group of keys, by their indices.
+    async fn try_keys(
+        &mut self,
+        session: &Session,
+        database: u32,
+        keys: &[&SavedKey],
+    ) -> Vec<(Vec<usize>, Result<Vec<Outcome>>)> {
+        let mut results = Vec::new();
+        let slots = keys.iter().map(|key| compute_slot(&key.name)).collect_vec();
+        let open = slots.iter().filter(|slot| matches!(self.routes.find(**slot), Route::Moving { .. }));
+        for slot in BTreeSet::from_iter(open) {
+            if let Err(error) = self.list_unmoved_keys(session, database, *slot).await {
+                return vec![((0..keys.len()).collect(), Err(error))];
+            }
+        }
+        let mut shares: BTreeMap<&Target, (Vec<usize>, Vec<_>)> = BTreeMap::new();
+        for (index, (key, slot)) in keys.iter().zip(slots).enumerate() {
+            let is_unmoved =
+                || self.unmoved.get(&(database, slot)).is_some_and(|names| names.contains(&key.name));
+            let destination = match self.routes.find(slot) {
+                Route::Owner(owner) => Ok((owner, false)),
+                Route::Moving { .. } if is_unmoved() => Err(Outcome::Existing),
+                Route::Moving { target, .. } => Ok((target, true)),
+                Route::Blocked(reason) => Err(Outcome::Postponed(reason.clone())),
+            };
+            match destination {
+                Ok((target, needs_asking)) => {
+                    let (indices, share) = shares.entry(target).or_default();
+                    indices.push(index);
+                    share.push((*key, needs_asking));
+                }
+                Err(outcome) => results.push((vec![index], Ok(vec![outcome]))),
+            }
+        }
+        let may_evict = &self.may_evict;
+        let transfers = shares.into_iter().map(|(target, (indices, share))| {
+            let known = self.owners.remove(target);
+            async move {
+                let mut owner = match connect(session, target, known).await {
+                    Ok(owner) => owner,
+                    Err(error) => return (None, (indices, Err(error))),
+                };
+                let outcomes = owner.restore(database, &share, session.terminal, may_evict).await;
+                (Some(owner), (indices, outcomes))
+            }
+        });
+        for (owner, result) in join_all(transfers).await {
+            self.owners.extend(owner.map(|owner| (owner.server.target.clone(), owner)));
+            results.push(result);
+        }
+        results
+    }
+
+    async fn list_unmoved_keys(&mut self, session: &Session, database: u32, slot: u16) -> Result<()> {
+        let Route::Moving { owner: target, .. } = self.routes.find(slot) else { return Ok(()) };
+        if self.unmoved.contains_key(&(database, slot)) {
+            return Ok(());
+        }
+        let mut owner = connect(session, target, self.owners.remove(target)).await?;
+        owner.server.select(database).await?;
+        let count = owner.server.call_for_count(&["CLUSTER", "COUNTKEYSINSLOT", &slot.to_string()]).await?;
+        let reply = owner
+            .server
+            .call(&["CLUSTER", "GETKEYSINSLOT", &slot.to_string(), &count.max(1).to_string()])
+            .await?;
+        let names = reply.array().unwrap_or_default().iter().filter_map(Reply::bytes).map(<[u8]>::to_vec);
+        self.unmoved.insert((database, slot), names.collect());
+        self.owners.insert(target.clone(), owner);
+        Ok(())
+    }
+
+    /// Loads a library on each primary that replies and has none of its name.
+    async fn restore_library(&mut self, session: &mut Session, code: &[u8]) -> Result<()> {
+        let first_line =
+            String::from_utf8_lossy(code.split(|byte| *byte == b'\n').next().unwrap_or_default());
+        let name =
+            first_line.split_whitespace().find_map(|word| word.strip_prefix("name=")).unwrap_or_default();
+        let mut is_loaded = false;
+        for id in session.view.owners().filter(|owner| owner.is_up()).map(|owner| owner.id).collect_vec() {
+            let mut server = session.connect_to(id).await?;
+            if server.call(&["FUNCTION", "LIST", "LIBRARYNAME", name]).await? != Reply::Array(Vec::new()) {
+                continue;
+            }
+            match server.call(&[&b"FUNCTION"[..], b"LOAD", code]).await {
+                Ok(_) => (is_loaded, session.has_changed) = (true, true),
+                Err(RepairError::ErrorReply { node, text, .. }) => {
+                    self.tally.reject(format!("the library {name}: {node}: {text}"))
+                }
+                Err(error) => return Err(error),
+            }
+        }
+        self.tally.libraries += u64::from(is_loaded);
+        Ok(())
+    }
+}
+
+async fn connect(session: &Session, target: &Target, known: Option<Owner>) -> Result<Owner> {
+    if let Some(owner) = known {
+        return Ok(owner);
+    }
+    let snapshot = session.view.snapshots().find(|snapshot| snapshot.target == *target);
+    let longest_value =
+        snapshot.and_then(|node| node.unsigned_setting("proto-max-bulk-len")).unwrap_or(LONGEST_VALUE);
+    Ok(Owner { server: session.connect(target).await?, longest_value, may_have_limit: true })
+}

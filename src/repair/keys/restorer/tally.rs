@@ -1,0 +1,94 @@
+//! Counts what has become of the keys of a restore.
+
+use std::fmt;
+
+use crate::model::formats::format_with_commas;
+use crate::model::plural::format_count_with;
+use crate::repair::error::{RepairError, Result};
+use crate::repair::keys::batch::{SavedKey, format_keys, quote_key};
+use crate::repair::keys::owner::Outcome;
+
+/// The outcomes so far.
+#[derive(Default)]
+pub(in crate::repair) struct Tally {
+    pub(in crate::repair) restored: u64,
+    pub(in crate::repair) existing: u64,
+    expired: u64,
+    pub(super) libraries: u64,
+    rejected: u64,
+    first_rejection: Option<String>,
+}
+
+impl Tally {
+    /// Counts the results for groups of keys, and leaves in `keys` those to try again. Returns why these were postponed.
+    pub(super) fn add(
+        &mut self,
+        keys: &mut Vec<&SavedKey>,
+        results: Vec<(Vec<usize>, Result<Vec<Outcome>>)>,
+    ) -> Result<Option<String>> {
+        let (mut postponed, mut obstacle, mut failure) = (Vec::new(), None, None);
+        for (indices, result) in results {
+            let outcomes = match result {
+                Ok(outcomes) => outcomes,
+                Err(RepairError::NoReply { node, reason }) => {
+                    vec![Outcome::Postponed(format!("{node} does not reply: {reason}")); indices.len()]
+                }
+                Err(error) => {
+                    failure = Some(error);
+                    continue;
+                }
+            };
+            for (index, outcome) in indices.into_iter().zip(outcomes) {
+                match outcome {
+                    Outcome::Restored => self.restored += 1,
+                    Outcome::Existing => self.existing += 1,
+                    Outcome::Expired => self.expired += 1,
+                    Outcome::Rejected(reason) => {
+                        self.reject(format!("the key {}: {reason}", quote_key(&keys[index].name)))
+                    }
+                    Outcome::Failed(reason) => failure = Some(RepairError::Failed(reason)),
+                    Outcome::Postponed(reason) => {
+                        postponed.push(keys[index]);
+                        obstacle = Some(reason);
+                    }
+                }
+            }
+        }
+        *keys = postponed;
+        failure.map_or(Ok(obstacle), Err)
+    }
+
+    pub(super) fn reject(&mut self, description: String) {
+        self.rejected += 1;
+        self.first_rejection.get_or_insert(description);
+    }
+
+    /// Fails if anything was rejected.
+    pub(in crate::repair) fn check(&self) -> Result<()> {
+        let Some(first) = &self.first_rejection else { return Ok(()) };
+        Err(RepairError::Failed(format!(
+            "{} not restored, such as {first}.",
+            format_count_with(self.rejected, "item was", "items were")
+        )))
+    }
+}
+
+impl fmt::Display for Tally {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} restored", format_keys(self.restored))?;
+        if self.existing > 0 {
+            write!(f, ", {} in the cluster already and left unchanged", format_with_commas(self.existing))?;
+        }
+        if self.expired > 0 {
+            write!(f, ", {} expired", format_with_commas(self.expired))?;
+        }
+        if self.libraries > 0 {
+            write!(
+                f,
+                ", {} loaded",
+                format_count_with(self.libraries, "function library", "function libraries")
+            )?;
+        }
+        f.write_str(".")
+    }
+}

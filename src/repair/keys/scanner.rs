@@ -1,0 +1,195 @@
+//! Reads the keys of a server with SCAN and DUMP, with a limit on the bytes in flight.
+
+use std::collections::VecDeque;
+
+use super::batch::{Batch, SavedKey, quote_key};
+use crate::model::errors::QueryError;
+use crate::model::formats::format_bytes;
+use crate::model::info::Info;
+use crate::model::reply::Reply;
+use crate::model::slots::SlotSet;
+use crate::repair::connection::{Connection, LONG_REPLY_TIMEOUT, pack_command};
+use crate::repair::error::{RepairError, Result};
+use crate::repair::terminal::Terminal;
+use crate::repair_plan::key_access::{choose_batch_bytes, list_databases};
+use crate::repair_plan::routes::compute_slot;
+
+/// DUMP of a key with so many bytes of memory can block a server for a second or more.
+const HUGE_KEY_BYTES: u64 = 32 << 20;
+
+/// Reads all keys of a server in batches. After an error reply, the same batch can be read again.
+pub(in crate::repair) struct KeyScanner {
+    pub(in crate::repair) server: Connection,
+    /// The slots that the server imports.
+    pub(in crate::repair) importing: SlotSet,
+    /// Whether only the keys of these slots are read.
+    pub(in crate::repair) reads_only_importing: bool,
+    terminal: Terminal,
+    /// The databases that are not finished, the current one first.
+    databases: VecDeque<u32>,
+    /// `None` if SCAN has reached the end of the current database.
+    cursor: Option<u64>,
+    /// The keys that SCAN has listed and that were not read yet, each with its memory.
+    listed: VecDeque<(Vec<u8>, u64)>,
+    batch_bytes: u64,
+    /// Whether the server replies to MEMORY USAGE.
+    has_sizes: bool,
+}
+
+impl KeyScanner {
+    pub(in crate::repair) fn new(server: Connection, info: &Info, terminal: Terminal) -> Self {
+        Self {
+            server,
+            importing: SlotSet::new(),
+            reads_only_importing: false,
+            terminal,
+            databases: list_databases(info).into(),
+            cursor: Some(0),
+            listed: VecDeque::new(),
+            batch_bytes: choose_batch_bytes(info),
+            has_sizes: true,
+        }
+    }
+
+    /// The function libraries of the server, as a batch without keys.
+    pub(in crate::repair) async fn read_libraries(&mut self, info: &Info) -> Result<Batch> {
+        if info.unsigned("number_of_libraries").unwrap_or(0) == 0 {
+            return Ok(Batch::default());
+        }
+        let reply = self.server.call(&["FUNCTION", "LIST", "WITHCODE"]).await?;
+        let codes = reply
+            .array()
+            .unwrap_or_default()
+            .iter()
+            .map(|library| Some(library.get("library_code")?.bytes()?.to_vec()));
+        let libraries =
+            codes.collect::<Option<_>>().ok_or_else(|| self.server.reject_reply("FUNCTION LIST"))?;
+        Ok(Batch { libraries, ..Batch::default() })
+    }
+
+    /// The next keys, which may be none; `None` at the end.
+    pub(in crate::repair) async fn read_batch(&mut self) -> Result<Option<Batch>> {
+        if self.listed.is_empty() && self.cursor.is_none() {
+            self.databases.pop_front();
+            self.cursor = Some(0);
+        }
+        let Some(&database) = self.databases.front() else { return Ok(None) };
+        self.server.select(database).await?;
+        if let Some(cursor) = self.cursor.filter(|_| self.listed.is_empty()) {
+            self.list_keys(cursor).await?;
+        }
+        let mut bytes = 0;
+        let fitting = self.listed.iter().take_while(|(_, size)| {
+            bytes += size;
+            bytes <= self.batch_bytes
+        });
+        let count = fitting.count().max(1).min(self.listed.len());
+        let usual_patience = self.server.patience;
+        if let Some((name, size @ HUGE_KEY_BYTES..)) = self.listed.front() {
+            self.terminal.print(&format!(
+                "Caution: The key {} has {}. {} serves no client while it is read, and a primary can fail over. BGSAVE does not \
+                 block: `repair save` without a file runs it.",
+                quote_key(name),
+                format_bytes(*size),
+                self.server.target
+            ));
+            self.terminal.ask("Go on?").await?;
+            self.server.patience = LONG_REPLY_TIMEOUT;
+        }
+        let names = Vec::from_iter(self.listed.iter().take(count).map(|(name, _)| &name[..]));
+        let keys = read_keys(&mut self.server, &names, &self.importing).await?;
+        self.server.patience = usual_patience;
+        self.listed.drain(..count);
+        Ok(Some(Batch { database, keys, libraries: Vec::new() }))
+    }
+
+    async fn list_keys(&mut self, cursor: u64) -> Result<()> {
+        // Names and the replies about their sizes are in flight, too.
+        let count = (self.batch_bytes / 512).to_string();
+        let reply = self.server.call(&["SCAN", &cursor.to_string(), "COUNT", &count]).await?;
+        let Some([next, Reply::Array(names)]) = reply.array() else {
+            return Err(self.server.reject_reply("SCAN"));
+        };
+        let next: u64 =
+            next.text().and_then(|text| text.parse().ok()).ok_or_else(|| self.server.reject_reply("SCAN"))?;
+        let mut names = Vec::from_iter(names.iter().filter_map(Reply::bytes));
+        names.retain(|name| !self.reads_only_importing || self.importing.contains(compute_slot(name)));
+        let sizes = self.measure_keys(&names).await?;
+        self.listed.extend(names.into_iter().map(<[u8]>::to_vec).zip(sizes));
+        self.cursor = (next != 0).then_some(next);
+        Ok(())
+    }
+
+    /// The memory of each key. If the server does not report it, ten keys fill a batch.
+    async fn measure_keys(&mut self, names: &[&[u8]]) -> Result<Vec<u64>> {
+        if self.has_sizes {
+            match call_for_keys(&mut self.server, &[&["MEMORY", "USAGE"]], names, &self.importing).await {
+                Ok(sizes) => return Ok(sizes.iter().map(|size| size.unsigned().unwrap_or(0)).collect()),
+                Err(RepairError::Denied { .. }) => {}
+                Err(RepairError::ErrorReply { code, text, .. })
+                    if QueryError::is_unsupported_reply(&code, &text) => {}
+                Err(error) => return Err(error),
+            }
+            self.has_sizes = false;
+        }
+        Ok(vec![self.batch_bytes / 10; names.len()])
+    }
+}
+
+/// Reads these keys of the selected database, without those that no longer exist. `importing` are the slots that the server imports.
+pub(in crate::repair) async fn read_keys(
+    server: &mut Connection,
+    names: &[&[u8]],
+    importing: &SlotSet,
+) -> Result<Vec<SavedKey>> {
+    let mut replies =
+        call_for_keys(server, &[&["DUMP"], &["PEXPIRETIME"]], names, importing).await?.into_iter();
+    let mut keys = Vec::with_capacity(names.len());
+    for name in names {
+        match (replies.next(), replies.next()) {
+            (Some(Reply::Nil), _) | (_, Some(Reply::Nil | Reply::Int(-2))) => {}
+            (Some(Reply::Bulk(value)), Some(Reply::Int(time))) => {
+                keys.push(SavedKey { name: name.to_vec(), expires_at: time.try_into().unwrap_or(0), value });
+            }
+            _ => return Err(server.reject_reply("DUMP")),
+        }
+    }
+    Ok(keys)
+}
+
+/// Sends each of the commands for each key in one pipeline, and returns the replies. That for a key which has migrated is nil.
+pub(in crate::repair) async fn call_for_keys(
+    server: &mut Connection,
+    commands: &[&[&str]],
+    names: &[&[u8]],
+    importing: &SlotSet,
+) -> Result<Vec<Reply>> {
+    let (mut bytes, mut words, mut sent) = (Vec::new(), Vec::new(), Vec::new());
+    let imports = !importing.is_empty();
+    for name in names {
+        for command in commands {
+            if imports && importing.contains(compute_slot(name)) {
+                pack_command(&mut bytes, &["ASKING"]);
+                sent.push(None);
+            }
+            words.clear();
+            words.extend(command.iter().map(|word| word.as_bytes()).chain([*name]));
+            pack_command(&mut bytes, &words);
+            sent.push(Some(command));
+        }
+    }
+    server.write(&bytes).await?;
+    let (mut replies, mut failure) = (Vec::with_capacity(sent.len()), None);
+    for command in sent {
+        match (server.read().await?, command) {
+            (Reply::Error { code, .. }, Some(_)) if code == "ASK" => replies.push(Reply::Nil),
+            (error @ Reply::Error { .. }, _) if failure.is_none() => {
+                failure =
+                    server.check(&command.map_or("ASKING".to_owned(), |words| words.join(" ")), error).err();
+            }
+            (reply, Some(_)) => replies.push(reply),
+            (_, None) => {}
+        }
+    }
+    failure.map_or(Ok(replies), Err)
+}

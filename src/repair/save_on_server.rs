@@ -1,0 +1,122 @@
+//! The operation `save` without a file: lets a node write its RDB file or rewrite its AOF, and proves that it has.
+
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use super::connection::Connection;
+use super::error::{RepairError, Result};
+use super::session::{PAUSE, Session};
+use super::terminal::Progress;
+use crate::cli::repair::Save;
+use crate::model::info::Info;
+use crate::repair_plan::decision::Announcement;
+use crate::repair_plan::key_access::{has_same_dataset, list_databases};
+
+/// How long a child process of the server may report no further keys.
+const STALL_LIMIT: Duration = Duration::from_secs(60);
+
+/// A kind of file that a server writes in the background.
+struct ServerFile {
+    command: &'static str,
+    title: &'static str,
+    /// The setting with its name in the data directory.
+    name_setting: &'static str,
+    /// The field of INFO with the result.
+    status_field: &'static str,
+}
+
+const RDB: ServerFile = ServerFile {
+    command: "BGSAVE",
+    title: "RDB file",
+    name_setting: "dbfilename",
+    status_field: "rdb_last_bgsave_status",
+};
+const AOF: ServerFile = ServerFile {
+    command: "BGREWRITEAOF",
+    title: "AOF",
+    name_setting: "appenddirname",
+    status_field: "aof_last_bgrewrite_status",
+};
+
+pub(super) async fn run(session: &mut Session, arguments: &Save) -> Result<()> {
+    let file = if arguments.aof { AOF } else { RDB };
+    let mut server = session.wait_for_named_server(&arguments.node, true).await?;
+    let (target, info) = (server.target.clone(), server.read_info().await?);
+    let refuses_commands = info.text("master_link_status") == Some("down")
+        && server.read_setting("replica-serve-stale-data").await?.as_deref() == Some("no");
+    let mut announcement = Announcement::new(format!("Let {target} write its {}.", file.title));
+    if refuses_commands {
+        announcement = announcement.send(&target, "CONFIG SET replica-serve-stale-data yes");
+    }
+    let contents = if list_databases(&info).is_empty() { ", and the node has no keys now" } else { "" };
+    let caution = format!("This replaces its old {}{contents}.", file.title);
+    session.confirm(&announcement.send(&target, file.command).caution(caution)).await?;
+
+    // The server may have closed the idle connection. A save that has begun earlier lacks the newest writes.
+    let mut server = session.connect(&target).await?;
+    let before = wait_until_idle(session, &mut server, "an earlier save or rewrite").await?;
+    if refuses_commands {
+        session.set_temporarily(&mut server, "replica-serve-stale-data", "yes").await?;
+    }
+    server.call(&[file.command]).await?;
+    session.has_changed = true;
+    session.undo().await?;
+    let after = wait_until_idle(session, &mut server, file.command).await?;
+    // A child that the server itself has ended leaves the status as it was.
+    let is_new =
+        arguments.aof || after.unsigned("rdb_last_save_time") > before.unsigned("rdb_last_save_time");
+    if !is_new || after.text(file.status_field) != Some("ok") {
+        let text = format!(
+            "{target} has not written its {}. Its log has the reason, such as a full disk.",
+            file.title
+        );
+        return Err(RepairError::Failed(text));
+    }
+    // A primary takes a new replication id when its first replica connects.
+    if before.text("run_id") != after.text("run_id")
+        || (after.text("role") != Some("master") && !has_same_dataset(&before, &after))
+    {
+        return Err(RepairError::Failed(format!(
+            "{target} has restarted or copied its primary meanwhile, so its file can lack keys."
+        )));
+    }
+    let path = find_path(&mut server, &file).await.unwrap_or_else(|| "in its data directory".to_owned());
+    session.print(format!("{target} has written its {}: {path}, on its host.", file.title));
+    Ok(())
+}
+
+/// Waits until the server writes no file, and until a new save would get a later time than the last one. Returns its INFO.
+async fn wait_until_idle(session: &Session, server: &mut Connection, what: &str) -> Result<Info> {
+    let (mut end, mut written, mut progress) =
+        (Instant::now() + STALL_LIMIT, None, Progress::new(session.terminal));
+    loop {
+        let info = server.read_info().await?;
+        let is_busy = ["rdb_bgsave_in_progress", "aof_rewrite_in_progress"]
+            .iter()
+            .any(|field| info.text(field) == Some("1"));
+        let second = info.unsigned("server_time_usec").map(|time| time / 1_000_000);
+        if !is_busy && (second.is_none() || second != info.unsigned("rdb_last_save_time")) {
+            return Ok(info);
+        }
+        let keys = info.unsigned("current_save_keys_processed");
+        if keys != written {
+            (end, written) = (Instant::now() + STALL_LIMIT, keys);
+        }
+        if Instant::now() >= end {
+            return Err(RepairError::Failed(format!(
+                "On {}, {what} makes no progress. Look at its disk.",
+                server.target
+            )));
+        }
+        let total = info.unsigned("current_save_keys_total").unwrap_or(0);
+        progress.report(|| format!("Waiting for {what}: {} of {total} keys.", keys.unwrap_or(0)));
+        tokio::time::sleep(PAUSE).await;
+    }
+}
+
+async fn find_path(server: &mut Connection, file: &ServerFile) -> Option<String> {
+    let directory = server.read_setting("dir").await.ok()??;
+    Some(
+        Path::new(&directory).join(server.read_setting(file.name_setting).await.ok()??).display().to_string(),
+    )
+}
