@@ -119,5 +119,7 @@ fn copies_functions_and_settings_unless_a_provider_runs_the_servers() {
             .run(&format!("{call} --yes --config.file config.yaml"))
             .expect(1, "not available on AWS ElastiCache");
     }
+    let outage = operator.run(&format!("promote {other} --primary-is-gone --yes --config.file config.yaml"));
+    assert!(!outage.expect(1, "AWS repairs").contains("test-failover"));
     assert_ne!(setting(&cluster, other, "maxclients"), "99");
 }

@@ -32,7 +32,7 @@ fn whole_range_goes_back_to_the_node_with_a_few_keys() {
     operator.run(&format!("assign 0-5460 --to {other} --yes")).expect(1, &format!("may be on {owner}"));
     operator
         .run(&format!("assign 0-5460 --seed {other} --yes"))
-        .expect(0, &format!("{owner} owns the slots 0-5460"));
+        .expect(0, &format!("0-5460 are served by {owner}"));
     await_value(&cluster, other, "{b}8", "value8");
     operator.run(&format!("assign 0-5460 --to {owner}")).expect(0, "owns the slots");
 }
@@ -148,9 +148,9 @@ fn open_slot_moves_over_tls_with_a_password_and_a_doubled_key_is_saved() {
 
 #[test]
 fn first_error_of_migrate_and_a_signal_leave_all_keys_reachable() {
-    let Some(cluster) = is_full().then(|| boot(Cluster::of(3, 1))).flatten() else { return };
+    let Some(cluster) = is_full().then(|| boot(Cluster::of(3, 0))).flatten() else { return };
     let (owner, target, operator) = (cluster.primary(0), cluster.primary(1), Operator::new());
-    write_keys(&cluster, owner, "b", "", 50_000);
+    write_keys(&cluster, owner, "b", "", 200_000);
     assert_eq!(cluster.cli(owner, &["SETRANGE", "{b}huge", "20000000", "x"]), "20000001");
     mark(&cluster, owner, "MIGRATING", target);
     let call = format!("close-slots {owner} {target}");
@@ -159,15 +159,12 @@ fn first_error_of_migrate_and_a_signal_leave_all_keys_reachable() {
     operator.run(&format!("{call} --yes")).expect(1, "OOM");
     assert!(cluster.cli(owner, &["INFO", "commandstats"]).contains("cmdstat_migrate:calls=1,"));
     set(&cluster, target, "maxmemory", "0");
-    // The target accepts no key before the signal has arrived.
-    assert_eq!(cluster.cli(owner, &["CLIENT", "PAUSE", "60000", "WRITE"]), "OK");
     let running = operator.start(&format!("{call} --yes"));
-    await_that("MIGRATE waits", || cluster.cli(owner, &["CLIENT", "LIST"]).contains("cmd=migrate"));
+    await_that("keys arrive", || count_keys(&cluster, target) > 0);
     running.interrupt("INT").expect(1, "stay open");
-    assert_eq!(cluster.cli(owner, &["CLIENT", "UNPAUSE"]), "OK");
     await_value(&cluster, owner, "{b}7", "value7");
     operator.run(&format!("{call} --yes")).expect(0, "No slot is open");
-    assert_eq!([owner, target].map(|node| count_keys(&cluster, node)), [0, 50_001]);
+    assert_eq!([owner, target].map(|node| count_keys(&cluster, node)), [0, 200_001]);
 }
 
 #[test]

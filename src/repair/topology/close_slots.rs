@@ -8,9 +8,12 @@ use super::plans::{Attempts, REPEAT, agree, carry_out, compute_gossip_wait, run_
 use crate::cli::repair::CloseSlots;
 use crate::model::cluster_nodes::NodeId;
 use crate::model::formats::format_bytes;
-use crate::model::plural::format_count;
 use crate::model::slots::SlotSet;
+use crate::repair::connection::LONG_REPLY_TIMEOUT;
 use crate::repair::error::{RepairError, Result};
+use crate::repair::keys::batch::{Batch, format_keys, quote_key};
+use crate::repair::keys::file_writer::KeyWriter;
+use crate::repair::keys::scanner::read_keys;
 use crate::repair::session::Session;
 use crate::repair::terminal::Progress;
 use crate::repair_plan::topology::close_slots::{decide_keep, decide_move, describe_eviction, is_involved};
@@ -44,9 +47,7 @@ pub(in crate::repair) async fn run(session: &mut Session, arguments: &CloseSlots
         send(session, &marks.unwrap_or_default()).await?;
         let note = "The remaining slots stay open, and clients find all keys. Remove the cause, and run the command again.";
         session.set_failure_note("slots", Some(note.to_owned()));
-        // From now on the owner creates no key in these slots, so this poll shows all databases that have some.
-        session.reach_cluster().await?;
-        session.wait_for_node(&arguments.owner).await?;
+        // From now on the owner creates no key in these slots, so its databases with keys are known.
         move_slots(session, Migration::open(session, owner, target).await?, &plan.terms, target).await?;
         session.look().await;
     }
@@ -72,8 +73,7 @@ async fn describe_keys(
             for (key, size) in migration.measure_keys(slot).await? {
                 (keys, bytes) = (keys + 1, bytes + size);
                 huge.extend(
-                    (size >= HUGE_KEY)
-                        .then(|| format!("\"{}\" ({})", key.escape_ascii(), format_bytes(size))),
+                    (size >= HUGE_KEY).then(|| format!("{} ({})", quote_key(&key), format_bytes(size))),
                 );
             }
         }
@@ -109,7 +109,9 @@ async fn move_slots(
             doubles.entry(*database).or_default().append(&mut migration.find_doubles(slot).await?);
         }
     }
-    save_doubles(session, &mut migration, &doubles).await?;
+    if doubles.values().any(|keys| !keys.is_empty()) {
+        save_doubles(session, &mut migration, &doubles, target).await?;
+    }
     let (mut moved, mut progress) = (0, Progress::new(session.terminal));
     for slot in slots.iter() {
         for (database, doubles) in &doubles {
@@ -120,7 +122,7 @@ async fn move_slots(
                 let count =
                     migration.move_batch(rest, doubles).await.map_err(|error| explain(error, &migration))?;
                 (rest, moved) = (&rest[count..], moved + count);
-                progress.report(|| format!("Moved {}.", format_count(moved, "key")));
+                progress.report(|| format!("Moved {}.", format_keys(moved as u64)));
             }
             // The owner deletes the keys that it has in a slot when it learns that the slot has moved.
             if !list_keys(&mut migration.owner, slot).await?.is_empty() {
@@ -138,7 +140,7 @@ async fn move_slots(
             Err(error) => return Err(error),
         }
     }
-    session.print(format!("Moved {}.", format_count(moved, "key")));
+    session.print(format!("Moved {}.", format_keys(moved as u64)));
     Ok(())
 }
 
@@ -153,9 +155,30 @@ fn explain(error: RepairError, migration: &Migration) -> RepairError {
 }
 
 /// Saves the values that the target has for keys which the owner has, too.
-async fn save_doubles(_session: &mut Session, _migration: &mut Migration, doubles: &Doubles) -> Result<()> {
-    if doubles.values().all(BTreeSet::is_empty) {
-        return Ok(());
+async fn save_doubles(
+    session: &Session,
+    migration: &mut Migration,
+    doubles: &Doubles,
+    target: NodeId,
+) -> Result<()> {
+    let way_out =
+        "Both nodes have some keys, which must be saved. Run the command in a directory that can be written.";
+    let mut file = KeyWriter::create(&KeyWriter::choose_path(target), way_out)?;
+    migration.target.patience = LONG_REPLY_TIMEOUT;
+    for (database, names) in doubles {
+        migration.select(*database).await?;
+        // One at a time: a key is usually on both nodes because it was too large for MIGRATE.
+        for name in names {
+            let keys = read_keys(&mut migration.target, &[name], &SlotSet::all()).await?;
+            file.write_batch(&Batch { database: *database, keys, libraries: Vec::new() }).await?;
+        }
     }
-    Err(RepairError::refuse("Both nodes have some keys."))
+    file.finish().await?;
+    session.print(format!(
+        "Both nodes have {}. Saved the values of {} to {}.",
+        format_keys(file.keys),
+        migration.target.target,
+        file.name
+    ));
+    Ok(())
 }

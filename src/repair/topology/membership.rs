@@ -1,6 +1,7 @@
 //! The operations `forget`, `meet` and `resync`.
 
-use std::time::Duration;
+use std::cell::Cell;
+use std::time::{Duration, Instant};
 
 use super::plans::{Attempts, REPEAT, agree, carry_out, find_absent, run_plan, send, wait_for_nodes};
 use super::servers::read_server;
@@ -12,7 +13,7 @@ use crate::repair::error::{RepairError, Result};
 use crate::repair::session::Session;
 use crate::repair_plan::decision::Refusal;
 use crate::repair_plan::nodes::find_target;
-use crate::repair_plan::topology::plan::NodeCommand;
+use crate::repair_plan::topology::plan::{NodeCommand, Stop};
 use crate::repair_plan::topology::{forget, meet, resync};
 
 /// A node ignores a forgotten node for a minute.
@@ -55,7 +56,32 @@ pub(in crate::repair) async fn run_meet(session: &mut Session, arguments: &Meet)
     };
     let Some(plan) = agree(session, &decide).await? else { return Ok(()) };
     let failure = "Not all nodes reach each other. Check that their cluster bus ports are open, and announced correctly.";
-    carry_out(session, &plan, Attempts { interval: REPEAT, limit: BAN_WAIT, failure }, &decide).await
+    // Since Redis 7.2, the next ping of any peer can bring a ban back. Each peer pings within half of the node timeout.
+    let table = read_server(session, &guide).await?.rows;
+    let is_new = |target| {
+        let member = session.view.members.iter().find(|member| member.replies_at() == Some(target));
+        member.is_some_and(|member| table.iter().all(|row| row.id != member.id))
+            || session.view.non_members.iter().any(|node| node.target == *target)
+    };
+    let proof = Duration::from_secs_f64(if targets.iter().any(is_new) {
+        session.view.node_timeout() / 2.0 + 1.0
+    } else {
+        0.0
+    });
+    let met_at = Cell::new(None);
+    let decide_lastingly = async |session: &Session| {
+        let decision = decide(session).await?;
+        met_at.set(matches!(decision, Err(Stop::Done(_))).then(|| met_at.get().unwrap_or_else(Instant::now)));
+        let is_recent = met_at.get().is_some_and(|at| at.elapsed() < proof);
+        Ok(if is_recent { Err(Stop::Wait(failure.to_owned())) } else { decision })
+    };
+    carry_out(
+        session,
+        &plan,
+        Attempts { interval: REPEAT, limit: BAN_WAIT + proof, failure },
+        &decide_lastingly,
+    )
+    .await
 }
 
 pub(in crate::repair) async fn run_resync(session: &mut Session, arguments: &Resync) -> Result<()> {

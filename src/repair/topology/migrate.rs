@@ -3,14 +3,16 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use super::census::list_databases;
 use super::servers::read_port;
 use crate::model::address::Address;
 use crate::model::cluster_nodes::NodeId;
 use crate::model::reply::Reply;
-use crate::repair::connection::{Connection, LONG_REPLY_TIMEOUT, pack_command};
+use crate::model::slots::SlotSet;
+use crate::repair::connection::{Connection, LONG_REPLY_TIMEOUT};
 use crate::repair::error::{RepairError, Result};
+use crate::repair::keys::scanner::call_for_keys;
 use crate::repair::session::Session;
+use crate::repair_plan::key_access::list_databases;
 use crate::repair_plan::topology::close_slots::compute_migrate_timeout;
 use crate::repair_plan::topology::plan::NodeCommand;
 
@@ -54,32 +56,25 @@ impl Migration {
         let login = find_login(session, &mut target).await?;
         owner.patience = LONG_REPLY_TIMEOUT;
         let (timeout, databases) =
-            (compute_migrate_timeout(&session.view), member.map(list_databases).unwrap_or_default());
+            (compute_migrate_timeout(&session.view), list_databases(&owner.read_info().await?));
         Ok(Self { owner, target, address, timeout, databases, database: 0, login })
     }
 
     /// Selects a database on both nodes. `MIGRATE` would put the keys of a database that the target lacks into another one.
     pub(super) async fn select(&mut self, database: u32) -> Result<()> {
-        if database != self.database {
-            for server in [&mut self.owner, &mut self.target] {
-                server.call(&["SELECT", &database.to_string()]).await?;
-            }
-            self.database = database;
-        }
-        Ok(())
+        self.database = database;
+        self.target.select(database).await?;
+        self.owner.select(database).await
     }
 
     /// The keys of a slot on the owner, each with its size in bytes.
     pub(super) async fn measure_keys(&mut self, slot: u16) -> Result<Vec<(Key, u64)>> {
         let mut sizes = Vec::new();
         for keys in list_keys(&mut self.owner, slot).await?.chunks(BATCH_KEYS) {
-            let mut bytes = Vec::new();
-            keys.iter().for_each(|key| pack_command(&mut bytes, &[&b"MEMORY"[..], b"USAGE", key]));
-            self.owner.write(&bytes).await?;
-            for key in keys {
-                // A key that a client has just deleted gets a redirect.
-                sizes.push((key.clone(), self.owner.read().await?.unsigned().unwrap_or(0)));
-            }
+            let names = Vec::from_iter(keys.iter().map(Vec::as_slice));
+            let replies =
+                call_for_keys(&mut self.owner, &[&["MEMORY", "USAGE"]], &names, &SlotSet::new()).await?;
+            sizes.extend(keys.iter().cloned().zip(replies.iter().map(|size| size.unsigned().unwrap_or(0))));
         }
         Ok(sizes)
     }

@@ -51,6 +51,17 @@ pub(in crate::repair) async fn run(session: &mut Session, arguments: &Promote) -
     Ok(())
 }
 
+/// Whether the arguments ask for more than a handover.
+pub(in crate::repair) fn is_for_outage(arguments: &Promote) -> bool {
+    let Promote { primary_is_gone, primary_is_emptied, primary_is_blocked, without_election, .. } =
+        *arguments;
+    arguments.replaces.is_some()
+        || primary_is_gone
+        || primary_is_emptied
+        || primary_is_blocked
+        || without_election
+}
+
 async fn read_request(session: &Session, arguments: &Promote, id: NodeId) -> Result<Request> {
     let replaces = match &arguments.replaces {
         None => None,

@@ -4,27 +4,19 @@ use std::net::IpAddr;
 
 use crate::model::address::{Address, Target};
 use crate::model::cluster_nodes::NodeRow;
-use crate::parse::parse_node_row;
 use crate::repair::connection::Connection;
 use crate::repair::error::{RepairError, Result};
+use crate::repair::keys::foreign_keys::read_table;
 use crate::repair::session::Session;
 use crate::repair_plan::topology::meet::Server;
 
 /// Reads the node table and the address of a server, which need not be a member.
 pub(super) async fn read_server(session: &Session, target: &Target) -> Result<Server> {
     let mut server = session.connect(target).await?;
-    let (mut rows, mut disconnected, mut own) = (Vec::new(), Vec::new(), None);
-    for line in server.call_for_text(&["CLUSTER", "NODES"]).await?.lines() {
-        let Some(row) = parse_node_row(line).filter(|row| !row.handshake) else { continue };
-        let columns = Vec::from_iter(line.split(' ').take(8));
-        if columns.get(2).is_some_and(|flags| flags.split(',').any(|flag| flag == "myself")) {
-            own = Some(row.clone());
-        } else if columns.last() == Some(&"disconnected") {
-            disconnected.push(row.id);
-        }
-        rows.push(row);
-    }
-    let own = own.ok_or_else(|| server.reject_reply("CLUSTER NODES"))?;
+    let table = read_table(&mut server).await?;
+    let own = table.own_row().ok_or_else(|| server.reject_reply("CLUSTER NODES"))?.clone();
+    let rows = table.table.rows.iter().filter(|row| !row.handshake).cloned().collect();
+    let disconnected = table.disconnected_peers;
     let host = find_ip(session, &mut server, &own).await?;
     let uses_tls = server.read_setting("tls-cluster").await?.as_deref() == Some("yes");
     let address = Address::new(&host, read_port(&mut server, uses_tls).await?);

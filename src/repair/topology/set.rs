@@ -31,7 +31,7 @@ pub(in crate::repair) async fn run(session: &mut Session, arguments: &Set) -> Re
                 .chain(plan.cautions.into_iter().filter(|_| named.is_empty()));
             return Ok(Err(Stop::Done(Vec::from_iter(done).join(" "))));
         }
-        plan.summary += &format!(" Until now, {}", describe_values(name, &old));
+        plan.summary += &format!(" Now {}", describe_values("it", &old));
         Ok(Ok(plan))
     };
     let Some(plan) = agree(session, &decide).await? else { return Ok(()) };

@@ -28,7 +28,7 @@ pub struct Request {
 /// Where the keys of a primary are, in all its databases.
 #[derive(Clone, Debug, Default)]
 pub struct KeyPlaces {
-    /// The slots in which it shows keys.
+    /// The slots in which it shows keys. Those that it owns in the tables of most nodes may be missing.
     pub slots: SlotSet,
     /// Number of keys that it shows in no slot. Redis 8.4 and later hide the keys of slots that a node does not own.
     pub hidden: u64,

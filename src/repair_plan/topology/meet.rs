@@ -3,6 +3,7 @@
 use std::fmt;
 
 use super::addresses::find_called_address;
+use super::liveness::list_connected;
 use super::plan::{Decision, NodeCommand, Plan, Stop, list_nodes};
 use super::replicas::is_emptied;
 use crate::model::address::{Address, Target};
@@ -73,6 +74,14 @@ pub fn decide(view: &ClusterView, guide: &Server, nodes: &[Server]) -> Decision 
             // Gossip replaces an address only after its node is flagged, which takes a node timeout.
             commands.push(peer.write_meet(&node.target));
             waiting.push(node);
+        } else {
+            // Nodes that have forgotten it ignore gossip about it for a minute.
+            let peers = list_connected(view)
+                .filter(|peer| peer.row_of(guide.id).is_some() && peer.row_of(node.id).is_none());
+            let meets =
+                Vec::from_iter(peers.filter_map(Member::replies_at).map(|peer| node.write_meet(peer)));
+            waiting.extend(meets.first().map(|_| node));
+            commands.extend(meets);
         }
     }
     let is_named = |member: &Member| nodes.iter().chain([guide]).any(|node| node.id == member.id);
