@@ -1,0 +1,36 @@
+//! Finds out in which slots the primaries have keys.
+
+use crate::model::cluster_view::Member;
+use crate::model::slots::SlotSet;
+use crate::repair::error::Result;
+use crate::repair::keys::foreign_keys::{count_foreign_keys, count_slots, read_table};
+use crate::repair::session::Session;
+use crate::repair_plan::key_access::list_databases;
+use crate::repair_plan::topology::assign::{Census, KeyPlaces};
+
+/// Counts the keys on those primaries that reply and that `is_wanted` selects.
+pub(super) async fn take_census(session: &Session, is_wanted: impl Fn(&Member) -> bool) -> Result<Census> {
+    let mut census = Census::new();
+    for primary in session.view.primaries().filter(|it| it.is_up() && !it.is_loading() && is_wanted(it)) {
+        census.insert(primary.id, find_key_places(session, primary).await?);
+    }
+    Ok(census)
+}
+
+async fn find_key_places(session: &Session, node: &Member) -> Result<KeyPlaces> {
+    let (mut server, mut places) = (session.connect_to(node.id).await?, KeyPlaces::default());
+    let (info, table) = (server.read_info().await?, read_table(&mut server).await?);
+    let foreign = count_foreign_keys(&mut server, &info, &table).await?;
+    if foreign.slots.is_empty() {
+        places.hidden = foreign.keys;
+    }
+    places.slots = foreign.slots;
+    // The slots that it imports, and those that only its own table gives it, are not foreign.
+    let accepted = session.view.reference_row(node.id).map(|row| row.slots.clone()).unwrap_or_default();
+    let imported = table.owned_or_importing_slots().difference(&accepted.intersection(&node.slots));
+    for database in list_databases(&info) {
+        server.select(database).await?;
+        places.slots = places.slots.union(&SlotSet::with_keys(&count_slots(&mut server, &imported).await?.0));
+    }
+    Ok(places)
+}
