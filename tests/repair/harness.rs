@@ -220,3 +220,46 @@ pub(super) fn write_keys(cluster: &Cluster, node: &str, tag: &str, prefix: &str,
 pub(super) fn count_keys(cluster: &Cluster, node: &str) -> usize {
     cluster.cli(node, &["DBSIZE"]).parse().unwrap()
 }
+
+/// A connection for binary keys and for several commands in a row.
+pub(super) struct Client(redis::Connection);
+
+impl Client {
+    pub(super) fn new(node: &str) -> Self {
+        Self(redis::Client::open(format!("redis://{node}")).unwrap().get_connection().unwrap())
+    }
+
+    /// Sends a command whose words are separated by spaces.
+    #[track_caller]
+    pub(super) fn send(&mut self, command: impl AsRef<[u8]>) -> redis::Value {
+        self.try_send(command).unwrap()
+    }
+
+    pub(super) fn try_send(&mut self, command: impl AsRef<[u8]>) -> redis::RedisResult<redis::Value> {
+        let words = Vec::from_iter(command.as_ref().split(|byte| *byte == b' '));
+        redis::Cmd::new().arg(words).query(&mut self.0)
+    }
+}
+
+/// Whether the servers are Valkey 9 or later, which has several databases in a cluster.
+pub(super) fn has_databases() -> bool {
+    let version =
+        Command::new(server()).arg("--version").output().map(|output| output.stdout).unwrap_or_default();
+    String::from_utf8_lossy(&version)
+        .strip_prefix("Valkey server v=")
+        .is_some_and(|rest| !rest.starts_with(['7', '8']))
+}
+
+/// Breaks the replication link of a replica, and keeps it down.
+pub(super) fn cut_link(cluster: &Cluster, replica: &str) {
+    await_info(cluster, replica, "master_link_status", "up");
+    assert_eq!(cluster.cli(replica, &["CONFIG", "SET", "masterauth", "wrong"]), "OK");
+    assert_eq!(cluster.cli(replica, &["CLIENT", "KILL", "TYPE", "master"]), "1");
+}
+
+/// The lines of INFO that count the error replies of all nodes, other than ERR: a poll causes that for commands which a version lacks.
+pub(super) fn list_errors(cluster: &Cluster) -> Vec<String> {
+    let replies = cluster.nodes().iter().map(|node| cluster.cli(node, &["INFO", "errorstats"]));
+    let lines = replies.flat_map(|reply| Vec::from_iter(reply.lines().map(str::to_owned)));
+    lines.filter(|line| line.starts_with("errorstat_") && !line.starts_with("errorstat_ERR")).collect()
+}

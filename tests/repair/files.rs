@@ -1,0 +1,125 @@
+//! The file of `save`: what it holds, and what `restore` does with a damaged one.
+
+use std::fs::{self, File};
+use std::os::unix::fs::PermissionsExt;
+use std::process::Command;
+
+use redis::Value;
+
+use super::harness::{Client, Operator, Running, boot, count_keys, has_databases, list_errors, write_keys};
+use crate::common::real_servers::{Cluster, Standalone, cli, cli_program};
+
+const RELEASED: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/keys-1.resp");
+
+#[test]
+fn keys_of_every_kind_come_back_unchanged() {
+    let shape =
+        if has_databases() { Cluster::of(3, 0).conf("cluster-databases 4") } else { Cluster::of(3, 0) };
+    let Some(cluster) = boot(shape) else { return };
+    let (node, seed, operator) = (cluster.primary(0), cluster.primary(1), Operator::new());
+    let mut client = Client::new(node);
+    write_keys(&cluster, node, "b", "plain", 3000);
+    client.send(b"SET {b}\xff\0\r\n' \x00\xfe\r\nerrorstat_x:count=1\r\n");
+    client.send("SET {b}expiring value PXAT 4102444800000");
+    client.send("SETRANGE {b}large 3000000 end");
+    client.send("XGROUP CREATE {b}stream readers $ MKSTREAM");
+    client.send("HSET {b}hash field value");
+    let has_field_expiry = client.try_send("HPEXPIREAT {b}hash 4102444800000 FIELDS 1 field").is_ok();
+    let library = "#!lua name=shop\nredis.register_function('one', function() return 1 end)";
+    assert_eq!(cluster.cli(node, &["FUNCTION", "LOAD", library]), "shop");
+    let mut reads: Vec<&[u8]> = vec![
+        b"GET {b}\xff\0\r\n'",
+        b"PEXPIRETIME {b}expiring",
+        b"STRLEN {b}large",
+        b"XPENDING {b}stream readers",
+    ];
+    reads.extend([&b"DBSIZE"[..], b"GET {b}plain3000", b"FCALL one 0"]);
+    reads.extend(has_field_expiry.then_some(&b"HPEXPIRETIME {b}hash FIELDS 1 field"[..]));
+    if has_databases() {
+        assert_eq!(cluster.cli(node, &["-n", "2", "SET", "{b}numbered", "two"]), "OK");
+        reads.extend([&b"SELECT 2"[..], b"GET {b}numbered", b"DBSIZE", b"SELECT 0"]);
+    }
+    let read_all = |client: &mut Client| Vec::from_iter(reads.iter().map(|command| client.send(command)));
+    let before = read_all(&mut client);
+
+    operator.run(&format!("save {node} keys --dry-run")).expect(0, "Dry run");
+    operator.run(&format!("save {node} keys --yes")).expect(0, "Saved 3,00");
+    assert_eq!(fs::metadata(operator.path("keys")).unwrap().permissions().mode() & 0o777, 0o600);
+    operator.run(&format!("save {node} keys --yes")).expect(1, "keys exists already");
+    client.send("FLUSHALL");
+    client.send("FUNCTION FLUSH");
+    let errors = list_errors(&cluster);
+    operator.run(&format!("restore keys {seed} --dry-run")).expect(0, "keys is complete");
+    assert_eq!(count_keys(&cluster, node), 0);
+    operator.run(&format!("restore keys {seed} --yes")).expect(0, "1 function library loaded");
+    assert_eq!(read_all(&mut client), before);
+
+    client.send("SET {b}plain1 newer");
+    operator.run(&format!("restore keys {seed} --yes")).expect(0, "0 keys restored, 3,00");
+    assert_eq!(client.send("GET {b}plain1"), Value::BulkString(b"newer".to_vec()));
+    assert_eq!(list_errors(&cluster), errors);
+
+    let server = Standalone::start();
+    let mut pipe = Command::new(cli_program());
+    pipe.args(["-u", &format!("redis://{}", server.address), "--pipe"])
+        .stdin(File::open(operator.path("keys")).unwrap());
+    assert!(pipe.output().unwrap().status.success());
+    assert_eq!(read_all(&mut Client::new(&server.address)), before);
+    assert_eq!(cli(&server.address, None, &["GET", "{b}plain1"]), "value1");
+}
+
+#[test]
+fn damaged_file_changes_nothing_that_is_not_reported() {
+    let Some(cluster) = boot(Cluster::of(3, 0)) else { return };
+    let (node, operator) = (cluster.primary(0), Operator::new());
+    operator.run(&format!("save {node} empty --yes")).expect(0, "has no keys");
+    operator.run(&format!("restore empty {node} --yes")).expect(0, "0 keys restored");
+    write_keys(&cluster, node, "b", "", 10_000);
+    let output = operator.command(&format!("save {node} - --yes")).output().unwrap();
+    assert!(output.status.success());
+    let whole = output.stdout;
+    assert_eq!(cluster.cli(node, &["FLUSHALL"]), "OK");
+
+    let last_command = whole.windows(4).rposition(|bytes| bytes == b"*2\r\n").unwrap();
+    let mut renamed = whole.clone();
+    renamed[whole.windows(3).rposition(|bytes| bytes == b"{b}").unwrap() + 1] = b'c';
+    for (bytes, text) in [
+        (&whole[..last_command], "is cut off"),
+        (&whole[..whole.len() - 1], "is cut off"),
+        (&[], "is cut off"),
+        (&renamed, "is damaged"),
+        (&[&whole[..], &whole].concat(), "is damaged"),
+        (b"REDIS0011", "is no file of `repair save`"),
+        (b"*2\r\n$4\r\nECHO\r\n$29\r\nredis-cluster-exporter keys 2\r\n", "newer version"),
+    ] {
+        fs::write(operator.path("bad"), bytes).unwrap();
+        operator.run(&format!("restore bad {node} --yes")).expect(4, text);
+    }
+    let run_with_input = |bytes: &[u8], flag: &str| {
+        fs::write(operator.path("input"), bytes).unwrap();
+        let mut command = operator.command(&format!("restore - {node} {flag}"));
+        command.stdin(File::open(operator.path("input")).unwrap());
+        Running::start(command).wait()
+    };
+    run_with_input(&whole[..last_command], "--dry-run").expect(4, "is cut off");
+    run_with_input(&whole, "--dry-run").expect(0, "is complete, and has 10,000 keys");
+    assert_eq!(count_keys(&cluster, node), 0);
+
+    run_with_input(&whole[..last_command], "--yes").expect(4, "So far: 8,192 keys restored");
+    assert_eq!(count_keys(&cluster, node), 8192);
+    run_with_input(&whole, "--yes").expect(0, "1,808 keys restored");
+}
+
+#[test]
+fn released_file_is_restored() {
+    let Some(cluster) = boot(Cluster::of(3, 0)) else { return };
+    let restored = Operator::new().run(&format!("restore {RELEASED} {} --yes", cluster.primary(0)));
+    restored.expect(0, "3 keys restored, 1 expired, 1 function library loaded.");
+    assert_eq!(cluster.cli(cluster.primary(0), &["GET", "{b}text"]), "value");
+    assert_eq!(cluster.cli(cluster.primary(1), &["PEXPIRETIME", "{c}expiring"]), "4102444800000");
+    assert_eq!(
+        Client::new(cluster.primary(2)).send(b"HGET {a}\xff\r\n field"),
+        Value::BulkString(b"value".to_vec())
+    );
+    assert_eq!(cluster.cli(cluster.primary(2), &["FCALL", "one", "0"]), "1");
+}

@@ -1,0 +1,62 @@
+//! Keys in slots that their node does not own: `save` and `move-orphans`.
+
+use super::harness::{Client, Fault, Operator, boot, count_keys, is_full, write_keys};
+use crate::common::real_servers::{Cluster, await_that, id};
+
+/// Leaves 50 keys on the first primary in a slot of the second, which has 10 of them, too.
+fn boot_with_orphans() -> Option<Cluster> {
+    let cluster = boot(Cluster::of(3, 0).conf("cluster-require-full-coverage no"))?;
+    let (node, owner) = (cluster.primary(0), cluster.primary(1));
+    let (slot, mut client) = (cluster.cli(node, &["CLUSTER", "KEYSLOT", "c"]), Client::new(node));
+    write_keys(&cluster, node, "b", "", 5);
+    write_keys(&cluster, owner, "c", "", 10);
+    client.send(format!("CLUSTER SETSLOT {slot} IMPORTING {}", id(&cluster, owner)));
+    for number in 1..=50 {
+        client.send("ASKING");
+        client.send(format!("SET {{c}}{number} orphaned"));
+    }
+    client.send(format!("CLUSTER SETSLOT {slot} STABLE"));
+    Some(cluster)
+}
+
+fn has_open_slot(cluster: &Cluster) -> bool {
+    cluster.myself(cluster.primary(0)).iter().any(|column| column.starts_with('['))
+}
+
+#[test]
+fn orphaned_keys_are_saved_and_moved_without_overwriting() {
+    for fault in Fault::Killed.or_all() {
+        let Some(cluster) = boot_with_orphans() else { return };
+        let (node, owner, operator) = (cluster.primary(0), cluster.primary(1), Operator::new());
+        let _broken = fault.apply(&cluster, cluster.primary(2));
+        operator.run(&format!("save {node} keys --yes")).expect(0, "Saved 55 keys");
+        operator.run(&format!("move-orphans {node} --dry-run")).expect(0, "Move 50 keys");
+        assert!(!has_open_slot(&cluster));
+        operator
+            .run(&format!("move-orphans {node} --yes"))
+            .expect(0, "40 keys restored, 10 in the cluster already");
+        assert_eq!([node, owner].map(|node| count_keys(&cluster, node)), [5, 50]);
+        assert_eq!(["{c}10", "{c}11"].map(|key| cluster.cli(owner, &["GET", key])), ["value10", "orphaned"]);
+        assert!(!has_open_slot(&cluster));
+        operator.run(&format!("move-orphans {node} --yes")).expect(0, "has no orphaned keys");
+    }
+}
+
+#[test]
+fn orphaned_keys_stay_if_their_owner_does_not_take_them() {
+    let Some(cluster) = is_full().then(boot_with_orphans).flatten() else { return };
+    let (node, owner, operator) = (cluster.primary(0), cluster.primary(1), Operator::new());
+    assert_eq!(cluster.cli(owner, &["CLIENT", "PAUSE", "60000", "WRITE"]), "OK");
+    let running = operator.start(&format!("move-orphans {node} --yes"));
+    await_that("RESTORE waits", || cluster.number(owner, &["INFO"], "blocked_clients") > 0.0);
+    assert!(has_open_slot(&cluster));
+    running.interrupt("INT").expect(1, "Interrupted");
+    assert!(!has_open_slot(&cluster));
+    for fault in [Fault::Frozen, Fault::BlackHoled, Fault::Killed] {
+        let broken = fault.apply(&cluster, owner);
+        operator.run(&format!("move-orphans {node} --yes")).expect(1, "cannot move now");
+        assert!(!has_open_slot(&cluster));
+        broken.bring_back();
+    }
+    assert_eq!(count_keys(&cluster, node), 55);
+}

@@ -1,0 +1,103 @@
+//! `rejoin`: a primary returns with writes that its successor lacks.
+
+use super::harness::{
+    Broken, Fault, Operator, Running, all_settings, await_info, boot, count_keys, cut_link, is_full, setting,
+    write_keys,
+};
+use crate::common::real_servers::{Cluster, await_that, set};
+
+const DELAY: &str = "repl-diskless-sync-delay";
+
+/// The first primary takes 500 writes that its replica misses. It then goes away, and the replica takes over and takes 20 writes.
+fn lose_primary(cluster: &Cluster, fault: Fault) -> Broken<'_> {
+    let (old, new) = (cluster.primary(0), cluster.replica(0));
+    write_keys(cluster, old, "b", "shared", 100);
+    await_that("the replica has the keys", || count_keys(cluster, new) == 100);
+    cut_link(cluster, new);
+    write_keys(cluster, old, "b", "lost", 500);
+    assert_eq!(cluster.cli(old, &["SAVE"]), "OK");
+    let broken = fault.apply(cluster, old);
+    assert_eq!(cluster.cli(new, &["CLUSTER", "FAILOVER", "TAKEOVER"]), "OK");
+    set(cluster, new, "masterauth", "");
+    await_that("the successor takes writes", || cluster.cli(new, &["SET", "{b}shared1", "newer"]) == "OK");
+    write_keys(cluster, new, "b", "new", 20);
+    broken
+}
+
+#[test]
+fn rejoin_brings_back_the_writes_of_the_old_primary() {
+    for fault in Fault::Killed.or_all() {
+        let Some(cluster) = boot(Cluster::of(3, 1)) else { return };
+        let (old, new, operator) = (cluster.primary(0), cluster.replica(0), Operator::new());
+        let broken = lose_primary(&cluster, fault);
+        let before = all_settings(&cluster, new);
+        operator.run(&format!("hold {new} --yes")).expect(0, "holds back");
+        let arguments = format!("rejoin {old} --primary {new} --yes");
+        let mut waiting = operator.start(&arguments);
+        waiting.await_text("Waiting for");
+        waiting.interrupt("INT").expect(1, &format!("{new} still holds back its full syncs"));
+
+        broken.bring_back();
+        let mut read_only = operator.command(&arguments);
+        read_only.current_dir("/proc");
+        Running::start(read_only).wait().expect(1, "--file");
+        operator.run(&format!("release {new} --yes")).expect(1, "would delete its 600 keys");
+        operator.run(&format!("rejoin {new} --dry-run")).expect(0, "DUMP");
+        assert_eq!((count_keys(&cluster, old), count_keys(&cluster, new)), (600, 120));
+
+        operator.run(&arguments).expect(0, "500 keys restored, 100 in the cluster already");
+        assert_eq!((count_keys(&cluster, old), count_keys(&cluster, new)), (620, 620));
+        assert_eq!(cluster.cli(new, &["GET", "{b}shared1"]), "newer");
+        assert_eq!(all_settings(&cluster, new), before);
+        assert_eq!(setting(&cluster, old, "cluster-allow-reads-when-down"), "no");
+        operator.run(&arguments).expect(0, "its link is up");
+        assert_eq!(std::fs::read_dir(operator.path("")).unwrap().count(), 1);
+    }
+}
+
+#[test]
+fn rejoin_ends_the_hold_for_a_node_that_stays_away() {
+    for fault in Fault::Killed.or_all().into_iter().filter(|_| is_full()) {
+        let Some(cluster) = boot(Cluster::of(3, 1)) else { return };
+        let (old, new, operator) = (cluster.primary(0), cluster.replica(0), Operator::new());
+        let _broken = lose_primary(&cluster, fault);
+        operator.run(&format!("hold {new} --yes")).expect(0, "holds back");
+        operator
+            .run(&format!("rejoin {old} --primary {new} --yes"))
+            .expect(1, &format!("run `repair hold {new}` again"));
+        assert_eq!(setting(&cluster, new, DELAY), "0");
+    }
+}
+
+#[test]
+fn rejoin_that_is_interrupted_in_its_restore_can_be_repeated() {
+    let Some(cluster) = is_full().then(|| boot(Cluster::of(3, 1))).flatten() else { return };
+    let (old, new, operator) = (cluster.primary(0), cluster.replica(0), Operator::new());
+    let broken = lose_primary(&cluster, Fault::Frozen);
+    operator.run(&format!("hold {new} --yes")).expect(0, "holds back");
+    broken.bring_back();
+    assert_eq!(cluster.cli(new, &["CLIENT", "PAUSE", "60000", "WRITE"]), "OK");
+    let mut running = operator.start(&format!("rejoin {old} --yes"));
+    running.await_text("Saved them");
+    running.interrupt("HUP").expect(1, "still holds back its full syncs");
+    assert_eq!(cluster.cli(new, &["CLIENT", "UNPAUSE"]), "OK");
+    set(&cluster, new, "min-replicas-to-write", "1");
+    operator.run(&format!("rejoin {old} --yes")).expect(0, "its link is up");
+    assert_eq!(count_keys(&cluster, new), 620);
+}
+
+#[test]
+fn rejoin_saves_the_replica_of_an_emptied_primary() {
+    let Some(cluster) = boot(Cluster::of(3, 1).conf("cluster-replica-no-failover yes")) else { return };
+    let (primary, replica, operator) = (cluster.primary(0), cluster.replica(0), Operator::new());
+    write_keys(&cluster, primary, "b", "", 100);
+    await_that("the replica has the keys", || count_keys(&cluster, replica) == 100);
+    cut_link(&cluster, replica);
+    std::fs::remove_file(cluster.file(primary, "dump.rdb")).unwrap_or_default();
+    Fault::Killed.apply(&cluster, primary).bring_back();
+    operator.run(&format!("hold {primary} --yes")).expect(0, "holds back");
+    set(&cluster, replica, "masterauth", "");
+    operator.run(&format!("rejoin {replica} --file keys --yes")).expect(0, "100 keys restored");
+    await_info(&cluster, replica, "master_link_status", "up");
+    assert_eq!(count_keys(&cluster, primary), 100);
+}

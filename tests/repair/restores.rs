@@ -1,0 +1,82 @@
+//! `restore` into clusters that are in trouble.
+
+use super::harness::{Client, Fault, Operator, await_info, boot, count_keys, list_errors, write_keys};
+use crate::common::real_servers::{Cluster, Standalone, id, set};
+
+/// A standalone server with the keys `{b}1` and so on, which belong to the first primary.
+fn start_source(keys: usize) -> Standalone {
+    let server = Standalone::start();
+    let mut client = Client::new(&server.address);
+    (1..=keys).for_each(|number| drop(client.send(format!("SET {{b}}{number} saved"))));
+    server
+}
+
+#[test]
+fn restore_waits_for_the_owner_and_can_be_interrupted() {
+    for fault in Fault::Frozen.or_all() {
+        let Some(cluster) = boot(Cluster::of(3, 1).conf("cluster-replica-no-failover yes")) else { return };
+        let (source, operator) = (start_source(100), Operator::new());
+        await_info(&cluster, cluster.replica(0), "master_link_status", "up");
+        let _broken = fault.apply(&cluster, cluster.primary(0));
+        let arguments =
+            format!("restore {} {} --yes --poll.timeout 500ms", source.address, cluster.primary(1));
+        let [mut first, second] = [(); 2].map(|()| operator.start(&arguments));
+        first.await_text("Waiting: ");
+        first.interrupt("TERM").expect(1, "So far: 0 keys restored");
+        assert_eq!(cluster.cli(cluster.replica(0), &["CLUSTER", "FAILOVER", "TAKEOVER"]), "OK");
+        second.wait().expect(0, "100 keys restored");
+        assert_eq!(count_keys(&cluster, cluster.replica(0)), 100);
+    }
+}
+
+#[test]
+fn keys_of_an_open_slot_are_not_doubled_and_cause_no_errors() {
+    let Some(cluster) = boot(Cluster::of(3, 0)) else { return };
+    let (owner, target, source) = (cluster.primary(0), cluster.primary(1), start_source(30));
+    write_keys(&cluster, owner, "b", "", 10);
+    let slot = cluster.cli(owner, &["CLUSTER", "KEYSLOT", "b"]);
+    assert_eq!(cluster.cli(target, &["CLUSTER", "SETSLOT", &slot, "IMPORTING", &id(&cluster, owner)]), "OK");
+    assert_eq!(cluster.cli(owner, &["CLUSTER", "SETSLOT", &slot, "MIGRATING", &id(&cluster, target)]), "OK");
+    let (host, port) = target.split_once(':').unwrap();
+    assert_eq!(cluster.cli(owner, &["MIGRATE", host, port, "{b}1", "0", "5000"]), "OK");
+    let errors = list_errors(&cluster);
+    Operator::new()
+        .run(&format!("restore {} {owner} --yes", source.address))
+        .expect(0, "20 keys restored, 10 in the cluster");
+    assert_eq!([owner, target].map(|node| count_keys(&cluster, node)), [9, 21]);
+    assert_eq!(list_errors(&cluster), errors);
+}
+
+#[test]
+fn restore_reports_what_the_cluster_cannot_take() {
+    let Some(cluster) = boot(Cluster::of(3, 0)) else { return };
+    let (node, source, operator) = (cluster.primary(0), start_source(0), Operator::new());
+    let arguments = format!("restore {} {node} --yes", source.address);
+    operator.run(&arguments).expect(1, "has no keys");
+    operator.run(&format!("restore {node} {node} --yes")).expect(1, "is in cluster mode");
+    operator.run(&format!("restore missing.resp {node} --yes")).expect(4, "Cannot read missing.resp");
+
+    let mut client = Client::new(&source.address);
+    client.send("SET {b}small value");
+    set(&cluster, node, "maxmemory", "1");
+    operator.run(&arguments).expect(1, "has no memory for more keys");
+    let used = cluster.number(node, &["INFO"], "used_memory");
+    set(&cluster, node, "maxmemory", &(used + 1_500_000.0).to_string());
+    set(&cluster, node, "maxmemory-policy", "allkeys-lru");
+    client.send("CONFIG SET rdbcompression no");
+    client.send("SETRANGE {b}large 2000000 x");
+    set(&cluster, node, "proto-max-bulk-len", "1mb");
+    operator.run(&arguments).expect(1, "the key \"{b}large\": it is larger than proto-max-bulk-len");
+    assert_eq!(cluster.cli(node, &["GET", "{b}small"]), "value");
+
+    client.send("DEL {b}large");
+    client.send("SELECT 5");
+    client.send("SET {b}numbered value");
+    operator.run(&arguments).expect(1, "has no database 5");
+    assert_eq!(count_keys(&cluster, node), 1);
+
+    client.send("SELECT 0");
+    client.send("FLUSHALL");
+    (0..3).for_each(|number| drop(client.send(format!("SETRANGE {{b}}{number} 700000 x"))));
+    assert!(operator.run(&arguments).printed.contains("It will evict other keys"));
+}
