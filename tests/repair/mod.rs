@@ -1,8 +1,17 @@
 //! The operations of `repair` on real servers. `REPAIR=full` adds the long tests.
 
+mod cut_aof;
 mod decisions;
+mod files;
+mod harness;
 mod harness;
 mod holds;
+mod holds;
+mod logins;
 mod membership;
+mod orphans;
 mod promote;
+mod rejoins;
+mod restores;
+mod saves;
 mod slots;
