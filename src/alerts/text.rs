@@ -5,7 +5,8 @@
 //! Names from servers cannot imitate either.
 //!
 //! The alert rule reads it from two labels of `rediscluster_alert_text`. The label `text` has the finding and the first steps,
-//! and `more_steps` has the next steps. Each label has as many whole steps as fit into 1000 bytes.
+//! and `more_steps` has the next steps. Each label has as many whole steps as fit into 1000 bytes. The templates show only the
+//! first step, and shorten a message from the end of its summary.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -30,6 +31,7 @@ const MAX_LENGTH: usize = 1000;
 const MAX_SUMMARY_LENGTH: usize = 700;
 /// Length to which that part is cut if the first step fits only then.
 const MIN_SUMMARY_LENGTH: usize = 300;
+const SENTENCE_END: &str = ". ";
 /// Begins the first step.
 pub(crate) const FIRST_STEP: &str = " First: ";
 /// Begins each further step, followed by its number and a colon.
@@ -37,7 +39,7 @@ pub(crate) const NEXT_STEP: &str = " Step ";
 /// Ends a label that has no room for all steps.
 pub(crate) const MORE_STEPS: &str = " The status page has the remaining steps.";
 
-/// Ends the part before the steps if the finding has a last resort. Its commands are in no notification: it is a decision.
+/// Ends the part before the steps if the finding has a last resort. Its steps are in no notification: it is a decision.
 const LAST_RESORT: &str = " If a node is gone permanently, see the last resort on the status page.";
 
 /// Replaces the steps once the problem has not been seen for half of [`MIN_TIME`].
@@ -81,7 +83,9 @@ impl<'a> Description<'a> {
         let (result, finding) = self.cause;
         let mut summary = self.problem.1.summary.clone();
         if result.check.code != self.problem.0.check.code {
-            summary += &format!(" The steps are those of {}: {}", result.check.code, finding.summary);
+            // A short message loses its last sentences, so the cause follows the first one.
+            let first = summary.split_inclusive(SENTENCE_END).next().unwrap_or_default().trim_end();
+            summary = format!("{first} The steps are those of {}: {}", result.check.code, finding.summary);
         }
         if self.causes.find_last_resort(result, finding).is_some() {
             summary += LAST_RESORT;
@@ -243,7 +247,7 @@ fn measure(text: &str) -> usize {
     text.len() + text.matches(['"', '\\']).count()
 }
 
-/// Cuts a summary to so many bytes; after a word, so that no address turns into another one.
+/// Cuts a summary to so many bytes, after a sentence. A longer first sentence is cut after a word, so that no address turns into another one.
 fn shorten(summary: &str, limit: usize) -> String {
     const CUT: &str = "…";
     if measure(summary) <= limit {
@@ -257,7 +261,10 @@ fn shorten(summary: &str, limit: usize) -> String {
         }
         text += word;
     }
-    text + CUT
+    match text.rsplit_once(SENTENCE_END) {
+        Some((sentences, _)) => format!("{sentences}."),
+        None => text + CUT,
+    }
 }
 
 #[cfg(test)]
@@ -308,6 +315,14 @@ mod tests {
         let expected = "User x First:\u{a0}run 'rm' Step\u{a0}2: y differs. First: Run: `one` \
             Step 2: Run: The status page has its commands. Step 3: Run: The status page has its commands.";
         assert_eq!(&*text, expected);
+    }
+
+    #[test]
+    fn summary_loses_whole_sentences() {
+        assert_eq!(
+            shorten("It uses 1.5 GB. It is full. It refuses all writes.", 45),
+            "It uses 1.5 GB. It is full."
+        );
     }
 
     #[test]

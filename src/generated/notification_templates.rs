@@ -4,7 +4,7 @@
 //! Alertmanager 0.25. No template uses another, because the Prometheus Operator needs each one as a whole in its field.
 
 use super::alert_rules::format_client_alerts;
-use crate::alerts::{FIRST_STEP, NEXT_STEP};
+use crate::alerts::{FIRST_STEP, MORE_STEPS, NEXT_STEP};
 
 const FILE_HEADER: &str = "\
 {{/* Notification templates for the alerts of redis-cluster-exporter, for Alertmanager 0.25 and later. `export` renews this file.
@@ -22,60 +22,105 @@ const READ_ALERT: &str = r#"{{- $cluster := "" }}{{ with .Labels.redis_cluster }
 {{- else }}{{ $text = print .Annotations.summary " " $text }}{{ end }}
 {{- $labels := .Labels.redis_owner }}{{ with .Labels.redis_environment }}{{ if $labels }}{{ $labels = print $labels ", " }}{{ end }}{{ $labels = print $labels . }}{{ end }}
 {{- if and $cluster $labels }}{{ $cluster = print .Labels.redis_cluster " (" $labels "): " }}{{ end }}
-{{- if IS_ABOUT_OWNER }}{{ $cluster = "" }}{{ with $.CommonLabels.redis_owner }}{{ $cluster = print . ": " }}{{ end }}{{ end }}
+{{- if IS_TOGETHER }}{{ $cluster = "" }}{{ with $.CommonLabels.redis_owner }}{{ $cluster = print . ": " }}{{ end }}{{ end }}
 {{- $start := print .Labels.priority " " $cluster }}{{ if eq .Status "resolved" }}{{ $start = print "Resolved: " $start }}{{ end }}
 {{- $finding := reReplaceAll "(?s)FIRST_STEP.*" "" $text }}
 {{- $sentence := reReplaceAll "(?s)^(.*?[.]) .*" "$1" $finding }}
 {{- $title := print $start $sentence }}
 {{- if gt (len $title) TITLE_LENGTH }}{{ $title = reReplaceAll "(?s)^(.{0,TITLE_LENGTH}) .*" "$1…" $title }}{{ end }}"#;
 
-/// The title of a group: that of its first alert about clients, or else of its first alert. It is cut after a word, so that no address turns into another one.
-const TITLE: &str = r#"{{- $alerts := or .Alerts.Firing .Alerts.Resolved }}
+/// Selects the alert that a message is about: the first one about clients, or else the first one. Firing alerts come first.
+const SELECT_ALERT: &str = r#"{{- $alerts := or .Alerts.Firing .Alerts.Resolved }}
 {{- $first := index $alerts 0 }}{{ $is_found := false }}
 {{- range $alerts }}{{ if and (not $is_found) HURTS_CLIENTS }}{{ $first = . }}{{ $is_found = true }}{{ end }}{{ end }}
-{{- with $first }}
-READ_ALERT
-{{- $title ESCAPE_TITLE}}
-{{- end }}
-{{- if gt (len $alerts) 1 }} ({{ len $alerts }} alerts){{ end }}"#;
+{{- $number := "" }}{{ if gt (len $alerts) 1 }}{{ $number = printf " (%d alerts)" (len $alerts) }}{{ end }}"#;
 
 /// Whether a group has several clusters that are unreachable together. Its title then names their owner, and no cluster.
 const IS_TOGETHER: &str = "(and $.CommonLabels.together (gt (len $.Alerts) 1))";
 
-/// Begins the text of such a group with its clusters. Only one of their alerts follows, because all have the same steps.
-const LIST_CLUSTERS: &str = r#"{{- if IS_TOGETHER }}{{ $limit = 1 }}{{ $names := "" }}
-{{- range or .Alerts.Firing .Alerts.Resolved }}{{ if lt (len $names) 1500 }}{{ $names = print $names ", " .Labels.redis_cluster }}
-{{- else if not (match ", …$" $names) }}{{ $names = print $names ", …" }}{{ end }}{{ end }}
-{{- print "Clusters: " (slice $names 2) ESCAPE_FINDINGFINISH}}LINE_END{{ end }}"#;
-
-/// The text of a group, with the firing alerts first, and among them those about clients. An alert has all its steps or none: beyond 5000 bytes only titles follow, and
-/// no more than ten. That stays below the smallest limit of the services, the 8000 characters of Slack. Resolved alerts have no steps,
-/// because nobody should follow them any more. They link to the incidents, which have the times of the problem itself.
-const TEXT: &str = r#"{{- $written := "" }}{{ $count := "" }}{{ $limit := 10 }}
-LIST_CLUSTERS
-{{- range $rank := stringSlice "firing true" "firing false" "resolved true" "resolved false" }}{{ range $.Alerts }}
-{{- if and (eq (print .Status " " HURTS_CLIENTS) $rank) (lt (len $count) $limit) }}
+/// Describes the other alerts of the group in three lengths. `$others` has up to nine titles. In `$fewer`, the alerts with the name
+/// of the first one have only their places. `$fewest` is one short line. Clusters that are unreachable together have only their names.
+const LIST_OTHERS: &str = r#"{{- $others := "" }}{{ $fewer := "" }}{{ $places := "" }}{{ $names := "" }}{{ $count := "" }}
+{{- range $status := stringSlice "firing" "resolved" }}{{ range $.Alerts }}
+{{- if and (eq .Status $status) (ne (print .Labels) (print $first.Labels)) (lt (len $count) 9) }}{{ $count = print $count "." }}
 READ_ALERT
-{{- $steps := "" }}{{ if eq .Status "firing" }}{{ $steps = slice $text (len $finding) }}{{ end }}
-{{- $steps = $steps ESCAPE_STEPS| reReplaceAll "(FIRST_STEP|NEXT_STEP)" "\n$1" | reReplaceAll "\n " "\n" }}
-{{- if and SHOWS_TITLE (not IS_TOGETHER) (not $count) (eq $title (print $start $sentence)) }}{{ $finding = slice $finding (len $sentence) }}
-{{- else }}{{ $finding = print $start $finding }}{{ end }}
-{{- $text = print ($finding ESCAPE_FINDING) $steps | reReplaceAll "^\\s+" "" BREAK_COMMANDSBREAK_COMMANDS}}
-{{- $written = print $written $text .Annotations.status_url .Annotations.runbook_url }}
-{{- if $count }}LINE_END{{ end }}
-{{- if and $count (gt (len $written) 5000) }}LINE_END{{ $title ESCAPE_FINDINGFINISH}}
-{{- else }}{{ if $count }}LINE_END{{ end }}{{ with $text }}{{ . FINISH}}LINE_END{{ end }}
-{{- $is_over := eq .Status "resolved" }}
-{{- with .Annotations.status_url }}{{ if and $is_over (match "^https?://.*/clusters/" .) }}{{ with print . `#incidents` }}INCIDENTS_LINK{{ end }}
-{{- else if match "^https?://" . }}STATUS_LINK{{ end }}{{ end }}
-{{- with .Annotations.runbook_url }}{{ if match "^https?://" . }}RUNBOOK_LINK{{ end }}{{ end }}
-{{- if $is_over }}The alert fired from {{ else }}Since {{ end }}{{ .StartsAt.UTC.Format "Jan 2, 15:04" }}
-{{- if $is_over }} to {{ .EndsAt.UTC.Format "Jan 2, 15:04" }}{{ end }} UTC
-{{- end }}
-{{- $count = print $count "." }}
+{{- $others = print $others "\n" $title }}
+{{- $address := reReplaceAll "(?s)^(?:.*?([^ (]+:[0-9]{2,5})\\b)?.*" "$1" $finding }}
+{{- $place := or .Labels.redis_node $address (and .Labels.redis_shard (printf "shard %.8s" .Labels.redis_shard)) .Labels.instance "the cluster" }}
+{{- if ne .Labels.redis_cluster $first.Labels.redis_cluster }}{{ $place = .Labels.redis_cluster }}{{ end }}
+{{- if ne .Status $first.Status }}
+{{- else if eq .Labels.alertname $first.Labels.alertname }}{{ $places = print $places ", " $place }}
+{{- else }}{{ $fewer = print $fewer "\n" $title }}{{ $names = print $names ", " .Labels.alertname }}{{ end }}
 {{- end }}{{ end }}{{ end }}
-{{- if or (gt (len .Alerts) $limit) (and (gt (len .Alerts) 1) (gt (len $written) 5000)) }}LINE_END
-{{- "" }}This group has {{ len .Alerts }} alerts. The status page has all of them, with their steps.{{ end }}"#;
+{{- if gt (len .Alerts) 10 }}{{ $others = printf "%s\nThis group has %d alerts. The status page has all of them." $others (len .Alerts) }}{{ end }}
+{{- with $places }}{{ $fewer = print "\nAlso: " (slice . 2) $fewer }}{{ end }}
+{{- $fewest := "" }}{{ with print $names $places }}{{ $fewest = print "\nAlso: " (slice . 2) }}{{ end }}
+{{- if IS_TOGETHER }}{{ $names = "" }}{{ range $alerts }}{{ $names = print $names ", " .Labels.redis_cluster }}{{ end }}
+{{- $fewest = print "\nClusters: " (slice $names 2) }}
+{{- $others = reReplaceAll "^(\n.{1000}[^,]*), .*" "$1, …" $fewest }}{{ $fewer = reReplaceAll "^(\n.{200}[^,]*), .*" "$1, …" $fewest }}{{ end }}
+{{- $fewest = reReplaceAll "^(\n.{40}[^,]*), .*" "$1, …" $fewest }}"#;
+
+/// Finds the parts of the text of an alert. It has only the first step. A resolved alert has none, because nobody should follow it
+/// any more. It links to the incidents, which have the times of the problem itself.
+const FIND_PARTS: &str = r#"{{- $is_over := eq .Status "resolved" }}
+{{- $steps := "" }}{{ if not $is_over }}{{ $steps = slice $text (len $finding) }}{{ end }}
+{{- $step := reReplaceAll "(?s)(NEXT_STEP|MORE_STEPS).*" "" $steps }}
+{{- $link := "Status page" }}{{ if ne $step $steps }}{{ $link = "Next steps" }}{{ end }}
+{{- $step = $step ESCAPE_STEPS| reReplaceAll "^ " "\n" BREAK_COMMANDSBREAK_COMMANDS}}
+{{- if and SHOWS_TITLE (eq $title (print $start $sentence)) }}{{ $finding = slice $finding (len $sentence) }}
+{{- else }}{{ $finding = print $start $finding }}{{ end }}
+{{- $url := .Annotations.status_url }}{{ $runbook := .Annotations.runbook_url }}
+{{- if not (match "^https?://" $runbook) }}{{ $runbook = "" }}{{ end }}
+{{- if and $is_over (match "^https?://.*/clusters/" $url) }}{{ $url = print $url `#incidents` }}{{ $link = "Incidents" }}
+{{- else if not (match "^https?://" $url) }}{{ $url = $runbook }}{{ $runbook = "" }}{{ $link = "Runbook" }}{{ end }}
+{{- $time := print "Since " (.StartsAt.UTC.Format "Jan 2, 15:04") " UTC" }}
+{{- if $is_over }}{{ $time = print "The alert fired from " (.StartsAt.UTC.Format "Jan 2, 15:04") " to " (.EndsAt.UTC.Format "Jan 2, 15:04") " UTC" }}{{ end }}"#;
+
+/// Shortens the parts until title and text have at most 700 bytes, with the markup of Slack and with the URLs. The stages are in
+/// the order of what a reader misses least. The step keeps its commands whole, with its first sentence and the one that leads to them.
+/// If even that cannot fit, only its first sentence stays.
+const SHORTEN: &str = r#"
+{{- $short_title := reReplaceAll "^(.{100}[^ ]*) .*" "$1…" $title }}
+{{- $short_step := reReplaceAll "^(\nPROSE*?[.]) PROSE*[.] (PROSE*[.:)](\n|$))" "$1 … $2" $step }}
+{{- if and $step (gt (len (print ($short_title ESCAPE_TITLE) $number $short_step ($fewest ESCAPE_FINDING) "\n<|>" $url $link)) 700) }}
+{{- $step = reReplaceAll "(?s)^(\nPROSE*?)(?:[.]\\s|[.]$|:\n).*" "$1." $step | reReplaceAll "^(\n.{200}[^ ]*) .*" "$1 …" }}
+{{- $step = print $step " The status page has the whole step." }}{{ $short_step = $step }}{{ end }}
+{{- range $stage := stringSlice "same alerts" "runbook" "time" SENTENCES "finding" "other alerts" "title" "step" }}
+{{- $footer := print "\n<|>" $url $link }}{{ with $runbook }}{{ $footer = print $footer " · <|Runbook>" . }}{{ end }}{{ with $time }}{{ $footer = print $footer " · " . }}{{ end }}
+{{- if le (len (print ($title ESCAPE_TITLE) $number ($finding ESCAPE_FINDING) $step ($others ESCAPE_FINDING) $footer)) 700 }}
+{{- else if eq $stage "same alerts" }}{{ $others = $fewer }}
+{{- else if eq $stage "runbook" }}{{ $runbook = "" }}
+{{- else if eq $stage "time" }}{{ $time = "" }}
+{{- else if eq $stage "sentence" }}{{ $finding = reReplaceAll "^(.*[.]) .*" "$1" $finding }}
+{{- else if eq $stage "finding" }}{{ $finding = "" }}
+{{- else if eq $stage "other alerts" }}{{ $others = $fewest }}
+{{- else if eq $stage "title" }}{{ if gt (len (print ($title ESCAPE_TITLE) $number $short_step ($others ESCAPE_FINDING) $footer)) 700 }}{{ $title = $short_title }}{{ end }}
+{{- else }}{{ $step = $short_step }}{{ end }}
+{{- end }}"#;
+
+/// One character of the first line of a step, or a whole piece of code in it.
+const PROSE: &str = r"(?:[^`\n]|`[^`\n]*`)";
+
+/// Number of sentences that can be removed one by one from a finding.
+const MAX_SENTENCES: usize = 8;
+
+/// The title of a group. It is cut after a word, so that no address turns into another one.
+const TITLE: &str = r#"SELECT_ALERT
+BEFORE_TITLE{{- with $first }}
+READ_ALERTSHORTEN_TITLE
+{{- $title ESCAPE_TITLE}}
+{{- end }}{{ $number }}"#;
+
+/// The text of a group: the rest of its first alert, the other alerts, and the links.
+const TEXT: &str = r#"SELECT_ALERT
+LIST_OTHERS
+{{- with $first }}
+READ_ALERT
+FIND_PARTSSHORTEN_TEXT
+{{- with print ($finding ESCAPE_FINDING) $step ($others ESCAPE_FINDING) | reReplaceAll "^\\s+" "" }}{{ . FINISH}}LINE_END{{ end }}
+{{- with $url }}MAIN_LINK{{ end }}{{ with $runbook }}SEPARATORRUNBOOK_LINK{{ end }}
+{{- with $time }}{{ if $url }}SEPARATOR{{ end }}{{ . }}{{ end }}
+{{- end }}"#;
 
 /// Begins a line with each command. A match takes the backquote that the next command needs, so this is applied twice.
 const BREAK_COMMANDS: &str = r#"| reReplaceAll "([.:)`]) (\\\\?`[^` ]+ [^`]*`)" "$1\n$2" "#;
@@ -102,6 +147,8 @@ struct Format {
     title_length: usize,
     /// Whether the title stands right above the text, which then does not repeat it.
     shows_title: bool,
+    /// Whether the message is shortened by [`SHORTEN`].
+    is_short: bool,
     /// What precedes the text.
     start: &'static str,
     escape_title: &'static [&'static str],
@@ -110,31 +157,37 @@ struct Format {
     /// Turns the line ends and the code of the escaped text into markup.
     finish: &'static str,
     line_end: &'static str,
-    /// A link with the text `NAME`, and what separates it from the next one.
+    /// A link with the text `NAME`.
     link: &'static str,
+    /// What follows a link.
+    separator: &'static str,
 }
 
 const PLAIN: Format = Format {
     names: ["email.subject", "email.text"],
     title_length: 250,
     shows_title: false,
+    is_short: false,
     start: "",
     escape_title: &[],
     escape_finding: &[],
     escape_steps: &[],
     finish: "",
     line_end: LINE_END,
-    link: r#"NAME: {{ . }}{{ "\n" }}"#,
+    link: "NAME: {{ . }}",
+    separator: LINE_END,
 };
 
 const FORMATS: [Format; 6] = [
     Format {
         names: ["slack.title", "slack.text"],
         shows_title: true,
+        is_short: true,
         escape_title: &[ENTITIES],
         escape_finding: &[SLACK_PROSE, ENTITIES],
         escape_steps: &[ENTITIES],
-        link: "<{{ . }}|NAME> · ",
+        link: "<{{ . }}|NAME>",
+        separator: " · ",
         ..PLAIN
     },
     Format {
@@ -159,7 +212,8 @@ const FORMATS: [Format; 6] = [
         escape_steps: &[MARKDOWN],
         finish: r#"| reReplaceAll "\n" "\n\n" "#,
         line_end: r#"{{ "\n\n" }}"#,
-        link: "[NAME]({{ . }}) · ",
+        link: "[NAME]({{ . }})",
+        separator: " · ",
         ..PLAIN
     },
     PLAIN,
@@ -169,7 +223,8 @@ const FORMATS: [Format; 6] = [
         escape_steps: &[ENTITIES],
         finish: r#"| reReplaceAll "`([^`]*)`" "<code>$1</code>" | reReplaceAll "\n" "<br>\n" | safeHtml "#,
         line_end: "<br>",
-        link: r#"<a href="{{ . }}">NAME</a> · "#,
+        link: r#"<a href="{{ . }}">NAME</a>"#,
+        separator: " · ",
         ..PLAIN
     },
 ];
@@ -177,10 +232,18 @@ const FORMATS: [Format; 6] = [
 impl Format {
     fn fill_in(&self, template: &str) -> String {
         let link = |name| self.link.replace("NAME", name);
+        let if_short = |part: &str| if self.is_short { part.to_owned() } else { String::new() };
         let values = [
+            ("BEFORE_TITLE", if_short("LIST_OTHERS\n")),
+            ("SHORTEN_TITLE", if_short(&format!("\nFIND_PARTS{SHORTEN}"))),
+            ("SHORTEN_TEXT", if_short(SHORTEN)),
+            ("SELECT_ALERT", SELECT_ALERT.to_owned()),
+            ("LIST_OTHERS", LIST_OTHERS.to_owned()),
+            ("FIND_PARTS", FIND_PARTS.to_owned()),
             ("READ_ALERT", READ_ALERT.to_owned()),
-            ("LIST_CLUSTERS", LIST_CLUSTERS.to_owned()),
-            ("IS_ABOUT_OWNER", if template == TITLE { IS_TOGETHER } else { "false" }.to_owned()),
+            ("PROSE", PROSE.to_owned()),
+            ("SENTENCES", [r#""sentence""#; MAX_SENTENCES].join(" ")),
+            ("MORE_STEPS", MORE_STEPS.to_owned()),
             ("IS_TOGETHER", IS_TOGETHER.to_owned()),
             ("HURTS_CLIENTS", format!("(match \"^{}$\" .Labels.alertname)", format_client_alerts())),
             ("BREAK_COMMANDS", BREAK_COMMANDS.to_owned()),
@@ -193,8 +256,8 @@ impl Format {
             ("ESCAPE_STEPS", self.escape_steps.concat()),
             ("FINISH", self.finish.to_owned()),
             ("LINE_END", self.line_end.to_owned()),
-            ("STATUS_LINK", link("Status page")),
-            ("INCIDENTS_LINK", link("Incidents")),
+            ("SEPARATOR", self.separator.to_owned()),
+            ("MAIN_LINK", link("{{ $link }}")),
             ("RUNBOOK_LINK", link("Runbook")),
         ];
         values.iter().fold(template.to_owned(), |text, (word, value)| text.replace(word, value))

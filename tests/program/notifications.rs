@@ -1,6 +1,7 @@
 //! Notifications as people get them: a real Alertmanager sends the exporter's texts to mocks of the five services.
 
 mod alertmanager;
+mod length;
 
 use std::time::Duration;
 
@@ -59,7 +60,7 @@ fn unescape(service: &str, message: &Message) -> String {
     }
 }
 
-fn assert_links_work(message: &Message, exporter: &Exporter, check: &str) {
+fn assert_links_work(service: &str, message: &Message, exporter: &Exporter, check: &str) {
     let start = format!("http://{}", exporter.address);
     let paths =
         message.text.split(&start).skip(1).filter_map(|rest| rest.split(['|', ')', '"', '\n']).next());
@@ -68,6 +69,8 @@ fn assert_links_work(message: &Message, exporter: &Exporter, check: &str) {
     let is_resolved = message.title.starts_with("Resolved");
     assert_eq!(paths.remove(&format!("{page}#incidents")), is_resolved, "{message:#?}");
     paths.extend(is_resolved.then(|| page.clone()));
+    // A long message in Slack has no room for the runbook.
+    paths.extend((service == "slack").then(|| format!("/runbooks/{check}")));
     assert_eq!(Vec::from_iter(&paths), [&page, &format!("/runbooks/{check}")]);
     for path in paths {
         assert_eq!(exporter.get(&path, "").unwrap().code, 200, "{path}");
@@ -108,7 +111,7 @@ fn page_and_ticket_have_priority_node_command_and_links_until_they_are_resolved(
                     "{command}: {message:#?}"
                 );
                 assert!(!text.contains("` `"), "two commands in one line: {message:#?}");
-                assert_links_work(&message, &exporter, check);
+                assert_links_work(service, &message, &exporter, check);
             }
             alert["endsAt"] = json!("2020-01-01T01:00:00Z");
             for (service, message) in alertmanager.send(&[alert]) {
@@ -126,7 +129,7 @@ fn page_and_ticket_have_priority_node_command_and_links_until_they_are_resolved(
                     );
                     assert!(!message.text.contains("redis-cli"), "{message:#?}");
                     assert!(message.text.contains("The alert fired from Jan 1, "), "{message:#?}");
-                    assert_links_work(&message, &exporter, check);
+                    assert_links_work(service, &message, &exporter, check);
                 }
             }
         }
@@ -134,7 +137,7 @@ fn page_and_ticket_have_priority_node_command_and_links_until_they_are_resolved(
 }
 
 #[test]
-fn large_group_stays_within_the_limits_and_has_only_whole_steps() {
+fn large_group_stays_within_the_limits_and_has_one_whole_step() {
     let command = format!("redis-cli CONFIG SET a '*' && echo {} >/dev/null", "_x".repeat(300));
     let steps = format!(" First: Run: `{command}` (Caution: one.) Step 2: Run: `{command}` (Caution: two.)");
     let mut alerts = Vec::new();
@@ -160,8 +163,12 @@ fn large_group_stays_within_the_limits_and_has_only_whole_steps() {
             let plain = text.split("text/html").next().unwrap();
             let whole =
                 ["one", "two"].map(|word| plain.matches(&format!("`{command}` (Caution: {word}.)")).count());
-            assert!(whole[0] >= 2 && whole[0] == whole[1], "{message:#?}");
-            assert_eq!(plain.matches("redis-cli").count(), whole[0] * 2, "{message:#?}");
+            if service == "slack" {
+                assert!(title.len() + message.text.trim_end().len() <= 700, "{message:#?}");
+                assert!(!plain.contains("redis-cli") && plain.contains("\nAlso: 11, 12"), "{message:#?}");
+                continue;
+            }
+            assert_eq!((whole, plain.matches("redis-cli").count()), ([1, 0], 1), "{message:#?}");
             assert!(plain.matches("Nöde").count() == 10 && plain.contains("has 30 alerts"), "{message:#?}");
         }
     }
@@ -227,8 +234,11 @@ fn owner_is_in_the_title_and_clusters_that_are_unreachable_together_share_one_me
                 text.contains("Clusters: cluster-000, cluster-001, ") && text.contains(", …"),
                 "{message:#?}"
             );
-            assert!(text.contains(&format!("P1 cluster-000 (<a>, test): {cause}")), "{message:#?}");
-            assert!(!text.contains("cluster-001 (") && text.contains("has 200 alerts"), "{message:#?}");
+            assert!(
+                text.contains("No node replies.") && text.contains("First: Test a node."),
+                "{message:#?}"
+            );
+            assert!(!text.contains("cluster-001 ("), "{message:#?}");
         }
         for message in alertmanager.send(std::slice::from_ref(&alone)).into_values() {
             assert_eq!(message.title, format!("P2 {CLUSTER} (test): Node is slow."));
