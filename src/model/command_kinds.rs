@@ -1,6 +1,6 @@
 //! Which commands are requests of applications. This is their only definition.
 //!
-//! A request is every command except logins, and what sets up a connection, replicates, monitors or administers a server. So no
+//! A request is every command except logins, and what sets up a connection, replicates, copies keys, monitors or administers a server. So no
 //! command of this exporter, of another one or of a health probe is a request. Servers count the commands inside scripts like
 //! all others, so these cannot be left out.
 
@@ -26,9 +26,9 @@ pub(crate) enum CommandKind {
 const SCRIPTS: &str = "eval eval_ro evalsha evalsha_ro fcall fcall_ro";
 
 /// Commands that are no requests, with all their subcommands.
-const OVERHEAD: &str = "acl asking bgrewriteaof bgsave client cluster command commandlog config dbsize debug echo failover \
+const OVERHEAD: &str = "acl asking bgrewriteaof bgsave client cluster command commandlog config dbsize debug dump echo failover \
     hotkeys info lastsave latency lolwut memory migrate module monitor ping psync quit readonly readwrite replconf replicaof \
-    reset restore-asking role save select sflush shutdown slaveof slowlog sync time trimslots";
+    reset restore restore-asking role save select sflush shutdown slaveof slowlog sync time trimslots";
 
 /// Subcommands that differ from their command. Cluster clients cannot work without the map of slots.
 const REQUEST_SUBCOMMANDS: &str = "cluster|shards cluster|slots";

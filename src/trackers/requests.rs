@@ -4,6 +4,7 @@
 
 mod attribution;
 mod baseline;
+mod copied_keys;
 mod error_priority;
 mod explained_fall;
 mod facts;

@@ -11,6 +11,7 @@ mod normal_operation;
 mod paused_writes;
 mod refusals;
 mod refused_pings;
+mod repairs;
 mod stopped_traffic;
 pub(super) mod traffic;
 

@@ -2,8 +2,9 @@
 //! explains it: clients do not refresh their slot map, or read from replicas without READONLY.
 //!
 //! The rate covers the last minute. After a change of the topology the check is clear for as long as its hold. While slots
-//! are open, ASK is normal and only MOVED counts.
+//! are open, ASK is normal and only MOVED counts. A tool that sends `RESTORE` to every node is no client.
 
+use super::failure_causes::find_requests;
 use super::refusal_rates::rate_of_refusals;
 use crate::checks::prelude::*;
 use crate::checks::remembered::last_topology_change;
@@ -33,7 +34,9 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         NeverSeen => None,
     };
     let has_just_changed = unchanged.is_some_and(|unchanged| unchanged < CHECK.hold.as_secs_f64());
-    if redirects <= limit || has_just_changed {
+    let recent = find_requests(context, node).and_then(|requests| requests.recent.as_ref());
+    let is_repair = recent.is_some_and(|rates| rates.redirected_copies >= redirects / 2.0);
+    if redirects <= limit || has_just_changed || is_repair {
         return Clear;
     }
     let role = node.member.role.map_or("node", |role| role.as_str());

@@ -11,6 +11,7 @@
 
 use std::collections::BTreeMap;
 
+use super::copied_keys::count_rejected_copies;
 use super::facts::{CommandRates, RequestRates, is_own_error};
 use super::reading::{Calls, Growth, IGNORED};
 use crate::model::command_kinds::{CommandKind, CommandName};
@@ -30,6 +31,8 @@ const CODES_OF_LOGINS: [&str; 3] = ["NOPROTO", NOAUTH, "ERR"];
 const CODES_OF_FAILED_OVERHEAD: [&str; 6] = ["NOTBUSY", "UNKILLABLE", "INPROG", "IOERR", "BUSYKEY", "ERR"];
 const CODES_OF_REJECTED_OVERHEAD: [&str; 7] =
     [NOAUTH, NOPERM, "MISCONF", "LOADING", "BUSY", "MASTERDOWN", "ERR"];
+const CODES_OF_REJECTED_COPIES: [&str; 6] =
+    [NOPERM, "OOM", "CLUSTERDOWN", "MASTERDOWN", "MISCONF", "NOREPLICAS"];
 const CODES_IN_SCRIPTS: [&str; 5] = ["WRONGTYPE", "NOGROUP", "BUSYKEY", "ERR", OTHER];
 
 /// Errors by code that are not explained yet.
@@ -69,7 +72,12 @@ impl Errors {
 pub(super) fn measure_requests(growth: &Growth<'_>, usual: &BTreeMap<CommandName, f32>) -> RequestRates {
     let mut errors = Errors(growth.errors.clone().unwrap_or_default());
     let all_errors = errors.0.values().sum();
-    let redirects = errors.take_all(&REDIRECTS);
+    let all_redirects = errors.take_all(&REDIRECTS);
+    // Unlike other overhead, the copy of a key is redirected and refused like a request.
+    let rejected_copies = count_rejected_copies(growth);
+    let redirected_copies = rejected_copies.min(all_redirects);
+    errors.take(rejected_copies - redirected_copies, &CODES_OF_REJECTED_COPIES);
+    let redirects = all_redirects - redirected_copies;
     let wrong_logins = errors.take_all(&["WRONGPASS"]);
     let mut rates = match &growth.commands {
         Some(commands) => {
@@ -80,6 +88,7 @@ pub(super) fn measure_requests(growth: &Growth<'_>, usual: &BTreeMap<CommandName
         None => measure_without_commands(growth, wrong_logins, &mut errors),
     };
     rates.wrong_logins = (wrong_logins - growth.exporter_failed_logins).max(0.0) / growth.seconds;
+    rates.redirected_copies = redirected_copies / growth.seconds;
     rates.reads = growth.reads / growth.seconds;
     let lookups = growth
         .commands
@@ -205,7 +214,8 @@ impl Attribution<'_> {
             &CODES_OF_LOGINS,
         );
         errors.take(self.sum(CommandKind::Overhead, |calls| calls.failed), &CODES_OF_FAILED_OVERHEAD);
-        errors.take(self.sum(CommandKind::Overhead, |calls| calls.rejected), &CODES_OF_REJECTED_OVERHEAD);
+        let rejected = self.sum(CommandKind::Overhead, |calls| calls.rejected);
+        errors.take(rejected - count_rejected_copies(self.growth), &CODES_OF_REJECTED_OVERHEAD);
         // A command of this exporter that is denied after INFO and before INFO commandstats appears in the two counts at different
         // times. So only as many denials count as requests were rejected. EXEC fails if a permission was removed after MULTI.
         let requests = self.commands.iter().filter(|calls| calls.name.is_request());

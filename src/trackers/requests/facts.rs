@@ -34,6 +34,8 @@ pub(crate) struct RequestRates {
     pub(crate) missing_functions: f64,
     /// The requests by command; empty if the node does not report them.
     pub(crate) commands: Vec<CommandRates>,
+    /// Redirects of the commands that copy keys, at most.
+    pub(crate) redirected_copies: f64,
     /// Logins that succeeded.
     pub(crate) logins: f64,
     /// Logins with a wrong user or password, without those of this exporter.

@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use super::attribution::measure_requests;
 use super::baseline::Baseline;
+use super::copied_keys::remove_lookups_of_copies;
 use super::facts::{CommandRates, NodeRequests, RequestErrors, RequestRates, divide};
 use super::ignored_commands::remove_ignored_errors;
 use super::node_rates::OutsideFacts;
@@ -258,6 +259,7 @@ impl Counters {
         let measure_since = |earlier, span: Span| {
             let mut growth = reading.measure_growth_since(earlier, span, &limits.ignored_error_codes);
             remove_ignored_errors(&mut growth, &limits.ignored_error_commands);
+            remove_lookups_of_copies(&mut growth);
             measure_requests(&growth, &baseline.commands)
         };
         let latest = measure_since(&last, step);
