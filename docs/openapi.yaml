@@ -274,7 +274,7 @@ components:
       required: [reason, subject, summary, evidence]
       properties:
         reason:
-          enum: [failover_needed, owner_lost, quorum_lost, writes_refused, last_candidate, migration_open, slots_uncovered, split_brain, no_failover_candidate, nodes_differ]
+          enum: [failover_needed, owner_lost, quorum_lost, writes_refused, last_candidate, migration_open, slots_uncovered, split_brain, no_failover_candidate, nodes_differ, syncs_held_back]
           description: Later versions may have more.
         subject: { $ref: "#/components/schemas/Subject" }
         summary: { type: string, description: One sentence with the values. }
@@ -449,7 +449,7 @@ components:
       type: object
       description: A period with P1 or P2 findings in which at least one of their alerts became due.
       required: [id, severity, summary, page, started_at, start_known, ended_at, end_known, first_alert, worst_moment, clients_affected,
-        failed_requests, peak, slots_not_served, lost_keys, exporter_away, changes_before, events, omitted_events, chart]
+        failed_requests, peak, slots_not_served, lost_keys, exporter_away, changes_before, events, omitted_events, chart, follow_ups]
       properties:
         id: { type: string, description: "It is unique within the cluster, and never changes." }
         severity: { enum: [P1, P2], description: The highest priority of its findings. }
@@ -509,6 +509,25 @@ components:
         changes_before: { type: array, maxItems: 15, items: { $ref: "#/components/schemas/IncidentEvent" }, description: "The changes of the 15 minutes before its start, oldest first." }
         events: { type: array, maxItems: 60, items: { $ref: "#/components/schemas/IncidentEvent" }, description: Oldest first. }
         omitted_events: { type: integer, description: Number of repeated events that both lists leave out. }
+        follow_ups:
+          type: object
+          description: >-
+            The steps that were still to be done when their findings ended, such as a restore. The exporter does not know whether somebody
+            has done them. They are for people: the cluster may have changed since.
+          required: [steps, complete]
+          properties:
+            complete: { type: boolean, description: False if further steps are left out. }
+            steps:
+              type: array
+              maxItems: 12
+              items:
+                type: object
+                required: [at, check, text, shown_commands]
+                properties:
+                  at: { type: number, description: When the step was written. }
+                  check: { type: string }
+                  text: { type: string }
+                  shown_commands: { type: array, items: { type: string }, description: The commands as the status page has shown them. }
         chart:
           type: object
           required: [start, step_seconds, failed_ratios]

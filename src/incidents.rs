@@ -5,6 +5,7 @@
 
 mod chart;
 mod check_part;
+mod follow_ups;
 mod harm;
 mod incident;
 mod samples;
@@ -26,6 +27,7 @@ use crate::model::time::MonotonicTime;
 use crate::trackers::{HistorySummary, MAX_POLL_INTERVALS};
 use samples::Samples;
 
+pub(crate) use follow_ups::FollowUp;
 pub(crate) use harm::{Basis, Period};
 pub(crate) use incident::Incident;
 pub(crate) use timeline::Timeline;

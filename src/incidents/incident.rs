@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::chart::Chart;
 use super::check_part::CheckPart;
+use super::follow_ups::FollowUps;
 use super::harm::{Harm, Period};
 use super::samples::{LOOKBACK, Samples};
 use super::timeline::{Entry, Timeline, shorten};
@@ -79,6 +80,8 @@ pub struct Incident {
     pub(crate) had_split_brain: bool,
     pub(crate) changes_before: Timeline,
     pub(crate) events: Timeline,
+    #[serde(default)]
+    pub(crate) follow_ups: FollowUps,
     /// The times in which the exporter did not poll.
     pub(crate) absences: Vec<Period>,
     /// Whether it is too late for a relapse, so that the record no longer changes.
@@ -118,6 +121,7 @@ impl Incident {
             had_split_brain: false,
             changes_before: Timeline::default(),
             events: Timeline::default(),
+            follow_ups: FollowUps::default(),
             absences: Vec::new(),
             is_final: false,
             rank: None,
@@ -250,8 +254,9 @@ impl Incident {
 
     /// Adds the rest of a poll, when the failures of that poll are counted.
     pub(super) fn finish_poll(&mut self, findings: &[UrgentFinding<'_>], poll: &PollFacts<'_>) {
-        let now = poll.view.polled_at;
-        self.update_worst_moment(&self.select_own(findings), poll);
+        let (now, own) = (poll.view.polled_at, self.select_own(findings));
+        self.update_worst_moment(&own, poll);
+        self.follow_ups.update(&own, poll);
         let has_just_ended = self.ended_at.is_some_and(|end| now.duration_since(end) <= TIME_AFTER);
         if self.is_current(now) || self.harm.is_ongoing() || has_just_ended {
             self.add_events(poll);

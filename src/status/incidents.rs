@@ -2,6 +2,7 @@
 
 mod chart;
 mod figures;
+mod follow_ups;
 mod json;
 mod markdown;
 
@@ -13,6 +14,7 @@ use super::html::{Page, encode_path_segment, render_badge, render_name, render_t
 use crate::incidents::{Incident, MAX_AGE, Timeline};
 use crate::model::time::WallClock;
 use figures::{describe_omitted, list_figures, list_timelines};
+use follow_ups::render_follow_ups;
 
 pub(super) use json::incident_to_json;
 pub use markdown::render_incident_markdown;
@@ -27,6 +29,7 @@ pub(super) fn render_section(status: &ClusterStatus<'_>) -> Markup {
                 details.incident #{ "incident-" (incident.id) } {
                     summary { (render_line(incident, clock)) }
                     (render_figures(incident, clock))
+                    (render_follow_ups(incident, clock))
                     p { a href=(find_path(status, incident)) { "Chart, events and Markdown of this incident" } }
                 }
             }
@@ -63,6 +66,12 @@ pub fn render_incident_page(status: &ClusterStatus<'_>, incident: &Incident) -> 
             p.headline { bdi { (incident.describe_cause()) } }
             p { (incident.describe_cost()) }
             p.quiet { a href={ "/clusters/" (encode_path_segment(status.name)) "#incidents" } { "All incidents, and the cluster now" } }
+        }
+        @if !incident.follow_ups.list_due().is_empty() {
+            section #follow-ups aria-labelledby="follow-ups-title" {
+                h2 #follow-ups-title { (follow_ups::HEADING) }
+                (render_follow_ups(incident, clock))
+            }
         }
         section #failing aria-labelledby="failing-title" {
             h2 #failing-title { "Share of failing requests" }
@@ -102,6 +111,7 @@ fn render_line(incident: &Incident, clock: WallClock) -> Markup {
     html! {
         (render_badge(Verdict::Firing(incident.severity))) " " b { (incident.describe_time(clock)) "." } " "
         bdi { (incident.describe_cause()) } " " (incident.describe_cost())
+        @if !incident.follow_ups.list_due().is_empty() { " " b { "Work may remain." } }
     }
 }
 

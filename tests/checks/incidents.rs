@@ -2,6 +2,7 @@
 
 mod boundaries;
 mod figures;
+mod follow_ups;
 mod rendering;
 pub(super) mod storage;
 

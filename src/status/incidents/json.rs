@@ -16,6 +16,9 @@ pub(in crate::status) fn incident_to_json(incident: &Incident, status: &ClusterS
     let first_alert = incident.first_alert.as_ref();
     let chart = incident.to_shown_chart();
     let ratios = chart.points.iter().map(|point| point.map(|share| (f64::from(share) * 1e4).round() / 1e4));
+    let follow_ups = incident.follow_ups.list_due().into_iter().map(|step| {
+        json!({ "at": time(step.at), "check": step.check, "text": step.text, "shown_commands": step.commands })
+    });
     json!({
         "id": incident.id.to_string(),
         "severity": incident.severity.as_str(),
@@ -50,6 +53,7 @@ pub(in crate::status) fn incident_to_json(incident: &Incident, status: &ClusterS
         "changes_before": timeline_to_json(&incident.changes_before, now),
         "events": timeline_to_json(&incident.events, now),
         "omitted_events": incident.changes_before.omitted + incident.events.omitted,
+        "follow_ups": { "steps": follow_ups.collect::<Json>(), "complete": !incident.follow_ups.is_incomplete },
         "chart": { "start": time(chart.start), "step_seconds": chart.step.as_secs_f64(), "failed_ratios": ratios.collect::<Json>() },
     })
 }

@@ -1,10 +1,12 @@
 //! An incident as Markdown, for a postmortem.
 
-use std::fmt::Write;
+use std::fmt::{self, Write};
 
 use super::figures::{describe_omitted, list_figures, list_timelines};
+use super::follow_ups::{HEADING, describe_list, describe_origin};
 use crate::incidents::Incident;
 use crate::model::control_characters::replace_control_characters;
+use crate::model::time::WallClock;
 use crate::status::ClusterStatus;
 use crate::status::text::write_to_string;
 
@@ -23,6 +25,7 @@ pub fn render_incident_markdown(status: &ClusterStatus<'_>, incident: &Incident)
         for (name, value) in list_figures(incident, clock) {
             writeln!(out, "- **{name}:** {}", escape(&value))?;
         }
+        write_follow_ups(out, incident, clock)?;
         for (heading, timeline) in list_timelines(incident) {
             writeln!(out, "\n### {heading}\n")?;
             for entry in timeline.entries.iter() {
@@ -40,6 +43,19 @@ pub fn render_incident_markdown(status: &ClusterStatus<'_>, incident: &Incident)
         }
         Ok(())
     })
+}
+
+/// Writes commands as indented code, which no character in them can end.
+fn write_follow_ups(out: &mut String, incident: &Incident, clock: WallClock) -> fmt::Result {
+    let steps = incident.follow_ups.list_due();
+    if !steps.is_empty() {
+        writeln!(out, "\n### {HEADING}\n\n{}", describe_list(incident))?;
+    }
+    for step in steps {
+        writeln!(out, "\n- **{}:** {}", escape(&describe_origin(incident, step, clock)), escape(&step.text))?;
+        step.commands.iter().try_for_each(|command| writeln!(out, "\n      {command}"))?;
+    }
+    Ok(())
 }
 
 /// Keeps a text from becoming markup, unless it begins a line. Many sites turn URLs, mail addresses, `@name` and `#1` into links
