@@ -56,7 +56,7 @@ use previous_poll::{LastReplies, PreviousPoll};
 use replication::{FullSyncTracker, ReplicationTracker};
 use requests::{HealthyRates, PauseTracker, RequestTracker, WritePauses};
 use restarts::RestartTracker;
-use settings::SettingTracker;
+use settings::{Outages, SettingTracker};
 use slots::{GapTracker, SlotConflicts, update_conflicts};
 use summary::FactTimes;
 
@@ -171,7 +171,6 @@ impl Trackers {
             self.forgotten_nodes.update(view, last);
         }
         let new_restarts = self.restarts.update(view, interval);
-        let states = self.node_states.update(view, resolved_names);
         self.settings.update(view);
         update_conflicts(&mut self.slot_conflicts, view);
         let new_connections = self.new_connections.update(view);
@@ -192,6 +191,8 @@ impl Trackers {
         let data_losses = self.data_loss.update(view, previous, changes);
         let (fullest_slots, full_nodes) = self.fullest_slots.update(view, limits);
         let flushes = self.flushes.update(view, limits.flush_recent_seconds);
+        let outages = Outages::new(view, &flushes, !data_losses.is_empty());
+        let states = self.node_states.update(view, resolved_names, &outages);
 
         // The service that clients get.
         let counter_rates = self.counter_rates.update(view);

@@ -14,7 +14,7 @@ use super::node_selection::{NodeNames, Selection, select_nodes};
 use super::shards::{ShardRoles, Shards};
 use crate::advice::Causes;
 use crate::checks::Context;
-use crate::checks::settings::find_handover_risks;
+use crate::checks::settings::{find_handover_risks, find_long_sync_delay};
 use crate::model::cluster_view::Member;
 use crate::model::finding::Finding;
 use crate::model::time::MonotonicTime;
@@ -164,8 +164,17 @@ impl<'a> StopSimulation<'a> {
                 answer.handovers = handovers;
             }
         }
+        answer.risks.extend(self.find_held_syncs(members));
         answer.nodes = stopped.iter().map(|index| Arc::clone(&self.member(*index).label)).collect();
         answer
+    }
+
+    /// The long sync delays in the shards of these members. After a handover or a failover, any of their nodes is the primary.
+    fn find_held_syncs(&self, members: &[usize]) -> Vec<Reason> {
+        let shards = self.shards.of_members(members);
+        let nodes = shards.iter().flat_map(|shard| std::iter::once(&shard.primary).chain(&shard.replicas));
+        let delays = nodes.filter_map(|node| find_long_sync_delay(self.member(*node)));
+        delays.map(|content| Reason { code: "syncs_held_back", content }).collect()
     }
 
     /// What clients would find different on the replica after a handover.

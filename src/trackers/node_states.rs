@@ -3,7 +3,7 @@
 //! - `cluster_state:fail`, which nodes report for some seconds after each start. Reported by `commands_refused`.
 //! - A failed RDB save, whose time servers do not report. Reported by `persistence_failing`.
 //! - What a node saves to disk: starting a failed primary that saved nothing deletes the keys of its replicas.
-//! - The settings that steps change for a while: a later step sets them back.
+//! - The settings that steps change for a while: a later step sets them back, and `config_drift` reports those that stay.
 //! - Whether the directions to a node could be followed. Reported by `hostname_unresolved`.
 
 use std::collections::BTreeMap;
@@ -11,16 +11,16 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use super::settings::{EMERGENCY_VALUES, Outages};
 use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::ClusterView;
+use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::node_snapshot::NodeSnapshot;
 use crate::model::persistence::Persistence;
 use crate::model::slots::SLOT_COUNT;
 use crate::model::time::MonotonicTime;
 
-/// The settings whose last change is kept.
-const TEMPORARY_SETTINGS: [&str; 3] =
-    ["auto-aof-rewrite-percentage", "cluster-require-full-coverage", "save"];
+/// Seconds after an outage in which a changed setting may have been changed during it. Settings are read once a minute.
+const MAX_READING_DELAY: f64 = 120.0;
 
 /// The states of all nodes.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -57,6 +57,9 @@ enum LastSave {
 struct Setting {
     value: String,
     change: Option<ChangedSetting>,
+    /// The last poll with an outage for which steps change it.
+    #[serde(skip)]
+    needed_at: Option<MonotonicTime>,
 }
 
 /// The states after a poll, by kind.
@@ -76,6 +79,7 @@ impl NodeStateTracker {
         &mut self,
         view: &ClusterView,
         resolved_names: &BTreeMap<Arc<str>, bool>,
+        outages: &Outages,
     ) -> NodeStates {
         self.nodes.retain(|id, _| view.member(*id).is_some());
         for member in &view.members {
@@ -83,7 +87,7 @@ impl NodeStateTracker {
             if let Some(snapshot) = &member.snapshot {
                 node.update_state_failure(snapshot, view.polled_at);
                 node.update_persistence(snapshot, view.polled_at);
-                node.update_settings(snapshot, view.polled_at);
+                node.update_settings(member, outages, view.polled_at);
             }
         }
         self.update_directions(view, resolved_names);
@@ -159,18 +163,23 @@ impl NodeState {
         }
     }
 
-    fn update_settings(&mut self, snapshot: &NodeSnapshot, now: MonotonicTime) {
-        for name in TEMPORARY_SETTINGS {
-            let Some(value) = snapshot.setting(name) else { continue };
-            match self.settings.get_mut(name) {
-                Some(known) if known.value == value => {}
-                Some(known) => {
-                    let before = std::mem::replace(&mut known.value, value.to_owned());
-                    known.change = Some(ChangedSetting { before, seen_at: now });
-                }
-                None => {
-                    self.settings.insert(name.to_owned(), Setting { value: value.to_owned(), change: None });
-                }
+    fn update_settings(&mut self, member: &Member, outages: &Outages, now: MonotonicTime) {
+        for row in &EMERGENCY_VALUES {
+            let Some(value) = member.setting(row.setting) else { continue };
+            let Some(known) = self.settings.get_mut(row.setting) else {
+                let needed_at = (row.is_needed)(outages, member, value).then_some(now);
+                let first = Setting { value: value.to_owned(), change: None, needed_at };
+                self.settings.insert(row.setting.to_owned(), first);
+                continue;
+            };
+            if (row.is_needed)(outages, member, &known.value) {
+                known.needed_at = Some(now);
+            }
+            if known.value != value {
+                let before = std::mem::replace(&mut known.value, value.to_owned());
+                let is_in_outage =
+                    known.needed_at.is_some_and(|at| now.seconds_since(at) <= MAX_READING_DELAY);
+                known.change = Some(ChangedSetting { before, seen_at: now, is_in_outage });
             }
         }
     }
@@ -194,4 +203,7 @@ pub(crate) struct ChangedSetting {
     pub(crate) before: String,
     /// The first poll that showed the new value.
     pub(crate) seen_at: MonotonicTime,
+    /// Whether it was made in an outage for which steps change this setting.
+    #[serde(default)]
+    pub(crate) is_in_outage: bool,
 }

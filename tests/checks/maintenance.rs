@@ -51,6 +51,15 @@ fn replica_may_be_stopped_and_the_answer_names_the_risk() {
 }
 
 #[test]
+fn long_sync_delay_in_the_shard_is_a_risk() {
+    for (delayed, stopped, is_risk) in [("m1", "r1", true), ("r1", "m1", true), ("m2", "r1", false)] {
+        let answer = ask(&healthy().setting(delayed, "repl-diskless-sync-delay", "86400"), &[stopped]);
+        assert_eq!(answer.risks.iter().any(|risk| risk.code == "syncs_held_back"), is_risk, "{delayed}");
+        assert_eq!(answer.verdict(), ask(&healthy(), &[stopped]).verdict());
+    }
+}
+
+#[test]
 fn primary_may_be_stopped_after_a_handover() {
     let answer = ask(&healthy(), &["m1"]);
     assert_eq!((answer.verdict(), codes(&answer)), (Answer::No, vec!["failover_needed"]));

@@ -3,6 +3,7 @@
 mod denied_settings;
 mod drift;
 mod kubernetes_defaults;
+mod left_behind;
 mod nodes_differ;
 mod risky_rules;
 mod risky_values;

@@ -12,6 +12,9 @@
 //! each, shards with many writes and larger replication buffers, and files written by replicas only (`appendonly`). Such
 //! settings are compared within a shard, or among the nodes of one role.
 //!
+//! An emergency value that has stayed after its outage has a finding of its own, also if all nodes have it. No step gives such a value
+//! to further nodes.
+//!
 //! A replica with fewer databases than its primary has a finding of its own, because only a restart changes that setting.
 //!
 //! The settings that are compared between versions, too, are `appendonly`, `cluster-node-timeout`, `maxmemory` and
@@ -19,6 +22,7 @@
 
 use std::sync::Arc;
 
+use super::emergency_values::{find_emergency_values, is_emergency_value};
 use super::known_settings::{find_disabled_config, nodes_with_settings};
 use super::missing_databases::find_replicas_with_fewer_databases;
 use crate::checks::prelude::*;
@@ -70,6 +74,15 @@ const UNCHANGED_DEFAULTS: [&str; 4] = ["appendonly", "cluster-node-timeout", "ma
 type NodesByValue<'a> = BTreeMap<String, Vec<Node<'a>>>;
 
 fn evaluate(context: &Context<'_>) -> CheckState {
+    let emergency = find_emergency_values(context);
+    match compare_nodes(context, &emergency.explained) {
+        drift if emergency.findings.is_empty() => drift,
+        drift => CheckState::from_findings(emergency.findings.into_iter().chain(drift.findings().to_vec())),
+    }
+}
+
+/// Compares the settings, except those that are `explained` on a node.
+fn compare_nodes(context: &Context<'_>, explained: &BTreeSet<(NodeId, &'static str)>) -> CheckState {
     let reported = nodes_with_settings(context).count();
     if reported < 2 {
         let nodes = format_count_with(reported, "node reports its", "nodes report their");
@@ -88,10 +101,12 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     });
     let (mut drifted, mut changes) = (Vec::new(), Vec::new());
     for (name, scope) in differing {
-        let values = nodes_by_value(context.replying_nodes(), name);
+        let nodes = context.replying_nodes().filter(|node| !explained.contains(&(node.member.id, *name)));
+        let nodes = nodes.collect_vec();
+        let values = nodes_by_value(nodes.iter().copied(), name);
         if values.len() > 1 {
             drifted.push((*name, values));
-            changes.extend(find_changes(context, name, *scope));
+            changes.extend(find_changes(&nodes, name, *scope));
         }
     }
     let mut findings = find_replicas_with_fewer_databases(context);
@@ -142,10 +157,10 @@ fn nodes_by_value<'a>(nodes: impl Iterator<Item = Node<'a>>, name: &str) -> Node
 }
 
 /// The changes after which all nodes of a group have the same value: that of the shard's primary, else that of most nodes.
-/// `VALUE` stands for one that the reader must choose.
-fn find_changes<'a>(context: &Context<'a>, name: &'static str, scope: Scope) -> Vec<SettingChange<'a>> {
+/// `VALUE` stands for one that the reader must choose, as in place of an emergency value.
+fn find_changes<'a>(nodes: &[Node<'a>], name: &'static str, scope: Scope) -> Vec<SettingChange<'a>> {
     let mut groups: BTreeMap<&str, Vec<(&'a Member, String)>> = BTreeMap::new();
-    for Node { member, snapshot, .. } in context.replying_nodes() {
+    for Node { member, snapshot, .. } in nodes.iter().copied() {
         if let Some(value) = snapshot.setting(name) {
             groups.entry(group_of(member, scope)).or_default().push((member, normalize(value)));
         }
@@ -159,7 +174,8 @@ fn find_changes<'a>(context: &Context<'a>, name: &'static str, scope: Scope) -> 
         }
         let best = weighted.into_iter().max_set_by_key(|(_, weight)| *weight);
         let Some((usual, _)) = best.last() else { continue };
-        let value = if best.iter().all_equal() { quote_for_shell(usual) } else { "VALUE".into() };
+        let is_certain = best.iter().all_equal() && !is_emergency_value(name, usual);
+        let value = if is_certain { quote_for_shell(usual) } else { "VALUE".into() };
         for (node, _) in nodes.iter().filter(|(_, value)| value != *usual) {
             changes.push(SettingChange { node, setting: name, value: value.to_string() });
         }

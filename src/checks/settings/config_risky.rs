@@ -15,6 +15,8 @@
 //! - `min-replicas-to-write`: only if a primary has no more replicas than that, and `min-replicas-max-lag` is not 0. The loss
 //!   of one then stops all writes.
 //!
+//! A long `repl-diskless-sync-delay` has a finding of its own for each node: see `sync_delay`.
+//!
 //! `cluster-require-full-coverage` is not checked: `yes`, the default, stops all slots when one is uncovered, `no` serves
 //! the others. Which is right depends on the application, and `slots_uncovered` works with both.
 //! `cluster-replica-validity-factor 0` is such a choice, too, and some operators enforce it. It is a note.
@@ -26,6 +28,7 @@ mod rules;
 use std::sync::Arc;
 
 use super::known_settings::{find_disabled_config, nodes_with_settings};
+use super::sync_delay::find_held_syncs;
 use crate::checks::note::Note;
 use crate::checks::prelude::*;
 use crate::checks::remembered::find_missing_rates;
@@ -101,12 +104,10 @@ fn evaluate(context: &Context<'_>) -> CheckState {
         settings.push(RiskySetting { rule, nodes: known });
         without_limit.push(RiskySetting { rule, nodes: unknown });
     }
-    let known = build_finding(context, settings, "better_values_known");
-    CheckState::from_findings(known.into_iter().chain(build_finding(
-        context,
-        without_limit,
-        "memory_limit_not_known",
-    )))
+    let mut findings = find_held_syncs(context);
+    findings.extend(build_finding(context, settings, "better_values_known"));
+    findings.extend(build_finding(context, without_limit, "memory_limit_not_known"));
+    CheckState::from_findings(findings)
 }
 
 fn build_finding(

@@ -21,7 +21,7 @@ const FOLLOWED_POLLS: usize = 3;
 const MAX_EQUAL_POLLS: usize = 4;
 
 /// Findings about the past, which no reply shows any more: the check, and the situation if it is only one.
-const PAST_EVENTS: [(&str, &str); 19] = [
+const PAST_EVENTS: [(&str, &str); 21] = [
     ("node_stalled", ""),
     ("keys_flushed", ""),
     ("failover_happened", ""),
@@ -40,6 +40,9 @@ const PAST_EVENTS: [(&str, &str); 19] = [
     ("clients_rejected", ""),
     // A hit rate is low only in comparison with earlier polls.
     ("eviction_pressure", ""),
+    // A value that all nodes have, or that may differ on purpose, is left over only if it was seen to begin in an outage.
+    ("config_drift", "emergency_value_left"),
+    ("config_drift", "automatic_saves_left_off"),
     // A replica for which another has joined is a failed node instead.
     ("ghost_nodes", "may_return"),
     // A name that has never resolved is a note.

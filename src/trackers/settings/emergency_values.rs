@@ -1,0 +1,100 @@
+//! The values that steps ask for during an outage, and that must not stay afterwards. Reported by `config_drift`.
+
+use crate::model::cluster_view::{ClusterView, Member};
+use crate::trackers::data_loss::Flushes;
+
+/// A value that gives up some safety, to keep a cluster serving or to protect a file.
+pub(crate) struct EmergencyValue {
+    pub(crate) setting: &'static str,
+    pub(crate) value: &'static str,
+    /// What it costs while it stays, as a sentence.
+    pub(crate) risk: &'static str,
+    /// Whether servers have it unless they are configured otherwise. Then it is no sign of an outage.
+    pub(crate) is_default: bool,
+    /// Whether the usual value lets the server replace a file that may have lost keys.
+    pub(crate) protects_file: bool,
+    /// Whether a node has the outage that it is for. The last argument is the usual value.
+    pub(crate) is_needed: fn(&Outages, &Member, &str) -> bool,
+}
+
+pub(crate) static EMERGENCY_VALUES: [EmergencyValue; 5] = [
+    EmergencyValue {
+        setting: "auto-aof-rewrite-percentage",
+        value: "0",
+        risk: "The AOF grows until the disk is full.",
+        is_default: false,
+        protects_file: true,
+        is_needed: |outages, _, _| outages.are_keys_lost,
+    },
+    EmergencyValue {
+        setting: "cluster-require-full-coverage",
+        value: "no",
+        risk: "Clients get a part of the keys when a shard is down.",
+        is_default: false,
+        protects_file: false,
+        is_needed: |outages, _, _| outages.are_slots_uncovered,
+    },
+    EmergencyValue {
+        setting: "min-replicas-to-write",
+        value: "0",
+        risk: "A primary without replicas accepts writes that a failover loses.",
+        is_default: true,
+        protects_file: false,
+        is_needed: |_, node, usual| lacks_replicas(node, usual),
+    },
+    EmergencyValue {
+        setting: "save",
+        value: "",
+        risk: "No RDB file is written, so a restart can lose keys.",
+        is_default: false,
+        protects_file: true,
+        is_needed: |outages, _, _| outages.are_keys_lost,
+    },
+    EmergencyValue {
+        setting: "stop-writes-on-bgsave-error",
+        value: "no",
+        risk: "Writes are accepted although they cannot be saved.",
+        is_default: false,
+        protects_file: false,
+        is_needed: |_, node, _| node.has_failed_to_save(),
+    },
+];
+
+/// The outages of one poll that concern the whole cluster.
+pub(crate) struct Outages {
+    are_slots_uncovered: bool,
+    are_keys_lost: bool,
+}
+
+impl Outages {
+    /// `has_data_loss`: whether a shard has lost keys in a restart or a failover.
+    pub(crate) fn new(view: &ClusterView, flushes: &Flushes, has_data_loss: bool) -> Self {
+        Self {
+            are_slots_uncovered: view.coverage.count_uncovered() > 0,
+            are_keys_lost: has_data_loss || flushes.recent.iter().any(|flush| flush.is_loss),
+        }
+    }
+}
+
+/// Whether a primary has fewer replicas online than this value of `min-replicas-to-write` demands.
+fn lacks_replicas(node: &Member, wanted: &str) -> bool {
+    let replicas = node.replication().into_iter().flat_map(|replication| &replication.replicas);
+    let online = replicas.filter(|replica| replica.state == "online").count();
+    node.owns_slots() && wanted.parse().is_ok_and(|wanted: usize| online < wanted)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::checks::CHECKS;
+
+    #[test]
+    fn table_has_every_setting_that_a_runbook_changes_for_a_while() {
+        let calls = CHECKS.iter().flat_map(|check| check.runbook.split("#change-a-setting) `").skip(1));
+        let settings = Vec::from_iter(calls.filter_map(|call| call.split('`').next()));
+        assert!(!settings.is_empty());
+        for setting in settings {
+            assert!(EMERGENCY_VALUES.iter().any(|row| row.setting == setting), "{setting}");
+        }
+    }
+}
