@@ -147,7 +147,7 @@ fn describe_traffic(
         }
         None => {
             let calls = compare_rates(traffic.commands, usual.map(|it| it.traffic.commands), format_rate);
-            format!("no command explains it ({calls} in all)")
+            return (format!("no command explains it ({calls} in all)"), "cause_is_unknown");
         }
     };
     (text, find_situation_of_calls(context, node, time))

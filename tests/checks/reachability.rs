@@ -5,3 +5,4 @@ mod cluster_bus;
 mod logins;
 mod missing_permissions;
 mod nodes;
+mod query_errors;

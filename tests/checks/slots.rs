@@ -2,5 +2,6 @@
 
 mod balance;
 mod ownership;
+mod remaining_copies;
 mod service_gaps;
 mod silent_owners;

@@ -77,7 +77,6 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>, limit: f64) -> CheckStat
         .with_evidence("ends", EvidenceValue::Time(context.view.wall_time().as_seconds() + remaining))
         .with_optional_evidence("server_remaining", server.map(Seconds))
         .with_optional_evidence("client_remaining", client.map(Seconds))
-        .with_word("ADDRESS", quote_for_shell(label))
         .in_situation("certificate_of_a_node")
         .into()
 }

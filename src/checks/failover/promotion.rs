@@ -201,7 +201,7 @@ pub(super) fn find_promotion_blocker(context: &Context<'_>, replica: &Member) ->
         let suspects = replica.flagged_by;
         let peers = format_count_with(suspects, "peer suspects", "peers suspect");
         let why = format!("it does not answer and {peers} it");
-        return (suspects > 0).then(|| PromotionBlocker::new("replica_gets_no_votes", why));
+        return (suspects > 0).then(|| PromotionBlocker::new("replica_does_not_reply", why));
     }
     let has_failed = context.view.primary_of(replica).is_some_and(|primary| primary.is_failed);
     let outdated_epoch = has_failed.then(|| describe_outdated_epoch(context, replica)).flatten();

@@ -83,7 +83,11 @@ fn build_minority_finding(context: &Context<'_>, why: &str) -> Finding {
     }
     match InternalAddresses::find(context) {
         Some(internal) if internal.concerns_all => internal.describe(finding),
-        _ => finding.in_situation(if is_denied { "seeds_deny_commands" } else { "too_few_replies" }),
+        _ if is_denied => {
+            let summary = format!("{} A seed refuses the commands of the exporter's user.", finding.summary);
+            Finding { summary, ..finding }.in_situation("seeds_deny_commands")
+        }
+        _ => finding.in_situation("too_few_replies"),
     }
 }
 

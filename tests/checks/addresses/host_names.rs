@@ -77,3 +77,21 @@ fn name_survives_a_restart_and_is_in_steps_alerts_pages_and_reports() {
     let status = ClusterStatus { name: "c", result: Some(&checked.0), now: checked.0.view.polled_at.into() };
     assert!(render_cluster_page(&status).split("id=\"shards\"").nth(1).unwrap().contains("redis-3"));
 }
+
+#[test]
+fn name_that_does_not_resolve_is_a_finding_only_after_directions_that_worked() {
+    const OWNERS: [&str; 3] = ["m1", "m2", "m3"];
+    let mut cluster = Cluster::healthy(3, 0);
+    for name in OWNERS {
+        cluster = cluster.hostname(name, name).setting(name, "cluster-preferred-endpoint-type", "hostname");
+    }
+    let mut timeline = Timeline::new();
+    for (resolves, findings, notes) in [(false, 0, 1), (true, 0, 0), (false, 1, 0)] {
+        timeline.analyzer.history.resolved_names = OWNERS.map(|name| (name.into(), resolves)).into();
+        let checked = timeline.poll(&cluster, 1);
+        assert_eq!(
+            (checked.firing_of(&["hostname_unresolved"]).len(), checked.0.notes.len()),
+            (findings, notes)
+        );
+    }
+}

@@ -5,6 +5,8 @@ use redis_cluster_exporter::model::finding::EvidenceValue;
 
 use crate::checks::check_groups::NODE_CHECKS;
 use crate::checks::polls::{find_evidence, healthy, poll_once, poll_twice};
+use crate::checks::timeline::Timeline;
+use crate::common::simulated_cluster::Cluster;
 
 #[test]
 fn clients_near_maxclients_are_reported() {
@@ -39,4 +41,16 @@ fn clients_near_maxclients_are_reported() {
     let full = QueryError::Rejected("ERR max number of clients reached".to_owned());
     let rejected = poll_once(&healthy().silent("m2", full));
     assert!(rejected.finding("clients_near_limit").summary.contains("All connections of 10.0.0.2:6379"));
+}
+
+#[test]
+fn evicted_clients_and_refused_readers_are_reported_while_they_rise() {
+    for (node, field, value) in [("m1", "evicted_clients", "3"), ("r1", "errorstat_MASTERDOWN", "count=500")]
+    {
+        let (healthy, mut timeline) = (Cluster::healthy(3, 1), Timeline::new());
+        timeline.poll(&healthy, 1);
+        let risen = healthy.info(node, field, value);
+        assert_eq!(timeline.poll(&risen, 2).firing(), ["clients_rejected"]);
+        assert!(timeline.poll(&risen, 14).is_clear("clients_rejected"));
+    }
 }

@@ -53,3 +53,9 @@ fn old_entry_of_a_replica_does_not_mean_that_replicas_are_wanted() {
     let one_lost = healthy().noaddr("r1");
     assert_eq!(analyze(&one_lost).findings("replicas_missing").len(), 1, "the others have one");
 }
+
+#[test]
+fn replica_that_does_not_reply_is_not_blamed_on_a_firewall() {
+    let suspected = healthy().hang("r1").seen_from("m2", "r1", FailureFlag::Pfail);
+    assert_eq!(poll_once(&suspected).finding("failover_not_ready").situation, "replica_does_not_reply");
+}

@@ -36,35 +36,6 @@ proptest! {
 }
 
 #[test]
-fn name_that_does_not_resolve_is_a_finding_only_after_directions_that_worked() {
-    let mut cluster = Cluster::healthy(3, 0);
-    for name in OWNERS {
-        cluster = cluster.hostname(name, name).setting(name, ENDPOINT_TYPE, "hostname");
-    }
-    let mut timeline = Timeline::new();
-    for (resolves, findings, notes) in [(false, 0, 1), (true, 0, 0), (false, 1, 0)] {
-        timeline.analyzer.history.resolved_names = OWNERS.map(|name| (name.into(), resolves)).into();
-        let checked = timeline.poll(&cluster, 1);
-        assert_eq!(
-            (checked.firing_of(&["hostname_unresolved"]).len(), checked.0.notes.len()),
-            (findings, notes)
-        );
-    }
-}
-
-#[test]
-fn evicted_clients_and_refused_readers_are_reported_while_they_rise() {
-    for (node, field, value) in [("m1", "evicted_clients", "3"), ("r1", "errorstat_MASTERDOWN", "count=500")]
-    {
-        let (healthy, mut timeline) = (Cluster::healthy(3, 1), Timeline::new());
-        timeline.poll(&healthy, 1);
-        let risen = healthy.info(node, field, value);
-        assert_eq!(timeline.poll(&risen, 2).firing(), ["clients_rejected"]);
-        assert!(timeline.poll(&risen, 14).is_clear("clients_rejected"));
-    }
-}
-
-#[test]
 fn announced_address_that_replicas_do_not_reach_is_lost_although_a_peer_has_the_old_one() {
     let cluster =
         Cluster::healthy(3, 1)

@@ -1,7 +1,7 @@
 //! What a saturated thread spends its time on.
 
 use super::workload::Work::{self, Calls, Counter, Cpu, Queued, Waits};
-use super::workload::with;
+use super::workload::{Workload, with};
 use super::{change, describe};
 
 /// Asserts the situation, and the words behind "is 97 % busy: ".
@@ -94,4 +94,24 @@ fn thread_without_a_processor_is_not_blamed_on_its_commands() {
     let (situation, summary) = describe(&checked, "shard_overloaded");
     assert_eq!(situation, "thread_waits");
     assert!(summary.contains("waits for a processor or swap and runs only 20 % of the time"), "{summary}");
+}
+
+#[test]
+fn forks_and_defragmentation_are_named() {
+    let mut workload = Workload::new();
+    workload.cluster = workload.cluster.info("m1", "latest_fork_usec", "400000");
+    let checked = workload.poll(&[Counter("total_forks", 2.0), Cpu(0.97)], 10);
+    assert_eq!(describe(&checked, "node_saturated").0, "forks_are_slow");
+
+    let others = [Calls("get", 100.0, 0.24), Counter("expire_cycle_cpu_milliseconds", 240.0)];
+    let defragmenting = with(&others, &[Counter("total_active_defrag_time", 1000.0), Cpu(0.95)]);
+    assert_eq!(describe(&change(&defragmenting), "node_saturated").0, "memory_is_defragmented");
+}
+
+#[test]
+fn busy_thread_without_commands_is_not_blamed_on_clients() {
+    let checked = Workload::unobserved().poll(&[Calls("get", 0.0, 0.0), Cpu(0.97)], 10);
+    let (situation, summary) = describe(&checked, "node_saturated");
+    assert!(summary.contains("no command explains it"), "{summary}");
+    assert_eq!(situation, "cause_is_unknown");
 }

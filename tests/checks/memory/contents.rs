@@ -37,3 +37,15 @@ fn big_keys_are_counted_by_their_size_in_bytes() {
     assert!(poll_once(&sizes("8=1").info("m1", "db0_distrib_lists_items", "16M=1")).is_clear("big_keys"));
     assert!(poll_once(&healthy()).not_applicable("big_keys").contains("Keysizes"));
 }
+
+#[test]
+fn functions_are_not_flushed_like_scripts() {
+    let fields = [
+        ("used_memory_vm_total", "6000000"),
+        ("used_memory_vm_functions", "5000000"),
+        ("used_memory_functions", "1000"),
+    ];
+    let cluster = fields.iter().fold(healthy(), |cluster, (field, value)| cluster.info("m3", field, value));
+    poll_once(&cluster)
+        .assert_steps("lua_memory_high", &["List the function libraries", "Raise `lua_memory_bytes`"]);
+}

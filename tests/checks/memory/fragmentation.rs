@@ -192,3 +192,13 @@ fn elevated_fragmentation_has_the_steps_of_its_cause_except_a_restart() {
     poll_once(&gaps.info("m1", "mem_allocator", "libc"))
         .assert_steps("fragmentation_elevated", &["Do nothing"]);
 }
+
+#[test]
+fn free_pages_are_returned_to_the_host() {
+    let kept = with_fragmentation("2.50", "300000000").info("m1", "allocator_rss_bytes", "290000000");
+    let checked = poll_once(&kept.setting("m1", "jemalloc-bg-thread", "no"));
+    checked.assert_steps(
+        "fragmentation_high",
+        &["Return the free memory pages", "Turn on the background thread"],
+    );
+}

@@ -8,6 +8,7 @@ use redis_cluster_exporter::poll_result;
 use crate::checks::noise::Noise;
 use crate::checks::polls::{healthy, info_on_all, label};
 use crate::checks::timeline::{Timeline, with_keys};
+use crate::common::scenario::steps::assert_steps_can_be_followed;
 use crate::common::scenario::{Analyzer, CheckedPoll, analyze, commands, evidence};
 use crate::common::simulated_cluster::Cluster;
 
@@ -76,7 +77,9 @@ impl Cache {
         }
         let cluster = self.timeline.advance(&cluster);
         let Analyzer { setup, history, .. } = &mut self.timeline.analyzer;
-        CheckedPoll(poll_result::analyze(setup, &cluster.replies(), history, cluster.time(), Duration::ZERO))
+        let result = poll_result::analyze(setup, &cluster.replies(), history, cluster.time(), Duration::ZERO);
+        assert_steps_can_be_followed(&result);
+        CheckedPoll(result)
     }
 
     /// Polls for so many seconds, and fails unless each poll has a finding, or none.

@@ -1,6 +1,6 @@
 //! What loads the cluster bus. The proportions of the counters are those of real servers.
 
-use crate::checks::polls::{healthy, on_all, poll_twice};
+use crate::checks::polls::{PollSequence, healthy, on_all, poll_twice};
 use crate::common::scenario::{CheckedPoll, commands, evidence};
 use crate::common::simulated_cluster::Cluster;
 
@@ -127,4 +127,19 @@ fn pings_that_the_timeout_explains_are_a_note() {
     assert!(find_note(&checked, "pings_load_bus").unwrap().contains("cluster-node-timeout is only 500 ms"));
     assert!(checked.is_clear(CODE));
     assert_eq!(find_note(&poll_sending(&with_timeout("2000"), &pings(5)), "pings_load_bus"), None);
+}
+
+#[test]
+fn regular_pings_are_the_cause_if_the_limit_is_below_them() {
+    let mut sequence = PollSequence::default();
+    sequence.analyzer.setup.limits.gossip_factor = 0.5;
+    sequence.poll(&healthy());
+    let checked = sequence.poll(&add_messages(healthy(), "m1", &[("ping_sent", 3), ("pong_received", 3)]));
+    assert_cause(&checked, "the cluster has 6 nodes", "regular_pings");
+}
+
+#[test]
+fn unknown_kind_of_message_is_not_blamed_on_connections() {
+    let checked = poll_sending(&healthy(), &[("future_sent", 50)]);
+    assert_cause(&checked, "a kind that the exporter does not know", "unknown_messages");
 }

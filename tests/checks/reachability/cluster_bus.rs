@@ -73,3 +73,19 @@ fn gossip_rate_above_the_expected_one_is_reported() {
         ["gossip_rate_high"]
     );
 }
+
+#[test]
+fn peer_for_which_most_messages_wait_is_named_in_the_steps() {
+    let limited = on_all(healthy(), |c, name| c.setting(name, "cluster-link-sendbuf-limit", "1000"));
+    let checked = PollSequence::default().poll_with(&limited, |name, snapshot| {
+        if name == "m1" {
+            let links = snapshot.bus_links.as_mut().unwrap();
+            (links.buffer_used, links.buffer_used_max, links.slowest_peer) =
+                (950, 900, Some(limited.id("m2")));
+        }
+    });
+    checked.assert_steps(
+        "bus_links_saturated",
+        &["Relieve the host of `10.0.0.2:6379`", "Stop the slow commands"],
+    );
+}

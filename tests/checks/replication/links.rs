@@ -64,3 +64,18 @@ fn version_that_cannot_load_the_data_of_its_primary_is_named() {
         assert!(!polls(version).summary.contains("unable to load"), "{version}");
     }
 }
+
+#[test]
+fn reason_for_a_missing_link_is_read_on_the_primary() {
+    let down = healthy().link("r1", Link::Down { seconds: 42 });
+    let refusing = poll_twice(&down, &down.clone().info("m1", "errorstat_NOAUTH", "count=5"));
+    assert_eq!(refusing.finding("replica_link_down").situation, "login_refused");
+
+    let waiting = healthy().link("r1", Link::Syncing).info("r1", "master_sync_read_bytes", "0");
+    let holding =
+        waiting.setting("m1", "repl-diskless-sync-delay", "86400").info("m1", "rdb_bgsave_in_progress", "0");
+    assert_eq!(
+        poll_twice(&holding, &holding).finding("replica_link_down").situation,
+        "primary_holds_back_syncs"
+    );
+}

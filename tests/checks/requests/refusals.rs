@@ -102,3 +102,9 @@ fn refused_pings_of_a_replica_are_no_refused_clients() {
     let checked = analyze_second(&empty("count=5"), &empty("count=9").later(POLL));
     assert!(checked.is_clear("commands_refused"), "a primary without slots has no writes to refuse");
 }
+
+#[test]
+fn writes_that_are_refused_after_a_failed_save_have_their_own_steps() {
+    let checked = poll_twice(&healthy(), &healthy().info("m1", "errorstat_MISCONF", "count=50"));
+    assert_eq!(checked.finding("commands_refused").situation, "saving_fails");
+}

@@ -141,3 +141,19 @@ fn reply_that_is_held_up_after_the_server_ran_the_commands_is_no_stall() {
     });
     assert_eq!(outcomes, outcomes.map(|(delay, ..)| (delay, false, false)));
 }
+
+#[test]
+fn steps_against_repeated_gaps_follow_from_what_the_owner_reported() {
+    let healthy = Cluster::healthy(3, 1);
+    let cut_off = healthy.clone().cluster_info("m1", "cluster_state", "fail");
+    let paused =
+        healthy.clone().info("m1", "paused_actions", "write").info("m1", "paused_reason", "client_pause");
+    for (broken, situation) in [(cut_off, "owner_is_cut_off"), (paused, "writes_are_paused")] {
+        let mut timeline = Timeline::new();
+        for _ in 0..3 {
+            timeline.poll(&healthy, 2);
+            timeline.poll(&broken, 2);
+        }
+        assert_eq!(timeline.poll(&healthy, 2).finding("slots_flapping").situation, situation);
+    }
+}

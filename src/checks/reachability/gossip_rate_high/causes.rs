@@ -37,7 +37,7 @@ pub(super) fn find_cause(context: &Context<'_>, node: Node<'_>, rate: f64, bound
     let largest = count_by_kind(context, node, bound).into_iter().max_by(|(_, a), (_, b)| a.total_cmp(b));
     let (words, situation) = match largest.filter(|(_, messages)| *messages > 0.0) {
         Some((kind, _)) => describe(context, node, kind),
-        None => ("it sends messages of a kind that the exporter does not know".into(), "connections_fail"),
+        None => ("it sends messages of a kind that the exporter does not know".into(), "unknown_messages"),
     };
     Cause { words, situation }
 }

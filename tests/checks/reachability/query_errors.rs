@@ -1,0 +1,68 @@
+//! The error that the queries of all nodes end with decides which steps are shown.
+
+use redis_cluster_exporter::commands::Replies;
+use redis_cluster_exporter::model::address::{Address, Target};
+use redis_cluster_exporter::model::errors::{ErrorCause, QueryError};
+
+use crate::checks::polls::{healthy, on_all};
+use crate::checks::timeline::Timeline;
+use crate::common::scenario::{Analyzer, CheckedPoll, evidence};
+use crate::common::simulated_cluster::START;
+
+/// Polls a cluster whose nodes all fail like this, after so many polls in which they have replied.
+fn poll_failing(healthy_polls: usize, error: &QueryError, cause: ErrorCause) -> CheckedPoll {
+    let mut timeline = Timeline::new();
+    for _ in 0..healthy_polls {
+        timeline.poll(&healthy(), 1);
+    }
+    timeline.analyzer.add_to_snapshot = Some(Box::new(move |snapshot| snapshot.error_cause = Some(cause)));
+    timeline.poll(&on_all(healthy(), |cluster, name| cluster.silent(name, error.clone())), 2)
+}
+
+#[test]
+fn fault_on_the_side_of_the_exporter_is_an_incomplete_view() {
+    let (tls, connect) = (QueryError::Tls("failed".to_owned()), QueryError::Connect("failed".to_owned()));
+    for (healthy_polls, error, cause, situation, first_words) in [
+        (1, &connect, ErrorCause::OutOfFiles, "too_few_open_files", "Raise the exporter's hard limit"),
+        (1, &connect, ErrorCause::RepliesCutOff, "replies_are_cut_off", "Remove the output buffer limit"),
+        (1, &tls, ErrorCause::UnusableTlsFile, "unusable_tls_file", "Correct the TLS file"),
+        (0, &tls, ErrorCause::PlainPort, "wrong_scheme", "Write the seed as"),
+    ] {
+        let checked = poll_failing(healthy_polls, error, cause);
+        assert_eq!(checked.firing(), ["view_incomplete"], "{cause:?}");
+        assert_eq!(checked.finding("view_incomplete").situation, situation);
+        checked.assert_steps("view_incomplete", &[first_words]);
+    }
+}
+
+#[test]
+fn unreachable_cluster_is_told_apart_by_its_error() {
+    let unresolved = QueryError::Resolve { host: "redis".to_owned(), text: "no such name".to_owned() };
+    for (error, cause, situation) in [
+        (QueryError::Loading("LOADING".to_owned()), ErrorCause::Other, "loading"),
+        (QueryError::Tls("expired".to_owned()), ErrorCause::CertificateExpired, "certificate_rejected"),
+        (unresolved, ErrorCause::Unresolved, "wrong_seeds"),
+    ] {
+        assert_eq!(poll_failing(1, &error, cause).finding("cluster_unreachable").situation, situation);
+    }
+}
+
+#[test]
+fn exporter_outside_of_the_network_of_the_nodes_needs_an_address_map() {
+    let mut replies = healthy().replies();
+    let seed = Replies { target: Target::Tcp(Address::new("127.0.0.1", 7000)), ..replies[0].clone() };
+    for node in &mut replies {
+        let error = QueryError::Connect("No route to host (os error 113)".to_owned());
+        *node = Replies::from_error(node.target.clone(), START, Default::default(), error);
+    }
+    replies.push(seed);
+    let checked = Analyzer::new().replies(&replies);
+    for code in ["view_incomplete", "node_unreachable"] {
+        let finding = &checked.findings(code)[0];
+        assert_eq!(finding.situation, "internal_addresses", "{code}");
+        assert!(
+            evidence(finding, "configuration").contains(r#""10.0.0.1:6379": "127.0.0.1:7000""#),
+            "{code}"
+        );
+    }
+}
