@@ -277,6 +277,8 @@ fn list_silent_copies(finding: &Finding) -> Vec<NodeId> {
 /// Whether a step saves the keys of a node, or makes them those of its shard.
 fn protects(marked: &MarkedStep, node: &Member) -> bool {
     let text = &marked.step.text;
-    let saves = ["Promote `", "Save `", "Save the keys", "Copy the data director"];
-    saves.iter().any(|words| text.contains(words)) && text.contains(&format!("`{node}`"))
+    let saves =
+        ["Save `", "Save the keys", "Copy the data director"].iter().any(|words| text.contains(words));
+    let promotes_keys = text.contains("Promote `") && node.keys() != Some(0);
+    (saves || promotes_keys) && text.contains(&format!("`{node}`"))
 }
