@@ -4,8 +4,6 @@ mod cut_aof;
 mod decisions;
 mod files;
 mod harness;
-mod harness;
-mod holds;
 mod holds;
 mod logins;
 mod membership;
