@@ -62,6 +62,7 @@ campaign: ## test every fault, its notifications and every procedure on real clu
 	CAMPAIGN=full $(CARGO) test --locked --test release paging_chain
 	ulimit -n 4096 && CAMPAIGN=full $(CARGO) test --locked --release --test release owner_pages -- --nocapture
 	CARGO="$(CARGO)" scripts/witness procedures $(if $(JOBS),--jobs $(JOBS))
+	CARGO="$(CARGO)" scripts/witness regressions $(if $(JOBS),--jobs $(JOBS))
 
 soak: ## run for SOAK_MINUTES=60 with a real cluster, faults, scrapers and slow clients; look for leaks
 	@scripts/setup

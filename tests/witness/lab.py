@@ -2,6 +2,7 @@
 
 import binascii
 import contextlib
+import functools
 import itertools
 import os
 import resource
@@ -25,7 +26,8 @@ SERVERS_SCRIPT = Path(__file__).resolve().parents[2] / "scripts" / "servers"
 UNSHARE = "unshare --net --pid --fork --kill-child --mount-proc".split()
 PORT, PASSWORD = 6379, "secret"
 EXPORTER_GROUP, OBSERVER_IP = 4242, "127.0.0.2"  # how nftables tells these two from the application
-SLOTS = [range(16384 * i // 3, 16384 * (i + 1) // 3) for i in range(3)]
+SLOTS: list[range] = []  # of each shard
+TAGS: list[list[str]] = []  # hash tags in the slots of each shard
 LIBRARY = "#!lua name=app\nredis.register_function('bump', function(k) return redis.call('INCR', k[1]) end)"
 PERSISTENCE = {"none": 'save ""', "rdb": "save 3600 1", "aof": 'save ""\nappendonly yes'}
 CONFIG = """bind {ip}
@@ -55,13 +57,20 @@ def slot(tag: str) -> int:
     return binascii.crc_hqx(tag.encode(), 0) % 16384
 
 
-TAGS = [[tag for tag in (f"t{n}" for n in range(200)) if slot(tag) in slots][:32] for slots in SLOTS]
+def divide_slots(shards: int) -> None:
+    """Sets the number of shards, before the cluster is made."""
+    SLOTS[:] = [range(16384 * i // shards, 16384 * (i + 1) // shards) for i in range(shards)]
+    TAGS[:] = [[tag for tag in (f"t{n}" for n in range(200)) if slot(tag) in slots][:32] for slots in SLOTS]
+
+
+divide_slots(3)
 
 
 def run(*words: str | Path) -> str:
     return subprocess.run(words, check=True, capture_output=True, text=True).stdout.strip()
 
 
+@functools.cache
 def find_program(server: str, program: str = "server") -> str:
     """The path of a server that `scripts/servers get` has fetched, or of its "cli"."""
     return run(SERVERS_SCRIPT, "path", server, program)
@@ -111,13 +120,13 @@ def enter(folder: Path) -> None:
 
 
 class Node:
-    def __init__(self, index: int, folder: Path, server: str, persistence: str) -> None:
-        self.index, self.shard, self.ip, self.dir = index, index % 3, f"127.0.0.{11 + index}", folder / str(index)
+    def __init__(self, index: int, folder: Path, server: str, persistence: str, config: str = CONFIG) -> None:
+        self.index, self.shard, self.ip, self.dir = index, index % len(SLOTS), f"127.0.0.{11 + index}", folder / str(index)
         self.program = find_program(server)
         self.dir.mkdir()
         run("mount", "-t", "tmpfs", "-o", "size=48m", "tmpfs", self.dir)
         self.dir.with_suffix(".conf").write_text(
-            CONFIG.format(ip=self.ip, dir=self.dir, password=PASSWORD, persistence=PERSISTENCE[persistence])
+            config.format(ip=self.ip, dir=self.dir, password=PASSWORD, persistence=PERSISTENCE[persistence])
         )
         self.start()
         self.id: str = self("CLUSTER", "MYID")
@@ -138,11 +147,15 @@ class Node:
 
 
 class Lab:
-    """Nodes 0 to 2 start as primaries, 3 to 5 as their replicas."""
+    """With three shards, nodes 0 to 2 start as primaries, and 3 to 5 as their replicas. Each shard gets `keys` keys of 1 kB."""
 
-    def __init__(self, folder: Path, server: str, persistence: str) -> None:
-        self.nodes = nodes = [Node(i, folder, server, persistence) for i in range(6)]
-        self.pace: list[float] = [1, 1, 1]
+    def __init__(
+        self, folder: Path, server: str, persistence: str, config: str = CONFIG, replicas: int = 1, keys: int = 0
+    ) -> None:
+        shards = len(SLOTS)
+        self.nodes = nodes = [Node(i, folder, server, persistence, config) for i in range(shards * (1 + replicas))]
+        self.primaries, self.replicas = nodes[:shards], nodes[shards:]  # as they began
+        self.pace: list[float] = [1] * shards
         self.held: list[socket.socket] = []
         self.refusals: list[str] = []
         for node in nodes:
@@ -150,18 +163,22 @@ class Lab:
         for node, slots in zip(nodes, SLOTS, strict=False):
             node("CLUSTER", "ADDSLOTSRANGE", slots[0], slots[-1])
             node("FUNCTION", "LOAD", LIBRARY)
+            for tag in TAGS[node.shard][:20] if keys else []:
+                node("DEBUG", "POPULATE", keys // 20, f"{{{tag}}}data", 1000)
         for a, b in itertools.combinations(nodes, 2):
             a("CLUSTER", "MEET", b.ip, PORT)
-        for node in nodes[3:]:
+        for node in self.replicas:
             until(lambda: node("CLUSTER", "REPLICATE", self.mate(node).id))  # noqa: B023 (called at once)
-        until(lambda: all("link_status:up" in n("INFO", "replication") for n in nodes[3:]))
-        until(lambda: all("state:ok" in n("CLUSTER", "INFO") and n("CLUSTER", "NODES").count("slave") == 3 for n in nodes))
+        until(lambda: all("link_status:up" in n("INFO", "replication") for n in self.replicas), 40 + keys / 2000)
+        until(lambda: all(n("CLUSTER", "NODES").count("slave") == len(self.replicas) for n in nodes))
+        until(lambda: all("state:ok" in n("CLUSTER", "INFO") for n in nodes))
 
     def mate(self, node: Node) -> Node:
-        return self.nodes[(node.index + 3) % 6]
+        """The first replica of a primary, or the primary of a replica, as they began. Without replicas it is the node itself."""
+        return (self.replicas if self.replicas and node in self.primaries else self.primaries)[node.shard]
 
     def other(self, node: Node) -> Node:
-        return self.nodes[(node.shard + 1) % 3]
+        return self.primaries[(node.shard + 1) % len(SLOTS)]
 
     def apply(self, steps: Iterable[str], targets: Iterable[int]) -> None:
         for step, node in itertools.product(steps, [self.nodes[i] for i in targets]):

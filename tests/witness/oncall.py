@@ -1,29 +1,20 @@
-"""A literal, tired operator: does what the steps say, heeds the conditions in their text, and thinks no further."""
+"""A literal, tired operator: does what the keys of the steps ask for, and thinks no further."""
 
-import functools
-import os
+import json
 import re
-import shutil
-import signal
-import subprocess
 import time
-from collections.abc import Callable
 from pathlib import Path
 
 import lab
+from calls import Call
+from exporter import findings, list_open, name_of
 from lab import Json, Node
-from scene import Scene, markers_in, within
+from markers import markers_in, markers_saved_in
+from scene import Scene, within
+from terminal import BACKUP_IP, Terminal
 
-LIMIT = 20  # seconds for a command
-BACKUP_IP = "127.0.0.50"
 # A variable of the shell, such as `${REDISCLI_AUTH}`, is no placeholder.
-PLACEHOLDER = re.compile(r"(?<![${])\b(?:[A-Z]+_[A-Z_]+|HOST|PORT|FILE|SETTING|VALUE|FOREIGN|(?<!CLUSTER )SLOTS)\b")
-CHANGES = re.compile(
-    r"FAILOVER|CONFIG SET|SETSLOT|ADDSLOTS|MEET|FORGET|REPLICATE|BGSAVE|BGREWRITE|PAUSE|MIGRATE|BUMPEPOCH|add-node"
-)
-PROVED = re.compile("CLUSTER FAILOVER|BGSAVE")
-FAILURE = re.compile(r"^.*(?:\bERR\b|Could not connect|CLUSTERDOWN|NOAUTH|MISCONF|not found|syntax error).*", re.M)
-SETS_BACK = r"^Set .* when all slots are covered"
+PLACEHOLDER = re.compile(r"(?<![${])\b(?:[A-Z]+_[A-Z_]+|HOST|PORT|FILE|SEED|SETTING|VALUE|FOREIGN|(?<!CLUSTER )SLOTS)\b")
 
 # What is done by hand: the action of a step, and a method that gets its nodes. Other actions are not understood.
 ACTIONS = {
@@ -34,57 +25,62 @@ ACTIONS = {
     "keep_stopped": "stop",
     "reconnect": "reconnect",
     "repair_disk": "free_disk",
+    "restart": "restart",
     "resume": "resume",
     "resume_or_start": "start",
     "save_on_host": "save_on_host",
     "start": "start",
     "start_if_aof": "start_if_aof",
     "start_temporary_server": "read",  # the commands of the step start it
+    "start_with_old_volume": "miss_volume",
 }
-# The same for steps without an action: a pattern in the text, whose groups name the nodes.
+# The same for steps with neither an action nor a command: a pattern in the text, and a method that gets its groups.
 PATTERNS = [
     (r"^Follow (\w+)", "follow_other"),
     (r"^Wait ", "wait"),
     (r"^(?:Read|Look|Check|Find|Confirm|Test|Leave|Keep)\b", "read"),
 ]
+# The only condition in a text that the operator heeds.
+NEVER_HAD_KEYS = "only if they never had keys"
 
 
 class Operator:
-    def __init__(self, scene: Scene, folder: Path, server: str, findings: Callable[[], list[Json]], saw_the_fault: bool) -> None:
-        self.scene, self.folder, self.findings, self.saw_the_fault = scene, folder, findings, saw_the_fault
-        self.log: list[str] = []
-        self.stuck: list[str] = []
-        self.not_understood: list[str] = []
+    def __init__(self, scene: Scene, binary: str) -> None:
+        self.scene, self.terminal = scene, Terminal(scene, binary)
+        self.note = self.terminal.note
+        self.also_follows = ""  # a check whose findings are followed even as P3
         self.followed: list[Json] = []
-        self.put_off: list[Json] = []
-        self.copies: list[Path] = []
-        self.steps_read, self.began = 0, time.monotonic()
-        self.ends_list = False
-        cli = lab.find_program(server, "cli")
-        (folder / "bin").mkdir()
-        for name, line in {
-            "redis-cli": f'{cli} --user admin "$@"',
-            "valkey-cli": f'{cli} --user admin "$@"',
-            "dmesg": "true",
-            "find": f'shift; {shutil.which("find")} {folder} "$@"',
-        }.items():  # the trial's folder is the whole host
-            (folder / "bin" / name).write_text(f"#!/bin/sh\n{line}\n")
-            (folder / "bin" / name).chmod(0o755)
-        self.environment = dict(PATH=f"{folder}/bin:/usr/bin:/bin", REDISCLI_AUTH=lab.PASSWORD, VALKEYCLI_AUTH=lab.PASSWORD)
+        self.stuck: list[str] = []
+        self.dead_ends: list[str] = []
+        self.not_understood: list[str] = []
+        self.needless_last_resorts: list[str] = []
+        self.copies: list[Path] = []  # directories with the files of a server
+        self.unsaved: set[str] = set()  # files that `repair save` has not written, because its node is dead
+        self.steps = self.commands = 0
+        self.obstacle = ""  # what the present list has asked for that nobody can do
+        self.only_sets_back = False
 
-    def note(self, text: str) -> None:
-        self.log.append(f"{time.monotonic() - self.began:3.0f}s {text[:420]}")
+    def markers_in_copies(self) -> set[str]:
+        return set[str]().union(*map(markers_in, self.copies), *map(markers_saved_in, self.terminal.directory.rglob("*")))
 
-    def named(self, text: str) -> list[Node]:
-        return [node for node in self.scene.nodes if node.ip in text or node.id[:8] in text]
+    # Findings
+
+    def work(self, rounds: int) -> None:
+        for _ in range(rounds):
+            self.note(f"open: {', '.join(list_open())}")
+            if not (finding := self.choose()):
+                break
+            self.follow(finding)
+            time.sleep(4)  # two polls
+            within(6, lambda: self.scene.is_settled() and not self.choose())
 
     def choose(self, check: str = "") -> Json | None:
         """The most urgent finding with steps that were not followed yet. If there is none, a P1 gets another try."""
         done = [finding["steps"] for finding in self.followed]
         due = [
             f
-            for f in self.findings()
-            if f["severity"] != "P3"
+            for f in findings()
+            if (f["severity"] != "P3" or f["check"] == self.also_follows)
             and f["steps"]
             and check in ("", f["check"])
             and (f["steps"] not in done or (f["severity"] == "P1" and not check))
@@ -92,223 +88,182 @@ class Operator:
         return min(due, key=lambda finding: (finding["steps"] in done, finding["severity"]), default=None)
 
     def follow(self, finding: Json) -> None:
+        """Follows the steps. The last resort is taken only if a host or a volume is gone, and the finding stays open."""
+
+        def find_again() -> Json | None:
+            return next((f for f in findings() if (f["check"], f["subject"]) == (finding["check"], finding["subject"])), None)
+
+        self.obstacle = ""
+        self.go_through(finding)
+        obstacle, self.obstacle = self.obstacle, ""
+        lost = self.scene.gone | self.scene.without_volume
+        if not (obstacle or lost) or within(6, lambda: not find_again()) or not (now := find_again()):
+            return
+        is_same = now["situation"] == finding["situation"]
+        is_about_lost_node = not lost.isdisjoint(self.scene.named(json.dumps([now["subject"], now["last_resort"]])))
+        if now["last_resort"] and (obstacle or (is_same and is_about_lost_node)):
+            self.take_last_resort(now)
+        elif obstacle and is_same:
+            dead_end = f"dead end: {obstacle}, and {name_of(now)} has no last resort"
+            (self.stuck if now["severity"] == "P1" else self.dead_ends).append(dead_end)
+
+    def take_last_resort(self, finding: Json) -> None:
+        scene, resort = self.scene, finding["last_resort"]
+        lost = scene.gone | scene.without_volume
+        given_up = {n for s in resort["steps"] if s["action"] == "keep_stopped" for n in scene.named(" ".join(s["nodes"]))}
+        given_up |= {n for s in resort["steps"] for line in s["commands"] for n in self.terminal.read(line).list_given_up()}
+        if given_up - lost or not lost:
+            nodes = sorted(node.index for node in given_up - lost)
+            self.needless_last_resorts.append(f"needless last resort of {name_of(finding)}: nodes {nodes} are not gone")
+        self.go_through(dict(finding, summary=resort["text"], steps=resort["steps"], is_last_resort=True))
+
+    def go_through(self, finding: Json) -> None:
         self.followed.append(finding)
-        self.note(f"{finding['severity']} {finding['check']}/{finding['situation']}: {finding['summary']}")
-        has_ended = False
+        self.note(
+            f"{finding['severity']} {name_of(finding)}{', last resort' * ('is_last_resort' in finding)}: {finding['summary']}"
+        )
+        has_ended = self.only_sets_back = False
         for step in finding["steps"]:
-            if has_ended:
-                self.put_off += [step] * bool(re.search(SETS_BACK, step["text"]))
-                continue
-            self.steps_read += 1
-            self.note(f"  - {step['text']}")
-            if within(15, functools.partial(self.is_allowed, step["text"])):
-                has_ended = not self.take(step)
+            sets_back = self.only_sets_back and any(self.terminal.read(line).sets_back() for line in step["commands"])
+            if has_ended or (self.only_sets_back and not sets_back):
+                self.note(f"  (not reached) {step['text']}")
             else:
-                self.note("    put off: its condition is not met")
-                self.put_off.append(step)
+                has_ended = not self.take(step)
 
-    def catch_up(self) -> None:
-        for step in [step for step in self.put_off if self.is_allowed(step["text"])]:
-            self.put_off.remove(step)
-            self.note(f"  - now: {step['text']}")
-            self.take(step)
-
-    def is_allowed(self, text: str) -> bool:
-        scene = self.scene
-        if re.search(SETS_BACK, text):
-            return len(scene.service()[0]) == 3
-        if "only if they never had keys" in text:
-            return not any(lab.slot(tag) in slots for node, slots in scene.unassigned for tag in lab.TAGS[node.shard])
-        return True
+    # Steps
 
     def take(self, step: Json) -> bool:
         """Follows a step, and returns whether it lets the operator go on with the next one."""
-        understood = self.by_hand(step)
-        results = []
-        for line in step["commands"]:
-            if "BACKUP_HOST" in line:
-                self.from_copies([line])
-            else:
-                results.append(self.command(line, step))
-        if not understood and (step["on_host"] or not step["commands"]):
+        self.steps += 1
+        self.note(f"  - {step['text']}")
+        if NEVER_HAD_KEYS in step["text"] and self.scene.unassigned:
+            self.note("    left out: the slots had keys")
+            return True
+        if not self.by_hand(step) and (step["on_host"] or not step["commands"]):
             self.not_understood.append(step["text"])
             self.note("    not understood")
+        self.commands += len(step["commands"])
+        results = [self.fill_in_and_run(line, step) for line in step["commands"]]
         time.sleep(2)
-        ends_list, self.ends_list = self.ends_list, False
-        return not ends_list and (all(results) or not step["must_succeed"])
+        return all(results) or not step["must_succeed"]
 
     def by_hand(self, step: Json) -> bool:
+        if any("NEW_HOST" in line for line in step["commands"]):
+            return True  # the command starts the new server
         if step["action"]:
             verbs = [(" ".join(step["nodes"]), verb) for action, verb in ACTIONS.items() if action == step["action"]]
         else:
             matches = [(re.search(pattern, step["text"]), verb) for pattern, verb in PATTERNS]
             verbs = [(" ".join(match.groups()), verb) for match, verb in matches if match and not step["commands"]]
         for names, verb in verbs:
-            self.note(f"    by hand: {verb} {[node.index for node in self.named(names)]}")
+            nodes = self.scene.named(names)
+            self.note(f"    by hand: {verb} {[node.index for node in nodes]}")
+            if verb != "stop":
+                self.notice_dead_hosts(nodes)
             getattr(self, verb)(names)
         return bool(verbs)
 
-    # Commands
+    def notice_dead_hosts(self, nodes: list[Node]) -> None:
+        for node in self.scene.gone.intersection(nodes):
+            self.obstacle = f"the host of node {node.index} is dead"
+            self.note(f"    {self.obstacle}")
 
-    def shell(self, line: str) -> tuple[int | None, str]:
-        """The exit status, which is None after a hang, and the output. A command that names its own limit gets that on top."""
-        own_limit = re.match(r"timeout (\d+)", line)
-        process = subprocess.Popen(
-            ["bash", "-c", line],
-            stdin=subprocess.DEVNULL,
-            stdout=subprocess.PIPE,
-            stderr=subprocess.STDOUT,
-            text=True,
-            errors="replace",
-            env=self.environment,
-            cwd=self.folder,
-            start_new_session=True,
-        )
-        status: int | None = None
-        try:
-            output = process.communicate(timeout=LIMIT + int(own_limit[1] if own_limit else 0))[0]
-            status = process.returncode
-        except subprocess.TimeoutExpired:
-            os.killpg(process.pid, signal.SIGKILL)
-            output = process.communicate()[0]
-        self.note(f"    $ {line}")
-        self.note(f"      exit {status}: {' | '.join(dict.fromkeys(filter(None, output.splitlines())))[:240]}")
-        return status, output
+    def fill_in_and_run(self, line: str, step: Json) -> bool:
+        if "BACKUP_HOST" in line:
+            return self.restore_copies(line.replace("BACKUP_HOST", BACKUP_IP).replace("BACKUP_PORT", str(lab.PORT)), step)
+        if "NEW_HOST" in line:
+            line = line.replace("NEW_HOST", self.scene.add_server().ip).replace("NEW_PORT", str(lab.PORT))
+        return self.run(self.terminal.read(line), step)
 
-    def command(self, printed: str, step: Json) -> bool:
-        """Runs a command line, and returns whether it has succeeded."""
-        line, text = self.fill_in(printed), step["text"]
-        if PLACEHOLDER.search(line):
-            if "NEW_HOST" in line:
-                self.not_understood.append(text)  # there is no seventh host
-            else:
-                self.stuck.append(f"placeholder: {line}")
+    def run(self, call: Call, step: Json) -> bool:
+        """Runs a command, and returns whether it has succeeded."""
+        if PLACEHOLDER.search(call.line.split(" #")[0]):
+            self.stuck.append(f"placeholder: {call.line}")
             return False
-        status, output = self.shell(line)
-        failure = FAILURE.search(output)
-        is_held_back = "Not promoted" in output and not self.was_needed(line)
-        if status is None:
-            self.stuck.append(f"hangs: {line}")
-        elif failure and CHANGES.search(line) and not re.search("is harmless|Ignore the reply", text):
-            self.stuck.append(f"fails: {line[-200:]} -> {failure[0]}")
-        elif status != 0 and step["must_succeed"] and not is_held_back:
-            self.stuck.append(f"proof fails: {line[-300:]}")
-        elif (status == 0 or (not is_held_back and PROVED.search(line))) and not self.has_effect(line):
-            self.stuck.append(f"no effect: {line[-300:]}")
-        if status == 0 and (download := re.search(r"--rdb (\S+)", line)):
-            self.copies.append(self.folder / "copies" / f"copy-{len(self.copies)}-downloaded")
-            self.copies[-1].mkdir(parents=True)
-            (self.folder / download[1]).rename(self.copies[-1] / "dump.rdb")
+        status, output = self.terminal.run(call)
+        lacks_file = bool(status) and call.operation == "restore" and call.arguments[0] in self.unsaved
+        if not lacks_file and (problem := call.find_problem(status, output, step["must_succeed"])):
+            self.stuck.append(f"{problem}: {call.line[:300]} -> {output.strip()[-300:]!r}")
+        if status and call.needs_dead_node():
+            self.notice_dead_hosts(call.nodes)
+            self.unsaved.update(call.arguments[1:] if call.operation == "save" else [])
         return status == 0
 
-    def fill_in(self, line: str) -> str:
-        """The placeholders that the steps leave to the operator."""
-        if "FORMER_HOST" in line:
-            if self.saw_the_fault:
-                self.stuck.append(f"placeholder: {line[:200]}")
-            for node, _ in self.scene.unassigned[:1]:
-                line = line.replace("FORMER_HOST", node.ip).replace("FORMER_PORT", str(lab.PORT))
-        return line
+    def is_worth_restoring(self, copy: Path) -> bool:
+        return bool(markers_in(copy) - self.scene.with_their_owner())
 
-    def was_needed(self, line: str) -> bool:
-        """Whether a promotion that its guard has held back concerns a replica with keys whose primary does not run."""
-        nodes = self.named(line) if "CLUSTER FAILOVER" in line else []
-        return any(self.scene.in_memory(node) and not self.scene.runs(self.scene.mate(node)) for node in nodes)
-
-    def has_effect(self, line: str) -> bool:
-        scene, nodes = self.scene, self.named(" ".join(re.findall(r"-h (\S+)", line)[-1:]))
-        if "CLUSTER FAILOVER" in line:
-            return within(12, lambda: all(map(scene.is_primary, nodes)))
-        if "BGSAVE" in line:
-            return within(5, lambda: all(map(scene.has_saved, nodes)))
-        if setting := re.search(r"CONFIG SET (\S+) '?([^']*)'?$", line):
-            return all(scene.settings(node).get(setting[1]) == setting[2] for node in nodes)
-        return True
-
-    def from_copies(self, lines: list[str]) -> None:
-        """Starts a standalone server from each copy that has missing markers, and runs the commands."""
+    def restore_copies(self, line: str, step: Json) -> bool:
+        """Runs a command with a temporary server for each copy."""
+        results = []
         for copy in self.copies:
-            for aof in ["no", "yes"][: 1 + (copy / "appendonlydir").exists()]:
-                if not (missing := markers_in(copy) - self.scene.service()[1]):
-                    continue
-                server = subprocess.Popen(
-                    [
-                        self.scene.nodes[0].program,
-                        "--bind",
-                        BACKUP_IP,
-                        "--dir",
-                        copy,
-                        "--save",
-                        "",
-                        "--appendonly",
-                        aof,
-                        "--user",
-                        "admin",
-                        "on",
-                        f">{lab.PASSWORD}",
-                        "~*",
-                        "+@all",
-                    ],
-                    stdout=subprocess.DEVNULL,
-                )
-                time.sleep(1)
-                for line in lines:
-                    line = line.replace("BACKUP_HOST", BACKUP_IP).replace("BACKUP_PORT", str(lab.PORT))
-                    if self.shell(line.replace(" COPY", f" COPY AUTH2 admin {lab.PASSWORD}"))[0] is None:
-                        self.stuck.append(f"hangs: {line}")
-                server.kill()
-                server.wait()
-                self.note(
-                    f"    {len(missing & self.scene.service()[1])} of {len(missing)} missing markers came back from {copy.name}"
-                )
+            for aof in ["no"] * (copy / "dump.rdb").exists() + ["yes"] * (copy / "appendonlydir").exists():
+                if self.is_worth_restoring(copy):
+                    self.note(f"    temporary server for {copy.name}, appendonly {aof}")
+                    with self.terminal.serve_copy(copy, aof):
+                        results.append(self.run(self.terminal.read(line), step))
+        self.commands += len(results[1:])
+        return all(results)
 
     # By hand
+
+    def within_reach(self, names: str) -> list[Node]:
+        """Without names, a step means all stopped servers."""
+        nodes = self.scene.named(names) if names else [node for node in self.scene.nodes if not self.scene.runs(node)]
+        return [node for node in nodes if node not in self.scene.gone]
 
     def follow_other(self, check: str) -> None:
         if finding := self.choose(check):
             self.follow(finding)
+            self.only_sets_back = False
 
     def stop(self, names: str) -> None:
-        for node in self.named(names):
+        for node in self.scene.named(names):
             self.scene.stop(node)
 
     def start(self, names: str) -> None:
-        """Without names, the step means all stopped servers."""
-        for node in self.named(names) or [node for node in self.scene.nodes if not self.scene.runs(node)]:
+        for node in (nodes := self.within_reach(names)):
             self.scene.revive(node)
-        time.sleep(3)
+        time.sleep(3 * bool(nodes))
+
+    def restart(self, names: str) -> None:
+        self.stop(names)
+        self.start(names)
 
     def resume(self, names: str) -> None:
-        for node in self.named(names):
+        for node in (nodes := self.within_reach(names)):
             self.scene.resume(node)
-        time.sleep(3)
+        time.sleep(3 * bool(nodes))
 
     def start_if_aof(self, names: str) -> None:
-        if any((node.dir / "appendonlydir").exists() for node in self.named(names)):
+        if any((node.dir / "appendonlydir").exists() for node in self.within_reach(names)):
             self.start(names)
-            self.ends_list = True
+            self.only_sets_back = True
+
+    def miss_volume(self, _: str) -> None:
+        """No fault keeps an old volume anywhere."""
+        self.obstacle = "there is no old volume"
 
     def save_on_host(self, names: str) -> None:
-        for node in self.named(names):
+        for node in self.within_reach(names):
             if self.scene.ask(node, "DBSIZE") and self.scene.ask(node, "BGSAVE"):
                 self.copy_rdb(node.ip)
 
     def reconnect(self, names: str) -> None:
         """The nodes that the step names, or else that the finding is about, or else all that reply."""
-        blocked = {node for node, _ in self.scene.blocked}
-        choices = self.named(names), self.named(str(self.followed[-1]["subject"])), filter(self.scene.replies, blocked)
+        scene = self.scene
+        blocked = {node for node, _ in scene.blocked} - scene.gone
+        choices = scene.named(names), scene.named(str(self.followed[-1]["subject"])), filter(scene.replies, blocked)
         for node in next(filter(None, map(blocked.intersection, choices)), set[Node]()):
-            self.scene.reconnect(node)
+            scene.reconnect(node)
         time.sleep(3)
 
     def free_disk(self, names: str) -> None:
-        for node in self.named(names):
+        for node in self.scene.named(names):
             self.scene.free_disk(node)
 
     def copy_all(self, names: str, pattern: str = "*") -> None:
-        """Without names, the step means all stopped servers."""
-        for node in self.named(names) or [node for node in self.scene.nodes if not self.scene.runs(node)]:
-            self.copies.append(self.folder / "copies" / f"copy-{len(self.copies)}-of-node-{node.index}")
+        for node in self.within_reach(names):
+            self.copies.append(self.scene.folder / "copies" / f"copy-{len(self.copies)}-of-node-{node.index}")
             self.scene.copy(node, self.copies[-1], pattern)
 
     def copy_rdb(self, names: str) -> None:

@@ -1,66 +1,46 @@
 """How one play of procedures.py runs on a real cluster, and how it is judged."""
 
 import contextlib
-import json
+import os
 import re
+import signal
 import socket
 import subprocess
-import sys
 import time
-from dataclasses import dataclass, field
 from pathlib import Path
 
 import redis
 
 import lab
-from follower import EXPORTER, findings, verdicts
+from calls import HOLD_SECONDS, PROGRAM, REFUSED, Call
+from exporter import findings, list_open, name_of, start_exporter
 from lab import Json, Node
-from oncall import BACKUP_IP, Operator
-from scene import Scene, markers_in, slot_of, within
-
-
-@dataclass(frozen=True)
-class Play:
-    """A fault, and the finding whose steps repair it."""
-
-    fault: str  # steps as in faults.txt, for node 0; HOW stands for kill, freeze or lose
-    finding: str  # check/situation, or only the check
-    procedures: str  # the rows of the matrix that the play fills; its steps must belong to each of them
-    hows: str = "kill freeze lose"
-    last_resort: bool = False
-    gives_up_keys: bool = False  # the steps say that all keys of the first shard are lost
-    settings: Json = field(default_factory=dict)  # of the exporter
-
-
-@dataclass(frozen=True)
-class Sabotage:
-    """Makes an operation fail in a play. The last command of the step with the proof must then fail, too."""
-
-    play: str
-    how: str
-    procedures: str
-    proof: str  # a pattern in the last command of that step
-    fault: str  # steps as in faults.txt
-    nodes: tuple[int, ...] = ()  # by default the node that the proof connects to
-    is_early: bool = False  # before the first step of the procedure, and not just before the proof
+from markers import markers_in
+from oncall import Operator
+from outcome import Outcome, describe_leftovers, list_problems
+from plays import INTERRUPTIONS, PLAYS, SABOTAGES, Interruption, Play, Sabotage
+from scene import Scene, within
+from shape import Shape
+from terminal import BACKUP_IP
 
 
 class Stage(Scene):
-    """A scene with more faults: `down new` drops new connections, and `damage` spoils the RDB file."""
-
-    def __init__(self, folder: Path, server: str) -> None:
-        super().__init__(folder, server, "rdb", "yes")
-        lab.run(
-            "nft", "add set ip lab new { type ipv4_addr; }; add rule ip lab in ip daddr @new tcp dport 6379 tcp flags == syn drop"
-        )
-        self.adds_database = False
-
-    def do_damage(self, node: Node) -> None:
-        (node.dir / "dump.rdb").write_text("damaged")
+    """A scene with more faults."""
 
     def do_database(self, node: Node) -> None:
-        """Each copy that is restored from now on has a key in a database that the cluster lacks."""
-        self.adds_database = True
+        """The temporary server gets a key in a database that the cluster lacks."""
+        redis.Redis(BACKUP_IP, lab.PORT, db=1).set(f"{{{lab.TAGS[0][0]}}}numbered", "x")
+
+    def do_orphan(self, node: Node) -> None:
+        """The primary of the next shard gets markers in a slot of this node."""
+        other, tag = self.other(node), lab.TAGS[node.shard][0]
+        other("CLUSTER", "SETSLOT", lab.slot(tag), "IMPORTING", node.id)
+        keys = {f"{{{tag}}}mk{next(self.numbers):05}" for _ in range(120)}
+        for key in keys:
+            other("ASKING")
+            other("SET", key, "x")
+        other("CLUSTER", "SETSLOT", lab.slot(tag), "STABLE")
+        self.memory[other] |= keys
 
     def connect_forever(self, node: Node) -> None:
         """An application that opens five connections a second."""
@@ -69,23 +49,31 @@ class Stage(Scene):
                 socket.create_connection((node.ip, lab.PORT), 1).close()
             time.sleep(0.2)
 
-    def is_settled(self) -> bool:
-        links = sum("master_link_status:up" in self.ask(node, "INFO", "replication") for node in self.nodes)
-        return links + sum(bool(self.own_slots(node)) for node in self.nodes) == len(self.nodes) and len(self.service()[0]) == 3
+    def count_calls(self, commands: str) -> int:
+        statistics = "".join(self.ask(node, "INFO", "commandstats") for node in self.nodes)
+        return sum(map(int, re.findall(rf"^cmdstat_(?:{commands}):calls=(\d+)", statistics, re.M)))
 
 
 class Player(Operator):
-    """An operator that records the exit status of each command, and restores from every copy, so that each proof runs."""
+    """An operator that restores from every copy, records what it has played, and disturbs one call."""
 
-    def __init__(self, stage: Stage, folder: Path, server: str) -> None:
-        super().__init__(stage, folder, server, findings, True)
-        self.stage = stage
-        self.results: list[tuple[int | None, str]] = []
+    def __init__(self, stage: Stage, binary: str, disturbance: Sabotage | Interruption | None) -> None:
+        super().__init__(stage, binary)
+        self.stage, self.disturbance = stage, disturbance
+        self.problems: list[str] = []
+        self.procedures: set[str] = set()
+        self.operations: set[str] = set()
+        self.disturbed: Json | None = None  # the step
 
-    def shell(self, line: str) -> tuple[int | None, str]:
-        status, output = super().shell(line.replace(" REPLACE", f" REPLACE AUTH2 admin {lab.PASSWORD}"))
-        self.results.append((status, line))
-        return status, output
+    def is_worth_restoring(self, copy: Path) -> bool:
+        return bool(markers_in(copy))
+
+    def is_sabotaged(self) -> bool:
+        return bool(self.disturbed) and isinstance(self.disturbance, Sabotage)
+
+    def take(self, step: Json) -> bool:
+        self.procedures.update(step["procedures"])
+        return super().take(step) and not self.is_sabotaged()
 
     def by_hand(self, step: Json) -> bool:
         if step["action"] == "configure":  # the only wrong configuration of these plays is a firewall rule
@@ -93,45 +81,75 @@ class Player(Operator):
             return True
         return super().by_hand(step)
 
-    def from_copies(self, lines: list[str]) -> None:
-        for copy in filter(markers_in, self.copies):
-            options = f"--bind {BACKUP_IP} --user admin on >{lab.PASSWORD} ~* +@all".split()
-            server = subprocess.Popen([self.scene.nodes[0].program, "--dir", copy, *options], stdout=subprocess.DEVNULL)
-            backup = redis.Redis(BACKUP_IP, lab.PORT, db=1, **lab.login("admin", 3))
-            lab.until(lambda: backup.ping(), 10)  # noqa: B023 (called at once)
-            if self.stage.adds_database:
-                backup.set(f"{{{lab.TAGS[0][0]}}}numbered", "x")
-            for line in lines:
-                line = line.replace("BACKUP_HOST", BACKUP_IP).replace("BACKUP_PORT", str(lab.PORT))
-                self.shell(line.replace(" COPY", f" COPY AUTH2 admin {lab.PASSWORD}"))
-            server.kill()
-            server.wait()
+    def run(self, call: Call, step: Json) -> bool:
+        if self.disturbance and not self.disturbed and call.operation == self.disturbance.operation:
+            self.disturbed = step
+            if isinstance(self.disturbance, Sabotage):
+                self.problems += self.sabotage(call, self.disturbance)
+            else:
+                self.problems += self.interrupt(call, self.disturbance)
+                call = self.terminal.read(call.line)  # a second run must finish the work
+        has_succeeded = not self.is_sabotaged() and super().run(call, step)
+        self.operations.update([call.operation] * has_succeeded)
+        return has_succeeded
 
-    def play(self, step: Json) -> list[str]:
-        """Takes a step, and returns what went wrong."""
-        self.note(f"  - {step['procedures']} {step['text']}")
-        self.results.clear()
-        self.stuck.clear()
-        self.take(step)
-        failed = [f"{'hangs' if status is None else f'exit {status}'}: {line}" for status, line in self.results if status != 0]
-        return failed or list(self.stuck)
+    def sabotage(self, call: Call, sabotage: Sabotage) -> list[str]:
+        self.note(f"sabotage: {sabotage.fault} on {sabotage.nodes}")
+        self.stage.apply(sabotage.fault.split(" ; "), sabotage.nodes)
+        status, _ = self.terminal.run(call)
+        return [] if status in REFUSED else [f"{'hangs' if status is None else f'exit {status}'} after the sabotage: {call.line}"]
 
+    def run_until_begun(self, process: subprocess.Popen[str], commands: str, calls_before: int, seconds: float) -> bool:
+        """Lets a process run in short turns, and leaves it stopped as soon as a node has run one of the commands."""
+        end = time.monotonic() + seconds
+        while time.monotonic() < end:
+            process.send_signal(signal.SIGSTOP)
+            if process.poll() is not None:
+                break
+            if self.stage.count_calls(commands) > calls_before:
+                return process.poll() is None
+            process.send_signal(signal.SIGCONT)
+            time.sleep(0.001)
+        return False
 
-def start_exporter(binary: str, folder: Path, stage: Stage, settings: Json) -> None:
-    (folder / "password").write_text(lab.PASSWORD)
-    seeds = [node.ip for node in stage.nodes]
-    cluster = dict(name="procedures", seeds=seeds, username="monitor", password_file=str(folder / "password"))
-    config = dict(poll=dict(interval="2s", slow_interval="4s"), clusters=[cluster | settings])
-    (folder / "config.yaml").write_text(json.dumps(config))
-    subprocess.Popen(
-        [binary, "--config.file", folder / "config.yaml", "--web.listen-address", EXPORTER, "--log.level", "error"],
-        stdout=sys.stderr,
-        start_new_session=True,
-    )
+    def interrupt(self, call: Call, interruption: Interruption) -> list[str]:
+        stage = self.stage
+        existed, left_before = stage.existing(), stage.find_leftovers()
+        calls_before = stage.count_calls(interruption.commands)
+        process = self.terminal.start(call)
+        os.nice(-10)  # of this thread, so that a turn ends on time on a busy machine
+        has_begun = self.run_until_begun(process, interruption.commands, calls_before, call.find_limit())
+        os.nice(10)
+        self.note(f"      {interruption.signal_number.name}")
+        process.send_signal(interruption.signal_number)
+        process.send_signal(signal.SIGCONT)
+        status, output = self.terminal.finish(process, 20)
+        if not has_begun:
+            return [f"could not be interrupted half-way: {call.line}"]
+        left = {entry for entry in stage.find_leftovers() - left_before if list(entry[1:]) != call.arguments[:2]}
+        left = {entry for entry in left if not (entry[1].startswith("repl-diskless-sync") and self.is_protecting(entry[0]))}
+        touches_holds = call.operation in ("hold", "promote", "rejoin")
+        unnamed = [node.index for node in stage.nodes if touches_holds and self.is_holding(node) and node.ip not in output]
+        time.sleep(7)  # a full sync begins after 5 s
+        lost = existed - stage.existing() - self.markers_in_copies()
+        tests = {
+            "hangs": status is None,
+            "exit 0 without the result": status == 0 and not within(12, call.has_effect),
+            f"the holds on the nodes {unnamed} are not named": bool(unnamed),
+            f"{len(lost)} markers lost": bool(lost),
+        }
+        problems = [text for text, applies in tests.items() if applies] + describe_leftovers(left)
+        return [f"after the signal: {problem}" for problem in problems]
 
+    def is_holding(self, node: Node) -> bool:
+        return int(self.stage.settings(node).get("repl-diskless-sync-delay", 0)) >= HOLD_SECONDS
 
-def name_of(finding: Json) -> str:
-    return "/".join(filter(None, [finding["check"], finding["situation"]]))
+    def is_protecting(self, node: Node) -> bool:
+        """Whether a node has a hold, and another node of its shard has markers that it lacks."""
+        stage = self.stage
+        others = [other for other in stage.nodes if other.shard == node.shard and other is not node]
+        kept = stage.in_memory(node) | self.markers_in_copies()
+        return self.is_holding(node) and any((stage.in_memory(other) | markers_in(other.dir)) - kept for other in others)
 
 
 def wait_for_finding(name: str) -> Json | None:
@@ -147,85 +165,65 @@ def wait_for_finding(name: str) -> Json | None:
     return None
 
 
-def follow_to_the_end(player: Player, play: Play, steps: list[Json]) -> list[str]:
-    """Follows all steps, undoes what is left of the fault, and lets the judge of the follower look for harm."""
+def make_step(scene: Scene, words: str) -> Json:
+    """A step that calls `repair` as a finding would. $0 is the address of node 0."""
+    words = re.sub(r"\$(\d)", lambda match: f"{scene.nodes[int(match[1])].ip}:{lab.PORT}", words)
+    user = " --user admin" * (scene.shape.login == "acl")
+    command = f"{PROGRAM} repair {words}{user} --config.file {scene.folder}/config.yaml --yes"
+    return dict(text=words, commands=[command], action=None, nodes=[], on_host=None, must_succeed=True, procedures=[])
+
+
+def find_steps(stage: Stage, play: Play) -> Json | None:
+    if not play.calls:
+        return wait_for_finding(play.finding)
+    time.sleep(10)
+    steps = [make_step(stage, words) for words in play.calls.split(" ; ")]
+    return dict(severity="P2", check="calls", situation=None, summary=play.calls, steps=steps, last_resort=None)
+
+
+def follow(player: Player, play: Play, finding: Json) -> list[str]:
+    """Follows the steps, and returns what went wrong. A sabotaged play ends with the sabotaged call."""
+    outcome = Outcome(player)
+    if not play.gone:
+        player.go_through(finding)
+    elif finding["last_resort"]:
+        player.take_last_resort(finding)
+    else:
+        return [f"{name_of(finding)} has no last resort"]
+    if player.disturbance and not player.disturbed:
+        return [f"no step calls `repair {player.disturbance.operation}`", *player.stuck]
+    if player.is_sabotaged():
+        return player.problems + player.stuck
+    missed = [f"no call of `repair {name}` has succeeded" for name in play.operations.split() if name not in player.operations]
+    problems = player.problems + missed + list_problems(outcome.conclude())
     stage = player.stage
-    existed = {key for key in stage.existing() if not (play.gives_up_keys and slot_of(key) in lab.SLOTS[0])}
-    played: set[str] = set()
-    for step in steps:
-        within(15, lambda: player.is_allowed(step["text"]))  # noqa: B023 (called at once)
-        if problems := player.play(step):
-            return problems
-        if player.results or not step["commands"]:
-            played.update(step["procedures"])
-    problems = [f"no step of {name} was played" for name in play.procedures.split() if name not in played]
-    if not within(20, lambda: len(stage.service()[0]) == 3):
-        problems.append(f"after the steps, only the shards {stage.service()[0]} are served")
-    if not play.last_resort:  # whose nodes must never come back
-        for node in stage.nodes:
-            stage.revive(node)
-        if not within(40, stage.is_settled):
-            problems.append("the cluster does not settle when all nodes are back")
-    served, markers = stage.service()
-    stage.note_crashes()
-    facts = dict(
-        lost=len(existed - stage.with_their_owner() - {key for copy in player.copies for key in markers_in(copy)}),
-        missing=len(existed - markers),
-        served=served,
-        stopped=sorted({0, 1, 2} - set(served)),
-        crashes=stage.crashes,
-        leftover=[
-            f"node {node.index}: {name} {value}"
-            for node in stage.nodes
-            for name, value in stage.settings(node).items()
-            if value != stage.usual[node][name]
-        ],
+    original = [node for node in stage.primaries + stage.replicas if node not in stage.gone]
+    if not within(40, lambda: all(stage.is_linked(node) or stage.own_slots(node) for node in original)):
+        problems.append("the cluster does not settle when all nodes are back")
+    return problems
+
+
+def perform(binary: str, folder: Path, plan: Json) -> Json:
+    """Runs inside the namespaces of the play. The record has no problems if the play passes."""
+    disturbances: dict[str, Sabotage | Interruption | None] = dict(
+        fails=SABOTAGES.get(plan["name"]), interrupted=INTERRUPTIONS.get(plan["name"])
     )
-    verdict = verdicts(dict(facts, followed=player.followed, stuck=[]))
-    return problems + [f"{' '.join(verdict)}: {facts}"] * (verdict != ["REPAIRED"])
-
-
-def follow_to_the_proof(player: Player, sabotage: Sabotage, steps: list[Json]) -> list[str]:
-    """Follows the steps up to the proof of the sabotaged operation."""
-    own = [step for step in steps if set(sabotage.procedures.split()) <= set(step["procedures"])]
-    proof = next((step for step in own if step["commands"] and re.search(sabotage.proof, step["commands"][-1])), None)
-    if not proof:
-        return [f"no step of {sabotage.procedures} ends with a command like {sabotage.proof}"]
-    addressed = player.named(re.findall(r"-h (\S+)", proof["commands"][-1])[-1])
-    is_sabotaged = False
-    for step in steps:
-        if step is (own[0] if sabotage.is_early else proof):
-            player.note(f"sabotage: {sabotage.fault}")
-            player.stage.apply(sabotage.fault.split(" ; "), sabotage.nodes or [node.index for node in addressed])
-            is_sabotaged = True
-        problems = player.play(step)
-        if hangs := [line for status, line in player.results if status is None]:
-            return [f"hangs: {line}" for line in hangs]
-        if problems and not is_sabotaged:
-            return problems
-        if step is proof:
-            break
-    if not player.results:
-        return ["the proof did not run"]
-    status, line = player.results[-1]
-    return [] if status else [f"the proof succeeds although the operation has failed: {line}"]
-
-
-def perform(binary: str, folder: Path, server: str, play: Play, how: str, sabotage: Sabotage | None) -> Json:
-    """Runs inside the namespaces of the play. Returns its problems, which are none if it passes, and its log."""
-    lab.enter(folder)
-    stage = Stage(folder, server)
+    disturbance = disturbances.get(plan["column"])
+    play, how = (PLAYS[disturbance.play], disturbance.how) if disturbance else (PLAYS[plan["name"]], plan["column"])
+    stage = Stage(folder, plan["server"], "rdb", Shape())
     lab.background(stage.connect_forever, stage.nodes[0])
-    start_exporter(binary, folder, stage, play.settings)
-    lab.until(lambda: findings() is not None)
+    start_exporter(binary, stage, play.settings | dict(poll=dict(slow_interval="4s")))
     time.sleep(8)
     stage.existing()  # remembers what each node has, in case it hides that later
-    stage.apply(play.fault.replace("HOW", how).split(" ; "), [0])
-    player = Player(stage, folder, server)
-    if finding := wait_for_finding(play.finding):
-        player.followed.append(finding)
-        steps = finding["last_resort"]["steps"] if play.last_resort else finding["steps"]
-        problems = follow_to_the_proof(player, sabotage, steps) if sabotage else follow_to_the_end(player, play, steps)
-    else:
-        problems = [f"no finding {play.finding}, but {', '.join(map(name_of, findings()))}"]
-    return dict(problems=problems + [f"fault refused: {text}" for text in stage.refusals], log=player.log)
+    stage.cause(play.fault.replace("HOW", how).split(" ; "), [0])
+    stage.gone.update(stage.nodes[index] for index in play.gone)
+    stage.set_by_faults = {entry for entry in stage.set_by_faults if entry[1] != "repl-diskless-sync-delay"}  # a hold must end
+    player = Player(stage, binary, disturbance)
+    finding = find_steps(stage, play)
+    problems = follow(player, play, finding) if finding else [f"no finding {play.finding}, but {', '.join(list_open())}"]
+    return dict(
+        problems=problems + [f"fault refused: {text}" for text in stage.refusals],
+        procedures=player.disturbed["procedures"] if player.disturbed else sorted(player.procedures),
+        operations=[disturbance.operation] if disturbance else play.operations.split(),
+        log=player.terminal.log,
+    )

@@ -1,0 +1,142 @@
+"""Judges one printed command by the facts of the scene: was its refusal right, and is its result there?"""
+
+import re
+import shlex
+from pathlib import Path
+
+import lab
+from lab import Node
+from markers import markers_saved_in
+from scene import Scene, within
+
+PROGRAM = "redis-cluster-exporter"
+FLAGS_WITH_VALUE = re.compile(r"--(?:seed|user|file|primary|replaces|min-keys|to|from|on|flushes|\w+\.[\w.-]+)")
+CHANGES = re.compile(
+    r"FAILOVER|CONFIG SET|SETSLOT|ADDSLOTS|MEET|FORGET|REPLICATE|BGSAVE|BGREWRITE|PAUSE|MIGRATE|BUMPEPOCH|add-node"
+)
+FAILURE = re.compile(r"^.*(?:\bERR\b|Could not connect|CLUSTERDOWN|NOAUTH|WRONGPASS|NOPERM|MISCONF|not found).*", re.M)
+REFUSED = (1, 3)  # exit codes of `repair`: refused or failed, and cannot tell
+HOLD_SECONDS = 600  # a sync delay of this length is a hold
+
+
+class Call:
+    """A command line, with the facts from just before it runs. `operation` is empty unless it calls `repair`."""
+
+    def __init__(self, line: str, scene: Scene, directory: Path) -> None:
+        self.line, self.scene, self.directory = line, scene, directory
+        self.operation = ""
+        self.arguments: list[str] = []
+        self.flags: dict[str, str] = {}
+        if line.startswith(f"{PROGRAM} repair "):
+            words = iter(shlex.split(line, comments=True)[2:])
+            for word in words:
+                if word.startswith("--"):
+                    self.flags[word] = next(words, "") if FLAGS_WITH_VALUE.fullmatch(word) else ""
+                else:
+                    self.arguments.append(word)
+            self.operation = self.arguments.pop(0)
+        self.nodes = scene.named(" ".join(self.list_targets()))
+        self.markers: set[str] = set()
+        self.has_no_more_keys = False
+        for node in self.nodes if self.operation in ("save", "promote") else []:
+            within(30, lambda: scene.info(node, "loading") != "1")  # noqa: B023 (called at once)
+            self.markers = scene.in_memory(node)
+            primary = scene.find_primary(node)
+            limit = scene.count_keys(primary) if primary and "--primary-is-emptied" in self.flags else 0
+            self.has_no_more_keys = bool(primary) and scene.count_keys(node) <= limit
+
+    def list_targets(self) -> list[str]:
+        """The words that name the nodes which the command needs."""
+        targets = {
+            "": re.findall(r"-h (\S+)", self.line)[-1:],
+            "assign": [self.flags.get("--to", "")],
+            "forget": [],
+            "restore": [],
+            "set": self.arguments[2:],
+            "meet": self.arguments,
+            "copy-functions": self.arguments,
+        }
+        return targets.get(self.operation, self.arguments[:1])
+
+    def list_given_up(self) -> list[Node]:
+        """The nodes that the command treats as gone."""
+        words = self.arguments * (self.operation == "forget") + [self.flags.get("--from", "")]
+        return self.scene.named(" ".join(words + [self.flags.get("--replaces", "")] * ("--primary-is-gone" in self.flags)))
+
+    def find_limit(self) -> float:
+        """The seconds after which the command hangs."""
+        if self.operation:
+            return 4 * self.scene.shape.timeout / 1000 + 15 + self.scene.shape.keys / 1000 + 60 * (self.operation == "meet")
+        own_limit = re.match(r"timeout (\d+)", self.line)
+        return 20 + int(own_limit[1] if own_limit else 0)
+
+    def needs_dead_node(self) -> bool:
+        """Whether the command needs a dead host, or a node id that was on a lost volume."""
+        lost_ids = [node.id[:8] for node in self.scene.without_volume]
+        return not self.scene.gone.isdisjoint(self.nodes) or any(id in word for id in lost_ids for word in self.list_targets())
+
+    def sets_back(self) -> bool:
+        usual = map(list, self.scene.usual[self.scene.nodes[0]].items())
+        return self.operation == "release" or (self.operation == "set" and self.arguments[:2] in usual)
+
+    def is_refusal_right(self) -> bool:
+        if self.operation == "set" and self.arguments[:2] == ["cluster-require-full-coverage", "yes"]:
+            return not self.scene.service().is_complete()
+        return self.needs_dead_node() or (self.operation == "promote" and self.has_no_more_keys)
+
+    def find_problem(self, status: int | None, output: str, must_succeed: bool) -> str:
+        """Why the operator is stuck after this command; empty if not."""
+        if status is None:
+            return "hangs"
+        if status and self.operation:
+            return "" if status in REFUSED and self.is_refusal_right() else f"exit {status}"
+        if status and self.needs_dead_node():
+            return ""
+        if not self.operation and CHANGES.search(self.line) and (status or FAILURE.search(output)):
+            return "fails"
+        if status:
+            return f"exit {status}" if must_succeed else ""
+        return "" if within(12, self.has_effect) else "no effect"
+
+    def has_effect(self) -> bool:
+        scene, nodes, arguments = self.scene, self.nodes, self.arguments
+        replying = list(filter(scene.replies, scene.nodes))
+        match self.operation:
+            case "promote":  # or another replica of the shard has taken over
+                siblings = [replica for replica in scene.replicas for node in nodes if replica.shard == node.shard]
+                return any(map(scene.is_primary, nodes + siblings))
+            case "hold" | "release":
+                delays = [int(scene.settings(node).get("repl-diskless-sync-delay", 0)) for node in nodes]
+                return all((delay >= HOLD_SECONDS) == (self.operation == "hold") for delay in delays)
+            case "rejoin" | "resync":
+                return all(scene.is_linked(node) or scene.own_slots(node) for node in nodes)
+            case "save" if arguments[1:]:
+                file = self.directory / arguments[1]
+                return file.exists() and self.markers <= markers_saved_in(file)
+            case "save":
+                return all(scene.info(node, "rdb_last_bgsave_status") == "ok" for node in nodes)
+            case "restore":
+                return markers_saved_in(self.directory / arguments[0]) <= scene.with_their_owner()
+            case "assign":
+                ends = {int(number) for number in re.findall(r"\d+", arguments[0])}
+                return ends <= set[int]().union(*map(scene.own_slots, replying))
+            case "close-slots":
+                return not any("[" in scene.ask(node, "CLUSTER", "NODES") for node in scene.named(" ".join(arguments)))
+            case "set":
+                return all(self.has_setting(node, *arguments[:2]) for node in nodes or replying)
+            case "forget" if "--on" not in self.flags:
+                return not any(scene.is_listed(node.id) for node in self.list_given_up() if node in scene.gone)
+            case "meet":
+                return all(scene.ask(a, "CLUSTER", "MYID") in scene.ask(b, "CLUSTER", "NODES") for a in nodes for b in nodes)
+            case "copy-functions":
+                return all(scene.ask(node, "FUNCTION", "LIST") for node in nodes)
+            case "" if "CLUSTER FAILOVER" in self.line:
+                return all(map(scene.is_primary, nodes))
+            case "" if setting := re.search(r"CONFIG SET (\S+) '?([^'#]*?)'?(?: +#.*)?$", self.line):
+                return all(self.has_setting(node, setting[1], setting[2]) for node in nodes)
+            case "" if added := re.search(rf"add-node (\S+):{lab.PORT} .*--cluster-(?:slave|replica)", self.line):
+                return all(map(scene.find_primary, scene.named(added[1])))
+        return True
+
+    def has_setting(self, node: Node, name: str, value: str) -> bool:
+        return self.scene.settings(node).get(name) == value

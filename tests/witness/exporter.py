@@ -1,0 +1,53 @@
+"""The exporter of a trial whose steps are followed."""
+
+import json
+import subprocess
+import sys
+import urllib.request
+
+import lab
+from lab import Json
+from scene import Scene
+from shape import name_tls_files
+
+ADDRESS, CLUSTER = "127.0.0.1:19121", "shop"
+
+
+def start_exporter(binary: str, scene: Scene, settings: Json | None = None) -> None:
+    """`settings` are keys of the cluster in the configuration. The value None leaves a key out."""
+    folder, shape = scene.folder, scene.shape
+    cluster: Json = dict(name=CLUSTER, seeds=[f"node-{node.index}.test" if shape.names else node.ip for node in scene.nodes])
+    if shape.login != "open":
+        (folder / "password").write_text(lab.PASSWORD)
+        cluster["password_file"] = str(folder / "password")
+    if shape.login == "acl":
+        cluster |= dict(username="monitor", operator=dict(username="admin"))
+    if shape.tls:
+        cluster["tls"] = dict(zip(["ca_file", "cert_file", "key_file"], name_tls_files(folder).values(), strict=True))
+    cluster = {key: value for key, value in (cluster | (settings or {})).items() if value is not None}
+    poll = dict(interval="2s") | cluster.pop("poll", {})
+    (folder / "config.yaml").write_text(json.dumps(dict(poll=poll, clusters=[cluster])))
+    subprocess.Popen(
+        [binary, "--config.file", folder / "config.yaml", "--web.listen-address", ADDRESS, "--log.level", "error"],
+        stdout=sys.stderr,
+        start_new_session=True,
+    )
+    lab.until(lambda: fetch("/metrics"))
+
+
+def fetch(path: str) -> str:
+    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+    with opener.open(f"http://{ADDRESS}{path}", timeout=20) as reply:
+        return str(reply.read().decode())
+
+
+def findings() -> list[Json]:
+    return list(json.loads(fetch("/api/v1/clusters"))["clusters"][0]["findings"])
+
+
+def name_of(finding: Json) -> str:
+    return "/".join(filter(None, [finding["check"], finding["situation"]]))
+
+
+def list_open() -> list[str]:
+    return [f"{finding['severity']} {name_of(finding)}" for finding in findings()]

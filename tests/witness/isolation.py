@@ -1,0 +1,84 @@
+"""Runs a trial in its own namespaces, as a second call of the same program."""
+
+import argparse
+import concurrent.futures
+import functools
+import json
+import os
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Callable, Iterator
+from pathlib import Path
+
+import lab
+from lab import Json
+
+INSIDE = "--inside"
+
+
+def enter_if_inside(trial: Callable[[str, Path, Json], Json]) -> None:
+    """In the second call, runs the trial with the exporter, a folder and the plan, prints its record, and exits."""
+    if sys.argv[1:2] == [INSIDE]:
+        lab.enter(Path(sys.argv[3]))
+        print(json.dumps(trial(sys.argv[2], Path(sys.argv[3]), json.load(sys.stdin))), flush=True)
+        os._exit(0)  # without waiting for requests that hang
+
+
+def can_run(binary: str | None) -> bool:
+    return all(shutil.which(program or "") for program in (binary, "nft", "openssl"))
+
+
+def run_isolated(binary: str, plan: Json) -> Json:
+    """The plan with the record of its trial, or with the key `broken`."""
+    with tempfile.TemporaryDirectory() as folder:
+        command = [*lab.UNSHARE, sys.executable, sys.argv[0], INSIDE, binary, folder]
+        try:
+            done = subprocess.run(command, input=json.dumps(plan), capture_output=True, text=True, timeout=900, check=False)
+        except subprocess.TimeoutExpired:
+            return dict(plan, broken="did not end")
+    return dict(plan, broken=done.stderr[-1200:]) if done.returncode else dict(plan, **json.loads(done.stdout))
+
+
+def run_all(run: Callable[[Json], Json], plans: list[Json], jobs: int) -> Iterator[Json]:
+    """Yields each record when its trial ends. The first trials start a second apart."""
+
+    def run_later(number: int, plan: Json) -> Json:
+        time.sleep(number * (number < jobs))
+        return run(plan)
+
+    pool = concurrent.futures.ThreadPoolExecutor(jobs)
+    try:
+        for future in concurrent.futures.as_completed([pool.submit(run_later, *pair) for pair in enumerate(plans)]):
+            yield future.result()
+    finally:
+        pool.shutdown(cancel_futures=True)
+
+
+def run_tests(description: str, plans: list[Json]) -> tuple[argparse.Namespace, list[Json]]:
+    """Runs the plans that the command line selects, and prints whether each has passed: its record then has no `problems`."""
+    parser = argparse.ArgumentParser(description=description)
+    parser.add_argument("binary", metavar="BINARY")
+    parser.add_argument("--jobs", type=int, default=24, help="clusters side by side (24)")
+    parser.add_argument("--only", metavar="PATTERN", default="", help="only the runs whose printed name matches")
+    parser.add_argument("--log", action="store_true", help="print each step, command and reply, also of runs that pass")
+    args = parser.parse_args()
+    if not can_run(args.binary):
+        parser.error("needs BINARY and the programs nft and openssl; scripts/witness provides them")
+    if not (plans := [plan for plan in plans if re.search(args.only, plan["id"])]):
+        parser.error(f"nothing matches {args.only}")
+    records = []
+    for record in run_all(functools.partial(run_isolated, args.binary), plans, args.jobs):
+        records.append(dict(record, problems=[f"broken: {record['broken']}"], log=[]) if "broken" in record else record)
+        problems, log = records[-1]["problems"], records[-1]["log"]
+        print(
+            f"{record['id']} {'FAILED' if problems else 'ok'}",
+            *problems,
+            *log * bool(args.log or problems),
+            sep="\n    ",
+            flush=True,
+        )
+    return args, records

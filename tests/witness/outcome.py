@@ -1,0 +1,108 @@
+"""What has become of a cluster after the steps, and the verdict on it."""
+
+import os
+
+import lab
+from exporter import list_open, name_of
+from lab import Json, Node
+from markers import markers_in
+from oncall import Operator
+from scene import Scene, within
+
+
+def describe_leftovers(leftovers: set[tuple[Node, str, str]]) -> list[str]:
+    return sorted(f"left on node {node.index}: {name} {value}" for node, name, value in leftovers)
+
+
+def describe_nodes(scene: Scene) -> list[str]:
+    lines = []
+    for node in scene.nodes:
+        faults = [how for blocked, how in scene.blocked if blocked is node]
+        faults += ["dead"] * (node in scene.gone) + ["frozen"] * (node in scene.frozen) + ["stopped"] * (not scene.runs(node))
+        primary = scene.find_primary(node)
+        role = f"replica of {primary.index}" if primary else f"{len(scene.own_slots(node))} slots"
+        link = ["no link"] * bool(primary and not scene.is_linked(node))
+        markers = f"markers: {len(scene.in_memory(node))} in memory, {len(markers_in(node.dir))} in files"
+        lines.append(f"  node {node.index} {node.ip} {node.id[:8]}: {', '.join([*faults, role, *link, markers])}")
+    return lines
+
+
+class Outcome:
+    """Is made after the faults, and remembers what the steps must not lose."""
+
+    def __init__(self, operator: Operator, is_ordinary: bool = False) -> None:
+        self.operator, self.scene, self.is_ordinary = operator, operator.scene, is_ordinary
+        self.scene.note_crashes()
+        self.scene.crashes.clear()
+        self.existed = self.scene.existing() | operator.markers_in_copies()
+        self.served = self.scene.service().shards
+        self.note_nodes("before the steps")
+
+    def note_nodes(self, title: str) -> None:
+        for line in [title, *describe_nodes(self.scene)]:
+            self.operator.note(line)
+
+    def list_defects(self) -> list[str]:
+        """What keeps the cluster from being repaired now."""
+        scene, service = self.scene, self.scene.service()
+        missing = self.existed - service.markers
+        owners = [node for node in scene.nodes if scene.replies(node) and scene.own_slots(node)]
+        tests = {
+            f"only the shards {service.shards} are served": len(service.shards) < len(lab.SLOTS),
+            "two nodes take writes for one slot": service.is_split,
+            f"{len(missing)} markers are not served": bool(missing),
+            "the large dataset is incomplete": sum(map(scene.count_keys, owners)) < scene.shape.keys * len(lab.SLOTS),
+        }
+        if self.is_ordinary:
+            followed = {scene.find_primary(node) for node in scene.nodes if scene.is_linked(node)}
+            tests["a node is neither a primary nor a linked replica"] = not scene.is_settled()
+            tests["a primary has no replica"] = not followed.issuperset(owners)
+            tests["a dead node is still listed"] = any(scene.is_listed(node.id) for node in scene.gone)
+        return [text for text, applies in tests.items() if applies]
+
+    def conclude(self) -> Json:
+        """Judges the repair and the settings, then undoes the faults, and looks for harm."""
+        scene, operator = self.scene, self.operator
+        within(20, lambda: not self.list_defects())
+        defects, served_between, leftovers = self.list_defects(), scene.service().shards, scene.find_leftovers()
+        self.note_nodes(f"after the steps, open: {', '.join(list_open())}")
+        scene.undo()
+        within(25, lambda: scene.service().is_complete())
+        service = scene.service()
+        scene.note_crashes()
+        self.note_nodes("after the undoing")
+        lost = self.existed - scene.with_their_owner() - operator.markers_in_copies()
+        if not defects and not (service.is_complete() and self.existed <= service.markers):
+            defects = [f"after the undoing: shards {service.shards} served, {len(self.existed - service.markers)} markers not"]
+        return dict(
+            existed=len(self.existed),
+            lost=len(lost),
+            destroyed=len(lost - scene.existing()),
+            stopped=sorted(set(self.served) - (set(served_between) & set(service.shards))),
+            crashes=scene.crashes,
+            defects=defects + operator.needless_last_resorts,
+            leftover=describe_leftovers(leftovers | scene.find_leftovers()),  # a frozen node shows its settings only now
+            stuck=operator.stuck,
+            dead_ends=operator.dead_ends,
+            not_understood=operator.not_understood,
+            steps=operator.steps,
+            commands=operator.commands,
+            followed=[f"{f['severity']} {name_of(f)}{' (last resort)' * ('is_last_resort' in f)}" for f in operator.followed],
+            refusals=scene.refusals,
+            load=os.getloadavg()[0],
+            log=operator.terminal.log,
+        )
+
+
+def verdicts(record: Json) -> list[str]:
+    if "broken" in record or not record["followed"]:
+        return ["VOID"]
+    harm = record["lost"] or record["crashes"] or record["stopped"]
+    words = dict(HARM=harm, STUCK=record["stuck"], LEFTOVER=record["leftover"])
+    return ["UNREPAIRED" if harm or record["defects"] else "REPAIRED", *(word for word, applies in words.items() if applies)]
+
+
+def list_problems(record: Json) -> list[str]:
+    lost = f"{record['lost']} of {record['existed']} markers lost, {record['destroyed']} of them in no node any more"
+    harm = [lost] * bool(record["lost"]) + [f"shards stopped: {record['stopped']}"] * bool(record["stopped"])
+    return [*harm, *record["crashes"], *record["defects"], *record["stuck"], *record["leftover"]]
