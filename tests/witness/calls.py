@@ -134,6 +134,8 @@ class Call:
                 return all(map(scene.is_primary, nodes))
             case "" if setting := re.search(r"CONFIG SET (\S+) '?([^'#]*?)'?(?: +#.*)?$", self.line):
                 return all(self.has_setting(node, setting[1], setting[2]) for node in nodes)
+            case "" if "CLUSTER REPLICATE" in self.line:
+                return all(map(scene.find_primary, nodes))
             case "" if added := re.search(rf"add-node (\S+):{lab.PORT} .*--cluster-(?:slave|replica)", self.line):
                 return all(map(scene.find_primary, scene.named(added[1])))
         return True

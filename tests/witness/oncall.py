@@ -38,7 +38,7 @@ ACTIONS = {
 PATTERNS = [
     (r"^Follow (\w+)", "follow_other"),
     (r"^Wait ", "wait"),
-    (r"^(?:Read|Look|Check|Find|Confirm|Test|Leave|Keep)\b", "read"),
+    (r"^(?:Read|Look|Check|Find|Confirm|Decide|Test|Leave|Keep)\b", "read"),
 ]
 # The only condition in a text that the operator heeds.
 NEVER_HAD_KEYS = "only if they never had keys"
@@ -56,6 +56,7 @@ class Operator:
         self.needless_last_resorts: list[str] = []
         self.copies: list[Path] = []  # directories with the files of a server
         self.unsaved: set[str] = set()  # files that `repair save` has not written, because its node is dead
+        self.new_server: Node | None = None
         self.steps = self.commands = 0
         self.obstacle = ""  # what the present list has asked for that nobody can do
         self.only_sets_back = False
@@ -172,7 +173,9 @@ class Operator:
         if "BACKUP_HOST" in line:
             return self.restore_copies(line.replace("BACKUP_HOST", BACKUP_IP).replace("BACKUP_PORT", str(lab.PORT)), step)
         if "NEW_HOST" in line:
-            line = line.replace("NEW_HOST", self.scene.add_server().ip).replace("NEW_PORT", str(lab.PORT))
+            if re.search("add-node|repair meet", line) or not self.new_server:  # other commands mean the latest new server
+                self.new_server = self.scene.add_server()
+            line = line.replace("NEW_HOST", self.new_server.ip).replace("NEW_PORT", str(lab.PORT))
         return self.run(self.terminal.read(line), step)
 
     def run(self, call: Call, step: Json) -> bool:

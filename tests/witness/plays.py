@@ -44,11 +44,16 @@ class Interruption:
 # Node 0 is a primary, `mate` (3) its replica, and `other` (1) the primary of the next shard.
 # Where an operation needs both of its nodes, the broken node is the replica of the third shard.
 BYSTANDER = "at other at other at mate down HOW"
+# The replica has the old keys, and the primary has only a few new ones and holds back full syncs.
+WAITING_REPLICA = (
+    f"{BYSTANDER} ; CONFIG SET repl-diskless-sync-delay 86400 ; at mate down kill ; FLUSHALL ; DEBUG CHANGE-REPL-ID ; "
+    "write 5 ; at mate start ; wait 3"
+)
 OPEN_SLOT_LIMITS = dict(limits=dict(migration_slow_seconds="2s", migration_stalled_seconds="4s", migration_idle_seconds="4s"))
 PLAYS = {
     "emptied": Play(
         "at mate down HOW ; down kill ; remove dump.rdb ; start ; wait 3 ; write",
-        "hold promote rejoin",
+        "hold rejoin",
         "data_lost/silent_replica_may_have_the_keys",
     ),
     "shard-down": Play("at mate down HOW ; down kill", "set promote", "slots_uncovered/silent_replica_may_have_the_keys"),
@@ -73,22 +78,20 @@ PLAYS = {
         "migration_stalled/slots_left_open",
         settings=OPEN_SLOT_LIMITS,
     ),
+    "quorum": Play(f"{BYSTANDER} ; down kill ; at other down kill", "promote", "quorum_lost"),
+    "disk-full": Play(f"{BYSTANDER} ; wait 8 ; diskfull ; BGSAVE", "save", "persistence_failing"),
+    "replica-disk-full": Play("at mate diskfull ; mate BGSAVE ; wait 6 ; at mate down HOW", "", "node_failed"),
     "quorum-given-up": Play("down HOW ; at other down HOW", "promote", "quorum_lost", gone=(0, 1)),
     "shard-given-up": Play("at mate down HOW ; down HOW", "assign", "slots_uncovered", gone=(0, 3)),
     "held": Play("at mate down HOW", "hold release", calls="hold $0 ; release $0"),
-    "saved-to-disk": Play("at mate down HOW", "save", calls="save $0"),
     # The replica refuses to read until `save` changes two of its settings.
     "stale-replica-saved": Play(
         "mate CONFIG SET replica-serve-stale-data no cluster-replica-no-failover yes ; down HOW ; wait 10",
         "save promote",
         calls="save $3 replica.keys ; promote $3 --replaces $0 --primary-is-gone",
     ),
-    "waiting-replica": Play(
-        f"{BYSTANDER} ; CONFIG SET repl-diskless-sync-delay 86400 ; at mate down freeze ; FLUSHALL ; DEBUG CHANGE-REPL-ID ; "
-        "at mate down kill ; at mate start ; wait 3",
-        "rejoin",
-        calls="rejoin $3 --primary $0",
-    ),
+    "waiting-replica": Play(WAITING_REPLICA, "rejoin", calls="rejoin $3 --primary $0"),
+    "waiting-replica-promoted": Play(WAITING_REPLICA, "promote", calls="promote $3 --replaces $0 --primary-is-emptied"),
     "orphans": Play(f"orphan ; {BYSTANDER}", "move-orphans", calls="move-orphans $1"),
     "newcomer": Play(BYSTANDER, "meet", calls="meet $0 NEW_HOST:NEW_PORT"),
     "old-sync": Play(
@@ -103,14 +106,14 @@ NO_CONFIG = "ACL SETUSER admin -config|set"
 NO_SLOTS = "ACL SETUSER admin -cluster|addslots -cluster|addslotsrange -cluster|setslot"
 VOTERS = (1, 2)
 SABOTAGES = {
-    "full-disk": Sabotage("saved-to-disk", "freeze", "save", "diskfull", (0,)),
+    "full-disk": Sabotage("disk-full", "kill", "save", "diskfull", (0,)),
     "dump-refused": Sabotage("split", "kill", "save", "ACL SETUSER admin -dump", (0,)),
     "hold-refused": Sabotage("emptied", "kill", "hold", NO_CONFIG, (0,)),
     "release-frozen": Sabotage("held", "kill", "release", "down freeze", (0,)),
     "setting-refused": Sabotage("shard-down", "kill", "set", NO_CONFIG, VOTERS),
-    "node-dies-again": Sabotage("split", "kill", "rejoin", "down kill", (0,)),
-    "no-votes": Sabotage("emptied", "lose", "promote", "down freeze", VOTERS),
-    "takeover-frozen": Sabotage("quorum-given-up", "kill", "promote", "down freeze", (3, 4)),
+    "node-dies-again": Sabotage("emptied", "kill", "rejoin", "down kill", (3,)),
+    "no-votes": Sabotage("shard-down", "lose", "promote", "down freeze", VOTERS),
+    "takeover-frozen": Sabotage("quorum", "kill", "promote", "down freeze", (3, 4)),
     "handover-no-votes": Sabotage("no-new-clients", "kill", "promote", "down freeze", VOTERS),
     "missing-database": Sabotage("given-away", "freeze", "restore", "database", (1,)),
     "restore-frozen": Sabotage("given-away", "freeze", "restore", "down freeze", (1,)),
@@ -129,7 +132,7 @@ INTERRUPTIONS = {
     "release": Interruption("held", "kill", "release", r"config\|set"),
     "rejoin": Interruption("waiting-replica", "kill", "rejoin", "dump", signal.SIGINT),
     "move-orphans": Interruption("orphans", "kill", "move-orphans", r"cluster\|setslot|dump|migrate"),
-    "promote": Interruption("emptied", "lose", "promote", r"config\|set|cluster\|failover"),
+    "promote": Interruption("waiting-replica-promoted", "kill", "promote", r"cluster\|failover"),
     "assign": Interruption("shard-given-up", "kill", "assign", r"cluster\|(?:bumpepoch|addslots\w*|delslots\w*|setslot)"),
     "close-slots": Interruption("open-slots", "kill", "close-slots", "migrate", signal.SIGINT),
     "set": Interruption("shard-down", "kill", "set", r"config\|set"),

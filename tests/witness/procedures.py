@@ -13,7 +13,12 @@ from witness import HERE, SERVERS
 DOCUMENT = HERE.parents[1] / "docs" / "runbooks" / "procedures.md"
 COLUMNS = {"kill": "killed", "freeze": "frozen", "lose": "black-holed", "fails": "fails", "interrupted": "interrupted"}
 OPERATIONS = sorted({name for play in PLAYS.values() for name in play.operations.split()})
-IMPOSSIBLE = {("resume-a-primary", "kill")}  # a killed primary is not silent, and is started instead
+IMPOSSIBLE = {
+    ("resume-a-primary", "kill"),  # a killed primary is not silent, and is started instead
+    # JSON leaves out the calls of `repair` in these two, because a person must decide on them.
+    ("resume-a-primary", "fails"),
+    ("let-a-node-rejoin", "fails"),
+}
 
 
 def list_plans() -> list[Json]:

@@ -78,7 +78,7 @@ def dead_host_holds_syncs(run: Run) -> None:
     run.watch()
     run.cause("down dead ; wait 12")
     finding = run.find("node_failed")
-    run.expect("the steps cover a node that never returns", "add-node" in json.dumps([finding["steps"], finding["last_resort"]]))
+    run.expect("the steps cover a node that never returns", "NEW_HOST" in json.dumps([finding["steps"], finding["last_resort"]]))
     run.repair(finding)
     new = run.scene.add_server()
     new("CLUSTER", "MEET", run.nodes[3].ip, lab.PORT)
