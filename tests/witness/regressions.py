@@ -100,11 +100,14 @@ def dead_host_replica_not_elected(run: Run) -> None:
         return run.nodes[3].ip in text and "promote" in text.lower()
 
     def list_alerts() -> list[str]:
-        return re.findall(r'^rediscluster_alert\{.*"slots_uncovered".* 1$', fetch("/metrics"), re.M)
+        """The series of the alerts that are due, and those with their texts."""
+        return re.findall(r'^rediscluster_alert.*"(?:slots_uncovered|failover_stalled)".* 1$', fetch("/metrics"), re.M)
 
     run.watch()
     run.cause(f"{NO_FAILOVER} ; down dead")
-    run.wait_until("the alert is due", 90, list_alerts)
+    run.wait_until(
+        "the alert is due", 90, lambda: re.search(r'^rediscluster_alert\{.*"slots_uncovered".* 1$', fetch("/metrics"), re.M)
+    )
     finding = run.find("slots_uncovered")
     run.expect(f"the alert has the promotion of the replica: {list_alerts()}", any(map(names_promotion, list_alerts())))
     run.expect("the first step has the promotion of the replica", names_promotion(json.dumps(finding["steps"][0])))
