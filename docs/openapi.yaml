@@ -205,7 +205,7 @@ components:
       required: [text, commands, comments, on_host, action, nodes, must_succeed, procedures]
       properties:
         text: { type: string }
-        commands: { type: array, items: { type: string }, description: "Ready to copy." }
+        commands: { type: array, items: { type: string }, description: "Each is one program with its arguments: redis-cli, the exporter, or a tool of the host. It needs no terminal, and takes the password from REDISCLI_AUTH." }
         on_host: { type: [string, "null"], description: "Where to do it, if that is no command of the server." }
         comments: { type: array, items: { type: string }, description: "The comment of each command, in the same order; empty if it has none. A warning begins with `Caution:`." }
         action: { type: [string, "null"], description: "What is done by hand before the commands. The end of /runbooks/procedures lists the names." }

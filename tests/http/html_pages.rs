@@ -161,10 +161,10 @@ fn split_brain_is_shown_first_with_its_consequences() {
     for effect in ["partitioned", "node_suspected"] {
         assert!(page.id("explained-split_brain").unwrap().text.contains(effect), "{effect}");
     }
-    assert!(first.text.contains("Steps") && first.text.contains("BGSAVE"));
+    assert!(first.text.contains("Steps") && first.text.contains("repair save"));
     let copied: Vec<&str> = page.all("button").map(|button| button.attribute("data-copy")).collect();
     assert!(
-        copied.iter().any(|line| line.contains("BGSAVE") && line.ends_with("-h 10.0.0.4 -p 6379 -e")),
+        copied.iter().any(|line| line.starts_with("redis-cluster-exporter repair save 10.0.0.4:6379 ")),
         "{copied:?}"
     );
     assert!(page.paths().contains("/runbooks/split_brain"));

@@ -308,7 +308,7 @@ fn without_scripts(stage: &BrowserTest) {
     let browser = &stage.browser;
     browser.scripts(false);
     stage.open("/clusters/orders");
-    assert!(browser.text("#check-split_brain").contains("BGSAVE"));
+    assert!(browser.text("#check-split_brain").contains("repair save"));
     assert_eq!(browser.eval("getComputedStyle(document.querySelector('button.copy')).display"), "none");
     assert_eq!(browser.eval("document.querySelector('meta[http-equiv=refresh]')?.content"), "30");
     browser.scripts(true);
