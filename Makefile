@@ -1,7 +1,7 @@
 # The two main commands are `make demo` and `make test`.
 CARGO ?= cargo
 .DEFAULT_GOAL := help
-.PHONY: help demo demo-fault demo-heal test test-core test-release build deb bench bench-scale bench-peer bench-compare fmt docs e2e maintenance campaign soak chaos kills managed witness follower incidents healthy-day fuzz screenshots release
+.PHONY: help demo demo-fault demo-heal test test-core test-release build deb bench bench-scale bench-peer bench-compare fmt docs e2e maintenance repair campaign soak chaos kills managed witness follower incidents healthy-day fuzz screenshots release
 
 help: ## list the commands
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-12s %s\n", $$1, $$2 }' Makefile
@@ -39,6 +39,7 @@ bench: ## benchmark parsing, analysis, encoding and state files; then the whole 
 	$(CARGO) bench --locked --bench core
 	$(CARGO) bench --locked --bench state
 	$(CARGO) bench --locked --bench cost
+	$(CARGO) bench --locked --bench repair
 
 bench-scale: ## benchmark with simulated clusters: up to 1000 nodes, and up to 300 clusters of 20
 	$(CARGO) bench --locked --bench scale
@@ -109,3 +110,11 @@ e2e: ## run only the tests with real clusters
 maintenance: ## restart and rebalance real clusters by plan, and stop nodes that must not be stopped
 	@scripts/setup
 	MAINTENANCE=full $(CARGO) test --locked --test servers planned_restart_scenes -- --test-threads 2
+
+repair: ## test each operation of `repair` with killed, frozen and black-holed nodes, on Redis 7.0, Redis 8.6 and Valkey 9
+	@scripts/setup
+	@scripts/servers fetch redis-7.0 redis-8.6 valkey-9
+	for server in redis-7.0 redis-8.6 valkey-9; do \
+	  RCE_SERVER=$$(scripts/servers path $$server) RCE_CLI=$$(scripts/servers path $$server cli) REPAIR=full \
+	    $(CARGO) test --locked --test servers repair:: -- --test-threads 4 || exit; \
+	done

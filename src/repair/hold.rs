@@ -7,7 +7,7 @@ use crate::cli::repair::{Hold, Release};
 use crate::model::address::Target;
 use crate::model::shell_quote::quote_for_shell;
 use crate::repair_plan::decision::Announcement;
-use crate::repair_plan::holds::{SyncSettings, announce_change, check_release};
+use crate::repair_plan::holds::{SyncSettings, announce_change, check_release, check_unseen_replicas};
 
 pub(super) async fn run_hold(session: &mut Session, arguments: &Hold) -> Result<()> {
     let mut server = session.wait_for_named_server(&arguments.node, false).await?;
@@ -36,7 +36,9 @@ pub(super) async fn run_release(session: &mut Session, arguments: &Release) -> R
     let announcement = announce_change(announcement, &target, now, now.to_released(&session.view));
     loop {
         if !arguments.discard_keys {
-            check_release(&*session.reach_cluster().await?, &target)?;
+            let (info, view) = (session.connect(&target).await?.read_info().await?, session.look().await);
+            check_release(&view, &target)?;
+            check_unseen_replicas(&view, &target, &info)?;
         }
         if !session.confirm(&announcement).await? {
             return release(session, &target).await;

@@ -15,7 +15,7 @@ use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::shell_quote::quote_for_shell;
 use crate::repair_plan::decision::{Announcement, Refusal};
-use crate::repair_plan::holds::{SyncSettings, announce_change};
+use crate::repair_plan::holds::{SyncSettings, announce_change, check_unseen_replicas};
 use crate::repair_plan::nodes::{find_target, require_target};
 use crate::repair_plan::rejoin::{
     describe_membership, have_requested_full_syncs, is_outdated_primary, list_endangered_nodes,
@@ -151,7 +151,7 @@ async fn rescue(
         session.reach_cluster().await?;
     }
     let Some((path, mut writer)) = file.filter(|_| !saved.is_empty()) else {
-        return release_all(session, &holders).await.map(|()| saved);
+        return release_all(session, &holders, &saved).await.map(|()| saved);
     };
     writer.finish().await?;
     session.print(format!(
@@ -164,7 +164,7 @@ async fn rescue(
     session.set_failure_note("restore", Some(note));
     // While the hold stays, a run that is interrupted can simply be repeated. So it is released last, if the cluster allows that.
     if needs_replicas_to_write(&session.view, &holders) {
-        release_all(session, &holders).await?;
+        release_all(session, &holders, &saved).await?;
         for id in &saved {
             prove_membership(session, *id).await?;
         }
@@ -173,10 +173,10 @@ async fn rescue(
         Ok(tally) => session.print(tally.to_string()),
         Err(error) if error.needs_other_login() => return Err(error),
         // The file has the keys now, and the shard needs its replicas.
-        Err(error) => return release_all(session, &holders).await.and(Err(error)),
+        Err(error) => return release_all(session, &holders, &saved).await.and(Err(error)),
     }
     session.set_failure_note("restore", None);
-    release_all(session, &holders).await.map(|()| saved)
+    release_all(session, &holders, &saved).await.map(|()| saved)
 }
 
 fn create_file(arguments: &Rejoin, node: NodeId) -> Result<(PathBuf, KeyWriter)> {
@@ -218,8 +218,19 @@ async fn announce(
     Ok(announcement)
 }
 
-async fn release_all(session: &mut Session, holders: &[Target]) -> Result<()> {
+/// Releases the holds, unless a node that is not saved has begun to wait meanwhile.
+async fn release_all(session: &mut Session, holders: &[Target], saved: &[NodeId]) -> Result<()> {
     for holder in holders {
+        let (info, view) =
+            (session.connect(holder).await?.read_info().await?, session.reach_cluster().await?);
+        if let Some(node) =
+            list_endangered_nodes(&view, holders).iter().find(|node| !saved.contains(&node.id))
+        {
+            return Err(RepairError::Failed(format!(
+                "{node} has returned with keys meanwhile. Run the command again."
+            )));
+        }
+        check_unseen_replicas(&view, holder, &info)?;
         hold::release(session, holder).await?;
     }
     Ok(())

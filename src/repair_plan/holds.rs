@@ -9,6 +9,7 @@ use itertools::Itertools;
 use super::decision::{Announcement, Refusal};
 use crate::model::address::Target;
 use crate::model::cluster_view::{ClusterView, Member};
+use crate::model::info::{Info, sub_value};
 use crate::model::plural::format_count;
 use crate::model::shell_quote::quote_for_shell;
 
@@ -131,6 +132,23 @@ pub fn check_release(view: &ClusterView, primary: &Target) -> Result<(), Refusal
          needs them, add --discard-keys.",
         replica.keys().filter(|keys| *keys > 0).map_or("keys".to_owned(), |keys| format_count(keys, "key")),
         quote_for_shell(&replica.label)
+    )))
+}
+
+/// Refuses a release while more replicas wait for a server than the poll shows. `info` is the reply of that server.
+///
+/// # Errors
+/// A replica waits whose keys are unknown.
+pub fn check_unseen_replicas(view: &ClusterView, primary: &Target, info: &Info) -> Result<(), Refusal> {
+    let lines = info.with_prefix("slave").map(|(_, line)| line);
+    let waiting = lines.filter(|line| sub_value(line, "state") == Some("wait_bgsave"));
+    let addresses = waiting.map(|line| (sub_value(line, "ip"), sub_value(line, "port"))).sorted().dedup();
+    if addresses.count() <= find_waiting_replicas(view, primary).len() {
+        return Ok(());
+    }
+    Err(Refusal::Unsafe(format!(
+        "A replica waits for a full sync from {primary}, and its keys cannot be seen from here. Name it with --seed. If nobody needs \
+         its keys, run `repair release` with --discard-keys."
     )))
 }
 

@@ -1,49 +1,129 @@
-//! The decisions of the operations on the topology, on simulated clusters.
+//! The decisions of the operations on keys, with simulated clusters.
 
-mod membership;
-mod promote;
-mod slots;
+use std::sync::Arc;
 
-use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
+use redis_cluster_exporter::model::address::Target;
 use redis_cluster_exporter::model::cluster_view::ClusterView;
-use redis_cluster_exporter::repair_plan::topology::plan::{Decision, Stop};
+use redis_cluster_exporter::model::info::Info;
+use redis_cluster_exporter::model::service::{Service, ServiceFacts};
+use redis_cluster_exporter::repair_plan::decision::Refusal;
+use redis_cluster_exporter::repair_plan::holds::{SyncSettings, check_release};
+use redis_cluster_exporter::repair_plan::key_access::choose_batch_bytes;
+use redis_cluster_exporter::repair_plan::managed::check_command;
+use redis_cluster_exporter::repair_plan::nodes::find_node;
+use redis_cluster_exporter::repair_plan::rejoin::{
+    describe_membership, is_outdated_primary, list_possible_holders,
+};
+use redis_cluster_exporter::repair_plan::routes::{Route, Routes, compute_slot};
 
 use crate::common::scenario::Analyzer;
 use crate::common::simulated_cluster::{Cluster, Link};
 
-fn poll(cluster: &Cluster) -> ClusterView {
-    ClusterView::clone(&Analyzer::new().analyze_without_replays(&cluster.replies()).view)
+fn poll(cluster: &Cluster) -> Arc<ClusterView> {
+    Analyzer::new().analyze_without_replays(&cluster.replies()).view
 }
 
-fn with_keys(cluster: Cluster, name: &str, keys: u64) -> Cluster {
-    cluster.info(name, "db0", &format!("keys={keys},expires=0,avg_ttl=0"))
+fn target(cluster: &Cluster, name: &str) -> Target {
+    Target::Tcp(cluster.address(name))
 }
 
-/// Flags m1 as FAIL, and takes down the links of these replicas.
-fn with_failed_m1(cluster: Cluster, replicas: &[&str]) -> Cluster {
-    let cluster = cluster.seen_by_all("m1", FailureFlag::Fail);
-    replicas.iter().fold(cluster, |cluster, name| cluster.link(name, Link::Down { seconds: 20 }))
-}
-
-/// The commands of a plan with the names of the nodes, or `done`, `wait` or `refuse` with the reason.
-fn describe<T>(cluster: &Cluster, decision: Decision<T>) -> String {
-    let mut text = match decision {
-        Ok(plan) => {
-            let lines = plan.commands.iter().map(|it| format!("{} {}", it.target, it.words.join(" ")));
-            lines.collect::<Vec<_>>().join("; ")
-        }
-        Err(Stop::Done(text)) => format!("done: {text}"),
-        Err(Stop::Wait(text)) => format!("wait: {text}"),
-        Err(Stop::Refuse(text)) => format!("refuse: {text}"),
-    };
-    for name in cluster.names() {
-        text = text.replace(&cluster.address(&name).to_string(), &name);
-        text = text.replace(&cluster.id(&name).to_string(), &name);
+#[test]
+fn slots_of_keys_are_those_of_the_specification() {
+    assert_eq!(compute_slot(b"123456789"), 0x31c3);
+    for (key, hashed) in
+        [("{user1000}.following", "user1000"), ("foo{{bar}}zap", "{bar"), ("foo{bar}{zap}", "bar")]
+    {
+        assert_eq!(compute_slot(key.as_bytes()), compute_slot(hashed.as_bytes()), "{key}");
     }
-    text
+    assert_eq!(compute_slot(b"foo{}{bar}"), 8363);
 }
 
-#[track_caller]
-fn assert_begins(text: &str, start: &str) {
-    assert!(text.starts_with(start), "{text}");
+#[test]
+fn keys_go_only_to_a_primary_that_serves_their_slot_alone() {
+    let healthy = Cluster::healthy(3, 1);
+    let route = |cluster: Cluster| Routes::from_view(&poll(&cluster)).find(7).clone();
+    let [m1, m2] = ["m1", "m2"].map(|name| target(&healthy, name));
+    assert_eq!(route(healthy.clone()), Route::Owner(m1.clone()));
+    assert_eq!(route(healthy.clone().open_slot(7, "m1", "m2")), Route::Moving { owner: m1, target: m2 });
+    for (cluster, reason) in [
+        (healthy.clone().hang("m1"), "does not reply"),
+        (healthy.clone().unassign(7..=7), "no node owns"),
+        (healthy.clone().claims("m2", 7..=7), "two primaries"),
+        (healthy.clone().migrating("m1", 7, "m2"), "does not import"),
+        (healthy.clone().cluster_info("m1", "cluster_state", "fail"), "cluster_state:fail"),
+    ] {
+        let route = route(cluster);
+        assert!(matches!(&route, Route::Blocked(text) if text.contains(reason)), "{reason}: {route:?}");
+    }
+}
+
+#[test]
+fn second_hold_keeps_the_values_from_before_the_first() {
+    let view = ClusterView::default();
+    for (is_diskless, delay, max_replicas) in [(true, 5, 0), (false, 0, 0), (true, 120, 99)] {
+        let old = SyncSettings { is_diskless, delay, max_replicas };
+        let held = old.to_held(&view);
+        assert!(
+            held.is_hold() && held.is_diskless && held.max_replicas == 0 && held.delay <= i32::MAX as u64
+        );
+        assert_eq!((held.to_held(&view), held.to_released(&view)), (held, old));
+    }
+    let by_hand = SyncSettings { is_diskless: true, delay: 100_000, max_replicas: 0 };
+    assert_eq!(by_hand.to_released(&view).delay, 5);
+}
+
+#[test]
+fn release_is_refused_only_while_a_replica_with_keys_waits() {
+    let healthy = Cluster::healthy(3, 1).info("r1", "db0", "keys=9,expires=0,avg_ttl=0");
+    let waiting = healthy.clone().link("r1", Link::NeverUp);
+    let check = |cluster: &Cluster, name| check_release(&poll(cluster), &target(cluster, name));
+    assert!(check(&waiting, "m1").unwrap_err().to_string().contains("would delete its 9 keys"));
+    assert_eq!(check(&waiting, "m2"), Ok(()));
+    assert_eq!(check(&healthy, "m1"), Ok(()));
+    assert_eq!(check(&waiting.info("r1", "db0", "keys=0,expires=0,avg_ttl=0"), "m1"), Ok(()));
+}
+
+#[test]
+fn rejoin_concerns_one_shard_and_waits_for_the_end_of_a_split_brain() {
+    let healthy = Cluster::healthy(3, 1);
+    let view = poll(&healthy);
+    let holders = list_possible_holders(&view, view.member(healthy.id("r1")).unwrap());
+    assert_eq!(holders, ["m1", "r1"].map(|name| target(&healthy, name)).into());
+    assert!(describe_membership(&view, healthy.id("m1")).is_some());
+
+    let view = poll(&healthy.clone().claims("m2", 7..=7));
+    assert!(is_outdated_primary(&view, view.member(healthy.id("m1")).unwrap()));
+    assert_eq!(describe_membership(&view, healthy.id("m1")), None);
+}
+
+#[test]
+fn dead_node_is_found_by_its_address_and_its_id() {
+    let cluster = Cluster::healthy(3, 1).kill("m1");
+    let (view, id) = (poll(&cluster), cluster.id("m1"));
+    for name in
+        [cluster.address("m1").to_string(), format!("rediss://{}", cluster.address("m1")), id.to_string()]
+    {
+        assert_eq!(find_node(&view, &name).map(|member| member.id), Ok(id), "{name}");
+    }
+    assert_eq!(find_node(&view, "absent:1").unwrap_err(), Refusal::UnknownNode("absent:1".to_owned()));
+}
+
+#[test]
+fn full_node_gets_small_batches() {
+    let bytes = |limit: u64| {
+        choose_batch_bytes(&Info::parse(&format!("used_memory:1000000\r\nmaxmemory:{limit}\r\n")))
+    };
+    assert_eq!([0, 1, 1_000_000_000].map(bytes), [1 << 20, 32 << 10, 1 << 20]);
+}
+
+#[test]
+fn managed_service_gets_the_way_of_its_provider() {
+    let service = Service::find("elasticache").unwrap();
+    let facts = ServiceFacts::from_service(service);
+    assert!(
+        check_command(&facts, "CONFIG SET").unwrap_err().to_string().contains(service.change_setting.text)
+    );
+    assert!(check_command(&facts, "CLUSTER FORGET").is_err());
+    assert_eq!(check_command(&facts, "RESTORE"), Ok(()));
+    assert_eq!(check_command(&ServiceFacts::default(), "CONFIG SET"), Ok(()));
 }

@@ -1,7 +1,7 @@
 //! `hold` and `release`.
 
 use super::harness::{Fault, Operator, all_settings, boot, setting};
-use crate::common::real_servers::{Cluster, Standalone, cli, id, set};
+use crate::common::real_servers::{Cluster, Standalone, await_that, cli, id, set};
 
 const DELAY: &str = "repl-diskless-sync-delay";
 
@@ -46,8 +46,17 @@ fn holds_a_server_that_is_in_no_cluster() {
     let read_delay = || cli(&server.address, None, &["CONFIG", "GET", DELAY]);
     operator.run(&format!("hold {} --yes", server.address)).expect(0, "holds back");
     assert!(read_delay().ends_with("\n861000005"));
+    let replica = Standalone::start();
+    let (host, port) = server.address.split_once(':').unwrap();
+    assert_eq!(cli(&replica.address, None, &["REPLICAOF", host, port]), "OK");
+    await_that("the replica waits", || cli(&server.address, None, &["INFO"]).contains("wait_bgsave"));
+    operator.run(&format!("release {} --yes", server.address)).expect(1, "its keys cannot be seen");
     operator
-        .run(&format!("release {} --seed {} --user nobody --yes", server.address, cluster.primary(0)))
+        .run(&format!(
+            "release {} --seed {} --user nobody --discard-keys --yes",
+            server.address,
+            cluster.primary(0)
+        ))
         .expect(0, "again");
     assert!(read_delay().ends_with("\n5"));
 }

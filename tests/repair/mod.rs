@@ -2,6 +2,7 @@
 
 mod cut_aof;
 mod decisions;
+mod decisions;
 mod files;
 mod harness;
 mod holds;

@@ -88,10 +88,11 @@ fn rejoin_that_is_interrupted_in_its_restore_can_be_repeated() {
 
 #[test]
 fn rejoin_saves_the_replica_of_an_emptied_primary() {
-    let Some(cluster) = boot(Cluster::of(3, 1).conf("cluster-replica-no-failover yes")) else { return };
+    let Some(cluster) = boot(Cluster::of(3, 1).conf("replica-serve-stale-data no")) else { return };
     let (primary, replica, operator) = (cluster.primary(0), cluster.replica(0), Operator::new());
+    cluster.all(&["CONFIG", "SET", "cluster-replica-no-failover", "yes"]);
     write_keys(&cluster, primary, "b", "", 100);
-    await_that("the replica has the keys", || count_keys(&cluster, replica) == 100);
+    await_that("the replica has the keys", || cluster.cli(replica, &["DBSIZE"]) == "100");
     cut_link(&cluster, replica);
     std::fs::remove_file(cluster.file(primary, "dump.rdb")).unwrap_or_default();
     Fault::Killed.apply(&cluster, primary).bring_back();

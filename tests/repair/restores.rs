@@ -14,8 +14,9 @@ fn start_source(keys: usize) -> Standalone {
 #[test]
 fn restore_waits_for_the_owner_and_can_be_interrupted() {
     for fault in Fault::Frozen.or_all() {
-        let Some(cluster) = boot(Cluster::of(3, 1).conf("cluster-replica-no-failover yes")) else { return };
+        let Some(cluster) = boot(Cluster::of(3, 1)) else { return };
         let (source, operator) = (start_source(100), Operator::new());
+        set(&cluster, cluster.replica(0), "cluster-replica-no-failover", "yes");
         await_info(&cluster, cluster.replica(0), "master_link_status", "up");
         let _broken = fault.apply(&cluster, cluster.primary(0));
         let arguments =

@@ -20,9 +20,11 @@ fn start_blocked_save(operator: &Operator, node: &str) -> Child {
 #[test]
 fn saves_a_replica_that_refuses_reads_and_leaves_no_setting() {
     for fault in Fault::Killed.or_all() {
-        let shape = Cluster::of(3, 1).conf("replica-serve-stale-data no\ncluster-replica-no-failover yes\nrepl-timeout 3\nrepl-ping-replica-period 1");
+        let shape =
+            Cluster::of(3, 1).conf("replica-serve-stale-data no\nrepl-timeout 3\nrepl-ping-replica-period 1");
         let Some(cluster) = boot(shape) else { return };
         let (primary, replica, operator) = (cluster.primary(0), cluster.replica(0), Operator::new());
+        set(&cluster, replica, "cluster-replica-no-failover", "yes");
         write_keys(&cluster, primary, "b", "", 20_000);
         await_that("the replica has the keys", || cluster.cli(replica, &["DBSIZE"]) == "20000");
         let (before, _broken) = (all_settings(&cluster, replica), fault.apply(&cluster, primary));
