@@ -113,7 +113,7 @@ maintenance: ## restart and rebalance real clusters by plan, and stop nodes that
 
 repair: ## test each operation of `repair` with killed, frozen and black-holed nodes, on Redis 7.0, Redis 8.6 and Valkey 9
 	@scripts/setup
-	@scripts/servers fetch redis-7.0 redis-8.6 valkey-9
+	@scripts/servers get redis-7.0 redis-8.6 valkey-9
 	for server in redis-7.0 redis-8.6 valkey-9; do \
 	  RCE_SERVER=$$(scripts/servers path $$server) RCE_CLI=$$(scripts/servers path $$server cli) REPAIR=full \
 	    $(CARGO) test --locked --test servers repair:: -- --test-threads 4 || exit; \
