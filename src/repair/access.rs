@@ -15,7 +15,7 @@ use crate::model::address::Target;
 use crate::model::cluster_view::ClusterView;
 use crate::model::errors::QueryError;
 use crate::model::formats::join_first;
-use crate::model::node_snapshot::NodeSnapshot;
+
 use crate::poll::{Poller, PollerContext};
 use crate::query::Connector;
 use crate::repair_plan::nodes::{is_id, parse_target};
@@ -180,13 +180,6 @@ impl Access {
 
     async fn poll_from(&self, seeds: Vec<Target>, credentials: Credentials) -> Arc<ClusterView> {
         self.create_poller(seeds, credentials).poll().await.view
-    }
-
-    /// The replies of one server, whichever cluster it is in.
-    pub(super) async fn query_server(&self, target: &Target) -> Option<Arc<NodeSnapshot>> {
-        let (_, snapshots) =
-            self.create_poller(vec![target.clone()], self.login_for(target)).query_cluster().await;
-        snapshots.nodes.into_iter().next()
     }
 
     fn create_poller(&self, seeds: Vec<Target>, credentials: Credentials) -> Poller {

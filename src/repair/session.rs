@@ -13,7 +13,7 @@ use crate::config::Secret;
 use crate::model::address::Target;
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::ClusterView;
-use crate::repair_plan::decision::{Announcement, Decision, Refusal};
+use crate::repair_plan::decision::{Announcement, Refusal};
 use crate::repair_plan::nodes::{find_node, parse_target, require_target};
 use crate::run::output::print_error;
 use undo::Leftovers;
@@ -79,36 +79,6 @@ impl Session {
         self.connect(&require_target(member)?).await
     }
 
-    /// Decides from the newest poll, prints the announcement, and asks. If a person has answered, it polls and decides again, and
-    /// asks again if the work has changed. Returns the work; `None` if it is done already, which is printed.
-    pub(super) async fn agree<T: PartialEq>(
-        &mut self,
-        decide: impl Fn(&ClusterView) -> std::result::Result<Decision<T>, Refusal>,
-    ) -> Result<Option<T>> {
-        let mut agreed = None;
-        loop {
-            let (work, announcement) = match decide(&self.view)? {
-                Decision::Do(work, announcement) => (work, announcement),
-                Decision::Done(text) => {
-                    self.print(text);
-                    return Ok(None);
-                }
-            };
-            if agreed.as_ref() == Some(&work) {
-                return Ok(Some(work));
-            }
-            if agreed.is_some() {
-                self.print("The cluster has changed meanwhile.");
-                self.has_consent = false;
-            }
-            if !self.confirm(&announcement).await? {
-                return Ok(Some(work));
-            }
-            agreed = Some(work);
-            self.reach_cluster().await?;
-        }
-    }
-
     /// Prints an announcement and asks, unless the person has agreed already. Returns whether it has waited for a person, so that
     /// the caller must look again. A dry run ends here.
     pub(super) async fn confirm(&mut self, announcement: &Announcement) -> Result<bool> {
@@ -119,12 +89,6 @@ impl Session {
         self.terminal.ask("Go on?").await?;
         self.has_consent = true;
         Ok(self.terminal.is_interactive())
-    }
-
-    /// Prints a danger that has turned up during the work, and asks.
-    pub(super) async fn confirm_caution(&self, caution: &str) -> Result<()> {
-        self.print(format!("Caution: {caution}"));
-        self.terminal.ask("Go on?").await
     }
 
     /// Asks for another login after this error, if a person can answer and nothing has changed. Returns whether there is one.

@@ -4,15 +4,6 @@ use std::fmt;
 
 use crate::model::formats::join_first;
 
-/// What an operation has to do.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Decision<T> {
-    /// Nothing: the result is there already. The text describes it.
-    Done(String),
-    /// This work, after the person has agreed.
-    Do(T, Announcement),
-}
-
 /// Why an operation does nothing.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {

@@ -1,10 +1,10 @@
-//! The operations of `repair` on real servers. `REPAIR=full` adds the long tests.
+//! The operations of `repair` on real servers, and their decisions. `REPAIR=full` adds the long tests.
 
 mod cut_aof;
 mod files;
 mod harness;
 mod holds;
-mod key_decisions;
+mod decisions;
 mod key_decisions;
 mod logins;
 mod membership;

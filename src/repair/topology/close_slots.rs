@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::census::take_census;
 use super::migrate::{Key, Migration, list_keys};
-use super::plans::{Attempts, REPEAT, agree, carry_out, compute_gossip_wait, run_plan, send};
+use super::plans::{Attempts, CHANGED, REPEAT, agree, carry_out, compute_gossip_wait, run_plan, send};
 use crate::cli::repair::CloseSlots;
 use crate::model::cluster_nodes::NodeId;
 use crate::model::formats::format_bytes;
@@ -43,8 +43,9 @@ pub(in crate::repair) async fn run(session: &mut Session, arguments: &CloseSlots
     };
     let Some(plan) = agree(session, &announce).await? else { return Ok(()) };
     if !plan.terms.is_empty() {
-        let marks = decide_move(&session.view, owner, target).map(|plan| plan.commands);
-        send(session, &marks.unwrap_or_default()).await?;
+        // The printed plan also has the commands with placeholders.
+        let marks = decide_move(&session.view, owner, target).map_err(|_| RepairError::refuse(CHANGED))?;
+        send(session, &marks.commands).await?;
         let note = "The remaining slots stay open, and clients find all keys. Remove the cause, and run the command again.";
         session.set_failure_note("slots", Some(note.to_owned()));
         // From now on the owner creates no key in these slots, so its databases with keys are known.

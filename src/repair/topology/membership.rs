@@ -107,8 +107,8 @@ pub(in crate::repair) async fn run_resync(session: &mut Session, arguments: &Res
     for command in [meet, replicate] {
         server.check_permission(&command.words).await?;
     }
-    let note = format!("If {target} is no replica now, send it the last two commands above.");
-    session.set_failure_note("reset", Some(note));
+    let earlier = session.count_undo();
+    session.add_undo(&target, &Vec::from_iter(replicate.words.iter().map(String::as_str)));
     // Deleting many keys takes long. Both commands go out together, so that an interruption leaves the node in the cluster.
     server.patience = LONG_REPLY_TIMEOUT;
     session.has_changed = true;
@@ -118,7 +118,7 @@ pub(in crate::repair) async fn run_resync(session: &mut Session, arguments: &Res
     };
     session.wait_for("the handshake", session.topology_wait(), knows_primary).await;
     send(session, std::slice::from_ref(replicate)).await?;
-    session.set_failure_note("reset", None);
+    session.forget_undo_since(earlier);
     wait_for_sync(session, id).await
 }
 

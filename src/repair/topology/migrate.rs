@@ -54,9 +54,10 @@ impl Migration {
             address.port = read_port(&mut target, uses_tls).await?;
         }
         let login = find_login(session, &mut target).await?;
-        owner.patience = LONG_REPLY_TIMEOUT;
+
         let (timeout, databases) =
             (compute_migrate_timeout(&session.view), list_databases(&owner.read_info().await?));
+        owner.patience += timeout;
         Ok(Self { owner, target, address, timeout, databases, database: 0, login })
     }
 
@@ -106,7 +107,12 @@ impl Migration {
             Vec::from(["MIGRATE", &self.address.host, &port, "", &database, &timeout].map(str::as_bytes));
         words.extend(replaces.then_some(&b"REPLACE"[..]));
         words.extend(self.login.iter().map(Vec::as_slice).chain([&b"KEYS"[..]]).chain(batch.iter().copied()));
+        let usual = self.owner.patience;
+        if keys.first().is_some_and(|(_, size)| *size > BATCH_BYTES) {
+            self.owner.patience = LONG_REPLY_TIMEOUT;
+        }
         self.owner.call(&words).await?;
+        self.owner.patience = usual;
         Ok(batch.len())
     }
 

@@ -18,6 +18,9 @@ use crate::repair_plan::topology::plan::{Decision, NodeCommand, Plan, Stop};
 /// Time after which the commands of a plan are sent again. A request for a failover lasts five seconds.
 pub(super) const REPEAT: Duration = Duration::from_secs(3);
 
+/// The message for a poll that gives other terms than those to which the person has agreed.
+pub(super) const CHANGED: &str = "The cluster has changed. Run the command again.";
+
 /// So many polls in a row must show an obstacle. A poll reads the nodes at different moments, so one can show half of a change.
 const CONFIRMATIONS: u32 = 3;
 
@@ -68,9 +71,7 @@ pub(super) async fn agree<T: PartialEq>(
     }
     session.reach_cluster().await?;
     match wait_for_plan(session, decide).await? {
-        Some(new) if new.terms != plan.terms => {
-            Err(RepairError::refuse("The cluster has changed. Run the command again."))
-        }
+        Some(new) if new.terms != plan.terms => Err(RepairError::refuse(CHANGED)),
         new => Ok(new),
     }
 }
@@ -141,9 +142,7 @@ pub(super) async fn carry_out<T: PartialEq>(
     loop {
         let (mut reason, mut obstacle) = (attempts.failure.to_owned(), None);
         match decide(session).await? {
-            Ok(new) if new.terms != plan.terms => {
-                obstacle = Some("The cluster has changed. Run the command again.".to_owned())
-            }
+            Ok(new) if new.terms != plan.terms => obstacle = Some(CHANGED.to_owned()),
             Ok(new) if sent_at.is_none_or(|at: Instant| at.elapsed() >= attempts.interval) => {
                 sent_at = Some(Instant::now());
                 if let Err(error) = send_to_each(session, &new.commands).await {

@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 
-use crate::model::address::{Address, Target};
+use crate::model::address::{Address, Target, is_loopback};
 use crate::model::cluster_nodes::NodeRow;
 use crate::repair::connection::Connection;
 use crate::repair::error::{RepairError, Result};
@@ -47,11 +47,9 @@ async fn find_ip(session: &Session, server: &mut Connection, own: &NodeRow) -> R
     let announced = server.read_setting("cluster-announce-ip").await?.filter(|host| !host.is_empty());
     let mut mapped = session.access.cluster().address_map.iter().filter(|(_, to)| **to == server.target);
     let listed = own.address.as_ref().map(|address| &*address.host).filter(|host| !host.is_empty());
-    let host = announced
-        .as_deref()
-        .or(mapped.next().map(|(from, _)| &*from.host))
-        .or(server.target.host())
-        .or(listed);
+    // Other hosts cannot call a loopback address.
+    let reached = server.target.host().filter(|host| !is_loopback(host) || listed.is_none_or(is_loopback));
+    let host = announced.as_deref().or(mapped.next().map(|(from, _)| &*from.host)).or(reached).or(listed);
     let host = host.ok_or_else(|| {
         RepairError::refuse(format!("{} does not know its IP address. Name it as HOST:PORT.", server.target))
     })?;

@@ -129,6 +129,8 @@ fn emptied_primary_is_verified_and_held() {
     assert_begins(&decide(&emptied, "r1", PLAIN), "refuse: The primary runs with few keys");
     let terms = promote::decide(&poll(&emptied), emptied.id("r1"), &EMPTIED).unwrap().terms;
     assert_eq!((terms.method, terms.threat), (Method::Force, Some(Threat::Emptied)));
+    let unnoticed = emptied.link("r1", Link::Up).info("m1", "master_replid", &"f".repeat(40));
+    assert_eq!(decide(&unnoticed, "r1", EMPTIED), "r1 CLUSTER FAILOVER FORCE");
     assert!(decide(&Cluster::healthy(3, 1), "r1", EMPTIED).contains("repair rejoin r1"));
 }
 
