@@ -200,7 +200,9 @@ fn format_step(number: usize, step: &Step) -> String {
     if step.commands.iter().any(|it| it.line.contains('`') || hide_step_marks(&it.line) != it.line) {
         return replace_control_characters(&text).into_owned() + " The status page has its commands.";
     }
-    for command in &step.commands {
+    // After a command, the host of the step would read as the place to run it.
+    let has_line = step.commands.iter().any(|command| !command.line.is_empty());
+    for command in step.commands.iter().filter(|command| !has_line || !command.line.is_empty()) {
         if !command.line.is_empty() {
             text += &format!(" `{}`", command.line);
         }

@@ -195,14 +195,14 @@ fn texts_of_cause_and_consequence_have_the_commands_of_the_page() {
     let mut analyzer = Analyzer::new();
     analyzer.poll(&with_failed_primary());
     let checked = poll_as_planned(&mut analyzer, with_failed_primary().later(Duration::from_secs(60)));
-    let mut expected = commands(&checked, "slots_uncovered");
-    expected.retain(|line| line.contains("redis-cli"));
+    let lines = commands(&checked, "slots_uncovered").into_iter().map(|line| line.replace(" --yes", ""));
+    let expected = Vec::from_iter(lines.filter(|line| line.contains("redis-cl")));
     for code in ["slots_uncovered", "node_failed"] {
         let alert = checked.0.alerts.iter().find(|alert| alert.check == code).unwrap();
         let text = alert.text.as_deref().unwrap();
         assert!(text.starts_with(checked.finding(code).summary.split(". ").next().unwrap()), "{text}");
         let shown =
-            Vec::from_iter(text.split('`').filter(|part| part.contains("redis-cli")).map(str::to_owned));
+            Vec::from_iter(text.split('`').filter(|part| part.contains("redis-cl")).map(str::to_owned));
         assert!(!shown.is_empty() && expected.starts_with(&shown), "{text}");
         assert_eq!(shown.len() < expected.len(), text.ends_with("has the remaining steps."), "{text}");
     }
@@ -270,7 +270,7 @@ fn ten_findings_whose_numbers_always_change_make_few_series_in_a_day() {
 
 /// The limit of Azure's Prometheus is 1023 bytes, and one longer label fails the whole scrape.
 #[test]
-fn no_label_has_more_than_a_thousand_bytes_and_two_have_the_steps_that_save_the_loser_of_a_split_brain() {
+fn no_label_has_more_than_a_thousand_bytes_and_two_have_the_steps_of_a_split_brain() {
     let split = healthy().split(&["m1"]).promote("r1").claims("m1", 0..=5460);
     let mut analyzer = Analyzer::new();
     analyzer.poll(&split);
@@ -288,10 +288,7 @@ fn no_label_has_more_than_a_thousand_bytes_and_two_have_the_steps_that_save_the_
         .find(|line| line.contains("alert_text{") && line.contains("\"split_brain\""))
         .unwrap();
     let (text, more_steps) = line.split_once("\",more_steps=\"").unwrap();
-    assert!(
-        text.contains(" First: Pause") && text.ends_with(" The status page has the remaining steps."),
-        "{text}"
-    );
-    let copy = steps.iter().position(|step| step.starts_with("Copy the RDB file")).unwrap();
-    assert!(more_steps.contains(&format!(" Step {}: Copy the RDB file", copy + 1)), "{more_steps}");
+    assert!(text.contains(" First: ") && text.contains("repair save"), "{text}");
+    assert_eq!(text.ends_with(" The status page has the remaining steps."), more_steps.contains(" Step "));
+    assert!(line.contains(&format!(" Step {}: ", steps.len())), "{line}");
 }

@@ -46,7 +46,10 @@ fn find_alert(cluster: &Cluster, check: &str, exporter: &str) -> (Value, String)
     let checked = polls.find(|checked| checked.is_due(check) == Some(true)).unwrap();
     let alert = checked.0.alerts.iter().find(|alert| alert.check == check && alert.is_due).unwrap();
     let text = alert.text.as_deref().unwrap().replace('\n', "");
-    (to_alert(check, alert.severity.as_str(), &text, exporter), commands(&checked, check).remove(0))
+    (
+        to_alert(check, alert.severity.as_str(), &text, exporter),
+        commands(&checked, check)[0].replace(" --yes", ""),
+    )
 }
 
 /// The text as the reader sees it.

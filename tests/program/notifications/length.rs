@@ -42,9 +42,10 @@ fn send(alertmanager: &Alertmanager, name: &str, mut alerts: Vec<Value>) -> Stri
 }
 
 /// The alerts of a check after a healthy cluster has got a fault, and the commands in the first step of the first alert.
-fn find_alerts(cluster: &Cluster, check: &str) -> (Vec<Value>, Vec<String>) {
+fn find_alerts(healthy: &Cluster, cluster: &Cluster, check: &str) -> (Vec<Value>, Vec<String>) {
     let mut analyzer = Analyzer::new();
-    let mut polls = (0..200).map(|poll| {
+    analyzer.analyze_without_replays(&healthy.replies());
+    let mut polls = (1..200).map(|poll| {
         analyzer.analyze_without_replays(&cluster.clone().later(Duration::from_secs(poll * 5)).replies())
     });
     let result =
@@ -88,11 +89,21 @@ fn slack_message_about_one_cause_has_the_first_step_within_the_limit() {
         ("failover", "node_failed", 1, fail(small.clone(), &["m1"]).promote("r1")),
         ("split-brain", "split_brain", 1, small.clone().split(&["m1"]).promote("r1").claims("m1", 0..=5460)),
         ("full-memory", "memory_exhaustion", 1, ["m1", "r1"].into_iter().fold(small.clone(), fill_memory)),
-        ("stuck-migration", "migration_stalled", 1, small.open_slot(300, "m1", "m2").key_count("m1", 300, 5)),
+        (
+            "stuck-migration",
+            "migration_stalled",
+            1,
+            small.clone().open_slot(300, "m1", "m2").key_count("m1", 300, 5),
+        ),
         ("three-shards", "slots_uncovered", 3, three.iter().fold(large.clone(), silent)),
-        ("three-failovers", "node_failed", 3, fail(large, &three).promote("r1").promote("r2").promote("r3")),
+        (
+            "three-failovers",
+            "node_failed",
+            3,
+            fail(large.clone(), &three).promote("r1").promote("r2").promote("r3"),
+        ),
     ] {
-        let (alerts, commands) = find_alerts(&cluster, check);
+        let (alerts, commands) = find_alerts(if count == 1 { &small } else { &large }, &cluster, check);
         assert_eq!(alerts.len(), count, "{name}");
         let text = send(&alertmanager, name, alerts);
         if let Ok(directory) = std::env::var("RCE_SLACK_TEXTS") {
