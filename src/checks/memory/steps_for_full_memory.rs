@@ -5,7 +5,6 @@ use super::large_buffers::{
 };
 use super::large_keys_and_slots::{find_plan_for_data, with_large_data};
 use crate::checks::prelude::*;
-use crate::checks::redis_cli::format_seed;
 use crate::checks::setting_change::{raise_maxmemory, with_changes};
 
 /// Adds what fills a node whose `maxmemory` is reached, and the steps that make room. The runbook has a section for each
@@ -56,23 +55,12 @@ pub(in crate::checks) fn find_much_data<'a>(
 }
 
 fn with_steps_for_no_memory(context: &Context<'_>, finding: Finding, primary: Option<Node<'_>>) -> Finding {
-    with_plan(
-        context,
-        finding,
-        primary.and_then(|node| Some((node, find_plan_for_data(context, node, true)?))),
-    )
-    .in_situation("no_memory_left")
+    with_plan(finding, primary.and_then(|node| Some((node, find_plan_for_data(context, node, true)?))))
+        .in_situation("no_memory_left")
 }
 
 /// Sets the node that a plan of slot moves relieves, and the measure of that plan. Without them its step is left out.
-pub(in crate::checks) fn with_plan(
-    context: &Context<'_>,
-    finding: Finding,
-    plan: Option<(Node<'_>, &str)>,
-) -> Finding {
+pub(in crate::checks) fn with_plan(finding: Finding, plan: Option<(Node<'_>, &str)>) -> Finding {
     let Some((node, load)) = plan else { return finding.with_nodes("RELIEVED", []) };
-    finding
-        .with_nodes("RELIEVED", [node.member])
-        .with_word("LOAD", load)
-        .with_word("SEED", format_seed(context, node.member))
+    finding.with_nodes("RELIEVED", [node.member]).with_word("LOAD", load)
 }

@@ -5,7 +5,6 @@
 //! For old clients Valkey reports a `redis_version` of 7.2.4. Its own version is in another field, which counts.
 
 use crate::checks::prelude::*;
-use crate::checks::redis_cli::format_any_seed;
 use crate::model::server_version::ServerVersion;
 
 pub(in crate::checks) static CHECK: Check = check! {
@@ -28,11 +27,11 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     match versions.len() {
         0 => Unknown("no node reports its version".to_owned()),
         1 => Clear,
-        _ => build_finding(context, &versions).into(),
+        _ => build_finding(&versions).into(),
     }
 }
 
-fn build_finding(context: &Context<'_>, versions: &BTreeMap<String, Vec<Node<'_>>>) -> Finding {
+fn build_finding(versions: &BTreeMap<String, Vec<Node<'_>>>) -> Finding {
     let (counts, evidence) = super::config_drift::describe_values(versions);
     let summary = format!("{} server versions in one cluster: {counts}.", versions.len());
     let products: BTreeSet<&str> = versions.keys().filter_map(|version| version.split(' ').next()).collect();
@@ -41,6 +40,5 @@ fn build_finding(context: &Context<'_>, versions: &BTreeMap<String, Vec<Node<'_>
     Finding::new(Subject::cluster(), summary)
         .with_evidence("versions", evidence)
         .with_word("VERSION", numbers.max().map_or_else(String::new, |newest| newest.to_string()))
-        .with_word("SEED", format_any_seed(context))
         .in_situation(if products.len() == 1 { "upgrade_is_not_complete" } else { "redis_and_valkey" })
 }
