@@ -6,7 +6,7 @@ use crate::checks::last_reply::{seconds_since_last_reply, was_seen_until_failure
 use crate::checks::prelude::*;
 use crate::checks::remembered::{failed_save, last_key_loss, last_keys, last_persistence};
 use crate::model::cluster_view::Presence;
-use crate::model::finding::{FAILED_SAVE, LOST_KEYS, MAYBE_UNSAVED, Placeholder, UNSAVED};
+use crate::model::finding::{FAILED_SAVE, LOST_KEYS, MAYBE_UNSAVED, MISSED_FLUSH, Placeholder, UNSAVED};
 use crate::model::node_snapshot::command_counts::CallField;
 use crate::model::persistence::Persistence;
 use crate::trackers::data_loss::is_most_lost;
@@ -105,7 +105,15 @@ pub(in crate::checks) fn with_unsaved_nodes(context: &Context<'_>, finding: Find
             emptied.push(node);
         }
     }
-    let roles = [(FAILED_SAVE, failing), (UNSAVED, unsaved), (MAYBE_UNSAVED, unknown), (LOST_KEYS, emptied)];
+    let flushed = unsaved.iter().copied().filter(|node| view.primary_of(node).is_some_and(has_run_flush));
+    let flushed = flushed.collect_vec();
+    let roles = [
+        (FAILED_SAVE, failing),
+        (UNSAVED, unsaved),
+        (MAYBE_UNSAVED, unknown),
+        (MISSED_FLUSH, flushed),
+        (LOST_KEYS, emptied),
+    ];
     let filled = roles.into_iter().filter(|(_, nodes)| !nodes.is_empty());
     filled.fold(finding, |finding, (role, nodes)| finding.with_nodes(role, nodes))
 }
@@ -133,7 +141,7 @@ fn judge_last_copy(context: &Context<'_>, node: &Member) -> LastCopy {
         return LastCopy::No;
     }
     if node.is_up() {
-        return has_last_copy_in_memory(view, node).into();
+        return has_last_copy_in_memory(context, node).into();
     }
     if has_no_keys_left(context, node) || view.count_connected_peers(node.id) > 0 {
         return LastCopy::No;
@@ -145,13 +153,17 @@ fn judge_last_copy(context: &Context<'_>, node: &Member) -> LastCopy {
     }
 }
 
-fn has_last_copy_in_memory(view: &ClusterView, node: &Member) -> bool {
+fn has_last_copy_in_memory(context: &Context<'_>, node: &Member) -> bool {
+    let view = context.view;
     match view.primary_of(node) {
         _ if node.keys() == Some(0) => false,
         // Only the exporter does not reach the primary.
         Some(primary) if !primary.is_up() && view.is_reported_healthy(primary) => !node.is_link_up(),
-        // A primary that continues has all its keys.
+        // A primary that continues has all its keys, and so has one that loads its AOF.
         Some(primary) if view.find_presence(primary) == Presence::Silent => false,
+        Some(primary) if !primary.is_up() && primary.has_its_address() => {
+            persistence_at_failure(context, primary) != Some(Persistence::EveryWrite)
+        }
         Some(primary) => !has_keys_of(primary, node),
         // Its replica can be elected at any moment.
         None => {
@@ -192,6 +204,7 @@ fn judge_failed_replica(context: &Context<'_>, replica: &Member, primary: &Membe
         NeverSeen if has_restarted && seconds_since_last_reply(context, replica.id).is_some() => {
             LastCopy::Probable
         }
+        NeverSeen if primary.keys() == Some(0) && has_run_flush(primary) => LastCopy::Probable,
         NeverSeen => LastCopy::Unknown,
     }
 }

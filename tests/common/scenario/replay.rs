@@ -7,7 +7,7 @@ use redis_cluster_exporter::advice::{Causes, MarkedStep};
 use redis_cluster_exporter::history::{History, SavedState};
 use redis_cluster_exporter::model::address::Target;
 use redis_cluster_exporter::model::cluster_nodes::NodeId;
-use redis_cluster_exporter::model::cluster_view::Member;
+use redis_cluster_exporter::model::cluster_view::{ClusterView, Member};
 use redis_cluster_exporter::model::finding::{CheckState, Finding, Placeholder};
 use redis_cluster_exporter::model::time::MonotonicTime;
 use redis_cluster_exporter::poll_result::PollResult;
@@ -21,7 +21,7 @@ const FOLLOWED_POLLS: usize = 3;
 const MAX_EQUAL_POLLS: usize = 4;
 
 /// Findings about the past, which no reply shows any more: the check, and the situation if it is only one.
-const PAST_EVENTS: [(&str, &str); 19] = [
+const PAST_EVENTS: [(&str, &str); 21] = [
     ("node_stalled", ""),
     ("keys_flushed", ""),
     ("failover_happened", ""),
@@ -40,6 +40,9 @@ const PAST_EVENTS: [(&str, &str); 19] = [
     ("clients_rejected", ""),
     // A hit rate is low only in comparison with earlier polls.
     ("eviction_pressure", ""),
+    // A value that all nodes have, or that may differ on purpose, is left over only if it was seen to begin in an outage.
+    ("config_drift", "emergency_value_left"),
+    ("config_drift", "automatic_saves_left_off"),
     // A replica for which another has joined is a failed node instead.
     ("ghost_nodes", "may_return"),
     // A name that has never resolved is a note.
@@ -254,7 +257,9 @@ fn find_effects(result: &PollResult) -> Effects {
             }
             let mut saved = BTreeSet::new();
             for marked in causes.find_safe_steps(check_result, finding) {
-                saved.extend(view.members.iter().filter(|node| protects(&marked, node)).map(|node| node.id));
+                saved.extend(
+                    view.members.iter().filter(|node| protects(&marked, node, view)).map(|node| node.id),
+                );
                 let step = format!("{}: {}", check_result.check.code, marked.step.text);
                 let given_up = marked.endangered.iter().filter(|id| !saved.contains(id));
                 effects.given_up.extend(given_up.map(|id| (*id, step.clone())));
@@ -274,11 +279,15 @@ fn list_silent_copies(finding: &Finding) -> Vec<NodeId> {
     }
 }
 
-/// Whether a step saves the keys of a node, or makes them those of its shard.
-fn protects(marked: &MarkedStep, node: &Member) -> bool {
+/// Whether a step saves the keys of a node, makes them those of its shard, or lets the person decide about that.
+fn protects(marked: &MarkedStep, node: &Member, view: &ClusterView) -> bool {
     let text = &marked.step.text;
-    let saves =
-        ["Save `", "Save the keys", "Copy the data director"].iter().any(|words| text.contains(words));
+    let is_named = |node: &Member| text.contains(&format!("`{node}`"));
+    if text.contains("hold back full syncs") {
+        return view.primary_of(node).is_some_and(is_named)
+            || (is_named(node) && !text.starts_with(&format!("Let `{node}`")));
+    }
+    let saves = ["Save `", "Save the keys", "Copy the data director", "Decide whether to"];
     let promotes_keys = text.contains("Promote `") && node.keys() != Some(0);
-    (saves || promotes_keys) && text.contains(&format!("`{node}`"))
+    (promotes_keys || saves.iter().any(|words| text.contains(words))) && is_named(node)
 }

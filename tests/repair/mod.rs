@@ -1,0 +1,15 @@
+//! The operations of `repair` on real servers. `REPAIR=full` adds the long tests.
+
+mod cut_aof;
+mod decisions;
+mod files;
+mod harness;
+mod holds;
+mod logins;
+mod membership;
+mod orphans;
+mod promote;
+mod rejoins;
+mod restores;
+mod saves;
+mod slots;
