@@ -78,6 +78,9 @@ PLAYS = {
         "migration_stalled/slots_left_open",
         settings=OPEN_SLOT_LIMITS,
     ),
+    "not-elected": Play(
+        f"{BYSTANDER} ; mate CONFIG SET cluster-replica-no-failover yes ; down kill", "promote", "slots_uncovered"
+    ),
     "quorum": Play(f"{BYSTANDER} ; down kill ; at other down kill", "promote", "quorum_lost"),
     "disk-full": Play(f"{BYSTANDER} ; wait 8 ; diskfull ; BGSAVE", "save", "persistence_failing"),
     "replica-disk-full": Play("at mate diskfull ; mate BGSAVE ; wait 6 ; at mate down HOW", "", "node_failed"),
@@ -112,7 +115,7 @@ SABOTAGES = {
     "release-frozen": Sabotage("held", "kill", "release", "down freeze", (0,)),
     "setting-refused": Sabotage("shard-down", "kill", "set", NO_CONFIG, VOTERS),
     "node-dies-again": Sabotage("emptied", "kill", "rejoin", "down kill", (3,)),
-    "no-votes": Sabotage("shard-down", "lose", "promote", "down freeze", VOTERS),
+    "no-votes": Sabotage("not-elected", "kill", "promote", "down freeze", VOTERS),
     "takeover-frozen": Sabotage("quorum", "kill", "promote", "down freeze", (3, 4)),
     "handover-no-votes": Sabotage("no-new-clients", "kill", "promote", "down freeze", VOTERS),
     "missing-database": Sabotage("given-away", "freeze", "restore", "database", (1,)),
