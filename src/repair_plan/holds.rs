@@ -117,16 +117,19 @@ pub fn find_waiting_replicas<'a>(view: &'a ClusterView, primary: &Target) -> Vec
     unlinked.filter(|replica| follows(replica) || calls(replica)).collect()
 }
 
+/// Whether a full sync may delete keys of a replica that its primary lacks.
+pub(super) fn may_lose_keys(view: &ClusterView, replica: &Member) -> bool {
+    let is_copy = view.primary_of(replica).is_some_and(|primary| primary.has_keys_of(replica));
+    replica.is_loading() || (replica.keys() != Some(0) && !is_copy)
+}
+
 /// Refuses a release after which a replica would delete its keys.
 ///
 /// # Errors
-/// A replica that has keys, or that still loads them, waits for the server at `primary`.
+/// A replica that may have keys of its own waits for the server at `primary`.
 pub fn check_release(view: &ClusterView, primary: &Target) -> Result<(), Refusal> {
     let waiting = find_waiting_replicas(view, primary);
-    let Some(replica) = waiting.iter().find(|replica| replica.keys() != Some(0) || replica.is_loading())
-    else {
-        return Ok(());
-    };
+    let Some(replica) = waiting.iter().find(|replica| may_lose_keys(view, replica)) else { return Ok(()) };
     Err(Refusal::Unsafe(format!(
         "{replica} waits for a full sync, and would delete its {}. Run `repair rejoin {}`, which saves them first. If nobody \
          needs them, add --discard-keys.",

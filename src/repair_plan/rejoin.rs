@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::holds::find_waiting_replicas;
+use super::holds::{find_waiting_replicas, may_lose_keys};
 use crate::model::address::{Address, Target};
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
@@ -45,7 +45,7 @@ pub fn list_endangered_nodes<'a>(view: &'a ClusterView, holders: &[Target]) -> V
         holders.iter().flat_map(|holder| find_waiting_replicas(view, holder)).map(|node| node.id),
     );
     let members = waiting.into_iter().filter_map(|id| view.member(id));
-    members.filter(|node| node.keys() != Some(0) || node.is_loading()).collect()
+    members.filter(|node| may_lose_keys(view, node)).collect()
 }
 
 /// Whether each replica without a link has asked its holder for a full sync. Until then it may still get a partial one.

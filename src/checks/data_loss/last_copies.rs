@@ -164,7 +164,7 @@ fn has_last_copy_in_memory(context: &Context<'_>, node: &Member) -> bool {
         Some(primary) if !primary.is_up() && primary.has_its_address() => {
             persistence_at_failure(context, primary) != Some(Persistence::EveryWrite)
         }
-        Some(primary) => !has_keys_of(primary, node),
+        Some(primary) => !primary.has_keys_of(node),
         // Its replica can be elected at any moment.
         None => {
             node.flagged_by > 0
@@ -227,7 +227,7 @@ pub(in crate::checks) fn find_emptied_primary<'a>(
     let is_emptied = match replica.keys() {
         Some(keys) => {
             is_most_lost(keys, own_keys)
-                && (!follows_history_of(primary, replica) || (own_keys == 0 && !replica.is_link_up()))
+                && (!primary.has_history_of(replica) || (own_keys == 0 && !replica.is_link_up()))
         }
         None if last_keys(context, replica.id) != NeverSeen || !may_have_last_copy(context, replica) => false,
         None if context.history.data_losses.contains_key(&primary.id) => false,
@@ -240,22 +240,6 @@ pub(in crate::checks) fn find_emptied_primary<'a>(
         }
     };
     is_emptied.then_some(primary)
-}
-
-/// Whether a primary is known to have all keys of a replica that replies. Equal numbers of keys do not show that. A replica
-/// whose link is broken may have keys that were deleted since, perhaps by mistake.
-fn has_keys_of(primary: &Member, replica: &Member) -> bool {
-    let is_in_sync = replica.is_link_up() && replica.flagged_by == 0;
-    primary.is_up()
-        && follows_history_of(primary, replica)
-        && (is_in_sync || replica.keys() <= primary.keys())
-}
-
-/// Whether all writes that a replica has applied are a part of the replication history of a primary.
-fn follows_history_of(primary: &Member, replica: &Member) -> bool {
-    let (Some(primary), Some(replica)) = (primary.replication(), replica.replication()) else { return false };
-    replica.replid == primary.replid
-        || (replica.replid == primary.replid2 && replica.offset < primary.second_offset)
 }
 
 /// Whether a node has run FLUSHALL or FLUSHDB since it was started.

@@ -178,6 +178,19 @@ impl Member {
         is_idle && replicas.any(|replica| replica.state == "wait_bgsave")
     }
 
+    /// Whether it is known to have all keys of a replica that replies. Equal numbers of keys do not show that. A replica whose
+    /// link is broken may have keys that were deleted since, perhaps by mistake.
+    pub(crate) fn has_keys_of(&self, replica: &Self) -> bool {
+        let is_in_sync = replica.is_link_up() && replica.flagged_by == 0;
+        self.is_up() && self.has_history_of(replica) && (is_in_sync || replica.keys() <= self.keys())
+    }
+
+    /// Whether all writes that a replica has applied are a part of its replication history.
+    pub(crate) fn has_history_of(&self, replica: &Self) -> bool {
+        let (Some(own), Some(replica)) = (self.replication(), replica.replication()) else { return false };
+        replica.replid == own.replid || (replica.replid == own.replid2 && replica.offset < own.second_offset)
+    }
+
     /// Whether it reports that it has taken over the replication history of another primary.
     pub(crate) fn was_promoted(&self) -> bool {
         self.is_primary() && self.replication().is_some_and(|replication| replication.second_offset.is_some())

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use crate::common::scenario::{Analyzer, CheckedPoll, analyze_second, commands, evidence};
 use crate::common::simulated_cluster::{Cluster, Link};
-use redis_cluster_exporter::commands::{CommandId, Replies};
+use redis_cluster_exporter::commands::Replies;
 use redis_cluster_exporter::model::address::{Address, Target};
 use redis_cluster_exporter::model::cluster_nodes::{FailureFlag, NodeId};
 use redis_cluster_exporter::model::cluster_view::{Member, SeedAddress};
