@@ -1,10 +1,10 @@
 //! The operations of `repair` on real servers. `REPAIR=full` adds the long tests.
 
 mod cut_aof;
+mod decisions;
 mod files;
 mod harness;
 mod holds;
-mod key_decisions;
 mod key_decisions;
 mod logins;
 mod membership;
