@@ -1,4 +1,4 @@
-//! The operations of `repair` on real servers. `REPAIR=full` adds the long tests.
+//! The operations of `repair` on real servers, and their decisions. `REPAIR=full` adds the long tests.
 
 mod cut_aof;
 mod decisions;
