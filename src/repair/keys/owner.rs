@@ -70,7 +70,10 @@ impl Owner {
         let bytes =
             missing.iter().map(|(key, _)| (key.name.len() + key.value.len() + KEY_OVERHEAD) as u64).sum();
         if bytes > 0 && self.may_have_limit {
-            self.check_memory(bytes, terminal, may_evict).await?;
+            // The keys pass through the buffer of the connection, which can have twice the size of a value.
+            let largest = missing.iter().map(|(key, _)| key.value.len() as u64).max().unwrap_or(0);
+            let buffer = (2 * largest).max(u64::min(bytes, BATCH_BYTES / 4));
+            self.check_memory(bytes + buffer, terminal, may_evict).await?;
         }
         let usual_patience = self.server.patience;
         if bytes > 4 * BATCH_BYTES {
@@ -153,8 +156,7 @@ impl Owner {
             self.may_have_limit = false;
             return Ok(());
         };
-        // The keys are in the buffer of the connection, too.
-        if free >= bytes + bytes.min(BATCH_BYTES / 4) {
+        if free >= bytes {
             return Ok(());
         }
         let node = &self.server.target;
