@@ -169,6 +169,17 @@ impl ClusterView {
         self.member(member.primary?)
     }
 
+    /// The node that serves the slots of a failed primary now. Without a shard id, it is a guess: the replica that was promoted last.
+    pub(crate) fn find_successor(&self, failed: &Member) -> Option<&Member> {
+        if !failed.is_primary() || failed.owns_slots() {
+            return None;
+        }
+        let serving = || self.owners().filter(|owner| self.is_running(owner) && !owner.is_failed);
+        let promoted = serving().filter(|owner| owner.was_promoted() && owner.config_epoch > failed.config_epoch);
+        let latest = promoted.max_by_key(|owner| owner.config_epoch).filter(|_| failed.config_epoch > 0);
+        serving().find(|owner| owner.shard == failed.shard).or(latest)
+    }
+
     /// The primary's view of the connection to a replica: the `slaveN` line with the replica's announced address.
     pub(crate) fn connection_at_primary(&self, replica: &Member) -> Option<&ConnectedReplica> {
         let address = replica.announced_address.as_ref()?;

@@ -105,6 +105,13 @@ pub fn has_hold(member: &Member) -> bool {
     SyncSettings::from_member(member).is_some_and(SyncSettings::is_hold)
 }
 
+/// Whether a replica receives the writes of its primary. One that was cut off still reports its link to a process that has ended
+/// since, so its history must also be that of the primary.
+pub(super) fn is_linked(view: &ClusterView, replica: &Member) -> bool {
+    let primary = view.primary_of(replica).filter(|primary| primary.replication().is_some());
+    replica.is_link_up() && primary.is_none_or(|primary| primary.has_history_of(replica))
+}
+
 /// The replicas without a link that follow the server at `primary`, whether or not that is a member.
 pub fn find_waiting_replicas<'a>(view: &'a ClusterView, primary: &Target) -> Vec<&'a Member> {
     let follows = |replica: &Member| view.primary_of(replica).and_then(Member::replies_at) == Some(primary);
@@ -113,7 +120,7 @@ pub fn find_waiting_replicas<'a>(view: &'a ClusterView, primary: &Target) -> Vec
         info.text("master_host") == Some(&address.host)
             && info.unsigned("master_port") == Some(address.port.into())
     };
-    let unlinked = view.members.iter().filter(|member| member.link().is_some_and(|link| !link.up));
+    let unlinked = view.members.iter().filter(|member| member.link().is_some() && !is_linked(view, member));
     unlinked.filter(|replica| follows(replica) || calls(replica)).collect()
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::holds::{find_waiting_replicas, may_lose_keys};
+use super::holds::{find_waiting_replicas, is_linked, may_lose_keys};
 use crate::model::address::{Address, Target};
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
@@ -69,7 +69,7 @@ pub fn needs_replicas_to_write(view: &ClusterView, holders: &[Target]) -> bool {
 /// How a node takes part in the cluster, as the end of a sentence; `None` unless it is a linked replica or serves its slots.
 pub fn describe_membership(view: &ClusterView, id: NodeId) -> Option<String> {
     let node = view.member(id).filter(|node| node.is_up() && !node.is_loading())?;
-    if node.is_link_up() {
+    if is_linked(view, node) {
         let primary = view.member(node.own_row()?.primary?)?;
         return Some(format!("{node} is a replica of {primary}, and its link is up."));
     }

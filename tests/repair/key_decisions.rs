@@ -75,8 +75,11 @@ fn second_hold_keeps_the_values_from_before_the_first() {
 #[test]
 fn release_is_refused_only_while_a_replica_with_keys_waits() {
     let healthy = Cluster::healthy(3, 1).info("r1", "db0", "keys=9,expires=0,avg_ttl=0");
-    let waiting = healthy.clone().link("r1", Link::NeverUp);
+    let diverged = healthy.clone().info("r1", "master_replid", &"7".repeat(40));
+    let waiting = diverged.clone().link("r1", Link::NeverUp);
     let check = |cluster: &Cluster, name| check_release(&poll(cluster), &target(cluster, name));
+    assert!(check(&diverged, "m1").is_err(), "it has not noticed that its link has ended");
+    assert_eq!(check(&healthy.clone().link("r1", Link::NeverUp), "m1"), Ok(()), "m1 has its keys");
     assert!(check(&waiting, "m1").unwrap_err().to_string().contains("would delete its 9 keys"));
     assert_eq!(check(&waiting, "m2"), Ok(()));
     assert_eq!(check(&healthy, "m1"), Ok(()));

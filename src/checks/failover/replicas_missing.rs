@@ -67,13 +67,14 @@ fn evaluate_primary(context: &Context<'_>, primary: &Member, wanted: usize) -> O
         .with_map("missing", lost_states)
         .with_optional_evidence("in_no_cluster", (!alone.is_empty()).then(|| EvidenceValue::list(&alone)))
         .with_evidence("slots", primary.slots.clone());
-    Some(add_steps(context, finding, &lost, alone.first().copied(), wanted))
+    Some(add_steps(context, finding, primary, &lost, alone.first().copied(), wanted))
 }
 
 /// Adds the steps for the quickest way to a replica.
 fn add_steps(
     context: &Context<'_>,
     finding: Finding,
+    primary: &Member,
     lost: &[&Member],
     server: Option<&Target>,
     wanted: usize,
@@ -87,8 +88,12 @@ fn add_steps(
     if let Some(replica) = lost.iter().find(|member| member.is_up()) {
         return finding.with_nodes("REPLICA", [*replica]).in_situation("replica_has_no_link");
     }
-    let stopped: Vec<&Member> =
-        lost.iter().copied().filter(|member| member.announced_address.is_some()).collect();
+    // The primary that was replaced follows nobody until it returns.
+    let replaced = context.view.members.iter().filter(|member| {
+        let is_missing = member.is_failed && !context.history.removed.contains(&member.id);
+        is_missing && context.view.find_successor(member).is_some_and(|successor| successor.id == primary.id)
+    });
+    let stopped = lost.iter().copied().chain(replaced).filter(|it| it.announced_address.is_some()).collect_vec();
     if !stopped.is_empty() {
         return finding.with_nodes("REPLICA", stopped).in_situation("replica_does_not_run");
     }

@@ -14,6 +14,10 @@ use super::ghost_nodes::is_forgotten_by_most;
 use crate::checks::prelude::*;
 use crate::model::address::{Address, Target};
 use crate::model::cluster_nodes::NodeTable;
+use crate::model::node_snapshot::ConnectedReplica;
+
+/// A replica acknowledges once a second.
+const SILENT_SECONDS: u64 = 2;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "membership_disagrees",
@@ -114,7 +118,7 @@ fn find_unknown_replicas(
     }
     let replication = primary.replication()?;
     // Port 0 is a tool that reads the replication stream. A replica that syncs on two channels has two lines.
-    let lines = replication.replicas.iter().filter(|line| line.port != 0);
+    let lines = replication.replicas.iter().filter(|line| line.port != 0 && !is_dead(context, primary, line));
     let connected: BTreeMap<_, _> =
         lines.map(|line| (Address::new(&line.ip, line.port), &*line.state)).collect();
     let followers = context.view.followers(primary.id).count();
@@ -151,6 +155,13 @@ fn find_unknown_replicas(
         .with_evidence("connected", Count(connected.len() as u64))
         .with_evidence("known", Count(followers as u64));
     Some(finding)
+}
+
+/// Whether a replica has stopped its acknowledgements, and costs no memory yet. A primary keeps the connection to a dead host until
+/// `repl-timeout`, also if that node was forgotten meanwhile.
+fn is_dead(context: &Context<'_>, primary: &Member, line: &ConnectedReplica) -> bool {
+    let is_silent = line.acked_offset > 0 && line.ack_age_seconds > SILENT_SECONDS;
+    is_silent && find_large_lag(context, primary, &Address::new(&line.ip, line.port)).is_none()
 }
 
 /// Bytes that a connected replica has not acknowledged, if they are above the limit. An acknowledgement can be a second old.

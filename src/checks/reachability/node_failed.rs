@@ -108,18 +108,11 @@ fn list_forgotten_nodes<'a>(context: &Context<'a>) -> Vec<&'a Member> {
 
 /// Which node serves the slots of a failed primary now; `None` if it still owns slots, or nothing shows a failover.
 fn describe_takeover(context: &Context<'_>, failed: &Member) -> Option<String> {
-    let view = context.view;
-    if !failed.is_primary() || !failed.slots.is_empty() {
-        return None;
-    }
-    let serving = view.owners().filter(|owner| view.is_running(owner) && !owner.is_failed).collect_vec();
-    let served =
-        if view.coverage.covered == SlotSet::all() { "clients are served" } else { "serves its slots" };
-    if let Some(successor) = serving.iter().find(|owner| owner.shard == failed.shard) {
-        return Some(format!("its replica {successor} has taken over, and {served}"));
-    }
-    let promoted =
-        serving.iter().filter(|owner| owner.was_promoted() && owner.config_epoch > failed.config_epoch);
-    let latest = promoted.max_by_key(|owner| owner.config_epoch).filter(|_| failed.config_epoch > 0)?;
-    Some(format!("a replica has taken over, probably {latest}, and {served}"))
+    let successor = context.view.find_successor(failed)?;
+    let is_covered = context.view.coverage.covered == SlotSet::all();
+    let served = if is_covered { "clients are served" } else { "serves its slots" };
+    Some(match successor.shard == failed.shard {
+        true => format!("its replica {successor} has taken over, and {served}"),
+        false => format!("a replica has taken over, probably {successor}, and {served}"),
+    })
 }

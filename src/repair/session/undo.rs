@@ -1,6 +1,7 @@
 //! Undoes temporary changes at the end of a run, and names what has to stay.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use itertools::Itertools;
 
@@ -10,6 +11,10 @@ use crate::model::shell_quote::quote_for_shell;
 use crate::repair::connection::Connection;
 use crate::repair::error::{RepairError, Result};
 use crate::run::output::print_error;
+
+/// How often a refused undoing is repeated, and after which pause.
+const UNDO_REPEATS: u32 = 15;
+const UNDO_PAUSE: Duration = Duration::from_millis(200);
 
 /// What a run has to undo or to name when it ends.
 #[derive(Default)]
@@ -82,12 +87,24 @@ impl Session {
         for target in targets.sorted().dedup().collect_vec() {
             let commands = self.leftovers.commands.iter().rev().filter(|(other, _)| *other == target);
             let commands = commands.map(|(_, words)| words).collect_vec();
-            match async { self.connect(&target).await?.call_all(&commands).await }.await {
-                Ok(_) => self.leftovers.commands.retain(|(other, _)| *other != target),
+            match self.send_until_accepted(&target, &commands).await {
+                Ok(()) => self.leftovers.commands.retain(|(other, _)| *other != target),
                 Err(error) => result = Err(error),
             }
         }
         result
+    }
+
+    /// A server can refuse a command for a moment, such as `CLUSTER REPLICATE` during the handshake with the primary.
+    async fn send_until_accepted(&self, target: &Target, commands: &[&Vec<String>]) -> Result<()> {
+        let mut server = self.connect(target).await?;
+        for _ in 0..UNDO_REPEATS {
+            match server.call_all(commands).await {
+                Err(RepairError::ErrorReply { .. }) => tokio::time::sleep(UNDO_PAUSE).await,
+                result => return result.map(drop),
+            }
+        }
+        server.call_all(commands).await.map(drop)
     }
 
     /// Records whether a server has a hold that must be named if the run fails.

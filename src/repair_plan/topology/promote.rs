@@ -28,6 +28,13 @@ pub struct Request {
     pub skips_election: bool,
 }
 
+impl Request {
+    /// Whether it asks for more than a handover.
+    fn claims_fault(&self) -> bool {
+        self.replaces.is_some() || self.is_gone || self.is_emptied || self.is_blocked || self.skips_election
+    }
+}
+
 /// The form of `CLUSTER FAILOVER`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Method {
@@ -69,7 +76,7 @@ pub fn decide(view: &ClusterView, id: NodeId, request: &Request) -> Decision<Pro
     let (method, threat) = choose_method(view, node, primary, request)?;
     require_keys(node, method, request)?;
     // While both receive writes, their offsets differ by chance.
-    if !(primary.is_up() && primary.is_primary() && node.is_link_up()) {
+    if method != Method::Handover && !(primary.is_up() && primary.is_primary() && node.is_link_up()) {
         require_best_copy(view, node, primary)?;
     }
     if node.has_failed_to_save() && method != Method::Handover {
@@ -180,6 +187,10 @@ fn choose_method(
             Ok((forced, None))
         }
         Liveness::Replying => require_handover(node, primary, request).map(|()| (Method::Handover, None)),
+        // A handover needs no connection from here to the primary, and fails without harm if that does not take part.
+        Liveness::SeenByPeers | Liveness::Unreadable if node.is_link_up() && !request.claims_fault() => {
+            Ok((Method::Handover, None))
+        }
         _ => {
             require_gone(view, primary, request.is_gone, "--primary-is-gone")?;
             let address = find_called_address(node).filter(|_| !primary.has_its_address());

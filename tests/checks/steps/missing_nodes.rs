@@ -53,6 +53,13 @@ fn ordinary_failover_has_one_step_and_its_headline_tells_of_the_takeover() {
 }
 
 #[test]
+fn missing_replica_is_the_replaced_primary_also_if_its_shard_was_never_seen() {
+    let checked = analyze(&fail_over(lose(healthy(), "m1"), 5001));
+    assert_eq!(checked.finding("replicas_missing").situation, "replica_does_not_run");
+    assert!(list_last_resort(&checked, "replicas_missing")[0].starts_with("repair forget 10.0.0.1:6379"));
+}
+
+#[test]
 fn primary_is_rescued_if_its_successor_lagged_had_no_link_or_was_away() {
     let before = healthy().offset("m1", 5000).offset("r1", 5000);
     let after = |offset| fail_over(lose(before.clone(), "m1"), offset);

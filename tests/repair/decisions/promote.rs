@@ -57,6 +57,13 @@ fn working_primary_gets_only_a_handover_whatever_the_flags_are() {
 }
 
 #[test]
+fn primary_that_accepts_no_new_client_hands_over() {
+    let hidden = Cluster::healthy(3, 1).hide("m1");
+    assert_eq!(decide(&hidden, "r1", PLAIN), "r1 CLUSTER FAILOVER");
+    assert_begins(&decide(&hidden.link("r1", Link::NeverUp), "r1", PLAIN), "wait:");
+}
+
+#[test]
 fn stopped_primary_needs_no_flag_and_silent_one_does() {
     assert_eq!(decide(&stopped(), "r1", PLAIN), "r1 CLUSTER FAILOVER FORCE");
     assert_eq!(decide(&Cluster::healthy(3, 1).kill("m1"), "r1", PLAIN), "r1 CLUSTER FAILOVER FORCE");
