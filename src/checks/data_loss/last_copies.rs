@@ -176,6 +176,7 @@ fn has_last_copy_in_memory(context: &Context<'_>, node: &Member) -> bool {
 
 fn judge_failed_primary(context: &Context<'_>, primary: &Member) -> LastCopy {
     match context.history.times.replicated.get(&primary.id) {
+        _ if !primary.owns_slots() && context.history.removed.contains(&primary.id) => LastCopy::No,
         Some(Replicated::Incompletely) => LastCopy::Probable,
         Some(Replicated::UpTo(at))
             if was_seen_until_failure(context, primary, context.view.polled_at.seconds_since(*at)) =>

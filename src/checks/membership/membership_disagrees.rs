@@ -97,9 +97,15 @@ fn build_finding(
         true => (&extra, usual.iter().find(|member| member.is_up())),
         false => (&missing, deviating.first()),
     };
+    let forgotten = forgotten.iter().copied().filter(|member| member.is_up()).collect_vec();
+    let disputed = missing.iter().chain(&extra).copied();
+    let is_lost_owner =
+        |node: &&Member| context.view.is_voting_primary(node.id) && !context.view.is_running(node);
     Finding::new(Subject::nodes(&deviating), summary)
-        .in_situation("forgotten_nodes")
-        .with_nodes("FORGOTTEN", forgotten.iter().copied().filter(|member| member.is_up()))
+        .in_situation(if forgotten.is_empty() { "forgotten_node_does_not_reply" } else { "forgotten_nodes" })
+        .with_nodes("OWNER", disputed.clone().filter(is_lost_owner))
+        .with_nodes("DISPUTED", disputed)
+        .with_nodes("FORGOTTEN", forgotten)
         .with_nodes("LEARNER", learner.copied())
         .with_evidence("known", Count(known.len() as u64))
         .with_evidence("known_by_most", Count(reference.len() as u64))

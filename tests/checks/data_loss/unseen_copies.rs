@@ -202,8 +202,10 @@ fn promoted_replica_gets_the_slots_that_stayed_with_its_primary() {
     assert_eq!(checked.0.history.change_totals.failovers, 1);
     let steps = [&["Give the slots to `10.0.0.4:6379`"][..], &RESCUING].concat();
     checked.assert_steps(UNCOVERED, &steps);
-    analyze(&left_behind)
-        .assert_steps(UNCOVERED, &[&["Confirm in the log of `10.0.0.4:6379`"][..], &steps].concat());
+    // Nothing is known of its persistence, so its files are copied, too.
+    let mut unseen = [&["Confirm in the log of `10.0.0.4:6379`"][..], &steps].concat();
+    unseen.insert(3, "Copy the data directory");
+    analyze(&left_behind).assert_steps(UNCOVERED, &unseen);
 
     // A small shard without a replica has not failed over to another shard.
     let small = promoted.join("m4").assign("m4", 100..=119);
