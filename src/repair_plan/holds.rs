@@ -17,9 +17,6 @@ const DISKLESS: &str = "repl-diskless-sync";
 const DELAY: &str = "repl-diskless-sync-delay";
 const MAX_REPLICAS: &str = "repl-diskless-sync-max-replicas";
 
-/// A delay of so many seconds is a hold, whoever has set it.
-const SHORTEST_HOLD: u64 = 300;
-
 /// The delay of a hold whose old values are all zero.
 const HOLD_BASE: u64 = 860_000_000;
 
@@ -55,7 +52,7 @@ impl SyncSettings {
 
     /// Whether the delay is that of a hold.
     pub fn is_hold(self) -> bool {
-        self.delay >= SHORTEST_HOLD
+        self.delay >= Member::SHORTEST_HOLD
     }
 
     /// The settings with a hold.
@@ -98,11 +95,6 @@ impl SyncSettings {
         }
         words
     }
-}
-
-/// Whether a member holds back its full syncs.
-pub fn has_hold(member: &Member) -> bool {
-    SyncSettings::from_member(member).is_some_and(SyncSettings::is_hold)
 }
 
 /// Whether a replica receives the writes of its primary. One that was cut off still reports its link to a process that has ended

@@ -88,7 +88,7 @@ fn build_finding(context: &Context<'_>, owner: &Member, loss: &DataLoss) -> Find
         .with_nodes(LOST_KEYS, [owner])
         .with_nodes(WITHOUT_COPY, emptied)
         .with_nodes("SHARD", [owner].into_iter().chain(context.view.followers(owner.id)))
-        .with_nodes("HOLDING", owner.is_set_to_hold_back_syncs().then_some(owner))
+        .with_nodes("HOLDING", owner.has_hold().then_some(owner))
         .with_nodes("SAVING", saves.then_some(owner))
         .with_word("SAVE_POINTS", save_points.map_or("VALUE".into(), quote_for_shell))
 }

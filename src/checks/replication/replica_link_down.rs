@@ -91,7 +91,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         Some(primary) if find_emptied_primary(context, node.member).is_some() => {
             finding.in_situation("primary_is_empty").with_nodes(LOST_KEYS, [primary]).guarding_last_copy()
         }
-        Some(primary) if primary.is_set_to_hold_back_syncs() && primary.has_replica_waiting_for_sync() => {
+        Some(primary) if primary.has_hold() && primary.has_replica_waiting_for_sync() => {
             let rescued = may_have_last_copy(context, node.member).then_some(node.member);
             finding.in_situation("primary_holds_back_syncs").with_nodes("RESCUED", rescued)
         }

@@ -6,12 +6,9 @@ use crate::checks::prelude::*;
 
 const SETTING: &str = "repl-diskless-sync-delay";
 
-/// Seconds from which a delay no longer serves to gather replicas for one transfer. The default is 5.
-const MIN_LONG_DELAY: u64 = 300;
-
 /// Describes the long delay of a node; `None` if it has none.
 pub(crate) fn find_long_sync_delay(node: &Member) -> Option<Finding> {
-    let delay = node.snapshot.as_ref()?.unsigned_setting(SETTING).filter(|delay| *delay >= MIN_LONG_DELAY)?;
+    let delay = node.hold_seconds()?;
     let summary = format!(
         "Full syncs are held back: {SETTING} is {delay} on {node}. A new or restarted replica of this node gets no keys until that \
          delay has passed."

@@ -166,9 +166,17 @@ impl Member {
         self.snapshot.as_ref()?.setting(name)
     }
 
-    /// Whether its settings delay full syncs for an hour or more, as those of the procedure that holds them back do.
-    pub(crate) fn is_set_to_hold_back_syncs(&self) -> bool {
-        self.setting("repl-diskless-sync-delay").and_then(|delay| delay.parse::<u64>().ok()) >= Some(3600)
+    /// Seconds from which a sync delay is a hold, whoever has set it. A shorter one gathers replicas for one transfer.
+    pub(crate) const SHORTEST_HOLD: u64 = 300;
+
+    /// The seconds by which it delays full syncs, if that is a hold.
+    pub(crate) fn hold_seconds(&self) -> Option<u64> {
+        self.setting("repl-diskless-sync-delay")?.parse().ok().filter(|delay| *delay >= Self::SHORTEST_HOLD)
+    }
+
+    /// Whether it holds back its full syncs.
+    pub(crate) fn has_hold(&self) -> bool {
+        self.hold_seconds().is_some()
     }
 
     /// Whether one of its replicas waits for a full sync that has not begun.

@@ -13,7 +13,7 @@ use crate::repair::error::{RepairError, Result};
 use crate::repair::hold::{hold, release};
 use crate::repair::rejoin;
 use crate::repair::session::{NODE_WAIT, Session};
-use crate::repair_plan::holds::{SyncSettings, check_release, has_hold};
+use crate::repair_plan::holds::{SyncSettings, check_release};
 use crate::repair_plan::nodes::parse_target;
 use crate::repair_plan::topology::plan::{Decision, NodeCommand, Plan};
 use crate::repair_plan::topology::promote::{self, Method, Promotion, Request, Threat, require_votes};
@@ -23,7 +23,7 @@ pub(in crate::repair) async fn run(session: &mut Session, arguments: &Promote) -
     let request = read_request(session, arguments, id).await?;
     let view = Arc::clone(&session.view);
     let primary = view.member(id).and_then(|node| view.primary_of(node));
-    if let Some(target) = primary.filter(|primary| has_hold(primary)).and_then(Member::replies_at) {
+    if let Some(target) = primary.filter(|primary| primary.has_hold()).and_then(Member::replies_at) {
         session.record_hold(target, true);
     }
     let decide = async |session: &Session| Ok(announce(session, id, &request));
@@ -194,8 +194,8 @@ async fn merge_keys(session: &mut Session, id: NodeId) -> Result<()> {
     let view = Arc::clone(&session.view);
     let Some(node) = view.member(id) else { return Ok(()) };
     let primary = view.primary_of(node).unwrap_or(node);
-    let held = Vec::from_iter(view.followers(primary.id).filter(|replica| has_hold(replica)));
-    if has_hold(primary) {
+    let held = Vec::from_iter(view.followers(primary.id).filter(|replica| replica.has_hold()));
+    if primary.has_hold() {
         let node = held.first().unwrap_or(&primary).id.to_string();
         rejoin::run(session, &Rejoin { node, file: None, primary: Some(primary.id.to_string()) }).await?;
     }

@@ -9,7 +9,6 @@ use super::replicas::is_emptied;
 use crate::model::address::{Address, Target};
 use crate::model::cluster_nodes::{NodeId, NodeRow};
 use crate::model::cluster_view::{ClusterView, Member};
-use crate::repair_plan::holds::has_hold;
 
 /// A server that replies, and that need not be a member of the cluster.
 #[derive(Clone, Debug)]
@@ -91,7 +90,7 @@ pub fn decide(view: &ClusterView, guide: &Server, nodes: &[Server]) -> Decision 
         };
         let is_behind = calls_old_address(replica, primary);
         let is_joined = !unmet.is_empty() && (is_named(replica) || is_named(primary));
-        if (is_behind || is_joined) && is_emptied(primary, replica) && !has_hold(primary) {
+        if (is_behind || is_joined) && is_emptied(primary, replica) && !primary.has_hold() {
             return Err(Stop::Refuse(format!(
                 "{replica} would delete its keys to copy {primary}, which has far fewer. Run `repair hold {primary}` first."
             )));

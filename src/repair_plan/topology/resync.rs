@@ -5,7 +5,6 @@ use super::plan::{Decision, NodeCommand, Plan, Stop, find_replying};
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::node_snapshot::ConnectedReplica;
-use crate::repair_plan::holds::has_hold;
 
 /// Decides how to resync a replica. The terms are its primary. The commands that attach it again are not part of the plan, because
 /// they need the announced address of the primary.
@@ -27,7 +26,7 @@ pub fn decide(view: &ClusterView, id: NodeId) -> Decision<NodeId> {
     if !primary.owns_slots() || !is_serving(primary) {
         return Err(Stop::Refuse(format!("{primary} serves no slots now, so its replica keeps its keys.")));
     }
-    if has_hold(primary) {
+    if primary.has_hold() {
         return Err(Stop::Refuse(format!("{primary} holds back full syncs, so {node} would stay empty.")));
     }
     Ok(Plan {

@@ -4,7 +4,6 @@ use super::plan::{Decision, NodeCommand, Plan, Stop, find_replying, list_nodes};
 use crate::model::cluster_nodes::{FailureFlag, NodeId};
 use crate::model::cluster_view::ClusterView;
 use crate::model::plural::format_count;
-use crate::repair_plan::holds::has_hold;
 
 const FULL_COVERAGE: &str = "cluster-require-full-coverage";
 
@@ -35,7 +34,7 @@ pub fn decide(view: &ClusterView, name: &str, value: &str, named: &[NodeId]) -> 
             Some(node) => (node, node.replies_at()),
             None => find_replying(view, id).map(|(node, target)| (node, Some(target)))?,
         };
-        if name.starts_with("repl-diskless-sync") && has_hold(node) {
+        if name.starts_with("repl-diskless-sync") && node.has_hold() {
             return Err(Stop::Refuse(format!(
                 "{node} holds back full syncs, which may protect keys. Run `repair release {node}` first."
             )));

@@ -205,6 +205,7 @@ fn promoted_replica_gets_the_slots_that_stayed_with_its_primary() {
     // Nothing is known of its persistence, so its files are copied, too.
     let mut unseen = [&["Confirm in the log of `10.0.0.4:6379`"][..], &steps].concat();
     unseen.insert(3, "Copy the data directory");
+    unseen.push("Restore the keys");
     analyze(&left_behind).assert_steps(UNCOVERED, &unseen);
 
     // A small shard without a replica has not failed over to another shard.
