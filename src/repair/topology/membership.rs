@@ -10,7 +10,7 @@ use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::repair::connection::LONG_REPLY_TIMEOUT;
 use crate::repair::error::{RepairError, Result};
-use crate::repair::session::Session;
+use crate::repair::session::{PAUSE, Session};
 use crate::repair_plan::decision::Refusal;
 use crate::repair_plan::nodes::find_target;
 use crate::repair_plan::topology::plan::{NodeCommand, Stop};
@@ -63,11 +63,9 @@ pub(in crate::repair) async fn run_meet(session: &mut Session, arguments: &Meet)
         member.is_some_and(|member| table.iter().all(|row| row.id != member.id))
             || session.view.non_members.iter().any(|node| node.target == *target)
     };
-    let proof = Duration::from_secs_f64(if targets.iter().any(is_new) {
-        session.view.node_timeout() / 2.0 + 1.0
-    } else {
-        0.0
-    });
+    // In any case one more poll follows, which shows the replicas that still call an old address.
+    let ping_time = Duration::from_secs_f64(session.view.node_timeout() / 2.0 + 1.0);
+    let proof = if targets.iter().any(is_new) { ping_time } else { PAUSE };
     let met_at = Cell::new(None);
     let decide_lastingly = async |session: &Session| {
         let decision = decide(session).await?;
