@@ -6,7 +6,7 @@ use crate::model::event_log::stall::{Stall, StallCause};
 use crate::model::persistence::Persistence;
 use crate::model::time::MonotonicTime;
 use crate::trackers::counter_rates::Counter;
-use crate::trackers::data_loss::KeyLoss;
+use crate::trackers::data_loss::{KeyLoss, Replicated};
 use crate::trackers::requests::{NodeRequests, OwnerRate};
 
 /// A fact that the current replies do not show. It has no default and no conversion to `Option`: a check handles both cases.
@@ -82,6 +82,20 @@ pub(super) fn setting_before_change<'a>(
 ) -> Remembered<&'a str> {
     let change = context.history.times.changed_settings.get(&(id, name.to_owned()));
     remember(context, change.map(|change| (&*change.before, change.seen_at)))
+}
+
+/// Whether the last change of a setting was seen in an outage for which steps change that setting.
+pub(super) fn was_changed_in_outage(context: &Context<'_>, id: NodeId, name: &str) -> bool {
+    context.history.times.changed_settings.get(&(id, name.to_owned())).is_some_and(|change| change.is_in_outage)
+}
+
+/// Whether a replica has the writes of a primary up to its last reply. If so, the age is that of the reply.
+pub(super) fn replicated_writes(context: &Context<'_>, id: NodeId) -> Remembered<bool> {
+    let seen = context.history.times.replicated.get(&id).map(|replicated| match replicated {
+        Replicated::UpTo(at) => (true, *at),
+        Replicated::Incompletely => (false, context.view.polled_at),
+    });
+    remember(context, seen)
 }
 
 /// The moment at which the replication buffers of a node were last enlarged.

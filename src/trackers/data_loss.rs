@@ -3,6 +3,7 @@
 //! Checks may read the losses, the flushes and the orphaned keys, and apply the threshold of a loss.
 
 mod flushes;
+mod last_writes;
 mod loss_threshold;
 mod lost_keys;
 mod orphaned_keys;
@@ -10,6 +11,8 @@ mod orphaned_keys;
 pub(super) use flushes::FlushTracker;
 pub(crate) use flushes::facts::Flush;
 pub(super) use flushes::facts::Flushes;
+pub(super) use last_writes::LastWrites;
+pub(crate) use last_writes::Replicated;
 pub use loss_threshold::{MIN_LOST_KEYS, is_loss, is_most_lost};
 pub use lost_keys::facts::{DataLoss, KeyHistory, KeyLoss, LossCause, MovedLoss};
 pub(super) use lost_keys::moved_slots::MoveTracker;

@@ -7,13 +7,12 @@
 //! - Which replicas have the last writes of a primary: otherwise it is rescued before it rejoins.
 //! - Whether the directions to a node could be followed. Reported by `hostname_unresolved`.
 
-mod last_writes;
-
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use super::data_loss::{LastWrites, Replicated};
 use super::settings::{EMERGENCY_VALUES, Outages};
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
@@ -21,8 +20,6 @@ use crate::model::node_snapshot::NodeSnapshot;
 use crate::model::persistence::Persistence;
 use crate::model::slots::SLOT_COUNT;
 use crate::model::time::MonotonicTime;
-use last_writes::LastWrites;
-pub(crate) use last_writes::Replicated;
 
 /// Seconds after an outage in which a changed setting may have been changed during it. Settings are read once a minute.
 const MAX_READING_DELAY: f64 = 120.0;

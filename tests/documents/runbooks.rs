@@ -274,6 +274,7 @@ fn fill_in(command: &str, address: &str) -> String {
     let words = command.split(' ').map(|word| match word {
         "redis-cli" => &program,
         "SLOT" => "0",
+        "KIND" => "SCRIPT",
         _ if word.contains("HOST:") => address,
         _ if word.ends_with("HOST") || word.ends_with("_IP") => host,
         _ if word.ends_with("PORT") => port,

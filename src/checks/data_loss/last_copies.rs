@@ -4,13 +4,12 @@
 use crate::checks::failover::{group_candidates, replicas_of};
 use crate::checks::last_reply::{seconds_since_last_reply, was_seen_until_failure};
 use crate::checks::prelude::*;
-use crate::checks::remembered::{failed_save, last_key_loss, last_keys, last_persistence};
+use crate::checks::remembered::{failed_save, last_key_loss, last_keys, last_persistence, replicated_writes};
 use crate::model::cluster_view::Presence;
 use crate::model::finding::{FAILED_SAVE, LOST_KEYS, MAYBE_UNSAVED, MISSED_FLUSH, Placeholder, UNSAVED};
 use crate::model::node_snapshot::command_counts::CallField;
 use crate::model::persistence::Persistence;
 use crate::trackers::data_loss::is_most_lost;
-use crate::trackers::node_states::Replicated;
 
 /// Seconds by which one event must precede another, for their order to be certain.
 const CERTAIN_SECONDS: f64 = 60.0;
@@ -175,14 +174,10 @@ fn has_last_copy_in_memory(context: &Context<'_>, node: &Member) -> bool {
 }
 
 fn judge_failed_primary(context: &Context<'_>, primary: &Member) -> LastCopy {
-    match context.history.times.replicated.get(&primary.id) {
+    match replicated_writes(context, primary.id) {
         _ if !primary.owns_slots() && context.history.removed.contains(&primary.id) => LastCopy::No,
-        Some(Replicated::Incompletely) => LastCopy::Probable,
-        Some(Replicated::UpTo(at))
-            if was_seen_until_failure(context, primary, context.view.polled_at.seconds_since(*at)) =>
-        {
-            LastCopy::No
-        }
+        Seen { value: false, .. } => LastCopy::Probable,
+        Seen { value: true, age } if was_seen_until_failure(context, primary, age) => LastCopy::No,
         _ if primary.owns_slots() && group_candidates(context, primary).with_keys.is_empty() => {
             LastCopy::Probable
         }

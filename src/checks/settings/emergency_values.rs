@@ -5,6 +5,7 @@
 //! deliberate. While the outage lasts, the value is needed and is not reported.
 
 use crate::checks::prelude::*;
+use crate::checks::remembered::{setting_before_change, was_changed_in_outage};
 use crate::trackers::settings::{EMERGENCY_VALUES, EmergencyValue, Outages};
 
 /// The emergency values of one poll.
@@ -31,18 +32,17 @@ pub(super) fn find_emergency_values(context: &Context<'_>) -> EmergencyValues {
         let (mut seen, mut suspected) = (Holders::new(), Holders::new());
         let of_others = find_value_of_others(context, row);
         for node in context.replying_nodes().filter(|node| node.setting(row.setting) == Some(row.value)) {
-            let change =
-                context.history.times.changed_settings.get(&(node.member.id, row.setting.to_owned()));
-            let (usual, holders) = match (change, of_others) {
-                (Some(change), _) if change.is_in_outage => (&*change.before, Some(&mut seen)),
-                (None, Some((value, is_rare))) => {
+            let id = node.member.id;
+            let (usual, holders) = match (setting_before_change(context, id, row.setting), of_others) {
+                (Seen { value, .. }, _) if was_changed_in_outage(context, id, row.setting) => (value, Some(&mut seen)),
+                (NeverSeen, Some((value, is_rare))) => {
                     (value, (is_rare && !row.is_default).then_some(&mut suspected))
                 }
                 _ => continue,
             };
             let is_needed = (row.is_needed)(&outages, node.member, usual);
             if is_needed || holders.is_some() {
-                found.explained.insert((node.member.id, row.setting));
+                found.explained.insert((id, row.setting));
             }
             holders.filter(|_| !is_needed).into_iter().for_each(|holders| holders.push((node.member, usual)));
         }

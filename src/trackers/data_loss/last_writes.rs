@@ -11,7 +11,7 @@ use crate::model::time::MonotonicTime;
 
 /// The last writes of a primary.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(super) struct LastWrites {
+pub(in crate::trackers) struct LastWrites {
     /// Its replication offset at its last reply, with the time of that poll; `None` if it has never replied.
     offset: Option<(u64, MonotonicTime)>,
     /// The replicas that may have all of them.
@@ -29,7 +29,7 @@ pub(crate) enum Replicated {
 
 impl LastWrites {
     /// `None` if no poll has shown the primary, and nothing speaks against its replicas.
-    pub(super) fn judge(&self) -> Option<Replicated> {
+    pub(in crate::trackers) fn judge(&self) -> Option<Replicated> {
         match self.offset {
             _ if self.receivers.is_empty() => Some(Replicated::Incompletely),
             Some((_, at)) => Some(Replicated::UpTo(at)),
@@ -50,7 +50,7 @@ impl LastWrites {
 }
 
 /// Adds what a poll shows about a node.
-pub(super) fn update(known: &mut Option<LastWrites>, member: &Member, view: &ClusterView) {
+pub(in crate::trackers) fn update(known: &mut Option<LastWrites>, member: &Member, view: &ClusterView) {
     if !member.is_primary() {
         *known = None;
     } else if let Some(offset) = member.replication().and_then(|replication| replication.offset) {
