@@ -86,7 +86,12 @@ pub(super) fn setting_before_change<'a>(
 
 /// Whether the last change of a setting was seen in an outage for which steps change that setting.
 pub(super) fn was_changed_in_outage(context: &Context<'_>, id: NodeId, name: &str) -> bool {
-    context.history.times.changed_settings.get(&(id, name.to_owned())).is_some_and(|change| change.is_in_outage)
+    context
+        .history
+        .times
+        .changed_settings
+        .get(&(id, name.to_owned()))
+        .is_some_and(|change| change.is_in_outage)
 }
 
 /// Whether a replica has the writes of a primary up to its last reply. If so, the age is that of the reply.

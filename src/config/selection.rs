@@ -1,6 +1,6 @@
 //! Selects one cluster of the configuration file by `--cluster.name`, for the commands that a person runs.
 
-use super::{Config, ConfigErrors, Sources, load};
+use super::{Config, ConfigErrors, PREFIX, Poll, Sources, load};
 use crate::model::formats::join_first;
 use crate::model::units::quote_value;
 
@@ -15,7 +15,9 @@ pub fn load_selected(sources: &Sources) -> Result<Config, ConfigErrors> {
     let Some(name) = name.filter(|_| whole_file.find_file_of_clusters().is_some()) else {
         return load(sources);
     };
-    let mut config = load(&whole_file)?;
+    // The times in the file may fit together only with a flag of the daemon, which a printed command does not have.
+    let mut config =
+        load(&whole_file).or_else(|errors| load(&whole_file.with_default_times()).map_err(|_| errors))?;
     let names = join_first(config.clusters.iter().map(|cluster| &cluster.name), 10);
     config.clusters.retain(|cluster| *cluster.name == *name);
     if config.clusters.is_empty() {
@@ -26,6 +28,20 @@ pub fn load_selected(sources: &Sources) -> Result<Config, ConfigErrors> {
 }
 
 impl Sources {
+    fn with_default_times(mut self) -> Self {
+        let Poll { interval, timeout, slow_interval, sweep_interval, .. } = Poll::default();
+        let times = [
+            ("INTERVAL", interval),
+            ("TIMEOUT", timeout),
+            ("SLOW_INTERVAL", slow_interval),
+            ("SWEEP_INTERVAL", sweep_interval),
+        ];
+        for (key, time) in times {
+            self.environment.insert(format!("{PREFIX}POLL__{key}"), format!("{}ms", time.as_millis()));
+        }
+        self
+    }
+
     /// The same sources for an exporter that watches all configured clusters.
     pub(crate) fn without_sharding(mut self) -> Self {
         self.flags.extend(

@@ -175,7 +175,8 @@ impl ClusterView {
             return None;
         }
         let serving = || self.owners().filter(|owner| self.is_running(owner) && !owner.is_failed);
-        let promoted = serving().filter(|owner| owner.was_promoted() && owner.config_epoch > failed.config_epoch);
+        let promoted =
+            serving().filter(|owner| owner.was_promoted() && owner.config_epoch > failed.config_epoch);
         let latest = promoted.max_by_key(|owner| owner.config_epoch).filter(|_| failed.config_epoch > 0);
         serving().find(|owner| owner.shard == failed.shard).or(latest)
     }

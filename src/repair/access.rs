@@ -202,18 +202,13 @@ fn list_addresses(command: &Repair, has_configuration: bool) -> Vec<String> {
 
 /// Loads the only cluster of the configuration, or the only one that has one of the addresses as a seed.
 fn load_cluster(sources: &Sources, addresses: &[Target]) -> Result<(Cluster, Poll)> {
-    // The intervals of a file may be valid only with the flags of the daemon, and `repair` needs none of them.
-    let mut sources = sources.clone();
-    for key in ["INTERVAL", "SLOW_INTERVAL", "SWEEP_INTERVAL"] {
-        sources.environment.insert(format!("{}POLL__{key}", config::PREFIX), "1h".into());
-    }
-    let Config { clusters, poll: Poll { timeout, concurrency, .. }, .. } =
-        config::load_selected(&sources).map_err(|errors| RepairError::Invalid(errors.to_string()))?;
+    let Config { clusters, poll, .. } =
+        config::load_selected(sources).map_err(|errors| RepairError::Invalid(errors.to_string()))?;
     let matching = Vec::from_iter(
         clusters.iter().filter(|cluster| clusters.len() == 1 || cluster.has_any_seed(addresses)),
     );
     if let [cluster] = matching[..] {
-        return Ok((Cluster::clone(cluster), Poll { timeout, concurrency, ..Poll::default() }));
+        return Ok((Cluster::clone(cluster), poll));
     }
     let names = join_first(clusters.iter().map(|cluster| &cluster.name), 10);
     Err(RepairError::Invalid(format!(

@@ -175,7 +175,6 @@ fn has_last_copy_in_memory(context: &Context<'_>, node: &Member) -> bool {
 
 fn judge_failed_primary(context: &Context<'_>, primary: &Member) -> LastCopy {
     match replicated_writes(context, primary.id) {
-        _ if !primary.owns_slots() && context.history.removed.contains(&primary.id) => LastCopy::No,
         Seen { value: false, .. } => LastCopy::Probable,
         Seen { value: true, age } if was_seen_until_failure(context, primary, age) => LastCopy::No,
         _ if primary.owns_slots() && group_candidates(context, primary).with_keys.is_empty() => {

@@ -93,7 +93,8 @@ fn add_steps(
         let is_missing = member.is_failed && !context.history.removed.contains(&member.id);
         is_missing && context.view.find_successor(member).is_some_and(|successor| successor.id == primary.id)
     });
-    let stopped = lost.iter().copied().chain(replaced).filter(|it| it.announced_address.is_some()).collect_vec();
+    let stopped =
+        lost.iter().copied().chain(replaced).filter(|it| it.announced_address.is_some()).collect_vec();
     if !stopped.is_empty() {
         return finding.with_nodes("REPLICA", stopped).in_situation("replica_does_not_run");
     }

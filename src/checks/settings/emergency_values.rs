@@ -34,7 +34,9 @@ pub(super) fn find_emergency_values(context: &Context<'_>) -> EmergencyValues {
         for node in context.replying_nodes().filter(|node| node.setting(row.setting) == Some(row.value)) {
             let id = node.member.id;
             let (usual, holders) = match (setting_before_change(context, id, row.setting), of_others) {
-                (Seen { value, .. }, _) if was_changed_in_outage(context, id, row.setting) => (value, Some(&mut seen)),
+                (Seen { value, .. }, _) if was_changed_in_outage(context, id, row.setting) => {
+                    (value, Some(&mut seen))
+                }
                 (NeverSeen, Some((value, is_rare))) => {
                     (value, (is_rare && !row.is_default).then_some(&mut suspected))
                 }

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member, Presence};
+use crate::model::slots::SlotSet;
 use crate::model::time::MonotonicTime;
 
 /// The last writes of a primary.
@@ -16,6 +17,8 @@ pub(in crate::trackers) struct LastWrites {
     offset: Option<(u64, MonotonicTime)>,
     /// The replicas that may have all of them.
     receivers: Vec<NodeId>,
+    /// It claimed no slots at that reply, so it took no writes.
+    is_idle: bool,
 }
 
 /// Whether the last writes of a primary that does not reply are on another node.
@@ -31,7 +34,7 @@ impl LastWrites {
     /// `None` if no poll has shown the primary, and nothing speaks against its replicas.
     pub(in crate::trackers) fn judge(&self) -> Option<Replicated> {
         match self.offset {
-            _ if self.receivers.is_empty() => Some(Replicated::Incompletely),
+            _ if self.receivers.is_empty() && !self.is_idle => Some(Replicated::Incompletely),
             Some((_, at)) => Some(Replicated::UpTo(at)),
             None => None,
         }
@@ -56,13 +59,14 @@ pub(in crate::trackers) fn update(known: &mut Option<LastWrites>, member: &Membe
     } else if let Some(offset) = member.replication().and_then(|replication| replication.offset) {
         let last = known.get_or_insert_default();
         last.offset = Some((offset, view.polled_at));
+        last.is_idle = member.claimed_slots().is_some_and(SlotSet::is_empty);
         last.receivers.clear();
         let linked = view.followers(member.id).filter(|replica| replica.link().is_none_or(|link| link.up));
         last.receivers.extend(linked.filter(|replica| !is_away(replica, view)).map(|replica| replica.id));
     } else if known.is_some() || member.owns_slots() {
         let receivers = || view.followers(member.id).map(|replica| replica.id).collect();
         known
-            .get_or_insert_with(|| LastWrites { offset: None, receivers: receivers() })
+            .get_or_insert_with(|| LastWrites { receivers: receivers(), ..LastWrites::default() })
             .follow_receivers(view);
     }
 }

@@ -76,7 +76,7 @@ pub(super) fn watch(seeds: &[String], cluster_keys: &str, poll_keys: &str) -> Ex
 
 fn write_config(seeds: &[String], cluster_keys: &str, poll_keys: &str) -> String {
     let cluster = format!("{{name: {CLUSTER}, seeds: {seeds:?}, {cluster_keys}}}");
-    format!("poll: {{interval: 1s, slow_interval: 2s, {poll_keys}}}\nclusters: [{cluster}]")
+    format!("poll: {{slow_interval: 2s, {poll_keys}}}\nclusters: [{cluster}]")
 }
 
 fn read_settings(cluster: &Cluster) -> Vec<String> {

@@ -93,7 +93,7 @@ fn slots_are_uncovered_when_most_nodes_have_forgotten_their_owner() {
     let finding = checked.finding("slots_uncovered");
     assert_eq!(evidence(finding, "reason"), "owner_forgotten");
     let (m1, m2) = (before.address("m1"), before.address("m2"));
-    let meet = format!("redis-cli -h {} -p 6379 CLUSTER MEET {} 6379", m1.host, m2.host);
+    let meet = format!("repair meet {m1} {m2}");
     let commands = scenario::commands(&checked, "slots_uncovered");
     assert!(commands.last().unwrap().contains(&meet), "{commands:#?}");
     // Somebody has forgotten it for a moment, or only a few have.

@@ -25,7 +25,7 @@ fn slow_replies_of_an_idle_thread_point_to_host_or_network() {
              33 % of its replies take 210 ms instead of 1.0 ms."
         )
     );
-    assert!(commands(&checked, "node_slow").concat().contains("CLUSTER FAILOVER"));
+    assert!(commands(&checked, "node_slow").concat().contains("repair promote"));
     assert_eq!(delay_some(&mut workload, &USUAL, Delayed(210), 12).is_due("node_slow"), Some(true));
     assert_eq!(firing(&workload.poll(&USUAL, 8)), [""; 0]);
 }

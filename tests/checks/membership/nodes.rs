@@ -114,7 +114,8 @@ fn membership_disagrees() {
         "10.9.9.9:6379: online"
     );
     // The connection to a dead host outlives its entry in the node tables.
-    let dead = healthy().info("m1", "slave1", &fed.replace("lag=0", "lag=9")).info("m1", "connected_slaves", "2");
+    let dead =
+        healthy().info("m1", "slave1", &fed.replace("lag=0", "lag=9")).info("m1", "connected_slaves", "2");
     assert_firing(&analyze(&dead), &[]);
     let ahead = healthy().offset("m1", 161_000_000).offset("r1", 161_000_000);
     let checked = analyze(&ahead.info("m1", "slave1", fed).info("m1", "connected_slaves", "2"));

@@ -111,7 +111,11 @@ fn watch_keys_and_migration() -> Timeline {
         let mut cluster = serve(poll).info("m2", "db0", "keys=5000,expires=1000,avg_ttl=600000");
         cluster = cluster.open_slot(6000, "m2", "m1").key_count("m2", 6000, 1000 - 100 * poll);
         let calls = format!("calls={poll},usec={},rejected_calls=0,failed_calls={poll}", poll * 200);
-        cluster = cluster.info("m2", "cmdstat_migrate", &calls).info("m2", "errorstat_IOERR", &format!("count={poll}"));
+        cluster = cluster.info("m2", "cmdstat_migrate", &calls).info(
+            "m2",
+            "errorstat_IOERR",
+            &format!("count={poll}"),
+        );
         if (2..5).contains(&poll) {
             cluster = restarted(cluster, "r1", 0).link("r1", Link::Syncing);
         }

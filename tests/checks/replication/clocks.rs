@@ -33,7 +33,7 @@ fn clock_difference_beyond_the_round_trip_time_is_reported() {
     assert_eq!(evidence(finding, "ahead"), "10.0.0.2:6379");
     assert_eq!(
         commands(&skewed, "clock_skew")[0],
-        "timeout 5 redis-cli -h 10.0.0.5 -p 6379 -e CLUSTER FAILOVER"
+        "redis-cluster-exporter repair promote 10.0.0.5:6379 --yes"
     );
     assert!(steps(&skewed, "clock_skew")[1].text.contains("of `10.0.0.2:6379`"), "the others agree");
     assert!(poll_once(&with_clock_ahead(900)).is_clear("clock_skew"));
