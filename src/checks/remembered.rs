@@ -96,8 +96,8 @@ pub(super) fn was_changed_in_outage(context: &Context<'_>, id: NodeId, name: &st
 
 /// Whether a replica has the writes of a primary up to its last reply. If so, the age is that of the reply.
 pub(super) fn replicated_writes(context: &Context<'_>, id: NodeId) -> Remembered<bool> {
-    let seen = context.history.times.replicated.get(&id).map(|replicated| match replicated {
-        Replicated::UpTo(at) => (true, *at),
+    let seen = context.history.times.replicated.get(&id).map(|replicated| match *replicated {
+        Replicated::UpTo(at) => (true, at),
         Replicated::Incompletely => (false, context.view.polled_at),
     });
     remember(context, seen)

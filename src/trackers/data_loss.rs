@@ -11,7 +11,7 @@ mod orphaned_keys;
 pub(super) use flushes::FlushTracker;
 pub(crate) use flushes::facts::Flush;
 pub(super) use flushes::facts::Flushes;
-pub(super) use last_writes::LastWrites;
+pub(super) use last_writes::{LastWrites, update_last_writes};
 pub(crate) use last_writes::Replicated;
 pub use loss_threshold::{MIN_LOST_KEYS, is_loss, is_most_lost};
 pub use lost_keys::facts::{DataLoss, KeyHistory, KeyLoss, LossCause, MovedLoss};

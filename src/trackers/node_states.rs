@@ -12,7 +12,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::data_loss::{LastWrites, Replicated};
+use super::data_loss::{LastWrites, Replicated, update_last_writes};
 use super::settings::{EMERGENCY_VALUES, Outages};
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
@@ -89,7 +89,7 @@ impl NodeStateTracker {
         self.nodes.retain(|id, _| view.member(*id).is_some());
         for member in &view.members {
             let node = self.nodes.entry(member.id).or_default();
-            last_writes::update(&mut node.last_writes, member, view);
+            update_last_writes(&mut node.last_writes, member, view);
             if let Some(snapshot) = &member.snapshot {
                 node.update_state_failure(snapshot, view.polled_at);
                 node.update_persistence(snapshot, view.polled_at);

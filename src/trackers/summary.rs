@@ -5,13 +5,13 @@ use std::sync::Arc;
 
 use super::connections::NewConnections;
 use super::counter_rates::CounterRates;
-use super::data_loss::{DataLoss, Flushes, KeyHistory, MovedLoss, OrphanedKeys};
+use super::data_loss::{DataLoss, Flushes, KeyHistory, MovedLoss, OrphanedKeys, Replicated};
 use super::failover::{ChangeTotals, Failover, FailoverTraffic};
 use super::forecasts::{Forecast, NodeBuffer};
 use super::load::{HotSlot, NodeLoad, ShardSeries};
 use super::memory::{Defragmentation, FullestSlot, HitRate};
 use super::migrations::{CallsByMigration, Reshard, SlotTransfer, TransferTotals};
-use super::node_states::{ChangedSetting, Replicated, StateFailure};
+use super::node_states::{ChangedSetting, StateFailure};
 use super::replication::{FullSyncs, LagDetails, ReplicationLag};
 use super::requests::{NodeRequests, OwnerRate, WritePauses};
 use super::slots::{ServiceRecord, SlotConflicts};

@@ -222,7 +222,8 @@ fn has_restarted_empty(finding: &Finding, result: &PollResult) -> bool {
 fn is_stored((code, situation): &(&str, &str)) -> bool {
     let needs_rates = ["failover_traffic_missing", "clients_rejected"].contains(code)
         || ["writes_grow", "load_grows"].contains(situation);
-    !needs_rates && PAST_EVENTS.iter().any(|(check, _)| check == code)
+    let is_present = *code == "config_drift" && !PAST_EVENTS.contains(&(code, situation));
+    !needs_rates && !is_present && PAST_EVENTS.iter().any(|(check, _)| check == code)
 }
 
 /// What the steps that an exporter shows do to the copies of the keys.
