@@ -131,7 +131,8 @@ impl CommandWriter<'_> {
     fn write_repair(&self, arguments: &[&str], index: usize) -> (String, Option<String>) {
         let (mut words, mut has_entry) = (vec![self.start(EXPORTER)], false);
         for (position, word) in arguments.iter().enumerate() {
-            let Some(nodes) = self.find_arguments(word, index) else {
+            let is_awaited = arguments[..position] == ["repair", "rejoin"];
+            let Some(nodes) = self.find_arguments(word, index, is_awaited) else {
                 words.push(self.fill_in(&[word], index));
                 continue;
             };
@@ -153,14 +154,18 @@ impl CommandWriter<'_> {
     }
 
     /// The nodes that a word such as `REPLICA_ADDRESS` or `REPLICA_LIST` stands for, as `repair` takes them, each with whether it
-    /// replies. `None` for other words.
-    fn find_arguments(&self, word: &str, index: usize) -> Option<Vec<(String, bool)>> {
+    /// replies. `None` for other words. A node that the command awaits can return at another address, so it is named by its id.
+    fn find_arguments(&self, word: &str, index: usize, is_awaited: bool) -> Option<Vec<(String, bool)>> {
         let list = word.strip_suffix("_LIST");
         let role = if word == "ADDRESS" { "NODE" } else { list.or(word.strip_suffix("_ADDRESS"))? };
         let servers = placeholders::find_servers(role, self.roles).iter();
         let mut nodes = Vec::from_iter(servers.map(|target| (self.write_address(target), true)));
         for member in placeholders::find_nodes(role, self.roles, self.view) {
-            nodes.push((self.write_node(member), member.is_up()));
+            let name = match is_awaited && !member.is_up() {
+                true => format!("{:.8}", member.id.to_string()),
+                false => self.write_node(member),
+            };
+            nodes.push((name, member.is_up()));
         }
         if list.is_none() {
             nodes = Vec::from_iter(nodes.get(index).or(nodes.last()).cloned());

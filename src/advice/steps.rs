@@ -15,8 +15,12 @@ use crate::model::shell_quote::quote_for_shell;
 const IF_NODE_STAYS_AWAY: &str = "If GONE never returns, remove it from the cluster and add a new replica.";
 
 /// Stands in place of the first dangerous step, and of all after it, if the finding is from pasted text.
-const CHECK_LIVE: &str = "Check the running cluster to get the next steps. They depend on facts that pasted text does not show, such \
-                          as which nodes have the keys now. If no node runs, follow the runbook.";
+const CHECK_LIVE: &str = "Check the running cluster to get the next steps";
+const WHY_LIVE: &str = "They depend on facts that pasted text does not show, such as which nodes have the keys now. If no node runs, \
+                        follow the runbook.";
+
+/// A primary that comes back empty makes its replicas delete their keys.
+const START_NOTHING: &str = ", and start no failed primary before that";
 
 /// Returns the steps for a finding with their marks, as JSON has them.
 pub fn find_marked_steps(
@@ -101,5 +105,6 @@ fn build_live_check_step(finding: &Finding, view: &ClusterView) -> MarkedStep {
     let seed = seed.as_deref().unwrap_or("HOST:PORT");
     let line = format!("redis-cluster-exporter check {}", quote_for_shell(seed));
     let commands = vec![ShellCommand { line, comment: String::new() }];
-    MarkedStep::new(Step { text: CHECK_LIVE.to_owned(), commands }, usize::MAX)
+    let warning = if view.owners().any(|owner| owner.is_failed) { START_NOTHING } else { "" };
+    MarkedStep::new(Step { text: format!("{CHECK_LIVE}{warning}. {WHY_LIVE}"), commands }, usize::MAX)
 }

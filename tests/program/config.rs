@@ -1,6 +1,7 @@
 //! Configurations and what `load` makes of them: a valid configuration or exact error messages.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -28,6 +29,14 @@ fn map(pairs: &[(&str, &str)]) -> BTreeMap<String, String> {
 
 fn good(sources: &Sources) -> Config {
     load(sources).unwrap_or_else(|errors| panic!("{sources:?}\n{errors}"))
+}
+
+/// Printed commands name the file that a cluster is from.
+pub(super) fn without_file_name(mut config: Config) -> Config {
+    for cluster in &mut config.clusters {
+        Arc::make_mut(&mut Arc::make_mut(cluster).service.operator).configuration = None;
+    }
+    config
 }
 
 fn bad(sources: &Sources) -> String {
@@ -68,7 +77,7 @@ fn reads_toml_like_yaml() {
     let toml = good(&from_file(case("everything.good.toml")));
     // Warnings name file and line.
     assert_eq!(yaml.warnings.len(), toml.warnings.len());
-    let [yaml, toml] = [yaml, toml].map(|config| Config { warnings: Vec::new(), ..config });
+    let [yaml, toml] = [yaml, toml].map(|config| without_file_name(Config { warnings: Vec::new(), ..config }));
     assert_eq!(format!("{yaml:#?}"), format!("{toml:#?}"));
 }
 
@@ -426,7 +435,7 @@ fn example() -> PathBuf {
 
 #[test]
 fn example_contains_the_defaults() {
-    let example = good(&from_file(example()));
+    let example = without_file_name(good(&from_file(example())));
     let defaults = good(&from_seeds(&["127.0.0.1:6379"]));
     assert_eq!(format!("{example:#?}"), format!("{defaults:#?}"));
 }

@@ -8,6 +8,7 @@ use redis_cluster_exporter::config::{Config, Secret, Sources, load};
 use serde_json::{Value, json};
 use tempfile::tempdir;
 
+use super::config::without_file_name;
 use crate::common::real_servers::available;
 use crate::common::tools::{files, run};
 
@@ -21,7 +22,7 @@ pub(super) fn export(directory: &Path, arguments: &str) -> (i32, String) {
 
 fn load_file(file: &Path) -> Config {
     let sources = Sources { file: Some(file.to_owned()), ..Sources::default() };
-    load(&sources).unwrap_or_else(|errors| panic!("{errors}"))
+    without_file_name(load(&sources).unwrap_or_else(|errors| panic!("{errors}")))
 }
 
 #[test]

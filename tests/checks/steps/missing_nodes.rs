@@ -53,6 +53,14 @@ fn ordinary_failover_has_one_step_and_its_headline_tells_of_the_takeover() {
 }
 
 #[test]
+fn node_that_may_return_at_another_address_is_awaited_by_its_id() {
+    let before = healthy().offset("m1", 5000).offset("r1", 4000);
+    let checked = watch(&[before.clone(), fail_over(lose(before.clone(), "m1"), 4001)]);
+    let rejoin = format!("repair rejoin {:.8} --primary 10.0.0.4:6379", before.id("m1").to_string());
+    assert!(commands(&checked, "node_failed").concat().contains(&rejoin));
+}
+
+#[test]
 fn missing_replica_is_the_replaced_primary_also_if_its_shard_was_never_seen() {
     let checked = analyze(&fail_over(lose(healthy(), "m1"), 5001));
     assert_eq!(checked.finding("replicas_missing").situation, "replica_does_not_run");
