@@ -24,6 +24,8 @@ use crate::run::output::print_error;
 /// How long a connection and its TLS handshake may take.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
+const TLS_SCHEME: &str = "rediss://";
+
 /// The way into a cluster.
 pub(super) struct Access {
     /// Its seeds are the configured ones, or else the first address in the arguments. Its login is that of the configuration.
@@ -193,7 +195,12 @@ impl Access {
 fn list_addresses(command: &Repair, has_configuration: bool) -> Vec<String> {
     let nodes = command.operation.list_nodes();
     let with_port = nodes.iter().copied().filter(|name| parse_target(name).is_some() || name.contains("://"));
-    let addresses = Vec::from_iter(command.seeds.iter().chain(with_port).cloned());
+    let mut addresses = Vec::from_iter(command.seeds.iter().chain(with_port).cloned());
+    // A person who fills in an address writes no scheme.
+    if addresses.iter().any(|name| name.starts_with(TLS_SCHEME)) {
+        let plain = addresses.iter_mut().filter(|name| !name.contains("://") && !name.starts_with('/'));
+        plain.for_each(|name| name.insert_str(0, TLS_SCHEME));
+    }
     if addresses.is_empty() && !has_configuration {
         return nodes.into_iter().filter(|name| !is_id(name)).cloned().collect();
     }

@@ -165,7 +165,8 @@ fn steps_that_can_delete_a_copy_or_reconnect_nodes_are_marked() {
         let starts_a_node = step.starts_with("Start ") && !HARMLESS.iter().any(|words| step.contains(words));
         let deletes = starts_a_node || DELETING.iter().any(|words| step.contains(words));
         assert!(!deletes || step.contains(" *[can delete a copy"), "{step}");
-        let reconnects = RECONNECTING.iter().any(|words| step.contains(words)) && !step.contains("NEW_HOST");
+        let reconnects =
+            RECONNECTING.iter().any(|words| step.contains(words)) && !step.contains("--as-replica");
         assert!(!reconnects || step.contains(" *[reconnects nodes]*"), "{step}");
     }
 }

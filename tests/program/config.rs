@@ -1,8 +1,8 @@
 //! Configurations and what `load` makes of them: a valid configuration or exact error messages.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::Duration;
 
 use redis_cluster_exporter::config::{Config, Secret, Sources, load};
@@ -77,7 +77,8 @@ fn reads_toml_like_yaml() {
     let toml = good(&from_file(case("everything.good.toml")));
     // Warnings name file and line.
     assert_eq!(yaml.warnings.len(), toml.warnings.len());
-    let [yaml, toml] = [yaml, toml].map(|config| without_file_name(Config { warnings: Vec::new(), ..config }));
+    let [yaml, toml] =
+        [yaml, toml].map(|config| without_file_name(Config { warnings: Vec::new(), ..config }));
     assert_eq!(format!("{yaml:#?}"), format!("{toml:#?}"));
 }
 

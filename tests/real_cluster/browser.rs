@@ -208,8 +208,11 @@ fn split_brain(stage: &BrowserTest, cluster: &Cluster, bus: &BusRelays) {
         "the button confirms the copy",
         &format!("document.querySelector({button:?}).innerText.startsWith('Copied')"),
     );
-    let port = cut.rsplit_once(':').expect("a port").1;
-    assert_eq!(command, format!("timeout 5 redis-cli -h 127.0.0.1 -p {port} -e CLIENT PAUSE 300000 WRITE"));
+    let save = format!("redis-cluster-exporter repair save {cut} keys-");
+    assert!(
+        command.as_str().is_some_and(|line| line.starts_with(&save) && !line.contains("--yes")),
+        "{command}"
+    );
     assert_eq!(browser.clipboard(), command);
 
     browser.until(

@@ -123,9 +123,12 @@ class Call:
             case "close-slots":
                 return not any("[" in scene.ask(node, "CLUSTER", "NODES") for node in scene.named(" ".join(arguments)))
             case "set":
-                return all(self.has_setting(node, *arguments[:2]) for node in nodes or replying)
+                members = [node for node in replying if len(scene.ask(node, "CLUSTER", "NODES").splitlines()) > 1]
+                return all(self.has_setting(node, *arguments[:2]) for node in nodes or members)
             case "forget" if "--on" not in self.flags:
                 return not any(scene.is_listed(node.id) for node in self.list_given_up() if node in scene.gone)
+            case "meet" if "--as-replica" in self.flags:
+                return all(map(scene.is_linked, scene.named(" ".join(arguments[1:]))))
             case "meet":
                 return all(scene.ask(a, "CLUSTER", "MYID") in scene.ask(b, "CLUSTER", "NODES") for a in nodes for b in nodes)
             case "copy-functions":

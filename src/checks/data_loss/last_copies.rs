@@ -180,6 +180,13 @@ fn judge_failed_primary(context: &Context<'_>, primary: &Member) -> LastCopy {
         _ if primary.owns_slots() && group_candidates(context, primary).with_keys.is_empty() => {
             LastCopy::Probable
         }
+        // No replica has taken over, so its slots were given away.
+        _ if primary.config_epoch > 0
+            && !primary.owns_slots()
+            && context.view.find_successor(primary).is_none() =>
+        {
+            LastCopy::Probable
+        }
         _ => LastCopy::Unknown,
     }
 }
@@ -200,6 +207,12 @@ fn judge_failed_replica(context: &Context<'_>, replica: &Member, primary: &Membe
             LastCopy::Probable
         }
         NeverSeen if primary.keys() == Some(0) && has_run_flush(primary) => LastCopy::Probable,
+        // Another primary has taken slots by force, and their former owner has deleted the keys.
+        NeverSeen
+            if context.view.owners().any(|it| it.id != primary.id && has_run(it, &["cluster|bumpepoch"])) =>
+        {
+            LastCopy::Probable
+        }
         NeverSeen => LastCopy::Unknown,
     }
 }
@@ -237,13 +250,14 @@ pub(in crate::checks) fn find_emptied_primary<'a>(
     is_emptied.then_some(primary)
 }
 
-/// Whether a node has run FLUSHALL or FLUSHDB since it was started.
 fn has_run_flush(node: &Member) -> bool {
+    has_run(node, &["flushall", "flushdb"])
+}
+
+/// Whether a node has run one of these commands since it was started.
+fn has_run(node: &Member, names: &[&str]) -> bool {
     let Some(all) = node.snapshot.as_ref().and_then(|snapshot| snapshot.command_counts.as_ref()) else {
         return false;
     };
-    ["flushall", "flushdb"]
-        .into_iter()
-        .filter_map(|name| all.find(name))
-        .any(|counts| counts.count(CallField::Calls) > 0)
+    names.iter().filter_map(|name| all.find(name)).any(|counts| counts.count(CallField::Calls) > 0)
 }

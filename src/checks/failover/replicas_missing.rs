@@ -9,7 +9,7 @@
 
 use super::promotion::replicas_in_sync;
 use crate::checks::prelude::*;
-use crate::model::address::{Address, Target};
+use crate::model::address::Target;
 
 pub(crate) static CHECK: Check = check! {
     code: "replicas_missing",
@@ -79,11 +79,8 @@ fn add_steps(
     server: Option<&Target>,
     wanted: usize,
 ) -> Finding {
-    if let Some(Target::Tcp(Address { host, port })) = server {
-        return finding
-            .with_word("SERVER_HOST", quote_for_shell(host))
-            .with_word("SERVER_PORT", port)
-            .in_situation("server_in_no_cluster");
+    if let Some(server @ Target::Tcp(_)) = server {
+        return finding.with_servers("SERVER", vec![server.clone()]).in_situation("server_in_no_cluster");
     }
     if let Some(replica) = lost.iter().find(|member| member.is_up()) {
         return finding.with_nodes("REPLICA", [*replica]).in_situation("replica_has_no_link");

@@ -92,6 +92,9 @@ pub struct Meet {
     /// The nodes to introduce to it
     #[arg(value_name = "NODE", required = true, value_parser = parse_node)]
     pub nodes: Vec<String>,
+    /// Make the nodes replicas of GUIDE. They must have no keys and no slots
+    #[arg(long)]
+    pub as_replica: bool,
 }
 
 /// Arguments of `repair resync`.

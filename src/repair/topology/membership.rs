@@ -48,11 +48,18 @@ pub(in crate::repair) async fn run_meet(session: &mut Session, arguments: &Meet)
     }
     session.look().await;
     let decide = async |session: &Session| {
-        let mut nodes = Vec::new();
+        let (guide, mut nodes, mut filled) = (read_server(session, &guide).await?, Vec::new(), Vec::new());
         for target in &targets {
             nodes.push(read_server(session, target).await?);
         }
-        Ok(meet::decide(&session.view, &read_server(session, &guide).await?, &nodes))
+        if !arguments.as_replica {
+            return Ok(meet::decide(&session.view, &guide, &nodes));
+        }
+        for node in &nodes {
+            let keyspace = session.connect(&node.target).await?.call_for_text(&["INFO", "keyspace"]).await?;
+            filled.extend(keyspace.contains(":keys=").then_some(node.id));
+        }
+        Ok(meet::decide_as_replicas(&session.view, &guide, &nodes, &filled))
     };
     let Some(plan) = agree(session, &decide).await? else { return Ok(()) };
     let failure = "Not all nodes reach each other. Check that their cluster bus ports are open, and announced correctly.";

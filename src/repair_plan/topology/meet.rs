@@ -116,6 +116,40 @@ pub fn decide(view: &ClusterView, guide: &Server, nodes: &[Server]) -> Decision 
     Ok(Plan { summary, commands, cautions: Vec::from_iter(caution), terms: () })
 }
 
+/// Decides how to introduce empty servers to a primary, and to make them its replicas. `filled` are the servers that have keys.
+pub fn decide_as_replicas(
+    view: &ClusterView,
+    primary: &Server,
+    nodes: &[Server],
+    filled: &[NodeId],
+) -> Decision {
+    if primary.row_of(primary.id).is_none_or(|row| row.primary.is_some()) {
+        return Err(Stop::Refuse(format!("{primary} is no primary.")));
+    }
+    let mut commands = Vec::new();
+    for node in nodes {
+        match node.row_of(node.id) {
+            Some(row) if row.primary == Some(primary.id) => continue,
+            Some(row) if row.primary.is_none() && row.slots.is_empty() && !filled.contains(&node.id) => {}
+            _ => {
+                return Err(Stop::Refuse(format!(
+                    "{node} has keys or slots, or is a replica of another primary."
+                )));
+            }
+        }
+        commands.push(NodeCommand::new(&node.target, "CLUSTER REPLICATE").with(primary.id));
+    }
+    let summary = format!("CLUSTER REPLICATE makes {} copy {primary}.", list_nodes(nodes));
+    match decide(view, primary, nodes) {
+        Ok(plan) => Ok(Plan { summary: format!("{} {summary}", plan.summary), ..plan }),
+        Err(Stop::Done(_)) if commands.is_empty() => {
+            Err(Stop::Done(format!("{primary} has {} as a replica.", list_nodes(nodes))))
+        }
+        Err(Stop::Done(_)) => Ok(Plan { summary, commands, cautions: Vec::new(), terms: () }),
+        Err(stop) => Err(stop),
+    }
+}
+
 /// Succeeds unless meeting a node would merge two clusters, or make a primary delete its keys.
 fn require_same_cluster(guide: &Server, node: &Server, nodes: &[Server]) -> Result<(), Stop> {
     // A guide that is alone joins the cluster of the first node that has one.

@@ -53,7 +53,11 @@ impl LastWrites {
 }
 
 /// Adds what a poll shows about a node.
-pub(in crate::trackers) fn update_last_writes(known: &mut Option<LastWrites>, member: &Member, view: &ClusterView) {
+pub(in crate::trackers) fn update_last_writes(
+    known: &mut Option<LastWrites>,
+    member: &Member,
+    view: &ClusterView,
+) {
     if !member.is_primary() {
         *known = None;
     } else if let Some(offset) = member.replication().and_then(|replication| replication.offset) {

@@ -38,6 +38,13 @@ pub(super) static SCENES: &[Scene] = &[
         stage.continue_with("replicas_missing server_in_no_cluster");
         stage.finish()
     }),
+    Scene("slots_uncovered owner_has_a_new_id", |name| {
+        let stage = Stage::new(name, Cluster::of(3, 0).node_timeout_ms(3000).conf("appendonly yes"));
+        stage.cluster.kill(&stage.primary);
+        std::fs::remove_file(stage.cluster.file(&stage.primary, "nodes.conf")).expect("nodes.conf");
+        stage.cluster.start(&stage.primary);
+        stage.finish()
+    }),
     Scene("slots_uncovered owner_is_gone_silent_replica_may_have_the_keys", |name| {
         let stage = Stage::new(name, in_memory());
         stage.change(&stage.replica, "SAVE");

@@ -29,8 +29,10 @@ fn host_or_zone_whose_loss_costs_slots_or_quorum_is_reported() {
         ("10.0.0.1".into(), "0-5460".into())
     );
     let replica = |primary: &str| {
-        let add = "timeout 300 redis-cli --cluster add-node NEW_HOST:NEW_PORT 10.0.0.1:6379 --cluster-slave --cluster-master-id";
-        format!("{add} {}", healthy().id(primary))
+        format!(
+            "redis-cluster-exporter repair meet {} NEW_HOST:NEW_PORT --as-replica --yes",
+            healthy().address(primary)
+        )
     };
     assert_eq!(commands(&shared, "failure_domain_risk"), [replica("m1")]);
     let quorum = port(at(healthy(), "m2", "10.0.0.1"), "m2");

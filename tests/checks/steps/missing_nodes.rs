@@ -47,7 +47,7 @@ fn ordinary_failover_has_one_step_and_its_headline_tells_of_the_takeover() {
             assert!(summary.starts_with(takeover), "{summary}");
             let last_resort = list_last_resort(&checked, "node_failed");
             assert!(last_resort[0].starts_with("repair forget 10.0.0.1:6379 --seed"), "{last_resort:#?}");
-            assert_eq!(last_resort[1], "repair meet 10.0.0.4:6379 NEW_HOST:NEW_PORT --yes");
+            assert_eq!(last_resort[1], "repair meet 10.0.0.4:6379 NEW_HOST:NEW_PORT --as-replica --yes");
         }
     }
 }
@@ -58,6 +58,28 @@ fn node_that_may_return_at_another_address_is_awaited_by_its_id() {
     let checked = watch(&[before.clone(), fail_over(lose(before.clone(), "m1"), 4001)]);
     let rejoin = format!("repair rejoin {:.8} --primary 10.0.0.4:6379", before.id("m1").to_string());
     assert!(commands(&checked, "node_failed").concat().contains(&rejoin));
+}
+
+#[test]
+fn unseen_node_is_rescued_if_its_slots_have_moved_without_a_failover() {
+    let forced = healthy().info("m2", "cmdstat_cluster|bumpepoch", "calls=1,usec=9");
+    for (cluster, is_rescued) in [
+        (lose(healthy(), "r1"), false),
+        (lose(forced, "r1"), true),
+        (lose(healthy(), "m1").assign("m2", 0..=5460), true),
+    ] {
+        let lines = commands(&analyze(&cluster), "node_failed").concat();
+        assert_eq!(lines.contains("repair rejoin"), is_rescued, "{lines}");
+    }
+}
+
+#[test]
+fn primary_that_has_lost_only_its_identity_joins_again_with_its_keys() {
+    let cluster = Cluster::healthy(3, 0).replace("m1", "new").claims("new", 7..=9);
+    let checked = analyze(&cluster);
+    assert_eq!(checked.finding("slots_uncovered").situation, "owner_has_a_new_id");
+    let lines = commands(&checked, "slots_uncovered");
+    assert!(lines.last().unwrap().contains("repair assign 0-5460 --to 10.0.0.1:6379"), "{lines:#?}");
 }
 
 #[test]
@@ -115,7 +137,7 @@ fn spare_replica_is_replaced_and_forgotten_if_it_never_returns() {
         last_resort[0].starts_with(&format!("repair forget {}", before.address("x"))),
         "{last_resort:#?}"
     );
-    assert!(last_resort[2].ends_with(&format!("CLUSTER REPLICATE {}", before.id("m1"))), "{last_resort:#?}");
+    assert!(last_resort[1].starts_with("repair meet 10.0.0.1:6379 NEW_HOST"), "{last_resort:#?}");
 }
 
 #[test]

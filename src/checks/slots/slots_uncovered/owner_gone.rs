@@ -61,6 +61,9 @@ pub(super) fn build_finding(context: &Context<'_>, owner: &Member, slots: &SlotS
     let mut silent = replicas_of(context, owner).filter(|replica| !replica.is_up());
     let silent = silent.find(|replica| held != Some(0) && !was_empty_at_failure(context, replica));
     let has_no_files = persistence_at_failure(context, owner) == Some(Persistence::Nothing);
+    // A server that starts with keys and without its nodes.conf claims the slots of those keys.
+    let mut strangers = context.view.non_members.iter().filter(|node| node.node_count == 1 && !node.is_alone);
+    let has_new_id = replicas.is_empty() && strangers.any(|node| Some(node.id) == owner.replaced_by);
     let advice = match (best.or(copied.first().copied()), &replicas[..]) {
         (Some(copy), _) if copy.link_up => format!(
             "replica {} has {}, copied from the node at the old address. If these are the keys of the primary, it has \
@@ -78,6 +81,9 @@ pub(super) fn build_finding(context: &Context<'_>, owner: &Member, slots: &SlotS
         }
         (None, _) if silent.is_some() => {
             "a replica that does not reply may have its keys: do not let it sync".to_owned()
+        }
+        (None, _) if has_new_id => {
+            "it has started with keys, so it may be that primary without its nodes.conf".to_owned()
         }
         (None, _) if has_no_files => "no replica has its keys, and it saved nothing to disk".to_owned(),
         (None, []) => "no replica replies, and only its old volume or a backup has its keys".to_owned(),
@@ -105,6 +111,7 @@ pub(super) fn build_finding(context: &Context<'_>, owner: &Member, slots: &SlotS
         (None, Some(_), _) => "owner_is_gone_replica_copied_keys",
         (None, None, Some(0)) if !replicas.is_empty() => "owner_is_gone_and_had_no_keys",
         (None, None, _) if silent.is_some() => "owner_is_gone_silent_replica_may_have_the_keys",
+        (None, None, _) if has_new_id => "owner_has_a_new_id",
         (None, None, _) => "owner_is_gone_with_the_keys",
     };
     let replica = best.or(copied.first().copied()).or(replicas.first());
@@ -124,6 +131,8 @@ pub(super) fn build_finding(context: &Context<'_>, owner: &Member, slots: &SlotS
         .with_nodes("SILENT", silent)
         .with_nodes("PERSISTENT", (!has_no_files).then_some(owner))
         .with_nodes("VOLATILE", has_no_files.then_some(owner))
+        .with_nodes("PEER", context.view.members.iter().filter(|member| has_new_id && member.is_up()))
+        .with_word("SLOTS", slots.to_argument())
         .with_nodes("OWNER", [owner])
         .with_nodes("REPLICA", replica.map(|replica| replica.member))
         .in_situation(situation);
