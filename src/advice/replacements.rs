@@ -19,7 +19,7 @@ pub(super) fn replace_refused(original: &MarkedStep, commands: Vec<Command>, vie
         match command.sends.filter(|sent| view.facts.refuses_command(sent)) {
             None => replaced.commands.push(command.shell),
             Some(sent) if view.facts.has_provider() => {
-                replaced.steps.extend(find_way_of_provider(original, &sent, view))
+                replaced.steps.extend(find_way_of_provider(original, &sent, view));
             }
             Some(sent) => replaced.steps.extend(find_way_without_config(original, &sent)),
         }

@@ -21,6 +21,7 @@ pub(crate) mod tls_options;
 mod unlisted_migrations;
 
 use std::collections::BTreeMap;
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -179,6 +180,24 @@ impl ClusterView {
             serving().filter(|owner| owner.was_promoted() && owner.config_epoch > failed.config_epoch);
         let latest = promoted.max_by_key(|owner| owner.config_epoch).filter(|_| failed.config_epoch > 0);
         serving().find(|owner| owner.shard == failed.shard).or(latest)
+    }
+
+    /// Whether a replica has the new address of its primary in its node table, but still calls another one.
+    pub(crate) fn calls_old_address(&self, replica: &Member, primary: &Member) -> bool {
+        let row = replica
+            .row_of(primary.id)
+            .filter(|row| !row.is_flagged() && !replica.is_disconnected_from(primary.id));
+        let Some((listed, called)) = row.and_then(|row| row.address.as_ref()).zip(replica.called_address())
+        else {
+            return false;
+        };
+        let are_ips = [&listed.host, &called.host].iter().all(|host| host.parse::<IpAddr>().is_ok());
+        // With TLS, replication can use another port than the node table shows.
+        let has_one_port = !self.facts.uses_tls
+            && ["tls-cluster", "tls-replication"].iter().all(|name| replica.setting(name) != Some("yes"));
+        let is_syncing = replica.link().is_some_and(|link| link.sync_in_progress)
+            || primary.has_replica_waiting_for_sync();
+        are_ips && !is_syncing && (listed.host != called.host || (has_one_port && listed.port != called.port))
     }
 
     /// The primary's view of the connection to a replica: the `slaveN` line with the replica's announced address.

@@ -82,7 +82,7 @@ async fn find_holders(session: &mut Session, arguments: &Rejoin) -> Result<Vec<(
                 held.extend(settings.is_hold().then_some((target, settings)));
             }
             Err(RepairError::NoReply { .. }) => {
-                session.print(format!("{target} does not reply, so it may still have a hold."))
+                session.print(format!("{target} does not reply, so it may still have a hold."));
             }
             Err(error) => return Err(error),
         }

@@ -20,7 +20,7 @@ use crate::repair_plan::nodes::parse_target;
 
 /// Where the keys come from.
 enum Source<'a> {
-    File(KeyReader),
+    File(Box<KeyReader>),
     Server(&'a mut KeyScanner),
 }
 
@@ -77,7 +77,7 @@ pub(super) fn announce(announcement: Announcement) -> Announcement {
 
 /// Restores a file that is known to be complete. It does not ask.
 pub(super) async fn restore_file(session: &mut Session, path: &Path) -> Result<Tally> {
-    transfer(session, Batch::default(), Source::File(KeyReader::open(path).await?)).await
+    transfer(session, Batch::default(), Source::File(Box::new(KeyReader::open(path).await?))).await
 }
 
 async fn confirm(session: &mut Session, summary: String) -> Result<()> {
@@ -113,7 +113,7 @@ async fn restore_stream(session: &mut Session, reader: KeyReader) -> Result<Tall
         return Err(RepairError::DryRun);
     }
     confirm(session, "Restore the keys of the input that the cluster lacks.".to_owned()).await?;
-    transfer(session, Batch::default(), Source::File(reader)).await
+    transfer(session, Batch::default(), Source::File(Box::new(reader))).await
 }
 
 async fn restore_server(session: &mut Session, target: &Target, is_plain: bool) -> Result<Tally> {

@@ -107,11 +107,7 @@ pub(super) fn is_linked(view: &ClusterView, replica: &Member) -> bool {
 /// The replicas without a link that follow the server at `primary`, whether or not that is a member.
 pub fn find_waiting_replicas<'a>(view: &'a ClusterView, primary: &Target) -> Vec<&'a Member> {
     let follows = |replica: &Member| view.primary_of(replica).and_then(Member::replies_at) == Some(primary);
-    let calls = |replica: &Member| {
-        let (Some(info), Target::Tcp(address)) = (replica.info(), primary) else { return false };
-        info.text("master_host") == Some(&address.host)
-            && info.unsigned("master_port") == Some(address.port.into())
-    };
+    let calls = |replica: &Member| replica.called_address().map(Target::Tcp).as_ref() == Some(primary);
     let unlinked = view.members.iter().filter(|member| member.link().is_some() && !is_linked(view, member));
     unlinked.filter(|replica| follows(replica) || calls(replica)).collect()
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::holds::{find_waiting_replicas, is_linked, may_lose_keys};
-use crate::model::address::{Address, Target};
+use crate::model::address::Target;
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
 
@@ -17,11 +17,8 @@ pub fn list_possible_holders(view: &ClusterView, node: &Member) -> BTreeSet<Targ
     };
     let shard = view.members.iter().filter(is_in_shard).filter(|member| member.is_up());
     let mut targets = BTreeSet::from_iter(shard.filter_map(Member::replies_at).cloned());
-    let called = node.info().and_then(|info| {
-        Some(Address::new(info.text("master_host")?, info.text("master_port")?.parse().ok()?))
-    });
     targets.extend(
-        called
+        node.called_address()
             .map(Target::Tcp)
             .filter(|target| view.non_members.iter().any(|server| server.target == *target)),
     );

@@ -97,7 +97,12 @@ fn commands_escape_hostile_host_names() {
     commands.retain(|command| command.contains("reboot"));
     assert!(!commands.is_empty());
     for command in commands {
-        assert!(["' -p ", ":6379' "].iter().any(|end| command.contains(&format!(" '$(reboot);`reboot`'\\''&&reboot{end}"))), "{command}");
+        assert!(
+            ["' -p ", ":6379' "]
+                .iter()
+                .any(|end| command.contains(&format!(" '$(reboot);`reboot`'\\''&&reboot{end}"))),
+            "{command}"
+        );
     }
 }
 

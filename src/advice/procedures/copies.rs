@@ -1,6 +1,7 @@
 //! The roles in the procedures that save keys and restore them.
 
 use super::Call;
+use crate::model::cluster_view::Member;
 use crate::model::cluster_view::Presence::Silent;
 use crate::model::finding::{Finding, LOST_KEYS};
 
@@ -14,7 +15,19 @@ pub(super) fn save_copy(call: &Call<'_>) -> Finding {
         emptied.extend((node.keys() == Some(0) || call.has_role(node, LOST_KEYS)).then_some(node));
         running.extend((node.keys() != Some(0)).then_some(node));
     }
-    Finding::default().with_nodes("RUNNING", running).with_nodes("AWAY", away).with_nodes("EMPTIED", emptied)
+    let (hiding, running): (Vec<_>, Vec<_>) =
+        running.into_iter().partition(|node| follows_node_without_slots(node));
+    Finding::default()
+        .with_nodes("RUNNING", running)
+        .with_nodes("HIDING", hiding)
+        .with_nodes("AWAY", away)
+        .with_nodes("EMPTIED", emptied)
+}
+
+/// A replica gives out only the keys in the slots of its primary.
+fn follows_node_without_slots(node: &Member) -> bool {
+    let primary = node.own_row().and_then(|row| row.primary);
+    primary.is_some_and(|id| node.row_of(id).is_none_or(|row| row.slots.is_empty()))
 }
 
 pub(super) fn save_on_host(call: &Call<'_>) -> Finding {

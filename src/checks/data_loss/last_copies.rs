@@ -46,10 +46,12 @@ pub(in crate::checks) fn was_empty_at_failure(context: &Context<'_>, member: &Me
     matches!(last_keys(context, member.id), Seen { value: 0, age } if was_seen_until_failure(context, member, age))
 }
 
-/// Whether a node that is down will come back without keys: it had none, or it has stopped and saved nothing.
+/// Whether a node that is down will come back without keys: it had none, or it is a primary that has stopped and saved
+/// nothing. A replica can still have the file of its last full sync.
 fn has_no_keys_left(context: &Context<'_>, member: &Member) -> bool {
     was_empty_at_failure(context, member)
-        || (context.view.find_presence(member) == Presence::Stopped
+        || (member.is_primary()
+            && context.view.find_presence(member) == Presence::Stopped
             && persistence_at_failure(context, member) == Some(Persistence::Nothing))
 }
 

@@ -8,8 +8,6 @@
 //! A replica that cannot write the received file blocks for five seconds at each attempt, and replies in between. While it
 //! does not reply, its primary reports that it has not acknowledged any data.
 
-use std::net::IpAddr;
-
 use crate::checks::data_loss::{find_emptied_primary, may_have_last_copy};
 use crate::checks::failover::describe_incompatible_versions;
 use crate::checks::prelude::*;
@@ -95,21 +93,13 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
             let rescued = may_have_last_copy(context, node.member).then_some(node.member);
             finding.in_situation("primary_holds_back_syncs").with_nodes("RESCUED", rescued)
         }
-        Some(primary) if calls_old_address(node, primary) => {
+        Some(primary) if context.view.calls_old_address(node.member, primary) => {
             finding.in_situation("primary_has_another_address")
         }
         Some(primary) if is_login_refused(context, primary) => finding.in_situation("login_refused"),
         _ => finding.in_situation("no_connection"),
     };
     finding.into()
-}
-
-/// Whether a replica connects to another IP address than the one that its own node table has for its primary.
-fn calls_old_address(replica: Node<'_>, primary: &Member) -> bool {
-    let listed =
-        replica.member.row_of(primary.id).and_then(|row| row.address.as_ref()?.host.parse::<IpAddr>().ok());
-    let called = replica.snapshot.text("master_host").and_then(|host| host.parse::<IpAddr>().ok());
-    listed.zip(called).is_some_and(|(listed, called)| listed != called)
 }
 
 fn is_login_refused(context: &Context<'_>, primary: &Member) -> bool {

@@ -186,6 +186,12 @@ impl Member {
         is_idle && replicas.any(|replica| replica.state == "wait_bgsave")
     }
 
+    /// The address that a replica calls for its keys. It stays when the node tables lose or change the address of its primary.
+    pub(crate) fn called_address(&self) -> Option<Address> {
+        let info = self.info()?;
+        Some(Address::new(info.text("master_host")?, info.text("master_port")?.parse().ok()?))
+    }
+
     /// Whether it is known to have all keys of a replica that replies. Equal numbers of keys do not show that. A replica whose
     /// link is broken may have keys that were deleted since, perhaps by mistake.
     pub(crate) fn has_keys_of(&self, replica: &Self) -> bool {

@@ -60,7 +60,7 @@ pub(super) fn pack_restores<'a>(keys: impl Iterator<Item = (&'a SavedKey, bool)>
         write!(bytes, "\r\n${digits}\r\n{}\r\n${}\r\n", key.expires_at, key.value.len()).unwrap_or_default();
         match key.value.len() {
             LARGE_VALUE.. => {
-                parts.extend([Cow::Owned(std::mem::take(&mut bytes)), Cow::Borrowed(&key.value[..])])
+                parts.extend([Cow::Owned(std::mem::take(&mut bytes)), Cow::Borrowed(&key.value[..])]);
             }
             _ => bytes.extend_from_slice(&key.value),
         }

@@ -168,7 +168,7 @@ impl Restorer {
             match server.call(&[&b"FUNCTION"[..], b"LOAD", code]).await {
                 Ok(_) => (is_loaded, session.has_changed) = (true, true),
                 Err(RepairError::ErrorReply { node, text, .. }) => {
-                    self.tally.reject(format!("the library {name}: {node}: {text}"))
+                    self.tally.reject(format!("the library {name}: {node}: {text}"));
                 }
                 Err(error) => return Err(error),
             }

@@ -25,7 +25,7 @@ pub(in crate::repair) async fn run_forget(session: &mut Session, arguments: &For
         match find_absent(session, name).await {
             Ok(id) => ids.push(id),
             Err(RepairError::Refused(Refusal::UnknownNode(_))) => {
-                session.print(format!("No node lists {name}."))
+                session.print(format!("No node lists {name}."));
             }
             Err(error) => return Err(error),
         }

@@ -2,7 +2,6 @@
 
 use std::fmt;
 
-use super::addresses::find_called_address;
 use super::liveness::list_connected;
 use super::plan::{Decision, NodeCommand, Plan, Stop, list_nodes};
 use super::replicas::is_emptied;
@@ -88,7 +87,7 @@ pub fn decide(view: &ClusterView, guide: &Server, nodes: &[Server]) -> Decision 
         let Some(primary) = view.primary_of(replica).filter(|it| it.is_up() && !it.is_loading()) else {
             continue;
         };
-        let is_behind = calls_old_address(replica, primary);
+        let is_behind = view.calls_old_address(replica, primary);
         let is_joined = !unmet.is_empty() && (is_named(replica) || is_named(primary));
         if (is_behind || is_joined) && is_emptied(primary, replica) && !primary.has_hold() {
             return Err(Stop::Refuse(format!(
@@ -169,22 +168,4 @@ fn require_same_cluster(guide: &Server, node: &Server, nodes: &[Server]) -> Resu
         ))),
         None => Ok(()),
     }
-}
-
-/// Whether a replica has the new address of its primary in its node table, but still calls another one.
-fn calls_old_address(replica: &Member, primary: &Member) -> bool {
-    let row = replica
-        .row_of(primary.id)
-        .filter(|row| !row.is_flagged() && !replica.is_disconnected_from(primary.id));
-    let (Some(listed), Some(called)) =
-        (row.and_then(|row| row.address.as_ref()), find_called_address(replica))
-    else {
-        return false;
-    };
-    // With TLS, replication can use another port than the node table shows. Valkey can show clients another address.
-    let has_one_address =
-        ["tls-cluster", "tls-replication"].iter().all(|name| replica.setting(name) != Some("yes"));
-    let is_syncing =
-        replica.link().is_some_and(|link| link.sync_in_progress) || primary.has_replica_waiting_for_sync();
-    !is_syncing && (listed.host != called.host || (has_one_address && listed.port != called.port))
 }

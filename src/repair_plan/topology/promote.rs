@@ -1,6 +1,5 @@
 //! Decides whether and how a replica takes over. The method follows from the flags and the state of the primary, and never escalates.
 
-use super::addresses::find_called_address;
 use super::liveness::{
     Liveness, find_liveness, is_serving, require_agreement, require_connected, require_gone,
 };
@@ -193,7 +192,7 @@ fn choose_method(
         }
         _ => {
             require_gone(view, primary, request.is_gone, "--primary-is-gone")?;
-            let address = find_called_address(node).filter(|_| !primary.has_its_address());
+            let address = node.called_address().filter(|_| !primary.has_its_address());
             Ok((forced, address.map(Threat::Newcomer)))
         }
     }

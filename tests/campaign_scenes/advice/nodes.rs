@@ -81,6 +81,39 @@ pub(super) static SCENES: &[Scene] = &[
         stage.change(&stage.replica, "CONFIG SET maxmemory-policy allkeys-lru");
         stage.finish()
     }),
+    Scene("config_drift emergency_value_left", |name| {
+        let stage = Stage::new(name, without_failover().conf("appendonly yes"));
+        stage.cluster.kill(&stage.primary);
+        stage.await_reply(&stage.node(1), "CLUSTER INFO", "cluster_state:fail");
+        stage.exporter.fresh();
+        for node in &stage.cluster.nodes()[1..] {
+            stage.change(node, "CONFIG SET cluster-require-full-coverage no");
+        }
+        stage.cluster.start(&stage.primary);
+        stage.finish()
+    }),
+    Scene("config_drift emergency_value_suspected", |name| {
+        let mut stage = Stage::new(name, without_failover());
+        for node in &stage.cluster.nodes()[1..] {
+            stage.change(node, "CONFIG SET cluster-require-full-coverage no");
+        }
+        stage.exporter = watch(stage.cluster.nodes(), "", "");
+        stage.finish()
+    }),
+    Scene("config_risky syncs_held_back", |name| {
+        let stage = Stage::new(name, without_failover());
+        stage.change(&stage.primary, "CONFIG SET repl-diskless-sync-delay 86400");
+        stage.finish()
+    }),
+    Scene("config_risky syncs_held_for_a_node", |name| {
+        let mut stage = Stage::new(name, without_failover());
+        stage.change(&stage.primary, "CONFIG SET repl-diskless-sync-delay 86400");
+        stage.cluster.kill(&stage.replica);
+        stage.serves_old_connections = true;
+        stage.follow_all();
+        stage.cluster.start(&stage.replica);
+        stage.finish()
+    }),
     Scene("config_risky better_values_known", |name| {
         let stage = Stage::new(name, without_failover().node_timeout_ms(90_000));
 

@@ -80,7 +80,8 @@ fn write_config(seeds: &[String], cluster_keys: &str, poll_keys: &str) -> String
 }
 
 fn read_settings(cluster: &Cluster) -> Vec<String> {
-    TEMPORARY_SETTINGS.iter().map(|name| cluster.cli(cluster.primary(0), &["CONFIG", "GET", name])).collect()
+    let node = cluster.nodes().iter().find(|node| !fresh_check::is_down(node)).expect("a node that runs");
+    TEMPORARY_SETTINGS.iter().map(|name| cluster.cli(node, &["CONFIG", "GET", name])).collect()
 }
 
 impl Stage {

@@ -1,6 +1,7 @@
 //! Scenes in which slots have no live owner.
 
 use super::Scene;
+use super::client_view::KEYS_OF_OTHER_SHARDS;
 use super::faults::{in_memory, primaries, without_failover};
 use super::stage::{Stage, watch};
 use crate::campaign_scenes::bus::BusRelays;
@@ -80,6 +81,10 @@ pub(super) static SCENES: &[Scene] = &[
         stage.await_reply(&stage.primary, "CLUSTER INFO", "cluster_state:ok");
         stage.follow_all();
         assert_eq!(stage.setting(&stage.node(1), "cluster-require-full-coverage"), "yes");
+        // `check` cannot know that the primary has saved nothing, so it names no backup.
+        if super::IS_FRESH.get() {
+            stage.keys = KEYS_OF_OTHER_SHARDS;
+        }
         stage.finish()
     }),
     Scene("slots_uncovered owner_does_not_reply", |name| {

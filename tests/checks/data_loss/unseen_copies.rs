@@ -99,7 +99,8 @@ fn stopped_node_is_rescued_only_if_its_primary_may_lack_its_keys() {
     watch(&saving("rdb"), &young_primary).assert_steps("node_failed", &RESCUING);
     let emptied = analyze(&with_keys(young_primary, &["m1"], 0));
     emptied.assert_steps("node_failed", &RESCUING);
-    analyze(&saving("rdb").kill("m1").promote("r1")).assert_steps("node_failed", &CHOOSING);
+    let promoted = saving("rdb").kill("m1").promote("r1").info("r1", "second_repl_offset", "1");
+    analyze(&promoted).assert_steps("node_failed", &CHOOSING);
 }
 
 #[test]

@@ -44,7 +44,7 @@ impl Tally {
                     Outcome::Existing => self.existing += 1,
                     Outcome::Expired => self.expired += 1,
                     Outcome::Rejected(reason) => {
-                        self.reject(format!("the key {}: {reason}", quote_key(&keys[index].name)))
+                        self.reject(format!("the key {}: {reason}", quote_key(&keys[index].name)));
                     }
                     Outcome::Failed(reason) => failure = Some(RepairError::Failed(reason)),
                     Outcome::Postponed(reason) => {
