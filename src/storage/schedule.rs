@@ -202,7 +202,11 @@ mod tests {
             |history, _| set_keys(history, 1, 100),
             |history, _| _ = history.persistence.insert(id(0), Persistence::Nothing),
             |history, _| {
-                let setting = ChangedSetting { before: "yes".to_owned(), seen_at: MonotonicTime::default() };
+                let setting = ChangedSetting {
+                    before: "yes".to_owned(),
+                    seen_at: MonotonicTime::default(),
+                    is_in_outage: false,
+                };
                 history.times.changed_settings.insert((id(0), "appendonly".to_owned()), setting);
             },
         ];

@@ -160,11 +160,11 @@ impl Fault {
             Self::Frozen | Self::BlackHoled => cluster.stop(node),
         }
         let address: SocketAddr = node.parse().unwrap();
-        let mut queued = Vec::new();
-        while self == Self::BlackHoled {
+        let (mut queued, mut accepts) = (Vec::new(), self == Self::BlackHoled);
+        while accepts {
             match TcpStream::connect_timeout(&address, Duration::from_millis(500)) {
                 Ok(stream) => queued.push(stream),
-                Err(error) if error.kind() == std::io::ErrorKind::TimedOut => break,
+                Err(error) if error.kind() == std::io::ErrorKind::TimedOut => accepts = false,
                 Err(error) => panic!("cannot fill the queue of {node}: {error}"),
             }
         }

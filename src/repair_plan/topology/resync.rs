@@ -52,11 +52,12 @@ pub(crate) fn find_outcome(view: &ClusterView, id: NodeId) -> Option<Result<Stri
         .then(|| Ok(format!("{node} is in sync with {primary}, and acknowledges its writes.")))
 }
 
-/// Behind a NAT, any line of the primary can be that of the replica.
+/// A replica that uses `SYNC` acknowledges only when a client runs `WAIT`, and others do so each second. Behind a NAT, any line of
+/// the primary can be that of the replica.
 fn is_acknowledging(view: &ClusterView, node: &Member) -> bool {
     let Some(lines) = view.primary_of(node).and_then(Member::replication).map(|it| &it.replicas) else {
         return false;
     };
-    let acknowledges = |line: &ConnectedReplica| line.acked_offset > 0;
+    let acknowledges = |line: &ConnectedReplica| line.acked_offset > 0 && line.ack_age_seconds <= 1;
     view.connection_at_primary(node).map_or(!lines.is_empty() && lines.iter().all(acknowledges), acknowledges)
 }

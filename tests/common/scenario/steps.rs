@@ -7,6 +7,7 @@ use std::sync::Mutex;
 use redis_cluster_exporter::advice::{self, Causes, Step};
 use redis_cluster_exporter::checks::CheckResult;
 use redis_cluster_exporter::model::cluster_view::ClusterView;
+use redis_cluster_exporter::model::errors::QueryError;
 use redis_cluster_exporter::model::finding::{Finding, Placeholder};
 use redis_cluster_exporter::poll_result::PollResult;
 
@@ -109,7 +110,7 @@ fn hash_cluster(view: &ClusterView) -> u64 {
     for node in &view.members {
         (&node.label, node.primary, node.owns_slots(), node.is_failed, node.is_up()).hash(&mut hasher);
         (node.is_link_up(), node.is_loading(), node.keys().map(|keys| keys > 0)).hash(&mut hasher);
-        node.query_error().map(|error| error.kind()).hash(&mut hasher);
+        node.query_error().map(QueryError::kind).hash(&mut hasher);
     }
     hasher.finish()
 }

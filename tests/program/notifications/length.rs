@@ -113,7 +113,7 @@ fn slack_message_about_one_cause_has_the_first_step_within_the_limit() {
         match count {
             1 => assert!(commands.iter().all(|command| text.contains(&format!("`{command}`"))), "{text}"),
             _ => {
-                assert!(three.iter().all(|node| text.contains(&cluster.address(node).to_string())), "{text}")
+                assert!(three.iter().all(|node| text.contains(&cluster.address(node).to_string())), "{text}");
             }
         }
     }
