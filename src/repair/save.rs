@@ -1,11 +1,12 @@
 //! The operation `save` with a file: copies the keys of a running node.
 
-use std::path::Path;
+use std::fs;
+use std::path::{Path, PathBuf};
 
 use super::connection::Connection;
 use super::error::{RepairError, Result};
 use super::keys::batch::format_keys;
-use super::keys::file_writer::KeyWriter;
+use super::keys::file_writer::{KeyWriter, is_file_of_save, name_with_time};
 use super::keys::foreign_keys::{count_foreign_keys, import_foreign_slots, read_table};
 use super::keys::scanner::KeyScanner;
 use super::session::Session;
@@ -25,10 +26,11 @@ pub(super) async fn run(session: &mut Session, node: &str, path: &Path) -> Resul
         "Choose another path, or use standard output: `repair save {} - --yes > FILE`.",
         quote_for_shell(node)
     );
+    let newer = is_file_of_save(path).then(|| name_with_time(path, "newer"));
     let mut file = if path == Path::new("-") {
         KeyWriter::for_standard_output()?
     } else {
-        KeyWriter::create(path, &way_out)?
+        KeyWriter::create(newer.as_deref().unwrap_or(path), &way_out)?
     };
     let mut server = session.wait_for_named_server(node, true).await?;
     let announcement = Announcement::new(format!("Copy the keys of {} to {}.", server.target, file.name));
@@ -36,6 +38,11 @@ pub(super) async fn run(session: &mut Session, node: &str, path: &Path) -> Resul
     session.confirm(&announcement).await?;
     let keys = save_node(session, &server.target, &mut file).await?;
     file.finish().await?;
+    if let Some(newer) = newer {
+        session
+            .print(format!("The earlier file is kept as {}.", give_name_to_newer(&newer, path)?.display()));
+        file.name = path.display().to_string();
+    }
     session.print(match keys {
         0 => format!("{} has no keys. Wrote an empty copy to {}.", server.target, file.name),
         _ => format!(
@@ -46,6 +53,21 @@ pub(super) async fn run(session: &mut Session, node: &str, path: &Path) -> Resul
         ),
     });
     Ok(())
+}
+
+/// Lets a new file take the name of an earlier one, so that a list of steps can be repeated. Returns the new name of the earlier file.
+fn give_name_to_newer(newer: &Path, path: &Path) -> Result<PathBuf> {
+    let fail = |error| RepairError::Failed(format!("Cannot rename {}: {error}", newer.display()));
+    if fs::metadata(newer).map_err(fail)?.len() < fs::metadata(path).map_err(fail)?.len() / 2 {
+        return Err(RepairError::Failed(format!(
+            "The node may have lost keys: its copy {} is far smaller than the earlier {}, which keeps its name.",
+            newer.display(),
+            path.display()
+        )));
+    }
+    let earlier = name_with_time(path, "earlier");
+    fs::rename(path, &earlier).and_then(|()| fs::rename(newer, path)).map_err(fail)?;
+    Ok(earlier)
 }
 
 /// Adds the commands with which [`save_node`] reads this server.

@@ -45,8 +45,11 @@ fn keys_of_every_kind_come_back_unchanged() {
     operator.run(&format!("save {node} keys --dry-run")).expect(0, "Dry run");
     operator.run(&format!("save {node} keys --yes")).expect(0, "Saved 3,00");
     assert_eq!(fs::metadata(operator.path("keys")).unwrap().permissions().mode() & 0o777, 0o600);
-    operator.run(&format!("save {node} keys --yes")).expect(1, "keys exists already");
+    operator.run(&format!("save {node} keys --yes")).expect(0, "The earlier file is kept as keys.earlier-");
+    fs::write(operator.path("notes"), "of a person").unwrap();
+    operator.run(&format!("save {node} notes --yes")).expect(1, "notes exists already");
     client.send("FLUSHALL");
+    operator.run(&format!("save {node} keys --yes")).expect(1, "is far smaller than the earlier keys");
     client.send("FUNCTION FLUSH");
     let errors = list_errors(&cluster);
     operator.run(&format!("restore keys {seed} --dry-run")).expect(0, "keys is complete");

@@ -9,7 +9,11 @@ use crate::model::finding::{FAILED_SAVE, Finding, MAYBE_UNSAVED, UNSAVED};
 
 pub(super) fn repair_disk(call: &Call<'_>) -> Finding {
     let mut nodes = call.nodes(0);
-    nodes.retain(|node| node.has_failed_to_save() || call.has_role(node, FAILED_SAVE));
+    // All running nodes learn of the change.
+    let running =
+        call.view.members.iter().filter(|node| node.has_failed_to_save() && !call.nodes(0).is_empty());
+    nodes.retain(|node| !node.has_failed_to_save() && call.has_role(node, FAILED_SAVE));
+    nodes.extend(running);
     nodes.retain(|node| !call.progress.repaired.contains(&node.id));
     Finding::default().with_nodes("FAILING", nodes)
 }

@@ -20,6 +20,7 @@ use super::{ClusterView, Member};
 use crate::model::address::Target;
 use crate::model::cluster_nodes::{NodeId, NodeTable};
 use crate::model::node_snapshot::NodeSnapshot;
+use crate::model::slots::SlotSet;
 
 /// An address of a configured seed.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -54,6 +55,9 @@ pub struct NonMember {
     pub is_alone: bool,
     /// Whether it has the address of a configured seed.
     pub is_seed: bool,
+    /// The slots that it claims.
+    #[doc(hidden)]
+    pub slots: SlotSet,
 }
 
 /// Which nodes belong to the cluster, and whether it is another cluster than before.
@@ -130,6 +134,7 @@ fn to_non_member(source: &ReplyingNode<'_>) -> NonMember {
         node_count: ids_in_table(source.table).count(),
         is_alone: source.is_alone(),
         is_seed: source.seed.is_some(),
+        slots: source.table.row(source.id).map(|row| row.slots.clone()).unwrap_or_default(),
     }
 }
 

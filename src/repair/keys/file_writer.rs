@@ -1,6 +1,6 @@
 //! Writes a file of `save`.
 
-use std::io::{self, ErrorKind, IsTerminal};
+use std::io::{self, ErrorKind, IsTerminal, Read};
 use std::os::fd::AsFd;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
@@ -121,12 +121,27 @@ impl KeyWriter {
     }
 }
 
+/// A name next to `path` that no other run uses.
+pub(in crate::repair) fn name_with_time(path: &Path, word: &str) -> PathBuf {
+    let mut name = path.as_os_str().to_owned();
+    name.push(format!(".{word}-{}", wall_time().0 / 1000));
+    name.into()
+}
+
+/// Whether a file exists, and begins like those of `save`.
+pub(in crate::repair) fn is_file_of_save(path: &Path) -> bool {
+    let mut start = Vec::new();
+    path != Path::new("-")
+        && path.is_file()
+        && std::fs::File::open(path).and_then(|file| file.take(100).read_to_end(&mut start)).is_ok()
+        && String::from_utf8_lossy(&start).contains(FILE_HEAD)
+}
+
 impl Drop for KeyWriter {
     /// An unfinished file with keys is kept under another name: the node may have lost these keys by now.
     fn drop(&mut self) {
         let Some(path) = &self.unfinished else { return };
-        let mut kept = path.clone().into_os_string();
-        kept.push(format!(".incomplete-{}", wall_time().0 / 1000));
+        let kept = name_with_time(path, "incomplete");
         if self.keys == 0 {
             std::fs::remove_file(path).unwrap_or_default();
         } else if std::fs::rename(path, &kept).is_ok() {

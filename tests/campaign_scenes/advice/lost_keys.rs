@@ -26,9 +26,32 @@ pub(super) static SCENES: &[Scene] = &[
         stage.exporter = watch(stage.cluster.nodes(), "", "");
         restore_from_stopped_replica(stage)
     }),
-    Scene("data_lost only_files_have_the_keys", |name| restore_ignored_file(name)),
-    Scene("config_drift automatic_saves_left_off", |_| {
-        restore_ignored_file("data_lost only_files_have_the_keys")
+    Scene("data_lost only_files_have_the_keys", |name| {
+        let mut stage = Stage::new(name, without_failover().conf("save 3600 1"));
+        add_keys(&stage);
+        stage.change(&stage.primary, "SAVE");
+        // The server ignores its RDB file after a restart with this setting.
+        let conf = stage.cluster.file(&stage.primary, "conf");
+        let text = std::fs::read_to_string(&conf).expect("conf") + "appendonly yes\n";
+        std::fs::write(&conf, text).expect("conf");
+        stage.restart(&stage.primary);
+        stage.follow_up_to("copy_data_directory");
+        let _backup = stage.start_backup(&stage.node(0));
+        stage.continue_with("config_drift");
+        assert_eq!(stage.setting(&stage.primary, "save"), "3600 1");
+        stage.finish()
+    }),
+    Scene("config_drift automatic_saves_left_off", |name| {
+        let shape = without_failover().conf("save 3600 1");
+        let mut stage = Stage::with_config(name, shape, "limits: {flush_recent_seconds: 15s}");
+        add_keys(&stage);
+        stage.change(&stage.primary, "FLUSHALL");
+        stage.exporter.fresh();
+        stage.cluster.cli(&stage.primary, &["CONFIG", "SET", "save", ""]);
+        stage.keys = KEYS_OF_OTHER_SHARDS;
+        stage.follow_all();
+        assert_eq!(stage.setting(&stage.primary, "save"), "3600 1");
+        stage.finish()
     }),
     Scene("data_lost slots_were_given_away", |name| {
         let mut stage = Stage::new(name, Cluster::of(3, 0).node_timeout_ms(3000));
@@ -122,23 +145,6 @@ fn restore_from_stopped_replica(mut stage: Stage) -> Outcome {
     stage.change(&stage.primary, "SET {06S}since-the-loss 1");
     stage.follow_all();
     assert_eq!(stage.send(&stage.primary, "GET {06S}since-the-loss"), "1");
-    stage.finish()
-}
-
-/// The steps turn automatic saves off, and another finding turns them on again.
-fn restore_ignored_file(name: &'static str) -> Outcome {
-    let mut stage = Stage::new(name, without_failover().conf("save 3600 1"));
-    add_keys(&stage);
-    stage.change(&stage.primary, "SAVE");
-    // The server ignores its RDB file after a restart with this setting.
-    let conf = stage.cluster.file(&stage.primary, "conf");
-    let text = std::fs::read_to_string(&conf).expect("conf") + "appendonly yes\n";
-    std::fs::write(&conf, text).expect("conf");
-    stage.restart(&stage.primary);
-    stage.follow_up_to("copy_data_directory");
-    let _backup = stage.start_backup(&stage.node(0));
-    stage.continue_with("config_drift automatic_saves_left_off");
-    assert_eq!(stage.setting(&stage.primary, "save"), "3600 1");
     stage.finish()
 }
 

@@ -1,7 +1,8 @@
 //! A missing node is rescued only with evidence, and each list says what to do if the node never returns.
 
-use redis_cluster_exporter::model::address::Address;
+use redis_cluster_exporter::model::address::{Address, Target};
 use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
+use redis_cluster_exporter::model::cluster_view::SeedAddress;
 
 use super::procedures::find_json;
 use crate::checks::polls::healthy;
@@ -75,11 +76,21 @@ fn unseen_node_is_rescued_if_its_slots_have_moved_without_a_failover() {
 
 #[test]
 fn primary_that_has_lost_only_its_identity_joins_again_with_its_keys() {
-    let cluster = Cluster::healthy(3, 0).replace("m1", "new").claims("new", 7..=9);
-    let checked = analyze(&cluster);
+    let (before, mut timeline) = (Cluster::healthy(3, 0), Timeline::new());
+    timeline.analyzer.seeds =
+        Some(vec![SeedAddress { target: Target::Tcp(before.address("m2")), was_member: true }]);
+    timeline.poll(&before, 1);
+    let checked = timeline.poll(&before.replace("m1", "new").claims("new", 7..=9), 2);
     assert_eq!(checked.finding("slots_uncovered").situation, "owner_has_a_new_id");
     let lines = commands(&checked, "slots_uncovered");
     assert!(lines.last().unwrap().contains("repair assign 0-5460 --to 10.0.0.1:6379"), "{lines:#?}");
+}
+
+#[test]
+fn full_disk_of_any_node_is_repaired_before_the_topology_changes() {
+    let before = healthy().info("r2", "rdb_last_bgsave_status", "err");
+    let checked = watch(&[before.clone(), failed(before, "r1")]);
+    checked.assert_steps("node_failed", &["Give the data directory of `10.0.0.5:6379` free space", "Start"]);
 }
 
 #[test]

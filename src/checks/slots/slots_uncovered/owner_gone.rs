@@ -14,7 +14,7 @@ use crate::checks::data_loss::{persistence_at_failure, was_empty_at_failure};
 use crate::checks::failover::{failover_candidates, replicas_of};
 use crate::checks::prelude::*;
 use crate::checks::remembered::{last_key_loss, last_keys};
-use crate::model::cluster_view::Presence;
+use crate::model::cluster_view::{NonMember, Presence};
 use crate::model::persistence::Persistence;
 use crate::trackers::data_loss::KeyLoss;
 
@@ -61,9 +61,16 @@ pub(super) fn build_finding(context: &Context<'_>, owner: &Member, slots: &SlotS
     let mut silent = replicas_of(context, owner).filter(|replica| !replica.is_up());
     let silent = silent.find(|replica| held != Some(0) && !was_empty_at_failure(context, replica));
     let has_no_files = persistence_at_failure(context, owner) == Some(Persistence::Nothing);
+    // Only a server that is in no cluster may be changed.
+    let alone = context.view.non_members.iter().filter(|node| node.node_count == 1);
+    let mut newcomers = alone.filter(|node| owner.replaced_by.is_none_or(|id| id == node.id)).collect_vec();
     // A server that starts with keys and without its nodes.conf claims the slots of those keys.
-    let mut strangers = context.view.non_members.iter().filter(|node| node.node_count == 1 && !node.is_alone);
-    let has_new_id = replicas.is_empty() && strangers.any(|node| Some(node.id) == owner.replaced_by);
+    let has_its_keys =
+        |node: &&NonMember| !node.slots.is_empty() && node.slots.difference(&owner.slots).is_empty();
+    let has_new_id = replicas.is_empty()
+        && silent.is_none()
+        && newcomers.iter().filter(|node| has_its_keys(node)).count() == 1;
+    newcomers.retain(|node| !has_new_id || has_its_keys(node));
     let advice = match (best.or(copied.first().copied()), &replicas[..]) {
         (Some(copy), _) if copy.link_up => format!(
             "replica {} has {}, copied from the node at the old address. If these are the keys of the primary, it has \
@@ -83,7 +90,7 @@ pub(super) fn build_finding(context: &Context<'_>, owner: &Member, slots: &SlotS
             "a replica that does not reply may have its keys: do not let it sync".to_owned()
         }
         (None, _) if has_new_id => {
-            "it has started with keys, so it may be that primary without its nodes.conf".to_owned()
+            "a server outside the cluster has keys of these slots, and may be that primary without its nodes.conf".to_owned()
         }
         (None, _) if has_no_files => "no replica has its keys, and it saved nothing to disk".to_owned(),
         (None, []) => "no replica replies, and only its old volume or a backup has its keys".to_owned(),
@@ -123,11 +130,8 @@ pub(super) fn build_finding(context: &Context<'_>, owner: &Member, slots: &SlotS
         .with_map("replicas", replicas.iter().map(|replica| (replica.member, replica.describe_keys(context))))
         .with_list("replicas_with_keys", with_keys.map(|replica| replica.member))
         .with_list("replicas_with_copied_keys", copied.iter().map(|replica| replica.member));
-    // Only a server that is in no cluster may be changed.
-    let alone = context.view.non_members.iter().filter(|node| node.node_count == 1);
-    let newcomers = alone.filter(|node| owner.replaced_by.is_none_or(|id| id == node.id));
     let finding = finding
-        .with_servers("NEWCOMER", newcomers.map(|node| node.target.clone()).collect())
+        .with_servers("NEWCOMER", newcomers.iter().map(|node| node.target.clone()).collect())
         .with_nodes("SILENT", silent)
         .with_nodes("PERSISTENT", (!has_no_files).then_some(owner))
         .with_nodes("VOLATILE", has_no_files.then_some(owner))
