@@ -40,6 +40,7 @@ pub(super) fn rejoin(call: &Call<'_>) -> Finding {
     let (stopped, silent): (Vec<_>, Vec<_>) =
         with_role(MAYBE_UNSAVED).into_iter().partition(|node| call.view.find_presence(node) == Stopped);
     let (unseen, waiting) = pair_with_primaries(call, silent);
+    joining.retain(|node| unseen.iter().all(|other| other.id != node.id));
     Finding::default()
         .with_nodes("RESCUED", rescued)
         .with_nodes("HOLDING", holding)

@@ -81,7 +81,8 @@ fn missing_replica_of_a_dead_primary_is_brought_back_and_promoted_before_the_sha
         let finding = find_json(&checked, "slots_uncovered");
         let steps = finding["last_resort"]["steps"].as_array().unwrap();
         assert_eq!((&steps[1]["action"], &steps[1]["nodes"]), (&json!(action), &json!(["10.0.0.4:6379"])));
-        assert!(steps[2]["commands"].to_string().contains("promote 10.0.0.4:6379"), "{finding:#}");
+        let promote = format!("promote {:.8} ", healthy().id("r1").to_string());
+        assert!(steps[2]["commands"].to_string().contains(&promote), "{finding:#}");
         assert!(steps[3]["commands"].to_string().contains("repair assign"), "{finding:#}");
     }
 }

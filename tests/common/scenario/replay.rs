@@ -288,7 +288,8 @@ fn protects(marked: &MarkedStep, node: &Member, view: &ClusterView) -> bool {
         return view.primary_of(node).is_some_and(is_named)
             || (is_named(node) && !text.starts_with(&format!("Let `{node}`")));
     }
-    let saves = ["Save `", "Save the keys", "Copy the data director", "Decide whether to"];
+    let saves =
+        ["Save `", "Save the keys", "Copy the data director", "Decide whether to", "has not seen it fail"];
     let promotes_keys = text.contains("Promote `") && node.keys() != Some(0);
     (promotes_keys || saves.iter().any(|words| text.contains(words))) && is_named(node)
 }
