@@ -10,6 +10,7 @@ from markers import markers_saved_in
 from scene import Scene, within
 
 PROGRAM = "redis-cluster-exporter"
+EXTRA_SECONDS = {"meet": 60, "rejoin": 25, "restore": 25}  # for the ban of CLUSTER FORGET, or for a reply before a failover
 FLAGS_WITH_VALUE = re.compile(r"--(?:seed|user|file|primary|replaces|min-keys|to|from|on|flushes|\w+\.[\w.-]+)")
 CHANGES = re.compile(
     r"FAILOVER|CONFIG SET|SETSLOT|ADDSLOTS|MEET|FORGET|REPLICATE|BGSAVE|BGREWRITE|PAUSE|MIGRATE|BUMPEPOCH|add-node"
@@ -66,7 +67,7 @@ class Call:
     def find_limit(self) -> float:
         """The seconds after which the command hangs."""
         if self.operation:
-            return 4 * self.scene.shape.timeout / 1000 + 15 + self.scene.shape.keys / 1000 + 60 * (self.operation == "meet")
+            return 4 * self.scene.shape.timeout / 1000 + 15 + self.scene.shape.keys / 1000 + EXTRA_SECONDS.get(self.operation, 0)
         own_limit = re.match(r"timeout (\d+)", self.line)
         return 20 + int(own_limit[1] if own_limit else 0)
 

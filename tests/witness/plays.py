@@ -119,7 +119,7 @@ SABOTAGES = {
     "takeover-frozen": Sabotage("quorum", "kill", "promote", "down freeze", (3, 4)),
     "handover-no-votes": Sabotage("no-new-clients", "kill", "promote", "down freeze", VOTERS),
     "missing-database": Sabotage("given-away", "freeze", "restore", "database", (1,)),
-    "restore-frozen": Sabotage("given-away", "freeze", "restore", "down freeze", (1,)),
+    "restore-frozen": Sabotage("given-away", "freeze", "restore", "down freeze", (1, 4)),
     "target-full": Sabotage("open-slots", "kill", "close-slots", "CONFIG SET maxmemory 1", (1,)),
     "heir-refuses": Sabotage("shard-given-up", "kill", "assign", NO_SLOTS, VOTERS),
     "forget-refused": Sabotage("replica-replaced", "kill", "forget", "ACL SETUSER admin -cluster|forget", (0, 1, 2, 4, 5)),
