@@ -131,7 +131,10 @@ impl CommandWriter<'_> {
     fn write_repair(&self, arguments: &[&str], index: usize) -> (String, Option<String>) {
         let (mut words, mut has_entry) = (vec![self.start(EXPORTER)], false);
         for (position, word) in arguments.iter().enumerate() {
-            let is_awaited = matches!(arguments[..position], ["repair", "promote" | "rejoin"]);
+            let is_awaited = matches!(
+                arguments[..position],
+                ["repair", "hold" | "promote" | "rejoin" | "release"] | ["repair", "rejoin", _, "--primary"]
+            );
             let Some(nodes) = self.find_arguments(word, index, is_awaited) else {
                 words.push(self.fill_in(&[word], index));
                 continue;

@@ -203,7 +203,9 @@ class Operator:
                 if self.is_worth_restoring(copy):
                     self.note(f"    temporary server for {copy.name}, appendonly {aof}")
                     with self.terminal.serve_copy(copy, aof):
-                        results.append(self.run(self.terminal.read(line), step))
+                        call = self.terminal.read(line)
+                        call.is_a_guess = aof == "no" and (copy / "appendonlydir").exists()
+                        results.append(self.run(call, step) or call.is_a_guess)
         self.commands += len(results[1:])
         return all(results)
 

@@ -39,6 +39,8 @@ pub(super) fn build_finding(context: &Context<'_>, slots: &SlotSet) -> Finding {
     let finding = finding
         .with_nodes("OWNER", former.iter().map(|(owner, _)| *owner))
         .with_words("OWNED", former.iter().map(|(_, slots)| slots.to_argument()).collect());
+    let primaries = context.view.primaries().filter(|member| member.is_up() && former.is_empty());
+    let smallest = primaries.min_by_key(|member| (member.slots.is_empty(), member.slots.len()));
     match replica {
         Some(replica) => finding
             .with_nodes("REPLICA", [replica])
@@ -48,13 +50,9 @@ pub(super) fn build_finding(context: &Context<'_>, slots: &SlotSet) -> Finding {
             let searched =
                 context.replying_primaries().filter(|node| former.is_empty() && may_hide_keys(*node));
             let finding = finding.with_nodes("SEARCHED", searched.map(|node| node.member));
-            finding.in_situation("servers_hide_their_keys")
+            finding.with_nodes("PRIMARY", smallest).in_situation("servers_hide_their_keys")
         }
-        None => {
-            let primaries = context.view.primaries().filter(|member| member.is_up() && former.is_empty());
-            let smallest = primaries.min_by_key(|member| (member.slots.is_empty(), member.slots.len()));
-            finding.with_nodes("PRIMARY", smallest).in_situation("no_node_has_keys")
-        }
+        None => finding.with_nodes("PRIMARY", smallest).in_situation("no_node_has_keys"),
     }
 }
 
