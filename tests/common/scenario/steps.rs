@@ -15,6 +15,9 @@ use super::step_rules::{count_sentences, find_placeholder, find_shell_syntax, re
 
 const MAX_SENTENCES: usize = 3;
 
+/// The programs of managed services. Only the reader knows the names of the resources in their commands.
+const PROVIDERS: [&str; 3] = ["aws ", "az ", "gcloud "];
+
 /// Number of findings of one check and situation in a poll whose steps are built. Large clusters have hundreds.
 const MAX_FINDINGS: usize = 10;
 
@@ -81,7 +84,7 @@ fn assert_finding_has_steps(
 
 fn find_placeholders(step: &Step, finding: &Finding) -> Vec<String> {
     let mut parts = vec![(remove_code(&step.text), &step.text)];
-    for command in &step.commands {
+    for command in step.commands.iter().filter(|it| !PROVIDERS.iter().any(|name| it.line.starts_with(name))) {
         parts.extend([
             (remove_quoted(&command.line), &command.line),
             (command.comment.clone(), &command.comment),
