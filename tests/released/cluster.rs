@@ -25,6 +25,11 @@ pub(super) const NAME: &str = "orders";
 
 /// The result of the last of several polls, which ended just now.
 pub(super) fn broken_cluster() -> Arc<PollResult> {
+    broken_cluster_on(Service::find("elasticache"))
+}
+
+/// The same on a service, or on own hosts. Only there do steps have an action on a host.
+pub(super) fn broken_cluster_on(service: Option<&'static Service>) -> Arc<PollResult> {
     let healthy = Cluster::healthy(3, 1).server(Server::Valkey9).join("m4").refuse(
         "m2",
         CommandId::SlowlogLen,
@@ -49,7 +54,7 @@ pub(super) fn broken_cluster() -> Arc<PollResult> {
     ];
     let mut analyzer = Analyzer::new();
     analyzer.setup.cluster = NAME.into();
-    analyzer.setup.service.service = Service::find("elasticache");
+    analyzer.setup.service.service = service;
     analyzer.add_to_snapshot = Some(Box::new(add_probe));
     let mut results = Vec::new();
     for (number, cluster) in (0..).zip(polls) {

@@ -7,9 +7,10 @@ use std::sync::Arc;
 
 use redis_cluster_exporter::exporter_metrics::LastReload;
 use redis_cluster_exporter::metrics::{Metric, all_metrics};
+use redis_cluster_exporter::poll_result::PollResult;
 use serde_json::Value as Json;
 
-use super::cluster::{NAME, broken_cluster};
+use super::cluster::{NAME, broken_cluster, broken_cluster_on};
 use super::{assert_kept, json_facts, read, read_json, released, type_name};
 use crate::common::samples::Samples;
 use crate::common::web::{ask, get, limits, now, start};
@@ -28,10 +29,14 @@ fn requests() -> Vec<String> {
 }
 
 /// The metrics, and the response to each request: a JSON body, or else the status and the content type.
+fn serve_requests(requests: Vec<String>) -> (String, BTreeMap<String, Json>) {
+    serve_result(broken_cluster(), requests)
+}
+
 #[tokio::main(flavor = "current_thread")]
-async fn serve_requests(requests: Vec<String>) -> (String, BTreeMap<String, Json>) {
+async fn serve_result(result: Arc<PollResult>, requests: Vec<String>) -> (String, BTreeMap<String, Json>) {
     let server = start(&[NAME], limits(), false).await;
-    server.results[0].send_replace(Some(broken_cluster()));
+    server.results[0].send_replace(Some(result));
     server.exporter.set_web_config_reload(&Arc::new(LastReload::new(now())));
     // Counted, and therefore in the metrics.
     assert_eq!(get(&server, "/-/ready").await.code, 200);
@@ -64,8 +69,11 @@ fn released_routes_respond_with_the_same_json_keys() {
     for version in released() {
         let file = version.join("http.json");
         let released: BTreeMap<String, Json> = serde_json::from_value(read_json(&file)).unwrap();
-        let (_, now) = serve_requests(released.keys().cloned().collect());
-        assert_kept(&file, &facts_of_responses(&released), &facts_of_responses(&now));
+        let mut now = BTreeSet::new();
+        for result in [broken_cluster, || broken_cluster_on(None)] {
+            now.extend(facts_of_responses(&serve_result(result(), released.keys().cloned().collect()).1));
+        }
+        assert_kept(&file, &facts_of_responses(&released), &now);
     }
 }
 
