@@ -36,7 +36,7 @@ use std::time::{Duration, Instant};
 
 use tokio::time::{MissedTickBehavior, interval_at};
 
-use crate::commands::{ClassifiedReplies, Replies};
+use crate::commands::{ClassifiedReplies, CommandId, Replies};
 use crate::config::{Cluster, Poll};
 use crate::dns::Resolver;
 use crate::exporter_metrics::ClusterCounters;
@@ -154,6 +154,12 @@ impl Poller {
     pub fn with_complete_first_poll(mut self) -> Self {
         self.schedule.queries_all_links = true;
         self.seeds.waits_for_all_names = true;
+        self
+    }
+
+    /// Leaves out commands that the nodes are known to lack.
+    pub(crate) fn without_commands(mut self, unsupported: Vec<CommandId>) -> Self {
+        self.schedule.unsupported = unsupported;
         self
     }
 

@@ -44,6 +44,9 @@ pub struct QueryOptions<'a> {
     pub links: bool,
     /// Slots whose keys are counted, with `CLUSTER COUNTKEYSINSLOT`.
     pub count_slots: &'a [u16],
+    /// Commands that the node is known to lack.
+    #[doc(hidden)]
+    pub unsupported: &'a [CommandId],
 }
 
 impl QueryOptions<'_> {
@@ -53,6 +56,7 @@ impl QueryOptions<'_> {
         let is_scheduled = match row.frequency {
             _ if !self.tables && CommandId::GROWING_REPLIES.contains(&id) => return false,
             _ if row.need == Need::Required => return true,
+            _ if self.unsupported.contains(&id) => return false,
             _ if id == CommandId::AclUsers && !compares_users(cluster) => return false,
             Frequency::EveryPoll => true,
             Frequency::SlowInterval => self.slow || (self.settings && id == CommandId::ConfigGet),
@@ -97,6 +101,8 @@ pub(crate) struct Schedule {
     full_link_ratio: f64,
     /// Whether a slow poll queries all nodes for CLUSTER LINKS, except in large clusters.
     pub(crate) queries_all_links: bool,
+    /// Commands that all nodes are known to lack.
+    pub(crate) unsupported: Vec<CommandId>,
     /// Number of the current poll.
     poll: u64,
     /// Number of the last slow poll.
@@ -200,6 +206,7 @@ impl Schedule {
             tables: !self.is_large_cluster,
             links: self.nodes.get(target).is_some_and(|node| node.links),
             count_slots: self.count_slots.get(target).map_or(&[], Vec::as_slice),
+            unsupported: &self.unsupported,
         }
     }
 

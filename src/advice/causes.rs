@@ -68,7 +68,7 @@ impl<'a> Causes<'a> {
                 guarded_nodes: guarded.flat_map(|finding| list_guarded_nodes(finding, view)).collect(),
             });
         }
-        firing.sort_by_key(|check| check.check_result.rank());
+        firing.sort_by_key(|check| check.check_result.position());
         Self { view, firing }
     }
 

@@ -131,11 +131,7 @@ impl CommandWriter<'_> {
     fn write_repair(&self, arguments: &[&str], index: usize) -> (String, Option<String>) {
         let (mut words, mut has_entry) = (vec![self.start(EXPORTER)], false);
         for (position, word) in arguments.iter().enumerate() {
-            let is_awaited = matches!(
-                arguments[..position],
-                ["repair", "hold" | "promote" | "rejoin" | "release"] | ["repair", "rejoin", _, "--primary"]
-            );
-            let Some(nodes) = self.find_arguments(word, index, is_awaited) else {
+            let Some(nodes) = self.find_arguments(word, index) else {
                 words.push(self.fill_in(&[word], index));
                 continue;
             };
@@ -157,14 +153,15 @@ impl CommandWriter<'_> {
     }
 
     /// The nodes that a word such as `REPLICA_ADDRESS` or `REPLICA_LIST` stands for, as `repair` takes them, each with whether it
-    /// replies. `None` for other words. A node that the command awaits can return at another address, so it is named by its id.
-    fn find_arguments(&self, word: &str, index: usize, is_awaited: bool) -> Option<Vec<(String, bool)>> {
-        let list = word.strip_suffix("_LIST");
-        let role = if word == "ADDRESS" { "NODE" } else { list.or(word.strip_suffix("_ADDRESS"))? };
+    /// replies. `None` for other words. `REPLICA_NAME` is the id of a node that is down, which can return at another address.
+    fn find_arguments(&self, word: &str, index: usize) -> Option<Vec<(String, bool)>> {
+        let (list, awaited) = (word.strip_suffix("_LIST"), word.strip_suffix("_NAME"));
+        let role =
+            if word == "ADDRESS" { "NODE" } else { list.or(awaited).or(word.strip_suffix("_ADDRESS"))? };
         let servers = placeholders::find_servers(role, self.roles).iter();
         let mut nodes = Vec::from_iter(servers.map(|target| (self.write_address(target), true)));
         for member in placeholders::find_nodes(role, self.roles, self.view) {
-            let name = match is_awaited && !member.is_up() {
+            let name = match awaited.is_some() && !member.is_up() {
                 true => format!("{:.8}", member.id.to_string()),
                 false => self.write_node(member),
             };

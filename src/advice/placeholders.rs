@@ -25,7 +25,8 @@ const SUBJECT: &str = "NODE";
 const ANY: &str = "ANY";
 
 /// What a command can contain of a node: the endings of the placeholders. `PORT` comes after those that end with it.
-const NODE_FIELDS: [&str; 8] = ["FILE", "ADDRESS", "HOST", "ANNOUNCED_PORT", "BUS_PORT", "PORT", "ID", "IP"];
+const NODE_FIELDS: [&str; 9] =
+    ["FILE", "NAME", "ADDRESS", "HOST", "ANNOUNCED_PORT", "BUS_PORT", "PORT", "ID", "IP"];
 
 /// Whether a text names a role that no node has.
 pub(super) fn lacks_a_node(text: &str, finding: &Finding) -> bool {
@@ -135,8 +136,8 @@ pub(super) fn find_values(word: &str, finding: &Finding, view: &ClusterView) -> 
     }
     let Some(field) = NODE_FIELDS.into_iter().find(|field| word.ends_with(field)) else { return Vec::new() };
     let role = match word.strip_suffix(field).unwrap_or_default() {
-        // `ID` alone is a part of commands, and the reader fills in `FILE`.
-        "" if field == "ID" || field == "FILE" => return Vec::new(),
+        // `ID` alone is a part of commands, and the reader fills in the others.
+        "" if matches!(field, "ID" | "FILE" | "NAME") => return Vec::new(),
         "" => SUBJECT,
         role => match role.strip_suffix('_') {
             Some(role) => role,
@@ -185,7 +186,7 @@ pub(super) fn find_nodes<'a>(role: &str, finding: &Finding, view: &'a ClusterVie
 
 fn read_field(member: &Member, field: &str, view: &ClusterView) -> Option<String> {
     match field {
-        "ID" => Some(member.id.to_string()),
+        "ID" | "NAME" => Some(member.id.to_string()),
         "IP" => member.current_address().map(|address| quote_for_shell(&address.host).into_owned()),
         "FILE" => Some(name_file(member)),
         "ANNOUNCED_PORT" => member.current_address().map(|address| address.port.to_string()),
@@ -200,7 +201,7 @@ fn read_field(member: &Member, field: &str, view: &ClusterView) -> Option<String
 
 fn read_target(target: &Target, field: &str) -> Option<String> {
     match (field, target) {
-        ("ADDRESS", target) => Some(quote_for_shell(&target.to_string()).into_owned()),
+        ("ADDRESS" | "NAME", target) => Some(quote_for_shell(&target.to_string()).into_owned()),
         ("HOST", Target::Tcp(address)) => Some(quote_for_shell(&address.host).into_owned()),
         ("HOST", Target::Unix(path)) => {
             Some(format!("{SOCKET}{}", quote_for_shell(&path.display().to_string())))

@@ -17,10 +17,14 @@
 //! | `*[outlasts the finding]*` | must still be done when the finding has closed |
 //! | `*[ends the list]*` | is the last one, because the later steps cannot work yet |
 //!
-//! A paragraph that begins with `**Last resort:**` ends the steps of a situation. A second list follows it.
+//! A paragraph that begins with `**Last resort:**` ends the steps of a situation. A second list follows it. The steps after
+//! `**At the end**`, before the first situation, end every list.
 
 /// Begins the paragraph before the steps of a last resort.
 const LAST_RESORT: &str = "**Last resort:** ";
+
+/// Begins the paragraph before the steps that end every list.
+const AT_THE_END: &str = "**At the end**";
 
 /// The steps for one situation.
 pub(super) struct Section<'a> {
@@ -138,9 +142,12 @@ pub(super) fn find_section<'a>(runbook: &'a str, situation: &str) -> Section<'a>
     let (steps, last_resort) = lines.split_at(end);
     let paragraph = Vec::from_iter(last_resort.iter().copied().take_while(|line| !line.is_empty())).join(" ");
     let condition = paragraph.strip_prefix(LAST_RESORT).map(str::to_owned);
+    let closing = section_lines(runbook, "").skip_while(|line| !line.starts_with(AT_THE_END));
+    let closing = Vec::from_iter(closing.filter(|_| !lines.is_empty()));
+    let parse_list = |lines: &[&'a str]| parse_steps(lines.iter().chain(&closing).copied());
     Section {
-        steps: parse_steps(steps.iter().copied()),
-        last_resort: condition.map(|condition| (condition, parse_steps(last_resort.iter().copied()))),
+        steps: parse_list(steps),
+        last_resort: condition.map(|condition| (condition, parse_list(last_resort))),
     }
 }
 
@@ -177,6 +184,15 @@ mod tests {
 
     fn find_steps<'a>(runbook: &'a str, situation: &str) -> Vec<StepTemplate<'a>> {
         find_section(runbook, situation).steps
+    }
+
+    #[test]
+    fn steps_before_the_situations_end_every_list() {
+        let runbook = "## Fix\n**At the end**:\n1. Undo.\n\n### a\n1. Wait.\n\n**Last resort:** If not.\n\n1. Give up.\n";
+        let section = find_section(runbook, "a");
+        let steps = section.steps.iter().chain(&section.last_resort.as_ref().unwrap().1);
+        assert_eq!(Vec::from_iter(steps.map(|step| step.text)), ["Wait.", "Undo.", "Give up.", "Undo."]);
+        assert_eq!(find_steps(runbook, "unknown"), []);
     }
 
     #[test]

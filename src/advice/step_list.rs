@@ -10,7 +10,7 @@ use super::step::{HostAction, MarkedStep, ShellCommand, Step, is_caution};
 use super::{placeholders, replacements};
 use crate::checks::Check;
 use crate::model::cluster_view::{ClusterView, Member, Presence};
-use crate::model::finding::{Finding, MISSED_FLUSH, UNSAVED};
+use crate::model::finding::{Finding, MISSED_DELETION, UNSAVED};
 
 /// Precedes a step of any other check that would end a split brain, in whichever shard.
 const SAVE_LOSER_FIRST: &str = "Follow [split_brain](split_brain.md) before the next step: when the nodes reach each other \
@@ -251,10 +251,11 @@ impl<'a> StepList<'a> {
                 && primary.id != node.id
                 && !progress.is_running(primary, view)
                 && view.find_presence(primary) == Presence::Stopped;
-            let has_missed_flush = self.finding.nodes_with_role(MISSED_FLUSH).contains(&node.id);
-            (progress.holding.contains(&primary.id) && !has_missed_flush) || stays_down
+            progress.holding.contains(&primary.id) || stays_down
         };
-        template.action == Some("start_if_aof") || (is_returning && primaries.iter().all(is_harmless))
+        let has_missed_deletion = self.finding.nodes_with_role(MISSED_DELETION).contains(&node.id);
+        template.action == Some("start_if_aof")
+            || (is_returning && !has_missed_deletion && primaries.iter().all(is_harmless))
     }
 
     /// Ends the list with the steps that restore keys from the copies, unless the runbook has done that.

@@ -27,6 +27,11 @@ impl CheckResult {
     pub(crate) fn rank(&self) -> (Severity, bool) {
         (self.severity, !self.check.hurts_clients)
     }
+
+    /// The order in which people get the results. Within a rank, keys that may have only one copy come first.
+    pub(crate) fn position(&self) -> impl Ord + use<> {
+        (self.rank(), !self.state.findings().iter().any(|finding| finding.guards_last_copy))
+    }
 }
 
 /// Evaluates all enabled checks.

@@ -132,8 +132,8 @@ pub(crate) const UNSAVED: &str = "UNSAVED";
 /// The role of missing nodes of which the exporter has seen too little to tell whether they have such keys.
 pub(crate) const MAYBE_UNSAVED: &str = "MAYBE_UNSAVED";
 
-/// The role of replicas that may have missed a flush. They get it by a partial sync, which no hold prevents.
-pub(crate) const MISSED_FLUSH: &str = "MISSED_FLUSH";
+/// The role of replicas that may have missed a flush, or the loss of slots. No hold prevents that they delete their keys when they return.
+pub(crate) const MISSED_DELETION: &str = "MISSED_DELETION";
 
 /// The role of nodes that have lost most of their keys. They are never saved, because their old file may still have the keys.
 pub(crate) const LOST_KEYS: &str = "LOST_KEYS";

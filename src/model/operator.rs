@@ -58,7 +58,7 @@ impl Operator {
         Some(format!("--config.file {} --cluster.name {}", quote_for_shell(&file), quote_for_shell(name)))
     }
 
-    /// The sentence that says how printed commands log in, in Markdown; `None` if the servers need no login.
+    /// The sentence that explains how printed commands log in, in Markdown; `None` if the servers need no login.
     pub(crate) fn describe_login(&self) -> Option<String> {
         let mut text = match &self.username {
             Some(name) => format!("To log in, put the password of the user `{name}` into `REDISCLI_AUTH`"),

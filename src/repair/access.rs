@@ -4,10 +4,13 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use itertools::Itertools;
+
 use secrecy::SecretString;
 
 use super::error::{RepairError, Result};
 use crate::cli::repair::Repair;
+use crate::commands::CommandId;
 use crate::config::{self, Cluster, Config, Credentials, Poll, Secret, Sources, describe_path};
 use crate::dns::Resolver;
 use crate::history::History;
@@ -37,6 +40,8 @@ pub(super) struct Access {
     operator_login: Option<Credentials>,
     /// The addresses that were found from the configured seeds. Only they get the login of the configuration.
     configured_nodes: BTreeSet<Target>,
+    /// The commands that no node has. They are not sent again, because the servers count each as a failed request.
+    unsupported: Vec<CommandId>,
 }
 
 impl Access {
@@ -73,7 +78,7 @@ impl Access {
         }
         let (mut cluster, poll) = load_cluster(&Sources { seeds, ..sources }, &[])?;
         let further_seeds = cluster.seeds.split_off(1);
-        Ok(Self { cluster, poll, further_seeds, operator_login: None, configured_nodes: BTreeSet::new() })
+        Ok(Self::with_seeds(cluster, poll, further_seeds))
     }
 
     fn from_configuration(mut sources: Sources, addresses: Vec<String>) -> Result<Self> {
@@ -96,7 +101,7 @@ impl Access {
             Target::Unix(_) => seed,
         };
         let further_seeds = arguments.seeds.into_iter().map(translate).collect();
-        Ok(Self { cluster, poll, further_seeds, operator_login: None, configured_nodes: BTreeSet::new() })
+        Ok(Self::with_seeds(cluster, poll, further_seeds))
     }
 
     /// Uses the login of a person from now on. With the name `default`, a server without a password accepts any password.
@@ -130,8 +135,14 @@ impl Access {
         Connector::new(Arc::new(cluster), CONNECT_TIMEOUT, Resolver::system())
     }
 
+    fn with_seeds(cluster: Cluster, poll: Poll, further_seeds: Vec<Target>) -> Self {
+        let (operator_login, configured_nodes, unsupported) = Default::default();
+        Self { cluster, poll, further_seeds, operator_login, configured_nodes, unsupported }
+    }
+
     /// Polls the cluster without any history. `previous` helps if no seed replies any longer.
     pub(super) async fn poll(&mut self, previous: &ClusterView) -> Arc<ClusterView> {
+        self.unsupported.extend(CommandId::ALL.into_iter().filter(|id| is_unsupported(*id, previous)));
         let has_configured_login =
             self.operator_login.is_none() && self.cluster.credentials != Credentials::default();
         if has_configured_login {
@@ -188,7 +199,15 @@ impl Access {
         let cluster = Arc::new(Cluster { seeds, credentials, ..self.cluster.clone() });
         Poller::new(&cluster, self.poll, History::default(), PollerContext::default())
             .with_complete_first_poll()
+            .without_commands(self.unsupported.clone())
     }
+}
+
+/// Whether all nodes that reply lack a command. Decisions need to see in every poll that `CONFIG GET` is missing.
+fn is_unsupported(id: CommandId, view: &ClusterView) -> bool {
+    let name = id.definition().name;
+    let results = view.snapshots().flat_map(|node| &node.executed_commands).filter(|it| it.command == name);
+    id != CommandId::ConfigGet && results.map(|it| it.succeeded).all_equal_value() == Ok(None)
 }
 
 /// The arguments that are addresses. A host without a port counts only if nothing else leads to the cluster.

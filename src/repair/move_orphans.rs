@@ -39,7 +39,7 @@ pub(super) async fn run(session: &mut Session, arguments: &MoveOrphans) -> Resul
             format_keys(foreign.keys)
         ))
         .send(&node, "CLUSTER SETSLOT SLOT IMPORTING OWNER, then SCAN and DUMP");
-        let announcement = restore::announce(announcement)
+        let announcement = restore::announce(announcement, &session.view)
             .send(&node, "UNLINK for each key that its owner has, then CLUSTER SETSLOT SLOT STABLE")
             .caution("If the owner has a key already, the orphaned value is deleted.");
         if !session.confirm(&announcement).await? {
@@ -51,7 +51,7 @@ pub(super) async fn run(session: &mut Session, arguments: &MoveOrphans) -> Resul
     check_owners(session, id, &slots)?;
     let mut scanner = KeyScanner::new(server, &info, session.terminal);
     (scanner.importing, scanner.reads_only_importing) = (slots.clone(), true);
-    let mut restorer = Restorer::new(session);
+    let mut restorer = Restorer::start(session).await?;
     while let Some(batch) = scanner.read_batch().await? {
         restorer.restore(session, &batch).await?;
         restorer.tally.check()?;

@@ -204,7 +204,7 @@ async fn announce(
         announcement = save::announce(announcement, &mut session.connect_to(node.id).await?).await?;
     }
     if file.is_some() {
-        announcement = restore::announce(announcement);
+        announcement = restore::announce(announcement, &session.view);
     }
     for (holder, now) in held {
         let wanted = now.to_released(&session.view);

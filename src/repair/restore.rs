@@ -14,9 +14,12 @@ use super::keys::scanner::KeyScanner;
 use super::session::Session;
 use crate::cli::repair::Restore;
 use crate::model::address::Target;
+use crate::model::cluster_view::ClusterView;
 use crate::repair_plan::decision::Announcement;
 use crate::repair_plan::key_access::{BATCH_BYTES, has_same_dataset, list_databases};
 use crate::repair_plan::nodes::parse_target;
+use crate::repair_plan::routes::list_stopped_owners;
+use crate::repair_plan::topology::set::FULL_COVERAGE;
 
 /// Where the keys come from.
 enum Source<'a> {
@@ -69,7 +72,10 @@ pub(super) async fn run(session: &mut Session, arguments: &Restore) -> Result<()
 }
 
 /// Adds the commands of a restore, and what it cannot do.
-pub(super) fn announce(announcement: Announcement) -> Announcement {
+pub(super) fn announce(mut announcement: Announcement, view: &ClusterView) -> Announcement {
+    for owner in list_stopped_owners(view) {
+        announcement = announcement.send(&owner, format!("CONFIG SET {FULL_COVERAGE} no, until the end"));
+    }
     announcement.send("owner of each key", "EXISTS, and RESTORE if it is missing").caution(
         "Keys that clients have deleted since come back. A key that the cluster has keeps its value.",
     )
@@ -81,7 +87,7 @@ pub(super) async fn restore_file(session: &mut Session, path: &Path) -> Result<T
 }
 
 async fn confirm(session: &mut Session, summary: String) -> Result<()> {
-    if session.confirm(&announce(Announcement::new(summary))).await? {
+    if session.confirm(&announce(Announcement::new(summary), &session.view)).await? {
         session.reach_cluster().await?;
     }
     Ok(())
@@ -163,7 +169,7 @@ async fn connect_to_source(session: &Session, target: &Target, is_plain: bool) -
 
 /// Restores `first` and all batches of the source. It reads the next batch while the cluster takes the previous one.
 async fn transfer(session: &mut Session, first: Batch, mut source: Source<'_>) -> Result<Tally> {
-    let (mut restorer, mut next) = (Restorer::new(session), Some(first));
+    let (mut restorer, mut next) = (Restorer::start(session).await?, Some(first));
     while let Some(batch) = next.take() {
         if batch.count_bytes() > 4 * BATCH_BYTES {
             // Two huge keys are never in memory together.

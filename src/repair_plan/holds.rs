@@ -97,11 +97,10 @@ impl SyncSettings {
     }
 }
 
-/// Whether a replica receives the writes of its primary. One that was cut off still reports its link to a process that has ended
-/// since, so its history must also be that of the primary.
+/// Whether a replica receives the writes of its primary.
 pub(super) fn is_linked(view: &ClusterView, replica: &Member) -> bool {
     let primary = view.primary_of(replica).filter(|primary| primary.replication().is_some());
-    replica.is_link_up() && primary.is_none_or(|primary| primary.has_history_of(replica))
+    primary.map_or(replica.is_link_up(), |primary| primary.is_replicated_by(replica))
 }
 
 /// The replicas without a link that follow the server at `primary`, whether or not that is a member.

@@ -1,8 +1,9 @@
 //! Decides to which node a key is restored.
 
+use super::topology::set::FULL_COVERAGE;
 use crate::model::address::Target;
 use crate::model::cluster_nodes::SlotDirection;
-use crate::model::cluster_view::{ClusterView, Member};
+use crate::model::cluster_view::{ClusterView, Member, Presence};
 use crate::model::slots::SLOT_COUNT;
 
 /// The slot of a key: CRC16 (XMODEM) of its hash tag, or of the whole key if it has none.
@@ -74,6 +75,17 @@ impl Routes {
     pub fn find(&self, slot: u16) -> &Route {
         &self.routes[self.by_slot[usize::from(slot)]]
     }
+}
+
+/// The primaries that refuse all keys only because they require full coverage, and another shard is down.
+pub fn list_stopped_owners(view: &ClusterView) -> Vec<Target> {
+    let is_stopped = |owner: &&Member| {
+        owner.cluster_info().is_some_and(|info| !info.state_ok)
+            && owner.setting(FULL_COVERAGE) == Some("yes")
+            && view.find_presence(owner) == Presence::Connected
+    };
+    let owners = view.owners().filter(|_| view.coverage.count_uncovered() > 0 && view.can_elect());
+    owners.filter(is_stopped).filter_map(Member::replies_at).cloned().collect()
 }
 
 /// Where a primary takes writes, or why it takes none.

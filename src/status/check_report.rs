@@ -110,7 +110,7 @@ fn findings_by_severity(result: &PollResult, reader: Reader) -> Vec<ReportedFind
             findings.push(ReportedFinding { check_result, finding, since, cause, steps, last_resort });
         }
     }
-    findings.sort_by_key(|reported| reported.check_result.rank());
+    findings.sort_by_key(|reported| reported.check_result.position());
     findings
 }
 

@@ -90,7 +90,7 @@ impl TestClient {
 
     fn options<'a>(&self, slow: bool, count_slots: &'a [u16]) -> QueryOptions<'a> {
         let links = slow || !self.node.is_connected();
-        QueryOptions { slow, tables: true, settings: false, links, count_slots }
+        QueryOptions { slow, tables: true, settings: false, links, count_slots, ..QueryOptions::default() }
     }
 }
 

@@ -1,7 +1,9 @@
 //! `restore` into clusters that are in trouble.
 
-use super::harness::{Client, Fault, Operator, await_info, boot, count_keys, list_errors, write_keys};
-use crate::common::real_servers::{Cluster, Standalone, id, set};
+use super::harness::{
+    Client, Fault, Operator, await_info, boot, count_keys, list_errors, setting, write_keys,
+};
+use crate::common::real_servers::{Cluster, Standalone, await_that, id, set};
 
 /// A standalone server with the keys `{b}1` and so on, which belong to the first primary.
 fn start_source(keys: usize) -> Standalone {
@@ -80,4 +82,16 @@ fn restore_reports_what_the_cluster_cannot_take() {
     client.send("FLUSHALL");
     (0..3).for_each(|number| drop(client.send(format!("SETRANGE {{b}}{number} 700000 x"))));
     assert!(operator.run(&arguments).printed.contains("It will evict other keys"));
+}
+
+#[test]
+fn restore_works_while_another_shard_is_down_and_sets_full_coverage_back() {
+    let Some(cluster) = boot(Cluster::of(3, 0)) else { return };
+    let (owner, source) = (cluster.primary(0), start_source(10));
+    let _broken = Fault::Killed.apply(&cluster, cluster.primary(2));
+    await_that("the cluster is down", || {
+        cluster.cli(owner, &["CLUSTER", "INFO"]).contains("cluster_state:fail")
+    });
+    Operator::new().run(&format!("restore {} {owner} --yes", source.address)).expect(0, "10 keys restored");
+    assert_eq!(setting(&cluster, owner, "cluster-require-full-coverage"), "yes");
 }

@@ -199,10 +199,10 @@ def restore_inflates_record(run: Run) -> None:
     def count_failures() -> int:
         return sum(max(it["failed_requests"][key] or 0 for key in ("count", "at_least")) for it in list_incidents())
 
-    def list_errors() -> set[str]:
-        """The counters of error replies. NOPERM is left out, because the polls of the exporter can cause it."""
-        lines = {f"node {node.index} {line}" for node in run.nodes for line in run.scene.ask(node, "INFO", "errorstats").split()}
-        return {line for line in lines if "NOPERM" not in line}
+    def count_errors() -> int:
+        """NOPERM is left out, because the polls of the exporter can cause it."""
+        replies = " ".join(run.scene.ask(node, "INFO", "errorstats") for node in run.nodes)
+        return sum(int(count) for code, count in re.findall(r"errorstat_(\w+):count=(\d+)", replies) if code != "NOPERM")
 
     for node in run.scene.primaries:
         lab.background(run.scene.write_forever, node)
@@ -212,10 +212,12 @@ def restore_inflates_record(run: Run) -> None:
     run.wait_until("an incident follows the failover", 120, lambda: run.scene.is_primary(run.nodes[3]) and list_incidents())
     run.wait_until("all slots are served", 20, lambda: run.scene.service().is_complete())
     time.sleep(6)
-    failures, errors = count_failures(), list_errors()
+    failures, errors = count_failures(), count_errors()
     with run.operator.terminal.serve_copy(run.operator.copies[0], "no"):
         run.operator.take(make_step(run.scene, f"restore {BACKUP_IP}:{lab.PORT} $3"))
-    run.expect(f"the restore gets no error reply, but: {list_errors() - errors}", list_errors() == errors)
+    # Its first poll finds out which commands the servers lack.
+    added = count_errors() - errors
+    run.expect(f"the restore gets error replies only to its first poll, but: {added}", added <= 5 * len(run.nodes))
     run.expect("the restore raises no finding", not within(20, lambda: "requests_failing" in " ".join(list_open())))
     run.expect("the record does not count the restore as failed requests", count_failures() < failures + 2000)
     run.problems += run.operator.stuck

@@ -1,8 +1,8 @@
 //! The roles in the procedures that save keys and restore them.
 
 use super::Call;
-use crate::model::cluster_view::Member;
 use crate::model::cluster_view::Presence::Silent;
+use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::finding::{Finding, LOST_KEYS};
 
 pub(super) fn save_copy(call: &Call<'_>) -> Finding {
@@ -16,7 +16,7 @@ pub(super) fn save_copy(call: &Call<'_>) -> Finding {
         running.extend((node.keys() != Some(0)).then_some(node));
     }
     let (hiding, running): (Vec<_>, Vec<_>) =
-        running.into_iter().partition(|node| follows_node_without_slots(node));
+        running.into_iter().partition(|node| has_keys_of_other_slots(node, call.view));
     Finding::default()
         .with_nodes("RUNNING", running)
         .with_nodes("HIDING", hiding)
@@ -25,9 +25,10 @@ pub(super) fn save_copy(call: &Call<'_>) -> Finding {
 }
 
 /// A replica gives out only the keys in the slots of its primary.
-fn follows_node_without_slots(node: &Member) -> bool {
+fn has_keys_of_other_slots(node: &Member, view: &ClusterView) -> bool {
     let primary = node.own_row().and_then(|row| row.primary);
     primary.is_some_and(|id| node.row_of(id).is_none_or(|row| row.slots.is_empty()))
+        || view.primary_of(node).is_some_and(|primary| primary.count_extra_keys_of(node) > 0)
 }
 
 pub(super) fn save_on_host(call: &Call<'_>) -> Finding {

@@ -130,8 +130,9 @@ fn build_move_finding(context: &Context<'_>, loss: &MovedLoss) -> Finding {
         // While its link is down, a replica has not copied anything else. One that is cut off still reports its link as up.
         let has_no_link =
             link_down_reason(member).is_some() || context.view.find_presence(member) == Presence::CutOff;
+        let extra = context.view.primary_of(member).map_or(0, |primary| primary.count_extra_keys_of(member));
         let may_have_them = match (member.keys(), last_key_loss(context, member.id)) {
-            (Some(keys), _) => keys > 0 && (is_orphaned || has_no_link),
+            (Some(keys), _) => keys > 0 && (is_orphaned || has_no_link || extra >= keys_before / 2),
             (None, Seen { value, .. }) => value.seen_at <= loss.held_until,
             (None, NeverSeen) => true,
         };

@@ -1,12 +1,12 @@
 //! Which nodes may have keys that no other node has. A rescue takes time and brings deleted keys back, so it needs evidence. If the
-//! exporter has not seen enough, it says so, and the person decides.
+//! exporter has not seen enough, the step states that, and the person decides.
 
 use crate::checks::failover::{group_candidates, replicas_of};
 use crate::checks::last_reply::{seconds_since_last_reply, was_seen_until_failure};
 use crate::checks::prelude::*;
 use crate::checks::remembered::{failed_save, last_key_loss, last_keys, last_persistence, replicated_writes};
 use crate::model::cluster_view::Presence;
-use crate::model::finding::{FAILED_SAVE, LOST_KEYS, MAYBE_UNSAVED, MISSED_FLUSH, Placeholder, UNSAVED};
+use crate::model::finding::{FAILED_SAVE, LOST_KEYS, MAYBE_UNSAVED, MISSED_DELETION, Placeholder, UNSAVED};
 use crate::model::node_snapshot::command_counts::CallField;
 use crate::model::persistence::Persistence;
 use crate::trackers::data_loss::is_most_lost;
@@ -106,13 +106,15 @@ pub(in crate::checks) fn with_unsaved_nodes(context: &Context<'_>, finding: Find
             emptied.push(node);
         }
     }
-    let flushed = unsaved.iter().copied().filter(|node| view.primary_of(node).is_some_and(has_run_flush));
-    let flushed = flushed.collect_vec();
+    let mut behind = unsaved.clone();
+    behind.retain(|node| {
+        view.primary_of(node).is_some_and(has_run_flush) || has_missed_loss_of_slots(context, node)
+    });
     let roles = [
         (FAILED_SAVE, failing),
         (UNSAVED, unsaved),
         (MAYBE_UNSAVED, unknown),
-        (MISSED_FLUSH, flushed),
+        (MISSED_DELETION, behind),
         (LOST_KEYS, emptied),
     ];
     let filled = roles.into_iter().filter(|(_, nodes)| !nodes.is_empty());
@@ -149,6 +151,7 @@ fn judge_last_copy(context: &Context<'_>, node: &Member) -> LastCopy {
     }
     match view.primary_of(node) {
         None => judge_failed_primary(context, node),
+        Some(_) if has_missed_loss_of_slots(context, node) => LastCopy::Probable,
         Some(primary) if primary.is_up() => judge_failed_replica(context, node, primary),
         Some(primary) => (persistence_at_failure(context, primary) != Some(Persistence::EveryWrite)).into(),
     }
@@ -209,14 +212,18 @@ fn judge_failed_replica(context: &Context<'_>, replica: &Member, primary: &Membe
             LastCopy::Probable
         }
         NeverSeen if primary.keys() == Some(0) && has_run_flush(primary) => LastCopy::Probable,
-        // Another primary has taken slots by force, and their former owner has deleted the keys.
-        NeverSeen
-            if context.view.owners().any(|it| it.id != primary.id && has_run(it, &["cluster|bumpepoch"])) =>
-        {
-            LastCopy::Probable
-        }
         NeverSeen => LastCopy::Unknown,
     }
+}
+
+/// Whether another primary has probably taken slots by force from the primary of a replica that is down. Their former owner has
+/// deleted the keys then.
+fn has_missed_loss_of_slots(context: &Context<'_>, replica: &Member) -> bool {
+    let Some(primary) = replica.primary.filter(|_| !replica.is_up()) else { return false };
+    let mut others = context.view.owners().filter(|owner| owner.id != primary);
+    context.history.moved_losses.iter().any(|loss| loss.old_owner == primary)
+        || (last_keys(context, replica.id) == NeverSeen
+            && others.any(|owner| has_run(owner, &["cluster|bumpepoch"])))
 }
 
 /// Whether a primary may have been started after its replica stopped replying, or at most so many seconds before.

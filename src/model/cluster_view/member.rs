@@ -166,7 +166,7 @@ impl Member {
         self.snapshot.as_ref()?.setting(name)
     }
 
-    /// Seconds from which a sync delay is a hold, whoever has set it. A shorter one gathers replicas for one transfer.
+    /// Seconds from which a sync delay is a hold, also if a person has set it. A shorter one gathers replicas for one transfer.
     pub(crate) const SHORTEST_HOLD: u64 = 300;
 
     /// The seconds by which it delays full syncs, if that is a hold.
@@ -197,6 +197,19 @@ impl Member {
     pub(crate) fn has_keys_of(&self, replica: &Self) -> bool {
         let is_in_sync = replica.is_link_up() && replica.flagged_by == 0;
         self.is_up() && self.has_history_of(replica) && (is_in_sync || replica.keys() <= self.keys())
+    }
+
+    /// Whether a replica receives its writes. One that was cut off still reports its link to a process that has ended since.
+    pub(crate) fn is_replicated_by(&self, replica: &Self) -> bool {
+        replica.is_link_up() && self.has_history_of(replica)
+    }
+
+    /// How many more keys a replica has that receives its writes. Before Redis 7.2, a replica keeps the keys of slots that its primary
+    /// has lost.
+    pub(crate) fn count_extra_keys_of(&self, replica: &Self) -> u64 {
+        let is_in_sync = self.is_replicated_by(replica) && replica.flagged_by == 0;
+        let keys = replica.keys().zip(self.keys()).filter(|_| is_in_sync);
+        keys.map_or(0, |(copied, own)| copied.saturating_sub(own))
     }
 
     /// Whether all writes that a replica has applied are a part of its replication history.

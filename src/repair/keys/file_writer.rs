@@ -36,7 +36,7 @@ impl KeyWriter {
         PathBuf::from(format!("keys-{:.8}-{}.resp", node.to_string(), wall_time().0 / 1000))
     }
 
-    /// Creates a file that only its owner can read. `way_out` says what to do if no file can be written here.
+    /// Creates a file that only its owner can read. `way_out` explains what to do if no file can be written here.
     pub(in crate::repair) fn create(path: &Path, way_out: &str) -> Result<Self> {
         let name = path.display().to_string();
         match std::fs::File::options().write(true).create_new(true).mode(0o600).open(path) {

@@ -16,7 +16,8 @@ use crate::model::reply::Reply;
 use crate::repair::error::{RepairError, Result};
 use crate::repair::session::{PAUSE, Session};
 use crate::repair::terminal::Progress;
-use crate::repair_plan::routes::{Route, Routes, compute_slot};
+use crate::repair_plan::routes::{Route, Routes, compute_slot, list_stopped_owners};
+use crate::repair_plan::topology::set::FULL_COVERAGE;
 pub(in crate::repair) use tally::Tally;
 
 /// The default of `proto-max-bulk-len`.
@@ -35,17 +36,21 @@ pub(in crate::repair) struct Restorer {
 }
 
 impl Restorer {
-    /// Begins with the routes of the newest poll.
-    pub(in crate::repair) fn new(session: &Session) -> Self {
+    /// Begins with the routes of the newest poll. Owners that the outage of another shard has stopped serve until the run ends.
+    pub(in crate::repair) async fn start(session: &mut Session) -> Result<Self> {
+        for target in list_stopped_owners(&session.view) {
+            let mut owner = session.connect(&target).await?;
+            session.set_temporarily(&mut owner, FULL_COVERAGE, "no").await?;
+        }
         let (owners, unmoved, may_evict, tally) = Default::default();
-        Self {
+        Ok(Self {
             routes: Routes::from_view(&session.view),
             owners,
             unmoved,
             may_evict,
             progress: Progress::new(session.terminal),
             tally,
-        }
+        })
     }
 
     /// Restores the keys and libraries that the cluster lacks. It waits for slots that are not served.

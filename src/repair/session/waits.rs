@@ -24,6 +24,10 @@ pub(in crate::repair) const NODE_WAIT: Duration = Duration::from_secs(15);
 /// Time between two looks at something that is awaited.
 pub(in crate::repair) const PAUSE: Duration = Duration::from_millis(250);
 
+/// What to try if a node that was just started does not reply.
+const EXITS_AT_START: &str =
+    "If the server exits at its start, read its log. The usual causes are a full disk and a damaged AOF.";
+
 impl Session {
     /// The longest time for a change of the topology: an election that has failed is repeated after four node timeouts.
     pub(in crate::repair) fn topology_wait(&self) -> Duration {
@@ -99,6 +103,10 @@ impl Session {
                 let target = target.unwrap_or_else(|| Target::Unix(name.into()));
                 let reason = reason
                     .unwrap_or_else(|| QueryError::Connect("the node is not at its address".to_owned()));
+                self.set_failure_note(
+                    "start",
+                    matches!(reason, QueryError::Connect(_)).then(|| EXITS_AT_START.to_owned()),
+                );
                 return Err(RepairError::from_query(&target, reason));
             }
             self.look().await;

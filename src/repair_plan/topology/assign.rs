@@ -125,7 +125,8 @@ fn find_wanted_slots(view: &ClusterView, request: &Request) -> Result<SlotSet, S
     Ok(wanted)
 }
 
-/// The node of `--to`, or else the only one with keys. No other node may have keys in the slots, which clients would not find.
+/// The node of `--to`, or else the only one with keys, or else the one that lacks these slots. No other node may have keys in the
+/// slots, which clients would not find.
 fn choose_heir(
     view: &ClusterView,
     request: &Request,
@@ -154,9 +155,12 @@ fn choose_heir(
     let refusal = match (request.to, &showing[..]) {
         (Some(id), []) => return Ok(id),
         (None, [only]) => return Ok(only.id),
-        (None, []) => {
-            "No primary that replies has keys in these slots. Name their new owner with --to.".to_owned()
-        }
+        (None, []) => match view.find_owner_that_lacks(slots) {
+            Some(owner) => return Ok(owner.id),
+            None => {
+                "No primary that replies has keys in these slots. Name their new owner with --to.".to_owned()
+            }
+        },
         (_, holders) => format!(
             "Keys of these slots may be on {}. Give each node the slots of its keys, with --to.",
             list_nodes(holders)

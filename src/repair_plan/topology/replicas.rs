@@ -19,10 +19,7 @@ pub(super) fn list_replicas<'a>(view: &'a ClusterView, primary: &Member) -> impl
 /// Whether a primary has fewer than half of the keys of a replica that has no link to it.
 pub(super) fn is_emptied(primary: &Member, replica: &Member) -> bool {
     let counts = primary.keys().zip(replica.keys());
-    // A replica that was cut off shows its old link as up until it notices the restart.
-    let histories = [primary, replica].map(|node| node.replication().map(|it| &it.replid));
-    (!replica.is_link_up() || histories[0] != histories[1])
-        && counts.is_some_and(|(left, copied)| left.saturating_mul(2) < copied)
+    !primary.is_replicated_by(replica) && counts.is_some_and(|(left, copied)| left.saturating_mul(2) < copied)
 }
 
 /// Succeeds unless another replica of `primary` has a better copy than `node`.

@@ -5,7 +5,8 @@ use crate::model::cluster_nodes::{FailureFlag, NodeId};
 use crate::model::cluster_view::ClusterView;
 use crate::model::plural::format_count;
 
-const FULL_COVERAGE: &str = "cluster-require-full-coverage";
+/// The setting with which a node refuses all keys while any slot is not served.
+pub const FULL_COVERAGE: &str = "cluster-require-full-coverage";
 
 /// Whether the value of a setting is a password. `name` is in lower case.
 pub fn is_secret(name: &str) -> bool {

@@ -118,7 +118,7 @@ fn data_is_lost_when_other_nodes_get_the_slots_of_a_failed_shard() {
     assert_eq!(evidence(finding, "keys_before"), "1009");
     assert!(evidence(finding, "not_moved_from").contains("does not reply"), "{finding:#?}");
     // The old primary returns and deletes its keys. The loss ends when they were restored.
-    let returned = with_keys(fixed.clone().started("m1").started("r1"), "m1", 0);
+    let returned = with_keys(with_keys(fixed.clone().started("m1").started("r1"), "m1", 0), "r1", 0);
     let restored = with_keys(returned.clone(), "m2", 100_000);
     let polls = [&polls[..], &[returned, restored]].concat();
     let checked = poll_all(&polls[..5]);
@@ -175,4 +175,16 @@ fn keys_that_were_deleted_moved_or_evicted_are_not_lost() {
         let store = before.clone().info("m1", "maxmemory_policy", policy).info("m1", "db0", keyspace);
         assert!(!is_clear(&[store.clone(), restarted(store, "m1", 0)]), "{policy}");
     }
+}
+
+#[test]
+fn linked_replica_that_keeps_the_keys_of_slots_that_were_given_away_is_saved_to_disk() {
+    let before = with_keys(filled(1), "m2", 10);
+    let moved = with_keys(before.clone(), "m1", 0).assign("m2", 0..=5460).assign("m1", 16000..=16000);
+    let checked = poll_all(&[before, moved.clone(), moved.clone(), moved]);
+    assert!(checked.finding("data_lost").summary.contains("memory of 10.0.0.4:6379 may still have them"));
+    checked.assert_steps(
+        "data_lost",
+        &["Save `10.0.0.4:6379` to disk", "Copy the RDB file", "Copy the data", "Restore"],
+    );
 }

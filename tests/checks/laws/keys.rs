@@ -307,3 +307,15 @@ fn slot_that_arrives_with_its_keys_does_not_restore_those_of_a_restart() {
     dataset.keys[0] = 1000;
     assert!(dataset.settle().is_clear("data_lost"));
 }
+
+#[test]
+fn owner_that_returns_with_a_new_id_and_gets_its_empty_slots_later_has_lost_nothing() {
+    let mut dataset = Dataset::new([1000; 6]);
+    dataset.cluster = fail_first_primary(dataset.cluster.clone());
+    dataset.settle();
+    let newcomer = dataset.cluster.clone().join("new");
+    for slots in [0..=1, 0..=5460] {
+        dataset.cluster = newcomer.clone().assign("new", slots);
+        assert!(!dataset.settle().firing().contains(&"data_lost"));
+    }
+}

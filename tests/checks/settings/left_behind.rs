@@ -1,5 +1,7 @@
 //! Settings that the steps for an outage have changed, and that nobody has set back.
 
+use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
+
 use crate::checks::polls::{healthy, on_all, poll_once};
 use crate::checks::timeline::{Timeline, failed, with_keys};
 use crate::common::scenario::{CheckedPoll, commands};
@@ -136,5 +138,18 @@ fn hold_is_not_released_first_while_it_may_protect_keys() {
         let checked = poll_once(&cluster);
         assert_eq!(checked.finding("config_risky").situation, "syncs_held_for_a_node");
         assert!(checked.shown_steps("config_risky")[0].starts_with("Follow the steps of the findings"));
+    }
+}
+
+#[test]
+fn steps_for_a_second_outage_set_full_coverage_back() {
+    let relax = |cluster| set(cluster, &SURVIVORS, COVERAGE, "no");
+    let cut_off = healthy().seen_by_all("m2", FailureFlag::Fail);
+    for (first_outage, sets_back) in [(relax(dead_shard()), true), (dead_shard(), false)] {
+        let second_outage = if sets_back { relax(cut_off.clone()) } else { cut_off.clone() };
+        let (_, checked) = poll_through(&[healthy(), dead_shard(), first_outage, second_outage]);
+        assert_eq!(checked.finding("slots_uncovered").situation, "owner_is_cut_off");
+        let lines = commands(&checked, "slots_uncovered");
+        assert_eq!(lines.iter().any(|line| line.contains("coverage yes")), sets_back, "{lines:#?}");
     }
 }

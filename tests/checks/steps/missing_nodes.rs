@@ -3,6 +3,7 @@
 use redis_cluster_exporter::model::address::{Address, Target};
 use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
 use redis_cluster_exporter::model::cluster_view::SeedAddress;
+use redis_cluster_exporter::status::check_report::render_json;
 
 use super::procedures::find_json;
 use crate::checks::polls::healthy;
@@ -181,4 +182,35 @@ fn whole_unassigned_range_goes_back_to_the_only_node_with_keys_in_it() {
     assert_eq!(commands(&analyze(&unassigned), "slots_uncovered"), [assign]);
     let shared = commands(&analyze(&unassigned.key_count("m3", 5480, 1)), "slots_uncovered");
     assert!(shared.concat().contains("assign 5470 --to 10.0.0.2:6379"), "{shared:#?}");
+}
+
+#[test]
+fn slots_without_keys_go_to_the_primary_whose_range_they_complete() {
+    let lines = commands(&analyze(&healthy().unassign(5461..=6007)), "slots_uncovered");
+    assert!(
+        lines.len() == 1 && lines[0].contains("repair assign 5461-6007 --to 10.0.0.2:6379 --yes"),
+        "{lines:#?}"
+    );
+    // A whole share, or parts of several shares, may belong to a node that was forgotten.
+    for cluster in [healthy().unassign(5461..=10922), healthy().unassign(0..=99).unassign(5461..=5560)] {
+        let texts = analyze(&cluster).shown_steps("slots_uncovered");
+        assert!(texts[0].starts_with("Find out which node owned the slots"), "{texts:#?}");
+    }
+}
+
+#[test]
+fn replica_that_has_missed_the_loss_of_slots_is_copied_before_it_returns() {
+    let forced = healthy().info("m2", "cmdstat_cluster|bumpepoch", "calls=1,usec=9");
+    let texts = analyze(&lose(forced, "r1")).shown_steps("node_failed");
+    assert!(texts[1].starts_with("Copy the data directory of `10.0.0.4:6379`"), "{texts:#?}");
+    assert!(texts.last().unwrap().starts_with("Restore the keys"), "{texts:#?}");
+}
+
+#[test]
+fn last_copy_of_keys_comes_before_missing_redundancy() {
+    let emptied =
+        healthy().info("m1", "cmdstat_flushall", "calls=1,usec=9").info("m1", "db0", "keys=0,expires=0");
+    let checked = analyze(&lose(emptied, "r1").link("r2", Link::Down { seconds: 100 }));
+    let json = render_json([&checked.0].into_iter());
+    assert_eq!(json["clusters"][0]["findings"][0]["situation"], "primary_may_have_lost_its_keys", "{json:#}");
 }

@@ -39,7 +39,12 @@ fn whole_range_goes_to_the_only_node_with_keys_also_hidden_ones() {
         "m1 CLUSTER ADDSLOTSRANGE 0 99"
     );
     assert_eq!(assign(&cluster, &any, &[("m2", &[], 5)]), "m2 CLUSTER ADDSLOTSRANGE 0 99");
-    assert_begins(&assign(&cluster, &any, &[]), "refuse: No primary");
+    assert_eq!(assign(&cluster, &any, &[]), "m1 CLUSTER ADDSLOTSRANGE 0 99");
+    let whole_share = Cluster::healthy(3, 1).unassign(0..=5460);
+    assert_begins(
+        &assign(&whole_share, &request(&whole_share, 0..=5460, None, None), &[]),
+        "refuse: No primary",
+    );
     assert_begins(
         &assign(&cluster, &any, &[("m1", &[7], 0), ("m2", &[8], 0)]),
         "refuse: Keys of these slots",

@@ -1,11 +1,12 @@
 //! The nodes on which the steps turn `cluster-require-full-coverage` off, and on again.
 
 use crate::checks::prelude::*;
-use crate::checks::remembered::{last_keys, setting_before_change};
+use crate::checks::remembered::{last_keys, setting_before_change, was_changed_in_outage};
 
 const SETTING: &str = "cluster-require-full-coverage";
 
-/// Adds the roles `REFUSING` and `RELAXED`. `is_refusing`: whether nodes that work refuse their slots because of the setting.
+/// Adds the roles `REFUSING`, and `RELAXED` for the nodes on which the setting is off already because of an outage. `is_refusing`:
+/// whether nodes that work refuse their slots because of the setting.
 pub(super) fn add_roles(
     context: &Context<'_>,
     finding: Finding,
@@ -19,22 +20,21 @@ pub(super) fn add_roles(
     let (mut refusing, mut relaxed) = (Vec::new(), Vec::new());
     for node in context.view.members.iter().filter(|node| node.is_up()) {
         let is_on = node.setting(SETTING) != Some("no");
-        let was_on = matches!(setting_before_change(context, node.id, SETTING), Seen { value: "yes", age } if age <= silent);
+        let was_on = matches!(setting_before_change(context, node.id, SETTING), Seen { value: "yes", age } if age <= silent)
+            || was_changed_in_outage(context, node.id, SETTING);
         refusing.extend((is_refusing && is_on).then_some(node));
         // Settings are read less often than the state, which shows the change at once.
         let has_changed = owner.is_some_and(|owner| {
             node.row_of(owner.id).is_some_and(|row| row.failure_flag == FailureFlag::Fail)
         }) && node.setting(SETTING).is_some()
             && node.cluster_info().is_some_and(|info| info.state_ok);
-        relaxed.extend(if is_on { is_refusing || has_changed } else { was_on }.then_some(node));
+        relaxed.extend(if is_on { has_changed && !is_refusing } else { was_on }.then_some(node));
     }
     finding.with_nodes("REFUSING", refusing).with_nodes("RELAXED", relaxed)
 }
 
-/// Removes the nodes from both roles on which no step has changed the setting yet.
-pub(super) fn leave_unchanged(context: &Context<'_>, finding: Finding) -> Finding {
-    let mut relaxed = finding.nodes_with_role("RELAXED").to_vec();
-    relaxed.retain(|id| !finding.nodes_with_role("REFUSING").contains(id));
-    let relaxed = relaxed.into_iter().filter_map(|id| context.view.member(id));
-    finding.with_nodes("REFUSING", []).with_nodes("RELAXED", relaxed)
+/// For a list that turns the setting off on the nodes with the role `REFUSING`: gives these nodes the role `RELAXED`, too.
+pub(super) fn turn_off(context: &Context<'_>, finding: Finding) -> Finding {
+    let ids = [finding.nodes_with_role("REFUSING"), finding.nodes_with_role("RELAXED")].concat();
+    finding.with_nodes("RELAXED", context.view.members.iter().filter(|node| ids.contains(&node.id)))
 }

@@ -44,8 +44,10 @@ pub(super) fn add_remedy(
     }
     if !context.view.is_pasted && context.view.find_presence(owner) == Presence::Silent {
         // A promotion ends the outage as quickly as a changed setting would.
-        let finding = if best.is_some() { full_coverage::leave_unchanged(context, finding) } else { finding };
-        return finding.in_situation("owner_does_not_reply").guarding_last_copy();
+        let finding = if best.is_some() { finding.with_nodes("REFUSING", []) } else { finding };
+        return full_coverage::turn_off(context, finding)
+            .in_situation("owner_does_not_reply")
+            .guarding_last_copy();
     }
     let is_current = |replica: &Member| replicas.with_keys.iter().any(|current| current.id == replica.id);
     if best.is_some_and(is_current) {
@@ -84,7 +86,7 @@ fn add_recovery_from_files(
 ) -> Finding {
     let persistence = persistence_at_failure(context, owner);
     if persistence == Some(Persistence::EveryWrite) {
-        return finding.in_situation("owner_has_the_keys");
+        return full_coverage::turn_off(context, finding).in_situation("owner_has_the_keys");
     }
     if electable.is_some() {
         return finding.in_situation("replica_has_old_keys");
@@ -96,8 +98,9 @@ fn add_recovery_from_files(
         if !lacks_keys || persistence == Some(Persistence::Nothing) {
             return add_takeover(finding, owner, replica);
         }
-        return finding.in_situation("owner_has_the_keys");
+        return full_coverage::turn_off(context, finding).in_situation("owner_has_the_keys");
     }
+    let finding = full_coverage::turn_off(context, finding);
     let silent = find_silent_copies(context, owner);
     if let Some(first) = silent.first() {
         return finding

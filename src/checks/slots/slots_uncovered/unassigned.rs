@@ -52,7 +52,11 @@ pub(super) fn build_finding(context: &Context<'_>, slots: &SlotSet) -> Finding {
             let finding = finding.with_nodes("SEARCHED", searched.map(|node| node.member));
             finding.with_nodes("PRIMARY", smallest).in_situation("servers_hide_their_keys")
         }
-        None => finding.with_nodes("PRIMARY", smallest).in_situation("no_node_has_keys"),
+        None => {
+            let neighbour = context.view.find_owner_that_lacks(slots).filter(|_| former.is_empty());
+            let finding = finding.with_nodes("PRIMARY", smallest.filter(|_| neighbour.is_none()));
+            finding.with_nodes("NEIGHBOUR", neighbour).in_situation("no_node_has_keys")
+        }
     }
 }
 

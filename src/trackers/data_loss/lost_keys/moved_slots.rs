@@ -48,6 +48,9 @@ struct Holder {
     /// Whether a migration from it has been open since. Its target may have the keys already.
     #[serde(default)]
     was_migrating: bool,
+    /// Whether slots have left it since that may have taken their keys along. Its last total then proves nothing about the others.
+    #[serde(skip)]
+    is_total_outdated: bool,
 }
 
 /// Slots that have left one owner.
@@ -198,12 +201,16 @@ impl MoveTracker {
             uncounted: SlotSet::new(),
         });
         let outside_kept = holder.keys.remaining_after(unseen).saturating_sub(self.sum_counts(&kept));
-        let keys = if kept.is_empty() { outside_kept } else { outside_kept.min(self.sum_counts(&slots)) };
+        let is_all = kept.is_empty() && !holder.is_total_outdated;
+        let keys = if is_all { outside_kept } else { outside_kept.min(self.sum_counts(&slots)) };
         moved.loss.keys_before = moved.loss.keys_before.saturating_add(keys).min(moved.before[&id]);
         moved.loss.slots = moved.loss.slots.union(&slots);
         (moved.unchanged_polls, moved.uncounted) = (0, moved.loss.slots.clone());
         self.moves.extend(Some(moved).filter(|_| holder.has_failed || unseen < MAX_COMPARED_TIME));
-        self.holders.entry(id).and_modify(|holder| holder.slots = kept);
+        if let Some(holder) = self.holders.get_mut(&id) {
+            holder.slots = kept;
+            holder.is_total_outdated |= !is_without_keys && !is_back;
+        }
     }
 
     fn update_holder(
@@ -239,6 +246,7 @@ impl MoveTracker {
             replied_at: view.polled_at,
             has_failed: false,
             was_migrating: false,
+            is_total_outdated: false,
         };
         self.holders.insert(owner.id, holder);
         Some(())
