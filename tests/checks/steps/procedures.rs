@@ -120,6 +120,14 @@ fn no_failover_is_forced_without_a_quorum() {
 }
 
 #[test]
+fn keys_of_a_missing_replica_are_restored_only_with_a_quorum() {
+    let lose = |cluster: Cluster, name| cluster.kill(name).seen_by_all(name, FailureFlag::Pfail);
+    let emptied = lose(refill(healthy()), "r1");
+    let checked = analyze_second(&healthy(), &lose(lose(emptied, "m2"), "m3"));
+    assert_order(&checked, "data_lost", &["Let `10.0.0.1:6379` hold", "Follow [quorum_lost]", "Start"]);
+}
+
+#[test]
 fn replica_of_an_emptied_primary_takes_over_in_one_step() {
     let checked = analyze(&with_keys(healthy(), &["m1"], 0).link("r1", Link::Down { seconds: 5 }));
     let promote = "redis-cluster-exporter repair promote 10.0.0.4:6379 --replaces 10.0.0.1:6379 --primary-is-emptied --yes";
