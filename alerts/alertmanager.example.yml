@@ -259,6 +259,12 @@ inhibit_rules:
   - source_matchers: [alertname="RedisClusterFailoverTrafficMissing", priority!="P3"]
     target_matchers: [alertname=~"RedisClusterRedirectStorm", redis_shard="", priority!="P1"]
     equal: [redis_cluster]
+  - source_matchers: [alertname="RedisClusterRequestsFailing", priority!="P3"]
+    target_matchers: [alertname=~"RedisClusterRedirectStorm", priority!="P1"]
+    equal: [redis_cluster, redis_shard]
+  - source_matchers: [alertname="RedisClusterRequestsFailing", priority!="P3"]
+    target_matchers: [alertname=~"RedisClusterRedirectStorm", redis_shard="", priority!="P1"]
+    equal: [redis_cluster]
   # An exporter that is cut off from a cluster has an incomplete view of it.
   - source_matchers: [alertname="RedisClusterExportersDisagree"]
     target_matchers: [alertname="RedisClusterViewIncomplete", priority!="P1"]

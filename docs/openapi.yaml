@@ -440,27 +440,35 @@ components:
             busy_ratio: *series
     Incidents:
       type: object
-      required: [version, name, incidents]
+      required: [version, name, incidents, incidents_without_alert]
       properties:
         version: { const: 1 }
         name: { type: string }
-        incidents: { type: array, items: { $ref: "#/components/schemas/Incident" } }
+        incidents:
+          type: array
+          description: The incidents in which at least one alert became due. Their `first_alert` is never null.
+          items: { $ref: "#/components/schemas/Incident" }
+        incidents_without_alert:
+          type: array
+          description: The others, in which clients or slots were without service for 15 seconds. One moves to `incidents` when an alert becomes due.
+          items: { $ref: "#/components/schemas/Incident" }
     Incident:
       type: object
-      description: A period with P1 or P2 findings in which at least one of their alerts became due.
+      description: A period with P1 or P2 findings.
       required: [id, severity, summary, page, started_at, start_known, ended_at, end_known, first_alert, worst_moment, clients_affected,
-        failed_requests, peak, slots_not_served, lost_keys, exporter_away, changes_before, events, omitted_events, chart, follow_ups]
+        failed_requests, peak, slots_not_served, lost_keys, exporter_away, not_observed, changes_before, events, omitted_events, chart, follow_ups]
       properties:
         id: { type: string, description: "It is unique within the cluster, and never changes." }
         severity: { enum: [P1, P2], description: The highest priority of its findings. }
         summary: { type: string, description: The incident in one line. }
         page: { type: string, description: "The path of its page. With `.md` appended, the path of its Markdown." }
-        started_at: { type: number, description: The first poll with one of its findings. }
+        started_at: { type: number, description: "The first poll with one of its findings, or the first short outage that a finding sums up." }
         start_known: { type: boolean, description: "False if the exporter had just started, so that the problem may be older." }
         ended_at: { type: [number, "null"], description: "The first poll without its findings. It is null while one is open, also after a relapse." }
         end_known: { type: [boolean, "null"], description: "False if it ended while the exporter was away. Then `ended_at` is the last poll with a finding." }
         first_alert:
-          type: object
+          type: [object, "null"]
+          description: Null only in `incidents_without_alert`.
           required: [at, check, severity]
           properties: { at: { type: number }, check: { type: string }, severity: { enum: [P1, P2] } }
         worst_moment:
@@ -478,12 +486,22 @@ components:
             basis: { $ref: "#/components/schemas/Basis" }
         failed_requests:
           type: object
-          required: [count, at_least, at_most, basis]
+          required: [count, at_least, at_most, basis, counted_errors, estimated, reasons_for_limits]
           properties:
             count: { type: [integer, "null"], description: Null if its limits differ from it by more than a fifth. }
             at_least: { type: integer }
             at_most: { type: [integer, "null"] }
             basis: { $ref: "#/components/schemas/Basis" }
+            counted_errors: { type: integer, description: The errors that servers have counted. A request that a client repeats has several. }
+            estimated:
+              type: object
+              description: The limits of the requests that no server has counted.
+              required: [at_least, at_most]
+              properties: { at_least: { type: integer }, at_most: { type: [integer, "null"] } }
+            reasons_for_limits:
+              type: array
+              description: Why `count` is null. docs/incidents.md explains the reasons, and later versions may add some.
+              items: { type: string, examples: [scripts, repeats, load_changed, not_observed] }
         peak:
           type: object
           required: [failed_ratio, basis]
@@ -505,6 +523,10 @@ components:
             basis: { $ref: "#/components/schemas/Basis" }
         exporter_away:
           type: array
+          items: { type: object, required: [from, until], properties: { from: { type: number }, until: { type: number } } }
+        not_observed:
+          type: array
+          description: The times in which no node replied, so that nothing is known about the clients.
           items: { type: object, required: [from, until], properties: { from: { type: number }, until: { type: number } } }
         changes_before: { type: array, maxItems: 15, items: { $ref: "#/components/schemas/IncidentEvent" }, description: "The changes of the 15 minutes before its start, oldest first." }
         events: { type: array, maxItems: 60, items: { $ref: "#/components/schemas/IncidentEvent" }, description: Oldest first. }

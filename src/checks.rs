@@ -26,6 +26,7 @@ mod load_evidence;
 mod membership;
 mod memory;
 pub(crate) mod migrations;
+mod node_service;
 pub(crate) mod note;
 mod notes;
 mod paste_use;

@@ -1,13 +1,15 @@
 //! Joins the P1 and P2 findings of a cluster into incidents, and keeps a record of each. No check and no alert reads them.
 //!
 //! A new finding belongs to the incident that is going on, or that has just ended. Otherwise it begins a new one, which counts
-//! as soon as one of its alerts is due. Several incidents can be open, because a finding may last for days.
+//! as soon as one of its alerts is due, or its harm has lasted for 15 seconds. Several incidents can be open, because a finding may last for days.
 
 mod chart;
 mod check_part;
+mod events;
 mod follow_ups;
 mod harm;
 mod incident;
+mod request_sum;
 mod samples;
 mod timeline;
 mod words;
@@ -28,8 +30,9 @@ use crate::trackers::{HistorySummary, MAX_POLL_INTERVALS};
 use samples::Samples;
 
 pub(crate) use follow_ups::FollowUp;
-pub(crate) use harm::{Basis, Period};
+pub(crate) use harm::Period;
 pub(crate) use incident::Incident;
+pub(crate) use request_sum::Basis;
 pub(crate) use timeline::Timeline;
 
 /// How long an incident is kept after its end.
@@ -49,6 +52,8 @@ pub(crate) struct PollFacts<'a> {
     pub(crate) alerts: &'a [Alert],
     pub(crate) failures: Option<ClientFailures>,
     pub(crate) interval: Duration,
+    /// Number of polls that must show a slot conflict.
+    pub(crate) split_brain_polls: usize,
     /// Whether the exporter has just started, so that checks may not have found their stored findings again.
     pub(crate) is_resuming: bool,
 }
@@ -79,19 +84,24 @@ impl Incidents {
         let now = poll.view.polled_at;
         let absence = self.find_absence(now, poll.interval);
         let findings = list_urgent_findings(poll.check_results);
+        // Peers flag a silent node after one and a half node timeouts at most.
+        let max_silence = Duration::try_from_secs_f64(1.5 * poll.view.node_timeout()).unwrap_or_default();
+        self.samples.add(now, poll.failures, max_silence.saturating_add(poll.interval * 2));
         for urgent in &findings {
-            self.assign(urgent, poll);
+            if !self.all.iter().any(|incident| incident.has(urgent)) {
+                self.assign(urgent, poll);
+                self.include_first_event(urgent, poll.interval);
+            }
         }
         for incident in self.all.iter_mut().filter(|incident| !incident.is_final) {
             Arc::make_mut(incident).follow_findings(&findings, absence, poll);
         }
-        self.samples.add(now, poll.failures);
         self.distribute_samples(poll);
         for incident in self.all.iter_mut().filter(|incident| !incident.is_final) {
             Arc::make_mut(incident).finish_poll(&findings, poll);
         }
         self.remove_old(now);
-        self.all.iter().rev().filter(|incident| incident.first_alert.is_some()).cloned().collect()
+        self.all.iter().rev().filter(|incident| incident.is_recorded()).cloned().collect()
     }
 
     /// The time before this poll in which the exporter did not poll.
@@ -105,11 +115,8 @@ impl Incidents {
         last.map(|from| Period { from, until: now })
     }
 
-    /// Gives a finding to an incident, unless one has it.
+    /// Gives a finding to an incident.
     fn assign(&mut self, urgent: &UrgentFinding<'_>, poll: &PollFacts<'_>) {
-        if self.all.iter().any(|incident| incident.has(urgent)) {
-            return;
-        }
         let open = self.all.iter().filter(|incident| !incident.is_final);
         let is_full = open.count() >= MAX_OPEN;
         let mut open = self.all.iter_mut().rev().filter(|incident| !incident.is_final);
@@ -124,6 +131,21 @@ impl Incidents {
         self.all.push(Arc::new(Incident::new(id, urgent, is_start_known, poll)));
     }
 
+    /// Lets the incident of a finding begin at the first event that the finding sums up. It replaces the records of these events,
+    /// unless one of them has an alert.
+    fn include_first_event(&mut self, urgent: &UrgentFinding<'_>, interval: Duration) {
+        let Some(at) = urgent.finding.first_event_at else { return };
+        let is_later = |incident: &Incident| incident.last_seen >= at.minus(interval * 2);
+        let has_alert = self.all.iter().any(|incident| is_later(incident) && incident.first_alert.is_some());
+        if has_alert || self.all.iter().any(|incident| incident.has(urgent) && incident.started_at <= at) {
+            return;
+        }
+        self.all.retain(|incident| incident.has(urgent) || !is_later(incident));
+        if let Some(incident) = self.all.iter_mut().find(|incident| incident.has(urgent)) {
+            Arc::make_mut(incident).begin_earlier(at, &mut self.samples, interval);
+        }
+    }
+
     /// Gives each failure to one incident: to the most urgent, or else to the one that had the failures before.
     fn distribute_samples(&mut self, poll: &PollFacts<'_>) {
         let mut open = Vec::from_iter(self.all.iter_mut().rev().filter(|incident| !incident.is_final));
@@ -134,21 +156,23 @@ impl Incidents {
         self.samples.remove_old(poll.view.polled_at);
     }
 
-    /// Removes what has ended without an alert, or long ago. Beyond the limit, those go first that did not affect clients.
+    /// Removes what has ended without a record, or long ago. Beyond the limit, those without an alert go first, and then those that
+    /// did not affect clients.
     fn remove_old(&mut self, now: MonotonicTime) {
         self.all.retain(|incident| {
             !incident.is_final
-                || (incident.first_alert.is_some() && now.duration_since(incident.last_seen) <= MAX_AGE)
+                || (incident.is_recorded() && now.duration_since(incident.last_seen) <= MAX_AGE)
         });
         let ended = self.all.iter().enumerate().filter(|(_, incident)| incident.is_final);
         if ended.clone().count() <= MAX_ENDED {
             return;
         }
-        // The newer half always stays.
+        let without_alert = ended.clone().find(|(_, incident)| incident.first_alert.is_none());
+        // Of the others, the newer half always stays.
         let older = ended.take(MAX_ENDED / 2);
         let least =
             older.min_by_key(|(_, incident)| (incident.harm.affected.is_some(), Reverse(incident.severity)));
-        if let Some((index, _)) = least {
+        if let Some((index, _)) = without_alert.or(least) {
             self.all.remove(index);
         }
     }

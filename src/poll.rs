@@ -24,6 +24,7 @@ mod problem_log;
 mod redirected_clients;
 mod seeds;
 mod settings;
+mod slot_move_log;
 mod slot_statistics;
 mod slow_logs;
 mod start_offset;
@@ -50,7 +51,6 @@ use crate::query::{Connector, find_hidden_lack_of_files};
 pub use crate::released::PERMIT_TIMEOUT_DIVISOR;
 use crate::schedule::Schedule;
 use crate::system_clock::{self, now};
-use crate::trackers::requests::NodeRequests;
 use blocked_clients::BlockedClientReader;
 pub use concurrency_limit::ConcurrencyLimit;
 use connection_probes::Prober;
@@ -66,6 +66,7 @@ use problem_log::ProblemLog;
 use redirected_clients::ClientListReader;
 use seeds::Seeds;
 pub use settings::analysis_settings;
+use slot_move_log::SlotMoveLog;
 use slot_statistics::{HotSlotReader, StatisticsByNode};
 use slow_logs::SlowLogReader;
 use start_offset::time_to_second_poll;
@@ -103,6 +104,7 @@ pub struct Poller {
     blocked_client_reader: BlockedClientReader,
     slow_log_reader: SlowLogReader,
     problem_log: ProblemLog,
+    slot_move_log: SlotMoveLog,
     tls_options: TlsOptions,
 }
 
@@ -143,6 +145,7 @@ impl Poller {
             blocked_client_reader: BlockedClientReader::default(),
             slow_log_reader: SlowLogReader::default(),
             problem_log: ProblemLog::default(),
+            slot_move_log: SlotMoveLog::default(),
             tls_options: local_commands::list_remote_options(cluster),
             hot_slot_reader: HotSlotReader::new(poll_settings.slow_interval, connector),
         }
@@ -268,10 +271,10 @@ impl Poller {
             self.schedule.is_slow_poll(),
         );
         self.schedule.compare_sampled_settings(previous.as_deref(), &result.view);
-        self.schedule.has_idle_node = result.history.requests.iter().any(NodeRequests::has_lost_requests);
         self.key_counter.prepare_next_poll(&result, &mut self.schedule);
         result.view.query_errors.iter().for_each(|error| self.context.counters.count_error(error));
         change_log::log_changes(previous.as_deref(), &result);
+        self.slot_move_log.log_changes(&result.cluster, &result.history.changes, result.view.polled_at);
         self.problem_log.log_changes(&result);
         result
     }

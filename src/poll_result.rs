@@ -218,6 +218,7 @@ pub fn analyze_snapshots(
         alerts: &alerts,
         failures,
         interval: *interval,
+        split_brain_polls: limits.split_brain_polls as usize,
         is_resuming,
     });
     PollResult {

@@ -113,8 +113,6 @@ pub(crate) struct Schedule {
     sampled: Option<Target>,
     /// Whether there are too many nodes to query all node tables with every poll.
     pub(crate) is_large_cluster: bool,
-    /// Whether a node has just lost its requests. The commands on the other nodes then show whether clients look for it.
-    pub(crate) has_idle_node: bool,
     /// Migrating slots whose keys the next poll counts, by node.
     pub(crate) count_slots: BTreeMap<Target, Vec<u16>>,
     nodes: BTreeMap<Target, NodeSchedule>,
@@ -212,8 +210,7 @@ impl Schedule {
 
     /// Whether a node is queried for INFO commandstats in this poll, even if it is no slow one.
     pub(crate) fn needs_command_stats(&self, target: &Target) -> bool {
-        (self.has_idle_node && !self.is_large_cluster)
-            || self.nodes.get(target).is_some_and(|node| node.command_stats.is_due)
+        self.nodes.get(target).is_some_and(|node| node.command_stats.is_due)
     }
 
     /// Chooses the nodes of a large cluster that are queried for their tables, by their other replies in this poll.

@@ -19,6 +19,7 @@ pub(crate) mod previous_poll;
 pub(crate) mod replication;
 pub(crate) mod requests;
 mod restarts;
+mod service_signs;
 pub(crate) mod settings;
 pub(crate) mod slots;
 pub(crate) mod statistics;
@@ -32,7 +33,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::model::check_limits::Limits;
 use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::ClusterView;
+use crate::model::cluster_view::{ClusterView, ServiceSigns};
 use crate::model::event_log::Event;
 use crate::model::migration::MigrationStatus;
 use crate::model::time::MonotonicTime;
@@ -54,10 +55,10 @@ use migrations::{MigrateTracker, MigrationTracker, SlotTransferTracker, update_s
 use node_states::NodeStateTracker;
 use previous_poll::{LastReplies, PreviousPoll};
 use replication::{FullSyncTracker, ReplicationTracker};
-use requests::{HealthyRates, PauseTracker, RequestTracker, WritePauses};
+use requests::{Conditions, HealthyRates, PauseTracker, RequestTracker, list_idle_ends};
 use restarts::RestartTracker;
 use settings::{Outages, SettingTracker};
-use slots::{GapTracker, SlotConflicts, update_conflicts};
+use slots::{GapTracker, MemberFacts, SlotConflicts, update_conflicts};
 use summary::FactTimes;
 
 pub use summary::HistorySummary;
@@ -199,14 +200,22 @@ impl Trackers {
         let hit_rates = self.hit_rates.update(view, previous);
         let write_pauses = self.write_pauses.update(view);
         let max_response = limits.node_response_seconds;
-        let blocked = last_with_slots
-            .map(|last| self.gaps.update(view, last, &clock_offsets, &write_pauses, interval, max_response));
+        let signs = service_signs::complete_signs(view, &clock_offsets, &write_pauses, max_response);
+        let facts = MemberFacts { signs: &signs, clocks: &clock_offsets, pauses: &write_pauses };
+        let blocked =
+            last_with_slots.map(|last| self.gaps.update(view, last, &facts, interval, max_response));
         self.gaps.add_restarts(view, &new_restarts, interval);
         let loads = self.load.update(view, &clock_offsets, &blocked.unwrap_or_default(), limits);
-        let impaired = self.find_impaired_owners(view, &write_pauses, &loads, &counter_rates);
-        let requests = self.requests.update(view, changes, &impaired, &write_pauses, limits);
+        let conditions = Conditions {
+            signs: &signs,
+            impaired: self.find_impaired_owners(view, &signs, &loads, &counter_rates),
+            pauses: &write_pauses,
+            idle_migration_ends: list_idle_ends(&migrations, view),
+            awaiting_clients: self.traffic.list_awaiting_primaries(view.polled_at, limits),
+        };
+        let requests = self.requests.update(view, changes, &conditions, limits);
         self.healthy_rates.update(view, &requests);
-        let failover_traffic = self.traffic.update(view, changes, &requests, limits);
+        let failover_traffic = self.traffic.update(view, changes, &topology.failovers, &requests, limits);
         let forecasts = self.forecasts.update(view, limits, &loads, &write_rates);
         let shard_series = self.shard_series.update(view, last, &requests, &loads, interval);
 
@@ -252,12 +261,14 @@ impl Trackers {
             counter_rates,
             hit_rates,
             write_pauses,
+            signs,
             service: self.gaps.record.clone(),
             loads,
             stalls: self.load.stalls.all.clone(),
             requests,
             healthy_rates: Arc::clone(&self.healthy_rates.owners),
             failover_traffic,
+            unfound_primaries: self.traffic.list_unfound_primaries(),
             is_traffic_returning: self.traffic.is_any_returning(),
             forecasts,
             growing_buffers: self.forecasts.growing_buffers.clone(),
@@ -285,15 +296,15 @@ impl Trackers {
     fn find_impaired_owners(
         &self,
         view: &ClusterView,
-        pauses: &WritePauses,
+        signs: &[ServiceSigns],
         loads: &[NodeLoad],
         rates: &[CounterRates],
     ) -> BTreeSet<NodeId> {
-        let mut impaired = view.find_impaired_owners();
-        impaired.extend(pauses.paused.keys());
-        impaired.extend(self.gaps.find_interrupted_owners(view));
-        for (member, load, rates) in itertools::izip!(&view.members, loads, rates) {
-            if member.owns_slots() && (load.slow_replies.is_some() || rates.closes_clients()) {
+        let mut impaired = BTreeSet::from_iter(self.gaps.find_interrupted_owners(view));
+        for (member, signs, load, rates) in itertools::izip!(&view.members, signs, loads, rates) {
+            let has_sign =
+                signs.is_uncovered || signs.is_refusing || signs.is_paused || signs.turns_clients_away;
+            if member.owns_slots() && (has_sign || load.slow_replies.is_some() || rates.closes_clients()) {
                 impaired.insert(member.id);
             }
         }

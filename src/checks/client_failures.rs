@@ -1,138 +1,149 @@
 //! Measures the requests that have failed since the previous poll, for the record of an incident. The impact of a finding waits
 //! until a fault is certain, and averages over a window. A record needs the poll in which the failures began and ended.
 
+mod counted;
+
 use super::addresses::find_wrong_address;
 use super::connections::find_refusal;
-use super::impact::{allows_reads, confirmed_uncovered_slots, find_usual_requests, reports_fail};
+use super::impact::{confirmed_uncovered_slots, find_rate_before_fault};
+use super::node_service::{Service, ServingNode, is_any_stuck, list_nodes};
 use crate::checks::prelude::*;
 use crate::checks::remembered::last_owners;
-use crate::model::client_failures::{ClientFailures, Outage};
-use crate::model::cluster_view::Presence;
-use crate::trackers::requests::{NodeRequests, RequestRates};
-
-/// Share of the usual requests by which a comparison with them may be wrong.
-const USUAL_MARGIN: f64 = 0.05;
+use crate::model::client_failures::{ClientFailures, Limited, Shards};
+use crate::trackers::requests::RateBeforeFault;
 
 /// Usual requests between two polls below which chance explains that many of them are missing.
 const MIN_COMPARED_REQUESTS: f64 = 30.0;
 
-/// How an owner of slots serves its clients.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Service {
-    Down,
-    /// It does not reply, and nothing shows that its clients notice.
-    Silent,
-    Paused,
-    Running,
-}
+/// Share of the commands that must be whole requests, unless the record is to name scripts as the reason for its limits.
+const MIN_REQUEST_SHARE: f64 = 0.85;
 
 /// Returns the failures in this poll; `None` if it shows nothing about them.
 pub(crate) fn measure_failures(context: &Context<'_>) -> Option<ClientFailures> {
-    let members = context.view.members.iter().zip(&context.history.requests);
-    let owners = members.filter(|(member, _)| member.owns_slots());
-    let owners =
-        Vec::from_iter(owners.map(|(owner, requests)| (owner, requests, find_service(context, owner))));
-    let is_any_stuck = owners.iter().any(|(.., service)| *service != Service::Running);
-    let mut all = ClientFailures::default();
-    for (owner, requests, service) in &owners {
-        let usual = find_usual_requests(context, requests);
-        match service {
-            Service::Down => add_outage(&mut all.down, owner, usual),
-            Service::Silent => add_outage(&mut all.silent, owner, usual),
-            Service::Paused => add_outage(&mut all.down, owner, None),
-            Service::Running => {}
-        }
-        if matches!(service, Service::Paused | Service::Running) {
-            add_replying_owner(context, &mut all, owner, requests, *service, is_any_stuck);
-        }
-        all.is_uncounted |= usual.is_none() && matches!(service, Service::Down | Service::Paused);
+    if context.view.is_blind() {
+        return None;
     }
+    let (owners, replicas) = list_nodes(context);
+    let (mut all, is_any_stuck) = (ClientFailures::default(), is_any_stuck(&owners));
+    for owner in &owners {
+        add_owner(context, &mut all, owner, is_any_stuck);
+    }
+    let down =
+        BTreeSet::from_iter(owners.iter().filter(|it| it.service == Service::Down).map(|it| it.member.id));
+    for replica in &replicas {
+        add_replica(context, &mut all, replica, replica.member.primary.is_some_and(|id| down.contains(&id)));
+    }
+    add_past_gaps(context, &mut all, &owners);
     let [(_, unassigned), ..] = confirmed_uncovered_slots(context);
     let is_formed = matches!(last_owners(context), Seen { .. }) && context.view.count_reachable() > 0;
-    all.is_total =
-        owners.iter().all(|(.., service)| *service == Service::Down) && (is_formed || !owners.is_empty());
+    all.is_total = down.len() == owners.len() && (is_formed || !owners.is_empty());
     if is_formed && !unassigned.is_empty() {
         all.down.slots += unassigned.len();
         // Clients that find no owner for a slot send nothing.
-        all.is_uncounted |= !all.is_total || owners.is_empty();
+        all.is_uncounted |= owners.is_empty() || (!all.is_total && all.wanted > 0.0);
     }
     all.is_confirmed |= all.is_ongoing();
     let shows_nothing = owners.is_empty() || context.is_first_poll();
     (all.is_confirmed || !shows_nothing).then_some(all)
 }
 
-fn add_outage(outage: &mut Outage, owner: &Member, usual: Option<f64>) {
-    outage.slots += owner.slots.len();
-    outage.rate += usual.unwrap_or(0.0);
+fn add_owner(context: &Context<'_>, all: &mut ClientFailures, owner: &ServingNode<'_>, is_any_stuck: bool) {
+    let (before, slots) = (find_rate_before_fault(context, owner.requests), &owner.member.slots);
+    all.wanted += before.map_or(0.0, |before| before.likely);
+    all.is_uncounted |= before.is_none() && matches!(owner.service, Service::Down | Service::Paused);
+    match owner.service {
+        Service::Down => {
+            let lost = assume(all, before, 0.0);
+            all.down.add(slots.len(), lost);
+            all.blocked.add_if(owner.signs.is_silent, slots);
+            counted::add_unexpected_refusals(all, owner.requests, lost);
+        }
+        Service::Silent => {
+            let doubtful = assume(all, before, 0.0);
+            all.silent.add(slots.len(), doubtful);
+            all.silent_shards.add_if(true, slots);
+            all.working.add_if(owner.signs.feeds_replica, slots);
+        }
+        Service::Paused => {
+            all.down.slots += slots.len();
+            add_replying_owner(context, all, owner, is_any_stuck);
+        }
+        Service::Running => add_replying_owner(context, all, owner, is_any_stuck),
+    }
 }
 
-fn find_service(context: &Context<'_>, owner: &Member) -> Service {
-    let view = context.view;
-    let is_uncovered = owner.slots.is_disjoint(&view.coverage.covered);
-    if owner.info().is_some() || owner.cluster_nodes().is_some() {
-        let is_refusing = reports_fail(owner);
-        return match is_refusing && allows_reads(owner) {
-            true => Service::Paused,
-            false if is_refusing || is_uncovered => Service::Down,
-            false if context.history.write_pauses.is_paused_by_client(owner) => Service::Paused,
-            false => Service::Running,
-        };
+/// Adds the reads on a replica. If only the replica is down, its clients may read from the primary.
+fn add_replica(
+    context: &Context<'_>,
+    all: &mut ClientFailures,
+    replica: &ServingNode<'_>,
+    is_primary_down: bool,
+) {
+    let before = find_rate_before_fault(context, replica.requests);
+    all.wanted += before.map_or(0.0, |before| before.likely);
+    if matches!(replica.service, Service::Running | Service::Paused) {
+        all.successful += measure_successful(replica);
+        return counted::add_errors(context, all, replica);
     }
-    // An owner that takes no new connection of the exporter still serves the open ones.
-    if find_refusal(context, owner).is_some() {
-        return Service::Running;
+    let lost = assume(all, before, 0.0);
+    match is_primary_down {
+        true => all.down.add(0, lost),
+        false => all.silent.add(0, lost),
     }
-    let has_ended =
-        view.find_presence(owner) == Presence::Stopped && view.count_connected_peers(owner.id) == 0;
-    if has_ended || (is_uncovered && view.count_reachable() > 0) { Service::Down } else { Service::Silent }
 }
 
-/// Adds the errors of an owner. Requests that hang or do not arrive get no error, so where that happens the missing ones count.
+/// The requests per second that are missing if so many commands succeed. Records that the figure rests on the rate before the fault.
+fn assume(all: &mut ClientFailures, before: Option<RateBeforeFault>, successful: f64) -> Limited {
+    let Some(RateBeforeFault { low, likely, high, request_share, .. }) = before else {
+        return Limited::default();
+    };
+    all.assumed += likely;
+    all.has_scripts |= likely > 0.0 && request_share < MIN_REQUEST_SHARE;
+    let [low, likely, high] = [low, likely, high].map(|rate| (rate - successful).max(0.0));
+    Limited { least: low * request_share, likely: likely * (1.0 + request_share) / 2.0, most: high }
+}
+
+fn measure_successful(node: &ServingNode<'_>) -> f64 {
+    let recent = node.requests.recent.as_ref().map(|rates| rates.successful);
+    node.requests.since_last_reply.map(|(rate, _)| rate).or(recent).unwrap_or(0.0)
+}
+
+/// Adds the errors of an owner. Requests that hang or do not arrive get no error, so the missing ones count. But they count only
+/// next to a second sign: applications may have less to do.
 fn add_replying_owner(
     context: &Context<'_>,
     all: &mut ClientFailures,
-    owner: &Member,
-    requests: &NodeRequests,
-    service: Service,
+    owner: &ServingNode<'_>,
     is_any_stuck: bool,
 ) {
-    let pauses = &context.history.write_pauses;
-    let compared = find_usual_requests(context, requests).zip(requests.since_last_reply);
-    let recent = requests.recent.as_ref().map(|rates| rates.successful);
-    all.successful += requests.since_last_reply.map(|(rate, _)| rate).or(recent).unwrap_or(0.0);
-    let mut failovers = context.history.failover_traffic.iter().filter(|it| it.new_primary == owner.id);
-    let awaits_clients = failovers.any(|traffic| traffic.is_missing || traffic.now.is_none());
-    let refuses_clients = (requests.is_impaired || !owner.is_up()) && refuses_new_clients(context, owner);
-    let is_proven = service == Service::Paused
+    let (ServingNode { member, requests, signs, service }, pauses) = (owner, &context.history.write_pauses);
+    all.successful += measure_successful(owner);
+    let refuses_clients = (requests.is_impaired || !member.is_up()) && refuses_new_clients(context, member);
+    let is_proven = *service == Service::Paused
         || requests.is_locked_out()
-        || awaits_clients
-        || requests.unreached.is_some()
+        || context.history.unfound_primaries.contains(&member.id)
         || refuses_clients;
     let wrong_logins = requests.latest.as_ref().map_or(0.0, |latest| latest.wrong_logins);
     let is_suspected =
-        pauses.to_watch.contains(&owner.id) || pauses.ended.contains(&owner.id) || wrong_logins > 0.0;
-    if let Some((usual, (successful, seconds))) = compared {
-        let has_fallen = successful < usual * context.limits.fallen_requests_ratio;
-        // A client that waits for one shard sends nothing to the others.
-        let may_wait = (is_any_stuck || requests.is_impaired) && usual * seconds >= MIN_COMPARED_REQUESTS;
-        if service == Service::Paused || (has_fallen && (is_proven || is_suspected || may_wait)) {
-            let missing = (usual - successful).max(0.0);
-            all.failed.rate += missing;
-            all.failed.missing += missing * seconds;
-            all.failed.margin += USUAL_MARGIN * usual * seconds;
-            all.is_confirmed |= is_proven || (requests.is_impaired && is_slow(context, owner));
+        pauses.to_watch.contains(&member.id) || pauses.ended.contains(&member.id) || wrong_logins > 0.0;
+    if let Some((before, (successful, seconds))) =
+        find_rate_before_fault(context, requests).zip(requests.since_last_reply)
+    {
+        let has_fallen = successful < before.likely * context.limits.fallen_requests_ratio;
+        let may_wait =
+            (is_any_stuck || requests.is_impaired) && before.likely * seconds >= MIN_COMPARED_REQUESTS;
+        if *service == Service::Paused || (has_fallen && (is_proven || is_suspected || may_wait)) {
+            let missing = assume(all, Some(before), successful);
+            all.failed.add_missing(missing, seconds);
+            all.is_confirmed |= is_proven || (requests.is_impaired && signs.is_slow);
             return;
+        }
+        if may_wait {
+            all.failed.margin += (before.low - successful).max(0.0) * seconds;
         }
     }
     all.is_uncounted |= refuses_clients;
-    let Some(latest) = &requests.latest else { return };
-    let (refused, other) = measure_new_errors(requests, latest);
-    if refused + other > 0.0 {
-        all.failed.rate += refused + other;
-        all.failed.counted += (refused + other) * latest.seconds;
-        all.failed.is_late |= latest.seconds > 1.5 * context.interval.as_secs_f64();
-        all.is_confirmed |= refused > 0.0 || requests.has_notable_errors();
-    }
+    counted::add_errors(context, all, owner);
 }
 
 /// Whether an owner refuses new connections, or clients are sent to a wrong address for it.
@@ -140,21 +151,29 @@ fn refuses_new_clients(context: &Context<'_>, owner: &Member) -> bool {
     find_refusal(context, owner).is_some() || find_wrong_address(context, owner).is_some()
 }
 
-fn is_slow(context: &Context<'_>, owner: &Member) -> bool {
-    let response_time = owner.snapshot.as_ref().and_then(|snapshot| snapshot.response_time);
-    response_time.is_some_and(|time| time.as_secs_f64() > context.limits.node_response_seconds)
-}
-
-/// The requests per second that a node has refused because of its state, and those that failed beyond its usual errors.
-fn measure_new_errors(requests: &NodeRequests, latest: &RequestRates) -> (f64, f64) {
-    // Clients repeat a request that gets these errors. The time in which its slot is not served counts instead.
-    let repeated: f64 = ["CLUSTERDOWN", "LOADING"].iter().map(|code| latest.failed_with(code)).sum();
-    let other = latest.failed() - latest.refused_by_state() + requests.count_failed_logins(latest);
-    let new = if other > 2.0 * requests.usual_errors { other - requests.usual_errors } else { 0.0 };
-    (round_to_requests(latest.refused_by_state() - repeated, latest), round_to_requests(new, latest))
-}
-
-/// Rounds a difference of rates to whole requests, so that nothing is left of equal ones.
-fn round_to_requests(rate: f64, latest: &RequestRates) -> f64 {
-    if rate * latest.seconds < 0.5 { 0.0 } else { rate }
+/// Adds what has ended since the previous poll: a failover, a stall that the server confirms, or a restart that no poll has shown.
+fn add_past_gaps(context: &Context<'_>, all: &mut ClientFailures, owners: &[ServingNode<'_>]) {
+    let (history, now) = (context.history, context.view.polled_at);
+    let Some(previous) = context.previous.view.as_ref().map(|view| view.polled_at) else { return };
+    for failover in history.failovers.iter().filter(|it| it.seen_at == now && it.uncovered_seconds > 0.0) {
+        let new = context.view.member_by_label(&failover.new_primary);
+        all.blocked.add_if(true, new.map_or(&SlotSet::new(), |new| &new.slots));
+    }
+    let mut ended = Shards::default();
+    for gap in history.service.gaps.iter().rev().filter(|gap| gap.is_confirmed) {
+        ended.add_if(gap.began_at.plus(gap.duration()) > previous, &gap.slots);
+        if gap.began_at <= previous {
+            continue;
+        }
+        for owner in owners
+            .iter()
+            .filter(|it| it.service == Service::Running && !it.member.slots.is_disjoint(&gap.slots))
+        {
+            let lost = assume(all, find_rate_before_fault(context, owner.requests), 0.0);
+            all.failed.add_missing(lost, gap.seconds);
+            all.failed.margin += lost.most * (now.seconds_since(previous) - gap.seconds).max(0.0);
+            all.is_confirmed = true;
+        }
+    }
+    all.blocked.extend(ended);
 }

@@ -6,9 +6,9 @@ mod failing_slots;
 mod refusing_primaries;
 
 pub(super) use failing_slots::{
-    confirmed_uncovered_slots, find_usual_requests, measure_impact, slots_failing_with,
+    confirmed_uncovered_slots, find_rate_before_fault, find_usual_requests, measure_impact,
+    slots_failing_with,
 };
 pub(super) use refusing_primaries::{
-    REJOIN_SECONDS, allows_reads, join_refused_slots, lastingly_refusing_primaries, refused_slots,
-    reports_fail,
+    REJOIN_SECONDS, join_refused_slots, lastingly_refusing_primaries, refused_slots,
 };

@@ -47,6 +47,12 @@ impl Chart {
         self.until = at;
     }
 
+    /// Gives the points from a time up to the last poll at least this share.
+    pub(super) fn raise_since(&mut self, at: MonotonicTime, share: f64) {
+        let first = self.find_index(at);
+        self.points.iter_mut().skip(first).for_each(|point| *point = find_higher(*point, Some(share as f32)));
+    }
+
     /// Makes the points from a time on unknown.
     pub(super) fn forget_since(&mut self, at: MonotonicTime) {
         let first = self.find_index(at);

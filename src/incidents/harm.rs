@@ -1,39 +1,31 @@
 //! Adds up what an incident has cost clients, from poll to poll.
 //!
-//! Servers count the requests that get an error. Those to an owner that is down are estimated from its usual rate. Such an outage
-//! begins and ends at any time between two polls, so the sum has a lower and an upper limit.
+//! Servers count the requests that get an error. Those to an owner that is down are estimated from its rate before the fault.
+//! Such an outage begins and ends at any time between two polls, and the load may change meanwhile. So the sum has a lower and an upper
+//! limit. A time in which the exporter saw nothing raises only the upper limit.
 
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::client_failures::ClientFailures;
+use super::request_sum::RequestSum;
+use crate::model::client_failures::{ClientFailures, Limited};
 use crate::model::time::MonotonicTime;
 use crate::trackers::MAX_POLL_INTERVALS;
+use crate::trackers::requests::has_changed;
 
 /// The longest time without samples for which the rates before and after it stand.
 const MAX_BRIDGED: Duration = Duration::from_secs(120);
 
-/// Share by which a stated number of requests may be wrong.
-const MAX_ERROR: f64 = 0.2;
+/// Seconds for which clients may go on failing until they have found a node that serves again.
+const RECONNECT_SECONDS: f64 = 2.0;
 
-/// How a figure was found.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Basis {
-    Measured,
-    Estimated,
-    Unknown,
-}
+/// How long after the last failure the load is compared with that before the first, and the seconds that a rate covers.
+const COMPARED_TIME: Duration = Duration::from_secs(60);
+const RATE_SECONDS: f64 = 15.0;
 
-impl Basis {
-    pub(crate) fn as_str(self) -> &'static str {
-        match self {
-            Self::Measured => "measured",
-            Self::Estimated => "estimated",
-            Self::Unknown => "unknown",
-        }
-    }
-}
+/// Number of unobserved times that are kept.
+const MAX_UNOBSERVED: usize = 10;
 
 /// A time with its beginning and its end.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -48,47 +40,6 @@ impl Period {
     }
 }
 
-/// The number of failed requests.
-#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
-pub(crate) struct RequestSum {
-    pub(crate) least: f64,
-    likely: f64,
-    most: f64,
-    /// The part that servers have counted.
-    counted: f64,
-    /// Whether further requests may have failed.
-    is_incomplete: bool,
-}
-
-impl RequestSum {
-    /// The number; `None` if it may be wrong by more than a fifth.
-    pub(crate) fn count(&self) -> Option<f64> {
-        let is_close =
-            self.likely <= self.least * (1.0 + MAX_ERROR) && self.likely >= self.most()? * (1.0 - MAX_ERROR);
-        is_close.then_some(self.likely)
-    }
-
-    /// The upper limit; `None` if there is none.
-    pub(crate) fn most(&self) -> Option<f64> {
-        (!self.is_incomplete).then_some(self.most)
-    }
-
-    pub(crate) fn basis(&self) -> Basis {
-        match self.most() {
-            None => Basis::Unknown,
-            Some(most) if most - self.counted < 1.0 => Basis::Measured,
-            Some(_) => Basis::Estimated,
-        }
-    }
-
-    /// Adds the requests of some seconds, at a rate that has changed at some moment within them.
-    fn add_change(&mut self, before: f64, after: f64, seconds: f64) {
-        self.least += before.min(after) * seconds;
-        self.likely += (before + after) / 2.0 * seconds;
-        self.most += before.max(after) * seconds;
-    }
-}
-
 /// The highest share of failing requests.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(crate) struct Peak {
@@ -99,10 +50,13 @@ pub(crate) struct Peak {
 /// What an incident has cost clients so far.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Harm {
-    /// From the first failure to the last.
+    /// From the first failure to the last. Slots without service count, also if no application uses them.
     pub(crate) affected: Option<Period>,
     /// The seconds with failures within that time.
     pub(crate) affected_seconds: f64,
+    /// Those of them in which only reads on replicas failed during a restart.
+    #[serde(default)]
+    passing_seconds: f64,
     pub(crate) requests: RequestSum,
     pub(crate) peak: Option<Peak>,
     /// The seconds in which some slots were not served, and the highest share of such slots.
@@ -112,6 +66,12 @@ pub(crate) struct Harm {
     pub(super) has_gaps: bool,
     /// Whether later polls must show what the last ones mean.
     pub(super) is_undecided: bool,
+    /// The times in which polls showed nothing about the service.
+    #[serde(default)]
+    pub(crate) unobserved: Vec<Period>,
+    /// The commands per second of the cluster on which the estimate rests; `None` if nothing is estimated.
+    #[serde(default)]
+    assumed_load: Option<f64>,
     last: Option<(MonotonicTime, ClientFailures)>,
 }
 
@@ -119,6 +79,28 @@ impl Harm {
     /// Whether the last sample has shown failures.
     pub(crate) fn is_ongoing(&self) -> bool {
         self.last.is_some_and(|(_, failures)| failures.is_harmful())
+    }
+
+    /// The seconds of harm, without the reads that replicas refuse during a restart.
+    pub(super) fn count_serious_seconds(&self) -> f64 {
+        self.affected_seconds - self.passing_seconds
+    }
+
+    /// The time in which clients were affected; `None` also if no application has sent requests then.
+    pub(crate) fn find_affected_clients(&self) -> Option<Period> {
+        self.affected.filter(|_| self.requests.is_any_likely())
+    }
+
+    /// Widens the estimate if the load at a time after the failures differs from that before them. It has changed in between.
+    pub(super) fn compare_load(&mut self, at: MonotonicTime, now: &ClientFailures) {
+        let is_after =
+            self.affected.is_some_and(|it| it.until < at && at.duration_since(it.until) <= COMPARED_TIME);
+        let Some(before) = self.assumed_load.filter(|_| is_after && !now.is_harmful()) else { return };
+        self.requests.widen(match has_changed(before, now.wanted, RATE_SECONDS) {
+            false => 0.0,
+            true if before > 0.0 => self.requests.assumed * (now.wanted / before - 1.0),
+            true => now.wanted * self.affected_seconds,
+        });
     }
 
     /// The share of failing requests in the last sample.
@@ -132,18 +114,40 @@ impl Harm {
         self.last = Some((at, ClientFailures::default()));
     }
 
+    /// The time of the last sample.
+    pub(super) fn last_at(&self) -> Option<MonotonicTime> {
+        self.last.map(|(at, _)| at)
+    }
+
     /// Adds a poll that shows nothing about failures.
     pub(super) fn add_unknown(&mut self, at: MonotonicTime, interval: Duration) {
         let unseen = self.last.map_or(Duration::MAX, |(last, _)| at.duration_since(last));
-        self.has_gaps |= unseen > interval * MAX_POLL_INTERVALS;
+        if unseen > interval * MAX_POLL_INTERVALS {
+            self.has_gaps = true;
+            self.add_unobserved(at);
+        }
         self.requests.is_incomplete |=
             self.last.is_some() && unseen > MAX_BRIDGED.max(interval * MAX_POLL_INTERVALS);
+    }
+
+    /// Adds the time since the last sample. Beyond the limit, the last time is extended.
+    fn add_unobserved(&mut self, until: MonotonicTime) {
+        let (from, is_full) = (self.last_at(), self.unobserved.len() >= MAX_UNOBSERVED);
+        match self.unobserved.last_mut() {
+            Some(last) if is_full || from.is_none_or(|from| from <= last.from) => last.until = until,
+            _ => self.unobserved.push(Period { from: from.unwrap_or(until), until }),
+        }
     }
 
     /// Adds the time from the last sample to this one.
     pub(super) fn add(&mut self, at: MonotonicTime, now: ClientFailures, interval: Duration) {
         self.add_peak(&now);
         self.add_counts(&now);
+        let was_blind =
+            self.unobserved.last().is_some_and(|blind| self.last_at().is_none_or(|last| last < blind.until));
+        if was_blind {
+            self.add_unobserved(at);
+        }
         let longest = MAX_BRIDGED.max(interval * MAX_POLL_INTERVALS);
         let last = self.last.replace((at, now));
         let Some((last_at, before)) = last.filter(|(last_at, _)| at.duration_since(*last_at) <= longest)
@@ -159,17 +163,33 @@ impl Harm {
         let span = at.duration_since(last_at);
         let seconds = span.as_secs_f64();
         self.has_gaps |= span > interval * MAX_POLL_INTERVALS;
-        self.requests.add_change(before.down.rate, now.down.rate, seconds);
-        self.requests.most += before.silent.rate.max(now.silent.rate) * seconds;
+        if was_blind {
+            self.requests.most += before.wanted.max(now.wanted) * seconds;
+            if now.is_harmful() {
+                self.add_affected(Period { from: at, until: at });
+            }
+            return;
+        }
+        let [was_down, is_down] = [before, now].map(|failures| failures.down.to_limited());
+        self.requests.add_change(was_down, is_down, seconds);
+        self.requests.most += before.silent.to_limited().most.max(now.silent.to_limited().most) * seconds;
+        self.requests.most += (was_down.most - is_down.most).max(0.0) * RECONNECT_SECONDS;
+        self.requests.assumed += before.assumed.max(now.assumed) * seconds;
         // The counters of the replies cover only the last part of a longer time.
         let covered = (now.failed.counted + now.failed.missing) / now.failed.rate.max(f64::MIN_POSITIVE);
-        let uncovered = seconds - covered.max(interval.as_secs_f64());
+        let is_after_start = span > interval * 2 && covered > 0.0;
+        let uncovered = seconds - if is_after_start { covered } else { covered.max(interval.as_secs_f64()) };
         if uncovered > interval.as_secs_f64() / 2.0 {
-            self.requests.add_change(before.failed.rate, now.failed.rate, uncovered);
+            let [earlier, later] = [before, now].map(|it| limit_by_chance(it.failed.rate, interval));
+            self.requests.add_change(earlier, later, uncovered);
         }
         let unserved_ends = [before, now].iter().filter(|failures| failures.down.slots > 0).count();
         self.unserved_seconds += seconds * unserved_ends as f64 / 2.0;
+        let earlier_seconds = self.affected_seconds;
         self.add_time(last_at, &before, at, &now, interval);
+        if before.is_passing() && now.is_passing() {
+            self.passing_seconds += self.affected_seconds - earlier_seconds;
+        }
     }
 
     /// Extends the time in which clients were affected. A change is placed halfway between the two samples that show it.
@@ -184,6 +204,7 @@ impl Harm {
         let middle = last_at.plus(at.duration_since(last_at) / 2);
         let from = match self.affected {
             Some(affected) if before.is_harmful() => affected.until,
+            _ if now.failed.earlier_seconds > 0.0 => middle.minus(now.failed.earlier_time()),
             _ if now.failed.is_late && !now.is_ongoing() => middle.minus(interval),
             _ => middle,
         };
@@ -205,12 +226,15 @@ impl Harm {
     }
 
     fn add_counts(&mut self, now: &ClientFailures) {
-        let (sum, failed) = (&mut self.requests, now.failed);
-        sum.counted += failed.counted;
-        sum.least += failed.counted + (failed.missing - failed.margin).max(0.0);
-        sum.likely += failed.counted + failed.missing;
-        sum.most += failed.counted + failed.missing + failed.margin;
-        sum.is_incomplete |= now.is_uncounted;
+        self.requests.add_failed(&now.failed);
+        self.requests.is_incomplete |= now.is_uncounted;
+        if now.is_harmful() {
+            self.requests.keep_widening();
+            self.requests.has_scripts |= now.has_scripts;
+        }
+        if now.down.slots > 0 || now.failed.missing > 0.0 {
+            self.assumed_load = Some(now.wanted);
+        }
     }
 
     fn add_peak(&mut self, now: &ClientFailures) {
@@ -221,4 +245,10 @@ impl Harm {
             self.peak = Some(Peak { share, is_estimated });
         }
     }
+}
+
+/// The limits of a rate that a single poll has shown: two standard deviations of its count.
+fn limit_by_chance(rate: f64, interval: Duration) -> Limited {
+    let chance = 2.0 * (rate / interval.as_secs_f64()).sqrt();
+    Limited { least: (rate - chance).max(0.0), likely: rate, most: rate + chance }
 }

@@ -9,12 +9,11 @@ use super::chart::Chart;
 use super::check_part::CheckPart;
 use super::follow_ups::FollowUps;
 use super::harm::{Harm, Period};
-use super::samples::{LOOKBACK, Samples};
+use super::samples::{LOOKBACK, Sample, Samples};
 use super::timeline::{Entry, Timeline, shorten};
 use super::{PollFacts, UrgentFinding};
 use crate::advice::Causes;
 use crate::model::client_failures::ClientFailures;
-use crate::model::cluster_view::Member;
 use crate::model::finding::Severity;
 use crate::model::time::MonotonicTime;
 use crate::trackers::MAX_POLL_INTERVALS;
@@ -28,9 +27,12 @@ const TIME_BEFORE: Duration = Duration::from_secs(900);
 const TIME_AFTER: Duration = Duration::from_secs(30);
 
 /// Number of changes before the start, of events and of absences that are kept.
-const MAX_CHANGES: usize = 15;
-const MAX_EVENTS: usize = 60;
+pub(super) const MAX_CHANGES: usize = 15;
+pub(super) const MAX_EVENTS: usize = 60;
 const MAX_ABSENCES: usize = 10;
+
+/// Seconds of harm that are recorded without an alert: 15, although polls start slightly early or late.
+const MIN_HARM_SECONDS: f64 = 14.5;
 
 /// By how much the share of failing requests must differ for one moment to be worse than another.
 const SHARE_TOLERANCE: f64 = 0.05;
@@ -92,7 +94,7 @@ pub struct Incident {
     /// The first poll in which no node replied, and the harm before it, until nodes reply again.
     unreachable: Option<(MonotonicTime, Box<Harm>)>,
     /// The time up to which it has the events of the log.
-    events_until: MonotonicTime,
+    pub(super) events_until: MonotonicTime,
 }
 
 impl Incident {
@@ -209,35 +211,72 @@ impl Incident {
             if sample.is_in_doubt() || (!is_prompt && now.duration_since(sample.at) < LOOKBACK) {
                 break;
             }
-            let own =
-                sample.failures.map(|all| if sample.is_taken { ClientFailures::default() } else { all });
-            let share = match own {
-                _ if !is_prompt && !may_hurt => {
-                    self.harm.skip_to(sample.at);
-                    own.map(|_| 0.0)
-                }
-                Some(failures) => {
-                    self.harm.add(sample.at, failures, poll.interval);
-                    sample.is_taken = true;
-                    failures.share_of_requests()
-                }
-                None => {
-                    if sample.at >= self.started_at {
-                        self.harm.add_unknown(sample.at, poll.interval);
-                    }
-                    None
-                }
-            };
-            self.chart.add(sample.at, share, poll.interval);
+            self.take_sample(sample, is_prompt || may_hurt, poll.interval);
+        }
+        if let Some(failures) = &poll.failures {
+            self.harm.compare_load(now, failures);
         }
         self.harm.is_undecided =
             is_current && now.duration_since(self.chart.until) > poll.interval * MAX_POLL_INTERVALS;
+    }
+
+    /// Adds a sample to the chart, and to the harm if its failures can be those of this incident.
+    fn take_sample(&mut self, sample: &mut Sample, is_own: bool, interval: Duration) {
+        let before = self.chart.until;
+        let is_after_quiet_time =
+            sample.follows_quiet_time && sample.at.duration_since(before) > interval * MAX_POLL_INTERVALS;
+        let own = sample.failures.map(|all| if sample.is_taken { ClientFailures::default() } else { all });
+        let share = match own {
+            _ if !is_own || is_after_quiet_time => {
+                self.harm.skip_to(sample.at);
+                own.map(|_| 0.0)
+            }
+            Some(failures) => {
+                self.harm.add(sample.at, failures, interval);
+                sample.is_taken = true;
+                failures.share_of_requests()
+            }
+            None => {
+                // The first poll after an absence has no rates. The samples around the absence stand for that time.
+                let is_return = self.absences.last().is_some_and(|absence| absence.until == sample.at);
+                if sample.at >= self.started_at && !is_return {
+                    self.harm.add_unknown(sample.at, interval);
+                }
+                None
+            }
+        };
+        self.chart.add(sample.at, share, interval);
+        let earlier = own.map(|own| own.failed.earlier_time()).filter(|time| !time.is_zero());
+        if let Some(since) =
+            earlier.map(|time| sample.at.minus(time)).or(is_after_quiet_time.then_some(before))
+        {
+            self.chart.raise_since(since, share.unwrap_or(0.0));
+        }
+    }
+
+    /// Lets it begin at the first of the events that a finding sums up, and count the failures since then again.
+    pub(super) fn begin_earlier(&mut self, at: MonotonicTime, samples: &mut Samples, interval: Duration) {
+        let has_first_failures = samples.release_since(at, interval * 2);
+        (self.started_at, self.chart) = (at, Chart::new(at.minus(LOOKBACK), interval));
+        self.harm = Harm::default();
+        self.harm.has_gaps = !has_first_failures;
+        for entry in self.changes_before.take_since(at) {
+            self.events.add(entry, MAX_EVENTS);
+        }
+    }
+
+    /// Whether people get its record: one of its alerts became due, or its harm has lasted.
+    pub(super) fn is_recorded(&self) -> bool {
+        self.first_alert.is_some() || self.harm.count_serious_seconds() >= MIN_HARM_SECONDS
     }
 
     /// Takes back the harm of a time in which all hosts refused the exporter's connections, if a node has kept running. Then a
     /// firewall or a proxy has refused them, and clients may have been served.
     fn verify_outage(&mut self, poll: &PollFacts<'_>) {
         let PollFacts { view, interval, .. } = *poll;
+        if view.is_blind() {
+            return;
+        }
         if view.count_reachable() == 0 {
             self.unreachable.get_or_insert_with(|| (view.polled_at, Box::new(self.harm.clone())));
             return;
@@ -247,6 +286,9 @@ impl Incident {
             view.members.iter().filter_map(|member| member.snapshot_with_info()?.uptime_seconds());
         if uptimes.any(|uptime| uptime as f64 > view.polled_at.seconds_since(since) + 1.0) {
             self.harm = *before;
+            if self.harm.last_at().is_none() {
+                self.harm.skip_to(since.minus(interval));
+            }
             self.harm.add_unknown(view.polled_at, interval);
             self.chart.forget_since(since);
         }
@@ -332,41 +374,5 @@ impl Incident {
             self.worst = WorstMoment { at: poll.view.polled_at, check, summary, share, is_alert_due };
             self.severity = severity;
         }
-    }
-
-    /// Copies the events that it lacks from the log.
-    fn add_events(&mut self, poll: &PollFacts<'_>) {
-        let log = &poll.summary.event_log;
-        let mut new = log.newest_first();
-        new.retain(|record| record.seen_at > self.events_until);
-        for record in new.into_iter().rev().filter(|record| !log.is_part_of_failover(record)) {
-            let Some(entry) = Entry::from_event(record, log) else { continue };
-            match entry.at < self.started_at {
-                true => self.changes_before.add(entry, MAX_CHANGES),
-                false => self.events.add(entry, MAX_EVENTS),
-            }
-        }
-        self.events_until = poll.view.polled_at;
-    }
-
-    /// Keeps the highest number of keys that were missing at the same time.
-    fn count_lost_keys(&mut self, poll: &PollFacts<'_>) {
-        let (view, summary, since) = (poll.view, poll.summary, self.started_at.minus(LOOKBACK));
-        let mut lost: u64 = 0;
-        for (id, loss) in summary.data_losses.iter().filter(|(_, loss)| loss.seen_at >= since) {
-            let left = view.member(*id).and_then(Member::keys).unwrap_or(loss.keys_before);
-            lost = lost.saturating_add(loss.keys_before.saturating_sub(left));
-        }
-        for loss in summary.moved_losses.iter().filter(|loss| loss.seen_at >= since) {
-            lost = lost.saturating_add(loss.keys_before.saturating_sub(loss.keys_after));
-        }
-        for flush in summary.flushes.recent.iter().filter(|flush| flush.is_loss && flush.seen_at >= since) {
-            lost = lost.saturating_add(flush.keys);
-        }
-        self.lost_keys = self.lost_keys.max(lost);
-        self.had_split_brain |= summary.slot_conflicts.lasting_for(2).next().is_some();
-        let is_every_shard_back =
-            view.coverage.count_uncovered() == 0 && view.owners().all(|owner| owner.keys().is_some());
-        self.are_keys_compared = self.is_start_known && is_every_shard_back;
     }
 }

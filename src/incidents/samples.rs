@@ -1,4 +1,5 @@
 //! The failures of the last polls. Clients suffer before a check is certain, so an incident also takes those before its first finding.
+//! Polls with failures stay for an hour, because a finding about repeated gaps takes its record back to the first of them.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -7,9 +8,13 @@ use serde::{Deserialize, Serialize};
 
 use crate::model::client_failures::ClientFailures;
 use crate::model::time::MonotonicTime;
+use crate::trackers::slots::MAX_GAP_AGE;
 
 /// How long a finding may follow the first failure. It covers the node timeout, and the window in which errors are judged.
 pub(super) const LOOKBACK: Duration = Duration::from_secs(45);
+
+/// Number of older samples that are kept.
+const MAX_OLDER: usize = 120;
 
 /// The failures in one poll.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
@@ -19,6 +24,9 @@ pub(super) struct Sample {
     pub(super) failures: Option<ClientFailures>,
     /// Whether an incident has counted them.
     pub(super) is_taken: bool,
+    /// Whether the samples before it were removed because they had no failures.
+    #[serde(default)]
+    pub(super) follows_quiet_time: bool,
 }
 
 impl Sample {
@@ -26,10 +34,31 @@ impl Sample {
         self.failures.is_some_and(|failures| failures.is_in_doubt())
     }
 
-    /// Drops failures that no later poll has confirmed. It stays unknown whether a silent owner served its clients.
-    fn dismiss(&mut self) {
-        let known = self.failures.filter(|failures| failures.silent.slots == 0);
-        self.failures = known.map(|_| ClientFailures::default());
+    fn is_harmful(&self) -> bool {
+        self.failures.is_some_and(|failures| failures.is_harmful())
+    }
+
+    /// Decides about its doubtful failures by a later poll, unless that is in doubt, too. The peers of an owner notice within
+    /// `max_silence` that it serves nobody. So an earlier silence was that of the exporter's own path.
+    fn decide(&mut self, later: &Self, max_silence: Duration) {
+        let age = later.at.duration_since(self.at);
+        match (&mut self.failures, &later.failures) {
+            (Some(own), Some(later)) if own.was_working(later) => {
+                self.failures = Some(ClientFailures::default());
+            }
+            (Some(own), Some(later)) if own.was_blocked(later) && age <= max_silence.min(LOOKBACK) => {
+                own.confirm_silence();
+            }
+            (Some(own), Some(later)) if later.is_confirmed && own.silent.slots == 0 && age < LOOKBACK => {
+                own.is_confirmed = true;
+            }
+            _ if later.is_in_doubt() && age < LOOKBACK => {}
+            // It stays unknown whether a silent owner served its clients.
+            _ => {
+                self.failures =
+                    self.failures.filter(|own| own.silent.slots == 0).map(|_| ClientFailures::default());
+            }
+        }
     }
 }
 
@@ -38,22 +67,37 @@ impl Sample {
 pub(super) struct Samples(pub(super) VecDeque<Sample>);
 
 impl Samples {
-    /// Adds a poll. It decides about the doubtful ones before it, unless it is in doubt, too.
-    pub(super) fn add(&mut self, at: MonotonicTime, failures: Option<ClientFailures>) {
-        let new = Sample { at, failures, is_taken: false };
+    /// Adds a poll, and decides about the doubtful ones before it.
+    pub(super) fn add(&mut self, at: MonotonicTime, failures: Option<ClientFailures>, max_silence: Duration) {
+        let new = Sample { at, failures, is_taken: false, follows_quiet_time: false };
         for earlier in self.0.iter_mut().filter(|earlier| earlier.is_in_doubt()) {
-            let is_old = at.duration_since(earlier.at) >= LOOKBACK;
-            match (&mut earlier.failures, failures) {
-                (Some(doubtful), Some(later)) if later.is_confirmed && !is_old => doubtful.confirm(&later),
-                _ if new.is_in_doubt() && !is_old => {}
-                _ => earlier.dismiss(),
-            }
+            earlier.decide(&new, max_silence);
         }
         self.0.push_back(new);
     }
 
-    /// Removes the samples that every incident has seen.
+    /// Lets an incident take the samples since a time again. Returns whether they show failures within `slack` of that time.
+    pub(super) fn release_since(&mut self, since: MonotonicTime, slack: Duration) -> bool {
+        let first = since.minus(LOOKBACK);
+        self.0.iter_mut().filter(|sample| sample.at > first).for_each(|sample| sample.is_taken = false);
+        self.0.iter().any(|sample| sample.is_harmful() && (first..=since.plus(slack)).contains(&sample.at))
+    }
+
+    /// Removes the samples that every incident has seen, except those with failures and their neighbours.
     pub(super) fn remove_old(&mut self, now: MonotonicTime) {
-        self.0.retain(|sample| now.duration_since(sample.at) < LOOKBACK);
+        let mut older = self.0.partition_point(|sample| now.duration_since(sample.at) >= LOOKBACK);
+        for index in (0..older).rev() {
+            let neighbours = index.saturating_sub(1)..self.0.len().min(index + 2);
+            if self.0.range(neighbours).any(Sample::is_harmful) {
+                continue;
+            }
+            let is_quiet = self.0.remove(index).is_some_and(|sample| sample.failures.is_some());
+            if let Some(next) = self.0.get_mut(index) {
+                next.follows_quiet_time = is_quiet;
+            }
+            older -= 1;
+        }
+        let expired = self.0.partition_point(|sample| now.duration_since(sample.at) > MAX_GAP_AGE + LOOKBACK);
+        self.0.drain(..expired.max(older.saturating_sub(MAX_OLDER)));
     }
 }

@@ -60,6 +60,17 @@ impl Timeline {
             self.omitted += 1;
         }
     }
+
+    /// Removes the lines from a time on, and returns them.
+    pub(super) fn take_since(&mut self, since: MonotonicTime) -> Vec<Entry> {
+        let entries = Arc::make_mut(&mut self.entries);
+        entries.split_off(entries.partition_point(|entry| entry.at < since))
+    }
+
+    /// Removes the lines of one kind from a time on.
+    pub(super) fn remove_since(&mut self, since: MonotonicTime, kind: &str) {
+        Arc::make_mut(&mut self.entries).retain(|entry| entry.at < since || &*entry.kind != kind);
+    }
 }
 
 /// Makes a text of the servers fit into a record.

@@ -1,7 +1,8 @@
 //! The sentences about an incident. Pages, Markdown, JSON and the log have the same ones.
 
-use super::harm::{Basis, Period};
+use super::harm::Period;
 use super::incident::Incident;
+use super::request_sum::Basis;
 use crate::model::formats::{
     format_exact_duration, format_percent, format_rounded_count, format_with_commas,
 };
@@ -54,15 +55,27 @@ impl Incident {
                 format!("At worst {} commands failed{total}.", describe_share(peak.share))
             }
             (None, _) => match self.find_basis_of_time() {
-                Basis::Unknown => "It is not known whether clients were affected.",
-                _ if self.harm.affected.is_some() => {
-                    "Clients were affected, but the servers do not show how much."
-                }
-                _ => "No failed requests were seen.",
-            }
-            .to_owned(),
+                Basis::Unknown => "It is not known whether clients were affected.".to_owned(),
+                _ if self.harm.affected.is_some() => self.describe_unserved_slots(),
+                _ => "No failed requests were seen.".to_owned(),
+            },
         };
         format!("{}{requests} {}", self.describe_shorter_harm(), self.describe_lost_keys())
+    }
+
+    /// The sentences about harm without a known share of requests.
+    fn describe_unserved_slots(&self) -> String {
+        let harm = &self.harm;
+        let clients = match harm.requests.most() {
+            None => return "Clients were affected, but the servers do not show how much.".to_owned(),
+            Some(1.0..) => "Applications sent no requests just before that, but may have begun meanwhile.",
+            Some(_) => "No application was sending requests.",
+        };
+        let slots = describe_share(harm.unserved_share);
+        format!(
+            "At worst {slots} slots had no service, for {}. {clients}",
+            format_exact_duration(harm.unserved_seconds)
+        )
     }
 
     /// A sentence with a space after it if clients were affected for much less than the whole time; else empty.
@@ -90,6 +103,31 @@ impl Incident {
             }
             (None, None) => (sum.least >= 1.0).then(|| format!("at least {}", count_requests(least))),
         }
+    }
+
+    /// Why the limits of the failed requests are wider than the times of the polls make them: a name for JSON, and a sentence.
+    pub(crate) fn list_reasons_for_limits(&self) -> Vec<(&'static str, &'static str)> {
+        let (sum, is_unobserved) = (&self.harm.requests, !self.harm.unobserved.is_empty());
+        let all = [
+            (
+                sum.has_scripts,
+                "scripts",
+                "Servers count each command inside a script or transaction, and not the requests.",
+            ),
+            (
+                sum.repeats >= 1.0 && !sum.has_scripts,
+                "repeats",
+                "Clients may have repeated a request after its error.",
+            ),
+            (
+                sum.has_other_load(),
+                "load_changed",
+                "The load after the fault differs from the load before it.",
+            ),
+            (is_unobserved, "not_observed", "Requests may have failed while the exporter saw nothing."),
+        ];
+        let reasons = all.into_iter().filter(|(applies, ..)| *applies && sum.count().is_none());
+        reasons.map(|(_, name, sentence)| (name, sentence)).collect()
     }
 
     pub(crate) fn describe_lost_keys(&self) -> String {
@@ -129,7 +167,9 @@ impl Incident {
             Some(peak) => {
                 (Some(peak.share), if peak.is_estimated { Basis::Estimated } else { Basis::Measured })
             }
-            None if self.find_basis_of_time() == Basis::Unknown || self.harm.affected.is_some() => {
+            None if self.find_basis_of_time() == Basis::Unknown
+                || self.harm.find_affected_clients().is_some() =>
+            {
                 (None, Basis::Unknown)
             }
             None => (Some(0.0), Basis::Measured),

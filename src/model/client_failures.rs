@@ -1,36 +1,113 @@
 //! What one poll shows about the requests that clients do not get served.
 
+use std::time::Duration;
+
 use serde::{Deserialize, Serialize};
 
-use super::slots::SLOT_COUNT;
+use super::slots::{SLOT_COUNT, SlotSet};
+
+/// An estimate with its limits.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub(crate) struct Limited {
+    pub(crate) least: f64,
+    pub(crate) likely: f64,
+    pub(crate) most: f64,
+}
 
 /// Slots that are not served at the moment of a poll.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Outage {
     pub(crate) slots: u32,
-    /// The requests per second that their owners usually get. No server counts them now.
+    /// The requests per second that their nodes got before the fault. No server counts them now.
     pub(crate) rate: f64,
+    /// By how much that rate may be too high, and too low.
+    #[serde(default)]
+    below: f64,
+    #[serde(default)]
+    above: f64,
+}
+
+impl Outage {
+    pub(crate) fn add(&mut self, slots: u32, rate: Limited) {
+        self.slots += slots;
+        self.rate += rate.likely;
+        self.below += rate.likely - rate.least;
+        self.above += rate.most - rate.likely;
+    }
+
+    pub(crate) fn to_limited(self) -> Limited {
+        Limited { least: self.rate - self.below, likely: self.rate, most: self.rate + self.above }
+    }
+}
+
+/// Some shards, each as the sixty-fourth of all slots in which its first slot lies. A failover does not change that.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Shards(u64);
+
+impl Shards {
+    pub(crate) fn add_if(&mut self, is_added: bool, slots: &SlotSet) {
+        if is_added && let Some(first) = slots.iter().next() {
+            self.0 |= 1 << (first / (SLOT_COUNT / 64));
+        }
+    }
+
+    pub(crate) fn extend(&mut self, other: Self) {
+        self.0 |= other.0;
+    }
 }
 
 /// The requests that have failed on nodes that reply, since their previous replies.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(crate) struct FailedRequests {
     pub(crate) rate: f64,
-    /// Those that got an error.
+    /// The part of that rate with which replicas refuse reads during a restart.
+    #[serde(default)]
+    pub(crate) passing_rate: f64,
+    /// The errors that servers have counted.
     pub(crate) counted: f64,
-    /// Those that hang or do not arrive, by comparison with the usual rate.
+    /// Those of them that may belong to the same request as another one.
+    #[serde(default)]
+    pub(crate) repeats: f64,
+    /// The requests that hang or do not arrive, by comparison with the rate before the fault.
     pub(crate) missing: f64,
-    /// By how much the missing ones may be wrong.
+    /// How many of them are missing at least.
+    #[serde(default)]
+    pub(crate) certain: f64,
+    /// How many more may be missing.
     pub(crate) margin: f64,
     /// Whether the errors began before the previous poll. The counts by command are read one poll after the first error.
     pub(crate) is_late: bool,
+    /// For how long before the previous poll the counted errors have gone on, if only this poll proves them to be failures.
+    #[serde(default)]
+    pub(crate) earlier_seconds: f64,
+}
+
+impl FailedRequests {
+    /// Adds errors per second. At least the share `distinct` of them are different requests.
+    pub(crate) fn add_counted(&mut self, rate: f64, seconds: f64, distinct: f64) {
+        self.rate += rate;
+        self.counted += rate * seconds;
+        self.repeats += rate * seconds * (1.0 - distinct);
+    }
+
+    pub(crate) fn earlier_time(&self) -> Duration {
+        Duration::try_from_secs_f64(self.earlier_seconds).unwrap_or_default()
+    }
+
+    /// Adds missing requests per second.
+    pub(crate) fn add_missing(&mut self, rate: Limited, seconds: f64) {
+        self.rate += rate.likely;
+        self.missing += rate.likely * seconds;
+        self.certain += rate.least * seconds;
+        self.margin += (rate.most - rate.likely) * seconds;
+    }
 }
 
 /// The failures in a whole cluster, in one poll.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(crate) struct ClientFailures {
     pub(crate) down: Outage,
-    /// The slots of owners that only the exporter misses so far.
+    /// The slots of owners that only the exporter misses so far, and the reads of replicas that are down.
     pub(crate) silent: Outage,
     pub(crate) failed: FailedRequests,
     /// Requests per second that succeed.
@@ -41,10 +118,28 @@ pub(crate) struct ClientFailures {
     pub(crate) is_uncounted: bool,
     /// Whether more than chance or a late reply explains the failures.
     pub(crate) is_confirmed: bool,
+    /// The commands per second of all nodes before the fault, or now if there is none.
+    #[serde(default)]
+    pub(crate) wanted: f64,
+    /// The part of them on which the estimates rest.
+    #[serde(default)]
+    pub(crate) assumed: f64,
+    /// Whether many of these commands may be parts of scripts or transactions.
+    #[serde(default)]
+    pub(crate) has_scripts: bool,
+    /// The shards of the silent owners.
+    #[serde(default)]
+    pub(crate) silent_shards: Shards,
+    /// The shards whose owner is now known to have served nobody while it was silent.
+    #[serde(skip)]
+    pub(crate) blocked: Shards,
+    /// The shards whose silent owner has taken writes since the previous poll.
+    #[serde(skip)]
+    pub(crate) working: Shards,
 }
 
 impl ClientFailures {
-    /// Whether clients are affected at the moment of the poll, and not only before it.
+    /// Whether slots or clients are without service at the moment of the poll, and not only before it.
     pub(crate) fn is_ongoing(&self) -> bool {
         self.down.slots > 0 || self.is_uncounted
     }
@@ -53,18 +148,32 @@ impl ClientFailures {
         self.is_ongoing() || self.failed.rate > 0.0
     }
 
+    /// Whether nothing fails but reads on replicas during a restart.
+    pub(crate) fn is_passing(&self) -> bool {
+        !self.is_ongoing() && self.failed.passing_rate >= 0.99 * self.failed.rate
+    }
+
     /// Whether a later poll must show what these failures mean.
     pub(crate) fn is_in_doubt(&self) -> bool {
         !self.is_confirmed && (self.is_harmful() || self.silent.slots > 0)
     }
 
-    /// Takes the failures for real, because a `later` poll proves the fault that they lead to.
-    pub(crate) fn confirm(&mut self, later: &Self) {
+    /// Whether a `later` poll proves that the silent owners have served nobody.
+    pub(crate) fn was_blocked(&self, later: &Self) -> bool {
+        let (silent, blocked) = (self.silent_shards.0, later.blocked.0);
+        silent & blocked != 0 && silent & !(blocked | later.silent_shards.0) == 0
+    }
+
+    /// Whether a `later` poll proves that they have served their clients.
+    pub(crate) fn was_working(&self, later: &Self) -> bool {
+        self.silent_shards.0 != 0 && self.silent_shards.0 & !later.working.0 == 0
+    }
+
+    /// Counts the silent owners as down.
+    pub(crate) fn confirm_silence(&mut self) {
+        let silent = std::mem::take(&mut self.silent);
+        self.down.add(silent.slots, silent.to_limited());
         self.is_confirmed = true;
-        if later.down.slots > 0 {
-            let silent = std::mem::take(&mut self.silent);
-            self.down = Outage { slots: self.down.slots + silent.slots, rate: self.down.rate + silent.rate };
-        }
     }
 
     /// The share of the slots that are not served.
@@ -75,12 +184,12 @@ impl ClientFailures {
     /// The share of all requests that fail; `None` if requests fail and none of them is counted.
     pub(crate) fn share_of_requests(&self) -> Option<f64> {
         let failing = self.down.rate + self.failed.rate;
-        if self.is_total {
+        if failing <= 0.0 && !self.is_uncounted {
+            Some(0.0)
+        } else if self.is_total {
             Some(1.0)
-        } else if failing > 0.0 {
-            Some(failing / (failing + self.successful + self.silent.rate))
         } else {
-            (!self.is_harmful()).then_some(0.0)
+            (failing > 0.0).then(|| failing / (failing + self.successful + self.silent.rate))
         }
     }
 }

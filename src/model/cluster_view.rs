@@ -5,7 +5,6 @@ mod build;
 mod endpoints;
 mod former_addresses;
 mod host_names;
-mod impaired_owners;
 mod member;
 mod membership;
 mod migrations;
@@ -14,6 +13,7 @@ mod pasted;
 mod presence;
 mod response_times;
 mod service_facts;
+mod service_signs;
 mod shard_names;
 mod slot_coverage;
 mod sync_fallback;
@@ -33,7 +33,6 @@ use super::errors::{ErrorCause, QueryError};
 use super::node_snapshot::{ConnectedReplica, NodeSnapshot};
 use super::operator::Operator;
 use super::service::ServiceFacts;
-use super::slots::SlotSet;
 use super::time::{MonotonicTime, OwnPause, WallClock, WallTime};
 use tls_options::TlsOptions;
 
@@ -44,6 +43,7 @@ pub use member::Member;
 pub(crate) use membership::is_same_cluster;
 pub use membership::{ClusterSeeds, NonMember, SeedAddress};
 pub(crate) use presence::Presence;
+pub(crate) use service_signs::{OutageReason, ServiceSigns};
 pub use slot_coverage::Coverage;
 
 /// Default of `cluster-node-timeout`, in seconds.
@@ -81,6 +81,8 @@ pub struct ClusterView {
     pub current_epoch: Option<u64>,
     /// What holds for the servers of the cluster, by their service.
     pub facts: ServiceFacts,
+    /// The signs of each member, by its index.
+    pub(crate) signs: Vec<ServiceSigns>,
     /// The times in which the exporter did not run while it waited for replies.
     pub(crate) own_pauses: Vec<OwnPause>,
     /// The short names of the pods or hosts of the members.
@@ -164,23 +166,6 @@ impl ClusterView {
     /// The primaries that own slots.
     pub fn owners(&self) -> impl Iterator<Item = &Member> + Clone {
         self.members.iter().filter(|member| member.owns_slots())
-    }
-
-    /// The owner whose share these unassigned slots complete: it owns a slot next to each of their ranges, and with them it has
-    /// no more slots than another owner. The slots of a node that was removed would give its neighbour twice as many.
-    pub(crate) fn find_owner_that_lacks(&self, slots: &SlotSet) -> Option<&Member> {
-        let mut found = Vec::new();
-        for owner in self.owners() {
-            let is_next_to = |(first, last): &(u16, u16)| {
-                [first.saturating_sub(1), last + 1].into_iter().any(|slot| owner.slots.contains(slot))
-            };
-            let largest = self.owners().filter(|it| it.id != owner.id).map(|it| it.slots.len()).max();
-            // Equal shares differ by one slot.
-            let fits = largest.is_some_and(|largest| owner.slots.len() + slots.len() <= largest + 1);
-            found.extend((fits && slots.ranges().iter().all(is_next_to)).then_some(owner));
-        }
-        // A single slot between two owners fits both.
-        found.into_iter().min_by_key(|owner| owner.slots.len()).filter(|owner| owner.is_up())
     }
 
     /// The node that a member replicates.

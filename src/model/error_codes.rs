@@ -34,7 +34,13 @@ const SERVER_ERROR_CODES: [&str; 29] = [
 ];
 
 /// The codes that send a client to another node, or make it try again during a migration or a failover.
-pub(crate) const REDIRECTS: [&str; 4] = ["MOVED", "ASK", "TRYAGAIN", "UNBLOCKED"];
+pub(crate) const REDIRECTS: [&str; 4] = [MOVED, "ASK", TRYAGAIN, "UNBLOCKED"];
+
+/// The code of a request for a slot that another node owns.
+pub(crate) const MOVED: &str = "MOVED";
+
+/// The code of a request whose keys are on both nodes of a migration.
+pub(crate) const TRYAGAIN: &str = "TRYAGAIN";
 
 /// The codes that show a state of the server. The checks of that state report them.
 pub(crate) const REPORTED_ELSEWHERE: [&str; 7] =

@@ -14,6 +14,7 @@ use super::cluster_nodes::NodeId;
 use super::cluster_view::{ClusterView, Member};
 use super::impact::Impact;
 use super::slots::SlotSet;
+use super::time::MonotonicTime;
 
 pub use super::formats::{format_bytes, format_seconds};
 pub use super::severity::Severity;
@@ -111,6 +112,9 @@ pub struct Finding {
     /// Whether it reports nothing but planned work.
     #[doc(hidden)]
     pub planning: Planning,
+    /// When the first of the events began that it sums up. The record of its incident begins there.
+    #[doc(hidden)]
+    pub first_event_at: Option<MonotonicTime>,
 }
 
 /// Whether a finding reports nothing but planned work, for which nobody needs a notification.

@@ -78,9 +78,8 @@ fn log_event(cluster: &str, event: &NodeChange) {
             let role = now.as_str();
             tracing::info!(event = log_message::ROLE_CHANGED, cluster, node, role, "node changed its role");
         }
-        TopologyChange::SlotsMoved { gained, lost } => {
-            tracing::info!(event = log_message::SLOTS_MOVED, cluster, node, gained, lost, "slots moved");
-        }
+        // `SlotMoveLog` sums them up.
+        TopologyChange::SlotsMoved { .. } => {}
         TopologyChange::ClusterReplaced { before } => {
             tracing::warn!(
                 event = log_message::CLUSTER_REPLACED,

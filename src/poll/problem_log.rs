@@ -73,7 +73,8 @@ impl ProblemLog {
 
     fn find_ended_incidents(&mut self, incidents: &[Arc<Incident>]) -> Vec<Message> {
         let open =
-            incidents.iter().filter(|incident| incident.ended_at.is_none()).map(|incident| incident.id);
+            incidents.iter().filter(|incident| incident.ended_at.is_none() && incident.first_alert.is_some());
+        let open = open.map(|incident| incident.id);
         let before = std::mem::replace(&mut self.open_incidents, open.collect());
         let ended =
             incidents.iter().filter(|incident| incident.ended_at.is_some() && before.contains(&incident.id));
@@ -257,7 +258,8 @@ fn log_incident(cluster: &str, incident: &Incident, clock: WallClock, suppressed
         check = &*incident.worst.check,
         started_at = clock.to_wall_time(incident.started_at).to_rfc3339(),
         seconds = incident.ended_at.map(|end| end.seconds_since(incident.started_at).round() as u64),
-        affected_seconds = incident.harm.affected.map(|_| incident.harm.affected_seconds.round() as u64),
+        affected_seconds =
+            incident.harm.find_affected_clients().map(|_| incident.harm.affected_seconds.round() as u64),
         peak_failed_ratio = incident.find_peak().0.map(round),
         failed_requests = incident.count_failed_requests(),
         lost_keys = incident.find_lost_keys().0,

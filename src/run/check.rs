@@ -4,36 +4,90 @@
 
 use std::io::IsTerminal;
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
 
 use crate::capture::{self, CaptureError};
-use crate::config::{Config, Web, web_config};
+use crate::checks::{CheckResult, MIGRATION_STALLED};
+use crate::config::{Cluster, Config, Web, web_config};
 use crate::history::History;
+use crate::model::finding::CheckState;
+use crate::model::migration::{MigrationMechanism, OpenMigration};
+use crate::model::time::MonotonicTime;
 use crate::poll::{Poller, PollerContext};
 use crate::poll_result::{
     AnalysisSettings, PollResult, Snapshots, analyze_snapshots, parse_all_nodes_with_causes,
 };
+use crate::run::output::print_error;
 use crate::status::check_report::TextOptions;
 
 /// Time limit for counting all keys of a cluster. If it is exceeded, the result of `orphaned_keys` is unknown.
 const KEY_COUNT_TIMEOUT: Duration = Duration::from_secs(10);
 
+/// Seconds for which no key of an open slot must move.
+const MIGRATION_WATCH_SECONDS: f64 = 30.0;
+
 /// Runs all checks on every configured cluster. Polls twice, one interval apart, because rates and some findings need two
-/// polls. All keys are counted in between.
+/// polls. All keys are counted in between. A slot that is open in both polls is watched until a key moves, for 30 seconds at most.
 pub async fn check_live_nodes(config: &Config) -> Vec<PollResult> {
-    let mut pollers = create_pollers(config);
+    let clusters =
+        config.clusters.iter().map(|cluster| Arc::new(shorten_migration_limits(cluster))).collect();
+    let mut pollers = create_pollers(&Config { clusters, ..config.clone() });
+    let mut first_polls = Vec::with_capacity(pollers.len());
     for poller in &mut pollers {
-        poller.poll().await;
+        first_polls.push(poller.poll().await.view.polled_at);
     }
     let key_counts = join_all(pollers.iter_mut().map(|poller| poller.count_all_keys(KEY_COUNT_TIMEOUT)));
     tokio::join!(key_counts, tokio::time::sleep(config.poll.interval));
     let mut results = Vec::with_capacity(pollers.len());
-    for mut poller in pollers {
+    for poller in &mut pollers {
         results.push(poller.poll_and_name_clients().await);
     }
-    results
+    let watches = itertools::izip!(&mut pollers, results, first_polls);
+    join_all(watches.map(|(poller, result, first)| watch_open_slots(poller, result, first))).await
+}
+
+/// A single run cannot wait for the limits of a migration that suit a running exporter.
+fn shorten_migration_limits(cluster: &Cluster) -> Cluster {
+    let mut cluster = cluster.clone();
+    for limit in [&mut cluster.limits.migration_stalled_seconds, &mut cluster.limits.migration_idle_seconds] {
+        *limit = limit.min(MIGRATION_WATCH_SECONDS);
+    }
+    cluster
+}
+
+/// Polls on while a slot has been open since the `first` poll without progress. A migration that works can pause for some seconds.
+async fn watch_open_slots(poller: &mut Poller, mut result: PollResult, first: MonotonicTime) -> PollResult {
+    let (notes, mut is_announced) = (result.notes.clone(), false);
+    while has_motionless_slot(&result, first) {
+        if !std::mem::replace(&mut is_announced, true) {
+            let cluster = &result.cluster;
+            print_error(&format!(
+                "{cluster}: a slot is open. Waiting up to {MIGRATION_WATCH_SECONDS} s for its keys to move."
+            ));
+        }
+        let left = MIGRATION_WATCH_SECONDS + 0.1 - result.view.polled_at.seconds_since(first);
+        tokio::time::sleep(result.interval.min(Duration::from_secs_f64(left.max(0.0)))).await;
+        result = poller.poll().await;
+    }
+    PollResult { notes, ..result }
+}
+
+/// Whether only more time can show that a migration has stalled.
+fn has_motionless_slot(result: &PollResult, first: MonotonicTime) -> bool {
+    let is_undecided = |check: &CheckResult| {
+        check.check.code == MIGRATION_STALLED.code && matches!(check.state, CheckState::Unknown(_))
+    };
+    let is_motionless = |open: &OpenMigration| {
+        open.mechanism == MigrationMechanism::SetSlot
+            && open.keys_remaining.is_some()
+            && open.progressed_at == Some(first)
+    };
+    result.view.polled_at.seconds_since(first) <= MIGRATION_WATCH_SECONDS
+        && result.check_results.iter().any(is_undecided)
+        && result.history.migrations.iter().any(is_motionless)
 }
 
 /// Creates a poller for every configured cluster that queries as much as possible in its first poll.

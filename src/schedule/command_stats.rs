@@ -4,7 +4,6 @@
 use std::time::Duration;
 
 use crate::model::cluster_nodes::Role;
-use crate::model::error_codes::REDIRECTS;
 use crate::model::node_snapshot::{ClusterInfo, NodeSnapshot};
 use crate::model::time::MonotonicTime;
 use crate::trackers::counters::{count_growth, measure_growth};
@@ -49,10 +48,9 @@ impl Signs {
     fn from_snapshot(snapshot: &NodeSnapshot) -> Option<Self> {
         let (keys, _) = snapshot.count_keys()?;
         let count = |field| snapshot.unsigned(field).unwrap_or(0);
-        let redirects = REDIRECTS.iter().filter_map(|code| snapshot.error_counts.get(code));
         Some(Self {
             at: snapshot.queried_at,
-            errors: redirects.fold(count("total_error_replies"), u64::saturating_sub),
+            errors: snapshot.count_errors_without_redirects(),
             keys,
             commands: count("total_commands_processed"),
             own_commands: snapshot.exporter_commands,

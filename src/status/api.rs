@@ -48,8 +48,12 @@ pub fn render_events(status: &ClusterStatus<'_>) -> Json {
 /// Returns the incidents of one cluster, newest first.
 #[doc(hidden)]
 pub fn render_incidents(status: &ClusterStatus<'_>) -> Json {
-    let all = status.incidents().iter().map(|incident| incidents::incident_to_json(incident, status));
-    json!({ "version": VERSION, "name": status.name, "incidents": all.collect::<Json>() })
+    let list = |has_alert: bool| {
+        let selected =
+            status.incidents().iter().filter(|incident| incident.first_alert.is_some() == has_alert);
+        Json::from_iter(selected.map(|incident| incidents::incident_to_json(incident, status)))
+    };
+    json!({ "version": VERSION, "name": status.name, "incidents": list(true), "incidents_without_alert": list(false) })
 }
 
 /// Returns the load of the shards of one cluster, now and in the last half hour, as the text of the reply.

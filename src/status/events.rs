@@ -7,10 +7,9 @@ use maud::{Markup, html};
 
 use super::check_report::Verdict;
 use super::html::{render_badge, render_name, render_time_ago, truncate};
-use super::open_migrations::describe_reshard;
 use crate::model::event_log::phrase::{MAX_NAMED, Part};
 use crate::model::event_log::setting_event::SettingEvent;
-use crate::model::event_log::{CloseReason, Event, EventLog, LoggedEvent, REPORTING_SECONDS, TopologyChange};
+use crate::model::event_log::{CloseReason, Event, EventLog, LoggedEvent, REPORTING_SECONDS};
 use crate::model::finding::Severity;
 use crate::model::formats::{format_seconds, join_first};
 use crate::model::plural::format_count;
@@ -72,14 +71,13 @@ pub(super) fn group_events<'a>(
         }
     }
     groups.retain(|group| {
-        !reshards.iter().any(|reshard| is_part_of_reshard(group[0], reshard))
-            && !log.is_part_of_failover(group[0])
+        !reshards.iter().any(|reshard| reshard.includes(group[0])) && !log.is_part_of_failover(group[0])
     });
     groups
 }
 
 pub(super) fn render_reshard(reshard: &Reshard) -> Markup {
-    html! { span { b { "reshard" } " " bdi { (truncate(&describe_reshard(reshard))) } } }
+    html! { span { b { "reshard" } " " bdi { (truncate(&reshard.describe())) } } }
 }
 
 /// Whether two findings of one check began together, or also ended together. The same change of a setting may reach the
@@ -94,14 +92,6 @@ fn is_same_change(one: &LoggedEvent, other: &LoggedEvent) -> bool {
         _ => None,
     });
     one.seen_at == other.seen_at && ours.is_some() && ours == theirs
-}
-
-fn is_part_of_reshard(record: &LoggedEvent, reshard: &Reshard) -> bool {
-    let Event::TopologyChanged(event) = &record.event else { return false };
-    matches!(event.change, TopologyChange::SlotsMoved { .. })
-        && record.seen_at >= reshard.started_at
-        && record.seen_at.seconds_since(reshard.progressed_at) <= REPORTING_SECONDS
-        && reshard.involves(&event.node)
 }
 
 /// Renders events that differ only in their subjects.

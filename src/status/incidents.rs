@@ -111,6 +111,7 @@ fn render_line(incident: &Incident, clock: WallClock) -> Markup {
     html! {
         (render_badge(Verdict::Firing(incident.severity))) " " b { (incident.describe_time(clock)) "." } " "
         bdi { (incident.describe_cause()) } " " (incident.describe_cost())
+        @if incident.first_alert.is_none() { " No alert was due." }
         @if !incident.follow_ups.list_due().is_empty() { " " b { "Work may remain." } }
     }
 }

@@ -5,11 +5,10 @@ use maud::{Markup, html};
 use serde_json::{Value as Json, json};
 
 use super::node_facts::node_label;
-use crate::model::formats::join_first;
 use crate::model::formats::{format_bytes, format_percent, format_seconds};
 use crate::model::plural::format_count;
 use crate::poll_result::PollResult;
-use crate::trackers::migrations::{Reshard, SlotTransfer};
+use crate::trackers::migrations::SlotTransfer;
 
 /// Returns one line per open migration: slots, source, target, mechanism, age, keys left at the source.
 pub(super) fn format_migrations(result: &PollResult) -> impl Iterator<Item = String> {
@@ -48,14 +47,7 @@ pub(super) fn format_running_reshard(result: &PollResult) -> Option<String> {
         [only] => describe_speed(only),
         _ => String::new(),
     };
-    Some(format!("Reshard in progress {}{speed}.", describe_reshard(reshard)))
-}
-
-/// Returns `from a:1 to b:1: 477 slots moved in 9 s`.
-pub(super) fn describe_reshard(reshard: &Reshard) -> String {
-    let [sources, targets] = [&reshard.sources, &reshard.targets].map(|nodes| join_first(nodes, 3));
-    let duration = format_seconds(reshard.progressed_at.seconds_since(reshard.started_at));
-    format!("from {sources} to {targets}: {} moved in {duration}", format_count(reshard.moved_slots, "slot"))
+    Some(format!("Reshard in progress {}{speed}.", reshard.describe()))
 }
 
 /// Returns what is known of speed and remaining time, each part after a comma.

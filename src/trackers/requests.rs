@@ -5,24 +5,32 @@
 mod attribution;
 mod baseline;
 mod copied_keys;
+mod counters;
 mod error_priority;
 mod explained_fall;
 mod facts;
+mod failing_redirects;
 mod healthy_rates;
 mod ignored_commands;
+mod lockout;
 mod node_rates;
 mod old_errors;
+mod poll_requests;
+mod rate_before_fault;
 mod reading;
 mod role_history;
-mod slot_lookups;
 mod tracker;
+mod whole_requests;
 mod write_pauses;
 
 pub(crate) use facts::{
-    CommandRates, ErrorLevel, Failure, NodeRequests, RequestErrors, RequestRates, divide,
+    CommandRates, ErrorLevel, FailingRedirects, Failure, NodeRequests, RequestErrors, RequestRates, divide,
 };
+pub(crate) use failing_redirects::is_idle;
+pub(super) use failing_redirects::list_idle_ends;
 pub(super) use healthy_rates::HealthyRates;
 pub use healthy_rates::OwnerRate;
-pub(super) use tracker::RequestTracker;
+pub(crate) use rate_before_fault::{RateBeforeFault, has_changed};
+pub(super) use tracker::{Conditions, RequestTracker};
 pub(super) use write_pauses::PauseTracker;
 pub(super) use write_pauses::facts::WritePauses;

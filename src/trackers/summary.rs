@@ -18,6 +18,7 @@ use super::slots::{ServiceRecord, SlotConflicts};
 use crate::model::address::Target;
 use crate::model::clock_offset::ClockOffset;
 use crate::model::cluster_nodes::NodeId;
+use crate::model::cluster_view::ServiceSigns;
 use crate::model::event_log::restart::Restart;
 use crate::model::event_log::stall::Stall;
 use crate::model::event_log::{EventLog, NodeChange};
@@ -57,6 +58,9 @@ pub struct HistorySummary {
     pub restarts: Arc<Vec<Restart>>,
     /// The traffic of shards that have failed over lately, and had enough commands before to tell.
     pub failover_traffic: Vec<FailoverTraffic>,
+    /// The new primaries that lack the commands of clients which have not found them yet.
+    #[doc(hidden)]
+    pub unfound_primaries: Vec<NodeId>,
     /// Whether further polls must show that the missing commands of such a shard are back.
     #[doc(hidden)]
     pub is_traffic_returning: bool,
@@ -131,6 +135,9 @@ pub struct HistorySummary {
     pub flushes: Flushes,
     #[doc(hidden)]
     pub write_pauses: WritePauses,
+    /// The signs that a member does not serve its clients, by its index.
+    #[doc(hidden)]
+    pub signs: Vec<ServiceSigns>,
     /// What the counters of nodes show about new connections; only of nodes to which a probe or the query has failed.
     #[doc(hidden)]
     pub new_connections: BTreeMap<NodeId, NewConnections>,

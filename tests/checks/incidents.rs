@@ -1,6 +1,7 @@
 //! Which findings form an incident, what its record says, and how it is kept and shown.
 
 mod boundaries;
+mod estimates;
 mod figures;
 mod follow_ups;
 mod rendering;
@@ -71,7 +72,12 @@ fn list_incidents(checked: &CheckedPoll) -> Vec<Json> {
     api::render_incidents(&to_status(checked))["incidents"].as_array().unwrap().clone()
 }
 
-fn find_only_incident(checked: &CheckedPoll) -> Json {
+/// The records for which no alert was due, newest first.
+fn list_records_without_alert(checked: &CheckedPoll) -> Vec<Json> {
+    api::render_incidents(&to_status(checked))["incidents_without_alert"].as_array().unwrap().clone()
+}
+
+pub(super) fn find_only_incident(checked: &CheckedPoll) -> Json {
     let mut all = list_incidents(checked);
     assert_eq!(all.len(), 1, "{all:#?}");
     all.remove(0)

@@ -1,5 +1,8 @@
 //! Slot migrations, node tables that differ, nodes that join and leave.
 
+use std::io::{BufRead, BufReader};
+use std::process::{Command, Stdio};
+
 use crate::common::exporter::Exporter;
 use crate::common::real_servers::{Cluster, available, await_that, server};
 
@@ -53,6 +56,36 @@ fn open_slot_is_reported_until_it_is_closed() {
     assert_eq!(samples.value("rediscluster_node_slots_owned", &[("redis_node", source)]), 5460.0);
     assert_eq!(samples.value("rediscluster_node_slots_owned", &[("redis_node", target)]), 5462.0);
     assert!(samples.sum("rediscluster_topology_changes_total", &[]) >= 1.0);
+}
+
+/// Runs `check`, calls `meanwhile` when it says that it waits for an open slot, and returns its report.
+fn check_open_slot(seed: &str, meanwhile: impl FnOnce()) -> String {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_redis-cluster-exporter"));
+    command.env_clear().args(["check", "--poll.interval", "1s", seed]);
+    let mut check = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+    let mut errors = BufReader::new(check.stderr.take().unwrap()).lines().map(Result::unwrap);
+    assert!(errors.any(|line| line.contains("a slot is open. Waiting up to 30 s")));
+    meanwhile();
+    String::from_utf8(check.wait_with_output().unwrap().stdout).unwrap()
+}
+
+#[test]
+fn check_tells_an_abandoned_migration_from_one_that_pauses() {
+    if !available(&server()) {
+        return;
+    }
+    let cluster = Cluster::of(3, 0).boot();
+    let (source, target) = (cluster.primary(0), cluster.primary(1));
+    assert_eq!(cluster.cli(source, &["MSET", "{06S}a", "1", "{06S}b", "1"]), "OK");
+    assert_eq!(cluster.cli(target, &["CLUSTER", "SETSLOT", "0", "IMPORTING", &id(&cluster, source)]), "OK");
+    assert_eq!(cluster.cli(source, &["CLUSTER", "SETSLOT", "0", "MIGRATING", &id(&cluster, target)]), "OK");
+    let (host, port) = target.rsplit_once(':').expect("host:port");
+
+    let move_key = || assert_eq!(cluster.cli(source, &["MIGRATE", host, port, "{06S}a", "0", "5000"]), "OK");
+    let report = check_open_slot(source, move_key);
+    assert!(report.contains("3 of 3 nodes") && !report.contains("P2 migration_stalled"), "{report}");
+    let report = check_open_slot(source, || ());
+    assert!(report.contains("P2 migration_stalled"), "{report}");
 }
 
 #[test]

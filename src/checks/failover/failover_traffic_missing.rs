@@ -1,4 +1,5 @@
-//! Since its failover, a shard has had less than the limit's share of its usual commands. The check is clear for shards that had
+//! Since its failover, a shard has had less than the limit's share of its usual commands, and the old primary has failed or
+//! still redirects clients. The check is clear for shards that had
 //! too few commands to tell, and for failovers that this exporter did not observe.
 //!
 //! The exporter must have seen at least 20 commands per second on the shard for two minutes before the failover. Commands that

@@ -4,7 +4,7 @@ use super::refusing_primaries::refused_slots;
 use crate::checks::prelude::*;
 use crate::checks::remembered::{healthy_rates, usual_requests};
 use crate::model::impact::{CommandShare, Effect, Impact};
-use crate::trackers::requests::NodeRequests;
+use crate::trackers::requests::{NodeRequests, RateBeforeFault};
 
 /// Commands per second of the whole cluster below which shares mean nothing: health checks and monitoring tools are most
 /// of them.
@@ -54,7 +54,15 @@ pub(in crate::checks) fn slots_failing_with(context: &Context<'_>, uncovered: &S
     }
 }
 
-/// The successful requests per second that applications want of a node, unless that was never seen or is too long ago.
+/// What applications sent to a node before a fault, unless that was never seen or is too long ago.
+pub(in crate::checks) fn find_rate_before_fault(
+    context: &Context<'_>,
+    requests: &NodeRequests,
+) -> Option<RateBeforeFault> {
+    requests.before_fault.filter(|rate| context.view.polled_at.seconds_since(rate.measured_at) < MAX_RATE_AGE)
+}
+
+/// The successful requests per second of a node in the last five minutes of normal work, unless that was never seen or is too long ago.
 pub(in crate::checks) fn find_usual_requests(context: &Context<'_>, requests: &NodeRequests) -> Option<f64> {
     match usual_requests(context, requests) {
         Seen { value, age } if age < MAX_RATE_AGE => Some(value),

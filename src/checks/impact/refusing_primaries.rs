@@ -9,7 +9,7 @@ pub(in crate::checks) const REJOIN_SECONDS: f64 = 7.0;
 /// The primaries with slots that report `fail` now. Not those that a majority flags FAIL: a replica serves their slots, or
 /// these count as uncovered.
 fn refusing_primaries<'a>(context: &Context<'a>) -> impl Iterator<Item = &'a Member> {
-    context.view.owners().filter(|member| !member.is_failed && reports_fail(member))
+    context.view.owners().filter(|member| !member.is_failed && context.view.find_signs(member).is_refusing)
 }
 
 /// Those of them that have reported it for longer than after a start. In the first poll of the exporter that is not known:
@@ -33,23 +33,16 @@ pub(in crate::checks) fn lastingly_refusing_primaries<'a>(context: &Context<'a>)
 /// otherwise only those that do so lastingly count.
 pub(in crate::checks) fn refused_slots(context: &Context<'_>, is_any_uncovered: bool) -> SlotSet {
     match is_any_uncovered {
-        true => join_refused_slots(refusing_primaries(context)),
-        false => join_refused_slots(lastingly_refusing_primaries(context).into_iter()),
+        true => join_refused_slots(context, refusing_primaries(context)),
+        false => join_refused_slots(context, lastingly_refusing_primaries(context).into_iter()),
     }
 }
 
-/// Whether a node reports `cluster_state:fail`.
-pub(in crate::checks) fn reports_fail(member: &Member) -> bool {
-    member.cluster_info().is_some_and(|info| !info.state_ok)
-}
-
-/// Whether a primary that reports `fail` refuses only writes.
-pub(in crate::checks) fn allows_reads(member: &Member) -> bool {
-    member.setting("cluster-allow-reads-when-down") == Some("yes")
-}
-
 /// The slots of these primaries on which all commands fail, and not only writes.
-pub(in crate::checks) fn join_refused_slots<'a>(refusing: impl Iterator<Item = &'a Member>) -> SlotSet {
-    let without_reads = refusing.filter(|member| !allows_reads(member));
+pub(in crate::checks) fn join_refused_slots<'a>(
+    context: &Context<'_>,
+    refusing: impl Iterator<Item = &'a Member>,
+) -> SlotSet {
+    let without_reads = refusing.filter(|member| !context.view.find_signs(member).allows_reads);
     SlotSet::union_of(without_reads.map(|member| &member.slots))
 }

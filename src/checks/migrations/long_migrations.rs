@@ -2,7 +2,9 @@
 
 use crate::checks::prelude::*;
 use crate::checks::remembered::may_be_older;
+use crate::model::error_codes::TRYAGAIN;
 use crate::model::migration::{MigrationMechanism, OpenMigration};
+use crate::trackers::requests::is_idle;
 
 /// The migrations from one node to another that have been open for too long.
 #[derive(Default)]
@@ -25,7 +27,7 @@ pub(super) fn find_long_migrations<'a>(
     for open in context.history.migrations.iter().filter(|open| !open.slots.is_empty() && !open.is_left_over)
     {
         let (seconds, is_stalled) = measure_migration(context, open);
-        if seconds > limit && is_stalled == stalled {
+        if (is_stalled || seconds > limit) && is_stalled == stalled {
             let long = by_ends.entry((open.source, open.target)).or_default();
             long.all.push(open);
             long.slots = long.slots.union(&open.slots);
@@ -36,7 +38,7 @@ pub(super) fn find_long_migrations<'a>(
 }
 
 /// Seconds for which a migration has been open, and whether it has stalled: open for too long, and no key moved for too
-/// long. Key counts do not show the progress of an atomic migration, so it never counts as stalled here. Neither does one
+/// long, or requests fail. Key counts do not show the progress of an atomic migration, so it never counts as stalled here. Neither does one
 /// whose progress is unknown.
 pub(super) fn measure_migration(context: &Context<'_>, migration: &OpenMigration) -> (f64, bool) {
     let open = migration.started_at.map_or(0.0, |at| context.view.polled_at.seconds_since(at));
@@ -45,7 +47,16 @@ pub(super) fn measure_migration(context: &Context<'_>, migration: &OpenMigration
         && open > context.limits.migration_stalled_seconds
         && idle > context.limits.migration_idle_seconds
         && !is_progress_unknown(context, migration);
-    (open, stalled)
+    (open, stalled || find_failing_requests(context, migration).is_some())
+}
+
+/// The requests per second that get `TRYAGAIN`, if they have done so for a minute in which the migration made no progress.
+pub(super) fn find_failing_requests(context: &Context<'_>, migration: &OpenMigration) -> Option<f64> {
+    let ends = [migration.source, migration.target].into_iter().filter_map(|id| context.view.index_of(id?));
+    let redirects = ends.filter_map(|index| context.history.requests.get(index)?.redirects);
+    let rate =
+        redirects.filter(|it| it.code == TRYAGAIN).map(|it| it.mean_rate).reduce(|one, other| one + other)?;
+    is_idle(migration, context.view).then_some(rate)
 }
 
 /// Whether a migration by SETSLOT was open in the first poll already, so that it may have been open for long.

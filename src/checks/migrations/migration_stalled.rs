@@ -1,6 +1,7 @@
 //! A slot migration makes no progress. Any of:
 //!
-//! - SETSLOT opened slots longer ago than the limit, and no key has left the source (`no_progress`);
+//! - SETSLOT opened slots longer ago than the limit, and no key has left the source (`no_progress`). A minute is enough
+//!   if requests get `TRYAGAIN` meanwhile;
 //! - SETSLOT opened a slot on one node only, while the other node replies and does not show it (`only_source_open`,
 //!   `only_target_open`): clients may not find keys of the slot, or write them to both nodes;
 //! - source or target failed, and a replica took over its slots (`failed_over`): the other node still waits for the failed one.

@@ -2,7 +2,9 @@
 //! a command that worked. Or applications can no longer log in. See `trackers::requests`.
 //!
 //! Or fewer requests succeed than `expect` demands. Without that key, traffic that stops is only a note, because an application
-//! may be quiet. It is a finding if clients also keep asking the other nodes for the slots: see `trackers::requests::slot_lookups`.
+//! may be quiet.
+//!
+//! Or clients do not follow redirects: see `trackers::requests::failing_redirects`.
 //!
 //! The note appears when the requests to a primary fall to a tenth of their lowest usual rate in the last hour, if that rate was
 //! at least 10 per second. So the end of a batch job causes no note. In the exporter's first hour, almost no requests must be
@@ -11,7 +13,9 @@
 use super::failure_causes::{evaluate_requests, find_request_rates, find_requests, find_unjudged_errors};
 use crate::checks::note::Note;
 use crate::checks::prelude::*;
-use crate::model::formats::format_rate;
+use crate::checks::remembered::may_be_older;
+use crate::model::error_codes::MOVED;
+use crate::model::formats::{format_number, format_rate};
 use crate::trackers::requests::ErrorLevel;
 
 pub(in crate::checks) static CHECK: Check = check! {
@@ -20,12 +24,14 @@ pub(in crate::checks) static CHECK: Check = check! {
     hold: minutes(2),
     summary: "Failing requests: applications get errors, or fewer requests succeed than expected.",
     evaluate: evaluate,
+    explains: &["redirect_storm"],
     sources: &[Source::Info("total_error_replies")],
     hurts_clients: true,
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {
     let state = context.evaluate_counters(evaluate_node).or_unknown(find_unjudged_errors(context));
+    let state = state.or_unknown(find_redirects_of_unknown_age(context));
     match evaluate_minimum_of_cluster(context) {
         Some(missing) if state.findings().is_empty() && missing != Clear => missing,
         _ => state,
@@ -34,7 +40,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
 
 fn evaluate_node<'a>(context: &Context<'a>, node: Node<'a>) -> CheckState {
     let state = evaluate_requests(context, node, |level| level >= ErrorLevel::Notable);
-    if let Some(finding) = find_unreached(context, node).filter(|_| state == Clear) {
+    if let Some(finding) = find_ignored_redirects(context, node).filter(|_| state == Clear) {
         return finding.into();
     }
     let minimum =
@@ -55,27 +61,31 @@ fn evaluate_node<'a>(context: &Context<'a>, node: Node<'a>) -> CheckState {
     )
 }
 
-fn find_unreached(context: &Context<'_>, node: Node<'_>) -> Option<Finding> {
-    let requests = find_requests(context, node)?;
-    let (lookups, stop, successful) =
-        (requests.unreached?, requests.stop?, requests.recent.as_ref()?.successful);
+fn find_ignored_redirects(context: &Context<'_>, node: Node<'_>) -> Option<Finding> {
+    let redirects = find_requests(context, node)?.redirects.filter(|redirects| redirects.code == MOVED)?;
     let summary = format!(
-        "Clients probably do not reach {node}: its requests fell from {} to {}, and they keep asking the other nodes for the slots \
-         ({}, usually {}). The exporter reaches it.",
-        format_rate(stop.before),
-        format_rate(successful),
-        format_rate(lookups.now),
-        format_rate(lookups.usual)
+        "Clients do not follow the redirects of {node}: at least {} requests/s have failed with MOVED for {}. A client probably runs without \
+         cluster mode.",
+        format_number(redirects.mean_rate),
+        format_seconds(context.view.polled_at.seconds_since(redirects.since))
     );
-    let finding = Finding::new(Subject::node(node.member), summary)
-        .in_situation("clients_do_not_reach_it")
+    let is_old_primary =
+        context.history.failover_traffic.iter().any(|it| it.is_missing && it.old_primary == node.member.id);
+    let caused_by = is_old_primary.then_some("failover_traffic_missing");
+    let finding = Finding { caused_by, ..Finding::new(Subject::node(node.member), summary) }
+        .in_situation("redirects_are_not_followed")
         .with_nodes("NODE", [node.member])
-        .with_fluctuation(Fluctuation::Errors)
-        .with_evidence("successful", PerSecond(successful))
-        .with_evidence("before", PerSecond(stop.before))
-        .with_evidence("slot_lookups", PerSecond(lookups.now))
-        .with_evidence("usual_slot_lookups", PerSecond(lookups.usual));
+        .with_map("errors", [(MOVED, PerSecond(redirects.mean_rate))]);
     Some(finding)
+}
+
+fn find_redirects_of_unknown_age(context: &Context<'_>) -> Option<String> {
+    let is_older = |node: &Node<'_>| {
+        let since = find_requests(context, *node).and_then(|requests| requests.doubtful_redirects_since);
+        since.is_some_and(|since| may_be_older(context, since.minus(context.interval / 2)))
+    };
+    let node = context.replying_nodes().find(is_older)?;
+    Some(format!("clients may not follow the redirects of {node}, and it is not known since when"))
 }
 
 /// `None` if no minimum is configured.
@@ -133,8 +143,7 @@ pub(in crate::checks) fn note_stopped_requests(context: &Context<'_>) -> Option<
         else {
             continue;
         };
-        let stop = requests.stop.filter(|_| requests.unreached.is_none());
-        let Some((stop, rates)) = stop.zip(requests.recent.as_ref()) else { continue };
+        let Some((stop, rates)) = requests.stop.zip(requests.recent.as_ref()) else { continue };
         stopped.push(node.member);
         before += stop.before;
         now += rates.successful;

@@ -75,6 +75,7 @@ fn build_finding(
         .with_evidence("unserved", Seconds(total))
         .with_list("owners", gaps.iter().filter_map(|gap| gap.owner.as_ref()).sorted().dedup())
         .with_evidence("last_at", context.time(last.began_at));
+    finding.first_event_at = gaps.iter().map(|gap| gap.began_at).min();
     let mut restarts = list_restarts(context, &owner.shard);
     restarts.retain(|restart| gaps.iter().any(|gap| gap.overlaps(restart)));
     let mut others = gaps.clone();

@@ -12,6 +12,7 @@ use super::membership::decide_membership;
 use super::partitions::find_partitions;
 use super::pasted::add_unlisted_members;
 use super::service_facts::determine_facts;
+use super::service_signs::ServiceSigns;
 use super::shard_names::assign_shards;
 use super::{ClusterSeeds, ClusterView, Coverage, FailedSeed, Member, ReportedTable};
 use crate::model::address::{Address, AddressTranslator, Target, is_loopback};
@@ -99,7 +100,12 @@ fn fill_view(
     assign_labels(&mut view.members);
     count_flags(&mut view);
     assign_shards(&mut view, previous);
-    view.coverage = Coverage::from_view(&view, previous);
+    view.signs =
+        view.members.iter().map(|member| ServiceSigns::from_replies(&view, previous, member)).collect();
+    view.coverage = Coverage::from_view(&view);
+    for (member, signs) in view.members.iter().zip(&mut view.signs) {
+        signs.is_uncovered = member.owns_slots() && member.slots.is_disjoint(&view.coverage.covered);
+    }
     view.partitions = find_partitions(&view.members, &view.node_tables);
     view.query_errors = snapshots.iter().filter_map(|snapshot| snapshot.query_result.clone().err()).collect();
     view.current_epoch = highest_epoch(&snapshots).or_else(|| previous?.current_epoch);

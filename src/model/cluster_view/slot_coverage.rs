@@ -1,13 +1,10 @@
 //! Which slots have a working owner, and why the others have none. Calculated from all replies, without the
 //! `cluster_state` that nodes report.
 
+use super::service_signs::OutageReason;
 use super::{ClusterView, Member};
-use crate::model::errors::{ErrorCause, QueryError};
 use crate::model::grouping::group_by;
 use crate::model::slots::SlotSet;
-
-/// Bytes that an idle primary may send to its replicas between two polls: pings.
-const MAX_IDLE_STREAM: u64 = 500;
 
 /// The 16384 slots by the state of their owner. Each slot is either in `covered` or in one of the next six sets.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -56,9 +53,8 @@ impl Coverage {
         ]
     }
 
-    /// Calculates the coverage of a view that already has its members and node tables. `previous` is the view of the
-    /// previous poll.
-    pub(super) fn from_view(view: &ClusterView, previous: Option<&ClusterView>) -> Self {
+    /// Calculates the coverage of a view that already has its members, their signs, and the node tables.
+    pub(super) fn from_view(view: &ClusterView) -> Self {
         if view.has_only_single_nodes() {
             return Self { unassigned: SlotSet::all(), ..Self::default() };
         }
@@ -73,8 +69,8 @@ impl Coverage {
             claimed = claimed.union(claim);
         }
         let unassigned_by_most = find_unassigned_by_most(view);
-        for owner in view.owners() {
-            let same_state = coverage.select_set(view, previous, owner);
+        for (owner, signs) in view.members.iter().zip(&view.signs).filter(|(member, _)| member.owns_slots()) {
+            let same_state = coverage.select_set(signs.outage);
             *same_state = same_state.union(&owner.slots.difference(&unassigned_by_most));
         }
         // A slot with several owners counts for the first of their states.
@@ -93,36 +89,14 @@ impl Coverage {
     }
 
     /// Selects the set to which the slots of an owner belong, by its state.
-    fn select_set(
-        &mut self,
-        view: &ClusterView,
-        previous: Option<&ClusterView>,
-        owner: &Member,
-    ) -> &mut SlotSet {
-        if owner.is_loading() {
-            return &mut self.owner_loading;
-        }
-        // One of them is enough: the exporter may lack permission for the other, and the node still serves clients.
-        if owner.info().is_some() || owner.cluster_nodes().is_some() {
-            return if owner.is_failed { &mut self.owner_failed } else { &mut self.covered };
-        }
-        if !view.facts.has_gossip {
-            let before = previous.and_then(|previous| previous.member(owner.id));
-            let is_silent = is_unreachable(owner) && before.is_some_and(is_unreachable);
-            return if is_silent { &mut self.owner_unreachable } else { &mut self.covered };
-        }
-        // While a peer is connected to it, only the exporter is sent to the wrong place.
-        let has_lost_address = owner.target.is_none() || owner.replaced_by.is_some();
-        if has_lost_address && view.count_connected_peers(owner.id) == 0 {
-            &mut self.owner_gone
-        } else if owner.is_failed {
-            &mut self.owner_failed
-        } else if !view.is_reported_healthy(owner) {
-            &mut self.owner_unreachable
-        } else if previous.is_some_and(|previous| is_unresponsive(view, previous, owner)) {
-            &mut self.owner_unresponsive
-        } else {
-            &mut self.covered
+    fn select_set(&mut self, outage: Option<OutageReason>) -> &mut SlotSet {
+        match outage {
+            None => &mut self.covered,
+            Some(OutageReason::Loading) => &mut self.owner_loading,
+            Some(OutageReason::Gone) => &mut self.owner_gone,
+            Some(OutageReason::Failed) => &mut self.owner_failed,
+            Some(OutageReason::Unreachable) => &mut self.owner_unreachable,
+            Some(OutageReason::Unresponsive) => &mut self.owner_unresponsive,
         }
     }
 }
@@ -152,36 +126,21 @@ fn find_unassigned_by_most(view: &ClusterView) -> SlotSet {
     by_most
 }
 
-/// Whether a node serves no clients although its peers see it alive: it has accepted connections and has not replied in two
-/// polls. Not if most nodes are like that, or if a replica receives writes from it: then only the exporter's connection is
-/// slow.
-fn is_unresponsive(view: &ClusterView, previous: &ClusterView, member: &Member) -> bool {
-    previous.polled_at < view.polled_at
-        && has_no_reply(member)
-        && previous.member(member.id).is_some_and(has_no_reply)
-        && view.members.iter().filter(|member| has_no_reply(member)).count() * 2 < view.members.len()
-        && !view.followers(member.id).any(|replica| received_bytes(previous, replica) > Some(MAX_IDLE_STREAM))
-}
-
-fn has_no_reply(member: &Member) -> bool {
-    let (Some(snapshot), Some(error)) = (&member.snapshot, member.query_error()) else { return false };
-    matches!(error, QueryError::Busy(_))
-        || (snapshot.error_cause.is_some_and(ErrorCause::is_missing_reply)
-            && snapshot.response_time.is_none())
-}
-
-/// Bytes that a replica has received since the previous poll, if its link was up in both.
-fn received_bytes(previous: &ClusterView, replica: &Member) -> Option<u64> {
-    let before = previous.member(replica.id).filter(|before| before.is_link_up() && replica.is_link_up())?;
-    replica.replication()?.offset?.checked_sub(before.replication()?.offset?)
-}
-
-/// Whether a node could not be reached. One that rejects the exporter's login or its commands has replied.
-fn is_unreachable(member: &Member) -> bool {
-    match member.query_error() {
-        _ if member.error_cause() == Some(ErrorCause::RepliesCutOff) => false,
-        Some(QueryError::Connect(_) | QueryError::Timeout { .. } | QueryError::Resolve { .. }) => true,
-        Some(QueryError::Tls(_)) => !member.error_cause().is_some_and(ErrorCause::is_login_failure),
-        _ => false,
+impl ClusterView {
+    /// The owner whose share these unassigned slots complete: it owns a slot next to each of their ranges, and with them it has
+    /// no more slots than another owner. The slots of a node that was removed would give its neighbour twice as many.
+    pub(crate) fn find_owner_that_lacks(&self, slots: &SlotSet) -> Option<&Member> {
+        let mut found = Vec::new();
+        for owner in self.owners() {
+            let is_next_to = |(first, last): &(u16, u16)| {
+                [first.saturating_sub(1), last + 1].into_iter().any(|slot| owner.slots.contains(slot))
+            };
+            let largest = self.owners().filter(|it| it.id != owner.id).map(|it| it.slots.len()).max();
+            // Equal shares differ by one slot.
+            let fits = largest.is_some_and(|largest| owner.slots.len() + slots.len() <= largest + 1);
+            found.extend((fits && slots.ranges().iter().all(is_next_to)).then_some(owner));
+        }
+        // A single slot between two owners fits both.
+        found.into_iter().min_by_key(|owner| owner.slots.len()).filter(|owner| owner.is_up())
     }
 }

@@ -7,11 +7,18 @@ use super::NodeSnapshot;
 use super::error_counts::STOPPED;
 use crate::model::clock_offset::{ClockOffset, ClockReading};
 use crate::model::cluster_nodes::{NodeId, NodeRow};
+use crate::model::error_codes::REDIRECTS;
 use crate::model::errors::QueryError;
 use crate::model::slots::SlotSet;
 use crate::model::time::{WallClock, WallTime};
 
 impl NodeSnapshot {
+    /// The error replies since its start that are no redirects.
+    pub(crate) fn count_errors_without_redirects(&self) -> u64 {
+        let redirects = REDIRECTS.iter().filter_map(|code| self.error_counts.get(code));
+        redirects.fold(self.unsigned("total_error_replies").unwrap_or(0), u64::saturating_sub)
+    }
+
     /// Id of the node; `None` without a reply to `CLUSTER NODES`.
     pub fn id(&self) -> Option<NodeId> {
         self.cluster_nodes.as_ref().ok().map(|reply| reply.myself)

@@ -37,7 +37,8 @@ pub(super) fn render_chart(incident: &Incident, clock: WallClock) -> Markup {
             }
             div { span { (incident.describe_moment(chart.start, clock)) } span { (incident.describe_moment(chart.end(), clock)) " UTC" } }
             figcaption {
-                "A bar is the highest share within " (format_exact_duration(chart.step.as_secs_f64())) ". The dashed line is the first alert."
+                "A bar is the highest share within " (format_exact_duration(chart.step.as_secs_f64())) "."
+                @if alert.is_some() { " The dashed line is the first alert." }
                 @if !gaps.is_empty() { " Where the chart is grey, the share is unknown." }
             }
         }

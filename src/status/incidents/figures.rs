@@ -3,8 +3,8 @@
 use itertools::Itertools;
 
 use crate::incidents::{Basis, Incident, Timeline};
-use crate::model::formats::{format_exact_duration, format_percent};
-use crate::model::plural::format_count_with;
+use crate::model::formats::{format_exact_duration, format_percent, format_with_commas};
+use crate::model::plural::{choose_form, format_count_with};
 use crate::model::time::WallClock;
 
 const UNKNOWN: &str = "Unknown.";
@@ -26,7 +26,7 @@ pub(super) fn list_figures(incident: &Incident, clock: WallClock) -> Vec<(&'stat
     let worst = &incident.worst;
     let mut figures = vec![
         ("First finding", start),
-        ("First alert", alert.unwrap_or_default()),
+        ("First alert", alert.unwrap_or_else(|| "None was due.".to_owned())),
         ("End", end),
         ("Worst moment", format!("{}, {}: {}", time(worst.at), worst.check, worst.summary)),
         ("Clients affected", describe_affected(incident, clock)),
@@ -35,9 +35,11 @@ pub(super) fn list_figures(incident: &Incident, clock: WallClock) -> Vec<(&'stat
         ("Slots not served", describe_unserved(incident)),
         ("Lost keys", describe_keys(incident)),
     ];
-    if !incident.absences.is_empty() {
-        let periods = incident.absences.iter().map(|absence| incident.describe_period(*absence, clock));
-        figures.push(("Exporter away", periods.format("; ").to_string()));
+    for (name, periods) in
+        [("Exporter away", &incident.absences), ("Not observed", &incident.harm.unobserved)]
+    {
+        let times = periods.iter().map(|period| incident.describe_period(*period, clock)).join("; ");
+        figures.extend((!times.is_empty()).then_some((name, times)));
     }
     figures
 }
@@ -54,7 +56,14 @@ pub(super) fn describe_omitted(timeline: &Timeline) -> Option<String> {
 
 fn describe_affected(incident: &Incident, clock: WallClock) -> String {
     let (harm, basis) = (&incident.harm, incident.find_basis_of_time());
-    let Some(period) = harm.affected else { return describe_nothing("No failed requests were seen", basis) };
+    let Some(period) = harm.find_affected_clients() else {
+        let text = if harm.affected.is_some() {
+            "None, because no application was sending requests"
+        } else {
+            "No failed requests were seen"
+        };
+        return describe_nothing(text, basis);
+    };
     let duration = format_exact_duration(harm.affected_seconds);
     let in_total = if period.seconds() - harm.affected_seconds >= 1.0 { " in total" } else { "" };
     format!("{}, for {duration}{in_total} ({}).", incident.describe_period(period, clock), basis.as_str())
@@ -68,12 +77,26 @@ fn describe_peak(incident: &Incident) -> String {
 }
 
 fn describe_requests(incident: &Incident) -> String {
-    match (incident.find_basis_of_requests(), incident.describe_failed_requests()) {
-        (Basis::Measured, Some(count)) => format!("{count} (measured)."),
-        (Basis::Estimated, Some(count)) => format!("Estimated: {count}, by the rate before the fault."),
+    let sum = &incident.harm.requests;
+    let errors = sum.counted.round() as u64;
+    let counted = format!("{} {}", format_with_commas(errors), choose_form(errors, "error", "errors"));
+    let total = match (incident.find_basis_of_requests(), incident.describe_failed_requests()) {
+        (Basis::Measured, Some(count)) => return format!("{count} (measured)."),
+        (Basis::Estimated, Some(count)) => format!("Estimated: {count}."),
         (Basis::Unknown, Some(count)) if incident.harm.affected.is_some() => format!("Unknown, but {count}."),
-        _ => UNKNOWN.to_owned(),
-    }
+        _ => return UNKNOWN.to_owned(),
+    };
+    let parts = match (sum.counted >= 1.0, sum.limit_estimate().1.is_none_or(|most| most >= 1.0)) {
+        (true, true) => {
+            format!("Servers counted {counted}. The rest is estimated from the rate before the fault.")
+        }
+        (true, false) => format!("Servers counted {counted}."),
+        (false, _) => {
+            "No server counted them, so they are estimated from the rate before the fault.".to_owned()
+        }
+    };
+    let reasons = incident.list_reasons_for_limits().into_iter().map(|(_, sentence)| sentence);
+    [&*total, &parts].into_iter().chain(reasons).join(" ")
 }
 
 fn describe_unserved(incident: &Incident) -> String {

@@ -13,6 +13,11 @@ pub(in crate::status) fn incident_to_json(incident: &Incident, status: &ClusterS
     let (time_basis, requests_basis) = (incident.find_basis_of_time(), incident.find_basis_of_requests());
     let is_time_known = time_basis != Basis::Unknown;
     let ((peak, peak_basis), (lost_keys, keys_basis)) = (incident.find_peak(), incident.find_lost_keys());
+    let (affected, (least_estimate, most_estimate)) =
+        (harm.find_affected_clients(), harm.requests.limit_estimate());
+    let periods = |all: &[Period]| {
+        Json::from_iter(all.iter().map(|it| json!({ "from": time(it.from), "until": time(it.until) })))
+    };
     let first_alert = incident.first_alert.as_ref();
     let chart = incident.to_shown_chart();
     let ratios = chart.points.iter().map(|point| point.map(|share| (f64::from(share) * 1e4).round() / 1e4));
@@ -31,9 +36,9 @@ pub(in crate::status) fn incident_to_json(incident: &Incident, status: &ClusterS
         "first_alert": first_alert.map(|it| json!({ "at": time(it.at), "check": it.check, "severity": it.severity.as_str() })),
         "worst_moment": { "at": time(worst.at), "check": worst.check, "summary": worst.summary },
         "clients_affected": {
-            "from": harm.affected.map(|period| time(period.from)),
-            "until": harm.affected.map(|period| time(period.until)),
-            "seconds": is_time_known.then_some(harm.affected_seconds.round()),
+            "from": affected.map(|period| time(period.from)),
+            "until": affected.map(|period| time(period.until)),
+            "seconds": is_time_known.then(|| affected.map_or(0.0, |_| harm.affected_seconds.round())),
             "basis": time_basis.as_str(),
         },
         "failed_requests": {
@@ -41,6 +46,12 @@ pub(in crate::status) fn incident_to_json(incident: &Incident, status: &ClusterS
             "at_least": harm.requests.least.round() as u64,
             "at_most": harm.requests.most().filter(|_| is_time_known).map(|most| most.round() as u64),
             "basis": requests_basis.as_str(),
+            "counted_errors": harm.requests.counted.round() as u64,
+            "estimated": {
+                "at_least": least_estimate.round() as u64,
+                "at_most": most_estimate.filter(|_| is_time_known).map(|most| most.round() as u64),
+            },
+            "reasons_for_limits": incident.list_reasons_for_limits().iter().map(|(name, _)| *name).collect::<Json>(),
         },
         "peak": { "failed_ratio": peak, "basis": peak_basis.as_str() },
         "slots_not_served": {
@@ -49,7 +60,8 @@ pub(in crate::status) fn incident_to_json(incident: &Incident, status: &ClusterS
             "basis": time_basis.as_str(),
         },
         "lost_keys": { "count": lost_keys, "basis": keys_basis.as_str() },
-        "exporter_away": incident.absences.iter().map(|Period { from, until }| json!({ "from": time(*from), "until": time(*until) })).collect::<Json>(),
+        "exporter_away": periods(&incident.absences),
+        "not_observed": periods(&harm.unobserved),
         "changes_before": timeline_to_json(&incident.changes_before, now),
         "events": timeline_to_json(&incident.events, now),
         "omitted_events": incident.changes_before.omitted + incident.events.omitted,

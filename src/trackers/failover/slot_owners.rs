@@ -8,7 +8,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::{ClusterView, Member};
+use crate::model::cluster_view::{ClusterView, Member, OutageReason};
 use crate::model::slots::SlotSet;
 use crate::model::time::MonotonicTime;
 use crate::trackers::counters::{Process, as_run_id};
@@ -147,13 +147,18 @@ impl Owner {
             self.label = member.label.clone();
             self.shard = member.shard.clone();
         }
+        // The time in which the exporter sees nothing is no gap.
+        if view.is_blind() && !self.is_silent {
+            (self.served_at, self.has_missed_poll) = (view.polled_at, true);
+            return;
+        }
         // A hung node that replies again and is still flagged FAIL serves no clients either: its replica is being promoted.
         // Nor does one that replies as a replica.
-        let (failed, unresponsive) = (&view.coverage.owner_failed, &view.coverage.owner_unresponsive);
-        let is_down = !self.slots.is_disjoint(failed)
-            || !self.slots.is_disjoint(unresponsive)
+        let signs = member.map(|member| view.find_signs(member)).unwrap_or_default();
+        let has_failed = matches!(signs.outage, Some(OutageReason::Failed | OutageReason::Unresponsive));
+        let is_down = (has_failed && signs.is_uncovered)
             || member.is_some_and(|member| self.has_resigned(view, member));
-        let snapshot = member.and_then(Member::snapshot_with_info).filter(|snapshot| !snapshot.is_loading());
+        let snapshot = member.and_then(Member::snapshot_with_info).filter(|_| !signs.is_loading);
         if let Some(snapshot) = snapshot.filter(|_| !is_down) {
             (self.served_at, self.is_silent, self.has_missed_poll) = (view.polled_at, false, false);
             self.process.follow(snapshot);

@@ -4,21 +4,23 @@
 //! counts the writes of its primary as commands.
 
 pub(super) mod facts;
+mod reading;
 
 use std::collections::{BTreeMap, VecDeque};
 
 use serde::{Deserialize, Serialize};
 
+use super::topology::Failover;
 use crate::model::check_limits::Limits;
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::event_log::{Event, NodeChange, TopologyChange};
-use crate::model::impact::COMMANDS_OF_REPLICA;
 use crate::model::time::MonotonicTime;
-use crate::trackers::counters::{Readings, Span, Window, count_growth};
+use crate::trackers::counters::{Readings, Window};
 use crate::trackers::requests::NodeRequests;
 use crate::trackers::statistics::lower_median;
 use facts::{ClientListResult, FailoverTraffic};
+use reading::{Rates, Reading};
 
 /// Commands per second that a shard must have had. Fewer may be those of health checks and monitors.
 const MIN_COMMANDS: f64 = 20.0;
@@ -30,74 +32,11 @@ const MAX_WINDOWS: usize = 30;
 /// Windows for which traffic must be back. One is filled by a single burst, such as the key count of a second exporter.
 const CONFIRMING_WINDOWS: f64 = 2.0;
 
+/// Windows after a failover from which the other shards show how much load there is.
+const COMPARED_WINDOWS: f64 = 3.0;
+
 /// Seconds after which the rate before a failover is outdated, unless the previous primary still redirects clients.
 const MAX_AGE: f64 = 3600.0;
-
-/// The counters of a node.
-#[derive(Clone, Copy, Debug)]
-struct Reading {
-    at: MonotonicTime,
-    /// Requests of applications that succeeded; `None` on a replica.
-    successful: Option<u64>,
-    commands: u64,
-    exporter_commands: u64,
-    replicas: usize,
-    /// Keys that were read. On a replica, only these show what clients do.
-    lookups: u64,
-    redirects: Option<u64>,
-    /// PUBLISH commands, which any node runs.
-    published: u64,
-    /// Number of slots that it serves.
-    slots: u32,
-}
-
-/// What a node did per second, between two readings.
-#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
-struct Rates {
-    commands: f64,
-    lookups: f64,
-    redirects: Option<f64>,
-    published: f64,
-}
-
-impl Reading {
-    fn from_member(member: &Member, requests: &NodeRequests) -> Option<Self> {
-        let snapshot = member.snapshot_with_info()?;
-        let [hits, misses] =
-            ["keyspace_hits", "keyspace_misses"].map(|key| snapshot.unsigned(key).unwrap_or(0));
-        let cluster_info = member.cluster_info()?;
-        let peers = cluster_info.known_nodes.saturating_sub(1).max(1);
-        Some(Self {
-            published: cluster_info.sum_lines(&["cluster_stats_messages_publish_sent"]) / peers,
-            at: snapshot.queried_at,
-            successful: member.is_primary().then_some(requests.successful_total as u64),
-            commands: snapshot.count_commands()?,
-            exporter_commands: snapshot.exporter_commands,
-            replicas: member.replication()?.replicas.len(),
-            lookups: hits.saturating_add(misses),
-            redirects: snapshot.error_counts.get("MOVED"),
-            slots: if cluster_info.state_ok { member.slots.len() } else { 0 },
-        })
-    }
-
-    /// `None` if the counters were reset, or the node has changed its role or slots.
-    fn rates_since(&self, earlier: &Self, span: Span) -> Option<Rates> {
-        if self.slots != earlier.slots {
-            return None;
-        }
-        let rate = |now, before| span.rate(now, before);
-        let exporter = count_growth(self.exporter_commands, earlier.exporter_commands) as f64 / span.seconds;
-        let replicas = self.replicas as f64 * COMMANDS_OF_REPLICA;
-        let processed = (rate(self.commands, earlier.commands)? - exporter - replicas).max(0.0);
-        let successful = self.successful.zip(earlier.successful).and_then(|(now, before)| rate(now, before));
-        Some(Rates {
-            commands: successful.unwrap_or(processed),
-            lookups: rate(self.lookups, earlier.lookups)?,
-            published: rate(self.published, earlier.published).unwrap_or(0.0),
-            redirects: self.redirects.zip(earlier.redirects).and_then(|(now, before)| rate(now, before)),
-        })
-    }
-}
 
 /// The traffic of a node, window by window.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -110,11 +49,11 @@ struct NodeTraffic {
 }
 
 impl NodeTraffic {
-    /// The median, so that a burst does not count; less if the load had fallen already. The last windows may contain the fault.
-    fn usual_commands(&self) -> Option<f64> {
-        let median = lower_median(self.commands.clone().into())?;
-        let recent = self.commands.iter().rev().take(MIN_WINDOWS - 1).copied().fold(0.0, f64::max);
-        (self.commands.len() >= MIN_WINDOWS).then_some(median.min(recent))
+    /// The median, so that a burst does not count; the rate before the fault if the load had fallen already.
+    fn usual_commands(&self, requests: &NodeRequests) -> Option<f64> {
+        let median =
+            lower_median(self.commands.clone().into()).filter(|_| self.commands.len() >= MIN_WINDOWS)?;
+        Some(median.min(requests.before_fault?.likely))
     }
 }
 
@@ -125,6 +64,9 @@ struct WatchedFailover {
     /// The first poll since which there have been enough commands.
     enough_since: Option<MonotonicTime>,
     has_returned: bool,
+    /// Whether the previous primary has handed over, or has served its clients until the failover.
+    #[serde(default)]
+    is_without_outage: bool,
     /// Whether commands were missing, and further polls must show whether they are back.
     #[serde(skip)]
     is_returning: bool,
@@ -156,11 +98,12 @@ impl TrafficTracker {
         &mut self,
         view: &ClusterView,
         changes: &[NodeChange],
+        seen: &[Failover],
         requests: &[NodeRequests],
         limits: &Limits,
     ) -> Vec<FailoverTraffic> {
         for change in changes {
-            if let Some(failover) = self.start_watching(view, change) {
+            if let Some(failover) = self.start_watching(view, change, requests) {
                 self.failovers.insert(change.id, failover);
             }
         }
@@ -174,6 +117,13 @@ impl TrafficTracker {
             // With other slots, it has other traffic.
             let is_comparable = |new: &&Member| new.slots.len() == failover.slots || !new.is_up();
             let Some(new) = view.member(id).filter(is_comparable) else { continue };
+            // A handover is often confirmed one poll after the failover.
+            if let Some(seen) = seen
+                .iter()
+                .rfind(|it| it.seen_at == failover.traffic.promoted_at && it.new_primary == new.label)
+            {
+                failover.is_without_outage = seen.uncovered_seconds <= 0.0 || seen.awaited_node.is_some();
+            }
             failover.measure(view, requests, limits.failover_traffic_seconds);
             self.events.extend(failover.detect_return(new, limits));
             let age = view.polled_at.seconds_since(failover.traffic.promoted_at);
@@ -192,6 +142,28 @@ impl TrafficTracker {
     /// Whether further polls must show that the missing commands of a shard are back.
     pub(in crate::trackers) fn is_any_returning(&self) -> bool {
         self.failovers.values().any(|failover| failover.is_returning)
+    }
+
+    /// The new primaries that lack the commands of clients which have not found them yet.
+    pub(in crate::trackers) fn list_unfound_primaries(&self) -> Vec<NodeId> {
+        self.failovers.iter().filter(|(_, it)| it.awaits_clients()).map(|(id, _)| *id).collect()
+    }
+
+    /// The new primaries whose clients may not have followed them yet.
+    pub(in crate::trackers) fn list_awaiting_primaries(
+        &self,
+        now: MonotonicTime,
+        limits: &Limits,
+    ) -> Vec<NodeId> {
+        let is_undecided = |failover: &WatchedFailover| {
+            let age = now.seconds_since(failover.traffic.promoted_at);
+            let has_enough = failover.has_returned || failover.enough_since.is_some();
+            !has_enough
+                && !failover.is_without_outage
+                && age <= (COMPARED_WINDOWS + 1.0) * limits.failover_traffic_seconds
+        };
+        let awaiting = self.failovers.iter().filter(|(_, it)| it.awaits_clients() || is_undecided(it));
+        awaiting.map(|(id, _)| *id).collect()
     }
 
     /// Stores the clients that a previous primary redirects.
@@ -227,7 +199,12 @@ impl TrafficTracker {
     }
 
     /// `None` if the change is no failover, or the shard had too few commands to tell.
-    fn start_watching(&mut self, view: &ClusterView, change: &NodeChange) -> Option<WatchedFailover> {
+    fn start_watching(
+        &mut self,
+        view: &ClusterView,
+        change: &NodeChange,
+        requests: &[NodeRequests],
+    ) -> Option<WatchedFailover> {
         let TopologyChange::Failover { before: old_label, before_id } = &change.change else { return None };
         self.failovers.remove(before_id);
         let commands = self.nodes.remove(before_id)?.commands;
@@ -238,7 +215,9 @@ impl TrafficTracker {
             new_primary: change.id,
             old_primary: *before_id,
             old_label: old_label.clone(),
-            before: new.usual_commands().filter(|usual| *usual >= MIN_COMMANDS)?,
+            before: new
+                .usual_commands(requests.get(view.index_of(change.id)?)?)
+                .filter(|usual| *usual >= MIN_COMMANDS)?,
             now: None,
             redirects: None,
             is_missing: false,
@@ -248,6 +227,7 @@ impl TrafficTracker {
         Some(WatchedFailover {
             enough_since: None,
             has_returned: false,
+            is_without_outage: false,
             is_returning: false,
             slots: view.member(change.id)?.slots.len(),
             replica_lookups: replicas.map(|node| node.latest.lookups).sum(),
@@ -276,6 +256,12 @@ fn nodes_of_shard<'a>(
 }
 
 impl WatchedFailover {
+    /// Whether the commands that the new primary lacks are those of clients that have not found it yet.
+    fn awaits_clients(&self) -> bool {
+        let traffic = &self.traffic;
+        traffic.is_missing || (traffic.now.is_none() && (!self.is_without_outage || traffic.is_redirected()))
+    }
+
     /// Adds the readings of a poll, and computes the rates of the last `window` seconds.
     fn measure(&mut self, view: &ClusterView, requests: &[NodeRequests], window: f64) {
         let (mut commands, mut replica_lookups, mut old) = (None, 0.0, Rates::default());
@@ -339,17 +325,21 @@ impl WatchedFailover {
         self.has_returned.then(|| Event::TrafficReturned { node: new.label.clone(), id: new.id, seconds })
     }
 
-    /// If the previous primary replies and nobody uses it, only what the other shards have not lost too is missing. In all other
-    /// cases these prove nothing: clients that wait for one node send less to all.
+    /// Fewer commands alone prove nothing, because a job may have ended. The previous primary must still redirect clients, or the
+    /// fall must have begun when it failed. If it is back and nobody uses it, only what the other shards have not lost too is
+    /// missing. In all other cases these prove nothing: clients that wait for one node send less to all.
     fn is_missing(&self, age: f64, other_commands: f64, limits: &Limits) -> bool {
         let Some(ratio) = self.traffic.ratio().filter(|_| !self.has_returned && self.enough_since.is_none())
         else {
             return false;
         };
-        if self.traffic.redirects.is_none() || self.traffic.is_redirected() {
+        if self.traffic.is_redirected() || self.is_without_outage {
+            return self.traffic.is_redirected();
+        }
+        if self.traffic.redirects.is_none() {
             return true;
         }
-        let are_others_measured = age >= 3.0 * limits.failover_traffic_seconds;
+        let are_others_measured = age >= COMPARED_WINDOWS * limits.failover_traffic_seconds;
         are_others_measured
             && self.other_commands >= MIN_COMMANDS
             && ratio < limits.failover_traffic_ratio * other_commands / self.other_commands

@@ -14,6 +14,7 @@ use std::collections::BTreeMap;
 use super::copied_keys::count_rejected_copies;
 use super::facts::{CommandRates, RequestRates, is_own_error};
 use super::reading::{Calls, Growth, IGNORED};
+use super::whole_requests::count_whole_requests;
 use crate::model::command_kinds::{CommandKind, CommandName};
 use crate::model::error_codes::{
     NOAUTH, NOPERM, NOSCRIPT, OTHER, PERMANENT_REFUSALS, REDIRECTS, REPORTED_ELSEWHERE,
@@ -89,6 +90,8 @@ pub(super) fn measure_requests(growth: &Growth<'_>, usual: &BTreeMap<CommandName
     };
     rates.wrong_logins = (wrong_logins - growth.exporter_failed_logins).max(0.0) / growth.seconds;
     rates.redirected_copies = redirected_copies / growth.seconds;
+    rates.processed = growth.estimated_requests / growth.seconds;
+    rates.whole_requests = count_whole_requests(growth, rates.successful * growth.seconds) / growth.seconds;
     rates.reads = growth.reads / growth.seconds;
     let lookups = growth
         .commands
@@ -194,6 +197,7 @@ impl Attribution<'_> {
             successful: commands.iter().fold(0.0, |sum, command| sum + command.successful),
             unknown_commands: unknown.min(errors.sum(&["ERR"])) / seconds,
             missing_functions: missing_functions / seconds,
+            aborted_transactions: explained.aborted_transactions / seconds,
             commands,
             logins: self.sum(CommandKind::Login, |calls| (calls.executed - calls.failed).max(0.0)) / seconds,
             ..RequestRates::default()

@@ -1,5 +1,5 @@
 //! What is usual for a node, learned while it serves its requests. Nothing is learned while it does not, so a fault never becomes
-//! normal by lasting.
+//! normal by lasting. The usual load decides whether requests have fallen. What a fault costs rests on the rate just before it.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -49,8 +49,8 @@ pub(super) struct Level {
     /// The successful requests of all other owners of slots.
     #[serde(default)]
     pub(super) elsewhere: f64,
-    /// `None` in the state files of version 0.4.0.
-    #[serde(default)]
+    /// Only version 0.5.0 has measured them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) slot_lookups: Option<f64>,
 }
 
@@ -64,7 +64,7 @@ impl Level {
             errors: rates.sum_own_errors(),
             reads: rates.reads,
             elsewhere,
-            slot_lookups: Some(rates.slot_lookups),
+            slot_lookups: None,
         }
     }
 }
@@ -176,7 +176,7 @@ impl Baseline {
             errors: median(|level| level.errors)?,
             reads: median(|level| level.reads)?,
             elsewhere: median(|level| level.elsewhere)?,
-            slot_lookups: levels.clone().filter_map(|level| level.slot_lookups).reduce(f64::max),
+            slot_lookups: None,
         })
     }
 

@@ -2,9 +2,10 @@
 //!
 //! Refused logins alone are a P3. They are a P2 if their rate has more than doubled, and the node also lacks half of its usual
 //! logins, or half of its usual requests together with some connections. They are a P1 if they explain a large fall of the
-//! requests of a primary: its logins or connections are gone, or `NOAUTH` errors have replaced the requests.
+//! requests of a primary: they began when the requests collapsed, its logins or connections are gone, or `NOAUTH` errors have
+//! replaced the requests.
 
-use super::baseline::{Level, MIN_USUAL_REQUESTS};
+use super::baseline::MIN_USUAL_REQUESTS;
 use super::facts::{COLLAPSED, CommandRates, ErrorLevel, Failure, divide};
 use super::node_rates::NodeRates;
 use crate::model::error_codes::NOAUTH;
@@ -17,10 +18,29 @@ const MIN_LOGINS: f64 = 2.0;
 const FEWER_CLIENTS: f64 = 0.75;
 
 impl NodeRates<'_> {
-    /// The worst of the errors and the refused logins; `None` if neither is worth a finding.
-    pub(super) fn find_level(&self) -> Option<(ErrorLevel, Failure)> {
-        let logins = self.rate_logins().map(|level| (level, Failure::Logins));
+    /// The worst of the errors and the refused logins; `None` if neither is worth a finding. `is_lockout`: whether the refused
+    /// logins began when the requests collapsed.
+    pub(super) fn find_level(&self, is_lockout: bool) -> Option<(ErrorLevel, Failure)> {
+        let logins = self.rate_logins(is_lockout).map(|level| (level, Failure::Logins));
         logins.into_iter().chain(self.rate_errors()).max_by_key(|(level, _)| *level)
+    }
+
+    pub(super) fn have_refused_logins_risen(&self) -> bool {
+        let refused = self.rates.refused_logins();
+        self.usual.is_some_and(|usual| {
+            refused > 2.0 * usual.refused_logins && refused * self.rates.seconds >= MIN_LOGINS
+        })
+    }
+
+    /// Whether the requests of the node have collapsed. A client may log in on a node that it does not use otherwise, so without
+    /// requests of its own, those of the other shards decide.
+    pub(super) fn have_requests_collapsed(&self) -> bool {
+        match self.usual {
+            Some(usual) if usual.successful < MIN_USUAL_REQUESTS => {
+                usual.elsewhere >= MIN_USUAL_REQUESTS && self.level.elsewhere <= COLLAPSED * usual.elsewhere
+            }
+            _ => self.has_fallen_to(COLLAPSED),
+        }
     }
 
     fn is_frequent(&self, per_second: f64) -> bool {
@@ -28,7 +48,7 @@ impl NodeRates<'_> {
     }
 
     /// Whether at most this share of the usual requests succeeds.
-    fn has_fallen_to(&self, share: f64) -> bool {
+    pub(super) fn has_fallen_to(&self, share: f64) -> bool {
         self.usual.is_some_and(|usual| {
             usual.successful >= MIN_USUAL_REQUESTS && self.rates.successful <= share * usual.successful
         })
@@ -77,23 +97,19 @@ impl NodeRates<'_> {
     }
 
     /// Refused logins alone may be those of a forgotten client. Applications are locked out only if something is missing that was
-    /// there before: their logins, their connections, or the requests that now come without a login.
-    fn rate_logins(&self) -> Option<ErrorLevel> {
+    /// there before: their requests, their logins, their connections, or the requests that now come without a login.
+    fn rate_logins(&self, is_lockout: bool) -> Option<ErrorLevel> {
         let (rates, refused) = (self.rates, self.rates.refused_logins());
         let tolerated = self.is_frequent(refused).then_some(ErrorLevel::Tolerated);
-        let has_risen =
-            |usual: &Level| refused > 2.0 * usual.refused_logins && refused * rates.seconds >= MIN_LOGINS;
-        let Some(usual) = self.usual.filter(has_risen) else { return tolerated };
+        let Some(usual) = self.usual.filter(|_| self.have_refused_logins_risen()) else { return tolerated };
         let lacks_logins = self.is_frequent(usual.logins) && rates.logins <= usual.logins / 2.0;
         let lacks_clients = self.level.clients <= FEWER_CLIENTS * usual.clients;
         let replaces_requests = rates.failed_with(NOAUTH) >= (usual.successful - rates.successful) / 2.0;
         let has_fallen = self.has_fallen_to(self.limits.fallen_requests_ratio);
         let is_most =
             divide(refused, refused + rates.successful) >= self.limits.failed_requests_critical_ratio;
-        if has_fallen
-            && (lacks_logins || lacks_clients || replaces_requests)
-            && (is_most || self.has_fallen_to(COLLAPSED))
-        {
+        let lacks_something = lacks_logins || lacks_clients || replaces_requests;
+        if is_lockout || (has_fallen && lacks_something && (is_most || self.has_fallen_to(COLLAPSED))) {
             return Some(ErrorLevel::Severe);
         }
         let is_notable = lacks_logins || (lacks_clients && self.has_fallen_to(0.5));

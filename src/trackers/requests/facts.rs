@@ -4,8 +4,9 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use super::rate_before_fault::RateBeforeFault;
 use crate::model::command_kinds::CommandName;
-use crate::model::error_codes::{NOAUTH, NOSCRIPT, PERMANENT_REFUSALS, REPORTED_ELSEWHERE, WRONGPASS};
+use crate::model::error_codes::{NOAUTH, NOSCRIPT, PERMANENT_REFUSALS, REPORTED_ELSEWHERE};
 use crate::model::time::MonotonicTime;
 
 /// Shortest time that shows the load of a node.
@@ -46,6 +47,12 @@ pub(crate) struct RequestRates {
     pub(crate) reads: f64,
     /// Calls of `CLUSTER SLOTS` and `CLUSTER SHARDS`. Monitoring tools send `CLUSTER NODES`, so that command is left out.
     pub(crate) slot_lookups: f64,
+    /// The commands of others than this exporter and the replicas, as far as INFO alone shows.
+    pub(crate) processed: f64,
+    /// How many of the successful commands are whole requests at least. The others may be parts of scripts or transactions.
+    pub(crate) whole_requests: f64,
+    /// Transactions of which a command was refused.
+    pub(crate) aborted_transactions: f64,
 }
 
 /// The calls of one command per second.
@@ -197,11 +204,22 @@ pub(crate) struct TrafficStop {
     pub(crate) before: f64,
 }
 
-/// How often per second clients ask the nodes that still get requests for the owners of the slots.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct SlotLookups {
-    pub(crate) now: f64,
-    pub(crate) usual: f64,
+/// Redirects that clients do not follow with success.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) struct FailingRedirects {
+    /// `MOVED` or `TRYAGAIN`.
+    pub(crate) code: &'static str,
+    /// The last poll before them.
+    pub(crate) since: MonotonicTime,
+    /// Per second since then.
+    pub(crate) mean_rate: f64,
+    /// Per second since the previous reply, and the seconds since then.
+    pub(crate) rate: f64,
+    pub(crate) seconds: f64,
+    /// Their number before the previous reply, in the first poll that has them as failures; else 0.
+    pub(crate) earlier: f64,
+    /// The number of further `MOVED` replies in these times. The requests on other nodes may be their repetitions, or other requests.
+    pub(crate) doubtful: f64,
 }
 
 /// The requests of one node.
@@ -220,8 +238,10 @@ pub struct NodeRequests {
     pub(crate) since_last_reply: Option<(f64, f64)>,
     pub(crate) errors: Option<RequestErrors>,
     pub(crate) stop: Option<TrafficStop>,
-    /// The lookups, if they show that its requests have stopped because clients do not reach it.
-    pub(crate) unreached: Option<SlotLookups>,
+    pub(crate) before_fault: Option<RateBeforeFault>,
+    pub(crate) redirects: Option<FailingRedirects>,
+    /// The last poll before redirects that have not lasted long enough to be failures.
+    pub(crate) doubtful_redirects_since: Option<MonotonicTime>,
     /// Whether some clients wait for it or do not reach it, so that requests fail which it does not count.
     pub(crate) is_impaired: bool,
     /// Requests since the exporter started. Between two replies with counts by command, their growth is estimated.
@@ -237,11 +257,10 @@ impl NodeRequests {
         self.recent.as_ref().filter(|rates| rates.seconds >= MIN_LOAD_SECONDS).map(|rates| rates.total())
     }
 
-    /// Whether it has got almost none of its usual requests since its previous reply.
-    pub(crate) fn has_lost_requests(&self) -> bool {
-        let compared = self.usual.zip(self.since_last_reply);
-        compared
-            .is_some_and(|((usual, _), (now, _))| usual >= MIN_STOPPED_REQUESTS && now <= COLLAPSED * usual)
+    /// The requests per second that get an error at these rates, without the errors that are too few for a finding.
+    pub(crate) fn measure_counted_failures(&self, rates: &RequestRates) -> f64 {
+        let errors = if self.errors.is_some() { rates.failed() } else { rates.refused_by_state() };
+        errors + self.redirects.map_or(0.0, |redirects| redirects.rate)
     }
 
     /// Whether applications suffer from errors that concern their requests or logins.
@@ -260,15 +279,14 @@ impl NodeRequests {
         if self.is_locked_out() { rates.wrong_logins } else { 0.0 }
     }
 
-    /// Adds the latest errors to their totals. Beyond [`MAX_COUNTED_CODES`], the code that has not occurred for longest is dropped.
-    pub(crate) fn count_errors(&mut self) {
-        let Some(latest) = &self.latest else { return };
-        let errors = latest.errors.iter().rev().copied().chain([(WRONGPASS, latest.wrong_logins)]);
-        for (code, rate) in errors.filter(|(_, rate)| *rate > 0.0) {
-            let known = self.error_totals.iter().position(|(known, _)| *known == code);
-            let before = known.map_or(0.0, |index| self.error_totals.remove(index).1);
-            self.error_totals.push((code, before + (rate * latest.seconds).round()));
+    /// Adds errors to the total of their code. Beyond [`MAX_COUNTED_CODES`], the code that has not occurred for longest is dropped.
+    pub(super) fn count_errors(&mut self, code: &'static str, count: f64) {
+        if count <= 0.0 {
+            return;
         }
+        let known = self.error_totals.iter().position(|(known, _)| *known == code);
+        let before = known.map_or(0.0, |index| self.error_totals.remove(index).1);
+        self.error_totals.push((code, before + count.round()));
         self.error_totals.drain(..self.error_totals.len().saturating_sub(MAX_COUNTED_CODES));
     }
 }

@@ -1,5 +1,4 @@
-//! Keeps the requests per second of each shard from the last poll in which the cluster was healthy. Once a fault begins,
-//! the rates show what clients still get through, and no longer what they want. Used for the impact of findings.
+//! Keeps the rate before a fault of each shard together with its slots, which the fault may take away. Used for the impact of findings.
 
 use std::sync::Arc;
 
@@ -35,7 +34,8 @@ fn measure_owner(member: &Member, requests: &NodeRequests) -> Option<OwnerRate> 
     member
         .cluster_info()
         .filter(|info| info.state_ok && !requests.is_impaired && !requests.is_locked_out())?;
-    Some(OwnerRate { slots: member.slots.clone(), commands_per_second: requests.load()? })
+    let commands_per_second = requests.before_fault?.likely + requests.usual_errors;
+    Some(OwnerRate { slots: member.slots.clone(), commands_per_second })
 }
 
 /// Commands per second of an owner of slots.

@@ -3,10 +3,12 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use super::facts::divide;
+use super::failing_redirects::Activity;
 use crate::commands::CommandId;
 use crate::model::cluster_view::Member;
 use crate::model::command_kinds::CommandName;
-use crate::model::error_codes::to_public_code;
+use crate::model::error_codes::{MOVED, TRYAGAIN, to_public_code};
 use crate::model::impact::COMMANDS_OF_REPLICA;
 use crate::model::node_snapshot::command_counts::{CallField, CommandCounts};
 use crate::model::node_snapshot::error_counts::ErrorCounts;
@@ -33,6 +35,10 @@ pub(super) struct Processed {
     exporter_commands: u64,
     replicas: usize,
     lookups: u64,
+    moved: u64,
+    try_again: u64,
+    /// Error replies that are no redirects.
+    other_errors: u64,
 }
 
 /// The counters in one reply.
@@ -75,6 +81,8 @@ pub(super) struct Growth<'a> {
     pub(super) errors: Option<BTreeMap<&'static str, f64>>,
     /// The requests that ran, as far as INFO alone shows.
     pub(super) estimated_requests: f64,
+    /// The commands of this exporter.
+    pub(super) own_commands: f64,
     /// The most PINGs that this exporter can have had refused.
     pub(super) own_refused_pings: f64,
     /// Commands that the server lacks, and that this exporter has sent after the earlier INFO.
@@ -104,12 +112,29 @@ impl Growth<'_> {
 impl Processed {
     /// The commands of others than this exporter and the replicas since an earlier reply. On a replica, the keys that were read.
     pub(super) fn estimate_requests_since(self, earlier: Self, span: Span) -> f64 {
+        self.balance_requests_since(earlier, span).max(0.0)
+    }
+
+    /// The same, but negative if the exporter has counted own commands that the node has not run yet.
+    pub(super) fn balance_requests_since(self, earlier: Self, span: Span) -> f64 {
         if !self.is_primary {
             return span.count(self.lookups, earlier.lookups) as f64;
         }
         let of_replicas = self.replicas as f64 * COMMANDS_OF_REPLICA * span.seconds;
         let commands = span.count(self.commands, earlier.commands) as f64;
-        (commands - self.count_own_commands_since(earlier) - of_replicas).max(0.0)
+        commands - self.count_own_commands_since(earlier) - of_replicas
+    }
+
+    /// What the node has done per second since an earlier reply.
+    pub(super) fn measure_activity_since(self, earlier: Self, span: Span) -> Activity {
+        let rate = |now, before| divide(span.count(now, before) as f64, span.seconds);
+        Activity {
+            seconds: span.seconds,
+            handled: divide(self.estimate_requests_since(earlier, span), span.seconds)
+                + rate(self.other_errors, earlier.other_errors),
+            moved: rate(self.moved, earlier.moved),
+            try_again: rate(self.try_again, earlier.try_again),
+        }
     }
 
     fn count_own_commands_since(self, earlier: Self) -> f64 {
@@ -130,6 +155,9 @@ impl Reading {
                 exporter_commands: snapshot.exporter_commands,
                 replicas: member.replication().map_or(0, |replication| replication.replicas.len()),
                 lookups: count("keyspace_hits").saturating_add(count("keyspace_misses")),
+                moved: snapshot.error_counts.get(MOVED).unwrap_or(0),
+                try_again: snapshot.error_counts.get(TRYAGAIN).unwrap_or(0),
+                other_errors: snapshot.count_errors_without_redirects(),
             },
             commands: snapshot.command_counts.clone().filter(|counts| counts.has_failures()),
             errors: snapshot.error_counts.clone(),
@@ -180,6 +208,7 @@ impl Reading {
             commands: commands.map(|(now, before)| list_calls(now, before, span)),
             errors: count_errors(&self.errors, &earlier.errors, span, ignored),
             estimated_requests: self.processed.estimate_requests_since(earlier.processed, span),
+            own_commands,
             own_refused_pings: if self.refuses_pings { own_commands.max(1.0) } else { 0.0 },
             own_unknown_commands: earlier.own_unknown_commands as f64,
             // The commands that followed the earlier INFO in its pipeline are not in its counts.

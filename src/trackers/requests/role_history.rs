@@ -4,8 +4,10 @@ use serde::{Deserialize, Serialize};
 
 use super::baseline::{Baseline, Level, MIN_USUAL_REQUESTS};
 use super::facts::{COLLAPSED, ErrorLevel, MIN_STOPPED_REQUESTS, RequestErrors, RequestRates, TrafficStop};
+use super::lockout::LockoutOnset;
 use super::node_rates::{NodeRates, OutsideFacts};
 use super::old_errors::OldErrors;
+use super::rate_before_fault::RecentRequests;
 use crate::model::check_limits::Limits;
 use crate::model::cluster_view::Member;
 use crate::model::time::MonotonicTime;
@@ -21,6 +23,10 @@ pub(super) struct RoleHistory {
     /// The first poll of the present trouble, and whether the trouble was seen to begin.
     trouble_since: Option<(MonotonicTime, bool)>,
     pub(super) stop: Option<TrafficStop>,
+    #[serde(default)]
+    pub(super) recent: RecentRequests,
+    #[serde(default)]
+    pub(super) lockout: LockoutOnset,
 }
 
 impl RoleHistory {
@@ -50,7 +56,8 @@ impl RoleHistory {
         let usual =
             self.baseline.usual().map(|usual| Level { refused_logins: outside.refused_logins, ..usual });
         let node = NodeRates { rates, new_errors, level, outside, baseline: &self.baseline, usual, limits };
-        let found = node.find_level();
+        let is_lockout = self.lockout.update(&node, now);
+        let found = node.find_level(is_lockout);
         self.stop = self.find_stop(level, now).filter(|_| member.owns_slots());
         let is_refusing = rates.refused_by_state() >= limits.errors_per_second;
         if !outside.is_abnormal

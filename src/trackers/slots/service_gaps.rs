@@ -18,18 +18,26 @@ use serde::{Deserialize, Serialize};
 
 use crate::model::clock_offset::ClockOffset;
 use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::errors::{ErrorCause, QueryError};
+use crate::model::cluster_view::{ClusterView, Member, ServiceSigns};
+use crate::model::errors::QueryError;
 use crate::model::event_log::restart::Restart;
 use crate::model::slots::{SLOT_COUNT, SlotSet};
 use crate::model::time::MonotonicTime;
 use crate::trackers::requests::WritePauses;
+use crate::trackers::service_signs::is_late;
 use crate::trackers::{MAX_POLL_INTERVALS, RATE_WINDOW};
 use facts::{Gap, GapReason, MAX_GAP_AGE, ServiceRecord};
 use stalls::StallTracker;
 
 /// Seconds for which a primary refuses commands after its start (`CLUSTER_WRITABLE_DELAY`).
 const MIN_RESTART_GAP: f64 = 2.0;
+
+/// What other trackers show about the members. The lists are by index of the member.
+pub(in crate::trackers) struct MemberFacts<'a> {
+    pub(in crate::trackers) signs: &'a [ServiceSigns],
+    pub(in crate::trackers) clocks: &'a [Option<ClockOffset>],
+    pub(in crate::trackers) pauses: &'a WritePauses,
+}
 
 /// The time with and without service.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -50,22 +58,22 @@ struct OpenGap {
 }
 
 impl GapTracker {
-    /// Adds the time from the `last` poll to this one. A PING may take `max_response` seconds. `clocks` is by index of the
-    /// member. Returns the owners whose counters show that they were blocked.
+    /// Adds the time from the `last` poll to this one. A PING may take `max_response` seconds. Returns the owners whose counters show that they were blocked.
     pub(in crate::trackers) fn update(
         &mut self,
         view: &ClusterView,
         last: &ClusterView,
-        clocks: &[Option<ClockOffset>],
-        pauses: &WritePauses,
+        facts: &MemberFacts<'_>,
         interval: Duration,
         max_response: f64,
     ) -> BTreeSet<NodeId> {
-        self.add_time(view, last, clocks, pauses, interval, max_response);
+        if view.polled_at.duration_since(last.polled_at) <= interval * MAX_POLL_INTERVALS {
+            self.add_time(view, last, facts, max_response);
+        }
         for open in &mut self.open {
             open.add_evidence(view);
         }
-        let (by_counters, by_slow_log) = self.stalls.update(view, clocks, max_response);
+        let (by_counters, by_slow_log) = self.stalls.update(view, facts.clocks, max_response);
         for (id, after) in by_counters.iter().chain(&by_slow_log) {
             self.confirm_gaps(view.member(*id).map(|owner| &owner.label), *after);
         }
@@ -122,16 +130,11 @@ impl GapTracker {
         &mut self,
         view: &ClusterView,
         last: &ClusterView,
-        clocks: &[Option<ClockOffset>],
-        pauses: &WritePauses,
-        interval: Duration,
+        facts: &MemberFacts<'_>,
         max_response: f64,
     ) {
         let elapsed = view.polled_at.duration_since(last.polled_at);
-        if elapsed > interval * MAX_POLL_INTERVALS {
-            return;
-        }
-        for OpenGap { gap, .. } in &mut self.open {
+        for OpenGap { gap, .. } in self.open.iter_mut().filter(|_| !view.is_blind()) {
             gap.seconds += elapsed.as_secs_f64();
         }
         if are_most_silent(view, max_response) {
@@ -140,10 +143,13 @@ impl GapTracker {
         // A slot that changes its owner during a poll may be claimed by no node.
         let unassigned = view.coverage.unassigned.intersection(&last.coverage.unassigned);
         let (mut failing, mut unknown) = (vec![(None, GapReason::NoOwner, &unassigned)], Vec::new());
-        for (owner, clock) in view.members.iter().zip(clocks).filter(|(member, _)| member.owns_slots()) {
-            let is_slow = is_slow(owner, max_response) && !has_run_at_once(owner, *clock, max_response);
-            let was_paused = pauses.paused.contains_key(&owner.id) || pauses.ended.contains(&owner.id);
-            match find_reason(view, last, owner, is_slow).or(was_paused.then_some(GapReason::WritesPaused)) {
+        for (owner, signs) in view.members.iter().zip(facts.signs).filter(|(member, _)| member.owns_slots()) {
+            match find_reason(signs).or(facts
+                .pauses
+                .ended
+                .contains(&owner.id)
+                .then_some(GapReason::WritesPaused))
+            {
                 Some(reason) => failing.push((Some(owner), reason, &owner.slots)),
                 None if !owner.is_up() => unknown.push(owner.id),
                 None => {}
@@ -229,48 +235,23 @@ impl OpenGap {
     }
 }
 
-/// Whether the clock of a server shows that it ran the commands of a late reply at once: the delay was on the way back.
-fn has_run_at_once(member: &Member, clock: Option<ClockOffset>, max_response: f64) -> bool {
-    let waited = member.snapshot.as_ref().and_then(|snapshot| snapshot.measure_wait_for_info(clock));
-    waited.is_some_and(|waited| waited.as_secs_f64() < max_response / 4.0)
-}
-
 fn are_most_silent(view: &ClusterView, max_response: f64) -> bool {
     let queried = view.members.iter().filter(|member| member.snapshot.is_some() && !member.is_failed);
-    let replying = queried.clone().filter(|member| member.info().is_some() && !is_slow(member, max_response));
+    let replying = queried.clone().filter(|member| member.info().is_some() && !is_late(member, max_response));
     replying.count() * 2 < queried.count().max(1)
 }
 
 /// Why an owner does not serve its slots; `None` if it does, or if only the exporter seems not to reach it.
-fn find_reason(view: &ClusterView, last: &ClusterView, owner: &Member, is_slow: bool) -> Option<GapReason> {
-    let before = last.member(owner.id);
-    // From the second missing reply on, the coverage shows whether clients are affected.
-    let has_stopped_replying = is_blocked(owner) && !before.is_some_and(is_blocked);
-    if has_stopped_replying || is_slow || !owner.slots.is_disjoint(&view.coverage.owner_unresponsive) {
-        return Some(GapReason::SlowOwner);
+fn find_reason(signs: &ServiceSigns) -> Option<GapReason> {
+    if signs.is_slow {
+        Some(GapReason::SlowOwner)
+    } else if signs.has_ended || signs.is_uncovered {
+        Some(GapReason::NoOwner)
+    } else if signs.is_refusing {
+        Some(GapReason::ClusterDown)
+    } else {
+        signs.is_paused.then_some(GapReason::WritesPaused)
     }
-    let has_ended = matches!(owner.query_error(), Some(QueryError::Connect(_)))
-        && view.count_connected_peers(owner.id) == 0;
-    if has_ended || owner.slots.is_disjoint(&view.coverage.covered) {
-        return Some(GapReason::NoOwner);
-    }
-    if !owner.cluster_info()?.state_ok {
-        return Some(GapReason::ClusterDown);
-    }
-    // Handovers and atomic migrations pause writes for milliseconds.
-    let is_lasting = owner.pause_reason()? == "client_pause"
-        || before.is_some_and(|before| before.pause_reason().is_some());
-    is_lasting.then_some(GapReason::WritesPaused)
-}
-
-fn is_blocked(member: &Member) -> bool {
-    member.error_cause().is_some_and(ErrorCause::is_missing_reply)
-        || matches!(member.query_error(), Some(QueryError::Busy(_)))
-}
-
-fn is_slow(member: &Member, max_response: f64) -> bool {
-    let response_time = member.snapshot.as_ref().and_then(|snapshot| snapshot.response_time);
-    response_time.is_some_and(|time| time.as_secs_f64() > max_response)
 }
 
 /// Whether slots have no owner or a failed one in the table of a node.

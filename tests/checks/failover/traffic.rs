@@ -46,6 +46,15 @@ impl Traffic {
         self
     }
 
+    /// The old primary is back with the poll that shows the failover.
+    fn crash_and_promote(mut self, old: &str, new: &str) -> Self {
+        let running = self.cluster.clone();
+        self.cluster = self.cluster.kill(old);
+        self.run(30, &[OTHERS]);
+        self.cluster = running.later(Duration::from_secs(30));
+        self.promote(new)
+    }
+
     fn run(&mut self, seconds: u64, rates: &[Rate]) -> CheckedPoll {
         (1..seconds / 15).for_each(|_| drop(self.poll(15, rates)));
         self.poll(15, rates)
@@ -132,10 +141,10 @@ fn missing_traffic_comes_before_the_failed_node() {
 }
 
 #[test]
-fn loss_of_one_shard_counts_without_redirects_and_over_a_second_failover() {
-    let mut traffic = Traffic::after(180, &USUAL).promote("r1");
+fn loss_of_one_shard_counts_when_the_crashed_primary_is_back_and_over_a_second_failover() {
+    let mut traffic = Traffic::after(180, &USUAL).crash_and_promote("m1", "r1");
     assert_eq!(traffic.run(420, &[OTHERS]).finding(CODE).situation, "clients_absent");
-    let checked = traffic.promote("m1").run(120, &[OTHERS]);
+    let checked = traffic.crash_and_promote("r1", "m1").run(120, &[OTHERS]);
     assert_eq!(evidence(checked.finding(CODE), "commands_before"), "1000.0/s");
 }
 
@@ -211,10 +220,31 @@ fn clients_that_sent_readonly_count_only_if_they_write() {
 #[test]
 fn commands_without_keys_that_the_old_primary_still_runs_are_not_missing() {
     // It also runs the 400 writes of the new primary.
-    let mut traffic = Traffic::after(180, &USUAL).promote("r1");
+    let mut traffic = Traffic::after(180, &USUAL).crash_and_promote("m1", "r1");
     traffic.run(300, &[("r1", COMMANDS, 401), ("m1", COMMANDS, 1000), OTHERS]);
     assert!(!traffic.has_fired);
-    let mut traffic = Traffic::after(180, &USUAL).promote("r1");
+    let mut traffic = Traffic::after(180, &USUAL).crash_and_promote("m1", "r1");
     traffic.run(300, &[("r1", COMMANDS, 401), ("m1", COMMANDS, 400), OTHERS]);
     assert!(traffic.has_fired);
+}
+
+#[test]
+fn job_that_ends_around_a_handover_is_no_finding_also_if_the_old_primary_is_stopped() {
+    for is_stopped in [false, true] {
+        let mut traffic = Traffic::after(180, &USUAL).promote("r1");
+        if is_stopped {
+            traffic.cluster = traffic.cluster.kill("m1");
+        }
+        traffic.run(240, &[("r1", COMMANDS, 101), OTHERS]);
+        assert!(!traffic.has_fired, "{is_stopped}");
+    }
+}
+
+#[test]
+fn job_that_has_ended_before_a_crash_is_not_missing() {
+    let mut traffic = Traffic::after(300, &USUAL);
+    traffic.run(30, &[("m1", COMMANDS, 101), OTHERS]);
+    let mut traffic = traffic.crash_and_promote("m1", "r1");
+    traffic.run(150, &[("r1", COMMANDS, 101), OTHERS]);
+    assert!(!traffic.has_fired);
 }

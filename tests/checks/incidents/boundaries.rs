@@ -2,10 +2,15 @@
 
 use std::time::Duration;
 
-use super::{Shop, USUAL, find_only_incident, list_incidents, list_kinds, to_seconds};
-use crate::checks::timeline::{Timeline, failed};
+use redis_cluster_exporter::model::errors::QueryError;
+use serde_json::Value as Json;
+
+use super::{
+    Each, Shop, USUAL, find_only_incident, list_incidents, list_kinds, list_records_without_alert, to_seconds,
+};
+use crate::checks::timeline::{Timeline, failed, restarted};
 use crate::common::scenario::CheckedPoll;
-use crate::common::simulated_cluster::Cluster;
+use crate::common::simulated_cluster::{Cluster, Link};
 
 /// Polls once a minute.
 pub(super) fn poll_minutes(timeline: &mut Timeline, cluster: &Cluster, minutes: usize) -> CheckedPoll {
@@ -106,4 +111,94 @@ fn finding_that_flaps_displaces_no_other_event() {
     assert!(incident["omitted_events"].as_u64() > Some(15));
     assert!(kinds.contains(&"setting_changed".to_owned()), "{kinds:#?}");
     assert!(incident["chart"]["failed_ratios"].as_array().unwrap().len() <= 120);
+}
+
+#[test]
+fn harm_of_fifteen_seconds_has_a_record_under_its_own_key_without_an_alert() {
+    for (polls, records) in [(2, 0), (3, 1)] {
+        let mut shop = Shop::open();
+        shop.lose_shard(polls);
+        let checked = shop.serve(16);
+        let all = list_records_without_alert(&checked);
+        assert_eq!((list_incidents(&checked).len(), all.len()), (0, records));
+        assert!(
+            all.iter().all(|it| it["first_alert"].is_null() && it["clients_affected"]["seconds"] == 15.0)
+        );
+    }
+}
+
+#[test]
+fn black_holed_primary_has_a_record_although_no_poll_has_seen_it_flagged() {
+    let mut shop = Shop::open();
+    let silent =
+        shop.healthy.clone().silent("m1", QueryError::Timeout { during: "connecting", after_ms: 2000 });
+    shop.poll(silent, &[], &USUAL, 4);
+    shop.traffic.node = "r1";
+    let checked = shop.poll(failed(shop.healthy.clone(), "m1").promote("r1"), &USUAL, &USUAL, 3);
+    assert_eq!(list_records_without_alert(&checked)[0]["clients_affected"]["seconds"], 20.0);
+}
+
+#[test]
+fn reads_that_a_restarted_replica_refuses_make_no_record() {
+    for (code, records) in [("MASTERDOWN", 0), ("NOPERM", 1)] {
+        let mut shop = Shop::open();
+        let syncing = shop.healthy.clone().link("r1", Link::NeverUp);
+        for _ in 0..6 {
+            shop.traffic.count_on("r1", &[Each::Rejected("get", code, 50.0)]);
+            shop.poll(syncing.clone(), &USUAL, &USUAL, 1);
+        }
+        assert_eq!(list_records_without_alert(&shop.serve(4)).len(), records, "{code}");
+    }
+}
+
+#[test]
+fn record_of_flapping_slots_begins_at_the_first_gap() {
+    let mut shop = Shop::open();
+    shop.lose_shard(3);
+    shop.serve(20);
+    // No poll falls into this restart.
+    let keys =
+        shop.serve(1).0.view.members.iter().find(|it| &*it.label == "10.0.0.1:6379").unwrap().keys().unwrap();
+    shop.healthy = restarted(shop.healthy.clone(), "m1", keys);
+    shop.serve(20);
+    shop.lose_shard(2);
+    let checked = shop.serve(3);
+    let incident = find_only_incident(&checked);
+    assert_eq!((to_seconds(&incident["started_at"]), list_records_without_alert(&checked).len()), (105.0, 0));
+    assert_eq!(to_seconds(&incident["clients_affected"]["from"]), 102.5);
+    assert_eq!(incident["clients_affected"]["basis"], "measured", "{incident:#}");
+    let [least, most] = ["at_least", "at_most"].map(|key| incident["failed_requests"][key].as_u64().unwrap());
+    assert!((1500..2700).contains(&least) && most > 2700, "{least} {most}");
+    assert!(
+        !incident["chart"]["failed_ratios"].as_array().unwrap()[9..].contains(&Json::Null),
+        "{incident:#}"
+    );
+}
+
+#[test]
+fn reshard_is_one_line() {
+    let mut shop = Shop::open();
+    shop.healthy = failed(shop.healthy.clone(), "r3");
+    shop.serve(14);
+    for step in 1..=10 {
+        shop.healthy = shop.healthy.clone().assign("m2", 0..=step * 10 - 1);
+        shop.serve(1);
+    }
+    let incident = find_only_incident(&shop.serve(2));
+    let lines = incident["events"].as_array().unwrap().iter().filter(|event| event["kind"] == "slots_moved");
+    let lines = Vec::from_iter(lines.map(|event| event["text"].as_str().unwrap()));
+    assert_eq!(lines, ["reshard from 10.0.0.1:6379 to 10.0.0.2:6379: 100 slots moved in 50 s"]);
+}
+
+#[test]
+fn split_brain_counts_from_the_configured_number_of_polls() {
+    for (needed, has_lost_writes) in [(2, true), (5, false)] {
+        let mut shop = Shop::open();
+        shop.traffic.timeline.analyzer.setup.limits.split_brain_polls = needed;
+        shop.healthy = failed(shop.healthy.clone(), "r3");
+        shop.serve(14);
+        shop.poll(shop.healthy.clone().claims("m2", 0..=9), &USUAL, &USUAL, 3);
+        let incident = find_only_incident(&shop.serve(2));
+        assert_eq!(incident["summary"].as_str().unwrap().contains("two primaries are lost"), has_lost_writes);
+    }
 }

@@ -56,7 +56,10 @@ fn errors_are_measured_without_those_that_the_application_always_has() {
     let incident = find_only_incident(&shop.poll(shop.healthy.clone(), &expected, &expected, 8));
     assert_eq!(
         incident["failed_requests"],
-        json!({ "count": 3000, "at_least": 3000, "at_most": 3000, "basis": "measured" })
+        json!({
+            "count": 3000, "at_least": 3000, "at_most": 3000, "basis": "measured", "counted_errors": 3000,
+            "estimated": { "at_least": 0, "at_most": 0 }, "reasons_for_limits": []
+        })
     );
     assert_eq!(find_affected(&incident), [102.5, 197.5]);
     assert!(
@@ -89,11 +92,14 @@ fn short_outage_has_limits_in_place_of_a_number_and_ends_before_its_findings() {
     assert!(incident["ended_at"].is_null());
     assert_eq!(
         incident["failed_requests"],
-        json!({ "count": null, "at_least": 500, "at_most": 1500, "basis": "estimated" })
+        json!({
+            "count": null, "at_least": 475, "at_most": 1785, "basis": "estimated", "counted_errors": 0,
+            "estimated": { "at_least": 475, "at_most": 1785 }, "reasons_for_limits": []
+        })
     );
     assert!(
         incident["summary"].as_str().unwrap().contains(
-            "affected for 10 s. At worst 33 % of the commands failed; between 500 and 1,500 requests"
+            "affected for 10 s. At worst 33 % of the commands failed; between 480 and 1,800 requests"
         )
     );
 }

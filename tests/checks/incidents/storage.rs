@@ -6,7 +6,7 @@ use redis_cluster_exporter::model::time::WallClock;
 use serde_json::{Value as Json, json};
 
 use super::boundaries::poll_minutes;
-use super::{Shop, find_only_incident, list_incidents, to_seconds};
+use super::{Shop, find_only_incident, list_incidents, list_records_without_alert, to_seconds};
 use crate::checks::timeline::{Timeline, failed};
 use crate::common::simulated_cluster::{Cluster, START};
 
@@ -45,7 +45,7 @@ fn end_in_a_long_absence_is_unknown() {
     shop.traffic.timeline.restart(3600);
     let incident = find_only_incident(&shop.serve(5));
     assert_eq!((to_seconds(&incident["ended_at"]), &incident["end_known"]), (160.0, &json!(false)));
-    assert!(incident["summary"].as_str().unwrap().contains("; at least 5,500 requests"), "{incident:#}");
+    assert!(incident["summary"].as_str().unwrap().contains("; at least 5,200 requests"), "{incident:#}");
     assert!(incident["failed_requests"]["count"].is_null());
 }
 
@@ -62,17 +62,25 @@ fn record_is_kept_for_thirty_days_also_if_all_nodes_get_new_ids() {
 }
 
 #[test]
-fn many_harmless_incidents_do_not_displace_an_outage() {
+fn many_harmless_incidents_displace_records_without_an_alert_and_no_outage() {
     let (mut timeline, healthy) = (Timeline::new(), Cluster::healthy(3, 1));
     poll_minutes(&mut timeline, &healthy, 4);
     poll_minutes(&mut timeline, &failed(failed(healthy.clone(), "m1"), "r1"), 2);
-    for _ in 0..32 {
+    for number in 0..32 {
         poll_minutes(&mut timeline, &healthy, 1);
+        if number == 20 {
+            // A single poll is too short for an alert.
+            poll_minutes(&mut timeline, &healthy, 6);
+            poll_minutes(&mut timeline, &failed(failed(healthy.clone(), "m1"), "r1"), 1);
+            assert_eq!(list_records_without_alert(&poll_minutes(&mut timeline, &healthy, 5)).len(), 1);
+        }
         timeline.seconds += 4000;
         poll_minutes(&mut timeline, &healthy, 1);
         poll_minutes(&mut timeline, &failed(healthy.clone(), "r2"), 3);
     }
-    let all = list_incidents(&poll_minutes(&mut timeline, &healthy, 7));
+    let checked = poll_minutes(&mut timeline, &healthy, 7);
+    let all = list_incidents(&checked);
+    assert!(list_records_without_alert(&checked).is_empty());
     assert_eq!((all.len(), &all[29]["severity"], &all[28]["severity"]), (30, &json!("P1"), &json!("P2")));
     let state: Json = serde_json::from_slice(&save(&timeline)).unwrap();
     assert!(state["state"]["incidents"].to_string().len() < 30 * 5000);

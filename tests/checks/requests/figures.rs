@@ -20,7 +20,7 @@ fn read_counters_of(checked: &CheckedPoll, node: &str) -> (u64, u64) {
     (read("rediscluster_node_requests_total"), read("rediscluster_node_requests_failed_total"))
 }
 
-pub(super) fn find_impact(checked: &CheckedPoll) -> Impact {
+pub(in crate::checks) fn find_impact(checked: &CheckedPoll) -> Impact {
     checked.0.impact.unwrap().into_iter().find(|impact| impact.effect == Effect::CommandsFail).unwrap()
 }
 

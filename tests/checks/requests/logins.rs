@@ -55,9 +55,9 @@ fn forgotten_client_is_a_ticket_whatever_the_application_does() {
         }
         assert_eq!(priority(&traffic.poll(load, 1)), "P3");
     };
-    // The application pauses at the same moment, and keeps its connections.
-    expect_ticket(&[FORGOTTEN], "50");
     expect_ticket(&usual_and(&[FORGOTTEN]), "50");
+    // The application pauses, and keeps its connections.
+    expect_ticket(&[FORGOTTEN], "50");
     // It is stopped for the night.
     expect_ticket(&[FORGOTTEN], "2");
 }
@@ -80,4 +80,34 @@ fn logins_that_failed_from_the_start_name_the_doubt() {
             .summary
             .contains("the applications are idle, or they are locked out")
     );
+}
+
+#[test]
+fn logins_that_begin_when_the_requests_collapse_stay_a_p1_with_as_many_connections_as_before() {
+    let mut traffic = Traffic::after(&USUAL, 20);
+    traffic.poll(&[FORGOTTEN], 4);
+    for poll in 0..40 {
+        if poll == 20 {
+            traffic.timeline.restart(5);
+            traffic.poll(&[FORGOTTEN], 2);
+        }
+        assert_eq!(priority(&traffic.poll(&[FORGOTTEN], 1)), "P1", "poll {poll}");
+    }
+}
+
+#[test]
+fn logins_that_begin_after_the_application_has_gone_quiet_are_a_ticket() {
+    let mut traffic = Traffic::after(&USUAL, 40);
+    traffic.poll(&[], 14);
+    for _ in 0..8 {
+        assert!(["", "P3"].contains(&priority(&traffic.poll(&[FORGOTTEN], 1))));
+    }
+}
+
+#[test]
+fn logins_that_grow_as_the_old_connections_close_page() {
+    let mut traffic = Traffic::after(&USUAL, 20);
+    assert_eq!(priority(&traffic.poll(&usual_and(&[FORGOTTEN]), 30)), "P3");
+    let checked = traffic.poll(&[Failed("auth", "WRONGPASS", 100.0)], 10);
+    assert_eq!(priority(&checked), "P1");
 }

@@ -2,7 +2,7 @@
 
 use super::figures::find_impact;
 use super::traffic::Each::{self, Ok};
-use super::{Traffic, USUAL, describe, priority};
+use super::{Traffic, USUAL, describe, priority, usual_and, worst_priority};
 
 const APPLICATION: [Each; 1] = [Ok("get", 10.0)];
 const WITH_JOB: [Each; 1] = [Ok("get", 500.0)];
@@ -77,49 +77,10 @@ fn fall_to_a_tenth_of_a_load_that_has_lasted_for_an_hour_is_a_note() {
     assert!(has_note(&mut traffic, &APPLICATION));
 }
 
-/// The priorities of the polls after the first shard has lost its requests, while the other shards have this load.
-fn list_priorities_after_stop(
-    traffic: &mut Traffic,
-    requests: f64,
-    lookups: f64,
-    polls: usize,
-) -> Vec<&'static str> {
-    let others = [Ok("get", requests), Ok("cluster|slots", lookups)];
-    traffic.poll_shards(&[], &others, polls).iter().map(priority).collect()
-}
-
-fn serve_with_lookups(lookups: f64) -> Traffic {
-    let (load, mut traffic) = ([Ok("get", 100.0), Ok("cluster|slots", lookups)], Traffic::with_past(&[]));
-    traffic.poll_shards(&load, &load, 20);
-    traffic
-}
-
 #[test]
-fn shard_whose_clients_keep_looking_for_it_is_a_p2() {
-    for (usual, now) in [(0.0, 0.4), (1.6, 2.2)] {
-        let mut traffic = serve_with_lookups(usual);
-        let priorities = list_priorities_after_stop(&mut traffic, 100.0, now, 100);
-        assert_eq!(priorities[6..], ["P2"; 94], "{usual}");
-        let checked = traffic.poll_shards(&[], &[Ok("get", 100.0), Ok("cluster|slots", now)], 1).remove(0);
-        assert!(describe(&checked).1.starts_with(&format!(
-            "Clients probably do not reach 10.0.0.1:6379: its requests fell from {:.0}/s to 0.0/s",
-            100.0 + usual
-        )));
-        assert_eq!(find_impact(&checked).commands.map(|it| (it.ratio * 100.0).round()), Some(33.0));
-        assert!(checked.0.notes.is_empty());
-    }
-}
-
-#[test]
-fn lookups_that_have_another_reason_leave_a_stop_a_note() {
-    // As before; more visitors; an application that crashes at its start.
-    for (requests, lookups) in [(100.0, 1.6), (200.0, 3.2), (20.0, 9.0)] {
-        let priorities = list_priorities_after_stop(&mut serve_with_lookups(1.6), requests, lookups, 30);
-        assert_eq!(priorities, [""; 30], "{requests}");
-    }
-    // The slots that the applications use have moved to another shard.
-    let mut traffic = serve_with_lookups(0.0);
-    traffic.cluster = traffic.cluster.clone().assign("m2", 0..=99);
-    assert_eq!(list_priorities_after_stop(&mut traffic, 150.0, 20.0, 6), [""; 6]);
-    assert_eq!(list_priorities_after_stop(&mut traffic, 150.0, 0.0, 24), [""; 24]);
+fn lookups_of_the_slots_leave_a_stop_a_note() {
+    let mut traffic = Traffic::with_past(&[]);
+    traffic.poll_shards(&USUAL, &USUAL, 20);
+    let polls = traffic.poll_shards(&[], &usual_and(&[Ok("cluster|slots", 2.0)]), 20);
+    assert_eq!((worst_priority(&polls), polls[19].0.notes.len()), ("", 1));
 }

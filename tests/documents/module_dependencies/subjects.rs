@@ -25,11 +25,15 @@ fn read_ranks() -> Vec<(&'static str, u32)> {
 /// The files of `checks` that run all checks, or ask all subjects. The other files outside of the subjects are below all of them.
 const ABOVE_SUBJECTS: [&str; 4] = ["client_failures", "cluster_impact", "evaluation", "notes"];
 
+/// What these files share.
+const NODE_SERVICE: &str = "node_service";
+
 fn find_violations(file: &SourceFile) -> Vec<String> {
     let ranks = read_ranks();
     let find_rank = |name: &str| match ranks.iter().find(|(subject, _)| *subject == name) {
         Some((_, rank)) => *rank,
         None if ABOVE_SUBJECTS.contains(&name) => u32::MAX,
+        None if name == NODE_SERVICE => u32::MAX - 1,
         None => 0,
     };
     let [layer, own, ..] = &file.module[..] else { return Vec::new() };
@@ -70,7 +74,7 @@ fn table_has_the_folders_of_checks_and_trackers_and_each_check_is_in_one() {
         let inside = files.iter().filter(|file| file.module.len() > 2 && file.module[0] == layer);
         BTreeSet::from_iter(inside.map(|file| &*file.module[1]))
     };
-    assert_eq!(list_folders("checks"), listed);
+    assert_eq!(&list_folders("checks") - &BTreeSet::from(ABOVE_SUBJECTS), listed);
     assert!(list_folders("trackers").difference(&listed).eq(&["counters", "restarts"]));
     for check in CHECKS {
         let has_file = |file: &SourceFile| matches!(&file.module[..], [layer, _, name] if layer == "checks" && name == check.code);
@@ -139,7 +143,9 @@ const DIRECT_FIELDS: &[&str] = &[
     "replication_lags",
     "requests",
     "resolved_names",
+    "signs",
     "slot_conflicts",
+    "unfound_primaries",
     "write_pauses",
     "write_rates",
     // Events and states that contain their times.

@@ -2,10 +2,11 @@
 
 use super::{SourceAndTarget, StalledSlots, find_confirmed, find_owner, find_successor};
 use crate::checks::migrations::long_migrations::{
-    find_long_migrations, is_age_unknown, is_progress_unknown, measure_migration,
+    find_failing_requests, find_long_migrations, is_age_unknown, is_progress_unknown, measure_migration,
 };
 use crate::checks::prelude::*;
 use crate::model::cluster_nodes::{OpenSlot, SlotDirection};
+use crate::model::formats::format_rate;
 use crate::model::migration::MigrationMechanism;
 
 /// A slot that only one node shows as open: source and target, reason, slot.
@@ -87,7 +88,14 @@ pub(super) fn find_idle_slots(context: &Context<'_>) -> Vec<StalledSlots> {
     let mut stalled = Vec::new();
     for idle in find_long_migrations(context, context.limits.migration_stalled_seconds, true) {
         let ends = (idle.all[0].source, idle.all[0].target);
-        let description = format!("open for {}, and no key moves", format_seconds(idle.seconds));
+        let at_least =
+            if idle.all.iter().any(|open| is_age_unknown(context, open)) { "at least " } else { "" };
+        let mut description =
+            format!("open for {at_least}{}, and no key moves", format_seconds(idle.seconds));
+        if let Some(rate) = idle.all.iter().find_map(|open| find_failing_requests(context, open)) {
+            description +=
+                &format!("; requests with several keys fail with TRYAGAIN ({})", format_rate(rate));
+        }
         stalled.push(StalledSlots::new(ends, "no_progress", idle.slots, description));
     }
     stalled

@@ -8,8 +8,7 @@
 
 use crate::checks::failover::{group_candidates, is_failover_under_way};
 use crate::checks::impact::{
-    REJOIN_SECONDS, allows_reads, join_refused_slots, lastingly_refusing_primaries, measure_impact,
-    reports_fail,
+    REJOIN_SECONDS, join_refused_slots, lastingly_refusing_primaries, measure_impact,
 };
 use crate::checks::prelude::*;
 use crate::model::impact::Effect;
@@ -62,8 +61,10 @@ pub(super) fn find_refusing_primaries(context: &Context<'_>) -> Vec<Finding> {
 /// first reply already.
 pub(super) fn find_state_of_unknown_age(context: &Context<'_>) -> Option<String> {
     let is_older = |id| context.history.state_failures.get(&id).is_some_and(|failure| failure.may_be_older);
-    let primary =
-        context.view.owners().find(|owner| !owner.is_failed && reports_fail(owner) && is_older(owner.id))?;
+    let primary = context
+        .view
+        .owners()
+        .find(|owner| !owner.is_failed && context.view.find_signs(owner).is_refusing && is_older(owner.id))?;
     Some(format!(
         "{primary} has reported cluster_state:fail since its first reply, as it does after a start or in a failover"
     ))
@@ -114,7 +115,7 @@ fn seconds_until_start(context: &Context<'_>, member: &Member) -> Option<f64> {
 
 fn build_finding(context: &Context<'_>, reason: Reason, refusing: &[&Member]) -> Finding {
     let (code, description) = reason.describe();
-    let refused = match refusing.iter().all(|primary| allows_reads(primary)) {
+    let refused = match refusing.iter().all(|primary| context.view.find_signs(primary).allows_reads) {
         true => "all writes",
         false => "all commands",
     };
@@ -127,7 +128,7 @@ fn build_finding(context: &Context<'_>, reason: Reason, refusing: &[&Member]) ->
     let mut promotable: Vec<&Member> = Vec::new();
     for primary in refusing {
         let replicas = group_candidates(context, primary).with_keys;
-        promotable.extend(replicas.into_iter().find(|replica| !reports_fail(replica)));
+        promotable.extend(replicas.into_iter().find(|replica| !context.view.find_signs(replica).is_refusing));
     }
     let way_out = if promotable.is_empty() { "" } else { " Promote a replica: it serves the slots at once." };
     let summary = format!(
@@ -150,7 +151,7 @@ fn build_finding(context: &Context<'_>, reason: Reason, refusing: &[&Member]) ->
         .with_list("replicas_that_could_take_over", promotable)
         .with_optional_evidence("missing_slots", (reason == Reason::SlotsMissing).then_some(missing))
         .with_optional_evidence("time_to_wait", wait.map(Seconds));
-    let slots = join_refused_slots(refusing.iter().copied());
+    let slots = join_refused_slots(context, refusing.iter().copied());
     if slots.is_empty() {
         finding
     } else {

@@ -5,6 +5,9 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use crate::model::cluster_nodes::NodeId;
+use crate::model::event_log::{Event, LoggedEvent, REPORTING_SECONDS, TopologyChange};
+use crate::model::formats::{format_seconds, join_first};
+use crate::model::plural::format_count;
 use crate::model::time::MonotonicTime;
 
 /// Slots that move from one node to another now.
@@ -64,5 +67,21 @@ impl Reshard {
     /// Whether the node with this label gave or received slots.
     pub fn involves(&self, label: &str) -> bool {
         self.sources.contains(label) || self.targets.contains(label)
+    }
+
+    /// Whether an event is the change of slots that one of its nodes has reported.
+    pub(crate) fn includes(&self, record: &LoggedEvent) -> bool {
+        let Event::TopologyChanged(event) = &record.event else { return false };
+        matches!(event.change, TopologyChange::SlotsMoved { .. })
+            && record.seen_at >= self.started_at
+            && record.seen_at.seconds_since(self.progressed_at) <= REPORTING_SECONDS
+            && self.involves(&event.node)
+    }
+
+    /// Returns `from a:1 to b:1: 477 slots moved in 9 s`.
+    pub(crate) fn describe(&self) -> String {
+        let [sources, targets] = [&self.sources, &self.targets].map(|nodes| join_first(nodes, 3));
+        let duration = format_seconds(self.progressed_at.seconds_since(self.started_at));
+        format!("from {sources} to {targets}: {} moved in {duration}", format_count(self.moved_slots, "slot"))
     }
 }

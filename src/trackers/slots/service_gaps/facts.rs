@@ -68,8 +68,11 @@ pub struct Gap {
 impl Gap {
     /// Whether an owner of slots may have been down for a restart during this gap.
     pub(crate) fn overlaps(&self, restart: &Restart) -> bool {
-        let end = self.began_at.plus(Duration::try_from_secs_f64(self.seconds).unwrap_or_default());
-        restart.last_seen.was_owner && restart.overlaps(self.began_at, end)
+        restart.last_seen.was_owner && restart.overlaps(self.began_at, self.began_at.plus(self.duration()))
+    }
+
+    pub(crate) fn duration(&self) -> Duration {
+        Duration::try_from_secs_f64(self.seconds).unwrap_or_default()
     }
 }
 

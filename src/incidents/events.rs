@@ -1,0 +1,64 @@
+//! Adds to an incident what has happened next to its findings: the events of the log, and lost keys.
+
+use super::PollFacts;
+use super::incident::{Incident, MAX_CHANGES, MAX_EVENTS};
+use super::samples::LOOKBACK;
+use super::timeline::{Entry, shorten};
+use crate::model::cluster_view::Member;
+use crate::model::event_log::TopologyChange;
+use crate::trackers::migrations::Reshard;
+
+impl Incident {
+    /// Copies the events that it lacks from the log. A reshard is one line, however many polls have shown that slots moved.
+    pub(super) fn add_events(&mut self, poll: &PollFacts<'_>) {
+        let (log, reshards) = (&poll.summary.event_log, &poll.summary.reshards);
+        let mut new = log.newest_first();
+        new.retain(|record| record.seen_at > self.events_until && !log.is_part_of_failover(record));
+        new.retain(|record| !reshards.iter().any(|reshard| reshard.includes(record)));
+        for entry in new.into_iter().rev().filter_map(|record| Entry::from_event(record, log)) {
+            self.add_entry(entry);
+        }
+        let known_until = std::mem::replace(&mut self.events_until, poll.view.polled_at);
+        for reshard in reshards.iter().filter(|it| it.progressed_at > known_until && it.moved_slots > 0) {
+            self.add_reshard(reshard);
+        }
+    }
+
+    /// Adds the line of a reshard, in place of its earlier ones.
+    fn add_reshard(&mut self, reshard: &Reshard) {
+        let kind = TopologyChange::SlotsMoved { gained: 0, lost: 0 }.kind();
+        for timeline in [&mut self.changes_before, &mut self.events] {
+            timeline.remove_since(reshard.started_at, kind);
+        }
+        let text = shorten(&format!("reshard {}", reshard.describe()));
+        self.add_entry(Entry { at: reshard.started_at, kind: kind.into(), check: None, text });
+    }
+
+    fn add_entry(&mut self, entry: Entry) {
+        match entry.at < self.started_at {
+            true => self.changes_before.add(entry, MAX_CHANGES),
+            false => self.events.add(entry, MAX_EVENTS),
+        }
+    }
+
+    /// Keeps the highest number of keys that were missing at the same time.
+    pub(super) fn count_lost_keys(&mut self, poll: &PollFacts<'_>) {
+        let (view, summary, since) = (poll.view, poll.summary, self.started_at.minus(LOOKBACK));
+        let mut lost: u64 = 0;
+        for (id, loss) in summary.data_losses.iter().filter(|(_, loss)| loss.seen_at >= since) {
+            let left = view.member(*id).and_then(Member::keys).unwrap_or(loss.keys_before);
+            lost = lost.saturating_add(loss.keys_before.saturating_sub(left));
+        }
+        for loss in summary.moved_losses.iter().filter(|loss| loss.seen_at >= since) {
+            lost = lost.saturating_add(loss.keys_before.saturating_sub(loss.keys_after));
+        }
+        for flush in summary.flushes.recent.iter().filter(|flush| flush.is_loss && flush.seen_at >= since) {
+            lost = lost.saturating_add(flush.keys);
+        }
+        self.lost_keys = self.lost_keys.max(lost);
+        self.had_split_brain |= summary.slot_conflicts.lasting_for(poll.split_brain_polls).next().is_some();
+        let is_every_shard_back =
+            view.coverage.count_uncovered() == 0 && view.owners().all(|owner| owner.keys().is_some());
+        self.are_keys_compared = self.is_start_known && is_every_shard_back;
+    }
+}

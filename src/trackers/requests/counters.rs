@@ -1,0 +1,166 @@
+//! Turns the replies of one process of a node into its rates and its totals.
+
+use std::sync::Arc;
+
+use super::attribution::measure_requests;
+use super::baseline::Baseline;
+use super::copied_keys::remove_lookups_of_copies;
+use super::facts::{CommandRates, FailingRedirects, NodeRequests, RequestErrors, RequestRates, divide};
+use super::failing_redirects::{Activity, RedirectTracker};
+use super::ignored_commands::remove_ignored_errors;
+use super::poll_requests::PollRequests;
+use super::rate_before_fault::Step;
+use super::reading::{Processed, Reading};
+use crate::model::check_limits::Limits;
+use crate::model::error_codes::WRONGPASS;
+use crate::model::node_snapshot::NodeSnapshot;
+use crate::model::time::MonotonicTime;
+use crate::trackers::counters::{Continuity, Readings, Span, Window};
+
+/// Requests are judged over 15 seconds, at least. Without errors, the counts by command are read only by slow polls.
+const WINDOW: Window = Window { seconds: 15.0, spacing: 3.0 };
+/// The load of the other shards must be known sooner than that, and in every poll.
+const SHORT_WINDOW: Window = Window { seconds: 8.0, spacing: 4.0 };
+
+/// The counters of one process of a node.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Counters {
+    /// Those with counts by command, if the node reports them.
+    readings: Readings<Reading>,
+    /// The successful requests up to the last of them.
+    counted: f64,
+    /// Those of every reply.
+    processed: Readings<Processed>,
+    replied_at: MonotonicTime,
+    poll_requests: PollRequests,
+    /// The successful commands since the previous reply; `None` if this poll does not show them.
+    pub(super) step: Option<Step>,
+    /// What the node has done since the previous reply, and in the last seconds; `None` without a reply now.
+    pub(super) activity: Option<[Activity; 2]>,
+    pub(super) redirects: RedirectTracker,
+    pub(super) requests: NodeRequests,
+}
+
+impl Counters {
+    /// Adds the reply of a node. With new counts by command, the rates are measured again.
+    pub(super) fn add_reply(
+        &mut self,
+        snapshot: &NodeSnapshot,
+        reading: &Reading,
+        baseline: &Baseline,
+        limits: &Limits,
+    ) {
+        self.drop_outdated_readings(snapshot, reading);
+        let (total, last_reply) =
+            (self.requests.successful_total, std::mem::replace(&mut self.replied_at, snapshot.queried_at));
+        let previous = self.processed.add(snapshot, snapshot.queried_at, reading.processed, SHORT_WINDOW);
+        if reading.has_commands() && snapshot.command_stats_at != Some(snapshot.queried_at) {
+            self.estimate_total(reading, snapshot.queried_at);
+        } else if self.readings.since_last(snapshot.queried_at).is_none_or(|(span, _)| span.seconds > 0.0) {
+            self.add_reading(snapshot, reading, baseline, limits);
+        }
+        let seconds = snapshot.queried_at.seconds_since(last_reply);
+        let rate = divide(self.requests.successful_total - total, seconds);
+        self.requests.since_last_reply =
+            (self.requests.recent.is_some() && seconds > 0.0).then_some((rate, seconds));
+        let Some((span, previous)) = previous.filter(|(span, _)| span.seconds > 0.0) else { return };
+        let processed = reading.processed.balance_requests_since(previous, span);
+        self.step = self.poll_requests.estimate(processed, span.seconds, self.requests.latest.as_deref());
+        let (window, first) = self.processed.since_first().unwrap_or((span, &previous));
+        let spans = [(previous, span), (*first, window)];
+        self.activity =
+            Some(spans.map(|(earlier, span)| reading.processed.measure_activity_since(earlier, span)));
+    }
+
+    /// Forgets what only the previous poll has shown.
+    pub(super) fn start_poll(&mut self) {
+        let requests = &mut self.requests;
+        (requests.latest, requests.since_last_reply, requests.redirects) = (None, None, None);
+        (self.step, self.activity) = (None, None);
+    }
+
+    /// The successful requests per second. The last counts by command may be older than a fall, which INFO shows at once.
+    pub(super) fn estimate_load(&self) -> f64 {
+        let measured = self.requests.recent.as_ref().map_or(0.0, |rates| rates.successful);
+        let Some(((span, first), last)) = self.processed.since_first().zip(self.processed.last()) else {
+            return measured;
+        };
+        measured.min(divide(last.estimate_requests_since(*first, span), span.seconds))
+    }
+
+    pub(super) fn sum_failed_scripts(&self) -> f64 {
+        self.requests.recent.as_ref().map_or(0.0, |rates| CommandRates::sum_scripts(&rates.commands).failed)
+    }
+
+    /// Drops the readings with which a new one cannot be compared. What a new process counted while it loaded its data is left out.
+    fn drop_outdated_readings(&mut self, snapshot: &NodeSnapshot, reading: &Reading) {
+        let continuity = self.readings.follow(snapshot);
+        if self.readings.last().is_none_or(|last| !reading.is_comparable(last)) {
+            self.readings.clear();
+            self.processed.clear();
+            (self.requests.recent, self.requests.errors) = (None, None);
+            self.poll_requests = PollRequests::default();
+        } else if continuity == Continuity::Continued {
+            return;
+        }
+        self.counted = self.requests.successful_total;
+    }
+
+    /// Lets the total grow as before, unless the node has processed less. A burst may be the key count of another exporter.
+    fn estimate_total(&mut self, reading: &Reading, at: MonotonicTime) {
+        let (Some((span, last)), Some(recent)) = (self.readings.since_last(at), &self.requests.recent) else {
+            return;
+        };
+        let estimate = reading
+            .processed
+            .estimate_requests_since(last.processed, span)
+            .min(recent.successful * span.seconds);
+        self.requests.successful_total = self.requests.successful_total.max(self.counted + estimate.floor());
+    }
+
+    fn add_reading(
+        &mut self,
+        snapshot: &NodeSnapshot,
+        reading: &Reading,
+        baseline: &Baseline,
+        limits: &Limits,
+    ) {
+        let Some((step, last)) = self.readings.add(snapshot, snapshot.queried_at, reading.clone(), WINDOW)
+        else {
+            return;
+        };
+        let measure_since = |earlier, span: Span| {
+            let mut growth = reading.measure_growth_since(earlier, span, &limits.ignored_error_codes);
+            remove_ignored_errors(&mut growth, &limits.ignored_error_commands);
+            remove_lookups_of_copies(&mut growth);
+            measure_requests(&growth, &baseline.commands)
+        };
+        let latest = measure_since(&last, step);
+        self.counted += (latest.successful * latest.seconds).round();
+        self.requests.successful_total = self.requests.successful_total.max(self.counted);
+        let first = self.readings.since_first().filter(|(window, _)| window.seconds > step.seconds);
+        let recent = first.map_or_else(|| latest.clone(), |(window, first)| measure_since(first, window));
+        self.requests.recent = Some(Arc::new(recent));
+        self.requests.latest = Some(Arc::new(RequestRates { commands: Vec::new(), ..latest }));
+    }
+
+    /// Adds the latest failures to their total. While applications are locked out, each wrong login stands for a request.
+    pub(super) fn count_failures(&mut self, errors: Option<RequestErrors>) {
+        self.requests.errors = errors;
+        let Some(latest) = self.requests.latest.clone() else { return };
+        for (code, rate) in latest.errors.iter().rev().copied().chain([(WRONGPASS, latest.wrong_logins)]) {
+            self.requests.count_errors(code, rate * latest.seconds);
+        }
+        let failed = latest.failed() + self.requests.count_failed_logins(&latest);
+        self.requests.failed_total += (failed * latest.seconds).round();
+    }
+
+    /// Adds the redirects of this poll to the totals, if they are failures.
+    pub(super) fn count_redirects(&mut self, redirects: Option<FailingRedirects>) {
+        self.requests.redirects = redirects;
+        self.requests.doubtful_redirects_since = self.redirects.find_doubtful_since();
+        let Some(FailingRedirects { code, rate, seconds, .. }) = redirects else { return };
+        self.requests.count_errors(code, rate * seconds);
+        self.requests.failed_total += (rate * seconds).round();
+    }
+}

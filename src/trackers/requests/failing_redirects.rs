@@ -1,0 +1,142 @@
+//! Finds the redirects that are failed requests. A client usually sends such a request again, and then succeeds. These do not:
+//!
+//! - `MOVED` replies that exceed the requests which all other nodes ran. Their share alone proves nothing: a healthy `redis-cli -c`
+//!   that is started for each command gets a redirect for two requests in three.
+//! - `TRYAGAIN` replies on a node whose migration makes no progress.
+//!
+//! Both must last for a minute.
+
+use std::time::Duration;
+
+use super::facts::FailingRedirects;
+use crate::model::cluster_nodes::NodeId;
+use crate::model::cluster_view::ClusterView;
+use crate::model::error_codes::{MOVED, TRYAGAIN};
+use crate::model::migration::{MigrationMechanism, OpenMigration};
+use crate::model::time::MonotonicTime;
+
+/// Seconds for which the replies must go on, and for which a migration must have made no progress.
+const MIN_SECONDS: f64 = 60.0;
+/// Seconds without them after which they have ended.
+const MAX_PAUSE: f64 = 12.0;
+/// Share of the `MOVED` replies that must be left over. The counters of two nodes are not read at the same moment.
+const MIN_EXCESS_SHARE: f64 = 0.1;
+
+/// What a node did per second within some seconds.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Activity {
+    pub(super) seconds: f64,
+    /// The commands that it ran, or refused with an error that is no redirect.
+    pub(super) handled: f64,
+    pub(super) moved: f64,
+    pub(super) try_again: f64,
+}
+
+/// Replies that have gone on without a longer pause.
+#[derive(Clone, Copy, Debug)]
+struct Streak {
+    since: MonotonicTime,
+    until: MonotonicTime,
+    count: f64,
+    /// The further replies that were not reported yet. Clients may have followed them.
+    doubtful: f64,
+    is_reported: bool,
+}
+
+/// The redirects of one node.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct RedirectTracker {
+    moved: Option<Streak>,
+    try_again: Option<Streak>,
+}
+
+impl RedirectTracker {
+    /// Whether redirects go on that may turn out to be failures.
+    pub(super) fn is_watching(&self) -> bool {
+        self.moved.is_some() || self.try_again.is_some()
+    }
+
+    /// The last poll before `MOVED` replies that clients may not follow.
+    pub(super) fn find_doubtful_since(&self) -> Option<MonotonicTime> {
+        self.moved.filter(|streak| !streak.is_reported).map(|streak| streak.since)
+    }
+
+    /// Adds the activity of the node since its previous reply, and that of the last seconds. `elsewhere` are the commands that the
+    /// other nodes have handled in these two times; `None` if that is not known. A failure needs `min_rate` replies per second.
+    pub(super) fn update(
+        &mut self,
+        [step, recent]: [Activity; 2],
+        elsewhere: Option<[f64; 2]>,
+        has_idle_migration: bool,
+        min_rate: f64,
+        now: MonotonicTime,
+    ) -> Option<FailingRedirects> {
+        let [new_excess, excess] =
+            elsewhere.map_or([0.0; 2], |[new, all]| [step.moved - new, recent.moved - all]);
+        let is_excess = excess >= min_rate.max(MIN_EXCESS_SHARE * recent.moved);
+        let moved = if is_excess { new_excess.max(0.0) } else { 0.0 };
+        extend(&mut self.moved, moved, step.seconds, now);
+        if let Some(streak) = self.moved.as_mut().filter(|_| is_excess) {
+            streak.doubtful += (step.moved - moved) * step.seconds;
+        }
+        extend(&mut self.try_again, step.try_again, step.seconds, now);
+        let stalled = self.try_again.as_mut().filter(|_| has_idle_migration);
+        let stalled =
+            stalled.and_then(|streak| streak.report(TRYAGAIN, step.try_again, step.seconds, min_rate));
+        stalled.or_else(|| self.moved.as_mut()?.report(MOVED, moved, step.seconds, min_rate))
+    }
+}
+
+/// Adds a poll in which there were so many replies per second.
+fn extend(streak: &mut Option<Streak>, rate: f64, seconds: f64, now: MonotonicTime) {
+    if rate <= 0.0 {
+        streak.take_if(|streak| now.seconds_since(streak.until) >= MAX_PAUSE);
+        return;
+    }
+    let since = now.minus(Duration::from_secs_f64(seconds));
+    let streak =
+        streak.get_or_insert(Streak { since, until: now, count: 0.0, doubtful: 0.0, is_reported: false });
+    (streak.until, streak.count) = (now, streak.count + rate * seconds);
+}
+
+impl Streak {
+    /// `rate` is that of the last poll, which has taken so many seconds. The first report has all earlier replies, too.
+    fn report(
+        &mut self,
+        code: &'static str,
+        rate: f64,
+        seconds: f64,
+        min_rate: f64,
+    ) -> Option<FailingRedirects> {
+        let duration = self.until.seconds_since(self.since);
+        // Polls start slightly early or late.
+        if duration < MIN_SECONDS - 1.0 || (!self.is_reported && self.count < min_rate * duration) {
+            return None;
+        }
+        let is_new = !std::mem::replace(&mut self.is_reported, true);
+        Some(FailingRedirects {
+            code,
+            since: self.since,
+            mean_rate: self.count / duration,
+            rate,
+            seconds,
+            earlier: if is_new { self.count - rate * seconds } else { 0.0 },
+            doubtful: std::mem::take(&mut self.doubtful),
+        })
+    }
+}
+
+/// Whether no key of an open slot has moved for a minute. Keys of other databases are not counted, so they may have.
+pub(crate) fn is_idle(migration: &OpenMigration, view: &ClusterView) -> bool {
+    let source = migration.source.and_then(|id| view.member(id)?.snapshot_with_info());
+    migration.mechanism == MigrationMechanism::SetSlot
+        && migration.keys_remaining.is_some()
+        && source.is_some_and(|source| !source.has_keys_in_other_databases())
+        && migration.progressed_at.is_some_and(|at| view.polled_at.seconds_since(at) >= MIN_SECONDS - 1.0)
+}
+
+/// The sources and targets of the idle migrations.
+pub(in crate::trackers) fn list_idle_ends(migrations: &[OpenMigration], view: &ClusterView) -> Vec<NodeId> {
+    let idle = migrations.iter().filter(|open| !open.is_left_over && is_idle(open, view));
+    idle.flat_map(|open| [open.source, open.target]).flatten().collect()
+}

@@ -1,0 +1,52 @@
+//! Finds out whether refused logins began when the successful requests collapsed. A forgotten client does not stop the others.
+//! They may also begin earlier, and grow as the requests fall: after a change of the password, open connections work until they close.
+
+use serde::{Deserialize, Serialize};
+
+use super::node_rates::NodeRates;
+use crate::model::time::MonotonicTime;
+
+/// Seconds by which the last measurement with requests may precede the first one with refused logins, and follow it. Each covers
+/// the last 15 to 45 seconds.
+const MAX_EARLIER: f64 = 30.0;
+const MAX_LATER: f64 = 45.0;
+
+/// When the requests of a node collapsed, and when its refused logins rose.
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+pub(super) struct LockoutOnset {
+    /// The last measurement in which the requests had not collapsed.
+    busy_at: Option<MonotonicTime>,
+    refused_since: Option<MonotonicTime>,
+    /// The refused logins per second before the requests began to fall.
+    #[serde(default)]
+    refused_before: f64,
+}
+
+impl LockoutOnset {
+    /// Whether refused logins have risen so recently that the requests may still turn out to have collapsed with them.
+    pub(super) fn has_new_refusals(&self, now: MonotonicTime) -> bool {
+        self.refused_since.is_some_and(|since| now.seconds_since(since) <= MAX_LATER)
+    }
+
+    /// Adds a measurement, and returns whether both have happened at the same time.
+    pub(super) fn update(&mut self, node: &NodeRates<'_>, now: MonotonicTime) -> bool {
+        let (have_refusals_risen, refused) = (node.have_refused_logins_risen(), node.rates.refused_logins());
+        if have_refusals_risen {
+            self.refused_since.get_or_insert(now);
+        }
+        if !node.have_requests_collapsed() {
+            // Clients wait between their attempts, so the refusals have ended only when requests succeed.
+            (self.busy_at, self.refused_since) =
+                (Some(now), self.refused_since.filter(|_| have_refusals_risen));
+            if !node.has_fallen_to(node.limits.fallen_requests_ratio) {
+                self.refused_before = refused;
+            }
+            return false;
+        }
+        let Some((busy, since)) = self.busy_at.zip(self.refused_since) else { return false };
+        let fall = node.usual.map_or(0.0, |usual| usual.successful - node.rates.successful);
+        let replaces_requests = fall > 0.0 && refused - self.refused_before >= fall / 2.0;
+        let delay = busy.seconds_since(since);
+        delay >= -MAX_EARLIER && (delay <= MAX_LATER || replaces_requests)
+    }
+}

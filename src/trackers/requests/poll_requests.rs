@@ -1,0 +1,57 @@
+//! Estimates the successful commands of applications in each poll. Only the counts by command show them exactly, and a quiet node
+//! is asked for those once per slow poll. In between, they are all processed commands minus the others, at their usual rate.
+
+use super::facts::RequestRates;
+use super::rate_before_fault::Step;
+
+/// Commands per second by which an estimate may exceed twice the known rate. After a larger one, the next poll reads the counts by
+/// command, so it is left out until then: it may be the key count of another exporter.
+const MAX_JUMP: f64 = 20.0;
+
+/// Commands per second below which an estimate for an idle node is only a matter of timing.
+const MIN_NEW_RATE: f64 = 1.0;
+
+/// What the last counts by command have shown, per second.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct PollRequests {
+    /// The commands of applications. Lookups of the slots are left out, because any node answers them.
+    known: Option<f64>,
+    /// The other commands, in the last two measurements.
+    others: [f64; 2],
+    /// The own commands that the previous poll has subtracted too early, as a negative number.
+    early: f64,
+}
+
+impl PollRequests {
+    /// The step of a poll in which so many commands were `processed`. `latest` are the rates if this poll has measured them.
+    pub(super) fn estimate(
+        &mut self,
+        processed: f64,
+        seconds: f64,
+        latest: Option<&RequestRates>,
+    ) -> Option<Step> {
+        let processed = processed + std::mem::replace(&mut self.early, processed.min(0.0));
+        let usual_others = self.others[0].min(self.others[1]).max(0.0);
+        let estimate = (processed / seconds - usual_others).max(0.0);
+        let rate = match (latest, self.known) {
+            (Some(latest), known) => {
+                let exact = (latest.successful - latest.slot_lookups).max(0.0);
+                let others = latest.processed - exact;
+                (self.known, self.others) =
+                    (Some(exact), [others, if known.is_some() { self.others[0] } else { others }]);
+                let polls = latest.seconds / seconds;
+                if known.is_none() || polls < 1.5 {
+                    exact
+                } else {
+                    // A burst of other commands may lie in this poll or in an earlier one.
+                    let burst = (others - usual_others).max(0.0) * polls;
+                    (estimate - burst).max(estimate.min(exact)).min(exact * polls)
+                }
+            }
+            (None, Some(known)) if known <= 0.0 && estimate < MIN_NEW_RATE => 0.0,
+            (None, Some(known)) if estimate <= 2.0 * known + MAX_JUMP => estimate,
+            (None, _) => return None,
+        };
+        Some(Step { commands: (rate * seconds) as f32, seconds: seconds as f32 })
+    }
+}

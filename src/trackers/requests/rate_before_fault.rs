@@ -1,0 +1,154 @@
+//! The rate before a fault: what applications sent to a node in the last half minute without a sign of a fault. The impact, the
+//! traffic after a failover and the records of incidents all compare with it.
+//!
+//! Its limits are the rates of the two halves of that time, and of its last poll if chance does not explain that one. A rate
+//! that was changing may have gone on to change as much again.
+
+use std::collections::VecDeque;
+
+use serde::{Deserialize, Serialize};
+
+use crate::model::time::MonotonicTime;
+
+/// Seconds of each half.
+const HALF_SECONDS: f64 = 15.0;
+/// Seconds from which there is a rate, and for which polls are joined into one step.
+const MIN_SECONDS: f64 = 3.0;
+/// Seconds by which a gradual fault can precede its first sign, and for which clients still return after any fault.
+const DOUBTFUL_SECONDS: f64 = 10.0;
+/// Share by which a steady rate may go on to change.
+const MARGIN: f64 = 0.05;
+/// Share by which two rates must differ for the load to have changed.
+const MIN_CHANGE: f64 = 0.2;
+/// Standard deviations by which chance may change a number of requests.
+const CHANCE_DEVIATIONS: f64 = 3.0;
+
+/// Successful commands of applications per second.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) struct RateBeforeFault {
+    pub(crate) low: f64,
+    pub(crate) likely: f64,
+    pub(crate) high: f64,
+    /// The share of these commands that are certainly whole requests. The others may be parts of scripts or transactions.
+    pub(crate) request_share: f64,
+    pub(crate) measured_at: MonotonicTime,
+}
+
+impl RateBeforeFault {
+    /// A rate that was not seen to change.
+    pub(super) fn from_steady(rate: f64, measured_at: MonotonicTime) -> Self {
+        let (low, high) = (rate * (1.0 - MARGIN), rate * (1.0 + MARGIN));
+        Self { low, likely: rate, high, request_share: 1.0, measured_at }
+    }
+}
+
+/// How a fault shows.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Onset {
+    /// In the first poll after it has begun, such as a missing reply.
+    Sudden,
+    /// One or two polls later, such as errors, which need the counts by command.
+    Gradual,
+}
+
+/// The successful commands within some seconds.
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+pub(super) struct Step {
+    pub(super) commands: f32,
+    pub(super) seconds: f32,
+}
+
+/// The last steps without a fault.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(super) struct RecentRequests {
+    /// Oldest first.
+    steps: VecDeque<Step>,
+    request_share: f32,
+    measured_at: Option<MonotonicTime>,
+    /// The last poll with a fault.
+    fault_at: Option<MonotonicTime>,
+    /// The seconds that were added since then.
+    #[serde(skip)]
+    new_seconds: f64,
+}
+
+impl RecentRequests {
+    /// Adds a poll with a sign of a fault.
+    pub(super) fn add_fault(&mut self, onset: Onset, now: MonotonicTime) {
+        let new_seconds = std::mem::take(&mut self.new_seconds);
+        let mut doubtful = if onset == Onset::Gradual { new_seconds.min(DOUBTFUL_SECONDS) } else { 0.0 };
+        while doubtful >= 1.0 && self.steps.len() > 1 {
+            doubtful -= self.steps.pop_back().map_or(0.0, |step| f64::from(step.seconds));
+        }
+        self.fault_at = Some(now);
+    }
+
+    /// Adds a poll without one.
+    pub(super) fn add_step(&mut self, step: Step, request_share: f64, now: MonotonicTime) {
+        let seconds = f64::from(step.seconds);
+        // The step has begun a poll earlier, and polls start slightly early or late.
+        if self.fault_at.is_some_and(|at| now.seconds_since(at) - seconds < DOUBTFUL_SECONDS - 1.0) {
+            return;
+        }
+        match self.steps.back_mut().filter(|last| f64::from(last.seconds) < MIN_SECONDS) {
+            Some(last) => {
+                *last = Step { commands: last.commands + step.commands, seconds: last.seconds + step.seconds }
+            }
+            None => self.steps.push_back(step),
+        }
+        while self.steps.iter().skip(1).map(|step| f64::from(step.seconds)).sum::<f64>()
+            >= 2.0 * HALF_SECONDS + DOUBTFUL_SECONDS
+        {
+            self.steps.pop_front();
+        }
+        self.new_seconds += seconds;
+        (self.request_share, self.measured_at) = (request_share as f32, Some(now));
+    }
+
+    /// `None` until some seconds were measured.
+    pub(super) fn measure(&self) -> Option<RateBeforeFault> {
+        let mut steps = self.steps.iter().rev().copied();
+        let (recent, seconds) =
+            join_steps(&mut steps, HALF_SECONDS).filter(|(_, seconds)| *seconds >= MIN_SECONDS)?;
+        let earlier = join_steps(&mut steps, HALF_SECONDS).map_or(recent, |(rate, _)| rate);
+        let (mut low, mut high) = (recent.min(earlier), recent.max(earlier));
+        let is_changing = has_changed(earlier, recent, seconds);
+        let mut likely = if is_changing { recent } else { (recent + earlier) / 2.0 };
+        let (last, seconds) = join_steps(&mut self.steps.iter().rev().copied(), MIN_SECONDS)?;
+        let has_ended = last <= 0.0 && recent < earlier / 2.0;
+        let has_jumped = has_ended || has_changed(likely, last, seconds);
+        if is_changing || has_jumped {
+            let next = (2.0 * last - recent).max(0.0);
+            (low, high) = (low.min(last).min(next), high.max(last).max(next));
+        }
+        if has_jumped {
+            likely = last;
+        }
+        Some(RateBeforeFault {
+            low: low * (1.0 - MARGIN),
+            likely,
+            high: high * (1.0 + MARGIN),
+            request_share: self.request_share.into(),
+            measured_at: self.measured_at?,
+        })
+    }
+}
+
+/// Takes steps until they last so long. Returns their rate and their seconds; `None` without steps.
+fn join_steps(steps: &mut impl Iterator<Item = Step>, wanted: f64) -> Option<(f64, f64)> {
+    let (mut commands, mut seconds) = (0.0, 0.0);
+    for step in steps {
+        (commands, seconds) = (commands + f64::from(step.commands), seconds + f64::from(step.seconds));
+        // Polls start slightly early or late.
+        if seconds >= wanted - 0.5 {
+            break;
+        }
+    }
+    (seconds > 0.0).then(|| (commands / seconds, seconds))
+}
+
+/// Whether a rate that was measured for some seconds differs from an earlier one by more than chance.
+pub(crate) fn has_changed(earlier: f64, now: f64, seconds: f64) -> bool {
+    let chance = CHANCE_DEVIATIONS * (earlier.max(now) / seconds).sqrt();
+    (now - earlier).abs() > chance.max(MIN_CHANGE * earlier)
+}

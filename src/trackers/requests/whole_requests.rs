@@ -1,0 +1,21 @@
+//! Servers count each command inside a script or a transaction, and applications see one request. Only a lower limit of these
+//! requests is known.
+
+use super::reading::{Calls, Growth};
+
+/// Number of commands that a script or a transaction is taken to have at most.
+const MAX_PARTS: f64 = 100.0;
+
+/// How many requests the `successful` commands are at least.
+pub(super) fn count_whole_requests(growth: &Growth<'_>, successful: f64) -> f64 {
+    let sum = |is_counted: fn(&Calls<'_>) -> bool| -> f64 {
+        growth.commands.iter().flatten().filter(|calls| is_counted(calls)).map(|calls| calls.executed).sum()
+    };
+    let transactions = sum(|calls| &**calls.name == "exec");
+    let compounds = sum(|calls| calls.name.is_script()) + transactions;
+    // A read from the network brings at least one command. MULTI and EXEC may have reads of their own.
+    let other_commands = (sum(|calls| !calls.name.is_request()) - growth.own_commands).max(0.0);
+    let errors: f64 = growth.errors.iter().flatten().map(|(_, count)| count).sum();
+    let by_reads = growth.min_direct_commands - other_commands - errors - 2.0 * transactions;
+    compounds.max(successful - MAX_PARTS * compounds).max(by_reads).min(successful)
+}

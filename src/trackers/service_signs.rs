@@ -1,0 +1,43 @@
+//! Completes the signs of a view with those that need limits, clocks or a list of clients.
+
+use std::collections::BTreeSet;
+
+use super::requests::WritePauses;
+use crate::model::clock_offset::ClockOffset;
+use crate::model::cluster_view::{ClusterView, Member, ServiceSigns};
+
+/// Returns the signs of each member, by its index, which is also that of `clocks`. A PING may take `max_response` seconds.
+pub(super) fn complete_signs(
+    view: &ClusterView,
+    clocks: &[Option<ClockOffset>],
+    pauses: &WritePauses,
+    max_response: f64,
+) -> Vec<ServiceSigns> {
+    let dead_ends = view.find_dead_ends().into_iter().flat_map(|dead_end| dead_end.owners);
+    let dead_ends = BTreeSet::from_iter(dead_ends.map(|owner| owner.id));
+    let mut all = view.signs.clone();
+    for (member, signs, clock) in itertools::izip!(&view.members, &mut all, clocks) {
+        if !member.owns_slots() {
+            continue;
+        }
+        signs.is_slow |= is_late(member, max_response) && !has_run_at_once(member, *clock, max_response);
+        signs.is_paused |= pauses.paused.contains_key(&member.id);
+        signs.turns_clients_away = dead_ends.contains(&member.id)
+            || member.announced_address_error.is_some()
+            || !view.find_port_zero(member).is_empty()
+            || member.snapshot.as_ref().is_some_and(|snapshot| snapshot.has_failed_probe());
+    }
+    all
+}
+
+/// Whether the reply of a member has taken too long, on the server or on the way.
+pub(super) fn is_late(member: &Member, max_response: f64) -> bool {
+    let response_time = member.snapshot.as_ref().and_then(|snapshot| snapshot.response_time);
+    response_time.is_some_and(|time| time.as_secs_f64() > max_response)
+}
+
+/// Whether the clock of a server shows that it ran the commands of a late reply at once: the delay was on the way back.
+fn has_run_at_once(member: &Member, clock: Option<ClockOffset>, max_response: f64) -> bool {
+    let waited = member.snapshot.as_ref().and_then(|snapshot| snapshot.measure_wait_for_info(clock));
+    waited.is_some_and(|waited| waited.as_secs_f64() < max_response / 4.0)
+}
