@@ -5,18 +5,29 @@ import contextlib
 import itertools
 import random
 import re
+import threading
 import time
 from typing import Any, NamedTuple
 
 import redis
 from redis.backoff import NoBackoff
-from redis.cluster import ClusterNode, RedisCluster
+from redis.cluster import ClusterNode, LoadBalancingStrategy, RedisCluster
 from redis.retry import Retry
 
-from lab import PASSWORD, PORT, TAGS, Json, ask, background, slot
+from lab import PASSWORD, PORT, TAGS, Json, ask, background, slot, until
 
 TIMEOUT, SLOW = 1.0, 0.25
-RATES = dict(read=8, write=4, large=1, script=1.5, function=1.5, multi=1.5, pubsub=1.5, fresh=1.5)  # a second and shard
+# The kinds of requests of each application, a second and shard.
+APPLICATIONS: dict[str, dict[str, float]] = {
+    "mixed": dict(read=8, write=4, large=1, script=1.5, function=1.5, multi=1.5, pubsub=1.5, fresh=1.5),
+    "single-keys": dict(read=12, store=8),
+    "several-keys": dict(read_several=8, store_several=6, multi=6),
+    "scripts": dict(script=6, long_script=10, function=4),
+    "replica-reads": dict(read=15, store=5),
+    "one-connection": dict(retry=20),
+}
+# The share of these rates at first, and when the fault begins.
+TRAFFIC = dict(steady=(1.0, 1.0), rising=(0.2, 1.5), falling=(1.5, 0.4), absent=(1.0, 0.0))
 LOGIN: dict[str, Any] = dict(
     username="app",
     password=PASSWORD,
@@ -26,6 +37,8 @@ LOGIN: dict[str, Any] = dict(
     lib_version="1",
 )
 SCRIPT = "return redis.call('INCR', KEYS[1])"
+LONG_SCRIPT = "for _ = 1, 5 do redis.call('GET', KEYS[1]) end " + SCRIPT
+ATTEMPTS = 3  # on one connection
 
 
 class Request(NamedTuple):
@@ -40,11 +53,28 @@ class WrongReply(Exception):
     pass
 
 
+class Traffic:
+    """Changes evenly for some seconds, and then stays. The change ends at `ends_at`, in monotonic time."""
+
+    def __init__(self, name: str, ends_at: float, seconds: float) -> None:
+        (self.first, self.last), self.ends_at, self.seconds = TRAFFIC[name], ends_at, seconds
+
+    def level(self) -> float:
+        left = min(1, max(0, (self.ends_at - time.monotonic()) / self.seconds))
+        return self.last + (self.first - self.last) * left
+
+
+STEADY = Traffic("steady", 0, 1)
+
+
 class Application:
     """Uses the keys of one shard. Each kind of request has its own thread, so one that hangs hides no other."""
 
-    def __init__(self, shard: int, ips: list[str]) -> None:
-        self.shard, self.running = shard, True
+    def __init__(self, shard: int, ips: list[str], name: str = "mixed") -> None:
+        self.shard, self.name, self.traffic, self.running = shard, name, STEADY, True
+        self.links: dict[str, redis.Connection] = {}
+        self.logged_in: set[str] = set()
+        self.turn = threading.Lock()
         self.requests: list[Request] = []
         self.subscriber: redis.Connection | None = None
         self.numbers = itertools.count()
@@ -54,6 +84,7 @@ class Application:
             dynamic_startup_nodes=False,
             require_full_coverage=False,
             retry=Retry(NoBackoff(), 1),
+            load_balancing_strategy=LoadBalancingStrategy.ROUND_ROBIN_REPLICAS if name == "replica-reads" else None,
             **LOGIN,
         )
         self.client = client
@@ -65,6 +96,8 @@ class Application:
         self.acknowledged = {tag: [f"{{{tag}}}old{n}" for n in range(100)] for tag in TAGS[shard]}
         for keys in self.acknowledged.values():
             self.client.mset({key: key * 8 for key in keys})
+        if name == "replica-reads":
+            until(self.knows_replica)
 
     def refresh(self) -> None:
         """redis-py forgets seeds that failed once, and rebuilds its slot table after every error, which takes a core."""
@@ -84,6 +117,56 @@ class Application:
         if self.client.get(key) != key:
             raise WrongReply("the write is not read back")
 
+    def store(self, tag: str) -> None:
+        key = f"{{{tag}}}new{next(self.numbers)}"
+        self.client.set(key, key)
+        self.acknowledged[tag].append(key)
+
+    def read_several(self, tag: str) -> None:
+        """The last key is missing, as in a cache."""
+        self.client.mget([f"{{{tag}}}{name}" for name in ("old0", "old1", "missing")])
+
+    def store_several(self, tag: str) -> None:
+        key = f"{{{tag}}}new{next(self.numbers)}"
+        self.client.mset({f"{{{tag}}}old1": key, key: key})
+        self.acknowledged[tag].append(key)
+
+    def retry(self, tag: str) -> None:
+        """What a small program does: one connection to each primary, which it keeps after an error, and a few attempts."""
+        key = f"{{{tag}}}old2"
+        words = ("SET", key, "new") if next(self.numbers) % 5 < 2 else ("GET", key)
+        if not self.turn.acquire(timeout=TIMEOUT):
+            raise TimeoutError("the connection is busy")
+        try:
+            for _ in range(ATTEMPTS - 1):
+                with contextlib.suppress(redis.RedisError):
+                    return self.send_on_link(words)
+            self.send_on_link(words)
+        finally:
+            self.turn.release()
+
+    def send_on_link(self, words: tuple[str, ...]) -> None:
+        node = self.client.get_node_from_key(words[1])
+        options = dict(LOGIN, username=None, password=None, lib_name=None, lib_version=None)
+        link = self.links.setdefault(node.name, redis.Connection(node.host, node.port, **options))
+        try:
+            if node.name not in self.logged_in:
+                link.send_command("AUTH", "app", PASSWORD)
+                link.read_response(disconnect_on_error=False)
+                self.logged_in.add(node.name)
+            ask(link, *words)
+        except redis.exceptions.AskError:  # MOVED, too
+            self.client.execute_command(*words)
+        except redis.AuthenticationError:
+            self.logged_in.discard(node.name)
+            raise
+        except (redis.ConnectionError, redis.TimeoutError):
+            self.logged_in.discard(node.name)
+            link.disconnect()
+            with contextlib.suppress(redis.exceptions.RedisClusterException):
+                self.refresh()
+            raise
+
     def large(self, tag: str) -> None:
         key = f"{{{TAGS[self.shard][-1]}}}large"
         self.client.set(key, "x" * 50_000, ex=600)
@@ -94,6 +177,9 @@ class Application:
             self.client.evalsha(self.sha, 1, f"{{{tag}}}count")
         except redis.exceptions.NoScriptError:
             self.client.eval(SCRIPT, 1, f"{{{tag}}}count")
+
+    def long_script(self, tag: str) -> None:
+        self.client.eval(LONG_SCRIPT, 1, f"{{{tag}}}count")
 
     def function(self, tag: str) -> None:
         self.client.fcall("bump", 1, f"{{{tag}}}count")
@@ -139,13 +225,20 @@ class Application:
         node = self.client.get_node_from_key(key)
         return redis.Connection(node.host, node.port, **LOGIN)
 
+    def knows_replica(self) -> bool:
+        self.refresh()
+        return len(self.client.nodes_manager.slots_cache[slot(TAGS[self.shard][0])]) > 1
+
     def start(self, seed: str, pace: list[float]) -> None:
-        for kind in RATES:
+        for kind in APPLICATIONS[self.name]:
             background(self.work, kind, random.Random(f"{seed} {self.shard} {kind}"), pace)
 
     def work(self, kind: str, dice: random.Random, pace: list[float]) -> None:
         while self.running:
-            start, error, rate = time.monotonic(), None, RATES[kind] * pace[self.shard]
+            start, error, rate = time.monotonic(), None, APPLICATIONS[self.name][kind] * pace[self.shard] * self.traffic.level()
+            if rate < 0.01:
+                time.sleep(0.2)
+                continue
             try:
                 getattr(self, kind)(dice.choice(TAGS[self.shard]))
             except Exception as problem:  # whatever the library raises is a failed request for its user
@@ -170,6 +263,8 @@ class Application:
         requests = [r for r in self.requests if start <= r.at < end]
         failed = [r for r in requests if r.error]
         total = sum(r.weight for r in requests)
+        if not total and not self.traffic.level():
+            return dict(requests=0, failed=0, slow=0, bad_seconds=0, median=None, errors={})
         if not total:
             return dict(requests=0, failed=1, slow=0, bad_seconds=end - start, median=None, errors={"all hang": 1})
         return dict(

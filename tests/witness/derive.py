@@ -13,7 +13,7 @@ import tempfile
 import redis
 
 import lab
-from application import RATES, Application
+from application import APPLICATIONS, Application
 from witness import SERVERS
 
 SPARED = re.compile("oom-score|io-threads|^hz$|rdma")  # these would burden the machine, not the cluster
@@ -61,7 +61,7 @@ def survey(server: str, folder: pathlib.Path) -> None:
             try:
                 if refusal(node, name, value):
                     continue
-                for kind in list(RATES) * 2:
+                for kind in list(APPLICATIONS["mixed"]) * 2:
                     getattr(application, kind)(lab.TAGS[0][0])
                 node("CONFIG", "SET", name, now)
                 print(server, "setting", name, value, flush=True)

@@ -7,6 +7,11 @@ from collections.abc import Callable
 import signals
 from lab import SLOTS, Json
 
+# These say that clients suffer. Other P2 alerts are about a risk, and are true without harm.
+CLAIMS_OF_HARM = {"clients_rejected", "failover_traffic_missing", "node_slow", "requests_failing", "slots_interrupted"}
+# The exporter has no sign that tells this from an application with nothing to do.
+INVISIBLE = "net-app-only"
+
 
 def harm(shard: Json) -> str | None:
     if shard["failed"] >= 0.02 and shard["bad_seconds"] >= 4:
@@ -44,15 +49,50 @@ def is_open(record: Json, test: Callable[[Json], bool]) -> bool:
     return open_share(record, test) >= 0.5 or all(any(map(test, poll["findings"])) for poll in record["after"]["polls"][-5:])
 
 
-def outcome(record: Json) -> str:
-    def tells(finding: Json) -> bool:
-        return finding["severity"] != "P3" and names_the_place(finding["subject"], record)
+def claims_harm(priority: str, check: str) -> bool:
+    return priority == "P1" or (priority == "P2" and check in CLAIMS_OF_HARM)
 
+
+def find_alert_time(record: Json) -> int | None:
+    """The seconds after which a P1 or P2 alert about the right place was due."""
+    times = [alert["at"] for alert in record["alerts"] if any(names_the_place(it, record) for it in alert["subjects"] or [{}])]
+    return min(times, default=None)
+
+
+def has_open_claim(record: Json) -> bool:
+    return any(claims_harm(finding["severity"], finding["check"]) for finding in record["end"]["polls"][-1]["findings"])
+
+
+def list_due_claims(record: Json) -> list[Json]:
+    return [alert for alert in record["alerts"] if claims_harm(alert["labels"]["priority"], alert["labels"]["check"])]
+
+
+def awaits_alert(record: Json) -> bool:
+    """Whether the trial must go on, because harm lasts without an alert, or a claim of harm may become one."""
+    if hurt_shards(record["before"]):
+        return False
+    if hurt_shards(record["end"]):
+        return find_alert_time(record) is None
+    return has_open_claim(record) and not list_due_claims(record)
+
+
+def needs_probe(record: Json) -> bool:
+    """Whether the exporter claims a harm that this application has not felt. Another one might."""
+    is_claimed = list_due_claims(record) or is_open(record, lambda finding: finding["severity"] == "P1")
+    return bool(is_claimed) and not hurt_shards(record["after"]) and not hurt_shards(record["end"])
+
+
+def outcome(record: Json) -> str:
     if "broken" in record or hurt_shards(record["before"]) or record["after"]["stalled"] > 0.1:
         return "void"
+    if hurt_shards(record["end"]):
+        return "MISSED" if find_alert_time(record) is None else "told"
     if hurt_shards(record["after"]):
-        return "told" if is_open(record, tells) else "MISSED"
-    return "FALSE-P1" if is_open(record, lambda finding: finding["severity"] == "P1") else "harmless"
+        return "passing"
+    if any(map(harm, record.get("probe", []))):
+        return "latent"
+    priorities = {alert["labels"]["priority"] for alert in list_due_claims(record)}
+    return "FALSE-P1" if "P1" in priorities else "FALSE-P2" if priorities else "harmless"
 
 
 def shares(record: Json) -> tuple[float, float | None]:
@@ -69,7 +109,7 @@ def shares(record: Json) -> tuple[float, float | None]:
 def describe(record: Json) -> str:
     result = outcome(record)
     lines = [
-        f"{result:8} {record['id']} {record['server']} {record['persistence']}: "
+        f"{result:8} {record['id']} {record['server']} {record['persistence']} {record['application']} {record['traffic']}: "
         + " + ".join(f"{o['name']} on {o['scope']} {o['targets'][0]} ({'; '.join(o['steps'])})" for o in record["operations"])
     ]
     if result == "void":
@@ -87,11 +127,14 @@ def describe(record: Json) -> str:
         + "".join(f", {name} ({n}/{len(polls)})" for name, n in seen.items())
         + f"; signals: {', '.join(signals.raised(record)) or 'none'}"
     )
+    if record["alerts"]:
+        due = {f"{a['labels']['priority']} {a['labels']['check']}": a["at"] for a in reversed(record["alerts"])}
+        lines.append("due: " + ", ".join(f"{name} after {seconds} s" for name, seconds in reversed(due.items())))
     if result == "MISSED":
         lines += list(max(shards, key=lambda shard: shard["failed"])["errors"])[:1]
         lines.append("began to move: " + (" ".join(signals.moved(record)) or "nothing"))
-    if result == "FALSE-P1":
-        lines += [f["summary"] for f in polls[-1]["findings"] if f["severity"] == "P1"][:2]
+    if result.startswith("FALSE"):
+        lines += [summary for alert in list_due_claims(record) for summary in alert["summaries"]][:2]
     return "\n    ".join(lines)
 
 
@@ -99,7 +142,7 @@ def summarize(records: list[Json]) -> None:
     by = collections.defaultdict(list)
     for record in records:
         by[outcome(record)].append(record)
-    hurt, unhurt = by["told"] + by["MISSED"], by["harmless"] + by["FALSE-P1"]
+    hurt, unhurt = by["told"] + by["MISSED"], by["harmless"] + by["FALSE-P1"] + by["FALSE-P2"]
     missed, told, quiet = ([signals.raised(r) for r in group] for group in (by["MISSED"], by["told"], unhurt))
     print(f"\n{'signal':24}{'missed':>8}{'told':>8}{'not hurt':>10}")
     for name in signals.SIGNALS:
@@ -124,4 +167,9 @@ def summarize(records: list[Json]) -> None:
         for measured, stated in pairs
     )
     print(f"\nfailing share, where either side has 10 % or more: {dict(kinds)}\nvoid trials: {len(by['void'])}")
-    print(f"hurt {len(hurt)}, told {len(by['told'])}, false P1 {len(by['FALSE-P1'])} of {len(unhurt)}")
+    print(f"harm that passed by itself {len(by['passing'])}, that only another application felt {len(by['latent'])}")
+    counted = [record for record in hurt if all(operation["name"] != INVISIBLE for operation in record["operations"])]
+    times = [time for time in map(find_alert_time, counted) if time is not None]
+    due = ", ".join(f"{sum(time <= 60 * minutes for time in times)} within {minutes} minutes" for minutes in (3, 6))
+    print(f"lasting harm {len(counted)} (and {len(hurt) - len(counted)} of {INVISIBLE}), alert due {due}")
+    print(f"no harm {len(unhurt)}, false P1 {len(by['FALSE-P1'])}, false P2 {len(by['FALSE-P2'])}")

@@ -241,7 +241,7 @@ class Lab:
         for tag in TAGS[node.shard][:8]:
             (node if where == "self" else self.other(node))("CLUSTER", "SETSLOT", slot(tag), *words)
 
-    def do_reshard(self, node: Node) -> None:
+    def do_reshard(self, node: Node, pause: str = "0.5") -> None:
         other = self.other(node)
         for number in map(slot, TAGS[node.shard][:8]):
             other("CLUSTER", "SETSLOT", number, "IMPORTING", node.id)
@@ -250,7 +250,7 @@ class Lab:
                 node("MIGRATE", other.ip, PORT, "", 0, 2000, "AUTH2", "admin", PASSWORD, "KEYS", *keys)
             for end in other, node:
                 end("CLUSTER", "SETSLOT", number, "NODE", other.id)
-            time.sleep(0.5)
+            time.sleep(float(pause))
 
     def do_signal(self, node: Node, name: str) -> None:
         node.process.send_signal(signal.Signals["SIG" + name])

@@ -1,6 +1,7 @@
 """One trial, inside its namespaces: reads a plan on stdin, writes what everybody saw to stdout."""
 
 import concurrent.futures
+import contextlib
 import json
 import os
 import pathlib
@@ -15,12 +16,15 @@ from typing import Any
 
 import redis
 
+import judge
 import lab
-from application import Application
+from application import Application, Traffic
 from lab import Json
 
 Sample = tuple[float, float, str | None, str | None]  # time, duration, reply, error
 WINDOW = 20  # the last seconds, which are judged
+ALERT_SECONDS = 360  # after the operations, within which an alert must be due
+CHANGE_SECONDS = 20  # in which the traffic rises or falls
 EXPORTER = "127.0.0.1:19121"
 
 
@@ -82,16 +86,33 @@ class Observer:
         )
 
 
-def report() -> Any:
+def fetch(path: str) -> str:
     opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-    with opener.open(f"http://{EXPORTER}/api/v1/clusters/witness", timeout=10) as reply:
-        return json.load(reply)["clusters"][0]
+    with opener.open(f"http://{EXPORTER}{path}", timeout=10) as reply:
+        return str(reply.read().decode())
+
+
+def report() -> Any:
+    return json.loads(fetch("/api/v1/clusters/witness"))["clusters"][0]
+
+
+def note_alerts(alerts: list[Json], start: float) -> None:
+    """Notes each P1 and P2 alert when it first becomes due, with the subjects of the findings behind it."""
+    while True:
+        with contextlib.suppress(OSError):
+            for line in re.findall(r"^rediscluster_alert\{(.*)\} 1$", fetch("/metrics?series=rules"), re.M):
+                labels = dict(re.findall(r'(\w+)="([^"]*)"', line))
+                if labels["priority"] != "P3" and all(alert["labels"] != labels for alert in alerts):
+                    findings = [f for f in report()["findings"] if f["check"] == labels["check"]]
+                    subjects, summaries = ([f[key] for f in findings] for key in ("subject", "summary"))
+                    alerts.append(dict(at=round(time.monotonic() - start), labels=labels, subjects=subjects, summaries=summaries))
+        time.sleep(3)
 
 
 def watch(seconds: int) -> list[Json]:
     start, polls = time.monotonic(), []
     while time.monotonic() - start < seconds:
-        time.sleep(1)
+        time.sleep(2)
         said = report()
         polls.append(
             dict(
@@ -115,19 +136,34 @@ def note_stalls(stalls: list[tuple[float, float]]) -> None:
             stalls.append((start, late))
 
 
+def run_probes(ips: list[str], seed: str) -> list[Json]:
+    """What an application with all kinds of requests would experience if it were started now."""
+    start = time.monotonic()
+    try:
+        probes = [Application(shard, ips) for shard in range(3)]
+    except Exception as problem:  # whatever the library raises keeps the application from starting
+        return [dict(requests=1, failed=1, slow=0, bad_seconds=WINDOW, errors={type(problem).__name__: 1})]
+    for probe in probes:
+        probe.start(seed, [1.0] * 3)
+    time.sleep(WINDOW / 2)
+    return [probe.experience(start, time.monotonic()) for probe in probes]
+
+
 def trial(binary: str, folder: pathlib.Path, plan: Json) -> Json:
     lab.enter(folder)
     cluster = lab.Lab(folder, plan["server"], plan["persistence"])
     ips, ids = [node.ip for node in cluster.nodes], {node.id: node.shard for node in cluster.nodes}
-    applications = [Application(shard, ips) for shard in range(3)]
+    applications = [Application(shard, ips, plan["application"]) for shard in range(3)]
+    traffic = Traffic(plan["traffic"], time.monotonic() + plan["healthy"] - plan["settled"], CHANGE_SECONDS)
     for application in applications:
+        application.traffic = traffic
         application.start(plan["id"], cluster.pace)
     observers = [Observer(node) for node in cluster.nodes]
     (folder / "password").write_text(lab.PASSWORD)
     (folder / "config.yaml").write_text(
         json.dumps(
             {
-                "poll": {"interval": "1s"},
+                "poll": {"interval": "2s"},
                 "clusters": [dict(name="witness", seeds=ips[:2], username="monitor", password_file=str(folder / "password"))],
             }
         )
@@ -156,17 +192,25 @@ def trial(binary: str, folder: pathlib.Path, plan: Json) -> Json:
             nodes=[o.between(end - WINDOW, end) for o in observers],
         )
 
-    before = phase(plan["healthy"])
+    record: Json = dict(plan, before=phase(plan["healthy"]), alerts=[], refusals=cluster.refusals)
+    began = time.monotonic()
+    lab.background(note_alerts, record["alerts"], began)
     for operation in plan["operations"]:
         cluster.apply(operation["steps"], operation["targets"])
-    after = phase(plan["watch"])
-    last = report()
-    for application in applications:
-        application.running = False
+    record["after"] = phase(plan["watch"])
     with concurrent.futures.ThreadPoolExecutor(3) as pool:
-        for shard, lost in zip(after["shards"], pool.map(Application.lost, applications), strict=True):
-            shard["lost"] = lost
-    return dict(before=before, after=after, last=last, refusals=cluster.refusals, load=os.getloadavg()[0])
+        lost = list(pool.map(Application.lost, applications))
+
+    def note_losses(seen: Json) -> Json:
+        return dict(seen, shards=[dict(shard, lost=count) for shard, count in zip(seen["shards"], lost, strict=True)])
+
+    record["after"] = record["end"] = note_losses(record["after"])
+    while judge.awaits_alert(record) and time.monotonic() - began < ALERT_SECONDS:
+        record["end"] = note_losses(phase(WINDOW))
+    record["last"] = report()
+    if judge.needs_probe(record):
+        record["probe"] = run_probes(ips, plan["id"])
+    return dict(record, load=os.getloadavg()[0])
 
 
 if __name__ == "__main__":

@@ -16,10 +16,12 @@ import time
 from collections.abc import Iterator
 
 import judge
+from application import APPLICATIONS
 from lab import PERSISTENCE, UNSHARE, Json
 
 HERE = pathlib.Path(__file__).resolve().parent
 SERVERS = ["redis-7.0", "redis-8.6", "valkey-9"]
+TRAFFIC_DECK = ["steady"] * 5 + ["rising", "rising", "falling", "falling", "absent"]
 
 
 def rows(name: str, separator: str | None = None) -> list[list[str]]:
@@ -56,6 +58,9 @@ def plan(number: int, deck: list[list[str]], args: argparse.Namespace) -> Json:
         healthy=args.healthy,
         watch=args.watch,
         operations=[draw(dice, server, *card) for card in cards],
+        application=dice.choice(args.application or list(APPLICATIONS)),
+        traffic=dice.choice(TRAFFIC_DECK),
+        settled=dice.uniform(0, args.healthy - 20),  # seconds before the operations in which the traffic no longer changes
     )
 
 
@@ -68,7 +73,7 @@ def run(binary: str, plan: Json, delay: float) -> Json:
                 input=json.dumps(plan),
                 capture_output=True,
                 text=True,
-                timeout=plan["healthy"] + plan["watch"] + 150,
+                timeout=plan["healthy"] + plan["watch"] + 600,
             )
         except subprocess.TimeoutExpired:
             return dict(plan, broken="did not end")
@@ -96,9 +101,10 @@ def main() -> bool:
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--trials", type=int, help="default: once through the deck")
     parser.add_argument("--only", metavar="OPERATION", action="append", choices=[row[0] for row in catalogue])
+    parser.add_argument("--application", action="append", choices=APPLICATIONS, help="default: one is drawn for each trial")
     parser.add_argument("--again", metavar="N", type=int, nargs="+", help="only these trials of the seed")
     parser.add_argument("--jobs", type=int, default=4, help="trials side by side (4)")
-    parser.add_argument("--healthy", type=int, default=20, help="seconds before the operations (20)")
+    parser.add_argument("--healthy", type=int, default=40, help="seconds before the operations (40)")
     parser.add_argument("--watch", type=int, default=35, help="seconds after them (35)")
     parser.add_argument("--out", default=os.devnull, help="append the records to this file, one JSON line each")
     parser.add_argument("--read", type=argparse.FileType(), help="judge such a file instead of running trials")

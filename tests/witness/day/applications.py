@@ -11,19 +11,20 @@ from day import schedule
 
 PYTHON = [sys.executable, "-m", "day.clients"]
 NODE = ["node", str(Path(__file__).with_name("clients.js"))]
-SERVICES = dict(catalogue=PYTHON, workers=PYTHON, api=NODE, sessions=NODE)
+SERVICES = dict(catalogue=PYTHON, workers=PYTHON, queue=PYTHON, api=NODE, sessions=NODE)
 
 
 class Applications:
     """An application reads the number of visitors from a file, and appends its results to requests.jsonl."""
 
     def __init__(self, folder: Path, out: Path, seeds: list[str]) -> None:
-        self.out, self.visitors = out, folder / "visitors"
+        self.out, self.visitors, self.queue_rests = out, folder / "visitors", folder / "queue-rests"
         self.environment = dict(
             os.environ,
             SEEDS=" ".join(seeds),
             PASSWORD=lab.PASSWORD,
             VISITORS=str(self.visitors),
+            QUEUE_RESTS=str(self.queue_rests),
             NODE_PATH=f"{sys.prefix}/node/node_modules",
         )
         self.set_visitors(schedule.count_visitors(0))
@@ -58,8 +59,5 @@ class Applications:
             self.stop(name)
             self.processes[name] = self.start(name)
 
-    def start_batch(self) -> None:
-        self.processes["batch"] = self.start("batch")
-
-    def end_batch(self) -> None:
-        self.stop("batch")
+    def start_job(self, name: str) -> None:
+        self.processes[name] = self.start(name)

@@ -73,6 +73,23 @@ def write_report(client: Any) -> bool:
     return False
 
 
+def pass_order(client: Any) -> bool:
+    """A queue on one shard. While it rests, its worker stays connected and asks for the slots, as libraries do."""
+    if Path(os.environ["QUEUE_RESTS"]).exists():
+        time.sleep(0.5)
+        client.cluster_slots(target_nodes=client.get_node_from_key("orders"))
+    else:
+        client.lpush("orders", random.randbytes(50))
+        client.rpop("orders")
+    return False
+
+
+def index_item(client: Any) -> bool:
+    """Writes to all shards."""
+    client.set(f"index:{random.randrange(300)}", random.random(), ex=300)
+    return False
+
+
 def fill_cache(client: Any) -> None:
     """Leaves the cache as after a long run: full, and with counters that show its steady hit rate."""
     for _ in range(500):
@@ -112,6 +129,8 @@ def main(name: str) -> None:
         catalogue=[(read_item, 60, True), (read_item, 60, True)],
         workers=[(flush_buffer, 6, False), (send_heartbeat, 2, False), (send_mail, 20, False)],
         batch=[(write_report, 10, False)],
+        indexer=[(index_item, 150, False), (index_item, 150, False)],
+        queue=[(pass_order, 80, False)],
     )
     for request, per_second, follows_visitors in tasks[name]:
         background(repeat, request, client, per_second, follows_visitors)

@@ -11,7 +11,8 @@ TEST_ALERT = "HealthyDayTest"
 URGENT = ("P1", "P2")
 SETTLE_SECONDS = 30  # after planned work
 LONGEST_GAP_SECONDS = 30  # in the record of polls, of alerts, and of the requests of an application
-SERVICES = ["catalogue", "workers", "api", "sessions"]
+SERVICES = ["catalogue", "workers", "queue", "api", "sessions"]
+JOBS = ["batch", "indexer"]
 # The share of the requests of one application that may fail or take more than a second.
 BAD_SHARE, BAD_SHARE_DURING_WORK = 0.001, 0.02
 
@@ -54,7 +55,7 @@ def pair_counters(day: Record) -> list[tuple[Json, Json]]:
 
 def find_void_reasons(day: Record, start: float, end: float) -> list[str]:
     reasons = []
-    for application, during_work in itertools.product([*SERVICES, "batch"], [False, True]):
+    for application, during_work in itertools.product(SERVICES + JOBS, [False, True]):
         counts = count_requests(day, application, during_work)
         bad = counts.total() - counts["ok"] - counts["expected"]
         if bad > counts.total() * (BAD_SHARE_DURING_WORK if during_work else BAD_SHARE):

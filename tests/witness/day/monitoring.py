@@ -28,6 +28,11 @@ def fetch(address: str, path: str) -> Any:
         return json.load(reply)
 
 
+def fetch_incidents() -> list[lab.Json]:
+    reply = fetch(EXPORTER, "/api/v1/clusters/shop/incidents")
+    return [*reply["incidents"], *reply["incidents_without_alert"]]
+
+
 class Monitoring:
     def __init__(self, binary: str, folder: Path, out: Path, seeds: list[str], ignores_commands: bool) -> None:
         self.files, self.out = folder / "monitoring", out
@@ -78,8 +83,7 @@ class Monitoring:
                 poll = fetch(EXPORTER, "/api/v1/clusters")["clusters"][0]
                 if poll["judged_at"] != previous:
                     previous = poll["judged_at"]
-                    incidents = fetch(EXPORTER, "/api/v1/clusters/shop/incidents")["incidents"]
-                    record.append(self.out, "polls", at=previous, incidents=[it["summary"] for it in incidents], **poll)
+                    record.append(self.out, "polls", at=previous, incidents=[it["summary"] for it in fetch_incidents()], **poll)
             time.sleep(1.5)
 
     def record_alerts(self) -> None:

@@ -76,7 +76,7 @@ def describe_periods(day: Record, samples: Iterable[Sample]) -> Iterable[str]:
 
 
 def describe_applications(day: Record) -> Iterable[str]:
-    for application, during_work in itertools.product([*judge.SERVICES, "batch"], [False, True]):
+    for application, during_work in itertools.product(judge.SERVICES + judge.JOBS, [False, True]):
         if counts := judge.count_requests(day, application, during_work):
             results = ", ".join(f"{count} {result}" for result, count in counts.most_common(5))
             yield f"  {application}{' during planned work' if during_work else ''}: {results}"

@@ -42,14 +42,20 @@ def run_day(binary: str, folder: Path, out: Path, server: str, seconds: int, ign
     # The time, the name, the action, and whether it is planned work.
     events: list[tuple[float, str, Callable[[], object], bool]] = [
         (schedule.DEPLOYMENT, "deployment", applications.deploy, False),
-        (schedule.BATCH_START, "batch job", applications.start_batch, False),
-        (schedule.BATCH_END, "end of batch job", applications.end_batch, False),
+        (schedule.BATCH_START, "batch job", lambda: applications.start_job("batch"), False),
+        (schedule.BATCH_END, "end of batch job", lambda: applications.stop("batch"), False),
         (schedule.ROLLING_RESTART, "rolling restart", maintenance.restart_all_nodes, True),
         (schedule.NEW_SHARD, "new shard", maintenance.add_shard, True),
         (schedule.NIGHT, "night", lambda: None, False),
         (schedule.MORNING, "morning", lambda: None, False),
     ]
-    for share, name, action, is_work in events:
+    for first, last in schedule.INDEXER_RUNS:
+        events.insert(0, (first, "indexer", lambda: applications.start_job("indexer"), False))
+        events.insert(0, (last, "end of indexer", lambda: applications.stop("indexer"), False))
+    for first, last in schedule.QUEUE_RESTS:
+        events.append((first, "queue rests", applications.queue_rests.touch, False))
+        events.append((last, "queue works", applications.queue_rests.unlink, False))
+    for share, name, action, is_work in sorted(events, key=lambda event: event[0]):
         time.sleep(max(0, start + share * seconds - time.time()))
         since = time.time()
         print(f"{server}: minute {(since - start) / 60:.0f} of {seconds // 60}: {name}", flush=True)

@@ -26,7 +26,9 @@ def build_silent_day(written_per_second: int = 100) -> Record:
         alerts=[dict(at=at, due=[], firing=[]) for at in times],
         notifications=[build_notification(judge.TEST_ALERT)],
         requests=[
-            dict(at=at, application=name, results=dict(ok=100, expected=1)) for at in times for name in [*judge.SERVICES, "batch"]
+            dict(at=at, application=name, results=dict(ok=100, expected=1))
+            for at in times
+            for name in judge.SERVICES + judge.JOBS
         ],
         primaries=[dict(counters, at=at, evicted_keys=at, master_repl_offset=at * written_per_second) for at in times],
     )
