@@ -86,12 +86,14 @@ fn every_situation_with_a_changing_command_has_a_scene() {
     let played: BTreeSet<&str> = all_scenes().map(|scene| scene.0).collect();
     let mut missing = BTreeSet::new();
     for check in CHECKS {
-        let mut name = check.code.to_owned();
+        let (mut name, mut is_closing) = (check.code.to_owned(), false);
         for line in check.runbook.lines() {
             if let Some(situation) = line.strip_prefix("### ") {
-                name = format!("{} {situation}", check.code);
+                (name, is_closing) = (format!("{} {situation}", check.code), false);
             }
-            if is_changing(line) && !played.contains(&*name) {
+            // The scenes of the situations play the steps that end all their lists.
+            is_closing |= line.starts_with("**At the end**");
+            if !is_closing && is_changing(line) && !played.contains(&*name) {
                 missing.insert(name.clone());
             }
         }
