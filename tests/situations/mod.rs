@@ -18,7 +18,9 @@ const OPTIONS_WITH_VALUE: [&str; 5] = ["--color", "--format", "--logfile", "--te
 fn list_situations(check: &Check) -> Vec<&'static str> {
     let fix = check.runbook.split("\n## ").find_map(|section| section.strip_prefix("Fix")).unwrap();
     let mut parts = fix.split("\n### ");
-    let plain = parts.next().filter(|text| text.contains("\n1. ")).map(|_| "");
+    // The steps that end every list are no list of their own.
+    let first = parts.next().and_then(|text| text.split("**At the end**").next());
+    let plain = first.filter(|text| text.contains("\n1. ")).map(|_| "");
     plain.into_iter().chain(parts.filter_map(|part| part.lines().next())).collect()
 }
 
