@@ -136,7 +136,11 @@ impl<'a> StepList<'a> {
                 }
             }
             HOLD_BACK_SYNCS => self.progress.holding.extend(roles.nodes_with_role("HOLDING")),
-            REPAIR_DISK => self.progress.repaired.extend(roles.nodes_with_role("FAILING")),
+            REPAIR_DISK => {
+                for role in ["FAILING", "UNCHECKED"] {
+                    self.progress.repaired.extend(roles.nodes_with_role(role));
+                }
+            }
             PROMOTE | TAKE_OVER if !self.has_ended => self.progress.promoted.extend(ids),
             RESTORE_KEYS if self.steps.len() > first => {
                 (self.progress.files, self.progress.has_copied_files, self.last_saving) =

@@ -5,7 +5,7 @@ use itertools::Itertools;
 use super::Call;
 use crate::model::cluster_view::Member;
 use crate::model::cluster_view::Presence::{CutOff, Silent, Stopped};
-use crate::model::finding::{FAILED_SAVE, Finding, MAYBE_UNSAVED, UNSAVED};
+use crate::model::finding::{FAILED_SAVE, Finding, MAYBE_UNSAVED, UNSAVED, UNSEEN_STOP};
 
 pub(super) fn repair_disk(call: &Call<'_>) -> Finding {
     let mut nodes = call.nodes(0);
@@ -15,7 +15,11 @@ pub(super) fn repair_disk(call: &Call<'_>) -> Finding {
     nodes.retain(|node| !node.has_failed_to_save() && call.has_role(node, FAILED_SAVE));
     nodes.extend(running);
     nodes.retain(|node| !call.progress.repaired.contains(&node.id));
-    Finding::default().with_nodes("FAILING", nodes)
+    let is_unchecked =
+        |node: &&Member| call.has_role(node, UNSEEN_STOP) && !call.progress.repaired.contains(&node.id);
+    let is_started = call.nodes(0).iter().any(is_unchecked);
+    let unchecked = call.view.members.iter().filter(|node| is_started && is_unchecked(node));
+    Finding::default().with_nodes("FAILING", nodes).with_nodes("UNCHECKED", unchecked)
 }
 
 pub(super) fn bring_back(call: &Call<'_>) -> Finding {

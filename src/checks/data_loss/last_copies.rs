@@ -6,7 +6,9 @@ use crate::checks::last_reply::{seconds_since_last_reply, was_seen_until_failure
 use crate::checks::prelude::*;
 use crate::checks::remembered::{failed_save, last_key_loss, last_keys, last_persistence, replicated_writes};
 use crate::model::cluster_view::Presence;
-use crate::model::finding::{FAILED_SAVE, LOST_KEYS, MAYBE_UNSAVED, MISSED_DELETION, Placeholder, UNSAVED};
+use crate::model::finding::{
+    FAILED_SAVE, LOST_KEYS, MAYBE_UNSAVED, MISSED_DELETION, Placeholder, UNSAVED, UNSEEN_STOP,
+};
 use crate::model::node_snapshot::command_counts::CallField;
 use crate::model::persistence::Persistence;
 use crate::trackers::data_loss::is_most_lost;
@@ -94,6 +96,7 @@ pub(in crate::checks) fn with_unsaved_nodes(context: &Context<'_>, finding: Find
     nodes.dedup_by_key(|node| node.id);
     let (mut unsaved, mut unknown, mut emptied, mut failing) =
         (Vec::new(), Vec::new(), Vec::new(), Vec::new());
+    let unseen = Vec::from_iter(nodes.iter().copied().filter(|node| has_shard_stopped_unseen(context, node)));
     for node in nodes {
         failing.extend((!node.is_up() && failed_save(context, node.id) != NeverSeen).then_some(node));
         match judge_last_copy(context, node) {
@@ -112,6 +115,7 @@ pub(in crate::checks) fn with_unsaved_nodes(context: &Context<'_>, finding: Find
     });
     let roles = [
         (FAILED_SAVE, failing),
+        (UNSEEN_STOP, unseen),
         (UNSAVED, unsaved),
         (MAYBE_UNSAVED, unknown),
         (MISSED_DELETION, behind),
@@ -127,6 +131,19 @@ pub(in crate::checks) fn find_replicas_that_cannot_save<'a>(
     primary: &Member,
 ) -> Vec<&'a Member> {
     context.view.followers(primary.id).filter(|replica| replica.has_failed_to_save()).collect()
+}
+
+/// A primary and its replicas have the same keys, so their disks fill up together.
+fn has_shard_stopped_unseen(context: &Context<'_>, node: &Member) -> bool {
+    let (view, owner) = (context.view, context.view.primary_of(node).unwrap_or(node));
+    let has_stopped_unseen = |node: &Member| {
+        view.find_presence(node) == Presence::Stopped
+            && node.has_its_address()
+            && last_keys(context, node.id) == NeverSeen
+    };
+    let replicas = view.followers(owner.id);
+    let has_replica = replicas.clone().next().is_some();
+    !view.is_pasted && owner.owns_slots() && has_replica && replicas.chain([owner]).all(has_stopped_unseen)
 }
 
 fn has_lost_keys(context: &Context<'_>, node: &Member) -> bool {

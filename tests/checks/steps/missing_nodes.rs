@@ -214,3 +214,12 @@ fn last_copy_of_keys_comes_before_missing_redundancy() {
     let json = render_json([&checked.0].into_iter());
     assert_eq!(json["clusters"][0]["findings"][0]["situation"], "primary_may_have_lost_its_keys", "{json:#}");
 }
+
+#[test]
+fn disks_are_looked_at_once_before_a_shard_is_started_that_the_exporter_has_not_seen_stop() {
+    let dead = failed(failed(healthy(), "m1"), "r1");
+    let count = |checked: CheckedPoll| {
+        checked.shown_steps("slots_uncovered").iter().filter(|it| it.contains("free disk space")).count()
+    };
+    assert_eq!([count(analyze(&dead)), count(watch(&[healthy(), dead]))], [1, 0]);
+}
