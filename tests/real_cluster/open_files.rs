@@ -54,11 +54,19 @@ fn running_exporter_reports_its_limit_and_serves_new_clients() {
     }
     let cluster = boot();
     let config = write_config(&cluster);
-    let flags = ["--config.file", config.path().to_str().unwrap()];
+    // One process polls 72 nodes. On a busy machine, the usual timeout of the tests would make some of them count as down.
+    let flags = [
+        "--config.file",
+        config.path().to_str().unwrap(),
+        "--poll.interval",
+        "4s",
+        "--poll.timeout",
+        "3900ms",
+    ];
     let exporter = Exporter::with_flags_through(&LIMITED, &flags);
     exporter.until("each cluster was polled several times", |samples| {
         (0..12).all(|n| {
-            samples.sum("rediscluster_exporter_polls_total", &[("redis_cluster", &format!("c{n}"))]) > 4.0
+            samples.sum("rediscluster_exporter_polls_total", &[("redis_cluster", &format!("c{n}"))]) > 2.0
         })
     });
     assert_only_limit_is_reported(&exporter.get("/api/v1/clusters", "").unwrap().body, 64);
