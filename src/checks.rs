@@ -8,51 +8,36 @@
 //! replies.
 
 pub(crate) mod addresses;
-mod client_failures;
-mod cluster_impact;
 mod connections;
-mod context;
 mod data_loss;
-mod denied_settings;
-mod evaluation;
 pub(crate) mod failover;
 mod forecasts;
-mod hot_slot_share;
+pub(crate) mod framework;
 mod impact;
-mod last_reply;
-mod last_work;
 mod load;
-mod load_causes;
-mod load_evidence;
 mod membership;
 mod memory;
 pub(crate) mod migrations;
-mod node_service;
-pub(crate) mod note;
-mod notes;
-mod paste_use;
-pub(crate) mod prelude;
+mod node_states;
 mod reachability;
-pub(crate) mod redis_cli;
-mod remembered;
 pub(crate) mod replication;
 mod requests;
-mod restarts;
-mod row;
-mod setting_change;
+mod results;
 pub(crate) mod settings;
 mod slots;
-mod source;
 
-pub(crate) use client_failures::measure_failures;
-pub use context::Context;
-pub use evaluation::{CheckResult, evaluate_all};
 pub use failover::Redundancy;
-pub use notes::notes;
-pub(crate) use paste_use::{Clearing, ClusterStateUse, Reads};
-pub use row::{Check, CheckSettings, RequiredReplies};
-pub(crate) use row::{ExtraQuery, POLL_JITTER};
-pub use source::Source;
+pub use framework::context::Context;
+pub(crate) use framework::note::Note;
+pub(crate) use framework::paste_use::{Clearing, ClusterStateUse, Reads};
+pub(crate) use framework::prelude;
+pub(crate) use framework::redis_cli::{format_redis_cli, format_redis_cli_cluster};
+pub use framework::row::{Check, CheckSettings, RequiredReplies};
+pub(crate) use framework::row::{ExtraQuery, POLL_JITTER};
+pub use framework::source::Source;
+pub(crate) use results::client_failures::measure_failures;
+pub use results::evaluation::{CheckResult, evaluate_all};
+pub use results::notes::notes;
 
 // The checks for which `paste` has code of its own.
 pub(crate) use data_loss::orphaned_keys::CHECK as ORPHANED_KEYS;

@@ -8,8 +8,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::alerts::{Alert, FormerAlert};
+use crate::checks::Note;
 use crate::checks::failover::count_survived_failures;
-use crate::checks::note::Note;
 use crate::checks::{self, CheckResult, CheckSettings, Context};
 use crate::commands::{CommandId, Replies};
 use crate::history::History;

@@ -1,47 +1,63 @@
-//! Renders poll results: the status pages (HTML), the replies of `/api/v1` (JSON) and the report of the command `check`.
-//! Everything is rendered per request, without I/O.
+//! Renders poll results: `pages` has the status pages, `json` the replies of `/api/v1` and the JSON of commands, and `terminal` their
+//! text. Everything is rendered per request, without I/O.
 
-mod agreeing_nodes;
-pub mod api;
-pub mod check_report;
-mod cluster_filter;
-mod cluster_page;
-mod events;
-mod findings;
-mod grouping;
-mod headline;
-mod html;
-mod impact;
-mod incidents;
-pub mod move_plan;
-mod node_facts;
-mod open_migrations;
-mod reachability_matrix;
-pub mod restart_plan;
-mod runbook_pages;
-mod shard_load;
-mod shards;
-mod slot_map;
-mod start_page;
-pub mod stop_answer;
-mod text;
+mod facts;
+mod json;
+mod pages;
+mod terminal;
 
-pub(crate) use cluster_filter::ClusterFilter;
-pub use cluster_page::render_cluster_page;
-pub use html::{FAVICON, SCRIPT, STYLESHEET};
+pub use json::api;
+pub(crate) use pages::cluster_filter::ClusterFilter;
+pub use pages::cluster_page::render_cluster_page;
+pub use pages::html::{FAVICON, SCRIPT, STYLESHEET};
 #[doc(hidden)]
-pub use incidents::{render_incident_markdown, render_incident_page};
-pub(crate) use runbook_pages::render_procedures;
-pub use runbook_pages::{render_runbook, render_runbook_index};
-pub(crate) use start_page::render_filtered_start_page;
-pub use start_page::render_start_page;
+pub use pages::incidents::{render_incident_markdown, render_incident_page};
+pub(crate) use pages::runbook_pages::render_procedures;
+pub use pages::runbook_pages::{render_runbook, render_runbook_index};
+pub(crate) use pages::start_page::render_filtered_start_page;
+pub use pages::start_page::render_start_page;
+
+/// The report of the command `check`.
+pub mod check_report {
+    #[doc(hidden)]
+    pub use super::facts::verdict::compute_paste_verdict;
+    pub use super::facts::verdict::{Verdict, compute_verdict, worst_verdict};
+    pub(crate) use super::json::check_report::add_labels;
+    pub use super::json::check_report::render_json;
+    #[doc(hidden)]
+    pub use super::json::paste::render_paste_json;
+    pub use super::terminal::check_report::{TextOptions, render_text};
+    #[doc(hidden)]
+    pub use super::terminal::paste::render_paste_text;
+}
+
+/// What `plan rebalance` and `plan drain` print.
+pub mod move_plan {
+    pub use super::json::move_plan::{render_json, render_missing_plan};
+    pub use super::terminal::move_plan::render_text;
+    pub(crate) use super::terminal::move_plan::render_text_with_names;
+}
+
+/// What `plan restart` prints.
+pub mod restart_plan {
+    pub use super::json::restart_plan::render_json;
+    pub(crate) use super::json::restart_plan::render_json_with_names;
+    pub use super::terminal::restart_plan::{render_next_step, render_text};
+}
+
+/// Whether nodes may be stopped: what `ok-to-stop` prints, and what its route returns.
+pub mod stop_answer {
+    pub use super::json::stop_answer::render_json;
+    pub use super::terminal::stop_answer::render_text;
+    pub(crate) use super::terminal::stop_answer::{add_host_names, render_text_with_names};
+}
 
 use std::sync::Arc;
 
 use crate::incidents::Incident;
 use crate::model::time::Now;
 use crate::poll_result::PollResult;
-use check_report::Verdict;
+use facts::verdict::{Verdict, compute_verdict};
 
 /// A configured cluster with its newest poll result at the time of a request.
 #[derive(Clone, Copy, Debug)]
@@ -68,7 +84,7 @@ impl ClusterStatus<'_> {
     /// The verdict on the cluster; unknown if the result is missing or stale.
     fn verdict(&self) -> Verdict {
         match self.result {
-            Some(result) if !self.is_stale() => check_report::compute_verdict(result),
+            Some(result) if !self.is_stale() => compute_verdict(result),
             _ => Verdict::Unknown,
         }
     }

@@ -17,4 +17,4 @@ mod unacknowledged;
 
 pub(super) use full_sync_estimate::estimate_full_sync;
 pub(crate) use lagging_replica::find_replication_lag;
-pub(super) use replication_buffers::{bytes_written, enlarge_buffers_for_sync};
+pub(super) use replication_buffers::enlarge_buffers_for_sync;

@@ -2,7 +2,7 @@
 //! their form must stay.
 
 use crate::checks::Context;
-use crate::checks::redis_cli::format_redis_cli;
+use crate::checks::format_redis_cli;
 use crate::model::cluster_view::Member;
 
 /// A command that repeats a test until it succeeds. In the test, `"$@"` stands for `redis-cli` with the address of the node.

@@ -103,6 +103,14 @@ impl Target {
             Self::Unix(_) => None,
         }
     }
+
+    /// The address, if its host is a name and not an IP address.
+    pub(crate) fn named_address(&self) -> Option<&Address> {
+        match self {
+            Self::Tcp(address) if address.host.parse::<IpAddr>().is_err() => Some(address),
+            Self::Tcp(_) | Self::Unix(_) => None,
+        }
+    }
 }
 
 impl fmt::Display for Target {

@@ -1,15 +1,45 @@
-//! Versions of servers, to be compared.
+//! Versions of servers, and the few features that only the version shows.
 
 use std::fmt;
 use std::str::FromStr;
+
+use super::info::Info;
 
 /// A version such as 8.6.3. Numbers that are left out count as 0.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ServerVersion([u32; 3]);
 
-impl ServerVersion {
-    pub(crate) const fn new(major: u32, minor: u32) -> Self {
-        Self([major, minor, 0])
+/// A feature that no reply to the exporter shows. All others are learned from replies, and do not belong here.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Feature {
+    /// `SPUBLISH` and `SSUBSCRIBE`.
+    ShardedChannels,
+    /// A node table has the port of each peer for the protocol of the client, and 0 if the peer has none for it.
+    PortForEachProtocol,
+    /// A published message has a short header on the cluster bus.
+    LightPublishMessages,
+    /// No command shows the keys of slots that the node neither owns nor imports.
+    HiddenForeignKeys,
+    /// `cluster-slot-stats-enabled` names what is measured. Its value `yes` includes memory.
+    KindsOfSlotStats,
+}
+
+impl Feature {
+    /// Whether the server of this reply has the feature; `None` if it reports no version.
+    pub(crate) fn is_in(self, info: &Info) -> Option<bool> {
+        let (since_redis, since_valkey) = match self {
+            Self::ShardedChannels => (Some((7, 0)), Some((7, 2))),
+            Self::PortForEachProtocol => (Some((7, 2)), Some((7, 2))),
+            Self::LightPublishMessages => (None, Some((8, 0))),
+            Self::HiddenForeignKeys => (Some((8, 4)), None),
+            Self::KindsOfSlotStats => (Some((8, 6)), None),
+        };
+        let (version, since) = match info.text("valkey_version") {
+            Some(version) => (version, since_valkey),
+            None => (info.text("redis_version")?, since_redis),
+        };
+        let version: ServerVersion = version.parse().ok()?;
+        Some(since.is_some_and(|(major, minor)| version >= ServerVersion([major, minor, 0])))
     }
 }
 

@@ -7,7 +7,7 @@ use itertools::Itertools;
 
 use super::cluster_check::Report;
 use super::nodes::PastedNode;
-use crate::checks::note::Note;
+use crate::checks::Note;
 use crate::model::address::{Address, is_loopback};
 use crate::model::finding::{Finding, Subject};
 use crate::model::plural::format_count_with;

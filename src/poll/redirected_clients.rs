@@ -6,7 +6,7 @@ use std::sync::Arc;
 use tokio::task::JoinSet;
 
 use crate::checks::ExtraQuery;
-use crate::checks::note::Note;
+use crate::checks::Note;
 use crate::history::History;
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::Member;

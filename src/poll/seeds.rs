@@ -6,7 +6,7 @@
 //! only by slow polls, unless the node cannot be reached in any other way.
 
 use std::collections::BTreeSet;
-use std::net::{IpAddr, SocketAddr};
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -34,7 +34,7 @@ struct ResolvedSeed {
 
 impl ResolvedSeed {
     fn new(seed: &Target) -> Self {
-        let targets = if host_name(seed).is_some() { Vec::new() } else { vec![seed.clone()] };
+        let targets = if seed.named_address().is_some() { Vec::new() } else { vec![seed.clone()] };
         Self { seed: seed.clone(), targets, failure: None }
     }
 }
@@ -120,7 +120,7 @@ impl Seeds {
     fn resolve_names(&mut self) {
         self.mark_overdue();
         for (index, seed) in self.seeds.iter().enumerate() {
-            if let Some(name) = host_name(&seed.seed).filter(|_| self.resolving.insert(index)) {
+            if let Some(name) = seed.seed.named_address().filter(|_| self.resolving.insert(index)) {
                 let (resolver, name) = (Arc::clone(&self.resolver), name.clone());
                 self.tasks.spawn(async move { (index, resolver.resolve(&name).await) });
             }
@@ -131,7 +131,7 @@ impl Seeds {
     fn mark_overdue(&mut self) {
         for index in &self.resolving {
             let seed = &mut self.seeds[*index];
-            let host = host_name(&seed.seed).map(|name| name.host.to_string()).unwrap_or_default();
+            let host = seed.seed.named_address().map(|name| name.host.to_string()).unwrap_or_default();
             seed.failure.get_or_insert(QueryError::Resolve { host, text: "no answer yet".to_owned() });
         }
     }
@@ -174,14 +174,6 @@ impl Seeds {
         let up = view.members.iter().filter(|member| member.is_up()).flat_map(|member| &member.target);
         self.member_targets.extend(up.filter(|target| self.known_targets.contains(target)).cloned());
         self.member_targets.retain(|target| self.known_targets.contains(target));
-    }
-}
-
-/// The address of a seed, if it is a host name and not an IP address or a Unix socket.
-fn host_name(seed: &Target) -> Option<&Address> {
-    match seed {
-        Target::Tcp(address) if address.host.parse::<IpAddr>().is_err() => Some(address),
-        Target::Tcp(_) | Target::Unix(_) => None,
     }
 }
 

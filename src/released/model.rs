@@ -48,7 +48,7 @@ pub mod key_loss {
 
 /// Remarks on the result of a poll that are not problems of the cluster.
 pub mod note {
-    pub use crate::checks::note::Note;
+    pub use crate::checks::framework::note::Note;
 }
 
 /// The previous poll, with which checks compare the current one.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::model::cluster_nodes::{ClusterNodes, NodeId, SlotDirection};
 use crate::model::info::Info;
-use crate::model::server_version::ServerVersion;
+use crate::model::server_version::Feature;
 use crate::model::slots::SlotSet;
 
 /// The most bytes of keys in one batch.
@@ -41,7 +41,7 @@ pub fn find_owners(table: &ClusterNodes, slots: &SlotSet) -> Result<BTreeMap<u16
 
 /// Whether the server hides the keys of slots that it neither owns nor imports, as Redis does since 8.4.
 pub fn hides_foreign_keys(info: &Info) -> bool {
-    info.text("redis_version").and_then(|version| version.parse().ok()) >= Some(ServerVersion::new(8, 4))
+    Feature::HiddenForeignKeys.is_in(info) == Some(true)
 }
 
 /// The numbers of the databases that have keys.

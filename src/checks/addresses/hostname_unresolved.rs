@@ -2,9 +2,9 @@
 //! node before: see `model::cluster_view::endpoints`. Otherwise it is a note, since names of pods do not resolve outside of
 //! Kubernetes.
 
-use crate::checks::note::Note;
+use crate::checks::Note;
+use crate::checks::framework::remembered::followed_directions;
 use crate::checks::prelude::*;
-use crate::checks::remembered::followed_directions;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "hostname_unresolved",

@@ -4,7 +4,7 @@
 use std::net::IpAddr;
 
 use super::wrong_address::{find_wrong_address, has_wrong_client_address};
-use crate::checks::note::Note;
+use crate::checks::Note;
 use crate::checks::prelude::*;
 use crate::model::address::{Address, Target};
 

@@ -4,9 +4,9 @@
 //! A node with two networks can have two addresses that both work. So the own address is only wrong if it is a loopback address, if
 //! it is that of another node, or if the exporter has seen the node leave it in a restart. Any other difference is a note.
 
-use crate::checks::note::Note;
+use crate::checks::Note;
+use crate::checks::framework::remembered::has_old_address;
 use crate::checks::prelude::*;
-use crate::checks::remembered::has_old_address;
 use crate::model::address::{Address, is_loopback};
 use crate::model::cluster_view::ENDPOINT_TYPE;
 use crate::model::impact::Impact;

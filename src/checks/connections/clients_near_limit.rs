@@ -4,8 +4,8 @@
 //! earlier. The exporter's own probes do not count as rejected connections.
 
 use super::new_connections::is_at_connection_limit;
+use crate::checks::framework::setting_change::{SettingChange, with_changes};
 use crate::checks::prelude::*;
-use crate::checks::setting_change::{SettingChange, with_changes};
 use crate::model::errors::ErrorCause;
 use crate::model::replying_node::Connections;
 

@@ -11,8 +11,8 @@
 
 use super::last_copies::find_emptied_primary;
 use crate::checks::failover::link_down_reason;
+use crate::checks::framework::remembered::{last_key_loss, last_keys, lost_writes, setting_before_change};
 use crate::checks::prelude::*;
-use crate::checks::remembered::{last_key_loss, last_keys, lost_writes, setting_before_change};
 use crate::model::cluster_view::Presence;
 use crate::model::finding::{LOST_KEYS, WITHOUT_COPY};
 use crate::trackers::data_loss::{DataLoss, LossCause, MovedLoss, is_most_lost};

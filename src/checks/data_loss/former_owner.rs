@@ -1,7 +1,7 @@
 //! Unassigned slots whose former owner is known, because it still has their keys.
 
+use crate::checks::framework::remembered::last_owned_slots;
 use crate::checks::prelude::*;
-use crate::checks::remembered::last_owned_slots;
 
 /// The unassigned slots that can be given back to a node, because it has keys of them. `None` if there is no such slot.
 ///

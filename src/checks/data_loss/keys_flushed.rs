@@ -6,8 +6,8 @@
 
 mod copies;
 
+use crate::checks::framework::remembered::setting_before_change;
 use crate::checks::prelude::*;
-use crate::checks::remembered::setting_before_change;
 use crate::commands::CommandId;
 use crate::model::finding::WITHOUT_COPY;
 use crate::trackers::data_loss::Flush;

@@ -2,9 +2,11 @@
 //! exporter has not seen enough, the step states that, and the person decides.
 
 use crate::checks::failover::{group_candidates, replicas_of};
-use crate::checks::last_reply::{seconds_since_last_reply, was_seen_until_failure};
+use crate::checks::framework::remembered::{
+    failed_save, last_key_loss, last_keys, last_persistence, replicated_writes,
+};
+use crate::checks::node_states::{seconds_since_last_reply, was_seen_until_failure};
 use crate::checks::prelude::*;
-use crate::checks::remembered::{failed_save, last_key_loss, last_keys, last_persistence, replicated_writes};
 use crate::model::cluster_view::Presence;
 use crate::model::finding::{
     DOUBTFUL_DISK, FAILED_SAVE, LOST_KEYS, MAYBE_UNSAVED, MISSED_DELETION, Placeholder, UNSAVED,

@@ -11,8 +11,8 @@
 mod long_save;
 
 use super::last_copies::find_replicas_that_cannot_save;
+use crate::checks::framework::remembered::{failed_save, observed_seconds};
 use crate::checks::prelude::*;
-use crate::checks::remembered::{failed_save, observed_seconds};
 use long_save::LongSave;
 
 pub(in crate::checks) static CHECK: Check = check! {

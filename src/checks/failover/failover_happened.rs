@@ -6,10 +6,10 @@
 
 use std::time::Duration;
 
-use crate::checks::last_work::describe_work;
+use crate::checks::framework::remembered::{find_stall_since, work_before_silence};
+use crate::checks::node_states::describe_work;
+use crate::checks::node_states::{Restarts, list_restarts};
 use crate::checks::prelude::*;
-use crate::checks::remembered::{find_stall_since, work_before_silence};
-use crate::checks::restarts::{Restarts, list_restarts};
 use crate::model::event_log::restart::Restart;
 use crate::model::event_log::stall::Stall;
 use crate::model::finding::Planning;

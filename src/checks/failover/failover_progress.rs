@@ -1,9 +1,9 @@
 //! How long failovers take, and whether one is under way.
 
 use super::promotion::replicas_of;
-use crate::checks::last_reply::seconds_since_last_pong;
+use crate::checks::framework::remembered::{first_failure, observed_seconds};
+use crate::checks::node_states::seconds_since_last_pong;
 use crate::checks::prelude::*;
-use crate::checks::remembered::{first_failure, observed_seconds};
 
 /// Seconds that a failover may take, from the failure of the primary to the promotion of a replica.
 pub(super) fn failover_timeout(context: &Context<'_>) -> f64 {

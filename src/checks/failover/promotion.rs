@@ -1,7 +1,7 @@
 //! Whether a replica could be promoted if its primary failed.
 
 use super::outdated_epoch::describe_outdated_epoch;
-use crate::checks::last_reply::{seconds_since_last_pong, seconds_since_last_reply};
+use crate::checks::node_states::{seconds_since_last_pong, seconds_since_last_reply};
 use crate::checks::prelude::*;
 use crate::model::node_snapshot::PrimaryLink;
 use crate::model::server_version::ServerVersion;

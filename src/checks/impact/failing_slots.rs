@@ -1,8 +1,8 @@
 //! What a fault costs clients, by the requests before it and by those that fail now.
 
 use super::refusing_primaries::refused_slots;
+use crate::checks::framework::remembered::{healthy_rates, usual_requests};
 use crate::checks::prelude::*;
-use crate::checks::remembered::{healthy_rates, usual_requests};
 use crate::model::impact::{CommandShare, Effect, Impact};
 use crate::trackers::requests::{NodeRequests, RateBeforeFault};
 

@@ -9,13 +9,13 @@
 //!
 //! A step recommends a plan of slot moves only if that plan can measure the load of each slot.
 
+use crate::checks::framework::remembered::find_missing_rates;
 use crate::checks::memory::{find_plan_for_data, owners_measure, with_large_data, with_plan};
 use crate::checks::prelude::*;
-use crate::checks::remembered::find_missing_rates;
 use crate::checks::requests::find_requests;
 use crate::model::formats::format_percent;
 use crate::model::node_snapshot::{HotKey, KeyLoad, SlotStat};
-use crate::model::server_version::ServerVersion;
+use crate::model::server_version::Feature;
 use crate::trackers::load::HotSlot;
 
 pub(in crate::checks) static CHECK: Check = check! {
@@ -203,8 +203,5 @@ fn with_steps_for_commands(context: &Context<'_>, finding: Finding, busy: Option
 /// The value of `cluster-slot-stats-enabled` with which a running server measures CPU time. From Redis 8.6 on, `yes` includes
 /// memory, which only a server that starts can turn on.
 fn choose_slot_stats(member: &Member) -> &'static str {
-    let is_new = member.server_version().is_some_and(|version| version >= ServerVersion::new(8, 6));
-    let is_valkey =
-        member.snapshot.as_ref().is_some_and(|snapshot| snapshot.text("valkey_version").is_some());
-    if is_new && !is_valkey { "cpu" } else { "yes" }
+    if member.has_feature(Feature::KindsOfSlotStats) == Some(true) { "cpu" } else { "yes" }
 }

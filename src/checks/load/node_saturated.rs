@@ -1,9 +1,9 @@
 //! The main thread of a node is busy for `busy_ratio` of the time: see `trackers::load`. A thread that only waits for its disk is
 //! not saturated, unless replies are slow, too. `shard_overloaded` pages for a saturated primary with slow replies.
 
+use super::load_causes::{find_load, find_load_cause, list_busy_peers, with_roles_for_load};
+use super::load_evidence::{RECENT_ENTRIES, with_load_evidence, with_slow_clients};
 use super::slow_reply_sentence::describe_slow_replies;
-use crate::checks::load_causes::{find_load, find_load_cause, list_busy_peers, with_roles_for_load};
-use crate::checks::load_evidence::{RECENT_ENTRIES, with_load_evidence, with_slow_clients};
 use crate::checks::prelude::*;
 use crate::model::formats::format_busy;
 use crate::trackers::load::NodeLoad;

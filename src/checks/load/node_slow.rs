@@ -7,14 +7,14 @@
 //! A node is also slow if its disk cannot keep up with the AOF: it then writes while the disk is still busy, and all clients
 //! wait for that. PING rarely meets such a pause. While a child process writes a file, a busy disk is normal.
 
+use super::load_causes::{LoadCause, compare_rates, find_load, find_load_cause, with_roles_for_load};
+use super::load_evidence::{RECENT_ENTRIES, with_load_evidence, with_slow_clients};
 use super::shard_overloaded;
 use super::slow_reply_sentence::describe_slow_replies;
 use crate::checks::failover::replicas_for_handover;
-use crate::checks::load_causes::{LoadCause, compare_rates, find_load, find_load_cause, with_roles_for_load};
-use crate::checks::load_evidence::{RECENT_ENTRIES, with_load_evidence, with_slow_clients};
+use crate::checks::framework::remembered::find_stall_since;
 use crate::checks::memory::is_loading_or_forking;
 use crate::checks::prelude::*;
-use crate::checks::remembered::find_stall_since;
 use crate::model::formats::{format_busy, format_byte_rate, format_rate};
 use crate::trackers::load::{NodeLoad, SlowReplies, TimeUse};
 

@@ -1,10 +1,10 @@
 //! A node was blocked for more than `node_response_seconds` within the last `stall_recent_seconds`: see `trackers::load`. The
 //! finding names the longest stall that has a known cause.
 
-use crate::checks::load_evidence::with_slow_clients;
+use super::load_evidence::with_slow_clients;
+use crate::checks::framework::remembered::find_stall_since;
+use crate::checks::framework::setting_change::with_expiry_roles;
 use crate::checks::prelude::*;
-use crate::checks::remembered::find_stall_since;
-use crate::checks::setting_change::with_expiry_roles;
 use crate::commands::CommandId;
 use crate::model::event_log::stall::{Stall, StallCause};
 use crate::model::time::MonotonicTime;

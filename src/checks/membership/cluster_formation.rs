@@ -1,7 +1,7 @@
 //! Whether a cluster is being created, or has dissolved.
 
+use crate::checks::framework::remembered::{last_owners, last_unformed};
 use crate::checks::prelude::*;
-use crate::checks::remembered::{last_owners, last_unformed};
 
 /// Whether the nodes know each other, and none owns slots or has keys, nor did in the time that this exporter has observed:
 /// the cluster is being created.

@@ -5,8 +5,8 @@
 
 use std::sync::Arc;
 
+use crate::checks::framework::remembered::separate_cluster;
 use crate::checks::prelude::*;
-use crate::checks::remembered::separate_cluster;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "clusters_merged",

@@ -12,7 +12,7 @@
 
 use std::net::IpAddr;
 
-use crate::checks::last_reply::seconds_since_last_reply;
+use crate::checks::node_states::seconds_since_last_reply;
 use crate::checks::prelude::*;
 
 pub(in crate::checks) static CHECK: Check = check! {

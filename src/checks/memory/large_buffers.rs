@@ -3,9 +3,9 @@
 //! Buffers are the cause if one kind takes more than 20 % of the memory, or all kinds together take more than 40 %. The kinds
 //! `clients`, `backlog`, `cluster_bus` and `scripts` count towards `maxmemory`. The kinds `replicas` and `aof` do not.
 
+use crate::checks::framework::remembered::bytes_written;
+use crate::checks::framework::setting_change::{SettingChange, change_on_all, read_size, with_changes};
 use crate::checks::prelude::*;
-use crate::checks::replication::bytes_written;
-use crate::checks::setting_change::{SettingChange, change_on_all, read_size, with_changes};
 use crate::model::check_limits::risky_settings::BACKLOG_SIZE;
 use crate::model::replying_node::buffer_kinds::BufferKind;
 

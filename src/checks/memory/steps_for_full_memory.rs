@@ -5,8 +5,8 @@ use super::large_buffers::{
     LARGE_SHARE, MemoryLimit, find_large_buffers, with_buffer_sizes, with_steps_for_buffer,
 };
 use super::large_keys_and_slots::{find_plan_for_data, with_large_data};
+use crate::checks::framework::setting_change::{raise_maxmemory, with_changes};
 use crate::checks::prelude::*;
-use crate::checks::setting_change::{raise_maxmemory, with_changes};
 
 /// Adds what fills a node whose `maxmemory` is reached, and the steps that make room. The runbook has a section for each
 /// situation.

@@ -1,7 +1,7 @@
 //! Slot migrations that have been open for too long: `migration_slow` while keys move, else `migration_stalled`.
 
+use crate::checks::framework::remembered::may_be_older;
 use crate::checks::prelude::*;
-use crate::checks::remembered::may_be_older;
 use crate::model::error_codes::TRYAGAIN;
 use crate::model::migration::{MigrationMechanism, OpenMigration};
 use crate::trackers::requests::is_idle;

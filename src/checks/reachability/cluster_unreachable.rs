@@ -7,7 +7,7 @@
 //! unless most do not reply at all: then the cluster is down for its clients, too.
 
 use super::query_errors::{has_wrong_seeds, is_locked_out, list_query_errors};
-use crate::checks::note::Note;
+use crate::checks::Note;
 use crate::checks::prelude::*;
 use crate::model::errors::{ErrorCause, QueryError};
 

@@ -4,8 +4,8 @@
 //! accepts a rule for it: so the nodes that refused a command accept each rule that is offered here. Redis 6.2 accepts any
 //! rule, and also refuses subcommands that it does not have: no rule is offered for those.
 
+use crate::checks::format_redis_cli;
 use crate::checks::prelude::*;
-use crate::checks::redis_cli::format_redis_cli;
 use crate::commands::{COMMANDS, Command, CommandId, Frequency, Need};
 use crate::model::errors::find_denied_user;
 

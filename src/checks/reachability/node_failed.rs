@@ -8,9 +8,9 @@
 use super::bus_links::describe_bus_difference;
 use super::flagged_by::find_flagging_peers;
 use crate::checks::data_loss::find_emptied_primary;
-use crate::checks::last_work::{describe_last_work, is_blocked_by_its_work};
+use crate::checks::framework::remembered::last_keys;
+use crate::checks::node_states::{describe_last_work, is_blocked_by_its_work};
 use crate::checks::prelude::*;
-use crate::checks::remembered::last_keys;
 use crate::model::finding::LOST_KEYS;
 
 pub(in crate::checks) static CHECK: Check = check! {

@@ -10,8 +10,8 @@
 use super::flagged_by::find_flagging_peers;
 use crate::checks::addresses::{InternalAddresses, find_wrong_address};
 use crate::checks::connections::{ConnectFailure, find_failed_probes, is_at_connection_limit};
-use crate::checks::last_work::describe_last_work;
 use crate::checks::membership::is_forgotten_by_most;
+use crate::checks::node_states::describe_last_work;
 use crate::checks::prelude::*;
 use crate::model::errors::{ErrorCause, QueryError};
 

@@ -1,7 +1,7 @@
 //! The notes on optional commands that nodes refuse to the exporter.
 
 use super::missing_rights::MissingRights;
-use crate::checks::note::Note;
+use crate::checks::Note;
 use crate::checks::prelude::*;
 use crate::commands::{CONFIG_GET_WARNING, CommandId, Need};
 

@@ -5,7 +5,7 @@
 //! read them. The link is blamed only if the replica has time to spare and replies quickly.
 
 use super::lagging_replica::LaggingReplica;
-use crate::checks::load_causes::{compare_rates, find_load, find_load_cause};
+use crate::checks::load::{compare_rates, find_load, find_load_cause};
 use crate::checks::prelude::*;
 use crate::model::formats::format_byte_rate;
 use crate::trackers::load::{Activity, NodeLoad, TimeUse};

@@ -2,8 +2,8 @@
 
 use super::lag_causes::{LagCause, explain_lag, have_writes_risen};
 use super::lagging_replica::LaggingReplica;
-use crate::checks::load_causes::with_roles_for_load;
-use crate::checks::load_evidence::{RECENT_ENTRIES, with_load_evidence, with_slow_clients};
+use crate::checks::load::with_roles_for_load;
+use crate::checks::load::{RECENT_ENTRIES, with_load_evidence, with_slow_clients};
 use crate::checks::prelude::*;
 use crate::model::formats::format_byte_rate;
 

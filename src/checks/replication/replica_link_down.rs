@@ -13,7 +13,7 @@
 use super::unacknowledged::find_refused_replconf;
 use crate::checks::data_loss::{find_emptied_primary, may_have_last_copy};
 use crate::checks::failover::describe_incompatible_versions;
-use crate::checks::last_work::describe_last_work;
+use crate::checks::node_states::describe_last_work;
 use crate::checks::prelude::*;
 use crate::model::errors::ErrorCause;
 use crate::model::finding::LOST_KEYS;

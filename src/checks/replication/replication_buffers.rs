@@ -1,8 +1,8 @@
 //! The replication backlog, and the output buffers of replicas: their limits, and larger ones that fit into memory.
 
+use crate::checks::framework::remembered::enlarged_buffers;
+use crate::checks::framework::setting_change::{SettingChange, read_size};
 use crate::checks::prelude::*;
-use crate::checks::remembered::enlarged_buffers;
-use crate::checks::setting_change::{SettingChange, read_size};
 
 const BACKLOG: &str = "repl-backlog-size";
 const OUTPUT_BUFFER: &str = "client-output-buffer-limit";
@@ -12,13 +12,6 @@ const MIB: u64 = 1 << 20;
 
 /// Seconds after an enlargement of the buffers in which the steps do not ask for another one.
 const ENLARGED_SECONDS: f64 = 3600.0;
-
-/// Bytes written to the shard of a primary within `backlog_write_seconds`; `None` for replicas.
-pub(in crate::checks) fn bytes_written(context: &Context<'_>, node: Node<'_>) -> Option<u64> {
-    let rate =
-        (*context.history.settled_write_rates.get(node.index)?).filter(|_| node.member.is_primary())?;
-    Some((rate * context.limits.backlog_write_seconds) as u64)
-}
 
 /// Enlarges the backlog and the output buffers of a shard so that they hold twice these bytes. The backlog counts towards
 /// `maxmemory`: where that has no room, it is raised by as much. Empty if the memory of a host does not suffice.

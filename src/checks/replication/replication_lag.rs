@@ -16,9 +16,9 @@ use super::lag_causes::is_paused;
 use super::lag_finding::start_finding;
 use super::lagging_replica::{LaggingReplica, evaluate_lags};
 use super::unacknowledged::evaluate_silent_stream;
+use crate::checks::framework::remembered::observed_seconds;
+use crate::checks::framework::source::REPLICATION_OFFSETS;
 use crate::checks::prelude::*;
-use crate::checks::remembered::observed_seconds;
-use crate::checks::source::REPLICATION_OFFSETS;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "replication_lag",

@@ -16,9 +16,9 @@ use super::lag_finding::start_finding;
 use super::lagging_replica::{LaggingReplica, evaluate_lags};
 use super::replication_buffers::{enlarge_replication_buffers, has_enlarged_buffers};
 use super::unacknowledged::find_sync_fallback;
+use crate::checks::framework::setting_change::with_changes;
+use crate::checks::framework::source::REPLICATION_OFFSETS;
 use crate::checks::prelude::*;
-use crate::checks::setting_change::with_changes;
-use crate::checks::source::REPLICATION_OFFSETS;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "replication_lag_critical",

@@ -14,11 +14,12 @@
 
 use std::sync::Arc;
 
-use super::replication_buffers::{bytes_written, enlarge_replication_buffers, has_enlarged_buffers};
+use super::replication_buffers::{enlarge_replication_buffers, has_enlarged_buffers};
 use crate::checks::failover::describe_incompatible_versions;
+use crate::checks::framework::remembered::bytes_written;
+use crate::checks::framework::setting_change::with_changes;
+use crate::checks::node_states::{Restarts, list_restarts};
 use crate::checks::prelude::*;
-use crate::checks::restarts::{Restarts, list_restarts};
-use crate::checks::setting_change::with_changes;
 use crate::model::event_log::restart::Restart;
 use crate::trackers::replication::FullSyncs;
 

@@ -6,8 +6,8 @@
 
 use super::failure_causes::find_requests;
 use super::refusal_rates::rate_of_refusals;
+use crate::checks::framework::remembered::last_topology_change;
 use crate::checks::prelude::*;
-use crate::checks::remembered::last_topology_change;
 use crate::trackers::counter_rates::Counter;
 
 pub(in crate::checks) static CHECK: Check = check! {

@@ -11,9 +11,9 @@
 //! left.
 
 use super::failure_causes::{evaluate_requests, find_request_rates, find_requests, find_unjudged_errors};
-use crate::checks::note::Note;
+use crate::checks::Note;
+use crate::checks::framework::remembered::may_be_older;
 use crate::checks::prelude::*;
-use crate::checks::remembered::may_be_older;
 use crate::model::error_codes::MOVED;
 use crate::model::formats::{format_number, format_rate};
 use crate::trackers::requests::ErrorLevel;

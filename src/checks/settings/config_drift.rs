@@ -25,8 +25,8 @@ use std::sync::Arc;
 use super::emergency_values::{find_emergency_values, is_emergency_value};
 use super::known_settings::{find_disabled_config, nodes_with_settings};
 use super::missing_databases::find_replicas_with_fewer_databases;
+use crate::checks::framework::setting_change::{SettingChange, with_changes};
 use crate::checks::prelude::*;
-use crate::checks::setting_change::{SettingChange, with_changes};
 use crate::commands::CommandId;
 use crate::model::service::SELF_HOSTED;
 

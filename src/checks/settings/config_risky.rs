@@ -29,10 +29,10 @@ use std::sync::Arc;
 
 use super::known_settings::{find_disabled_config, nodes_with_settings};
 use super::sync_delay::find_held_syncs;
-use crate::checks::note::Note;
+use crate::checks::Note;
+use crate::checks::framework::remembered::find_missing_rates;
+use crate::checks::framework::setting_change::{SettingChange, with_changes};
 use crate::checks::prelude::*;
-use crate::checks::remembered::find_missing_rates;
-use crate::checks::setting_change::{SettingChange, with_changes};
 use crate::commands::CommandId;
 use crate::model::check_limits::risky_settings::{BACKLOG_SIZE, OUTPUT_BUFFER_LIMIT, VALIDITY_FACTOR};
 use rules::{RULES, Risk, Rule};

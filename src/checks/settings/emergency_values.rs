@@ -4,8 +4,8 @@
 //! other nodes have another one, because a restart brings back the value of the configuration file. A change outside an outage is
 //! deliberate. While the outage lasts, the value is needed and is not reported.
 
+use crate::checks::framework::remembered::{setting_before_change, was_changed_in_outage};
 use crate::checks::prelude::*;
-use crate::checks::remembered::{setting_before_change, was_changed_in_outage};
 use crate::trackers::settings::{EMERGENCY_VALUES, EmergencyValue, Outages};
 
 /// The emergency values of one poll.

@@ -1,6 +1,6 @@
 //! The nodes whose settings the exporter knows.
 
-use crate::checks::denied_settings::denies_settings;
+use crate::checks::framework::denied_settings::denies_settings;
 use crate::checks::prelude::*;
 use crate::commands::CommandId;
 

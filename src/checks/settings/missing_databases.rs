@@ -1,8 +1,8 @@
 //! A replica has fewer `cluster-databases` than its primary. It refuses the `SELECT` of a database that it lacks, and applies the
 //! following writes to the database that it had selected before. Its link and its offset show nothing.
 
+use crate::checks::framework::setting_change::{SettingChange, with_changes};
 use crate::checks::prelude::*;
-use crate::checks::setting_change::{SettingChange, with_changes};
 
 const SETTING: &str = "cluster-databases";
 

@@ -7,9 +7,9 @@
 use std::time::Duration;
 
 use super::slots_uncovered;
+use crate::checks::framework::remembered::find_stall_since;
+use crate::checks::node_states::{Restarts, list_restarts};
 use crate::checks::prelude::*;
-use crate::checks::remembered::find_stall_since;
-use crate::checks::restarts::{Restarts, list_restarts};
 use crate::trackers::slots::{Gap, GapReason};
 
 pub(in crate::checks) static CHECK: Check = check! {

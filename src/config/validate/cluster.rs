@@ -1,7 +1,6 @@
 //! Validation of one cluster, which has been merged over the defaults already.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -55,7 +54,11 @@ pub(super) fn validate(mut raw: RawCluster, file: Option<&Path>, section: &mut S
         configuration: file.map(|file| (file.to_owned(), Arc::clone(&name))),
         needs_login: credentials.password.is_some() || credentials.password_command.is_some(),
         login_options: if file.is_some() { String::new() } else { write_login_options(&credentials) },
-        named_seed: seeds.iter().map(|seed| &seed.target).find(|seed| is_host_name(seed)).cloned(),
+        named_seed: seeds
+            .iter()
+            .map(|seed| &seed.target)
+            .find(|seed| seed.named_address().is_some())
+            .cloned(),
     };
     Cluster {
         name,
@@ -84,10 +87,6 @@ pub(super) fn validate(mut raw: RawCluster, file: Option<&Path>, section: &mut S
         hot_keys: raw.hot_keys,
         seeds: seeds.into_iter().map(|seed| seed.target).collect(),
     }
-}
-
-fn is_host_name(seed: &Target) -> bool {
-    seed.host().is_some_and(|host| host.parse::<IpAddr>().is_err())
 }
 
 /// The flags that give another call of the exporter this login. A password is never printed, and neither is a path that may be one.

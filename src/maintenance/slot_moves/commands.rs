@@ -2,7 +2,7 @@
 
 use super::{Move, MovePlan};
 use crate::checks::Context;
-use crate::checks::redis_cli::{format_redis_cli, format_redis_cli_cluster};
+use crate::checks::{format_redis_cli, format_redis_cli_cluster};
 use crate::maintenance::waits::{scale_by_memory, write_wait};
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::slots::SlotSet;

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use super::{ClusterView, Member};
 use crate::model::address::{Address, Target};
 use crate::model::cluster_nodes::NodeRow;
-use crate::model::server_version::ServerVersion;
+use crate::model::server_version::Feature;
 
 /// The setting that selects what clients are sent: `ip`, `hostname` or `unknown-endpoint`.
 pub const ENDPOINT_TYPE: &str = "cluster-preferred-endpoint-type";
@@ -90,6 +90,5 @@ fn replies_over_tcp(member: &Member) -> bool {
 
 /// Whether a node lists one port of each peer for all clients, as servers before 7.2 do.
 fn has_one_port(member: &Member) -> bool {
-    let version = member.info().and_then(|info| info.text("redis_version")?.parse::<ServerVersion>().ok());
-    version.is_some_and(|version| version < ServerVersion::new(7, 2))
+    member.has_feature(Feature::PortForEachProtocol) == Some(false)
 }

@@ -10,7 +10,7 @@ use crate::model::cluster_nodes::{ClusterNodes, NodeId, NodeRow, Role};
 use crate::model::errors::{ErrorCause, QueryError};
 use crate::model::info::Info;
 use crate::model::node_snapshot::{ClusterInfo, NodeSnapshot, PrimaryLink, Replication};
-use crate::model::server_version::ServerVersion;
+use crate::model::server_version::{Feature, ServerVersion};
 use crate::model::slots::SlotSet;
 use crate::model::time::MonotonicTime;
 
@@ -249,6 +249,11 @@ impl Member {
     /// Whether it can be started at its address. It cannot if the address is lost, or if another server has it.
     pub(crate) fn has_its_address(&self) -> bool {
         self.target.is_some() && self.replaced_by.is_none()
+    }
+
+    /// Whether its server has this feature; `None` if it has reported no version.
+    pub(crate) fn has_feature(&self, feature: Feature) -> Option<bool> {
+        feature.is_in(self.info()?)
     }
 
     /// The version of its server; `None` if it has not reported one.

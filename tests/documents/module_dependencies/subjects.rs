@@ -6,11 +6,12 @@ use redis_cluster_exporter::checks::CHECKS;
 
 use super::source_file::{SourceFile, read_sources};
 
+const ARCHITECTURE: &str = include_str!("../../../docs/development/architecture.md");
+
 /// The subjects in the table of docs/development/architecture.md, each with its rank. A subject of `checks` may use only those
 /// with a lower rank.
 fn read_ranks() -> Vec<(&'static str, u32)> {
-    let (_, section) =
-        include_str!("../../../docs/development/architecture.md").split_once("## Subjects\n").unwrap();
+    let (_, section) = ARCHITECTURE.split_once("## Subjects\n").unwrap();
     let mut ranks = Vec::new();
     for row in section.split("\n## ").next().unwrap().lines() {
         if let [_, rank, subject, ..] =
@@ -22,18 +23,17 @@ fn read_ranks() -> Vec<(&'static str, u32)> {
     ranks
 }
 
-/// The files of `checks` that run all checks, or ask all subjects. The other files outside of the subjects are below all of them.
-const ABOVE_SUBJECTS: [&str; 4] = ["client_failures", "cluster_impact", "evaluation", "notes"];
+/// The folder of `checks` that asks all subjects.
+const RESULTS: &str = "results";
 
-/// What these files share.
-const NODE_SERVICE: &str = "node_service";
+/// The folder of `checks` that is below all subjects.
+const FRAMEWORK: &str = "framework";
 
 fn find_violations(file: &SourceFile) -> Vec<String> {
     let ranks = read_ranks();
     let find_rank = |name: &str| match ranks.iter().find(|(subject, _)| *subject == name) {
         Some((_, rank)) => *rank,
-        None if ABOVE_SUBJECTS.contains(&name) => u32::MAX,
-        None if name == NODE_SERVICE => u32::MAX - 1,
+        None if name == RESULTS => u32::MAX,
         None => 0,
     };
     let [layer, own, ..] = &file.module[..] else { return Vec::new() };
@@ -63,7 +63,7 @@ fn subjects_of_checks_use_only_those_of_a_lower_rank() {
         count("src/checks/failover/a.rs", "use crate::checks::load::b;\nuse super::super::migrations::c;"),
         2
     );
-    assert_eq!(count("src/checks/context.rs", "use super::impact::a;"), 1);
+    assert_eq!(count("src/checks/framework/context.rs", "use crate::checks::impact::a;"), 1);
 }
 
 #[test]
@@ -74,8 +74,14 @@ fn table_has_the_folders_of_checks_and_trackers_and_each_check_is_in_one() {
         let inside = files.iter().filter(|file| file.module.len() > 2 && file.module[0] == layer);
         BTreeSet::from_iter(inside.map(|file| &*file.module[1]))
     };
-    assert_eq!(&list_folders("checks") - &BTreeSet::from(ABOVE_SUBJECTS), listed);
-    assert!(list_folders("trackers").difference(&listed).eq(&["counters", "node_states", "restarts"]));
+    assert_eq!(&list_folders("checks") - &BTreeSet::from([FRAMEWORK, RESULTS]), listed);
+    let top_files = files.iter().filter(|file| file.module.len() == 2 && file.module[0] == "checks");
+    assert_eq!(
+        BTreeSet::from_iter(top_files.map(|file| &*file.module[1])),
+        list_folders("checks"),
+        "a loose file"
+    );
+    assert!(list_folders("trackers").difference(&listed).eq(&["counters", "restarts"]));
     for check in CHECKS {
         let has_file = |file: &SourceFile| matches!(&file.module[..], [layer, _, name] if layer == "checks" && name == check.code);
         assert!(files.iter().any(has_file), "{}", check.code);
@@ -94,7 +100,7 @@ fn helpers_of_subjects_are_no_methods_of_the_context() {
     let files = list_files("src/", |file| {
         file.code.contains("implContext<") || file.code.contains("impl<'a>Context<")
     });
-    assert_eq!(files, ["src/checks/cluster_impact.rs", "src/checks/context.rs"]);
+    assert_eq!(files, ["src/checks/framework/context.rs", "src/checks/results/cluster_impact.rs"]);
 }
 
 #[test]
@@ -106,10 +112,22 @@ fn no_tracker_gets_the_summary() {
 }
 
 #[test]
-fn one_file_decides_whether_a_process_is_the_same() {
-    let files =
-        ["src/trackers", "src/checks"].map(|layer| list_files(layer, |file| file.code.contains(".run_id()")));
-    assert_eq!(files.concat(), ["src/trackers/counters/process.rs"]);
+fn only_the_documented_files_read_run_ids() {
+    let reads = |file: &SourceFile| {
+        file.code.contains("run_id()") || file.texts.iter().any(|(_, text)| text == "\"run_id\"")
+    };
+    let (_, section) = ARCHITECTURE.split_once("## Counters\n").unwrap();
+    let words = section.split("\n## ").next().unwrap().split('`');
+    let documented = words.filter(|word| word.ends_with(".rs")).map(|word| format!("src/{word}"));
+    assert_eq!(BTreeSet::from_iter(list_files("src/", reads)), documented.collect());
+}
+
+#[test]
+fn only_pages_write_html_and_only_json_writes_json() {
+    for (folder, name) in [("src/status/pages/", "html!"), ("src/status/json/", "json!")] {
+        let files = list_files("src/status", |file| file.code.contains(name));
+        assert!(!files.is_empty() && files.iter().all(|file| file.starts_with(folder)), "{files:#?}");
+    }
 }
 
 #[test]
@@ -178,7 +196,7 @@ fn checks_read_remembered_facts_only_with_their_age_or_as_never_seen() {
     let mut read = BTreeSet::new();
     for file in read_sources()
         .iter()
-        .filter(|file| file.module[0] == "checks" && file.name != "src/checks/remembered.rs")
+        .filter(|file| file.module[0] == "checks" && file.name != "src/checks/framework/remembered.rs")
     {
         for ((_, path), (_, field)) in file.paths.iter().zip(&file.paths[1..]) {
             if *path == ["history"] && file.code.contains(&format!(".history.{}", field[0])) {

@@ -1,8 +1,8 @@
 //! Where the keys of a flushed shard can still be. Connected replicas run the flush too, and their files follow the same rules as
 //! those of the primary.
 
+use crate::checks::framework::remembered::last_keys;
 use crate::checks::prelude::*;
-use crate::checks::remembered::last_keys;
 use crate::model::event_log::flush_command::FlushCommand;
 use crate::model::persistence::Persistence;
 use crate::trackers::data_loss::{Flush, is_most_lost};

@@ -1,9 +1,9 @@
 //! The steps after a mass eviction. They follow its cause, because the memory may have room again.
 
+use crate::checks::framework::setting_change::{SettingChange, change_on_all, with_changes};
 use crate::checks::memory::large_buffers::{MemoryLimit, find_large_buffers, with_steps_for_buffer};
 use crate::checks::memory::steps_for_full_memory::with_steps_for_full_memory;
 use crate::checks::prelude::*;
-use crate::checks::setting_change::{SettingChange, change_on_all, with_changes};
 use crate::model::event_log::mass_eviction::EvictionCause;
 use crate::model::replying_node::buffer_kinds::BufferKind;
 

@@ -1,7 +1,7 @@
 //! The cause of fragmentation, with what selects its steps.
 
+use crate::checks::framework::setting_change::{SettingChange, with_changes};
 use crate::checks::prelude::*;
-use crate::checks::setting_change::{SettingChange, with_changes};
 
 /// The names that the node has in the steps for some causes only.
 const ROLES: [&str; 7] = ["OFF", "UNREAD", "RUNNING", "UNMOVED", "OUTSIDE", "UNCOUNTED", "UNLOCATED"];

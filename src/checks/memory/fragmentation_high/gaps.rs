@@ -1,8 +1,8 @@
 //! Why active defragmentation has not closed the gaps between the objects of a node.
 
 use super::cause::Cause;
+use crate::checks::framework::setting_change::change_on_all;
 use crate::checks::prelude::*;
-use crate::checks::setting_change::change_on_all;
 use crate::model::formats::{format_busy, format_byte_rate};
 use crate::trackers::memory::{Defragmentation, DefragmentationWork};
 

@@ -2,8 +2,8 @@
 
 use super::cause::Cause;
 use super::gaps::explain_gaps;
+use crate::checks::framework::setting_change::SettingChange;
 use crate::checks::prelude::*;
-use crate::checks::setting_change::SettingChange;
 use crate::model::replying_node::modules::BUILT_IN_MODULES;
 
 const BACKGROUND_THREAD: &str = "jemalloc-bg-thread";

@@ -12,8 +12,8 @@
 //! nothing or does not reply.
 
 use super::{SourceAndTarget, StalledSlots, find_owner, find_successor};
+use crate::checks::framework::remembered::may_be_older;
 use crate::checks::prelude::*;
-use crate::checks::remembered::may_be_older;
 use crate::model::errors::find_denied_user;
 use crate::model::migration::{
     MigrationLogEntry, MigrationMechanism, MigrationSide, MigrationStatus, OpenMigration,

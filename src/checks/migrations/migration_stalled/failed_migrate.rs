@@ -1,8 +1,8 @@
 //! The steps after a failed `MIGRATE`: they remove its cause, and then finish the migration.
 
 use super::SourceAndTarget;
+use crate::checks::framework::setting_change::{raise_maxmemory, with_changes};
 use crate::checks::prelude::*;
-use crate::checks::setting_change::{raise_maxmemory, with_changes};
 use crate::model::node_snapshot::command_counts::CallField;
 use crate::trackers::migrations::MigrateError;
 

@@ -5,9 +5,9 @@
 //! other look like one that fails and starts again and again.
 
 use super::StalledSlots;
+use crate::checks::framework::remembered::may_be_older;
 use crate::checks::migrations::long_migrations::measure_migration;
 use crate::checks::prelude::*;
-use crate::checks::remembered::may_be_older;
 use crate::model::migration::{MigrationMechanism, OpenMigration};
 
 /// Migrations without data for too long; and why it is unknown for others, if there are any.

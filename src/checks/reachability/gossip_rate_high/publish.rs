@@ -7,11 +7,11 @@
 //! The note `publish_loads_bus` appears if all nodes together send more than 1 % of the limit in bytes, or more messages than
 //! `gossip_messages_per_second`.
 
-use crate::checks::note::Note;
+use crate::checks::Note;
+use crate::checks::format_redis_cli;
 use crate::checks::prelude::*;
-use crate::checks::redis_cli::format_redis_cli;
 use crate::model::formats::{format_byte_rate, format_number};
-use crate::model::server_version::ServerVersion;
+use crate::model::server_version::Feature;
 use crate::trackers::bus_counters::BusCounter;
 use crate::trackers::counter_rates::Counter;
 
@@ -42,8 +42,7 @@ impl PublishLoad {
         if let Some(bytes) = rates.bus.pubsub_bytes {
             return Some(Self { messages, bytes: bytes * messages / with_sharded, is_measured: true });
         }
-        let is_light = node.text("valkey_version").is_some()
-            && node.member.server_version() >= Some(ServerVersion::new(8, 0));
+        let is_light = node.member.has_feature(Feature::LightPublishMessages) == Some(true);
         let headers = messages * if is_light { LIGHT_MESSAGE_BYTES } else { MESSAGE_BYTES };
         let peers = context.view.members.iter().filter(|peer| !peer.is_failed).count().max(2) as f64 - 1.0;
         let other_commands = rates.commands_of_others().map(|all| (all - messages / peers).max(0.0));
@@ -64,7 +63,7 @@ impl PublishLoad {
 
 /// What helps against the load of these nodes, without a full stop.
 pub(super) fn describe_cure(node: Node<'_>) -> String {
-    let is_old = node.member.server_version().is_some_and(|version| version < ServerVersion::new(7, 0));
+    let is_old = node.member.has_feature(Feature::ShardedChannels) == Some(false);
     let condition = if is_old { ", but need Redis 7.0 or later" } else { "" };
     format!("Sharded channels (SPUBLISH and SSUBSCRIBE) keep each message within one shard{condition}")
 }

@@ -1,6 +1,6 @@
 //! Many pings that the node timeout or the number of nodes explains. The limits of the check allow for both, so this is a note.
 
-use crate::checks::note::Note;
+use crate::checks::Note;
 use crate::checks::prelude::*;
 use crate::model::cluster_view::DEFAULT_NODE_TIMEOUT;
 use crate::model::formats::format_number;

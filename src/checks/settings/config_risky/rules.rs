@@ -1,9 +1,10 @@
 //! The rules of `config_risky`, one for each setting.
 
 use crate::checks::failover::replicas_of;
+use crate::checks::framework::remembered::bytes_written;
+use crate::checks::framework::setting_change::{SettingChange, change_on_all};
 use crate::checks::prelude::*;
-use crate::checks::replication::{bytes_written, enlarge_buffers_for_sync, estimate_full_sync};
-use crate::checks::setting_change::{SettingChange, change_on_all};
+use crate::checks::replication::{enlarge_buffers_for_sync, estimate_full_sync};
 use crate::model::check_limits::risky_settings::{
     BACKLOG_SIZE, MAXMEMORY, MIN_REPLICAS, NODE_TIMEOUT, OUTPUT_BUFFER_LIMIT,
 };

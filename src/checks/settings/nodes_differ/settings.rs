@@ -2,8 +2,8 @@
 //! in all versions. Limits that follow the size of a shard are compared within the shard.
 
 use super::{list_members, summarize};
+use crate::checks::framework::setting_change::{SettingChange, with_changes};
 use crate::checks::prelude::*;
-use crate::checks::setting_change::{SettingChange, with_changes};
 use crate::checks::settings::config_drift::describe_values;
 
 const NOTIFICATIONS: &str = "notify-keyspace-events";

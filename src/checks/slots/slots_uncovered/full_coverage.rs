@@ -1,7 +1,7 @@
 //! The nodes on which the steps turn `cluster-require-full-coverage` off, and on again.
 
+use crate::checks::framework::remembered::{last_keys, setting_before_change, was_changed_in_outage};
 use crate::checks::prelude::*;
-use crate::checks::remembered::{last_keys, setting_before_change, was_changed_in_outage};
 
 const SETTING: &str = "cluster-require-full-coverage";
 

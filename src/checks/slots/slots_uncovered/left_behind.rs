@@ -1,8 +1,8 @@
 //! Slots that stayed with a failed primary when its replica took over the others. That happens to slots which the primary got just
 //! before it failed: the replica did not know yet that they were its primary's.
 
+use crate::checks::framework::remembered::last_keys;
 use crate::checks::prelude::*;
-use crate::checks::remembered::last_keys;
 
 /// The primary that has taken over the other slots of a failed owner.
 pub(super) struct Heir<'a> {

@@ -12,8 +12,8 @@
 use super::start_finding;
 use crate::checks::data_loss::{persistence_at_failure, was_empty_at_failure};
 use crate::checks::failover::{failover_candidates, replicas_of};
+use crate::checks::framework::remembered::{last_key_loss, last_keys};
 use crate::checks::prelude::*;
-use crate::checks::remembered::{last_key_loss, last_keys};
 use crate::model::cluster_view::{NonMember, Presence};
 use crate::model::persistence::Persistence;
 use crate::trackers::data_loss::KeyLoss;

@@ -8,8 +8,8 @@
 use super::{full_coverage, left_behind};
 use crate::checks::data_loss::{find_silent_copies, persistence_at_failure};
 use crate::checks::failover::{Candidates, describe_outdated_epoch, failover_candidates};
+use crate::checks::framework::remembered::last_keys;
 use crate::checks::prelude::*;
-use crate::checks::remembered::last_keys;
 use crate::model::cluster_view::Presence;
 use crate::model::finding::UNELECTABLE;
 use crate::model::persistence::Persistence;

@@ -3,8 +3,8 @@
 use super::start_finding;
 use crate::checks::data_loss::slots_to_give_back;
 use crate::checks::failover::{Candidates, failover_candidates, group_candidates};
+use crate::checks::framework::remembered::last_owned_slots;
 use crate::checks::prelude::*;
-use crate::checks::remembered::last_owned_slots;
 use crate::model::cluster_view::Presence;
 
 /// The finding for all unassigned slots.

@@ -1,0 +1,191 @@
+//! The questions that checks ask about earlier polls. A fact from such a poll is [`Remembered`]: it has an age, or was
+//! never seen.
+
+use crate::checks::prelude::*;
+use crate::model::event_log::stall::{Stall, StallCause};
+use crate::model::persistence::Persistence;
+use crate::model::time::MonotonicTime;
+use crate::trackers::counter_rates::Counter;
+use crate::trackers::data_loss::{KeyLoss, LostWrites, Replicated};
+use crate::trackers::node_states::Work;
+use crate::trackers::requests::{NodeRequests, OwnerRate};
+
+/// A fact that the current replies do not show. It has no default and no conversion to `Option`: a check handles both cases.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) enum Remembered<T> {
+    /// An earlier poll showed it.
+    Seen {
+        value: T,
+        /// Seconds since that poll.
+        age: f64,
+    },
+    /// No poll that the exporter remembers has shown it.
+    NeverSeen,
+}
+
+impl<T> Remembered<T> {
+    /// Creates it from a value and the time at which that was seen.
+    pub(crate) fn new(seen: Option<(T, MonotonicTime)>, now: MonotonicTime) -> Self {
+        seen.map_or(Self::NeverSeen, |(value, at)| Self::Seen { value, age: now.seconds_since(at) })
+    }
+}
+
+fn remember<T>(context: &Context<'_>, seen: Option<(T, MonotonicTime)>) -> Remembered<T> {
+    Remembered::new(seen, context.view.polled_at)
+}
+
+/// Seconds since a node first replied to this process.
+pub(in crate::checks) fn observed_seconds(context: &Context<'_>) -> f64 {
+    context.history.times.observed_since.map_or(0.0, |since| context.view.polled_at.seconds_since(since))
+}
+
+/// Whether something that was first seen at this time may have begun long before: no earlier poll lacked it.
+pub(in crate::checks) fn may_be_older(context: &Context<'_>, first_seen: MonotonicTime) -> bool {
+    context.history.times.observed_since.is_none_or(|since| first_seen <= since)
+}
+
+/// Why a check that compares rates cannot be clear yet; `None` once the polls have measured the commands of any node.
+pub(in crate::checks) fn find_missing_rates(context: &Context<'_>) -> Option<&'static str> {
+    let mut rates = context.history.counter_rates.iter().map(|rates| rates.get(Counter::ExporterCommands));
+    rates.all(|rate| rate.is_none()).then_some("rates are measured over several polls")
+}
+
+/// The successful requests per second that were usual when a node last served its clients.
+pub(in crate::checks) fn usual_requests(context: &Context<'_>, requests: &NodeRequests) -> Remembered<f64> {
+    remember(context, requests.usual)
+}
+
+/// The number of keys of a node at its last reply.
+pub(in crate::checks) fn last_keys(context: &Context<'_>, id: NodeId) -> Remembered<u64> {
+    remember(
+        context,
+        context.history.key_histories.get(&id).map(|history| (history.keys, history.replied_at)),
+    )
+}
+
+/// The last time that a node lost most of its keys, unless they are back.
+pub(in crate::checks) fn last_key_loss(context: &Context<'_>, id: NodeId) -> Remembered<KeyLoss> {
+    let loss = context.history.key_histories.get(&id).and_then(|history| history.loss);
+    remember(context, loss.map(|loss| (loss, loss.seen_at)))
+}
+
+/// What a node saved to disk when it last reported that.
+pub(in crate::checks) fn last_persistence(context: &Context<'_>, id: NodeId) -> Remembered<Persistence> {
+    let seen_at = context.history.times.persistence.get(&id).copied();
+    remember(context, context.history.persistence.get(&id).copied().zip(seen_at))
+}
+
+/// The value that a setting had before its last change; the age is that of the change.
+pub(in crate::checks) fn setting_before_change<'a>(
+    context: &Context<'a>,
+    id: NodeId,
+    name: &str,
+) -> Remembered<&'a str> {
+    let change = context.history.times.changed_settings.get(&(id, name.to_owned()));
+    remember(context, change.map(|change| (&*change.before, change.seen_at)))
+}
+
+/// Whether the last change of a setting was seen in an outage for which steps change that setting.
+pub(in crate::checks) fn was_changed_in_outage(context: &Context<'_>, id: NodeId, name: &str) -> bool {
+    context
+        .history
+        .times
+        .changed_settings
+        .get(&(id, name.to_owned()))
+        .is_some_and(|change| change.is_in_outage)
+}
+
+/// Whether a replica has the writes of a primary up to its last reply. If so, the age is that of the reply.
+pub(in crate::checks) fn replicated_writes(context: &Context<'_>, id: NodeId) -> Remembered<bool> {
+    let seen = context.history.times.replicated.get(&id).map(|replicated| match *replicated {
+        Replicated::UpTo(at) => (true, at),
+        Replicated::Incompletely => (false, context.view.polled_at),
+    });
+    remember(context, seen)
+}
+
+/// What a node was doing at its last reply before its latest silence; never seen if it did nothing notable.
+pub(in crate::checks) fn work_before_silence<'a>(context: &Context<'a>, id: NodeId) -> Remembered<&'a Work> {
+    remember(context, context.history.times.work_before_silence.get(&id).map(|(work, at)| (work, *at)))
+}
+
+/// The last writes that a node has deleted when it became a replica.
+pub(in crate::checks) fn lost_writes<'a>(context: &Context<'a>, id: NodeId) -> Remembered<&'a LostWrites> {
+    remember(context, context.history.times.lost_writes.get(&id).map(|loss| (loss, loss.seen_at)))
+}
+
+/// Whether a node was seen to move in a restart, and still calls itself by its former address.
+pub(in crate::checks) fn has_old_address(context: &Context<'_>, id: NodeId) -> bool {
+    context.history.times.with_old_address.contains(&id)
+}
+
+/// The moment at which the replication buffers of a node were last enlarged.
+pub(in crate::checks) fn enlarged_buffers(context: &Context<'_>, id: NodeId) -> Remembered<()> {
+    remember(context, context.history.times.enlarged_buffers.get(&id).map(|at| ((), *at)))
+}
+
+/// The moment at which an RDB save of a node failed after a successful one.
+pub(in crate::checks) fn failed_save(context: &Context<'_>, id: NodeId) -> Remembered<()> {
+    remember(context, context.history.failed_saves.get(&id).copied().flatten().map(|at| ((), at)))
+}
+
+/// The first poll in which a majority flagged a node as FAIL.
+pub(in crate::checks) fn first_failure(context: &Context<'_>, id: NodeId) -> Remembered<()> {
+    remember(context, context.history.failed_since.get(&id).map(|at| ((), *at)))
+}
+
+/// The last change of the topology.
+pub(in crate::checks) fn last_topology_change(context: &Context<'_>) -> Remembered<()> {
+    remember(context, context.history.topology_changed_at.map(|at| ((), at)))
+}
+
+/// The last poll in which a node served slots.
+pub(in crate::checks) fn last_owners(context: &Context<'_>) -> Remembered<()> {
+    remember(context, context.history.times.slots_served.map(|at| ((), at)))
+}
+
+/// The slots of which a node is the last known owner. It is kept only while some slots are unassigned.
+pub(in crate::checks) fn last_owned_slots<'a>(context: &Context<'a>, id: NodeId) -> Remembered<&'a SlotSet> {
+    remember(context, context.history.times.owned_slots.get(&id).map(|(slots, at)| (slots, *at)))
+}
+
+/// The last poll in which the nodes replied and had never owned slots.
+pub(in crate::checks) fn last_unformed(context: &Context<'_>) -> Remembered<()> {
+    remember(context, context.history.unformed_at.map(|at| ((), at)))
+}
+
+/// The first poll in which clients were directed to a node by an IP address, or by a name that resolved.
+pub(in crate::checks) fn followed_directions(context: &Context<'_>, id: NodeId) -> Remembered<()> {
+    remember(context, context.history.times.followed_directions.get(&id).map(|at| ((), *at)))
+}
+
+/// The nodes of another configured cluster when it last shared none with this one.
+pub(in crate::checks) fn separate_cluster<'a>(
+    context: &Context<'a>,
+    name: &str,
+) -> Remembered<&'a BTreeSet<NodeId>> {
+    let ids = context.history.separate_clusters.get(name).map(|ids| &**ids);
+    remember(context, ids.zip(context.history.times.separate_clusters.get(name).copied()))
+}
+
+/// The commands per second of each owner when the cluster was last healthy.
+pub(in crate::checks) fn healthy_rates<'a>(context: &Context<'a>) -> Remembered<&'a [OwnerRate]> {
+    remember(context, context.history.times.healthy_rates.map(|at| (&*context.history.healthy_rates, at)))
+}
+
+/// The longest recent stall of a node with a known cause that has ended after a time.
+pub(in crate::checks) fn find_stall_since<'a>(
+    context: &Context<'a>,
+    node: NodeId,
+    since: MonotonicTime,
+) -> Option<&'a Stall> {
+    let stalls = context.history.stalls.iter().filter(|stall| stall.node == node && stall.before >= since);
+    stalls.filter(|stall| stall.cause != StallCause::Unknown).max_by(|a, b| a.seconds.total_cmp(&b.seconds))
+}
+
+/// Bytes written to the shard of a primary within `backlog_write_seconds`; `None` for replicas.
+pub(in crate::checks) fn bytes_written(context: &Context<'_>, node: Node<'_>) -> Option<u64> {
+    let rate =
+        (*context.history.settled_write_rates.get(node.index)?).filter(|_| node.member.is_primary())?;
+    Some((rate * context.limits.backlog_write_seconds) as u64)
+}

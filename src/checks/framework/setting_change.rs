@@ -1,0 +1,85 @@
+//! Settings that the steps for a finding change, with the values that the exporter calculated.
+
+use crate::checks::prelude::*;
+
+/// A new value for a setting of one node.
+#[derive(Clone, Debug)]
+pub(in crate::checks) struct SettingChange<'a> {
+    /// The node.
+    pub(in crate::checks) node: &'a Member,
+    /// Name of the setting.
+    pub(in crate::checks) setting: &'static str,
+    /// The new value, quoted for the shell where needed.
+    pub(in crate::checks) value: String,
+}
+
+impl SettingChange<'_> {
+    /// Whether the node is known to have the new value.
+    fn is_made(&self) -> bool {
+        read_setting(self.node, self.setting).is_some_and(|value| quote_for_shell(value) == self.value)
+    }
+}
+
+/// The newest known value of a setting. INFO is read in every poll, and CONFIG GET only from time to time.
+fn read_setting<'a>(node: &'a Member, setting: &str) -> Option<&'a str> {
+    let in_info = node.snapshot.as_ref()?.list_settings_in_info().find(|(name, _)| *name == setting);
+    in_info.map(|(_, value)| value).or_else(|| node.setting(setting))
+}
+
+/// The newest known value of a setting that is a number of bytes.
+pub(in crate::checks) fn read_size(node: Node<'_>, setting: &str) -> Option<u64> {
+    read_setting(node.member, setting)?.parse().ok()
+}
+
+/// Gives a setting the same value on all of these nodes.
+pub(in crate::checks) fn change_on_all<'a>(
+    nodes: &[Node<'a>],
+    setting: &'static str,
+    value: u64,
+) -> Vec<SettingChange<'a>> {
+    nodes.iter().map(|node| SettingChange { node: node.member, setting, value: value.to_string() }).collect()
+}
+
+/// Raises `maxmemory` of a shard so far that the node is no longer full; empty if the hosts have too little free memory.
+pub(in crate::checks) fn raise_maxmemory<'a>(
+    context: &Context<'a>,
+    node: Node<'_>,
+) -> Vec<SettingChange<'a>> {
+    /// How much more than needed, so that it does not fill up again at once.
+    const RESERVE: f64 = 1.2;
+    let nodes = context.nodes_of_shard(node.member);
+    let free = nodes.iter().map(|node| context.free_memory(node.member).unwrap_or(0)).min().unwrap_or(0);
+    let (limit, used) = (node.maxmemory().unwrap_or(0), node.counted_memory().unwrap_or(0));
+    let needed = used as f64 / context.limits.memory_used_ratio;
+    let raised = limit.saturating_add(free).min((needed * RESERVE) as u64);
+    if (raised as f64) < needed || raised <= limit {
+        return Vec::new();
+    }
+    change_on_all(&nodes, "maxmemory", raised)
+}
+
+/// Fills in `redis-cli -h CHANGE_HOST -p CHANGE_PORT CONFIG SET SETTING VALUE`, which is repeated for each change. `CHANGED`
+/// stands for the nodes. A change to the value that a node has is left out. If no change remains, `UNCHANGED` stands for the
+/// nodes, so that a step can say what to do instead.
+pub(in crate::checks) fn with_changes(finding: Finding, changes: &[SettingChange<'_>]) -> Finding {
+    let (made, needed): (Vec<_>, Vec<_>) = changes.iter().partition(|change| change.is_made());
+    finding
+        .with_nodes("CHANGE", needed.iter().map(|change| change.node))
+        .with_words("SETTING", needed.iter().map(|change| change.setting.to_owned()).collect())
+        .with_words("VALUE", needed.iter().map(|change| change.value.clone()).collect())
+        .with_nodes("CHANGED", list_nodes(&needed))
+        .with_nodes("UNCHANGED", list_nodes(if needed.is_empty() { &made[..] } else { &[] }))
+}
+
+fn list_nodes<'a>(changes: &[&SettingChange<'a>]) -> Vec<&'a Member> {
+    let mut nodes: Vec<&Member> = changes.iter().map(|change| change.node).collect();
+    nodes.sort_by_key(|node| &node.label);
+    nodes.dedup_by_key(|node| node.id);
+    nodes
+}
+
+/// Gives a node the role `LAZY` if it frees expired keys in the background, and else the role `EAGER`.
+pub(in crate::checks) fn with_expiry_roles(finding: Finding, node: &Member) -> Finding {
+    let is_lazy = node.setting("lazyfree-lazy-expire") == Some("yes");
+    finding.with_nodes("LAZY", is_lazy.then_some(node)).with_nodes("EAGER", (!is_lazy).then_some(node))
+}

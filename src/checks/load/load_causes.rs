@@ -1,0 +1,227 @@
+//! Names what keeps the main thread of a node busy. The situations are those of the runbook of `node_saturated`.
+
+use super::hot_slot_share::{ONE_SLOT, SMALL_SLOT, describe_hot_slot, find_hottest_slot};
+use crate::checks::framework::setting_change::with_expiry_roles;
+use crate::checks::prelude::*;
+use crate::model::command_kinds::format_command;
+use crate::model::formats::{format_byte_rate, format_percent, format_rate, format_short_time};
+use crate::trackers::load::{Activity, CommandTime, NodeLoad, TimeUse};
+
+/// Factor by which a rate or a time must have grown to be a cause.
+const GROWTH: f64 = 2.0;
+/// Seconds from which a call is slow, whatever it took before.
+const SLOW_CALL: f64 = 0.002;
+/// Seconds from which a call is the cause even if the thread waits during it.
+const LONG_CALL: f64 = 0.01;
+/// Busy share from which a primary has no room for the slots of another.
+const NO_ROOM: f64 = 0.7;
+/// Bytes per read or write from which the size of requests or replies costs more than their number.
+const LARGE_BYTES: f64 = 16_000.0;
+
+/// Why a node is busy.
+pub(in crate::checks) struct LoadCause {
+    /// A part of a sentence: `GET takes 60 % of its time (950/s, before 20/s)`.
+    pub(in crate::checks) text: String,
+    pub(in crate::checks) situation: &'static str,
+    pub(in crate::checks) activity: Activity,
+}
+
+/// The load of a node.
+pub(in crate::checks) fn find_load<'a>(context: &Context<'a>, node: Node<'_>) -> Option<&'a NodeLoad> {
+    context.history.loads.get(node.index)
+}
+
+/// The busy shares of the other nodes with the same role. Primaries without slots are left out.
+pub(in crate::checks) fn list_busy_peers(context: &Context<'_>, node: Node<'_>) -> Vec<f64> {
+    let is_peer = |other: &Node<'_>| match node.member.is_primary() {
+        true => other.member.owns_slots(),
+        false => !other.member.is_primary(),
+    };
+    let peers = context.replying_nodes().filter(|other| other.index != node.index && is_peer(other));
+    peers.filter_map(|other| Some(find_load(context, other)?.busy?.share)).collect()
+}
+
+/// What takes most of the time of a node; `None` if it does not report its commands.
+pub(in crate::checks) fn find_load_cause(context: &Context<'_>, node: Node<'_>) -> Option<LoadCause> {
+    let load = find_load(context, node)?;
+    let (time, usual) = (load.time_use.as_deref()?, load.usual_time_use.as_deref());
+    let command = time.commands.first();
+    let activity = find_main_activity(time, usual);
+    let share = format_percent((time.share_of(activity) / time.total().max(f64::EPSILON)).min(1.0));
+    let rate = |get: fn(&TimeUse) -> f64| compare_rates(get(time), usual.map(get), format_rate);
+    let (text, situation) = match (activity, command) {
+        (Activity::Commands, Some(command)) => describe_command(context, node, command, time, usual),
+        (Activity::Commands | Activity::Network, _) => describe_traffic(context, node, time, usual),
+        (Activity::Expiry, _) => {
+            let rate = rate(|it| it.traffic.expired_keys);
+            (format!("removing expired keys takes {share} of its time ({rate})"), "keys_expire")
+        }
+        (Activity::Eviction, _) => {
+            let rate = rate(|it| it.traffic.evicted_keys);
+            (format!("evicting keys takes about {share} of its time ({rate})"), "keys_are_evicted")
+        }
+        (Activity::Fork, _) => (format!("forks for snapshots take {share} of its time"), "forks_are_slow"),
+        (Activity::Defragmentation, _) => {
+            (format!("active defragmentation takes about {share} of its time"), "memory_is_defragmented")
+        }
+        (Activity::Connections, _) => {
+            let rate = rate(|it| it.traffic.connections);
+            (format!("new connections take about {share} of its time ({rate})"), "connection_storm")
+        }
+        (Activity::Waiting, _) => (describe_waiting(node, time), "thread_waits"),
+    };
+    Some(LoadCause { text, situation, activity })
+}
+
+/// Sets the roles in the steps against the causes of load.
+pub(in crate::checks) fn with_roles_for_load(
+    context: &Context<'_>,
+    finding: Finding,
+    node: Node<'_>,
+) -> Finding {
+    let time = find_load(context, node).and_then(|load| load.time_use.as_deref());
+    let slot =
+        time.and_then(|time| find_hottest_slot(context, node, time)).filter(|(_, share)| *share >= ONE_SLOT);
+    with_expiry_roles(finding, node.member)
+        .with_nodes("HOT", slot.map(|_| node.member))
+        .with_words("BUSIEST", Vec::from_iter(slot.map(|(slot, _)| slot.to_string())))
+}
+
+fn describe_command(
+    context: &Context<'_>,
+    node: Node<'_>,
+    command: &CommandTime,
+    time: &TimeUse,
+    usual: Option<&TimeUse>,
+) -> (String, &'static str) {
+    let share = format_percent((command.share / time.total()).min(1.0));
+    let calls_before = usual.and_then(|usual| usual.count_calls(&command.name));
+    let call_before =
+        usual.and_then(|usual| usual.find_command(&command.name)).map(CommandTime::seconds_per_call);
+    let is_slower = has_slower_calls(command, calls_before, call_before);
+    let mut figures = compare_rates(command.calls_per_second, calls_before, format_rate);
+    if is_slower {
+        let each = compare_rates(command.seconds_per_call(), call_before, format_short_time);
+        figures = format!("each call {each}; {figures}");
+    }
+    let name = format_command(&command.name);
+    let inner = describe_inner_command(command, time).unwrap_or_default();
+    let slot = describe_hot_slot(context, node, time).unwrap_or_default();
+    let situation = if is_slower { "calls_are_slow" } else { find_situation_of_calls(context, node, time) };
+    (format!("{name} takes {share} of its time ({figures}){inner}{slot}"), situation)
+}
+
+/// For a node that spends its time on reading requests and writing replies.
+fn describe_traffic(
+    context: &Context<'_>,
+    node: Node<'_>,
+    time: &TimeUse,
+    usual: Option<&TimeUse>,
+) -> (String, &'static str) {
+    let traffic = time.traffic;
+    let most_called = time.commands.iter().max_by(|a, b| a.calls_per_second.total_cmp(&b.calls_per_second));
+    let slot = describe_hot_slot(context, node, time).unwrap_or_default();
+    let bytes = |get: fn(&TimeUse) -> f64| compare_rates(get(time), usual.map(get), format_byte_rate);
+    let is_sending = traffic.bytes_sent >= traffic.bytes_received;
+    if traffic.bytes_sent.max(traffic.bytes_received) > LARGE_BYTES * traffic.commands.max(1.0) {
+        let what = match is_sending {
+            true => format!("it sends large replies ({})", bytes(|it| it.traffic.bytes_sent)),
+            false => format!("it receives large values ({})", bytes(|it| it.traffic.bytes_received)),
+        };
+        let command = time.commands.first().map(|it| format!(", probably with {}", format_command(&it.name)));
+        let text = format!("{what}{}{slot}", command.unwrap_or_default());
+        return (text, "values_are_large");
+    }
+    // A published message is written once for each subscriber.
+    let fans_out = traffic.writes > GROWTH * traffic.reads.max(1.0);
+    let publish = time.commands.iter().find(|it| it.name.ends_with("publish")).filter(|_| fans_out);
+    let text = match publish.or(most_called) {
+        Some(command) => {
+            let before = usual.and_then(|usual| usual.count_calls(&command.name));
+            let calls = compare_rates(command.calls_per_second, before, format_rate);
+            let work = if publish.is_some() {
+                "sending messages to subscribers"
+            } else {
+                "reading and answering requests"
+            };
+            format!(
+                "{work} takes most of its time, mainly for {} ({calls}){slot}",
+                format_command(&command.name)
+            )
+        }
+        None => {
+            let calls = compare_rates(traffic.commands, usual.map(|it| it.traffic.commands), format_rate);
+            return (format!("no command explains it ({calls} in all)"), "cause_is_unknown");
+        }
+    };
+    (text, find_situation_of_calls(context, node, time))
+}
+
+/// The situation of a node that gets too many calls.
+fn find_situation_of_calls(context: &Context<'_>, node: Node<'_>, time: &TimeUse) -> &'static str {
+    let peers = list_busy_peers(context, node);
+    let are_most_busy = 2 * peers.iter().filter(|share| **share >= NO_ROOM).count() >= peers.len();
+    let measured_slots = context.history.hot_slots.get(&node.snapshot.target).map_or(0, Vec::len);
+    match find_hottest_slot(context, node, time) {
+        _ if !node.member.is_primary() => "replica_is_busy",
+        Some((_, ONE_SLOT..)) => "shard_is_hot",
+        _ if are_most_busy => "cluster_is_too_small",
+        Some((_, ..SMALL_SLOT)) if measured_slots > 2 => "many_slots_are_busy",
+        _ => "shard_is_hot",
+    }
+}
+
+/// The activity that has grown most, or else the largest. Commands count as one only if a single command takes most of their time.
+fn find_main_activity(time: &TimeUse, usual: Option<&TimeUse>) -> Activity {
+    let command = time.commands.first();
+    let is_long = command.is_some_and(|it| it.seconds_per_call() >= LONG_CALL);
+    // Commands take longer by the clock if the thread is often without a processor.
+    if time.busy.cpu.is_some_and(|cpu| cpu < time.total() / 2.0) && !is_long {
+        return Activity::Waiting;
+    }
+    let weigh = |activity: &Activity| {
+        let growth = time.share_of(*activity) - usual.map_or(0.0, |usual| usual.share_of(*activity));
+        // These two grow with any other, so an activity that is nearly as large is the more likely cause.
+        let weight = if matches!(activity, Activity::Network | Activity::Waiting) { 0.5 } else { 1.0 };
+        (growth.max(0.0) + time.share_of(*activity) / 4.0) * weight
+    };
+    Activity::ALL
+        .into_iter()
+        .max_by(|one, other| weigh(one).total_cmp(&weigh(other)))
+        .unwrap_or(Activity::Network)
+}
+
+/// Whether a command takes its time because each call is slow, and not because there are many.
+fn has_slower_calls(command: &CommandTime, calls_before: Option<f64>, call_before: Option<f64>) -> bool {
+    let Some((calls_before, call_before)) = calls_before.zip(call_before) else {
+        return command.seconds_per_call() >= SLOW_CALL;
+    };
+    let (more, slower) = (command.calls_per_second / calls_before, command.seconds_per_call() / call_before);
+    (slower >= GROWTH && slower > more) || (more < GROWTH && command.seconds_per_call() >= SLOW_CALL)
+}
+
+/// A command that takes most of the time of a script, if all of that command's time is spent in it.
+fn describe_inner_command(script: &CommandTime, time: &TimeUse) -> Option<String> {
+    let inner = time.commands.get(1).filter(|inner| script.name.is_script() && !inner.name.is_script())?;
+    let is_inside = script.share + inner.share > time.total() + inner.share / 2.0;
+    (is_inside && inner.share > script.share / 2.0)
+        .then(|| format!(", mostly in {}", format_command(&inner.name)))
+}
+
+fn describe_waiting(node: Node<'_>, time: &TimeUse) -> String {
+    let has_aof = node.unsigned("aof_enabled") == Some(1);
+    let what = if has_aof { "the disk of its AOF, a processor or swap" } else { "a processor or swap" };
+    format!(
+        "its thread waits for {what} and runs only {} of the time",
+        format_percent(time.busy.cpu.unwrap_or(0.0))
+    )
+}
+
+/// Writes `950/s, before 20/s`. The earlier value is left out if it is about the same.
+pub(in crate::checks) fn compare_rates(now: f64, before: Option<f64>, format: fn(f64) -> String) -> String {
+    match before.filter(|before| (before - now).abs() > now / 4.0) {
+        Some(0.0) => format!("{}, before none", format(now)),
+        Some(before) => format!("{}, before {}", format(now), format(before)),
+        None => format(now),
+    }
+}

@@ -1,0 +1,11 @@
+//! What happened to a node before a finding: its last reply, its last work and its restarts. This subject has no check.
+//!
+//! Other subjects may name these as the probable cause of their findings.
+
+mod last_reply;
+mod last_work;
+mod restarts;
+
+pub(super) use last_reply::{seconds_since_last_pong, seconds_since_last_reply, was_seen_until_failure};
+pub(super) use last_work::{describe_last_work, describe_work, is_blocked_by_its_work};
+pub(super) use restarts::{Restarts, list_restarts};

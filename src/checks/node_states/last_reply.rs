@@ -1,0 +1,48 @@
+//! Nodes that do not reply: when they last did, and whether they were removed from the cluster.
+
+use crate::checks::framework::remembered::{last_keys, observed_seconds};
+use crate::checks::prelude::*;
+
+/// Time that a server takes from its start until it has read `nodes.conf`, at most: it counts its uptime in whole seconds.
+const START_SECONDS: f64 = 2.0;
+
+/// Time for which a node may have run unobserved before its failure, in seconds, for its last reply to count.
+const MAX_UNSEEN_SECONDS: f64 = 60.0;
+
+/// Seconds since a peer last received a pong from the node; the smallest value of all peers whose node table row of the
+/// node matches `is_relevant`. Nodes report it for peers that they flag or whose bus link is down, by their own clock.
+/// `None` if no peer reports it.
+pub(in crate::checks) fn seconds_since_last_pong(
+    context: &Context<'_>,
+    id: NodeId,
+    is_relevant: impl Fn(&NodeRow) -> bool,
+) -> Option<f64> {
+    // Nothing shows when a pasted table was printed.
+    let viewers = context.view.peer_rows(id).filter(|(_, row)| !context.view.is_pasted && is_relevant(row));
+    let ages = viewers.filter_map(|(viewer, _)| {
+        let (_, pong) = viewer.cluster_nodes()?.last_pongs.iter().find(|(known, _)| *known == id)?;
+        let snapshot = viewer.snapshot.as_deref()?;
+        let age = snapshot.server_time(context.view.wall_clock).seconds_since(*pong);
+        // A peer that was restarted and has received no pong since reports 0, or the time of its start.
+        let is_own_start =
+            snapshot.uptime_seconds().is_some_and(|uptime| age + START_SECONDS > uptime as f64);
+        (pong.0 > 0 && !is_own_start).then_some(age)
+    });
+    ages.reduce(f64::min)
+}
+
+/// Whether a fact of this age about a node that is down shows how the node was when it failed. It does not if the node ran
+/// on for long afterwards, or may have, because the exporter was away.
+pub(in crate::checks) fn was_seen_until_failure(context: &Context<'_>, member: &Member, age: f64) -> bool {
+    let silent = seconds_since_last_pong(context, member.id, |_| true).unwrap_or(observed_seconds(context));
+    age - silent <= MAX_UNSEEN_SECONDS + 2.0 * context.interval.as_secs_f64()
+}
+
+/// Seconds since a node that does not reply now last replied to this exporter or to a peer; `None` if neither is known.
+pub(in crate::checks) fn seconds_since_last_reply(context: &Context<'_>, id: NodeId) -> Option<f64> {
+    let to_peers = seconds_since_last_pong(context, id, |_| true);
+    match last_keys(context, id) {
+        Seen { age, .. } => Some(to_peers.map_or(age, |since| since.min(age))),
+        NeverSeen => to_peers,
+    }
+}

@@ -1,0 +1,58 @@
+//! The sentences about what a node was doing before it fell silent. The work makes a cause probable, and proves none.
+
+use super::last_reply::was_seen_until_failure;
+use crate::checks::framework::remembered::work_before_silence;
+use crate::checks::prelude::*;
+use crate::model::cluster_view::Presence;
+use crate::model::errors::ErrorCause;
+use crate::trackers::node_states::Work;
+
+/// The work of a node that is silent now; `None` if it had none, or if the exporter did not see it until it fell silent.
+fn find_last_work<'a>(context: &Context<'a>, member: &Member) -> Option<&'a Work> {
+    match work_before_silence(context, member.id) {
+        _ if member.info().is_some() || member.is_busy() => None,
+        Seen { value, age } => was_seen_until_failure(context, member, age).then_some(value),
+        NeverSeen => None,
+    }
+}
+
+/// Whether a node still accepts connections, and its last work can block it for minutes.
+pub(in crate::checks) fn is_blocked_by_its_work(context: &Context<'_>, member: &Member) -> bool {
+    let can_block =
+        |work| matches!(work, &Work::ReceivingSync | &Work::Loading | &Work::Script | &Work::LongCommands(_));
+    member.error_cause().is_some_and(ErrorCause::is_missing_reply)
+        && find_last_work(context, member).is_some_and(can_block)
+}
+
+/// The sentences about a node that is silent now, each with a space before it; empty if its work is not known.
+pub(in crate::checks) fn describe_last_work(context: &Context<'_>, member: &Member) -> String {
+    let Some(work) = find_last_work(context, member) else { return String::new() };
+    let has_ended = context.view.find_presence(member) == Presence::Stopped;
+    let meaning = match work {
+        Work::ReceivingSync if is_blocked_by_its_work(context, member) => {
+            " It is probably blocked while it replaces its keys."
+        }
+        _ if is_blocked_by_its_work(context, member) => " It is probably still blocked by that.",
+        Work::ReceivingSync | Work::Loading if has_ended => {
+            " It may have been killed by a liveness probe or for lack of memory."
+        }
+        Work::Script | Work::LongCommands(_) if has_ended => " It may have been killed by a liveness probe.",
+        Work::Child(_) if has_ended => " It may have been killed for lack of memory.",
+        _ => "",
+    };
+    format!(" When last seen, it was {}.{meaning}", describe_work(work))
+}
+
+/// The words that follow "it was".
+pub(in crate::checks) fn describe_work(work: &Work) -> String {
+    match work {
+        Work::ReceivingSync => "receiving a full sync",
+        Work::Loading => "loading its keys",
+        Work::Script => "running a long script",
+        Work::LongCommands(name) => return format!("running long {name} commands"),
+        Work::UnreplicatedWrites => "taking writes that no replica received",
+        Work::Child(child) => child.describe(),
+        Work::BeingRemoved => "being removed: some nodes had forgotten it",
+    }
+    .to_owned()
+}

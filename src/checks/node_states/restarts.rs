@@ -1,0 +1,102 @@
+//! Names the restarts behind a finding, and chooses the steps for their probable cause. These steps are in the runbook of
+//! `slots_flapping`.
+
+use crate::checks::prelude::*;
+use crate::model::event_log::restart::{Restart, RestartSign};
+
+/// The causes that remain if a process has shown no sign.
+const REMAINING_CAUSES: &str = " It may have crashed, or been killed for lack of memory, or been stopped on purpose: its log shows which.";
+
+/// The recent restarts of the nodes of a shard, oldest first.
+pub(in crate::checks) fn list_restarts<'a>(context: &Context<'a>, shard: &str) -> Vec<&'a Restart> {
+    let is_in_shard = |id| context.view.member(id).is_some_and(|member| *member.shard == *shard);
+    context.history.restarts.iter().filter(|restart| is_in_shard(restart.node)).collect()
+}
+
+/// One or more restarts that have to do with a finding.
+pub(in crate::checks) struct Restarts<'a> {
+    all: Vec<&'a Restart>,
+    /// The last one with the cause that at least half of them point to. If there is no such cause, the last one without its sign.
+    typical: Restart,
+}
+
+impl<'a> Restarts<'a> {
+    /// `None` if there are none.
+    pub(in crate::checks) fn new(all: Vec<&'a Restart>) -> Option<Self> {
+        let with_sign = all.iter().filter(|restart| restart.sign.is_some());
+        let by_cause = group_by(with_sign, |restart| choose_situation(restart));
+        let most = by_cause.values().max_by_key(|alike| alike.len());
+        let typical = match most.filter(|alike| alike.len() * 2 >= all.len()).and_then(|alike| alike.last()) {
+            Some(restart) => Restart::clone(restart),
+            None => Restart { sign: None, ..Restart::clone(all.last()?) },
+        };
+        Some(Self { all, typical })
+    }
+
+    /// A sentence without its full stop: `10.0.0.1:6379 restarted 3 times, probably killed for lack of memory`.
+    pub(in crate::checks) fn describe(&self) -> String {
+        self.describe_without_cause() + self.typical.describe_cause()
+    }
+
+    pub(in crate::checks) fn describe_without_cause(&self) -> String {
+        let labels = BTreeMap::from_iter(self.all.iter().map(|restart| (restart.node, &restart.label)));
+        let nodes = labels.into_values().sorted().collect_vec();
+        let times = match self.all.len() {
+            1 => String::new(),
+            count if nodes.len() == 1 => format!(" {count} times"),
+            count => format!(" {count} times in all"),
+        };
+        format!("{} restarted{times}", nodes.iter().join(" and "))
+    }
+
+    /// The sentences about the previous process, each with a space before it.
+    pub(in crate::checks) fn describe_process(&self) -> String {
+        self.typical.describe_memory() + if self.typical.sign.is_none() { REMAINING_CAUSES } else { "" }
+    }
+
+    /// Makes them the cause of a finding: they begin its summary, and decide its steps. Its summary must go well after a colon.
+    pub(in crate::checks) fn explain(&self, context: &Context<'_>, mut finding: Finding) -> Finding {
+        finding.summary = format!("{}: {}{}", self.describe(), finding.summary, self.describe_process());
+        self.add_steps(context, self.add_evidence(finding))
+    }
+
+    /// Names them at the end of a finding that has another cause.
+    pub(in crate::checks) fn mention(&self, mut finding: Finding) -> Finding {
+        finding.summary += &format!(" Lately, {}.", self.describe());
+        self.add_evidence(finding)
+    }
+
+    pub(in crate::checks) fn add_evidence(&self, finding: Finding) -> Finding {
+        finding
+            .with_evidence("restarts", Count(self.all.len() as u64))
+            .with_optional_evidence("memory_before_restart", self.typical.last_seen.memory.map(Bytes))
+    }
+
+    /// Sets the situation and its nodes.
+    pub(in crate::checks) fn add_steps(&self, context: &Context<'_>, finding: Finding) -> Finding {
+        let ids = self.all.iter().map(|restart| restart.node).sorted().dedup();
+        let nodes = ids.filter_map(|id| context.view.member(id)).collect_vec();
+        let is_unlimited = self.typical.last_seen.maxmemory == Some(0);
+        let [unlimited, limited] = [is_unlimited, !is_unlimited].map(|is| nodes.iter().filter(move |_| is));
+        finding
+            .in_situation(choose_situation(&self.typical))
+            .with_nodes("UNLIMITED", unlimited.copied())
+            .with_nodes("LIMITED", limited.copied())
+            .with_nodes("RUNNING", nodes.iter().copied().filter(|node| node.has_its_address()))
+            .with_nodes("RESTARTED", nodes.iter().copied())
+    }
+}
+
+fn choose_situation(restart: &Restart) -> &'static str {
+    match restart.sign {
+        Some(RestartSign::MemoryGrew(_) | RestartSign::HostMemoryFull(_) | RestartSign::Fork) => {
+            "restarts_for_lack_of_memory"
+        }
+        Some(RestartSign::Loading) => "restarts_while_loading",
+        Some(RestartSign::Blocked) => "restarts_when_blocked",
+        Some(RestartSign::HostSilent | RestartSign::NewAddress | RestartSign::NewVersion) => {
+            "restarts_with_host_or_pod"
+        }
+        None => "restarts_without_a_sign",
+    }
+}

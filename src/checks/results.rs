@@ -1,0 +1,7 @@
+//! What all subjects give together for one poll: the results of the checks, the notes, and the effect on clients.
+
+pub(super) mod client_failures;
+mod cluster_impact;
+pub(super) mod evaluation;
+mod node_service;
+pub(super) mod notes;

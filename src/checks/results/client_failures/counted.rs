@@ -1,0 +1,112 @@
+//! The failed requests that a server has counted since its previous reply.
+
+use crate::checks::impact::find_rate_before_fault;
+use crate::checks::prelude::*;
+use crate::checks::results::node_service::ServingNode;
+use crate::model::client_failures::{ClientFailures, Limited};
+use crate::model::error_codes::{MOVED, TRYAGAIN};
+use crate::trackers::requests::{
+    FailingRedirects, NodeRequests, RateBeforeFault, RequestRates, compute_deviation, divide,
+};
+
+/// Clients repeat a request that gets these errors from an owner. The time in which its slot is not served counts instead.
+const REPEATED: [&str; 2] = ["CLUSTERDOWN", "LOADING"];
+
+/// The errors of a replica while it, or its primary, restarts.
+const PASSING: [&str; 2] = ["LOADING", "MASTERDOWN"];
+
+/// Share of its `TRYAGAIN` replies that the requests missing on a node must reach to show that clients do not repeat them.
+const NOT_REPEATED: f64 = 0.75;
+
+/// Share of the successful requests that must be missing, and errors for each missing one, to show that clients try again.
+const MIN_FALL: f64 = 0.1;
+const MIN_ATTEMPTS: f64 = 1.5;
+
+/// Adds the errors and the failing redirects of a node that replies.
+pub(super) fn add_errors(context: &Context<'_>, all: &mut ClientFailures, node: &ServingNode<'_>) {
+    let requests = node.requests;
+    if let Some(redirects) = &requests.redirects {
+        add_redirects(context, all, node, redirects);
+    }
+    let Some(latest) = &requests.latest else { return };
+    let left_out = if node.member.owns_slots() { &REPEATED[..] } else { &REPEATED[..1] };
+    let refused = round_to_requests(latest.refused_by_state() - sum_codes(latest, left_out), latest);
+    let rate = refused + measure_new_errors(requests, latest);
+    if rate <= 0.0 {
+        return;
+    }
+    let before = find_rate_before_fault(context, requests);
+    // Several commands of one transaction can be refused.
+    let of_transactions = before.filter(|_| latest.aborted_transactions > 0.0).map(|it| it.request_share);
+    let of_retries = before.and_then(|before| limit_by_fall(before, latest, rate));
+    all.failed.add_counted(rate, latest.seconds, of_retries.or(of_transactions).unwrap_or(1.0));
+    all.has_scripts |= of_transactions.is_some();
+    all.failed.passing_rate += if node.member.owns_slots() { 0.0 } else { sum_codes(latest, &PASSING) };
+    all.failed.is_late |= latest.seconds > 1.5 * context.interval.as_secs_f64();
+    all.is_confirmed |= refused > 0.0 || requests.has_notable_errors();
+}
+
+/// The share of the errors that are certainly different requests, if far fewer successful ones are missing. Clients try again then.
+fn limit_by_fall(before: RateBeforeFault, latest: &RequestRates, errors: f64) -> Option<f64> {
+    let fall = before.likely - latest.successful;
+    let chance = 2.0 * compute_deviation(before.likely, latest.seconds);
+    let is_repeated = fall > MIN_FALL * before.likely && errors > MIN_ATTEMPTS * fall + chance;
+    is_repeated.then(|| (before.low - latest.successful).max(0.0) * before.request_share / errors)
+}
+
+/// Adds the refusals of an owner that is down, if it had no requests before. They prove that applications send some now.
+pub(super) fn add_unexpected_refusals(all: &mut ClientFailures, requests: &NodeRequests, expected: Limited) {
+    let Some(latest) = requests.latest.as_ref().filter(|_| expected.most <= 0.0 && !all.is_uncounted) else {
+        return;
+    };
+    all.failed.add_counted(round_to_requests(sum_codes(latest, &REPEATED), latest), latest.seconds, 0.0);
+}
+
+fn add_redirects(
+    context: &Context<'_>,
+    all: &mut ClientFailures,
+    node: &ServingNode<'_>,
+    redirects: &FailingRedirects,
+) {
+    // The requests that the new primary lacks count already.
+    if redirects.code == MOVED && !context.history.unfound_primaries.is_empty() {
+        return;
+    }
+    let distinct = if redirects.code == TRYAGAIN { limit_try_again(context, node, redirects) } else { 1.0 };
+    all.failed.add_counted(redirects.rate, redirects.seconds, distinct);
+    all.failed.margin += redirects.doubtful;
+    if redirects.earlier > 0.0 {
+        all.failed.counted += redirects.earlier;
+        all.failed.repeats += redirects.earlier * (1.0 - distinct);
+        all.failed.earlier_seconds =
+            context.view.polled_at.seconds_since(redirects.since) - redirects.seconds;
+    }
+    all.is_confirmed = true;
+}
+
+/// The share of the `TRYAGAIN` replies that are certainly different requests. Libraries repeat such a request several times.
+fn limit_try_again(context: &Context<'_>, node: &ServingNode<'_>, redirects: &FailingRedirects) -> f64 {
+    let Some((before, recent)) =
+        find_rate_before_fault(context, node.requests).zip(node.requests.recent.as_ref())
+    else {
+        return 0.0;
+    };
+    let share = divide((before.low - recent.successful).max(0.0) * before.request_share, redirects.mean_rate);
+    if share >= NOT_REPEATED { 1.0 } else { share }
+}
+
+fn sum_codes(rates: &RequestRates, codes: &[&str]) -> f64 {
+    codes.iter().map(|code| rates.failed_with(code)).sum()
+}
+
+/// The requests per second that have failed beyond the usual errors of a node, and not because of its state.
+fn measure_new_errors(requests: &NodeRequests, latest: &RequestRates) -> f64 {
+    let other = latest.failed() - latest.refused_by_state() + requests.count_failed_logins(latest);
+    let new = if other > 2.0 * requests.usual_errors { other - requests.usual_errors } else { 0.0 };
+    round_to_requests(new, latest)
+}
+
+/// Rounds a difference of rates to whole requests, so that nothing is left of equal ones.
+fn round_to_requests(rate: f64, latest: &RequestRates) -> f64 {
+    if rate * latest.seconds < 0.5 { 0.0 } else { rate }
+}

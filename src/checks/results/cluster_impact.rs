@@ -1,0 +1,108 @@
+//! What clients notice in the whole cluster: the slots on which all commands fail, and the requests that fail elsewhere.
+//!
+//! A shard without a working primary counts with its rate before the fault, and reads on replicas count, too. A shard whose clients hang,
+//! cannot log in or cannot connect counts with the requests that are missing. The share is unknown if as many requests arrive as
+//! usual in that state, or if they have stopped for no visible reason, unless such shards usually get at most a tenth of all
+//! requests. If the nodes serve no slot at all, the share is 1, also for an idle cluster and right after a start of the exporter.
+
+use super::node_service::{Service, ServingNode, list_nodes};
+use crate::checks::addresses::find_wrong_address;
+use crate::checks::impact::{
+    confirmed_uncovered_slots, find_rate_before_fault, measure_impact, refused_slots,
+};
+use crate::checks::prelude::*;
+use crate::model::impact::{Effect, Impact};
+use crate::trackers::requests::divide;
+
+impl Context<'_> {
+    /// What clients notice in the whole cluster, by effect. `None` if too few nodes replied to tell: without a majority of the
+    /// voting primaries, faults are reported, but not their absence.
+    pub fn cluster_impact(&self) -> Option<[Impact; Effect::EXPORTED.len()]> {
+        if self.view.count_reachable() == 0 {
+            return None;
+        }
+        let mut uncovered = SlotSet::union_of(confirmed_uncovered_slots(self).map(|(_, slots)| slots));
+        let (owners, replicas) = list_nodes(self);
+        for owner in owners.iter().filter(|owner| owner.signs.is_silent && owner.service == Service::Running)
+        {
+            uncovered = uncovered.difference(&owner.member.slots);
+        }
+        let failing = uncovered.union(&refused_slots(self, !uncovered.is_empty()));
+        let conflicts = self.history.slot_conflicts.lasting_for(self.limits.split_brain_polls as usize);
+        let conflicting = SlotSet::union_of(conflicts.map(|(_, slots, _)| slots));
+        if failing.is_empty() && self.find_no_majority().is_some() {
+            return None;
+        }
+        Some(Effect::EXPORTED.map(|effect| match effect {
+            Effect::TwoPrimaries => measure_impact(self, effect, &conflicting),
+            _ => impact_with_failed_requests(self, &failing, &owners, &replicas),
+        }))
+    }
+}
+
+/// All commands on the `failing` slots fail. Of the others, those fail that their nodes show as failed or missing.
+fn impact_with_failed_requests(
+    context: &Context<'_>,
+    failing: &SlotSet,
+    owners: &[ServingNode<'_>],
+    replicas: &[ServingNode<'_>],
+) -> Impact {
+    let mut impact = measure_impact(context, Effect::CommandsFail, failing);
+    let (mut wanted, mut failed, mut unknown, mut is_known) = (0.0, 0.0, 0.0, true);
+    let is_any_locked_out = owners.iter().any(|owner| owner.requests.is_locked_out());
+    for owner in owners.iter().filter(|owner| owner.member.slots.is_disjoint(failing)) {
+        let own = measure_failed_requests(context, owner, is_any_locked_out);
+        let before = find_rate_before_fault(context, owner.requests).map_or(0.0, |before| before.likely);
+        let before = owner.requests.stop.map_or(before, |stop| stop.before);
+        wanted += own
+            .zip(owner.requests.recent.as_ref())
+            .map_or(before, |(failed, rates)| failed + rates.successful);
+        failed += own.unwrap_or(0.0);
+        unknown += if own.is_none() { before } else { 0.0 };
+        is_known &= own.is_some();
+    }
+    for replica in replicas {
+        let is_served =
+            context.view.primary_of(replica.member).is_some_and(|it| it.slots.is_disjoint(failing));
+        let Some(rates) = replica.requests.recent.as_ref().filter(|_| is_served) else { continue };
+        let own = replica.requests.measure_counted_failures(rates);
+        (wanted, failed) = (wanted + own + rates.successful, failed + own);
+    }
+    if let Some(commands) = &mut impact.commands {
+        commands.ratio += (1.0 - commands.ratio) * divide(failed, wanted);
+        commands.per_second += failed;
+    }
+    let is_close = !failing.is_empty() || divide(unknown, wanted) <= MAX_UNKNOWN_SHARE;
+    impact.commands = impact.commands.filter(|commands| is_known || (is_close && commands.ratio > 0.0));
+    impact
+}
+
+/// The requests per second that fail on an owner of slots; `None` if that is not known. Requests that hang or do not arrive
+/// get no error, so on an impaired owner those count that are missing.
+fn measure_failed_requests(
+    context: &Context<'_>,
+    owner: &ServingNode<'_>,
+    is_any_locked_out: bool,
+) -> Option<f64> {
+    owner.member.info()?;
+    let requests = owner.requests;
+    let is_impaired = requests.is_impaired || find_wrong_address(context, owner.member).is_some();
+    let Some(rates) = &requests.recent else { return (!is_impaired).then_some(0.0) };
+    let counted = requests.measure_counted_failures(rates);
+    let before = find_rate_before_fault(context, requests).map(|before| before.likely);
+    let before = before.filter(|before| rates.successful < before * context.limits.fallen_requests_ratio);
+    // An application that cannot log in on one node may not get to the others.
+    let is_locked_out = requests.is_locked_out() || (is_any_locked_out && before.is_some());
+    if !is_impaired && !is_locked_out {
+        // Requests that have stopped may fail before they reach the server.
+        return (requests.stop.is_none() || counted > 0.0).then_some(counted);
+    }
+    match before {
+        Some(before) => Some(counted.max(before - rates.successful)),
+        None if requests.is_locked_out() => Some(counted + rates.wrong_logins),
+        None => (counted > 0.0).then_some(counted),
+    }
+}
+
+/// Share of the requests whose fate may be unknown, while the failed share of the others is stated.
+const MAX_UNKNOWN_SHARE: f64 = 0.1;

@@ -1,0 +1,66 @@
+//! How each node serves its clients, by its signs. The impact of a cluster and the records of incidents both start from it.
+
+use crate::checks::connections::find_refusal;
+use crate::checks::prelude::*;
+use crate::model::cluster_view::ServiceSigns;
+use crate::trackers::requests::NodeRequests;
+
+/// How a node serves its clients.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Service {
+    Down,
+    /// It does not reply, and nothing shows that its clients notice.
+    Silent,
+    /// It serves no writes.
+    Paused,
+    Running,
+}
+
+/// A member with its requests and its service.
+pub(super) struct ServingNode<'a> {
+    pub(super) member: &'a Member,
+    pub(super) requests: &'a NodeRequests,
+    pub(super) signs: &'a ServiceSigns,
+    pub(super) service: Service,
+}
+
+/// Returns the owners of slots, and the replicas.
+pub(super) fn list_nodes<'a>(context: &Context<'a>) -> (Vec<ServingNode<'a>>, Vec<ServingNode<'a>>) {
+    let (mut owners, mut replicas) = (Vec::new(), Vec::new());
+    for (member, requests, signs) in
+        itertools::izip!(&context.view.members, &context.history.requests, &context.history.signs)
+    {
+        let node = ServingNode { member, requests, signs, service: find_service(context, member, signs) };
+        if member.owns_slots() {
+            owners.push(node);
+        } else if member.primary.is_some() {
+            replicas.push(node);
+        }
+    }
+    (owners, replicas)
+}
+
+/// Whether the clients of one shard may wait, or cannot log in. Such a client sends nothing to the other shards.
+pub(super) fn is_any_stuck(owners: &[ServingNode<'_>]) -> bool {
+    owners.iter().any(|owner| owner.service != Service::Running || owner.requests.is_locked_out())
+}
+
+fn find_service(context: &Context<'_>, member: &Member, signs: &ServiceSigns) -> Service {
+    if !signs.is_silent {
+        return if signs.allows_reads {
+            Service::Paused
+        } else if signs.is_refusing || signs.is_uncovered {
+            Service::Down
+        } else if signs.is_paused {
+            Service::Paused
+        } else {
+            Service::Running
+        };
+    }
+    // A node that takes no new connection of the exporter still serves the open ones.
+    if find_refusal(context, member).is_some() {
+        return Service::Running;
+    }
+    let is_confirmed = signs.has_ended || (signs.is_uncovered && context.view.count_reachable() > 0);
+    if is_confirmed { Service::Down } else { Service::Silent }
+}

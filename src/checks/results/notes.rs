@@ -1,0 +1,26 @@
+//! Notes on a poll: information for the reader that is no problem of the cluster.
+
+use crate::checks::Note;
+use crate::checks::addresses::{note_outside, note_own_addresses, note_unresolved};
+use crate::checks::prelude::*;
+use crate::checks::reachability::{
+    note_failing_seeds, note_optional_rights, note_publish_load, note_regular_pings,
+};
+use crate::checks::requests::{note_possible_pauses, note_stopped_requests};
+use crate::checks::settings::note_unlimited_replica_age;
+
+/// All notes on one poll.
+pub fn notes(context: &Context<'_>) -> Vec<Note> {
+    note_failing_seeds(context)
+        .into_iter()
+        .chain(note_outside(context))
+        .chain(note_own_addresses(context))
+        .chain(note_optional_rights(context))
+        .chain(note_publish_load(context))
+        .chain(note_regular_pings(context))
+        .chain(note_possible_pauses(context))
+        .chain(note_unresolved(context))
+        .chain(note_stopped_requests(context))
+        .chain(note_unlimited_replica_age(context))
+        .collect()
+}

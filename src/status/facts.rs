@@ -1,0 +1,14 @@
+//! What pages, JSON and terminal output have in common, so that all three show the same.
+
+pub(super) mod agreeing_nodes;
+pub(super) mod check_results;
+pub(super) mod grouping;
+pub(super) mod impact;
+pub(super) mod node_facts;
+pub(super) mod open_migrations;
+pub(super) mod paths;
+pub(super) mod shard_row;
+pub(super) mod shards;
+pub(super) mod text;
+pub(super) mod verdict;
+pub(super) mod words;

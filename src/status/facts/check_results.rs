@@ -1,0 +1,61 @@
+//! The results of the checks as reports list them: findings with their steps, and the checks without a result.
+
+use crate::advice::{Causes, LastResort, MarkedStep, Reader};
+use crate::checks::CheckResult;
+use crate::model::finding::{CheckState, Finding};
+use crate::model::time::MonotonicTime;
+use crate::poll_result::PollResult;
+
+/// A finding with all that the report shows about it.
+pub(in crate::status) struct ReportedFinding<'a> {
+    pub(in crate::status) check_result: &'a CheckResult,
+    pub(in crate::status) finding: &'a Finding,
+    pub(in crate::status) since: MonotonicTime,
+    /// The check whose steps come first: those of this finding are left out then.
+    pub(in crate::status) cause: Option<&'static str>,
+    pub(in crate::status) steps: Vec<MarkedStep>,
+    pub(in crate::status) last_resort: Option<LastResort>,
+}
+
+/// Returns all findings, worst first.
+pub(in crate::status) fn findings_by_severity(
+    result: &PollResult,
+    reader: Reader,
+) -> Vec<ReportedFinding<'_>> {
+    let causes = Causes::new(&result.check_results, &result.view);
+    let mut findings = Vec::new();
+    for check_result in &result.check_results {
+        for (index, finding) in check_result.state.findings().iter().enumerate() {
+            let since = check_result.since.get(index).copied().unwrap_or(result.view.polled_at);
+            let cause = causes.find_replacement(check_result, finding).map(|cause| cause.check.code);
+            let (steps, last_resort) = match cause {
+                Some(_) => (Vec::new(), None),
+                None => (
+                    causes.find_steps_for(reader, check_result, finding),
+                    causes.find_last_resort_for(reader, check_result, finding),
+                ),
+            };
+            findings.push(ReportedFinding { check_result, finding, since, cause, steps, last_resort });
+        }
+    }
+    findings.sort_by_key(|reported| reported.check_result.position());
+    findings
+}
+
+/// Returns the codes of the checks with unknown result, each with the reason.
+pub(in crate::status) fn unknown_checks(result: &PollResult) -> impl Iterator<Item = (&'static str, &str)> {
+    result.check_results.iter().filter_map(|check_result| match &check_result.state {
+        CheckState::Unknown(reason) => Some((check_result.check.code, reason.as_str())),
+        _ => None,
+    })
+}
+
+/// Returns the codes of the checks that do not apply to these servers, each with the reason.
+pub(in crate::status) fn not_applicable_checks(
+    result: &PollResult,
+) -> impl Iterator<Item = (&'static str, &str)> {
+    result.check_results.iter().filter_map(|check_result| match &check_result.state {
+        CheckState::NotApplicable(reason) => Some((check_result.check.code, reason.as_str())),
+        _ => None,
+    })
+}

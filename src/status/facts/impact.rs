@@ -1,0 +1,24 @@
+//! What faults cost clients: at the top of the page and of the report of `check`, and the key `impact` in JSON.
+
+use crate::model::finding::Finding;
+use crate::model::impact::Impact;
+use crate::poll_result::PollResult;
+
+/// The effects on clients that are present now; `None` if it is not known whether there are any.
+pub(in crate::status) fn current_impacts(result: &PollResult) -> Option<impl Iterator<Item = &Impact>> {
+    let mut all = result.impact.as_ref()?.iter();
+    let present =
+        all.clone().filter(|it| it.slots_ratio > 0.0 || it.commands.is_some_and(|share| share.ratio > 0.0));
+    (present.clone().next().is_some() || !all.any(Impact::is_unknown)).then_some(present)
+}
+
+/// Returns what clients notice now, in one line; `None` if nothing is known to affect them.
+pub(in crate::status) fn format_impact(result: &PollResult) -> Option<String> {
+    let sentences: Vec<String> = current_impacts(result)?.map(Impact::to_string).collect();
+    (!sentences.is_empty()).then(|| sentences.join("; "))
+}
+
+/// The impact of a finding, unless it is that on the whole cluster, which is shown above all findings.
+pub(in crate::status) fn find_own_impact(result: &PollResult, finding: &Finding) -> Option<Impact> {
+    finding.impact.filter(|own| !result.impact.iter().flatten().any(|impact| impact == own))
+}

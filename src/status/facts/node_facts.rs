@@ -1,0 +1,71 @@
+//! Facts about one node, collected from its replies, the cluster view and earlier polls for the status page and the API.
+
+use crate::model::cluster_nodes::NodeId;
+use crate::model::cluster_view::{ClusterView, Member};
+use crate::model::errors::QueryError;
+use crate::model::node_snapshot::{NodeSnapshot, Replication};
+use crate::poll_result::PollResult;
+use crate::trackers::counter_rates::Counter;
+use crate::trackers::replication::ReplicationLag;
+
+/// Why a known node was not queried in a poll.
+pub(in crate::status) const NOT_QUERIED: &str = "address unknown, or discovered only in this poll";
+
+/// The label of a node, or its id if it is not known.
+pub(in crate::status) fn node_label(view: &ClusterView, id: NodeId) -> String {
+    view.member(id).map_or_else(|| id.to_string(), |member| member.label.to_string())
+}
+
+/// Facts about one node; `None` where the node did not report them.
+#[derive(Clone, Copy)]
+pub(in crate::status) struct NodeFacts<'a> {
+    /// The node.
+    pub(in crate::status) member: &'a Member,
+    /// The name of its pod or host.
+    pub(in crate::status) host_name: Option<&'a str>,
+    /// The primary that it replicates.
+    pub(in crate::status) primary: Option<&'a Member>,
+    /// Why the query failed.
+    pub(in crate::status) error: Option<&'a QueryError>,
+    /// `valkey_version`, else `redis_version`.
+    pub(in crate::status) version: Option<&'a str>,
+    /// Response time of the first reply, seconds.
+    pub(in crate::status) response_seconds: Option<f64>,
+    /// Whether the node itself reports `cluster_state:ok`.
+    pub(in crate::status) cluster_state_ok: Option<bool>,
+    /// `used_memory`, bytes.
+    pub(in crate::status) memory_used: Option<u64>,
+    /// `maxmemory`, else the memory of the host, bytes.
+    pub(in crate::status) memory_limit: Option<u64>,
+    /// INFO replication.
+    pub(in crate::status) replication: Option<&'a Replication>,
+    /// Replication lag behind its primary.
+    pub(in crate::status) lag: Option<ReplicationLag>,
+    /// Cluster bus messages sent per second over the last minute, without PUBLISH; `None` in the first seconds.
+    pub(in crate::status) bus_messages_per_second: Option<f64>,
+}
+
+impl<'a> NodeFacts<'a> {
+    /// Collects the facts about the member at this index.
+    pub(in crate::status) fn new(result: &'a PollResult, index: usize) -> Self {
+        let member = &result.view.members[index];
+        let snapshot = member.snapshot.as_deref();
+        let info = snapshot.and_then(|snapshot| snapshot.info.as_ref().ok());
+        let rates = result.history.counter_rates.get(index);
+        Self {
+            member,
+            host_name: result.view.host_name(member),
+            primary: member.primary.and_then(|id| result.view.member(id)),
+            error: member.query_error(),
+            version: snapshot.and_then(NodeSnapshot::server_version),
+            response_seconds: snapshot.and_then(|snapshot| Some(snapshot.response_time?.as_secs_f64())),
+            cluster_state_ok: snapshot
+                .and_then(|snapshot| Some(snapshot.cluster_info.as_ref().ok()?.state_ok)),
+            memory_used: info.and_then(|info| info.unsigned("used_memory")),
+            memory_limit: snapshot.and_then(NodeSnapshot::memory_limit),
+            replication: snapshot.and_then(|snapshot| snapshot.replication.as_ref().ok()),
+            lag: result.history.replication_lags.get(index).copied().flatten(),
+            bus_messages_per_second: rates.and_then(|rates| rates.get(Counter::GossipMessages)),
+        }
+    }
+}

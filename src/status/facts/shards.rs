@@ -1,0 +1,45 @@
+//! Groups the nodes of a cluster by their shards.
+
+use std::collections::BTreeMap;
+
+use crate::model::cluster_view::ClusterView;
+use crate::model::slots::{SLOT_COUNT, SlotSet};
+
+/// Number of shard colours, used in rotation: CSS classes `s0`, `s1`, …
+const SHARD_COLOURS: usize = 8;
+
+/// A shard with its nodes.
+pub(in crate::status) struct Shard {
+    /// Shard id if the server reports one, else the id of the primary.
+    pub(in crate::status) name: std::sync::Arc<str>,
+    /// Number of its colour. It follows the order of the names, which stays when slots move.
+    pub(in crate::status) colour: usize,
+    /// Slots of its primaries.
+    pub(in crate::status) slots: SlotSet,
+    /// Indices of its nodes in the members of the view, primaries first.
+    pub(in crate::status) members: Vec<usize>,
+}
+
+/// Returns the shards in the order of their slots; shards without slots come last.
+pub(in crate::status) fn group_by_shard(view: &ClusterView) -> Vec<Shard> {
+    let mut by_name: BTreeMap<&str, Shard> = BTreeMap::new();
+    for (index, member) in view.members.iter().enumerate() {
+        let shard = by_name.entry(&member.shard).or_insert_with(|| Shard {
+            name: member.shard.clone(),
+            colour: 0,
+            slots: SlotSet::new(),
+            members: Vec::new(),
+        });
+        shard.members.push(index);
+        if member.is_primary() && !member.slots.is_empty() {
+            shard.slots = shard.slots.union(&member.slots);
+        }
+    }
+    let mut shards: Vec<Shard> = by_name.into_values().collect();
+    for (position, shard) in shards.iter_mut().enumerate() {
+        shard.colour = position % SHARD_COLOURS;
+        shard.members.sort_by_key(|index| !view.members[*index].is_primary());
+    }
+    shards.sort_by_cached_key(|shard| (shard.slots.iter().next().unwrap_or(SLOT_COUNT), shard.name.clone()));
+    shards
+}

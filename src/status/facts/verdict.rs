@@ -1,0 +1,76 @@
+//! The verdict on a cluster, and on pasted text.
+
+use crate::checks::RequiredReplies;
+use crate::model::finding::{CheckState, Severity};
+use crate::paste::PasteResult;
+use crate::poll_result::PollResult;
+
+/// The verdict on a whole cluster.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Verdict {
+    /// At least one check fires; the worst severity.
+    Firing(Severity),
+    /// No check fires, and enough nodes replied to judge the cluster.
+    Ok,
+    /// No P1 fires, but too few nodes replied to judge the cluster.
+    Unknown,
+}
+
+impl Verdict {
+    /// Returns `P1`, `P2`, `P3`, `ok` or `unknown`.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Firing(severity) => severity.as_str(),
+            Self::Ok => "ok",
+            Self::Unknown => "unknown",
+        }
+    }
+
+    /// Returns a number that is higher for worse verdicts: P1, unknown, P2, P3, ok.
+    pub(in crate::status) fn rank(self) -> u8 {
+        match self {
+            Self::Firing(Severity::P1) => 4,
+            Self::Unknown => 3,
+            Self::Firing(Severity::P2) => 2,
+            Self::Firing(Severity::P3) => 1,
+            Self::Ok => 0,
+        }
+    }
+}
+
+/// Returns the verdict on a cluster. If too few nodes replied, only a P1 counts: P2 and P3 would suggest that nothing worse
+/// is wrong.
+pub fn compute_verdict(result: &PollResult) -> Verdict {
+    decide_verdict(result, is_majority_missing(result))
+}
+
+/// Returns the verdict. It is about the text: checks that need more than the text do not count. What the text shows counts even if
+/// it is inconclusive, because most texts leave something open.
+pub fn compute_paste_verdict(paste: &PasteResult) -> Verdict {
+    match decide_verdict(&paste.result, false) {
+        Verdict::Ok if paste.is_inconclusive => Verdict::Unknown,
+        verdict => verdict,
+    }
+}
+
+fn decide_verdict(result: &PollResult, is_inconclusive: bool) -> Verdict {
+    let firing = result.check_results.iter().filter(|it| matches!(it.state, CheckState::Firing(_)));
+    match firing.map(|check_result| check_result.severity).min() {
+        Some(Severity::P1) => Verdict::Firing(Severity::P1),
+        _ if is_inconclusive => Verdict::Unknown,
+        Some(worst) => Verdict::Firing(worst),
+        None => Verdict::Ok,
+    }
+}
+
+/// Whether every applicable check that needs replies from a majority of the voting primaries is unknown.
+fn is_majority_missing(result: &PollResult) -> bool {
+    let results = result.check_results.iter();
+    let mut need_majority = results.filter(|it| it.check.required_replies == RequiredReplies::Majority);
+    need_majority.all(|it| matches!(it.state, CheckState::Unknown(_) | CheckState::NotApplicable(_)))
+}
+
+/// Returns the worst of several verdicts; unknown if there is none.
+pub fn worst_verdict(verdicts: impl Iterator<Item = Verdict>) -> Verdict {
+    verdicts.max_by_key(|verdict| verdict.rank()).unwrap_or(Verdict::Unknown)
+}

@@ -1,0 +1,32 @@
+//! Words about plans and pasted text that are the same in JSON and on a terminal.
+
+use crate::maintenance::slot_moves::{Goal, Measure, MovePlan};
+use crate::paste::SkipReason;
+
+pub(in crate::status) fn describe_goal(plan: &MovePlan) -> String {
+    match plan.goal {
+        Goal::Even(measure) => format!("rebalance by {}", measure.as_str()),
+        Goal::Drain(id) => {
+            let node = plan.before.iter().find(|node| node.id == id);
+            format!("drain {}", node.map_or_else(|| id.to_string(), |node| node.label.to_string()))
+        }
+    }
+}
+
+pub(in crate::status) fn describe_assumption(measure: Measure) -> String {
+    format!("assumes an even load ({}) and promises no result", measure.assumption())
+}
+
+pub(in crate::status) fn describe_skip_reason(reason: SkipReason) -> &'static str {
+    match reason {
+        SkipReason::NotRecognised => "not recognised as a part of a reply",
+        SkipReason::DamagedRow => {
+            "damaged: a line of a node table needs its id of 40 digits and all eight columns"
+        }
+        SkipReason::Omission => "something is left out here",
+        SkipReason::MayBeCutOff => "the text ends in this number, which may be cut off",
+        SkipReason::Repeated => {
+            "not judged: the text has this reply of the same node again; check these lines alone to judge them"
+        }
+    }
+}

@@ -1,0 +1,28 @@
+//! The report of `check` on pasted text, as JSON.
+
+use serde_json::{Value as Json, json};
+
+use super::check_report::cluster_to_json;
+use crate::paste::{JudgedReply, Lines, PasteResult};
+use crate::status::facts::verdict::compute_paste_verdict;
+use crate::status::facts::words::describe_skip_reason;
+
+/// Returns the report as JSON: that of a live cluster, with the key `paste`.
+pub fn render_paste_json(paste: &PasteResult) -> Json {
+    let mut replies = Vec::new();
+    for JudgedReply { lines, kind, node, is_node_known } in &paste.replies {
+        replies.push(json!({ "lines": lines_to_json(lines), "kind": kind.as_str(), "node": node, "is_node_known": is_node_known }));
+    }
+    let skipped = paste
+        .skipped
+        .iter()
+        .map(|it| json!({ "lines": lines_to_json(&it.lines), "why": describe_skip_reason(it.reason) }));
+    let mut cluster = cluster_to_json(&paste.result, paste.result.view.wall_clock);
+    cluster["verdict"] = compute_paste_verdict(paste).as_str().into();
+    cluster["paste"] = json!({ "judged": replies, "is_inconclusive": paste.is_inconclusive, "cannot_tell": paste.limits, "skipped": Json::from_iter(skipped) });
+    json!({ "version": 1, "clusters": [cluster] })
+}
+
+fn lines_to_json(lines: &Lines) -> Json {
+    json!({ "file": &*lines.text, "first": lines.first, "last": lines.last })
+}

@@ -1,0 +1,53 @@
+//! The load of the shards in the JSON API.
+
+use serde_json::{Value as Json, json};
+
+use crate::status::ClusterStatus;
+use crate::status::facts::shard_row::{ShardRow, list_rows};
+use crate::status::facts::shards::group_by_shard;
+use crate::trackers::load::{Figure, STEP_SECONDS, ShardSeries};
+
+/// Returns the text of the reply. Each shard becomes text by itself: as values, 500 shards would take ten megabytes.
+pub(super) fn render_shards(status: &ClusterStatus<'_>, version: u32) -> String {
+    let series = status.result.map(|result| &result.history.shard_series);
+    let steps = series.map_or(0, ShardSeries::count_steps);
+    let start =
+        Json::from(series.map(|series| status.now.to_wall_time(series.find_start(steps)).as_seconds()));
+    let (name, stale) = (Json::from(status.name), status.is_stale());
+    let mut text = format!(
+        r#"{{"version":{version},"name":{name},"stale":{stale},"start":{start},"step_seconds":{STEP_SECONDS},"shards":["#
+    );
+    if let Some(result) = status.result {
+        for (index, row) in list_rows(result, &group_by_shard(&result.view), steps).iter().enumerate() {
+            text.push_str(if index > 0 { "," } else { "" });
+            text.push_str(&row_to_json(row).to_string());
+        }
+    }
+    text + "]}\n"
+}
+
+fn row_to_json(row: &ShardRow<'_>) -> Json {
+    let commands = row
+        .commands
+        .iter()
+        .map(|it| json!({ "command": it.name, "time_ratio": (it.share * 1e6).round() / 1e6 }));
+    let mut json = json!({
+        "shard": &*row.shard.name,
+        "primary": &*row.primary.label,
+        "slots": row.shard.slots.to_string(),
+        "up": row.latest.is_up(),
+        "commands": commands.collect::<Json>(),
+        "history": { "up": row.points.iter().map(|point| point.is_up()).collect::<Json>() },
+    });
+    for figure in Figure::ALL {
+        let key = match figure {
+            Figure::Requests => "requests_per_second",
+            Figure::Failed => "failed_ratio",
+            Figure::Response => "response_seconds",
+            Figure::Busy => "busy_ratio",
+        };
+        json[key] = row.latest.get(figure).into();
+        json["history"][key] = row.points.iter().map(|point| point.get(figure)).collect();
+    }
+    json
+}

@@ -1,0 +1,16 @@
+//! The status pages in HTML, the pages of runbooks, and the record of an incident as Markdown.
+
+pub(super) mod cluster_filter;
+pub(super) mod cluster_page;
+mod events;
+mod findings;
+mod headline;
+pub(super) mod html;
+pub(super) mod incidents;
+mod migrations;
+mod reachability_matrix;
+pub(super) mod runbook_pages;
+mod shard_load;
+mod shards;
+mod slot_map;
+pub(super) mod start_page;

@@ -1,0 +1,156 @@
+//! Section "Events" of a cluster's page: topology changes, changed settings, and findings that began or ended. The events of one operation
+//! are one line; the JSON API has each of them.
+
+use std::cmp::Reverse;
+
+use maud::{Markup, html};
+
+use super::html::{render_badge, render_name, render_time_ago, truncate};
+use crate::model::event_log::phrase::{MAX_NAMED, Part};
+use crate::model::event_log::setting_event::SettingEvent;
+use crate::model::event_log::{CloseReason, Event, EventLog, LoggedEvent, REPORTING_SECONDS};
+use crate::model::finding::Severity;
+use crate::model::formats::{format_seconds, join_first};
+use crate::model::plural::format_count;
+use crate::model::time::{MonotonicTime, Now};
+use crate::poll_result::PollResult;
+use crate::status::facts::verdict::Verdict;
+use crate::trackers::migrations::Reshard;
+
+/// Maximum number of lines on the page.
+const MAX_EVENTS: usize = 40;
+
+/// Renders the section. `api` is the path of the cluster in the JSON API, which returns all events.
+pub(super) fn render_section(result: &PollResult, api: &str, now: Now) -> Markup {
+    let events = EventLog::newest_first(&result.history.event_log);
+    let lines = fold_events(&events, &result.history.reshards, &result.history.event_log);
+    html! {
+        section #events aria-labelledby="events-title" {
+            h2 #events-title { "Events" }
+            @if lines.is_empty() {
+                p.quiet { "No events so far." }
+            } @else {
+                ol.events { @for (at, line) in &lines { li { span.when { (render_time_ago(*at, now)) } (line) } } }
+                p.quiet { a href={ (api) "/events" } { @if events.len() > 1 { "All " } (format_count(events.len(), "event")) " as JSON" } "." }
+            }
+        }
+    }
+}
+
+/// Returns the newest lines with their times.
+fn fold_events(
+    events: &[&LoggedEvent],
+    reshards: &[Reshard],
+    log: &EventLog,
+) -> Vec<(MonotonicTime, Markup)> {
+    let shown = group_events(events, reshards, log);
+    let mut lines: Vec<_> =
+        shown.iter().take(MAX_EVENTS).map(|group| (group[0].seen_at, render_events(group, log))).collect();
+    for reshard in reshards.iter().rev().take(MAX_EVENTS) {
+        lines.push((reshard.progressed_at, render_reshard(reshard)));
+    }
+    lines.sort_by_key(|(at, _)| Reverse(*at));
+    lines.truncate(MAX_EVENTS);
+    lines
+}
+
+/// Returns the events of each line, without those that are a part of a reshard or of a failover.
+pub(super) fn group_events<'a>(
+    events: &[&'a LoggedEvent],
+    reshards: &[Reshard],
+    log: &EventLog,
+) -> Vec<Vec<&'a LoggedEvent>> {
+    let mut groups: Vec<Vec<&LoggedEvent>> = Vec::new();
+    for &event in events {
+        let is_recent = |group: &&mut Vec<&LoggedEvent>| {
+            group[0].seen_at.seconds_since(event.seen_at) <= REPORTING_SECONDS
+        };
+        match groups.iter_mut().rev().take_while(is_recent).find(|group| is_same_change(group[0], event)) {
+            Some(group) => group.push(event),
+            None => groups.push(vec![event]),
+        }
+    }
+    groups.retain(|group| {
+        !reshards.iter().any(|reshard| reshard.includes(group[0])) && !log.is_part_of_failover(group[0])
+    });
+    groups
+}
+
+pub(super) fn render_reshard(reshard: &Reshard) -> Markup {
+    html! { span { b { "reshard" } " " bdi { (truncate(&reshard.describe())) } } }
+}
+
+/// Whether two findings of one check began together, or also ended together. The same change of a setting may reach the
+/// exporter in several polls.
+fn is_same_change(one: &LoggedEvent, other: &LoggedEvent) -> bool {
+    if let (Event::SettingChanged(ours), Event::SettingChanged(theirs)) = (&one.event, &other.event) {
+        return [&ours.setting, &ours.before, &ours.now] == [&theirs.setting, &theirs.before, &theirs.now];
+    }
+    let [ours, theirs] = [one, other].map(|record| match &record.event {
+        Event::FindingOpened { check, .. } => Some((*check, None)),
+        Event::FindingClosed { check, since, .. } => Some((*check, Some(*since))),
+        _ => None,
+    });
+    one.seen_at == other.seen_at && ours.is_some() && ours == theirs
+}
+
+/// Renders events that differ only in their subjects.
+pub(super) fn render_events(records: &[&LoggedEvent], log: &EventLog) -> Markup {
+    let phrase = match &records[0].event {
+        Event::FindingOpened { check, severity, .. } => {
+            return render_finding_change(*severity, check, "firing", records);
+        }
+        Event::FindingClosed { check, severity, since, reason, .. } => {
+            let duration = format_seconds(records[0].seen_at.seconds_since(*since).max(0.0));
+            let change = format!("{} after {duration}", describe_ending(*reason));
+            return render_finding_change(*severity, check, &change, records);
+        }
+        Event::SettingChanged(change) => {
+            Event::SettingChanged(join_setting_changes(change, records)).to_phrase(None)
+        }
+        event => event.to_phrase(log.find_cause_of_failover(records[0])),
+    };
+    html! {
+        span {
+            @for part in phrase.iter().flat_map(|phrase| &phrase.0) {
+                @match part {
+                    Part::Words(text) => (text),
+                    Part::Keyword(text) => b { (text) },
+                    Part::Name(text) => (render_name(text)),
+                    Part::Quoted(text) => bdi { (truncate(text)) },
+                }
+            }
+        }
+    }
+}
+
+fn describe_ending(ending: CloseReason) -> &'static str {
+    match ending {
+        CloseReason::Clear => "resolved",
+        CloseReason::Unknown => "unknown",
+        CloseReason::NotApplicable => "not applicable",
+        CloseReason::Disabled => "disabled",
+    }
+}
+
+fn render_finding_change(severity: Severity, check: &str, change: &str, records: &[&LoggedEvent]) -> Markup {
+    let subjects = records.iter().rev().filter_map(|record| match &record.event {
+        Event::FindingOpened { subject, .. } | Event::FindingClosed { subject, .. } => Some(subject),
+        _ => None,
+    });
+    html! {
+        span {
+            (render_badge(Verdict::Firing(severity))) " " b { (check) } " " (change) ": "
+            bdi { (truncate(&join_first(subjects, MAX_NAMED))) }
+        }
+    }
+}
+
+/// The same change with the nodes of all its events.
+fn join_setting_changes(change: &SettingEvent, records: &[&LoggedEvent]) -> SettingEvent {
+    let nodes = records.iter().rev().flat_map(|record| match &record.event {
+        Event::SettingChanged(change) => &change.nodes[..],
+        _ => &[],
+    });
+    SettingEvent { nodes: nodes.cloned().collect(), ..change.clone() }
+}

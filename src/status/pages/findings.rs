@@ -1,0 +1,256 @@
+//! Section "Findings" of a cluster's page. A finding that is a consequence of another is folded under it. While a P1
+//! is open, the P3 findings are folded, too.
+
+use itertools::Itertools;
+use maud::{Markup, html};
+
+use super::headline::Headline;
+use super::html::{render_badge, render_command, render_comment, render_duration, truncate, verdict_class};
+use super::runbook_pages;
+use crate::advice::{Causes, MarkedStep, RootCause, ShellCommand, has_commands};
+use crate::checks::CheckResult;
+use crate::model::finding::{EvidenceValue, Finding, Severity};
+use crate::model::operator::Operator;
+use crate::model::plural::format_count;
+use crate::model::time::{Now, WallTime};
+use crate::parse::client_list::RedirectedClients;
+use crate::parse::slow_log::SlowCommand;
+use crate::poll_result::PollResult;
+use crate::status::facts::impact::{find_own_impact, format_impact};
+use crate::status::facts::verdict::Verdict;
+
+/// Number of findings per check that are visible without unfolding.
+const EXPANDED_FINDINGS: usize = 3;
+
+/// Number of findings per check that are shown with evidence and commands.
+const DETAILED_FINDINGS: usize = 8;
+
+/// Maximum number of findings per check on the page.
+const MAX_FINDINGS: usize = 40;
+
+/// Maximum number of entries shown of a list or map in the evidence.
+const MAX_EVIDENCE_ENTRIES: usize = 16;
+
+/// Maximum number of commands shown per finding.
+const MAX_COMMANDS: usize = 12;
+
+/// Renders the section. `api` is the path of the cluster in the JSON API.
+pub(super) fn render_section(
+    causes: &Causes<'_>,
+    roots: &[RootCause<'_>],
+    headline: &Headline<'_>,
+    result: &PollResult,
+    api: &str,
+    now: Now,
+) -> Markup {
+    let section = Section { causes, headline, result, api, now };
+    let has_p1 = roots.iter().any(|root| root.check_result.severity == Severity::P1);
+    let (folded, unfolded): (Vec<_>, Vec<_>) =
+        roots.iter().partition(|root| has_p1 && root.check_result.severity == Severity::P3);
+    html! {
+        section #findings aria-labelledby="findings-title" {
+            h2.hidden #findings-title { "Findings" }
+            @if roots.is_empty() { p.quiet { "No problems found by the checks with a known result." } }
+            @for root in unfolded { (section.render_root(root)) }
+            @if !folded.is_empty() {
+                details #can-wait {
+                    summary {
+                        (render_badge(Verdict::Firing(Severity::P3))) " Can wait (" (folded.len()) "): "
+                        (folded.iter().map(|root| root.check_result.check.code).join(", "))
+                    }
+                    @for root in folded { (section.render_root(root)) }
+                }
+            }
+        }
+    }
+}
+
+/// What the parts of the section have in common.
+struct Section<'a> {
+    causes: &'a Causes<'a>,
+    headline: &'a Headline<'a>,
+    result: &'a PollResult,
+    api: &'a str,
+    now: Now,
+}
+
+impl Section<'_> {
+    fn render_root(&self, root: &RootCause<'_>) -> Markup {
+        html! {
+            article.finding.(verdict_class(Verdict::Firing(root.check_result.severity))) #{ "check-" (root.check_result.check.code) } {
+                (self.render_check(root.check_result))
+                (self.render_consequences(root))
+            }
+        }
+    }
+
+    fn render_consequences(&self, root: &RootCause<'_>) -> Markup {
+        let codes: Vec<&str> = root.consequences.iter().map(|check_result| check_result.check.code).collect();
+        html! {
+            @if !codes.is_empty() {
+                details.explained #{ "explained-" (root.check_result.check.code) } {
+                    summary { "Consequences (" (codes.len()) "): " (codes.join(", ")) }
+                    @for check_result in &root.consequences {
+                        article.finding.(verdict_class(Verdict::Firing(check_result.severity))) #{ "check-" (check_result.check.code) } {
+                            (self.render_check(check_result))
+                        }
+                    }
+                }
+            }
+        }
+    }
+
+    /// Renders a firing check.
+    fn render_check(&self, check_result: &CheckResult) -> Markup {
+        let check = check_result.check;
+        let findings = check_result.state.findings();
+        let oldest = check_result.since.iter().min().copied().unwrap_or(self.now.monotonic);
+        let hidden = findings.len().saturating_sub(MAX_FINDINGS);
+        let is_described_above = findings.first().is_some_and(|first| self.headline.is_about(first))
+            && format_impact(self.result).is_some();
+        html! {
+            div.title {
+                (render_badge(Verdict::Firing(check_result.severity)))
+                h3 { (check.code) }
+                span.quiet { (render_duration(oldest, self.now)) @if findings.len() > 1 { ", " (findings.len()) " findings" } }
+                a.runbook href={ "/runbooks/" (check.code) } { "Runbook" span.hidden { " of " (check.code) } }
+            }
+            @if !is_described_above { p.summary { (check.summary) } }
+            @for n in 0..findings.len().min(EXPANDED_FINDINGS) { (self.render_finding(check_result, n)) }
+            @if findings.len() > EXPANDED_FINDINGS {
+                details #{ "more-" (check.code) } {
+                    summary { (format_count(findings.len() - EXPANDED_FINDINGS, "more finding")) }
+                    @for n in EXPANDED_FINDINGS..findings.len().min(MAX_FINDINGS) { (self.render_finding(check_result, n)) }
+                    @if hidden > 0 { p { "And " (hidden) " more: " a href=(self.api) { "all as JSON" } "." } }
+                }
+            }
+        }
+    }
+
+    /// Renders the finding with index `n` of a check.
+    fn render_finding(&self, check_result: &CheckResult, n: usize) -> Markup {
+        let finding = &check_result.state.findings()[n];
+        let since = check_result.since.get(n).copied().unwrap_or(self.now.monotonic);
+        let has_others = check_result.state.findings().len() > 1;
+        html! {
+            div.subject {
+                @if has_others || !self.headline.is_about(finding) {
+                    p { b { bdi { (truncate(&finding.summary)) } } @if has_others { " " span.quiet { (render_duration(since, self.now)) } } }
+                }
+                @if let Some(impact) = find_own_impact(self.result, finding) { p { (impact) "." } }
+                @for (_, clients) in finding.evidence.iter().filter(|(name, _)| *name == RedirectedClients::EVIDENCE) {
+                    p { "Clients: " b { (render_value(clients)) } }
+                }
+                @for (_, commands) in finding.evidence.iter().filter(|(name, _)| *name == SlowCommand::EVIDENCE) {
+                    div { "Slow commands: " b { (render_value(commands)) } }
+                }
+                @if n < DETAILED_FINDINGS {
+                    (self.render_steps(check_result, n))
+                    @if finding.shown_evidence().next().is_some() {
+                        details #{ "evidence-" (check_result.check.code) "-" (n) } {
+                            summary { "Evidence" }
+                            (render_evidence(finding))
+                        }
+                    }
+                }
+            }
+        }
+    }
+
+    /// Renders the steps for a finding. They are folded if a finding before it shows those of the same situation.
+    fn render_steps(&self, check_result: &CheckResult, n: usize) -> Markup {
+        let findings = check_result.state.findings();
+        let finding = &findings[n];
+        if let Some(cause) = self.causes.find_replacement(check_result, finding) {
+            let code = cause.check.code;
+            return html! { p.quiet { "First follow the steps of " a href={ "#check-" (code) } { (code) } "." } };
+        }
+        let steps = self.causes.find_safe_steps(check_result, finding);
+        let id = format!("{}-{n}", check_result.check.code);
+        let login = self.result.view.operator.describe_login().filter(|_| has_commands(&steps));
+        let list = html! {
+            @if let Some(login) = &login { p.quiet { (runbook_pages::render_step(login)) } }
+            ol { (render_step_items(&steps)) }
+            @if let Some(last_resort) = self.causes.find_last_resort(check_result, finding) {
+                details.last-resort #{ "last-resort-" (id) } {
+                    summary { b { "Last resort:" } " " (runbook_pages::render_step(&last_resort.text)) }
+                    ol type="a" { (render_step_items(&last_resort.steps)) }
+                }
+            }
+        };
+        let mut with_steps = findings[..n]
+            .iter()
+            .filter(|before| self.causes.find_replacement(check_result, before).is_none());
+        let is_repeated = with_steps.any(|before| before.situation == finding.situation);
+        html! {
+            @if is_repeated {
+                details.steps #{ "steps-" (check_result.check.code) "-" (n) } { summary { "Steps" } (list) }
+            } @else if !steps.is_empty() {
+                div.steps { h4 { "Steps" } (list) }
+            }
+        }
+    }
+}
+
+/// Renders steps as the items of a list.
+fn render_step_items(steps: &[MarkedStep]) -> Markup {
+    html! {
+        @for marked in steps {
+            li {
+                (runbook_pages::render_step(&marked.step.text))
+                @for command in &marked.step.commands { (render_shell_command(command)) }
+            }
+        }
+    }
+}
+
+fn render_shell_command(command: &ShellCommand) -> Markup {
+    html! {
+        @if !command.line.is_empty() { (render_command(&command.line)) }
+        (render_comment(&truncate(&command.comment)))
+    }
+}
+
+/// Renders the commands of a note with copy buttons.
+pub(super) fn render_commands(commands: &[String], operator: &Operator) -> Markup {
+    html! {
+        @for line in commands.iter().take(MAX_COMMANDS) {
+            @match line.strip_prefix("# ") {
+                Some(comment) => p { (comment) },
+                None => (render_command(&operator.adapt_line(line))),
+            }
+        }
+        @if commands.len() > MAX_COMMANDS { p.quiet { "and " (format_count(commands.len() - MAX_COMMANDS, "more command")) } }
+    }
+}
+
+/// Renders the evidence of a finding.
+pub(super) fn render_evidence(finding: &Finding) -> Markup {
+    html! { dl { @for (name, entry) in finding.shown_evidence() { dt { (name) } dd { (render_value(entry)) } } } }
+}
+
+fn render_value(evidence: &EvidenceValue) -> Markup {
+    match evidence {
+        EvidenceValue::Map(entries) => html! {
+            dl {
+                @for (name, entry) in entries.iter().take(MAX_EVIDENCE_ENTRIES) { dt { bdi { (truncate(name)) } } dd { (render_value(entry)) } }
+                @if entries.len() > MAX_EVIDENCE_ENTRIES { dt { "…" } dd { "and " (entries.len() - MAX_EVIDENCE_ENTRIES) " more" } }
+            }
+        },
+        EvidenceValue::List(entries)
+            if entries.iter().any(|entry| matches!(entry, EvidenceValue::Map(_))) =>
+        {
+            html! {
+                ul {
+                    @for entry in entries.iter().take(MAX_EVIDENCE_ENTRIES) { li { (render_value(entry)) } }
+                    @if entries.len() > MAX_EVIDENCE_ENTRIES { li { "and " (entries.len() - MAX_EVIDENCE_ENTRIES) " more" } }
+                }
+            }
+        }
+        EvidenceValue::Time(at) => html! { (WallTime::from_seconds(*at).to_rfc3339()) },
+        other => {
+            let text = other.to_string();
+            html! { bdi { (if text.is_empty() { "none".into() } else { truncate(&text) }) } }
+        }
+    }
+}

@@ -1,0 +1,74 @@
+//! The sentence that pages show first about a cluster: what fails, where, and why. It is the summary of a finding, so that
+//! `check`, notifications and dashboards have the same words.
+
+use maud::{Markup, html};
+
+use super::html::truncate;
+use crate::advice::RootCause;
+use crate::model::finding::{Finding, Severity};
+use crate::poll_result::PollResult;
+use crate::status::facts::open_migrations::format_running_reshard;
+use crate::status::facts::verdict::{Verdict, compute_verdict};
+
+/// What matters most about a cluster now.
+pub(super) enum Headline<'a> {
+    /// The first finding of the worst root cause.
+    Finding(&'a Finding),
+    /// Slots move, and nothing is urgent.
+    Reshard(String),
+    /// No check fires.
+    Healthy,
+    /// No check fires, but too few nodes replied.
+    Unknown,
+}
+
+impl<'a> Headline<'a> {
+    /// Chooses the headline. `roots` are the root causes of the result, worst first.
+    pub(super) fn new(result: &PollResult, roots: &[RootCause<'a>]) -> Self {
+        let verdict = compute_verdict(result);
+        if matches!(verdict, Verdict::Ok | Verdict::Firing(Severity::P3))
+            && let Some(reshard) = format_running_reshard(result)
+        {
+            return Self::Reshard(reshard);
+        }
+        match roots.first().and_then(|root| root.check_result.state.findings().first()) {
+            Some(finding) => Self::Finding(finding),
+            None if verdict == Verdict::Ok => Self::Healthy,
+            None => Self::Unknown,
+        }
+    }
+
+    /// Renders it so that no line ends between a number and its unit.
+    pub(super) fn render(&self) -> Markup {
+        let text = truncate(self.as_str());
+        let words: Vec<&str> = text.split(' ').collect();
+        html! {
+            bdi {
+                @for (n, part) in words.chunk_by(|number, unit| is_quantity(number, unit)).enumerate() {
+                    @if n > 0 { " " }
+                    @if let [word] = part { (word) } @else { span.quantity { (part.join(" ")) } }
+                }
+            }
+        }
+    }
+
+    fn as_str(&self) -> &str {
+        match self {
+            Self::Finding(finding) => &finding.summary,
+            Self::Reshard(text) => text,
+            Self::Healthy => "No problems found.",
+            Self::Unknown => "Unknown: too few nodes replied to judge the cluster.",
+        }
+    }
+
+    /// Whether it is the summary of this finding.
+    pub(super) fn is_about(&self, finding: &Finding) -> bool {
+        matches!(self, Self::Finding(own) if std::ptr::eq(*own, finding))
+    }
+}
+
+/// Whether two words are a short number and a short unit, such as `33 %` or `(74 s)`.
+fn is_quantity(number: &str, unit: &str) -> bool {
+    let is_digit = |c: char| c.is_ascii_digit();
+    number.len() <= 6 && number.ends_with(is_digit) && unit.len() <= 5 && !unit.contains(is_digit)
+}

@@ -1,0 +1,86 @@
+//! An incident as Markdown, for a postmortem.
+
+use std::fmt::{self, Write};
+
+use super::figures::{describe_omitted, list_figures, list_timelines};
+use super::follow_ups::{HEADING, describe_list, describe_origin};
+use crate::incidents::Incident;
+use crate::model::control_characters::replace_control_characters;
+use crate::model::time::WallClock;
+use crate::status::ClusterStatus;
+use crate::status::facts::text::write_to_string;
+
+/// Renders the record of an incident.
+pub fn render_incident_markdown(status: &ClusterStatus<'_>, incident: &Incident) -> String {
+    let clock = status.now.wall_clock;
+    write_to_string(|out| {
+        writeln!(out, "## Incident in {}\n", escape(status.name))?;
+        let (cause, cost) = (escape(incident.describe_cause()), incident.describe_cost());
+        writeln!(
+            out,
+            "**{}, {}.** {cause} {cost}\n",
+            incident.severity.as_str(),
+            incident.describe_time(clock)
+        )?;
+        for (name, value) in list_figures(incident, clock) {
+            writeln!(out, "- **{name}:** {}", escape(&value))?;
+        }
+        write_follow_ups(out, incident, clock)?;
+        for (heading, timeline) in list_timelines(incident) {
+            writeln!(out, "\n### {heading}\n")?;
+            for entry in timeline.entries.iter() {
+                let check =
+                    entry.check.as_ref().map(|(code, severity)| format!("{} {code}: ", severity.as_str()));
+                let text = escape(&(check.unwrap_or_default() + &entry.text));
+                writeln!(out, "- {} {text}", incident.describe_moment(entry.at, clock))?;
+            }
+            if timeline.entries.is_empty() {
+                writeln!(out, "The exporter has seen none.")?;
+            }
+            if let Some(omitted) = describe_omitted(timeline) {
+                writeln!(out, "\n{omitted}")?;
+            }
+        }
+        Ok(())
+    })
+}
+
+/// Writes commands as indented code, which no character in them can end.
+fn write_follow_ups(out: &mut String, incident: &Incident, clock: WallClock) -> fmt::Result {
+    let steps = incident.follow_ups.list_due();
+    if !steps.is_empty() {
+        writeln!(out, "\n### {HEADING}\n\n{}", describe_list(incident))?;
+    }
+    for step in steps {
+        writeln!(out, "\n- **{}:** {}", escape(&describe_origin(incident, step, clock)), escape(&step.text))?;
+        step.commands.iter().try_for_each(|command| writeln!(out, "\n      {command}"))?;
+    }
+    Ok(())
+}
+
+/// Keeps a text from becoming markup, unless it begins a line. Many sites turn URLs, mail addresses, `@name` and `#1` into links
+/// even if they are escaped, so a word with one of them becomes code.
+fn escape(text: &str) -> String {
+    let text = replace_control_characters(text);
+    let words = text.split(' ').map(|word| {
+        let is_link =
+            word.contains(['@', '#']) || word.contains("://") || word.to_ascii_lowercase().contains("www.");
+        if is_link { format!("`{}`", word.replace('`', "'")) } else { escape_punctuation(word) }
+    });
+    Vec::from_iter(words).join(" ")
+}
+
+/// An underscore within a word is no markup, and stays as it is.
+fn escape_punctuation(word: &str) -> String {
+    let (chars, mut escaped) = (Vec::from_iter(word.chars()), String::new());
+    for (index, c) in chars.iter().enumerate() {
+        let is_inside = index > 0
+            && chars[index - 1].is_alphanumeric()
+            && chars.get(index + 1).is_some_and(|next| next.is_alphanumeric());
+        if "\\`*[]<>&|~$".contains(*c) || (*c == '_' && !is_inside) {
+            escaped.push('\\');
+        }
+        escaped.push(*c);
+    }
+    escaped
+}

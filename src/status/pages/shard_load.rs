@@ -1,0 +1,191 @@
+//! Section "Load" of a cluster's page: a row for each shard with its requests, failed share, response time and busy share, each
+//! with a chart, and the commands that take most time. In a large cluster, all but the most remarkable shards are folded.
+
+mod chart;
+mod marks;
+
+use maud::{Markup, html};
+
+use super::html::{render_badge, render_name, truncate};
+use super::shards::find_severities;
+use crate::model::command_kinds::format_command;
+use crate::model::finding::Severity;
+use crate::model::formats::{format_response_time, format_short_percent};
+use crate::model::plural::format_count;
+use crate::model::time::Now;
+use crate::poll_result::PollResult;
+use crate::status::facts::shard_row::{ShardRow, list_rows};
+use crate::status::facts::shards::Shard;
+use crate::status::facts::verdict::Verdict;
+use crate::trackers::load::{Figure, Point, STEP_SECONDS};
+use chart::Chart;
+use marks::Marks;
+
+/// Up to this number of shards, all rows are shown in the order of their slots.
+const MAX_PLAIN_ROWS: usize = 8;
+
+/// Number of rows that are not folded in a larger cluster.
+const UNFOLDED_ROWS: usize = 5;
+
+/// Number of steps by which the charts grow, until they show all that are kept: five minutes.
+const GROWTH_STEPS: usize = 20;
+
+/// Number of steps that are drawn as one in a folded row, so that the page of a large cluster stays small.
+const FOLDED_RESOLUTION: usize = 4;
+
+/// Failed share from which a shard comes before the busy ones.
+const NOTABLE_FAILED_RATIO: f64 = 0.01;
+
+/// Renders the section; nothing if no shard has slots.
+pub(super) fn render_section(result: &PollResult, shards: &[Shard], api: &str, now: Now) -> Markup {
+    let steps = result.history.shard_series.count_steps().next_multiple_of(GROWTH_STEPS);
+    let mut rows = list_rows(result, shards, steps);
+    if rows.is_empty() {
+        return html! {};
+    }
+    let severities = find_severities(result);
+    let find_severity = |row: &ShardRow<'_>| severities.get(&*row.shard.name).copied();
+    let is_large = rows.len() > MAX_PLAIN_ROWS;
+    if is_large {
+        rows.sort_by_cached_key(|row| (find_severity(row).unwrap_or(Severity::P3), rank(row)));
+    }
+    let table = Table { scales: find_scales(&rows), marks: Marks::new(result, shards, steps) };
+    let (unfolded, folded) = rows.split_at(if is_large { UNFOLDED_ROWS } else { rows.len() });
+    html! {
+        section #load aria-labelledby="load-title" {
+            h2 #load-title { "Load in the last " (steps as u64 * STEP_SECONDS / 60) " minutes" }
+            table.load {
+                (table.render_head())
+                tbody { @for row in unfolded { (table.render_row(row, find_severity(row), false)) } }
+            }
+            @if !folded.is_empty() {
+                details #more-load {
+                    summary { (format_count(folded.len(), "more shard")) ", with fewer problems or less load" }
+                    table.load {
+                        (table.render_head())
+                        tbody { @for row in folded { (table.render_row(row, find_severity(row), true)) } }
+                    }
+                }
+            }
+            (table.marks.render_legend(now))
+            p.quiet {
+                "A gap is unknown. Red is a time in which the primary was unreachable. Vertical lines are events. "
+                a href={ (api) "/load" } { "All figures as JSON" } "."
+            }
+        }
+    }
+}
+
+/// A key that sorts failing shards first, and then the busy ones. The peaks of the charts decide, so that rows seldom move.
+fn rank(row: &ShardRow<'_>) -> impl Ord + use<> {
+    let peak = |figure| Point::find_peak(&row.points, figure).unwrap_or(0.0);
+    let failed = Some(peak(Figure::Failed)).filter(|ratio| *ratio >= NOTABLE_FAILED_RATIO).unwrap_or(0.0);
+    let fails_now = row.latest.get(Figure::Failed) >= Some(NOTABLE_FAILED_RATIO);
+    let tenths = |ratio: f64| (ratio * 10.0).round() as u64;
+    std::cmp::Reverse((fails_now, tenths(peak(Figure::Busy).max(failed)), peak(Figure::Requests) as u64))
+}
+
+/// The value at the top of the charts of each figure. All shards have the same, so that a hot one stands out. The least values
+/// keep noise flat.
+fn find_scales(rows: &[ShardRow<'_>]) -> [f64; Figure::ALL.len()] {
+    Figure::ALL.map(|figure| {
+        let peaks = rows.iter().filter_map(|row| Point::find_peak(&row.points, figure));
+        match figure {
+            Figure::Requests => round_up(peaks.fold(10.0, f64::max)),
+            Figure::Failed => round_up(peaks.fold(0.05, f64::max)),
+            Figure::Response => round_up(peaks.fold(0.01, f64::max)),
+            Figure::Busy => 1.0,
+        }
+    })
+}
+
+/// The next number that begins with 1, 2 or 5 and goes on with zeros.
+fn round_up(value: f64) -> f64 {
+    let power = 10_f64.powf(value.log10().floor());
+    [1.0, 2.0, 5.0]
+        .map(|digit| digit * power)
+        .into_iter()
+        .find(|top| value <= top * 1.0001)
+        .unwrap_or(10.0 * power)
+}
+
+/// What all rows have in common.
+struct Table<'a> {
+    scales: [f64; Figure::ALL.len()],
+    marks: Marks<'a>,
+}
+
+impl Table<'_> {
+    fn render_head(&self) -> Markup {
+        html! {
+            thead { tr {
+                th scope="col" { "Shard" }
+                @for (figure, scale) in Figure::ALL.into_iter().zip(self.scales) {
+                    th scope="col" { (name_figure(figure)) " " span.scale { "0 to " (format_figure(figure, scale).replace(".0 ", " ")) } }
+                }
+                th scope="col" { "Most time" }
+            } }
+        }
+    }
+
+    fn render_row(&self, row: &ShardRow<'_>, severity: Option<Severity>, is_folded: bool) -> Markup {
+        let chart = Chart::new(&row.points, if is_folded { FOLDED_RESOLUTION } else { 1 });
+        let lines = self.marks.render_lines(&row.shard.name);
+        let letters = (!is_folded).then(|| self.marks.render_letters(&row.shard.name));
+        html! {
+            tr {
+                th scope="row" {
+                    span.swatch.{ "s" (row.shard.colour) } {} " " (render_name(&row.primary.label))
+                    @if let Some(severity) = severity { " " (render_badge(Verdict::Firing(severity))) }
+                    @if let Some(name) = row.host_name { div { (render_name(name)) } }
+                    div.quiet { (format_count(row.shard.slots.len(), "slot")) }
+                }
+                @for (figure, scale) in Figure::ALL.into_iter().zip(self.scales) {
+                    td {
+                        (render_value(row, figure))
+                        @if let Some(letters) = &letters { (letters) }
+                        (chart.render(figure, scale, &lines))
+                    }
+                }
+                td {
+                    @for command in row.commands {
+                        div { bdi { (truncate(&format_command(&command.name))) } " " span.quantity { (format_short_percent(command.share)) } }
+                    }
+                }
+            }
+        }
+    }
+}
+
+/// Renders the value of the last poll, and the peak if that was clearly higher.
+fn render_value(row: &ShardRow<'_>, figure: Figure) -> Markup {
+    let latest = row.latest.get(figure);
+    let peak = Point::find_peak(&row.points, figure).filter(|peak| *peak > 1.5 * latest.unwrap_or(0.0));
+    html! {
+        @match latest {
+            Some(value) => b { (format_figure(figure, value)) },
+            None if figure == Figure::Response && row.latest.is_up() == Some(false) => span.bad { "unreachable" },
+            None if figure == Figure::Failed && row.latest.get(Figure::Requests) == Some(0.0) => span.quiet { "no requests" },
+            None => span.quiet { "unknown" },
+        }
+        @if let Some(peak) = peak { " " span.peak { "max " (format_figure(figure, peak)) } }
+    }
+}
+
+fn name_figure(figure: Figure) -> &'static str {
+    match figure {
+        Figure::Requests => "Requests",
+        Figure::Failed => "Failed",
+        Figure::Response => "Response time",
+        Figure::Busy => "Busy",
+    }
+}
+
+fn format_figure(figure: Figure, value: f64) -> String {
+    match figure {
+        Figure::Requests if value > 0.0 && value < 9.95 => format!("{value:.1}/s"),
+        Figure::Requests => format!("{value:.0}/s"),
+        Figure::Response => format_response_time(value),
+        Figure::Failed | Figure::Busy => format_short_percent(value),
+    }
+}

@@ -1,0 +1,216 @@
+//! Marks events on the charts of the shards that they concern. Events at about the same time share a letter, which a list
+//! below the charts explains.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+
+use itertools::Itertools;
+use maud::{Markup, html};
+
+use super::chart::draw_vertical_line;
+use crate::model::cluster_view::ClusterView;
+use crate::model::event_log::{Event, LoggedEvent, NodeChange, TopologyChange};
+use crate::model::finding::Severity;
+use crate::model::plural::format_count;
+use crate::model::time::{MonotonicTime, Now};
+use crate::poll_result::PollResult;
+use crate::status::facts::shards::Shard;
+use crate::status::pages::events::{group_events, render_events, render_reshard};
+use crate::status::pages::html::render_time_ago;
+use crate::trackers::load::STEP_SECONDS;
+
+/// Maximum number of marks.
+const MAX_MARKS: usize = 40;
+
+/// Number of marks that are explained without unfolding.
+const MAX_UNFOLDED_MARKS: usize = 6;
+
+/// Number of letters that fit side by side above a chart.
+const MAX_LETTERS: f64 = 14.0;
+
+/// What a mark stands for, the most telling first: a change may be the cause of the findings.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Kind {
+    Change,
+    Opened(Severity),
+    Ended,
+}
+
+impl Kind {
+    fn from_event(event: &Event) -> Self {
+        match event {
+            Event::FindingOpened { severity, .. } => Self::Opened(*severity),
+            Event::FindingClosed { .. } | Event::TrafficReturned { .. } => Self::Ended,
+            _ => Self::Change,
+        }
+    }
+
+    /// The CSS class with its colour.
+    fn to_class(self) -> String {
+        match self {
+            Self::Change => "change".to_owned(),
+            Self::Opened(severity) => severity.as_str().to_lowercase(),
+            Self::Ended => "ok".to_owned(),
+        }
+    }
+}
+
+/// One line of the events.
+struct Mark<'a> {
+    at: MonotonicTime,
+    kind: Kind,
+    /// Whether the charts have the same event earlier. A problem that comes and goes must not displace its cause.
+    is_repeated: bool,
+    /// The names of the shards that it concerns; empty for the whole cluster.
+    shards: BTreeSet<&'a str>,
+    text: Markup,
+    letter: char,
+}
+
+/// The marks of all charts.
+pub(super) struct Marks<'a> {
+    /// The most telling first.
+    marks: Vec<Mark<'a>>,
+    /// The time at the left edge of the charts.
+    start: MonotonicTime,
+    steps: usize,
+}
+
+impl<'a> Marks<'a> {
+    /// Collects the events of the last `steps` steps.
+    pub(super) fn new(result: &'a PollResult, shards: &[Shard], steps: usize) -> Self {
+        let (history, view) = (&result.history, &*result.view);
+        let start = history.shard_series.find_start(steps);
+        let mut events = history.event_log.newest_first();
+        events.retain(|event| event.seen_at >= start);
+        let mut marks = Vec::new();
+        let (mut groups, mut seen) = (Vec::new(), BTreeSet::new());
+        for group in group_events(&events, &history.reshards, &history.event_log).into_iter().rev() {
+            let kind = Kind::from_event(&group[0].event);
+            let is_repeated = identify_problem(&group[0].event).is_some_and(|problem| !seen.insert(problem));
+            groups.push(((is_repeated, kind, Reverse(group[0].seen_at)), group));
+        }
+        groups.sort_by_key(|(rank, _)| *rank);
+        for ((is_repeated, kind, Reverse(at)), group) in groups.into_iter().take(MAX_MARKS) {
+            let shards = group.iter().flat_map(|event| list_shards(event, view)).collect();
+            let text = render_events(&group, &history.event_log);
+            marks.push(Mark { at, kind, is_repeated, shards, text, letter: 'A' });
+        }
+        for reshard in history.reshards.iter().filter(|reshard| reshard.progressed_at >= start) {
+            let shards =
+                find_shards(reshard.sources.iter().chain(&reshard.targets), view).into_iter().collect();
+            let at = if reshard.started_at >= start { reshard.started_at } else { reshard.progressed_at };
+            let text = render_reshard(reshard);
+            marks.push(Mark { at, kind: Kind::Change, is_repeated: false, shards, text, letter: 'A' });
+        }
+        // An event of a shard that has no row would be on no chart.
+        let with_rows =
+            BTreeSet::from_iter(shards.iter().filter(|it| !it.slots.is_empty()).map(|it| &*it.name));
+        marks.iter_mut().for_each(|mark| mark.shards.retain(|name| with_rows.contains(name)));
+        marks.sort_by_key(|mark| (mark.is_repeated, mark.kind, Reverse(mark.at)));
+        marks.truncate(MAX_MARKS);
+        assign_letters(&mut marks, (steps as u64 * STEP_SECONDS) as f64 / MAX_LETTERS);
+        Self { marks, start, steps }
+    }
+
+    fn of_shard(&self, shard: &str) -> impl Iterator<Item = &Mark<'a>> {
+        self.marks.iter().filter(move |mark| mark.shards.is_empty() || mark.shards.contains(shard))
+    }
+
+    /// The position of a mark, in steps from the left edge.
+    fn to_x(&self, mark: &Mark<'_>) -> f64 {
+        mark.at.seconds_since(self.start) / STEP_SECONDS as f64
+    }
+
+    /// Renders the vertical lines in a chart of a shard. Of the marks in one step, the most telling one is drawn.
+    /// Repetitions are short, so that they do not hide the figures.
+    pub(super) fn render_lines(&self, shard: &str) -> Markup {
+        let (mut paths, mut drawn) = (BTreeMap::<Kind, String>::new(), BTreeSet::new());
+        for mark in self.of_shard(shard).filter(|mark| drawn.insert(self.to_x(mark) as usize)) {
+            paths
+                .entry(mark.kind)
+                .or_default()
+                .push_str(&draw_vertical_line(self.to_x(mark), mark.is_repeated));
+        }
+        html! { @for (kind, path) in paths { path.mark.(kind.to_class()) d=(path) {} } }
+    }
+
+    /// Renders the letters above a chart of a shard, each at the first of its marks.
+    pub(super) fn render_letters(&self, shard: &str) -> Markup {
+        let marks = self.of_shard(shard).sorted_by_key(|mark| mark.at).dedup_by(|a, b| a.letter == b.letter);
+        html! {
+            svg.letters aria-hidden="true" {
+                @for mark in marks {
+                    text x=(format!("{:.1}%", 100.0 * self.to_x(mark) / self.steps as f64)) y="10" { (mark.letter) }
+                }
+            }
+        }
+    }
+
+    /// Renders the list that explains the letters.
+    pub(super) fn render_legend(&self, now: Now) -> Markup {
+        let (unfolded, folded) = self.marks.split_at(self.marks.len().min(MAX_UNFOLDED_MARKS));
+        html! {
+            @if !unfolded.is_empty() { (render_list(unfolded, now)) }
+            @if !folded.is_empty() {
+                details #more-marks { summary { (format_count(folded.len(), "more event")) } (render_list(folded, now)) }
+            }
+        }
+    }
+}
+
+/// Renders marks in the order in which they are on the charts.
+fn render_list(marks: &[Mark<'_>], now: Now) -> Markup {
+    html! {
+        ol.legend {
+            @for mark in marks.iter().sorted_by_key(|mark| mark.at) {
+                li { b.letter.(mark.kind.to_class()) { (mark.letter) } span.when { (render_time_ago(mark.at, now)) } (mark.text) }
+            }
+        }
+    }
+}
+
+/// Gives the marks their letters, from left to right. Each letter stands for at most so many seconds.
+fn assign_letters(marks: &mut [Mark<'_>], seconds: f64) {
+    let (mut letters, mut current) = ('A'..='Z', None);
+    for mark in marks.iter_mut().sorted_by_key(|mark| mark.at) {
+        current.take_if(|(_, since)| mark.at.seconds_since(*since) > seconds);
+        mark.letter = current.get_or_insert_with(|| (letters.next().unwrap_or('Z'), mark.at)).0;
+    }
+}
+
+/// What an event has in common with its repetitions; `None` for events that count each time.
+fn identify_problem(event: &Event) -> Option<(&'static str, &'static str, String)> {
+    match event {
+        Event::FindingOpened { check, subject, .. } | Event::FindingClosed { check, subject, .. } => {
+            Some((event.kind(), check, subject.key()))
+        }
+        Event::TopologyChanged(NodeChange { node, change: TopologyChange::SlotsMoved { .. }, .. }) => {
+            Some((event.kind(), "", node.to_string()))
+        }
+        Event::KeysEvicted(eviction) => Some((event.kind(), "", eviction.label.to_string())),
+        Event::NodeStalled(stall) => Some((event.kind(), "", stall.label.to_string())),
+        Event::NodeRestarted(restart) => Some((event.kind(), "", restart.label.to_string())),
+        _ => None,
+    }
+}
+
+/// The shards to which the nodes of an event belong now.
+fn list_shards<'a>(logged: &'a LoggedEvent, view: &'a ClusterView) -> Vec<&'a str> {
+    let of_node = |id| Vec::from_iter(view.member(id).map(|member| &*member.shard));
+    match &logged.event {
+        Event::TopologyChanged(change) => of_node(change.id),
+        Event::TrafficReturned { id, .. } | Event::KeysFlushed { id, .. } => of_node(*id),
+        Event::KeysEvicted(eviction) => of_node(eviction.node),
+        Event::NodeStalled(stall) => of_node(stall.node),
+        Event::NodeRestarted(restart) => of_node(restart.node),
+        Event::SettingChanged(change) => find_shards(&change.nodes, view),
+        Event::FindingOpened { subject, .. } | Event::FindingClosed { subject, .. } => {
+            find_shards(&subject.nodes, view).into_iter().chain(subject.shard.as_deref()).collect()
+        }
+    }
+}
+
+fn find_shards(labels: impl IntoIterator<Item: AsRef<str>>, view: &ClusterView) -> Vec<&str> {
+    labels.into_iter().filter_map(|label| Some(&*view.member_by_label(label.as_ref())?.shard)).collect()
+}

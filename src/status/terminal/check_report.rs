@@ -1,0 +1,260 @@
+//! The report of `check` as text: causes before their consequences, and of each what is wrong, the steps, then the evidence.
+
+use std::fmt::Write;
+
+use super::lines::{write_line, write_list};
+use crate::advice::{self, MarkedStep, Reader, ShellCommand};
+use crate::checks::Note;
+use crate::model::cluster_view::ClusterView;
+use crate::model::control_characters::replace_control_characters;
+use crate::model::finding::{EvidenceValue, Finding, Severity};
+use crate::model::formats::format_seconds;
+use crate::model::formats::join_first;
+use crate::model::plural::format_count;
+use crate::poll_result::PollResult;
+use crate::status::facts::check_results::{
+    ReportedFinding, findings_by_severity, not_applicable_checks, unknown_checks,
+};
+use crate::status::facts::grouping::group_by_key;
+use crate::status::facts::text::{format_covered_slots, write_to_string};
+use crate::status::facts::verdict::{Verdict, compute_verdict};
+use crate::status::facts::{impact, open_migrations};
+
+/// Parameters of the ANSI sequences for summaries and for commands.
+const BOLD: &str = "1";
+const CYAN: &str = "36";
+
+/// Maximum number of further nodes that are named for a finding.
+const MAX_NODES: usize = 12;
+
+/// What the text depends on besides the results.
+#[derive(Clone, Debug, Default)]
+pub struct TextOptions {
+    /// Whether to use ANSI colours.
+    pub has_colours: bool,
+    /// Whether the command has made the polls itself, so that it cannot know for how long a problem has lasted.
+    pub is_live: bool,
+    /// Scheme, host and port of the exporter that serves the runbooks.
+    pub exporter_url: String,
+}
+
+impl TextOptions {
+    /// Returns the report as text.
+    pub fn render<'a>(&self, mut results: impl Iterator<Item = &'a PollResult>) -> String {
+        write_to_string(|out| results.try_for_each(|result| write_cluster(out, result, self)))
+    }
+
+    pub(super) fn paint_verdict(&self, verdict: Verdict) -> String {
+        self.paint(style_of(verdict), verdict.as_str())
+    }
+
+    fn paint(&self, style: &str, text: &str) -> String {
+        let text = replace_control_characters(text);
+        if self.has_colours { format!("\x1b[{style}m{text}\x1b[0m") } else { text.into_owned() }
+    }
+}
+
+fn style_of(verdict: Verdict) -> &'static str {
+    match verdict {
+        Verdict::Firing(Severity::P1) => "1;31",
+        Verdict::Firing(Severity::P2) => "1;33",
+        Verdict::Firing(Severity::P3) => "33",
+        Verdict::Ok => "1;32",
+        Verdict::Unknown => "1;35",
+    }
+}
+
+/// Returns the report as plain text, with the paths of runbooks.
+pub fn render_text<'a>(results: impl Iterator<Item = &'a PollResult>) -> String {
+    TextOptions::default().render(results)
+}
+
+fn write_cluster(out: &mut String, result: &PollResult, options: &TextOptions) -> std::fmt::Result {
+    let (view, verdict) = (&result.view, compute_verdict(result));
+    writeln!(
+        out,
+        "{}: {}   {}{} of {} reachable, {}",
+        result.cluster,
+        options.paint_verdict(verdict),
+        impact::format_impact(result)
+            .map_or_else(String::new, |it| format!("{}.   ", replace_control_characters(&it))),
+        view.count_reachable(),
+        format_count(view.members.len().max(view.failed_seeds.len()), "node"),
+        format_covered_slots(view)
+            .map_or("slot coverage unknown".to_owned(), |slots| slots + " slots covered")
+    )?;
+    if let Some(reshard) = open_migrations::format_running_reshard(result) {
+        writeln!(out, "\n{}", options.paint(BOLD, &reshard))?;
+    }
+    write_all_findings(out, result, options)?;
+    write_list(out, "open migrations", open_migrations::format_migrations(result))?;
+    write_list(out, "speed of migrations", open_migrations::format_transfers(result))?;
+    result.notes.iter().try_for_each(|note| write_note(out, note, view))?;
+    write_list(out, "checks with unknown result", list_by_reason(unknown_checks(result)))?;
+    write_list(
+        out,
+        "checks that do not apply to these servers",
+        list_by_reason(not_applicable_checks(result)),
+    )?;
+    writeln!(out)
+}
+
+pub(super) fn write_all_findings(
+    out: &mut String,
+    result: &PollResult,
+    options: &TextOptions,
+) -> std::fmt::Result {
+    let groups = group_findings(result);
+    let has_commands = groups.iter().any(|group| advice::has_commands(&group[0].steps));
+    if let Some(login) = result.view.operator.describe_login().filter(|_| has_commands) {
+        writeln!(out, "\n{login}")?;
+    }
+    groups.iter().try_for_each(|group| write_findings(out, group, result, options))
+}
+
+/// One line for each reason why checks have no result, in the order of the checks.
+pub(super) fn list_by_reason<'a>(
+    checks: impl Iterator<Item = (&'static str, &'a str)>,
+) -> impl Iterator<Item = String> {
+    let groups = group_by_key(checks.map(|(check, reason)| (reason, check)));
+    groups.into_iter().map(|(reason, checks)| format!("{}: {reason}", checks.join(", ")))
+}
+
+/// Maximum number of commands printed for a note: the report on a healthy cluster stays short.
+const MAX_NOTE_COMMANDS: usize = 1;
+
+pub(super) fn write_note(out: &mut String, note: &Note, view: &ClusterView) -> std::fmt::Result {
+    let Note { code, content, shell_commands } = note;
+    writeln!(out, "\nnote: {code}")?;
+    write_line(out, &format!("  {}", content.summary))?;
+    write_evidence(out, content)?;
+    shell_commands
+        .iter()
+        .take(MAX_NOTE_COMMANDS)
+        .try_for_each(|command| write_line(out, &format!("  $ {}", view.operator.adapt_line(command))))?;
+    match shell_commands.len().saturating_sub(MAX_NOTE_COMMANDS) {
+        0 => Ok(()),
+        more => writeln!(out, "  and {}, one per node (--format json)", format_count(more, "more command")),
+    }
+}
+
+/// Groups the findings that differ only in their node and in numbers. A P1 with steps of its own stays alone.
+fn group_findings(result: &PollResult) -> Vec<Vec<ReportedFinding<'_>>> {
+    let mut findings = findings_by_severity(result, Reader::Person);
+    findings.sort_by_key(|reported| (reported.check_result.severity, reported.cause.is_some()));
+    let keyed = findings.into_iter().enumerate().map(|(index, reported)| {
+        let ReportedFinding { check_result, finding, cause, .. } = reported;
+        let (mut words, node) = split_off_node(finding, &result.view);
+        words.retain(|c| !c.is_ascii_digit());
+        let is_urgent =
+            cause.is_none() && (check_result.severity == Severity::P1 || finding.guards_last_copy);
+        let alone = (is_urgent || node.is_empty()).then_some(index);
+        ((check_result.check.code, finding.situation, cause, words, alone), reported)
+    });
+    group_by_key(keyed).into_iter().map(|(_, group)| group).collect()
+}
+
+/// Returns a summary without the first node that it names, and the label of that node; empty if there is none.
+fn split_off_node<'a>(finding: &'a Finding, view: &ClusterView) -> (String, &'a str) {
+    let mut words = finding.summary.split(' ').map(|word| word.trim_end_matches([':', ',', ';', '.']));
+    let node = words.find(|word| view.member_by_label(word).is_some()).unwrap_or_default();
+    let name = view.member_by_label(node).and_then(|member| view.write_remark(member, ""));
+    let summary = finding.summary.replace(node, "");
+    (name.map_or_else(|| summary.clone(), |name| summary.replacen(&format!(" ({name}"), " (", 1)), node)
+}
+
+/// Writes a group of findings, with steps and evidence of the first.
+fn write_findings(
+    out: &mut String,
+    group: &[ReportedFinding<'_>],
+    result: &PollResult,
+    options: &TextOptions,
+) -> std::fmt::Result {
+    let ReportedFinding { check_result, finding, since, cause, steps, last_resort } = &group[0];
+    let (severity, code) = (check_result.severity, check_result.check.code);
+    let duration = match result.view.polled_at.seconds_since(*since) {
+        age if age <= 0.0 => String::new(),
+        _ if options.is_live => ", seen since this command started".to_owned(),
+        age => format!(", seen for {}", format_seconds(age)),
+    };
+    let title = options.paint(style_of(Verdict::Firing(severity)), &format!("{} {code}", severity.as_str()));
+    writeln!(out, "\n{title}{duration}")?;
+    let summaries = group.iter().map(|reported| {
+        let (words, node) = split_off_node(reported.finding, &result.view);
+        (words, (&reported.finding.summary, node))
+    });
+    for (_, equal) in group_by_key(summaries) {
+        writeln!(out, "  {}", options.paint(BOLD, equal[0].0))?;
+        if equal.len() > 1 {
+            let nodes =
+                join_first(equal[1..].iter().map(|(_, node)| result.view.add_host_names(node)), MAX_NODES);
+            writeln!(out, "  The same for {}.", options.paint(BOLD, &nodes))?;
+        }
+    }
+    if let Some(impact) = impact::find_own_impact(result, finding) {
+        write_line(out, &format!("  {impact}."))?;
+    }
+    match cause {
+        Some(cause) => writeln!(out, "  First follow the steps of {cause}.")?,
+        None => write_steps(out, steps, 1.., options)?,
+    }
+    if let Some(last_resort) = last_resort {
+        let title = options.paint(BOLD, "Last resort, not a next step:");
+        writeln!(
+            out,
+            "\n  {title} {}",
+            replace_control_characters(&advice::to_plain_text(&last_resort.text))
+        )?;
+        write_steps(out, &last_resort.steps, ('a'..='z').cycle(), options)?;
+        writeln!(out)?;
+    }
+    if group.iter().any(|other| other.steps != *steps) {
+        writeln!(out, "  These steps are for the first node; --format json has those for each.")?;
+    }
+    if finding.shown_evidence().next().is_some() {
+        writeln!(out, "  evidence{}:", if group.len() > 1 { " of the first node" } else { "" })?;
+        write_evidence(out, finding)?;
+    }
+    match result.view.is_pasted {
+        // No exporter may be running that serves the runbook.
+        true => writeln!(out, "  runbook: docs/runbooks/{code}.md"),
+        false => writeln!(out, "  runbook: {}/runbooks/{code}", options.exporter_url),
+    }
+}
+
+fn write_steps(
+    out: &mut String,
+    steps: &[MarkedStep],
+    numbers: impl Iterator<Item: std::fmt::Display>,
+    options: &TextOptions,
+) -> std::fmt::Result {
+    for (MarkedStep { step, .. }, number) in steps.iter().zip(numbers) {
+        write_line(out, &format!("  {number}. {}", advice::to_plain_text(&step.text)))?;
+        for ShellCommand { line, comment } in &step.commands {
+            let gap = if line.is_empty() || comment.is_empty() { "" } else { "  " };
+            let prompt = if line.is_empty() { "" } else { "$ " };
+            let mark = if comment.is_empty() { "" } else { "# " };
+            let (line, comment) = (options.paint(CYAN, line), replace_control_characters(comment));
+            writeln!(out, "     {prompt}{line}{gap}{mark}{comment}")?;
+        }
+    }
+    Ok(())
+}
+
+/// Writes the evidence of a finding, one value per line, without the empty ones.
+pub(super) fn write_evidence(out: &mut String, finding: &Finding) -> std::fmt::Result {
+    let evidence: Vec<_> = finding.shown_evidence().collect();
+    let width = evidence.iter().map(|(name, _)| name.len()).max().unwrap_or(0);
+    for (name, value) in evidence {
+        match value {
+            EvidenceValue::Map(values) if values.len() > 1 => {
+                writeln!(out, "    {name}")?;
+                values
+                    .iter()
+                    .try_for_each(|(name, value)| write_line(out, &format!("      {name}: {value}")))?;
+            }
+            value => write_line(out, &format!("    {name:width$}  {value}"))?,
+        }
+    }
+    Ok(())
+}
