@@ -1,4 +1,4 @@
-//! Reads the archives in `tests/captures/`: replies that were recorded from real servers, and from simulated ones.
+//! Reads the archives in `tests/data/captures/`: replies that were recorded from real servers, and from simulated ones.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -7,7 +7,7 @@ use std::sync::LazyLock;
 use redis_cluster_exporter::capture;
 use redis_cluster_exporter::commands::Replies;
 
-static RECORDED: LazyLock<PathBuf> = LazyLock::new(|| unpack(include_bytes!("../captures/recorded.tar.xz")));
+static RECORDED: LazyLock<PathBuf> = LazyLock::new(|| unpack(include_bytes!("../data/captures/recorded.tar.xz")));
 
 /// Unpacks an archive into the target directory. The directory is named by the hash of the archive: it is unpacked once,
 /// not by every test binary. The rename makes the complete directory appear at once.
@@ -74,7 +74,7 @@ pub(crate) fn state(server: &str, name: &str) -> State {
 
 /// The directory of each simulated state, by its name, with the captures of its polls in order.
 pub(crate) fn simulated_states() -> Vec<(String, PathBuf, Vec<PathBuf>)> {
-    let states = folders(&unpack(include_bytes!("../captures/simulated.tar.xz")));
+    let states = folders(&unpack(include_bytes!("../data/captures/simulated.tar.xz")));
     states.iter().map(|dir| (name(dir), dir.clone(), folders(dir))).collect()
 }
 

@@ -1,0 +1,91 @@
+//! The note of `config_risky`, and turning off single rules.
+
+use std::time::Duration;
+
+use redis_cluster_exporter::config::{Sources, load};
+use redis_cluster_exporter::model::check_limits::Limits;
+
+use crate::common::scenario::{Analyzer, CheckedPoll};
+use crate::common::simulated_cluster::Cluster;
+
+const VALIDITY_FACTOR: &str = "cluster-replica-validity-factor";
+
+/// The limits of a configuration with this value of `ignored_risky_settings`, or its errors.
+fn read_limits(ignored: &str) -> Result<Limits, String> {
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("config.yaml");
+    let cluster =
+        format!("{{ name: a, seeds: ['127.0.0.1:1'], limits: {{ ignored_risky_settings: {ignored} }} }}");
+    std::fs::write(&file, format!("clusters: [{cluster}]")).unwrap();
+    let loaded = load(&Sources { file: Some(file), ..Sources::default() });
+    loaded.map(|config| config.clusters[0].limits.clone()).map_err(|errors| errors.to_string())
+}
+
+fn poll(cluster: &Cluster, ignored: &str, polls: u32) -> CheckedPoll {
+    let mut analyzer = Analyzer::new();
+    analyzer.setup.limits = read_limits(ignored).unwrap();
+    (0..polls)
+        .map(|poll| analyzer.poll(&cluster.clone().later(Duration::from_secs(5) * poll)))
+        .last()
+        .unwrap()
+}
+
+fn with_settings(settings: &[(&str, &str)]) -> Cluster {
+    let mut cluster = Cluster::healthy(3, 1);
+    for name in cluster.names() {
+        for (setting, value) in settings {
+            cluster = cluster.setting(&name, setting, value);
+        }
+    }
+    cluster
+}
+
+#[test]
+fn validity_factor_of_zero_is_a_note_that_can_be_turned_off() {
+    let cluster = with_settings(&[(VALIDITY_FACTOR, "0")]);
+    let checked = poll(&cluster, "[]", 2);
+    assert!(checked.is_clear_so_far("config_risky"));
+    let [note] = checked.0.notes.as_slice() else { panic!("{:?}", checked.0.notes) };
+    assert_eq!(note.code, "replica_age_unlimited");
+    assert!(
+        note.content.summary.starts_with("cluster-replica-validity-factor is 0 on 6 nodes: "),
+        "{note:?}"
+    );
+
+    let one = poll(&Cluster::healthy(3, 1).setting("m1", VALIDITY_FACTOR, "0"), "[]", 2);
+    assert!(one.0.notes[0].content.summary.contains(" is 0 on 10.0.0.1:6379: "), "{:?}", one.0.notes);
+    assert_eq!(poll(&cluster, VALIDITY_FACTOR, 2).0.notes, []);
+    assert_eq!(poll(&Cluster::healthy(3, 1), "[]", 2).0.notes, []);
+}
+
+#[test]
+fn ignored_setting_leaves_the_other_rules_on() {
+    let cluster = with_settings(&[("cluster-node-timeout", "1000"), ("min-replicas-to-write", "1")]);
+    let summary = |ignored| poll(&cluster, ignored, 2).finding("config_risky").summary.clone();
+    assert!(summary("[]").starts_with("2 risky settings: "));
+    assert!(summary("[cluster-node-timeout]").starts_with("1 risky setting: min-replicas-to-write on"));
+    assert!(summary("[Min-Replicas-To-Write]").starts_with("1 risky setting: cluster-node-timeout on"));
+    // One text with commas is the form of environment variables.
+    assert!(
+        poll(&cluster, "'cluster-node-timeout, min-replicas-to-write'", 2).is_clear_so_far("config_risky")
+    );
+}
+
+#[test]
+fn check_needs_no_write_rate_when_both_rules_about_buffers_are_off() {
+    let is_clear = |ignored| poll(&Cluster::healthy(3, 1), ignored, 1).is_clear("config_risky");
+    assert!(!is_clear("[repl-backlog-size]") && !is_clear("[client-output-buffer-limit]"));
+    assert!(is_clear("[repl-backlog-size, client-output-buffer-limit]"));
+}
+
+#[test]
+fn unknown_rule_is_an_error_that_lists_the_documented_rules() {
+    let error = read_limits("[maxmemory, node-timeout]").unwrap_err();
+    assert!(error.contains("ignored_risky_settings[1]") && error.lines().count() == 1, "{error}");
+    let (_, wanted) =
+        error.split_once("\"node-timeout\" is no rule of config_risky: wanted one of ").expect(&error);
+    let (_, section) = include_str!("../../../../docs/alerts.md").split_once("## Risky settings\n").unwrap();
+    let rows = section.split("\n#").next().unwrap().lines().filter(|line| line.starts_with("| `"));
+    let documented: Vec<&str> = rows.filter_map(|row| row.split('`').nth(1)).collect();
+    assert_eq!(wanted.lines().next().unwrap(), documented.join(", "));
+}

@@ -1,0 +1,87 @@
+//! Generated tables of the documents are up to date.
+//!
+//! `UPDATE=1` writes the tables. The text around them is written by hand.
+
+pub(crate) mod alerts;
+pub(crate) mod blocks;
+pub(crate) mod configuration;
+pub(crate) mod metrics;
+pub(crate) mod permissions;
+pub(crate) mod questions;
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::Path;
+
+use crate::common::golden::golden;
+use crate::common::tools::run;
+use redis_cluster_exporter::cli::Cli;
+
+#[test]
+fn generated_tables_are_up_to_date() {
+    for (name, update) in [
+        ("alerts", alerts::update as fn(&str) -> String),
+        ("configuration", configuration::update),
+        ("metrics", metrics::update),
+        ("redis-acl", permissions::update),
+    ] {
+        let path = format!("docs/{name}.md");
+        let text = fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(&path)).unwrap();
+        golden(&path, &update(&text));
+    }
+}
+
+#[test]
+fn manual_pages_match_the_command_line() {
+    let made = tempfile::tempdir().unwrap();
+    clap_mangen::generate_to(Cli::definition().disable_help_subcommand(true), made.path()).unwrap();
+    for name in file_names(made.path()) {
+        golden(&format!("{MANUAL_DIR}/{name}"), &fs::read_to_string(made.path().join(&name)).unwrap());
+    }
+    let kept = Path::new(env!("CARGO_MANIFEST_DIR")).join(MANUAL_DIR);
+    assert_eq!(file_names(&kept), file_names(made.path()), "manual pages and commands differ");
+}
+
+/// The package has them as files, because it may be built for a processor on which its program cannot run.
+#[test]
+fn shell_completions_match_the_command_line() {
+    for shell in ["bash", "zsh", "fish"] {
+        let script = run(env!("CARGO_BIN_EXE_redis-cluster-exporter"), &["completions", shell]);
+        golden(&format!("deploy/debian/completions/{shell}"), &script);
+    }
+}
+
+#[test]
+fn bash_completes_commands_flags_and_values() {
+    for (line, wanted) in [
+        ("ok-", "ok-to-stop"),
+        ("plan restart --config.f", "--config.file"),
+        ("ok-to-stop --format j", "json"),
+    ] {
+        let script = format!(
+            "source <($0 completions bash); COMP_WORDS=(redis-cluster-exporter {line}); COMP_CWORD=$((${{#COMP_WORDS[@]}} - 1))
+             read -ra spec < <(complete -p redis-cluster-exporter)
+             ${{spec[-2]}} $COMP_WORDS ${{COMP_WORDS[-1]}} ${{COMP_WORDS[-2]}}; echo ${{COMPREPLY[*]}}"
+        );
+        assert_eq!(
+            run("bash", &["-c", &script, env!("CARGO_BIN_EXE_redis-cluster-exporter")]).trim(),
+            wanted
+        );
+    }
+}
+
+/// Directory of the manual pages, which the Debian package contains.
+const MANUAL_DIR: &str = "deploy/debian/man";
+
+fn file_names(dir: &Path) -> BTreeSet<String> {
+    let entries = fs::read_dir(dir).unwrap();
+    entries.map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect()
+}
+
+#[test]
+fn readme_leads_to_the_acl_line_of_each_version() {
+    // One line for all versions would lack permissions on most of them.
+    let readme = include_str!("../../../README.md");
+    assert!(!readme.contains("ACL SETUSER monitor"));
+    assert!(readme.contains("(docs/redis-acl.md#acl-setuser-by-version)"));
+}

@@ -1,0 +1,38 @@
+//! Tests of the built program and of everything that is delivered with it, with real and simulated servers.
+#![allow(
+    clippy::disallowed_methods,
+    clippy::expect_used,
+    clippy::indexing_slicing,
+    clippy::print_stderr,
+    clippy::print_stdout,
+    clippy::string_slice,
+    clippy::unwrap_used,
+    reason = "a test fails by panicking, runs programs and reads clocks"
+)]
+
+/// Parts of the fault campaign.
+#[path = "../release/campaign_scenes"]
+#[allow(dead_code, reason = "the test program `release` uses all")]
+mod campaign_scenes {
+    pub(crate) mod bus;
+    pub(crate) mod load;
+}
+#[path = "../common/mod.rs"]
+#[allow(dead_code, unreachable_pub, reason = "each test program uses its part")]
+mod common;
+mod daemon_events;
+mod documents;
+mod http;
+#[path = "../release/managed_services"]
+#[allow(dead_code, reason = "the test program `release` uses all")]
+mod managed_services {
+    mod profile;
+}
+mod node_faults;
+mod planned_restart_scenes;
+mod program;
+mod queries;
+mod real_cluster;
+mod released;
+mod repair;
+mod state_files;

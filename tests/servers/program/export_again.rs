@@ -1,0 +1,178 @@
+//! `export` into a directory that has the files of an earlier one.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use redis_cluster_exporter::run::export::{MIGRATION, PROMETHEUS};
+use tempfile::{TempDir, tempdir};
+
+use super::export::export;
+
+const RULES: &str = "rules/health.rules.yml";
+
+/// The content of all files below a directory.
+fn read_all(directory: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
+    let mut files = BTreeMap::new();
+    for path in fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path()) {
+        match path.is_dir() {
+            true => files.extend(read_all(&path)),
+            false => files.extend([(path.clone(), fs::read(path).unwrap())]),
+        }
+    }
+    files
+}
+
+fn copy(from: &str, directory: &Path, name: &str) {
+    fs::create_dir_all(directory.join(name).parent().unwrap()).unwrap();
+    fs::copy(Path::new(env!("CARGO_MANIFEST_DIR")).join(from), directory.join(name)).unwrap();
+}
+
+fn read(directory: &Path, name: &str) -> String {
+    fs::read_to_string(directory.join(name)).expect(name)
+}
+
+#[test]
+fn renews_the_files_of_a_release_and_keeps_edited_ones() {
+    let dir = tempdir().unwrap();
+    let dir = dir.path();
+    copy("tests/released/0.3.0/health.rules.yml", dir, RULES);
+    for name in ["alertmanager.yml", "config.yaml"] {
+        fs::write(dir.join(name), "mine").unwrap();
+    }
+    let (code, output) = export(dir, ".");
+    assert!(code == 0 && output.contains(&format!("Renewed: {RULES}\n")), "{output}");
+    assert_eq!(read(dir, RULES), include_str!("../../../alerts/health.rules.yml"));
+    assert_eq!([read(dir, "alertmanager.yml"), read(dir, "config.yaml")], ["mine"; 2]);
+    assert!(
+        output.contains("compare it with alertmanager.yml.new") && !output.contains("config.yaml.new"),
+        "{output}"
+    );
+    assert!(read(dir, "alertmanager.yml.new").contains("inhibit_rules"));
+
+    // There is nothing new to take over, until the receivers change.
+    fs::remove_file(dir.join("alertmanager.yml.new")).unwrap();
+    assert!(export(dir, ".").1.contains("Kept with your changes: alertmanager.yml\n"));
+    assert!(!dir.join("alertmanager.yml.new").exists());
+    export(dir, ". --receiver slack");
+    assert!(
+        read(dir, "alertmanager.yml") == "mine"
+            && read(dir, "alertmanager.yml.new").contains("slack_configs")
+    );
+}
+
+#[test]
+fn needs_no_flags_again_and_loses_no_cluster() {
+    let dir = tempdir().unwrap();
+    let flags = "--receiver P1=pagerduty,slack --job j --web.listen-address :7 --config.file own.yaml";
+    fs::write(dir.path().join("own.yaml"), "poll: { slow_interval: 20s }").unwrap();
+    let (code, output) = export(dir.path(), &format!(". 127.0.0.1:1 {flags}"));
+    assert!(code == 0 && output.matches("To do: write ").count() == 2, "{output}");
+    let first = read_all(dir.path());
+    assert_eq!(export(dir.path(), ".").0, 0);
+    assert!(read_all(dir.path()) == first);
+    let config: serde_json::Value = serde_saphyr::from_str(&read(dir.path(), "alertmanager.yml")).unwrap();
+    for (index, key) in [(1, "pagerduty_configs"), (2, "slack_configs"), (3, "slack_configs")] {
+        let receiver = config["receivers"][index].as_object().unwrap();
+        assert!(receiver.len() == 2 && receiver.contains_key(key), "{receiver:?}");
+    }
+    assert_eq!(config["route"]["routes"][0]["receiver"], "planned-work");
+    assert_eq!(config["receivers"][4], serde_json::json!({ "name": "planned-work" }));
+
+    let output = export(dir.path(), ". 127.0.0.1:2 --receiver P1=teams").1;
+    assert!(
+        output.contains("Renewed: alertmanager.yml\n") && output.contains("P2 alerts go to nobody"),
+        "{output}"
+    );
+    assert!(
+        read(dir.path(), "config.yaml").contains(":1") && read(dir.path(), "config.yaml.new").contains(":2")
+    );
+}
+
+/// A directory as 0.3.0 wrote it: with options, and without a record of them.
+fn export_without_record(listen_address: &str) -> TempDir {
+    let dir = tempdir().unwrap();
+    fs::write(dir.path().join("own.yaml"), "poll: { slow_interval: 20s }").unwrap();
+    let flags = "--job j --label env=pr\"od --node-label pod --node-label host --config.file own.yaml";
+    assert_eq!(
+        export(dir.path(), &format!(". 127.0.0.1:1 {flags} --web.listen-address {listen_address}")).0,
+        0
+    );
+    fs::remove_file(dir.path().join(".export.json")).unwrap();
+    dir
+}
+
+#[test]
+fn options_are_read_from_the_files_if_no_record_has_them() {
+    // Version 0.4.0 wrote this record into a directory of 0.3.0.
+    let empty_record = r#"{"version": 1, "hashes": {}, "options": {"labels": {}, "node_labels": [], "receivers": {"choices": []}}}"#;
+    for (address, record) in [(":19200", None), ("[::1]:7", None), ("10.1.2.3:8", Some(empty_record))] {
+        let dir = export_without_record(address);
+        let dir = dir.path();
+        let first = [PROMETHEUS, MIGRATION].map(|name| read(dir, name));
+        for (name, text) in [PROMETHEUS, MIGRATION].iter().zip(&first) {
+            fs::write(dir.join(name), format!("# Edited.\n{text}")).unwrap();
+        }
+        record.iter().for_each(|record| fs::write(dir.join(".export.json"), record).unwrap());
+        let (code, output) = export(dir, ".");
+        assert_eq!(code, 0, "{output}");
+        assert!([PROMETHEUS, MIGRATION].map(|name| read(dir, &format!("{name}.new"))) == first, "{address}");
+    }
+}
+
+#[test]
+fn unedited_files_without_a_record_need_no_merge_and_flags_still_win() {
+    let dir = export_without_record(":19200");
+    assert!(!export(dir.path(), ".").1.contains(".new"));
+    let dir = export_without_record(":19200");
+    export(dir.path(), ". 127.0.0.1:2 --label env=test");
+    let migration = read(dir.path(), &format!("{MIGRATION}.new"));
+    assert!(migration.contains(r#"{"env":"test"}"#) && migration.contains("interval: 20s"));
+    assert!(read(dir.path(), "config.yaml.new").contains(":19200"));
+}
+
+#[test]
+fn deleted_files_get_the_options_of_the_configuration() {
+    let dir = export_without_record(":19200");
+    for name in [PROMETHEUS, MIGRATION] {
+        fs::remove_file(dir.path().join(name)).unwrap();
+    }
+    export(dir.path(), ".");
+    assert!(read(dir.path(), PROMETHEUS).contains("localhost:19200"));
+    assert!(read(dir.path(), MIGRATION).contains("interval: 20s"));
+}
+
+#[test]
+fn stored_record_is_read_and_a_newer_one_refused() {
+    let dir = tempdir().unwrap();
+    let dir = dir.path();
+    copy("tests/released/export-1.json", dir, ".export.json");
+    // The record has the hash of this text.
+    fs::write(dir.join("acl.txt"), "earlier\n").unwrap();
+    assert!(export(dir, ".").1.contains("Renewed: acl.txt\n"));
+    let alertmanager = read(dir, "alertmanager.yml");
+    assert!(alertmanager.contains("pagerduty_configs") && alertmanager.contains("auth_username: \"alerts\""));
+    assert!(read(dir, "prometheus.yml").contains("localhost:7"));
+    let migration = read(dir, "migration/redis-exporter.rules.yml");
+    assert!(["interval: 20s", "\"job\":\"redis\"", "\"pod\""].iter().all(|part| migration.contains(part)));
+    for (record, message) in [(r#"{"version": 2}"#, "from a newer version"), ("{", "is damaged")] {
+        fs::write(dir.join(".export.json"), record).unwrap();
+        let (code, output) = export(dir, ".");
+        assert!(code == 1 && output.contains(message), "{output}");
+    }
+}
+
+#[test]
+fn failed_write_leaves_every_file_as_it_was() {
+    let dir = tempdir().unwrap();
+    copy("tests/released/0.3.0/health.rules.yml", dir.path(), RULES);
+    let before = read_all(dir.path());
+    // The largest files do not fit, as on a full disk.
+    let script = r#"trap '' XFSZ; ulimit -f 100; exec "$0" export ."#;
+    let program = env!("CARGO_BIN_EXE_redis-cluster-exporter");
+    let output = Command::new("sh").current_dir(dir.path()).args(["-c", script, program]).output().unwrap();
+    let error = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.code() == Some(1) && error.contains("nothing written: cannot write"), "{error}");
+    assert!(read_all(dir.path()) == before);
+}

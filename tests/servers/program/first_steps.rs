@@ -1,0 +1,83 @@
+//! What a new user does first, as the README and docs/install.md describe it, with a real cluster.
+
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+use itertools::Itertools;
+use tempfile::tempdir;
+
+use crate::common::real_servers::{Cluster, available, server};
+
+/// Runs a script in a directory until a command fails. Returns its exit code, and all that it prints.
+fn run_script(directory: &Path, script: &str) -> (i32, String) {
+    let programs = Path::new(env!("CARGO_BIN_EXE_redis-cluster-exporter")).parent().unwrap();
+    let mut command = Command::new("bash");
+    command.env_clear().env("PATH", format!("{}:{}", programs.display(), std::env::var("PATH").unwrap()));
+    command.env("REDIS_CLUSTER_EXPORTER_POLL__INTERVAL", "3s");
+    let output = command.current_dir(directory).args(["-ec", script]).output().unwrap();
+    (output.status.code().unwrap(), String::from_utf8([output.stdout, output.stderr].concat()).unwrap())
+}
+
+/// The programs that the README starts listen on fixed ports, so only their configurations are tested.
+#[test]
+fn commands_of_the_readme_set_up_alerts() {
+    if ![&server(), "openssl", "promtool", "amtool"].into_iter().all(available) {
+        return;
+    }
+    let (cluster, dir) = (Cluster::of(3, 0).boot(), tempdir().unwrap());
+    let section =
+        include_str!("../../../README.md").split("\n## ").find(|it| it.starts_with("Set up alerts")).unwrap();
+    let section =
+        section.replace("10.0.0.1:6379", cluster.primary(0)).replace("10.0.0.2:6379", cluster.primary(1));
+    let blocks = section
+        .split("```console")
+        .skip(1)
+        .map(|block| block.split("```").next().unwrap().replace("\n$ ", "\n"));
+    let (before_user, after_user) = blocks.collect_tuple().unwrap();
+    assert_eq!(run_script(dir.path(), &before_user), (0, String::new()));
+
+    let password = fs::read_to_string(dir.path().join("password")).unwrap();
+    let acl =
+        include_str!("../../../docs/redis-acl.md").lines().find(|line| line.starts_with("ACL SETUSER")).unwrap();
+    cluster.all(&acl.replace("PASSWORD", password.trim()).split(' ').collect_vec());
+
+    for line in after_user.replace("WEBHOOK_URL", "http://127.0.0.1:1/").lines() {
+        let line = match line.split(' ').collect_vec()[..] {
+            ["redis-cluster-exporter", flag, file, "&"] => {
+                format!("redis-cluster-exporter check {flag} {file}")
+            }
+            ["prometheus", _, file, .., "&"] => format!("promtool check config {file}"),
+            ["prometheus-alertmanager", _, file, .., "&"] => format!("amtool check-config {file}"),
+            _ => line.to_owned(),
+        };
+        let (code, printed) = run_script(dir.path(), &line);
+        assert!(code == 0 || (code == 1 && printed.contains("3 of 3 nodes reachable")), "{line}: {printed}");
+    }
+    let (_, printed) = run_script(dir.path(), "redis-cluster-exporter export monitoring");
+    assert!(!printed.contains("To do"), "{printed}");
+}
+
+#[test]
+fn commands_in_a_shell_find_the_password_of_the_service() {
+    if !available(&server()) {
+        return;
+    }
+    let (cluster, dir) = (Cluster::of(3, 0).password("example").boot(), tempdir().unwrap());
+    let config = format!(
+        "clusters: [{{ name: orders, seeds: ['{}'], password_file: secret_orders }}]",
+        cluster.primary(0)
+    );
+    fs::write(dir.path().join("config.yaml"), config).unwrap();
+    fs::create_dir(dir.path().join("credentials")).unwrap();
+    let check = || run_script(dir.path(), "redis-cluster-exporter check --config.file config.yaml").1;
+    let printed = check();
+    assert!(
+        printed.contains("without its login file") && !printed.contains("Create the exporter's user"),
+        "{printed}"
+    );
+
+    fs::write(dir.path().join("credentials/orders"), "example\n").unwrap();
+    let printed = check();
+    assert!(printed.contains("3 of 3 nodes reachable"), "{printed}");
+}

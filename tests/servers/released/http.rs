@@ -1,0 +1,149 @@
+//! Routes, JSON replies and metrics of released versions are served by this program, too.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+use std::path::Path;
+use std::sync::Arc;
+
+use redis_cluster_exporter::exporter_metrics::LastReload;
+use redis_cluster_exporter::metrics::{Metric, all_metrics};
+use redis_cluster_exporter::poll_result::PollResult;
+use serde_json::Value as Json;
+
+use super::cluster::{NAME, broken_cluster, broken_cluster_on};
+use super::{assert_kept, json_facts, read, read_json, released, type_name};
+use crate::common::samples::Samples;
+use crate::common::web::{ask, get, limits, now, start};
+
+/// Requests for all routes that `docs/http.md` lists.
+fn requests() -> Vec<String> {
+    let (_, table) = include_str!("../../../docs/http.md").split_once("|---|---|\n").unwrap();
+    let rows = table.lines().take_while(|line| line.starts_with('|'));
+    let codes = rows.flat_map(|row| row.split('`').skip(1).step_by(2));
+    codes
+        .filter(|code| code.starts_with('/') || code.starts_with("POST /"))
+        .map(|path| path.replace("NAME", NAME).replace("CHECK", "split_brain"))
+        .map(|path| if path.ends_with("ok-to-stop") { path + "?node=10.0.0.2" } else { path })
+        .map(|path| if path.starts_with('/') { format!("GET {path}") } else { path })
+        .collect()
+}
+
+/// The metrics, and the response to each request: a JSON body, or else the status and the content type.
+fn serve_requests(requests: Vec<String>) -> (String, BTreeMap<String, Json>) {
+    serve_result(broken_cluster(), requests)
+}
+
+#[tokio::main(flavor = "current_thread")]
+async fn serve_result(result: Arc<PollResult>, requests: Vec<String>) -> (String, BTreeMap<String, Json>) {
+    let server = start(&[NAME], limits(), false).await;
+    server.results[0].send_replace(Some(result));
+    server.exporter.set_web_config_reload(&Arc::new(LastReload::new(now())));
+    // Counted, and therefore in the metrics.
+    assert_eq!(get(&server, "/-/ready").await.code, 200);
+    let exposition = get(&server, "/metrics").await.text().to_owned();
+    let mut responses = BTreeMap::new();
+    for request in requests {
+        let (method, path) = request.split_once(' ').unwrap();
+        let response = ask(&server, method, path, "").await;
+        let content_type = response.header("content-type").unwrap_or_default();
+        let content = if content_type == "application/json" {
+            serde_json::from_slice(&response.body).unwrap()
+        } else {
+            format!("{} {content_type}", response.code).into()
+        };
+        responses.insert(request, content);
+    }
+    (exposition, responses)
+}
+
+fn facts_of_responses(responses: &BTreeMap<String, Json>) -> BTreeSet<String> {
+    let facts = responses.iter().map(|(request, content)| match content {
+        Json::String(content) => BTreeSet::from([format!("{request}: {content}")]),
+        json => json_facts(request, json, type_name),
+    });
+    facts.flatten().collect()
+}
+
+#[test]
+fn released_routes_respond_with_the_same_json_keys() {
+    for version in released() {
+        let file = version.join("http.json");
+        let released: BTreeMap<String, Json> = serde_json::from_value(read_json(&file)).unwrap();
+        let mut now = BTreeSet::new();
+        for result in [broken_cluster, || broken_cluster_on(None)] {
+            now.extend(facts_of_responses(&serve_result(result(), released.keys().cloned().collect()).1));
+        }
+        assert_kept(&file, &facts_of_responses(&released), &now);
+    }
+}
+
+/// Labels whose values depend on the cluster. All other labels have values that the exporter defines.
+const LABELS_OF_CLUSTERS: [&str; 11] = [
+    "redis_cluster",
+    "redis_node",
+    "redis_shard",
+    "node_id",
+    "availability_zone",
+    "host_name",
+    "source",
+    "target",
+    "version",
+    "revision",
+    "instruction",
+];
+
+/// Type, name, and labels of a series. Labels that depend on the cluster have no value.
+fn fact_of_series(kind: &str, name: &str, labels: &BTreeMap<String, String>) -> String {
+    // Which findings there are depends on the cluster.
+    let is_free = |label: &str| LABELS_OF_CLUSTERS.contains(&label) || name == "rediscluster_finding";
+    let label = |(label, value): (&String, &String)| {
+        if is_free(label) { label.clone() } else { format!("{label}={value}") }
+    };
+    format!("{kind} {name} {}", labels.iter().map(label).collect::<Vec<_>>().join(" "))
+}
+
+fn facts_of_metrics(exposition: &str) -> BTreeSet<String> {
+    let samples = Samples::parse(exposition).unwrap();
+    let fact = |(name, labels, _)| fact_of_series(samples.kind(name).unwrap(), name, labels);
+    samples.iter().map(fact).collect()
+}
+
+#[test]
+fn released_metrics_keep_type_and_labels() {
+    let (exposition, _) = serve_requests(Vec::new());
+    for version in released() {
+        let file = version.join("metrics.txt");
+        assert_kept(&file, &facts_of_metrics(&read(&file)), &facts_of_metrics(&exposition));
+    }
+}
+
+#[test]
+fn simulated_cluster_has_every_metric() {
+    let (exposition, _) = serve_requests(Vec::new());
+    let names = all_metrics().map(Metric::full_name);
+    let missing: Vec<_> = names.filter(|name| !exposition.contains(&format!("\n{name}{{"))).collect();
+    assert!(missing.is_empty(), "{missing:?}");
+}
+
+/// Keeps one series of each kind.
+fn shorten(exposition: &str) -> String {
+    let samples = Samples::parse(exposition).unwrap();
+    let (mut series, mut known, mut text) = (samples.iter(), BTreeSet::new(), String::new());
+    for line in exposition.lines().filter(|line| !line.starts_with("# HELP ")) {
+        let is_new = line.starts_with('#') || {
+            let (name, labels, _) = series.next().unwrap();
+            known.insert(fact_of_series("", name, labels))
+        };
+        if is_new {
+            text += &format!("{line}\n");
+        }
+    }
+    text
+}
+
+pub(super) fn write(directory: &Path) {
+    let (exposition, responses) = serve_requests(requests());
+    fs::write(directory.join("http.json"), format!("{:#}\n", serde_json::to_value(responses).unwrap()))
+        .unwrap();
+    fs::write(directory.join("metrics.txt"), shorten(&exposition)).unwrap();
+}
