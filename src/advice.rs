@@ -1,4 +1,4 @@
-//! What to do about a finding: the steps that the runbook of its check has for its situation, with the hosts, ports and ids of
+//! What to do about a finding: the steps that the templates of its check have for its situation, with the hosts, ports and ids of
 //! the cluster. Pages, the command `check`, the JSON API and notifications show the same steps.
 //!
 //! A finding that is the consequence of another one has no steps, since those of the cause repair both, and two sets of steps
@@ -11,10 +11,10 @@ mod placeholders;
 mod pods;
 mod procedures;
 mod replacements;
-mod runbook_section;
 mod step;
 mod step_list;
 mod steps;
+mod templates;
 
 use pulldown_cmark::{Event, Parser};
 
@@ -30,9 +30,9 @@ pub use step::{ShellCommand, Step};
 #[doc(hidden)]
 pub use {
     procedures::PROCEDURES_PAGE,
-    runbook_section::AT_THE_END,
     step::{LastResort, MarkedStep},
     steps::{find_last_resort, find_marked_steps},
+    templates::AT_THE_END,
 };
 
 /// Returns the steps for a finding, whether another one explains it or not. Their commands are those of the JSON API.

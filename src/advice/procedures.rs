@@ -1,4 +1,4 @@
-//! The table of procedures: dangerous operations that several runbooks need. Their steps are in `docs/runbooks/procedures.md`.
+//! The table of procedures: dangerous operations that several runbooks need. Their steps are in `procedures.steps.md`.
 //! A row decides which nodes get which role in these steps.
 //!
 //! A step calls a procedure if it begins with a link to it: `[Promote](procedures.md#promote-a-replica) REPLICA. Reason.` The
@@ -13,16 +13,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 
 use super::placeholders;
-use super::runbook_section::{self, StepTemplate};
+use super::templates::{self, StepTemplate};
 use crate::model::address::Target;
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member, Presence};
 use crate::model::finding::Finding;
 
-/// The page with the steps of all procedures, in Markdown.
+/// The page of the procedures in Markdown: the text for people, followed by the templates of the steps.
 #[doc(hidden)]
 pub const PROCEDURES_PAGE: &str =
-    include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/runbooks/procedures.md"));
+    concat!(include_str!("../../docs/runbooks/procedures.md"), "\n", include_str!("procedures.steps.md"));
 
 /// The procedures that are called without a step of a runbook, or on which later steps depend.
 pub(super) const SAVE_A_COPY: &str = "save-a-copy";
@@ -72,7 +72,7 @@ fn close_slots(call: &Call<'_>) -> Finding {
 /// The steps of each section of the page, by its anchor.
 static STEPS: LazyLock<BTreeMap<String, Vec<StepTemplate<'static>>>> = LazyLock::new(|| {
     let sections = PROCEDURES_PAGE.split("\n## ").filter_map(|section| section.split_once('\n'));
-    sections.map(|(heading, text)| (to_anchor(heading), runbook_section::parse_steps(text.lines()))).collect()
+    sections.map(|(heading, text)| (to_anchor(heading), templates::parse_steps(text.lines()))).collect()
 });
 
 impl Procedure {
@@ -204,8 +204,8 @@ mod tests {
 
     #[test]
     fn every_call_names_a_procedure_and_has_arguments() {
-        let pages = CHECKS.iter().map(|check| check.runbook).chain([PROCEDURES_PAGE]);
-        let steps = pages.flat_map(|page| runbook_section::parse_steps(page.lines()));
+        let pages = CHECKS.iter().map(|check| check.step_templates()).chain([PROCEDURES_PAGE]);
+        let steps = pages.flat_map(|page| templates::parse_steps(page.lines()));
         let calls = Vec::from_iter(steps.filter_map(|step| step.call));
         assert!(calls.len() > 50);
         for call in calls {

@@ -5,8 +5,8 @@ use super::procedures::{
     CHANGE_SETTING, Call, HOLD_BACK_SYNCS, PROMOTE, Procedure, Progress, REPAIR_DISK, RESTORE_KEYS,
     SAVE_A_COPY, TAKE_OVER,
 };
-use super::runbook_section::{Endangered, StepTemplate};
 use super::step::{HostAction, MarkedStep, ShellCommand, Step};
+use super::templates::{Endangered, StepTemplate};
 use super::{placeholders, pods, replacements};
 use crate::checks::Check;
 use crate::model::cluster_view::{ClusterView, Member, Presence};

@@ -3,9 +3,9 @@
 use super::command_lines::Reader;
 use super::placeholders;
 use super::procedures::REPLACE;
-use super::runbook_section::{self, Section};
 use super::step::{LastResort, MarkedStep, ShellCommand, Step};
 use super::step_list::StepList;
+use super::templates::{self, Section};
 use crate::checks::{Check, CheckResult, find_check};
 use crate::model::cluster_view::ClusterView;
 use crate::model::finding::{Finding, NO_SITUATION, Placeholder};
@@ -88,7 +88,7 @@ pub(super) fn build_last_resort(
 }
 
 fn find_section(check: &Check, situation: &str) -> Section<'static> {
-    let own = runbook_section::find_section(check.runbook, situation);
+    let own = templates::find_section(check.step_templates(), situation);
     match check.shares_steps_of.and_then(find_check) {
         Some(other) if own.steps.is_empty() => find_section(other, situation),
         _ => own,

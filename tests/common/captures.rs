@@ -7,7 +7,8 @@ use std::sync::LazyLock;
 use redis_cluster_exporter::capture;
 use redis_cluster_exporter::commands::Replies;
 
-static RECORDED: LazyLock<PathBuf> = LazyLock::new(|| unpack(include_bytes!("../data/captures/recorded.tar.xz")));
+static RECORDED: LazyLock<PathBuf> =
+    LazyLock::new(|| unpack(include_bytes!("../data/captures/recorded.tar.xz")));
 
 /// Unpacks an archive into the target directory. The directory is named by the hash of the archive: it is unpacked once,
 /// not by every test binary. The rename makes the complete directory appear at once.

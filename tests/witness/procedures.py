@@ -10,7 +10,7 @@ from play import perform
 from plays import INTERRUPTIONS, PLAYS, SABOTAGES
 from witness import HERE, SERVERS
 
-DOCUMENT = HERE.parents[1] / "docs" / "runbooks" / "procedures.md"
+DOCUMENT = HERE.parents[1] / "src" / "advice" / "procedures.steps.md"
 COLUMNS = {"kill": "killed", "freeze": "frozen", "lose": "black-holed", "fails": "fails", "interrupted": "interrupted"}
 OPERATIONS = sorted({name for play in PLAYS.values() for name in play.operations.split()})
 IMPOSSIBLE = {
@@ -29,7 +29,7 @@ def list_plans() -> list[Json]:
 
 
 def read_procedures() -> dict[str, bool]:
-    """The anchors of the sections of procedures.md that have numbered steps, and whether a step calls `repair`."""
+    """The anchors of the sections of the templates that have numbered steps, and whether a step calls `repair`."""
     sections = re.findall(r"^## (.*)\n((?:(?!## ).*\n)*)", DOCUMENT.read_text(), re.M)
     return {
         re.sub(r"[^\w -]", "", title.lower()).replace(" ", "-"): bool(re.search(r"^ *\$ \S+ repair ", text, re.M))

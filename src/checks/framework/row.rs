@@ -35,7 +35,7 @@ pub struct Check {
     /// Codes of the checks that this one explains while it fires: their alerts are inhibited, and the status page folds them
     /// under this one. This holds within a shard: see [`Check::explains_in_every_shard`].
     pub explains: &'static [&'static str],
-    /// What to do, in Markdown.
+    /// What to do, in Markdown: the page in `docs/runbooks`, followed by the templates of the steps.
     pub runbook: &'static str,
     /// The check whose runbook has the steps for the situations that its own lacks.
     #[doc(hidden)]
@@ -123,6 +123,12 @@ pub struct CheckSettings {
 pub(crate) const POLL_JITTER: Duration = Duration::from_millis(500);
 
 impl Check {
+    /// The section *Steps* of its runbook, which has the templates of the steps.
+    #[doc(hidden)]
+    pub fn step_templates(&self) -> &'static str {
+        self.runbook.split_once("\n## Steps\n").map_or("", |(_, templates)| templates)
+    }
+
     /// Whether both are the same row.
     pub(crate) fn is(&self, other: &Self) -> bool {
         self.code == other.code
@@ -154,7 +160,8 @@ impl Check {
 }
 
 /// Creates a row of the table. The first five fields are required. By default, a check explains no
-/// other, needs the reply of any node, and applies to all servers. The build fails if its runbook is missing.
+/// other, needs the reply of any node, and applies to all servers. The build fails without its runbook, or without the
+/// templates of its steps next to its source file.
 macro_rules! check {
     (
         code: $code:literal, severity: $severity:expr, hold: $hold:expr, summary: $summary:expr,
@@ -168,7 +175,12 @@ macro_rules! check {
                 hold: $hold,
                 summary: $summary,
                 evaluate: $evaluate,
-                runbook: include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/runbooks/", $code, ".md")),
+                runbook: concat!(
+                    include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/runbooks/", $code, ".md")),
+                    "\n## Steps\n\nThis section has the details of a finding, and the ",
+                    "[templates](procedures.md#how-to-read-the-steps) from which the exporter writes its steps.\n\n",
+                    include_str!(concat!($code, ".steps.md")),
+                ),
                 explains: &[],
                 shares_steps_of: None,
                 required_replies: RequiredReplies::AnyNode,

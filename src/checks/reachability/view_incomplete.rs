@@ -5,7 +5,7 @@
 //! their certificates, or if something else than a cluster node replies at the seeds. Nodes for which the exporter has no file
 //! descriptor are not queried: that is a finding, however few they are.
 //!
-//! A refused optional command is no finding but a note (`checks/notes.rs`).
+//! A refused optional command is no finding but a note (`checks/results/notes.rs`).
 
 use super::missing_rights::MissingRights;
 use super::query_errors::{is_locked_out, list_query_errors};

@@ -1,5 +1,4 @@
-//! Renders the runbooks as HTML pages from the Markdown files in `docs/runbooks`, which are compiled in. HTML in them is
-//! escaped.
+//! Renders the runbooks as HTML pages from their Markdown, which is compiled in. HTML in it is escaped.
 
 use maud::{Markup, PreEscaped, html};
 use pulldown_cmark::{CodeBlockKind, CowStr, Event, HeadingLevel, Options, Parser, Tag, TagEnd};

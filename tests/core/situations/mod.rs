@@ -17,7 +17,7 @@ const OPTIONS_WITH_VALUE: [&str; 5] = ["--color", "--format", "--logfile", "--te
 
 /// The situations for which a runbook has a list of steps. A list without a heading has the empty name.
 fn list_situations(check: &Check) -> Vec<&'static str> {
-    let fix = check.runbook.split("\n## ").find_map(|section| section.strip_prefix("Fix")).unwrap();
+    let fix = check.step_templates();
     let mut parts = fix.split("\n### ");
     // The steps that end every list are no list of their own.
     let first = parts.next().and_then(|text| text.split(AT_THE_END).next());

@@ -87,7 +87,7 @@ fn every_situation_with_a_changing_command_has_a_scene() {
     let mut missing = BTreeSet::new();
     for check in CHECKS {
         let (mut name, mut is_closing) = (check.code.to_owned(), false);
-        for line in check.runbook.lines() {
+        for line in check.step_templates().lines() {
             if let Some(situation) = line.strip_prefix("### ") {
                 (name, is_closing) = (format!("{} {situation}", check.code), false);
             }

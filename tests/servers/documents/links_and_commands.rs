@@ -39,8 +39,9 @@ fn links_lead_to_existing_files_and_headings() {
     let anchors: BTreeMap<_, _> =
         documents.iter().map(|document| (absolute(&document.path), &document.anchors)).collect();
     assert_no_problems(&problems_of(|document| {
-        let local =
-            document.links.iter().filter(|link| !link.contains("://") && !link.starts_with("mailto:"));
+        // The links in the templates of steps are those of the served pages, which have their own test.
+        let links = document.links.iter().filter(|_| !document.path.starts_with("src"));
+        let local = links.filter(|link| !link.contains("://") && !link.starts_with("mailto:"));
         let is_dead = |link: &&String| {
             let (file, anchor) = link.split_once('#').unwrap_or((link, ""));
             let target = match file {

@@ -1,4 +1,4 @@
-//! Runbooks: there is exactly one for each check, with a section for each situation that the check can find, and a real cluster
+//! Runbooks: each check has a short one, and templates of steps for each situation that it can find. A real cluster
 //! accepts the commands. That each finding has complete steps is tested by `common/scenario.rs`.
 //!
 //! `UPDATE=1` renews the line with severity, `for` and summary from the table of checks.
@@ -88,10 +88,14 @@ fn headers_match_the_table_of_checks() {
 }
 
 #[test]
-fn runbooks_link_to_the_explanation_of_their_steps() {
+fn runbooks_are_short_pages_for_people() {
     for check in CHECKS {
-        let link = "## Fix\nSee [how to read the steps](procedures.md#how-to-read-the-steps).\n";
-        assert!(check.runbook.contains(link), "{}", check.code);
+        let page = fs::read_to_string(absolute(&path(check.code))).unwrap();
+        let headings = Vec::from_iter(page.lines().filter(|line| line.starts_with("##")));
+        assert_eq!(headings, ["## Symptoms", "## Impact", "## Diagnose", "## Fix", "## Common mistakes"]);
+        let words = page.split_whitespace().filter(|word| word.contains(char::is_alphabetic)).count();
+        assert!(words <= 400, "{} has {words} words", check.code);
+        assert!(["*[", "*(", "_HOST", "_ADDRESS"].iter().all(|mark| !page.contains(mark)), "{}", check.code);
     }
 }
 
@@ -99,7 +103,11 @@ fn source_text(dir: &Path) -> String {
     let mut text = String::new();
     for entry in fs::read_dir(dir).unwrap() {
         let path = entry.unwrap().path();
-        text += &if path.is_dir() { source_text(&path) } else { fs::read_to_string(path).unwrap() };
+        if path.is_dir() {
+            text += &source_text(&path);
+        } else if path.extension().is_some_and(|ending| ending == "rs") {
+            text += &fs::read_to_string(path).unwrap();
+        }
     }
     text
 }
@@ -131,8 +139,7 @@ fn dangerous_commands_have_a_caution_and_none_shows_a_password() {
 /// The steps of all runbooks, each with its commands.
 fn steps() -> Vec<String> {
     let mut steps: Vec<String> = Vec::new();
-    let fixes =
-        CHECKS.iter().flat_map(|check| check.runbook.split("\n## ").filter_map(|it| it.strip_prefix("Fix")));
+    let fixes = CHECKS.iter().map(|check| check.step_templates());
     for fix in fixes.chain([PROCEDURES_PAGE]) {
         for line in fix.lines() {
             match line.split_once(". ") {
@@ -240,7 +247,7 @@ const OUTSIDE_OF_SERVERS: [&str; 11] = [
 #[test]
 fn every_urgent_situation_has_a_command_or_leads_to_another_finding() {
     for check in CHECKS.iter().filter(|check| check.severity != Severity::P3) {
-        let fix = check.runbook.split("\n## ").find_map(|section| section.strip_prefix("Fix")).unwrap();
+        let fix = check.step_templates();
         for steps in fix.split("\n### ").filter(|part| part.contains("\n1. ")) {
             let is_exempt =
                 OUTSIDE_OF_SERVERS.contains(&steps.lines().next().unwrap()) || steps.contains(". Follow ");

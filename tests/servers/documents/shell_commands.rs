@@ -74,7 +74,7 @@ fn every_command_is_one_program() {
 #[test]
 fn commands_name_nodes_in_a_form_that_works_with_tls_and_ipv6() {
     for check in CHECKS {
-        let fix = check.runbook.split("\n## ").find_map(|section| section.strip_prefix("Fix")).unwrap();
+        let fix = check.step_templates();
         for line in fix.lines().filter_map(|line| line.trim_start().strip_prefix("$ ")) {
             let line = line.split("  # ").next().unwrap();
             for arguments in line.split("redis-cli ").skip(1) {

@@ -431,10 +431,20 @@ async fn runbooks_are_pages_for_browsers_and_markdown_for_others() {
         let answer = get(&server, &path).await;
         assert_eq!((answer.code, answer.header("content-type")), (200, Some("text/markdown; charset=utf-8")));
         assert_eq!(answer.text(), check.runbook);
-        let page = Page::read(ask(&server, "GET", &path, BROWSER_ACCEPT).await.text());
+        let html = ask(&server, "GET", &path, BROWSER_ACCEPT).await.text().to_owned();
+        let page = Page::read(&html);
         assert_eq!(page.one("h1").text, check.code);
         let headings: Vec<&str> = page.all("h2").map(|heading| &*heading.text).collect();
-        assert_eq!(headings, ["Symptoms", "Impact", "Diagnose", "Fix", "Common mistakes"], "{}", check.code);
+        assert_eq!(
+            headings,
+            ["Symptoms", "Impact", "Diagnose", "Fix", "Common mistakes", "Steps"],
+            "{}",
+            check.code
+        );
+        // JSON names a situation by its anchor.
+        for situation in check.step_templates().lines().filter_map(|line| line.strip_prefix("### ")) {
+            assert!(html.contains(&format!("<h3 id=\"{situation}\">")), "{} {situation}", check.code);
+        }
     }
     for path in ["/runbooks/", "/runbooks/nothing", "/runbooks/../../etc/passwd", "/runbooks/split_brain.md"]
     {

@@ -38,8 +38,10 @@ fn commands_of_the_readme_set_up_alerts() {
     assert_eq!(run_script(dir.path(), &before_user), (0, String::new()));
 
     let password = fs::read_to_string(dir.path().join("password")).unwrap();
-    let acl =
-        include_str!("../../../docs/redis-acl.md").lines().find(|line| line.starts_with("ACL SETUSER")).unwrap();
+    let acl = include_str!("../../../docs/redis-acl.md")
+        .lines()
+        .find(|line| line.starts_with("ACL SETUSER"))
+        .unwrap();
     cluster.all(&acl.replace("PASSWORD", password.trim()).split(' ').collect_vec());
 
     for line in after_user.replace("WEBHOOK_URL", "http://127.0.0.1:1/").lines() {

@@ -219,7 +219,8 @@ fn complete_environments() -> String {
 pub(super) fn write(directory: &Path) {
     fs::write(directory.join("config.yaml"), complete_file()).unwrap();
     fs::write(directory.join("environment"), complete_environments()).unwrap();
-    fs::write(directory.join("web.yml"), include_str!("../../../fuzz/seeds/web_config/everything.yml")).unwrap();
+    fs::write(directory.join("web.yml"), include_str!("../../../fuzz/seeds/web_config/everything.yml"))
+        .unwrap();
     let meanings = meanings(directory);
     fs::write(directory.join("configuration.json"), format!("{meanings:#}\n")).unwrap();
 }

@@ -20,7 +20,7 @@ pub(crate) fn command_problem(command: &str) -> Option<String> {
         }
         "make" => words.iter().skip(1).all(|word| is_variable(word) || is_make_target(word)),
         "cargo" => words.windows(2).all(|pair| match pair[0].as_str() {
-            "--test" => is_placeholder(&pair[1]) || absolute(format!("tests/{}.rs", pair[1])).exists(),
+            "--test" => is_placeholder(&pair[1]) || absolute(format!("tests/{}/main.rs", pair[1])).exists(),
             "--bench" => is_placeholder(&pair[1]) || absolute(format!("benches/{}.rs", pair[1])).exists(),
             _ => true,
         }),

@@ -1,8 +1,8 @@
-//! Finds the steps for a situation in a runbook.
+//! Parses the templates of the steps, which are in the file `CODE.steps.md` next to each check.
 //!
-//! The section *Fix* is a numbered list. If the steps depend on what happened, it has a section for each situation instead,
-//! whose heading is the name of the situation. The commands of a step are in the console block below it. A step that is done
-//! on a host names it at its end: `*(on the host of NODE)*`. Marks follow after that:
+//! The file has a numbered list. If the steps depend on what happened, it has a section for each situation instead, whose heading is
+//! the name of the situation. The commands of a step are in the console block below it. A step that is done on a host names it at
+//! its end: `*(on the host of NODE)*`. Marks follow after that:
 //!
 //! | mark | the step |
 //! |---|---|
@@ -36,7 +36,7 @@ pub(super) struct Section<'a> {
     pub(super) last_resort: Option<(String, Vec<StepTemplate<'a>>)>,
 }
 
-/// A step as in the runbook, with placeholders.
+/// A step with placeholders.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct StepTemplate<'a> {
     /// Its text without the number. Of the call of a procedure, the sentences after the first one.
@@ -146,14 +146,14 @@ impl<'a> StepTemplate<'a> {
     }
 }
 
-/// Returns the steps for a situation; those of the whole section *Fix* if the name is empty.
-pub(super) fn find_section<'a>(runbook: &'a str, situation: &str) -> Section<'a> {
-    let lines = Vec::from_iter(section_lines(runbook, situation));
+/// Returns the steps for a situation; those before the first heading if the name is empty.
+pub(super) fn find_section<'a>(templates: &'a str, situation: &str) -> Section<'a> {
+    let lines = Vec::from_iter(section_lines(templates, situation));
     let end = lines.iter().position(|line| line.starts_with(LAST_RESORT)).unwrap_or(lines.len());
     let (steps, last_resort) = lines.split_at(end);
     let paragraph = Vec::from_iter(last_resort.iter().copied().take_while(|line| !line.is_empty())).join(" ");
     let condition = paragraph.strip_prefix(LAST_RESORT).map(str::to_owned);
-    let closing = section_lines(runbook, "").skip_while(|line| !line.starts_with(AT_THE_END));
+    let closing = section_lines(templates, "").skip_while(|line| !line.starts_with(AT_THE_END));
     let closing = Vec::from_iter(closing.filter(|_| !lines.is_empty()));
     let parse_list = |lines: &[&'a str]| parse_steps(lines.iter().chain(&closing).copied());
     Section {
@@ -177,39 +177,38 @@ pub(super) fn parse_steps<'a>(lines: impl Iterator<Item = &'a str>) -> Vec<StepT
 }
 
 /// The lines between the heading of a situation and the next heading.
-fn section_lines<'a>(runbook: &'a str, situation: &str) -> impl Iterator<Item = &'a str> {
-    let fix = runbook.lines().skip_while(|line| *line != "## Fix").skip(1);
-    let mut fix = fix.take_while(|line| !line.starts_with("## "));
+fn section_lines<'a>(templates: &'a str, situation: &str) -> impl Iterator<Item = &'a str> {
+    let mut lines = templates.lines();
     if !situation.is_empty() {
-        fix.by_ref().find(|line| line.strip_prefix("### ") == Some(situation));
+        lines.by_ref().find(|line| line.strip_prefix("### ") == Some(situation));
     }
-    fix.take_while(|line| !line.starts_with("### "))
+    lines.take_while(|line| !line.starts_with("### "))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    const RUNBOOK: &str = "# x\n\n## Diagnose\n1. Look.\n\n## Fix\n\n### a\nWhen a happens.\n\n1. Start it. *(on its host)*\n   ```console\n   \
-        $ x  # Caution: y\n   ```\n2. Wait.\n\n### b\n1. Stop it.\n\n## Common mistakes\n1. None.\n";
+    const TEMPLATES: &str = "### a\nWhen a happens.\n\n1. Start it. *(on its host)*\n   ```console\n   \
+        $ x  # Caution: y\n   ```\n2. Wait.\n\n### b\n1. Stop it.\n";
 
-    fn find_steps<'a>(runbook: &'a str, situation: &str) -> Vec<StepTemplate<'a>> {
-        find_section(runbook, situation).steps
+    fn find_steps<'a>(templates: &'a str, situation: &str) -> Vec<StepTemplate<'a>> {
+        find_section(templates, situation).steps
     }
 
     #[test]
     fn steps_before_the_situations_end_every_list() {
-        let runbook = "## Fix\n**At the end**:\n1. Undo.\n\n### a\n1. Wait.\n\n**Last resort:** If not.\n\n1. Give up.\n";
-        let section = find_section(runbook, "a");
+        let templates =
+            "**At the end**:\n1. Undo.\n\n### a\n1. Wait.\n\n**Last resort:** If not.\n\n1. Give up.\n";
+        let section = find_section(templates, "a");
         let steps = section.steps.iter().chain(&section.last_resort.as_ref().unwrap().1);
         assert_eq!(Vec::from_iter(steps.map(|step| step.text)), ["Wait.", "Undo.", "Give up.", "Undo."]);
-        assert_eq!(find_steps(runbook, "unknown"), []);
+        assert_eq!(find_steps(templates, "unknown"), []);
     }
 
     #[test]
     fn last_resort_is_no_part_of_the_steps() {
-        let section =
-            find_section("## Fix\n1. Wait.\n\n**Last resort:** If it is\ngone.\n\n1. Give up.\n", "");
+        let section = find_section("1. Wait.\n\n**Last resort:** If it is\ngone.\n\n1. Give up.\n", "");
         let (condition, steps) = section.last_resort.unwrap();
         assert_eq!((section.steps.len(), &*condition, steps[0].text), (1, "If it is gone.", "Give up."));
     }
@@ -224,8 +223,8 @@ mod tests {
         assert_eq!(StepTemplate::parse("[quorum_lost](quorum_lost.md) has the steps.").call, None);
     }
 
-    fn texts(runbook: &str, situation: &str) -> Vec<String> {
-        find_steps(runbook, situation).iter().map(|step| step.text.to_owned()).collect()
+    fn texts(templates: &str, situation: &str) -> Vec<String> {
+        find_steps(templates, situation).iter().map(|step| step.text.to_owned()).collect()
     }
 
     #[test]
@@ -253,14 +252,11 @@ mod tests {
 
     #[test]
     fn finds_the_steps_of_one_situation_with_their_commands() {
-        assert_eq!(texts(RUNBOOK, "a"), ["Start it.", "Wait."]);
-        assert_eq!(find_steps(RUNBOOK, "a")[0].commands, ["x  # Caution: y"]);
-        assert_eq!(find_steps(RUNBOOK, "a")[0].host, Some("on its host"));
-        assert_eq!(texts(RUNBOOK, "b"), ["Stop it."]);
-        assert!(texts(RUNBOOK, "c").is_empty() && texts(RUNBOOK, "").is_empty());
-        assert_eq!(
-            texts("## Fix\n1. Read.\n\n**Else.** Write.\n\n## Common mistakes\n1. None.\n", ""),
-            ["Read."]
-        );
+        assert_eq!(texts(TEMPLATES, "a"), ["Start it.", "Wait."]);
+        assert_eq!(find_steps(TEMPLATES, "a")[0].commands, ["x  # Caution: y"]);
+        assert_eq!(find_steps(TEMPLATES, "a")[0].host, Some("on its host"));
+        assert_eq!(texts(TEMPLATES, "b"), ["Stop it."]);
+        assert!(texts(TEMPLATES, "c").is_empty() && texts(TEMPLATES, "").is_empty());
+        assert_eq!(texts("1. Read.\n\n**Else.** Write.\n", ""), ["Read."]);
     }
 }
