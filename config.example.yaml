@@ -1,5 +1,5 @@
 # Configuration of redis-cluster-exporter. This file has every key with its default value. A key that is commented out, such as
-# #username, has no default: its value here is an example. docs/configuration.md lists the flags and environment variables.
+# #username, has no default: its value here is an example. docs/reference/configuration.md lists the flags and environment variables.
 #
 # Write durations like 500ms, 5s or 1m30s. Write sizes like 1000 (bytes), 10MB (powers of 1000) or 512MiB (powers of 1024).
 # Relative paths start at the directory of this file. An unknown key is an error. `redis-cluster-exporter config check` lists
@@ -24,7 +24,7 @@ poll:
 # Settings for all clusters. A cluster can set each of these keys again. A key without a value in a cluster removes the
 # default for that cluster.
 defaults:
-  # The team that gets the alerts of the cluster. Its alerts have this text as the label redis_owner. See docs/owners.md.
+  # The team that gets the alerts of the cluster. Its alerts have this text as the label redis_owner. See docs/reference/notifications.md.
   #owner: payments
   # The environment of the cluster. Its alerts have this text as the label redis_environment.
   #environment: production
@@ -43,7 +43,7 @@ defaults:
   # poll.timeout for the password. Under the systemd unit, the program has the same restrictions as the exporter: it cannot
   # read home directories, and most of the file system is read-only.
   #password_command: [/usr/local/bin/print-token, --user, monitor]
-  # How the person on call runs the commands that findings print. See docs/repair.md.
+  # How the person on call runs the commands that findings print. See docs/production.md.
   #operator:
     # The ACL user whose password that person puts into REDISCLI_AUTH. Printed commands name this user. Without a name, they
     # log in as the user `default`.
@@ -113,11 +113,11 @@ defaults:
   latency_stats: false
   # Also send HOTKEYS GET, so that the check load_imbalanced can name the most used keys of a busy shard. The status page, the
   # JSON API and `check` show the names of these keys. Metrics and logs never contain them. First turn on the detection of hot
-  # keys on the servers: see docs/rebalancing.md.
+  # keys on the servers: see docs/how-it-decides.md.
   hot_keys: false
   # Once per poll.slow_interval, open an extra connection to each node, to test that new clients can connect. The exporter
   # logs in, sends PING and closes the connection. Turn this off where new connections are limited or cost money. See
-  # docs/alerts.md.
+  # docs/how-it-decides.md.
   connection_probes: true
   # Look up the name of the pod or host of each node in DNS, to show it next to the address. A node that announces a host name
   # needs no lookup.
@@ -250,7 +250,7 @@ defaults:
     load_imbalance_ratio: 0.2
     # config_risky: the replication backlog should be large enough for the writes of this period.
     backlog_write_seconds: 1m
-    # config_risky: names of Redis settings that the check does not report, such as cluster-node-timeout. docs/alerts.md lists
+    # config_risky: names of Redis settings that the check does not report, such as cluster-node-timeout. docs/reference/alerts.md lists
     # the settings that it checks.
     ignored_risky_settings: []
     # too_few_primaries: minimum number of primaries that own slots, and so can vote in a failover.
@@ -297,14 +297,14 @@ shard:
 #storage:
   # Directory for the state files, which keep the history over a restart; the default is $STATE_DIRECTORY, which systemd sets.
   # If neither is set, or if the path is "", the exporter stores nothing. If systemd sets $STATE_DIRECTORY, a relative path in
-  # this file starts in that directory. See docs/state.md.
+  # this file starts in that directory. See docs/reference/state-files.md.
   #path: /var/lib/redis-cluster-exporter
 
 web:
   # Address to listen on, or a list of addresses. An address without a host means all IPv4 and IPv6 addresses.
   listen_address: ":19121"
   # File that enables TLS or authentication for the exporter's own port, in the format of other Prometheus exporters. Changes
-  # in that file apply at once. A change of this key needs a restart. See docs/http.md.
+  # in that file apply at once. A change of this key needs a restart. See docs/reference/http.md.
   #config_file: web.yml
   # Allow reloading the configuration with the HTTP request POST /-/reload. A change of this key needs a restart.
   enable_lifecycle: false

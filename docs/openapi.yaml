@@ -279,7 +279,7 @@ components:
         subject: { $ref: "#/components/schemas/Subject" }
         summary: { type: string, description: One sentence with the values. }
         evidence: { type: object, description: Observed values by name. }
-    Code: { type: string, pattern: "^[a-z_]+$", description: Name of a check in docs/alerts.md. }
+    Code: { type: string, pattern: "^[a-z_]+$", description: Name of a check in docs/reference/alerts.md. }
     Severity: { enum: [P1, P2, P3] }
     Subject:
       type: object
@@ -500,7 +500,7 @@ components:
               properties: { at_least: { type: integer }, at_most: { type: [integer, "null"] } }
             reasons_for_limits:
               type: array
-              description: Why `count` is null. docs/incidents.md explains the reasons, and later versions may add some.
+              description: Why `count` is null. docs/how-it-decides.md explains the reasons, and later versions may add some.
               items: { type: string, examples: [scripts, repeats, load_changed, not_observed] }
         peak:
           type: object

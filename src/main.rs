@@ -47,9 +47,9 @@ fn main() -> ExitCode {
         Err(error) => return print_usage(error),
     };
     match &cli.command {
-        Some(Subcommand::Metrics) => print(include_str!("../docs/metrics.md")),
-        Some(Subcommand::Checks) => print(include_str!("../docs/alerts.md")),
-        Some(Subcommand::Access) => print(include_str!("../docs/redis-acl.md")),
+        Some(Subcommand::Metrics) => print(include_str!("../docs/reference/metrics.md")),
+        Some(Subcommand::Checks) => print(include_str!("../docs/reference/alerts.md")),
+        Some(Subcommand::Access) => print(include_str!("../docs/reference/redis-acl.md")),
         Some(Subcommand::Completions { shell }) => print(&cli::write_completions(*shell)),
         Some(Subcommand::Config(ConfigCommand::FromRedisExporter { arguments })) => {
             let converted = config::convert_redis_exporter(arguments, &environment("REDIS_"));

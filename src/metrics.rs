@@ -1,4 +1,4 @@
-//! Defines the exported cluster metrics, one table row each: name, type, unit, help text and source. `docs/metrics.md` is
+//! Defines the exported cluster metrics, one table row each: name, type, unit, help text and source. `docs/reference/metrics.md` is
 //! generated from these rows.
 //!
 //! Series of a node disappear when the node does not reply or the result is stale; series of the cluster are always present.

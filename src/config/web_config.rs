@@ -1,5 +1,5 @@
 //! Access control of the HTTP server: the file of `--web.config.file`, in the format of Prometheus' exporter-toolkit.
-//! docs/http.md explains every key, and where this server differs.
+//! docs/reference/http.md explains every key, and where this server differs.
 
 mod client_certificates;
 mod raw;

@@ -132,11 +132,11 @@ mod tests {
         };
         let (nodes, minutes) =
             (format!("{LARGE_CLUSTER_ABOVE} nodes"), format!("{} minutes", MAX_TABLE_AGE.as_secs() / 60));
-        let scaling = include_str!("../../docs/scaling.md");
+        let rules = include_str!("../../docs/how-it-decides.md");
         for (text, expected) in [
             (help("poll_duration_seconds"), [&*nodes; 2]),
             (help("view_age_seconds"), [&*nodes, &*minutes]),
-            (scaling, [&*nodes, &*minutes]),
+            (rules, [&*nodes, &*minutes]),
         ] {
             assert!(expected.iter().all(|words| text.contains(words)), "{text}");
         }

@@ -80,7 +80,7 @@ repl-diskless-sync-delay 0
 appendonly yes
 requirepass $PASSWORD
 masterauth $PASSWORD
-user monitor on >$MONITOR_PASSWORD $(grep -om 1 'resetkeys resetchannels -@all [^"]*links +config|get [^"]*' <(grep -v myshardid docs/kubernetes-redis.md))
+user monitor on >$MONITOR_PASSWORD $(grep -om 1 'resetkeys resetchannels -@all [^"]*links +config|get [^"]*' <(grep -v myshardid docs/reference/kubernetes.md))
 END
 }
 

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# The image as docs/install.md runs it, and the Compose file from a fault to a page. podman stands in for Docker.
+# The image as docs/production.md runs it, and the Compose file from a fault to a page. podman stands in for Docker.
 source tests/installed/containers.sh
 
 readonly COMPOSE_FILE=deploy/docker/compose.yml CLUSTER=redis-cluster-exporter_cluster

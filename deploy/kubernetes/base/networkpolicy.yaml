@@ -13,7 +13,7 @@ spec:
         - namespaceSelector:
             matchLabels:
               kubernetes.io/metadata.name: monitoring
-        # Namespaces of Redis pods whose preStop hook asks the exporter: see docs/maintenance.md.
+        # Namespaces of Redis pods whose preStop hook asks the exporter: see docs/kubernetes.md.
         - namespaceSelector:
             matchLabels:
               redis-cluster-exporter/access: "true"

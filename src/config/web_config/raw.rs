@@ -1,4 +1,4 @@
-//! The web configuration as it is written. docs/http.md explains every key.
+//! The web configuration as it is written. docs/reference/http.md explains every key.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -18,7 +18,7 @@ const CONTENTS: &str = "
   migration/        rules that record the metric names of redis_exporter, to load when it is gone
 ";
 
-const OPSGENIE_ENDS: &str = "Opsgenie shuts down on 5 April 2027; docs/notifications.md shows how to send to Jira Service Management instead";
+const OPSGENIE_ENDS: &str = "Opsgenie shuts down on 5 April 2027; docs/reference/notifications.md shows how to send to Jira Service Management instead";
 
 /// The text after the files were written.
 pub(super) fn format_report(directory: &Path, changes: &Changes<'_>, mut tasks: Vec<String>) -> String {

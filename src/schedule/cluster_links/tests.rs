@@ -232,6 +232,6 @@ fn removes_nodes_that_are_no_longer_known() {
 /// The generated document has this number as plain text.
 #[test]
 fn reference_names_the_limit() {
-    let reference = include_str!("../../../docs/redis-acl.md");
+    let reference = include_str!("../../../docs/reference/redis-acl.md");
     assert!(reference.contains(&format!("more than {SMALL_CLUSTER_UP_TO} nodes")), "{reference}");
 }

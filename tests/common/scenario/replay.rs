@@ -21,7 +21,7 @@ const FOLLOWED_POLLS: usize = 3;
 const MAX_EQUAL_POLLS: usize = 4;
 
 /// Findings about the past, which no reply shows any more: the check, and the situation if it is only one.
-const PAST_EVENTS: [(&str, &str); 21] = [
+pub const PAST_EVENTS: [(&str, &str); 21] = [
     ("node_stalled", ""),
     ("keys_flushed", ""),
     ("failover_happened", ""),

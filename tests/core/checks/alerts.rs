@@ -248,7 +248,7 @@ fn only_a_hundred_alerts_have_a_text() {
     assert_eq!((alerts.len(), alerts.iter().filter(|alert| alert.text.is_some()).count()), (105, 100));
 }
 
-/// The figures of `docs/scaling.md`.
+/// The figures of `docs/reference/scaling.md`.
 #[test]
 fn ten_findings_whose_numbers_always_change_make_few_series_in_a_day() {
     for (severity, minutes, expected) in [(Severity::P2, 24 * 60, 250), (Severity::P1, 5, 50)] {

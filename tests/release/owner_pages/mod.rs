@@ -1,4 +1,4 @@
-//! Pages of many simulated clusters with three owners, with the route of `docs/owners.md`.
+//! Pages of many simulated clusters with three owners, with the route of `docs/reference/notifications.md`.
 //!
 //! The short form has 12 clusters. `CAMPAIGN=full` has 100, and also plays the return of the network and a second exporter.
 
@@ -125,7 +125,7 @@ fn wait_until(what: &str, since: Instant, holds: impl Fn() -> bool) {
 
 /// Changes a configuration of Alertmanager as the document says.
 fn add_documented_route(config: &mut Value, webhook: &str) {
-    let mut blocks = include_str!("../../../docs/owners.md").split("```yaml\n");
+    let mut blocks = include_str!("../../../docs/reference/notifications.md").split("```yaml\n");
     let block = blocks.find(|block| block.starts_with("route:")).unwrap().split("```").next().unwrap();
     let documented: Value = serde_saphyr::from_str(&block.replace("pager.example", webhook)).unwrap();
     let route = &documented["route"]["routes"][0];

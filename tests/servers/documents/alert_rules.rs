@@ -196,7 +196,7 @@ fn every_check_has_an_alert_with_all_labels_and_annotations() {
 #[test]
 fn rules_use_only_exported_metrics() {
     // Generated from the tables.
-    let own = fs::read_to_string(root().join("docs/metrics.md")).unwrap();
+    let own = fs::read_to_string(root().join("docs/reference/metrics.md")).unwrap();
     for rule in alerts() {
         let text = rule.to_string().replace("\\n", " ");
         let words = text.split(|c: char| !c.is_ascii_alphanumeric() && c != '_' && c != ':');

@@ -20,10 +20,13 @@ use redis_cluster_exporter::cli::Cli;
 #[test]
 fn generated_tables_are_up_to_date() {
     for (name, update) in [
-        ("alerts", alerts::update as fn(&str) -> String),
-        ("configuration", configuration::update),
-        ("metrics", metrics::update),
-        ("redis-acl", permissions::update),
+        ("reference/alerts", alerts::update as fn(&str) -> String),
+        ("reference/commands", configuration::update_commands),
+        ("reference/configuration", configuration::update),
+        ("reference/metrics", metrics::update),
+        ("reference/redis-acl", permissions::update),
+        ("get-started", permissions::update_first_steps),
+        ("what-pages-you", alerts::update_pages),
     ] {
         let path = format!("docs/{name}.md");
         let text = fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(&path)).unwrap();
@@ -78,10 +81,14 @@ fn file_names(dir: &Path) -> BTreeSet<String> {
     entries.map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect()
 }
 
+/// Whatever is added to the manual takes the place of something else, or belongs to the reference.
 #[test]
-fn readme_leads_to_the_acl_line_of_each_version() {
-    // One line for all versions would lack permissions on most of them.
-    let readme = include_str!("../../../README.md");
-    assert!(!readme.contains("ACL SETUSER monitor"));
-    assert!(readme.contains("(docs/redis-acl.md#acl-setuser-by-version)"));
+fn manual_stays_short() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
+    let count_words = |path: &Path| fs::read_to_string(path).unwrap().split_whitespace().count();
+    let mut pages = file_names(&root.join("docs"));
+    pages.retain(|name| name.ends_with(".md") && !["README.md", "how-it-decides.md"].contains(&&**name));
+    let words: usize = pages.iter().map(|name| count_words(&root.join("docs").join(name))).sum();
+    assert!(pages.len() <= 10 && words <= 11_000, "{words} words in {pages:?}");
+    assert!(count_words(&root.join("README.md")) <= 550);
 }

@@ -115,7 +115,7 @@ fn files_of_the_repository_exist() {
 #[test]
 fn metrics_exist() {
     // The tables with types in this document are generated.
-    let reference = fs::read_to_string(absolute("docs/metrics.md")).unwrap();
+    let reference = fs::read_to_string(absolute("docs/reference/metrics.md")).unwrap();
     let rows = reference.lines().filter(|line| line.contains("| gauge |") || line.contains("| counter |"));
     let names: BTreeSet<&str> = rows.filter_map(|line| line.split('`').nth(1)).collect();
     let exists = |word: &str| match word.strip_suffix('_') {

@@ -14,3 +14,4 @@ mod runbooks;
 mod series_sets;
 mod shell_commands;
 mod supply_chain;
+mod test_folders;

@@ -20,7 +20,7 @@ use redis_cluster_exporter::metrics;
 use serde_json::{Value, json};
 
 const RULES: &str = "alerts/migration/redis-exporter.rules.yml";
-const GUIDE: &str = "docs/migrating-from-redis-exporter.md";
+const GUIDE: &str = "docs/reference/redis-exporter.md";
 
 const RULES_HEAD: &str = "\
 # Records metrics of redis-cluster-exporter under the names of redis_exporter, so that existing dashboards and alerts go on
@@ -73,7 +73,7 @@ fn rules() -> String {
 /// The tables at the end of the guide.
 fn tables() -> String {
     let mut text = format!(
-        "## Metrics\n\nThe [recording rules](../{RULES}) provide {} metrics of redis_exporter under their old names.\n\
+        "## Metrics\n\nThe [recording rules](../../{RULES}) provide {} metrics of redis_exporter under their old names.\n\
          Each rule shows the new metric from which the old metric is computed. The metrics in this table have no rule, because the\n\
          new metric has a different meaning. Change your queries to the new metric.\n\n\
          | old metric (redis_exporter) | new metric | difference |\n|---|---|---|\n",
@@ -91,7 +91,7 @@ fn tables() -> String {
                 .into_iter()
                 .find(|check| check.code == *code)
                 .unwrap_or_else(|| panic!("no check {code}"));
-            format!("[{}](runbooks/{code}.md)", alert_name(check))
+            format!("[{}](../runbooks/{code}.md)", alert_name(check))
         });
         let alerts = alerts.collect::<Vec<_>>().join(", ");
         text += &format!("| {name} | `{condition}` | {alerts} | {difference} |\n");

@@ -64,7 +64,7 @@ fn set_has_every_metric_that_a_rule_reads() {
 fn set_has_no_metric_that_no_rule_reads() {
     let read_by_rules: BTreeSet<_> =
         list_rule_files().iter().flat_map(|path| find_metrics_of_rules(path)).collect();
-    let mut unread = find_metrics(&read("docs/metrics.md"));
+    let mut unread = find_metrics(&read("docs/reference/metrics.md"));
     unread.retain(|name| SeriesSet::Rules.contains(name) && !read_by_rules.contains(name));
     assert!(unread.is_empty(), "{unread:#?}");
 }

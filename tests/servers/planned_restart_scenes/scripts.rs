@@ -1,4 +1,4 @@
-//! Runs the scripts of the documentation exactly as printed there, and as released versions have printed them.
+//! Runs the scripts of `deploy/scripts` as they are, and as released versions had them.
 
 use std::collections::BTreeSet;
 use std::fs::Permissions;
@@ -18,18 +18,15 @@ use crate::campaign_scenes::load::LoadGenerator;
 use crate::common::exporter::{CLUSTER, Exporter};
 use crate::common::real_servers::{Cluster, available, await_that, cli_program, server};
 
-/// Reads a page of the documentation.
-pub(super) fn read_document(name: &str) -> String {
-    std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("docs").join(name)).expect("a page")
-}
-
-/// The scripts of the documentation, by name.
+/// The scripts that the manual recommends, by name.
 pub(crate) fn list_documented_scripts() -> Vec<(String, String)> {
     let mut scripts = Vec::new();
-    for block in read_document("maintenance.md").split("```bash\n").skip(1) {
-        let script = block.split("```").next().expect("a block");
-        let name = script.lines().nth(1).and_then(|line| line.split(' ').nth(1)).expect("a name");
-        scripts.push((name.to_owned(), script.to_owned()));
+    for entry in
+        std::fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("deploy/scripts")).expect("scripts")
+    {
+        let entry = entry.expect("an entry");
+        let script = std::fs::read_to_string(entry.path()).expect("a script");
+        scripts.push((entry.file_name().into_string().expect("UTF-8"), script));
     }
     scripts
 }

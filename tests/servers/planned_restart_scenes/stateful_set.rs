@@ -1,17 +1,18 @@
-//! The StatefulSet of docs/maintenance.md: its hook and its probe run as printed, with real servers in place of pods.
+//! The StatefulSet of docs/reference/kubernetes.md: its hook and its probe run as printed, with real servers in place of pods.
 
 use std::net::TcpListener;
 use std::process::Command;
 
 use serde_json::Value as Json;
 
-use super::scripts::{Tools, boot, read_document};
+use super::scripts::{Tools, boot};
 use crate::common::exporter::Exporter;
 use crate::common::real_servers::{Cluster, HANGS, available, await_that, cli_program, free_port, server};
 
 /// The first YAML block of a page that contains `text`.
 fn find_yaml(page: &str, text: &str) -> Json {
-    let page = read_document(page);
+    let page =
+        std::fs::read_to_string(format!("{}/docs/{page}", env!("CARGO_MANIFEST_DIR"))).expect("a page");
     let mut blocks = page.split("```yaml\n").skip(1).filter_map(|rest| rest.split("```").next());
     serde_saphyr::from_str(blocks.find(|block| block.contains(text)).expect("a block")).expect("YAML")
 }
@@ -40,7 +41,11 @@ impl<'a> Pods<'a> {
         let cli = format!("#!/bin/sh\nPATH=${{PATH#*:}}\nexec {} -p \"$POD_PORT\" \"$@\"\n", cli_program());
         tools.add("redis-cli", &cli);
         tools.add("log", "");
-        Self { cluster, tools, spec: find_yaml("maintenance.md", "kind: StatefulSet")["spec"].clone() }
+        Self {
+            cluster,
+            tools,
+            spec: find_yaml("reference/kubernetes.md", "podManagementPolicy")["spec"].clone(),
+        }
     }
 
     /// Runs the handler at this path of the container, and returns its exit code. `changed` replaces variables of the manifest.

@@ -197,9 +197,10 @@ fn text_reports_match_their_golden_files() {
     }
 }
 
-/// What the README shows below a command, up to an ellipsis; line breaks become spaces.
+/// What the README and the first page of the manual show below a command, up to an ellipsis; line breaks become spaces.
 fn shown_below(command: &str) -> Vec<String> {
-    let blocks = include_str!("../../../README.md").split("```console\n").skip(1);
+    let pages = [include_str!("../../../README.md"), include_str!("../../../docs/get-started.md")];
+    let blocks = pages.into_iter().flat_map(|page| page.split("```console\n").skip(1));
     let blocks = blocks.map(|block| block.split("```").next().unwrap());
     let outputs = blocks.filter_map(|block| Some(block.split_once(&format!("$ {command}\n"))?.1));
     outputs.map(|text| words(text.split(['$', '…']).next().unwrap())).collect()
@@ -210,14 +211,14 @@ fn words(text: &str) -> String {
 }
 
 #[test]
-fn readme_shows_the_output_of_check() {
+fn documents_show_the_output_of_check() {
     let printed = |name| {
         let text = check_from(&[&captures::state("redis-7.0.15", name).dir], &[]).out;
         // The README uses other addresses than the recorded nodes.
         words(&text.replace("10.99.0.11:22400", "10.0.0.1:6379").replace("10.99.0.14:22400", "10.0.0.4:6379"))
     };
     let shown = shown_below("redis-cluster-exporter check 10.0.0.1:6379");
-    let [healthy, split] = &shown[..] else { panic!("{shown:#?}") };
+    let [split, healthy] = &shown[..] else { panic!("{shown:#?}") };
     assert!(!healthy.is_empty() && printed("healthy").starts_with(healthy), "{healthy}");
     // A single recorded poll has no duration.
     let split = split.replace(", seen since this command started", "");

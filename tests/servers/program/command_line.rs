@@ -66,7 +66,7 @@ fn prints_all_output_when_the_reader_is_slow() {
     let mut text = String::new();
     reader.read_to_string(&mut text).unwrap();
     assert_eq!(child.wait().unwrap().code(), Some(0));
-    assert_eq!(text, include_str!("../../../docs/metrics.md"));
+    assert_eq!(text, include_str!("../../../docs/reference/metrics.md"));
 }
 
 /// Runs the program; returns its exit code, standard output and standard error.

@@ -69,7 +69,8 @@ fn refuses_an_unknown_choice_and_warns_of_names_that_cannot_be_recorded() {
 
 #[test]
 fn documented_jobs_are_those_of_export() {
-    let document = fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/scaling.md")).unwrap();
+    let document =
+        fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/reference/scaling.md")).unwrap();
     let example = document.split("```").find(|block| block.contains("series: [other]")).unwrap();
     let example: Value = serde_saphyr::from_str(example.strip_prefix("yaml").unwrap()).unwrap();
     let dir = tempdir().unwrap();

@@ -1,4 +1,4 @@
-//! What a new user does first, as the README and docs/install.md describe it, with a real cluster.
+//! What a new user does first, as docs/get-started.md and docs/production.md describe it, with a real cluster.
 
 use std::fs;
 use std::path::Path;
@@ -7,7 +7,7 @@ use std::process::Command;
 use itertools::Itertools;
 use tempfile::tempdir;
 
-use crate::common::real_servers::{Cluster, available, server};
+use crate::common::real_servers::{Cluster, available, cli_program, server};
 
 /// Runs a script in a directory until a command fails. Returns its exit code, and all that it prints.
 fn run_script(directory: &Path, script: &str) -> (i32, String) {
@@ -19,31 +19,23 @@ fn run_script(directory: &Path, script: &str) -> (i32, String) {
     (output.status.code().unwrap(), String::from_utf8([output.stdout, output.stderr].concat()).unwrap())
 }
 
-/// The programs that the README starts listen on fixed ports, so only their configurations are tested.
+/// The programs that the page starts listen on fixed ports, so only their configurations are tested.
 #[test]
-fn commands_of_the_readme_set_up_alerts() {
+fn commands_of_the_first_page_set_up_alerts() {
     if ![&server(), "openssl", "promtool", "amtool"].into_iter().all(available) {
         return;
     }
     let (cluster, dir) = (Cluster::of(3, 0).boot(), tempdir().unwrap());
-    let section =
-        include_str!("../../../README.md").split("\n## ").find(|it| it.starts_with("Set up alerts")).unwrap();
-    let section =
-        section.replace("10.0.0.1:6379", cluster.primary(0)).replace("10.0.0.2:6379", cluster.primary(1));
-    let blocks = section
-        .split("```console")
-        .skip(1)
-        .map(|block| block.split("```").next().unwrap().replace("\n$ ", "\n"));
-    let (before_user, after_user) = blocks.collect_tuple().unwrap();
-    assert_eq!(run_script(dir.path(), &before_user), (0, String::new()));
+    let (_, page) = include_str!("../../../docs/get-started.md").split_once("## Create a user").unwrap();
+    let page = page.replace("10.0.0.1:6379", cluster.primary(0)).replace("10.0.0.2:6379", cluster.primary(1));
+    let page = page.replace("\n$ ", "\n").replace("\nredis-cli ", &format!("\n{} ", cli_program()));
+    let mut blocks = page.split("```").filter_map(|it| it.strip_prefix("console").or(it.strip_prefix("sh")));
+    let (files, user) = blocks.next_tuple().unwrap();
+    assert_eq!(run_script(dir.path(), files), (0, String::new()));
+    let (code, printed) = run_script(dir.path(), user);
+    assert!(code == 0 && printed.matches(": OK").count() == 6, "{printed}");
 
-    let password = fs::read_to_string(dir.path().join("password")).unwrap();
-    let acl = include_str!("../../../docs/redis-acl.md")
-        .lines()
-        .find(|line| line.starts_with("ACL SETUSER"))
-        .unwrap();
-    cluster.all(&acl.replace("PASSWORD", password.trim()).split(' ').collect_vec());
-
+    let after_user = blocks.join("");
     for line in after_user.replace("WEBHOOK_URL", "http://127.0.0.1:1/").lines() {
         let line = match line.split(' ').collect_vec()[..] {
             ["redis-cluster-exporter", flag, file, "&"] => {

@@ -1,4 +1,4 @@
-//! The monitoring users of docs/kubernetes-redis.md: they have the generated rules, and work on a restarted server.
+//! The monitoring users of docs/reference/kubernetes.md: they have the generated rules, and work on a restarted server.
 
 use redis_cluster_exporter::generated::{ACL_SERVERS, acl_line};
 use serde_json::Value as Json;
@@ -18,8 +18,8 @@ const RECIPES: [(&str, &str, &str); 3] = [
 
 /// The line that a recipe adds to the configuration of the servers.
 fn read_user(text: &str, path: &str) -> String {
-    let page =
-        std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/kubernetes-redis.md")).unwrap();
+    let page = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/reference/kubernetes.md"))
+        .unwrap();
     let mut blocks = page.split("```yaml\n").skip(1).filter_map(|rest| rest.split("```").next());
     let yaml: Json = serde_saphyr::from_str(blocks.find(|block| block.contains(text)).unwrap()).unwrap();
     let value = yaml.pointer(path).and_then(Json::as_str).unwrap().trim_end();

@@ -15,9 +15,9 @@ use super::{assert_kept, json_facts, read, read_json, released, type_name};
 use crate::common::samples::Samples;
 use crate::common::web::{ask, get, limits, now, start};
 
-/// Requests for all routes that `docs/http.md` lists.
+/// Requests for all routes that `docs/reference/http.md` lists.
 fn requests() -> Vec<String> {
-    let (_, table) = include_str!("../../../docs/http.md").split_once("|---|---|\n").unwrap();
+    let (_, table) = include_str!("../../../docs/reference/http.md").split_once("|---|---|\n").unwrap();
     let rows = table.lines().take_while(|line| line.starts_with('|'));
     let codes = rows.flat_map(|row| row.split('`').skip(1).step_by(2));
     codes

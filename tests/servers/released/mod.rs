@@ -19,7 +19,7 @@
 //! | `library/` | Rust code that uses its public items; `tests/released_library/main.rs` compiles it |
 //! | `log_messages.txt` | names of all log messages, since 0.3.0 |
 //! | `public_items.txt` | its public Rust items, since 0.4.0; `tests/released_library/public_items/` writes and reads it |
-//! | `scripts/` | the scripts of `docs/maintenance.md`, since 0.5.0; `tests/servers/planned_restart_scenes/` runs them |
+//! | `scripts/` | the scripts of `deploy/scripts`, since 0.5.0; `tests/servers/planned_restart_scenes/` runs them |
 //! | `settings.json` | the configurations of `tests/released/settings.yaml` that it accepted, and what they mean |
 //! | `state/` | state files and their format, since 0.4.0; `tests/core/checks/released_state/` writes and reads them |
 //! | `values.yaml` | all values of the Helm chart |

@@ -1,7 +1,6 @@
 """The planned work: a rolling restart and a new shard, both by the plans of the exporter."""
 
 import json
-import re
 import shlex
 import subprocess
 import time
@@ -10,7 +9,7 @@ from pathlib import Path
 import lab
 from day import servers
 
-DOCUMENT = Path(__file__).resolve().parents[3] / "docs" / "maintenance.md"
+SCRIPT = Path(__file__).resolve().parents[3] / "deploy" / "scripts" / "rolling-restart"
 DOWNTIME = 6  # seconds; longer than the poll interval, so that a poll sees each restart
 
 
@@ -24,7 +23,7 @@ class Maintenance:
             "valkey-cli": cli,
             "redis-cluster-exporter": f'#!/bin/sh\nexec {shlex.quote(binary)} "$@"',
             "restart-node": '#!/bin/sh\nexec redis-cli -h "${1%:*}" SHUTDOWN',
-            "rolling-restart": re.findall(r"```bash\n(.*\n# rolling-restart [^`]*)```", DOCUMENT.read_text())[0],
+            "rolling-restart": SCRIPT.read_text(),
         }
         (folder / "bin").mkdir()
         for name, text in scripts.items():

@@ -1,4 +1,4 @@
-//! A healthy cluster has no finding with the default settings of the charts and operators in docs/kubernetes-redis.md.
+//! A healthy cluster has no finding with the default settings of the charts and operators in docs/reference/kubernetes.md.
 
 use std::time::Duration;
 

@@ -84,7 +84,8 @@ fn unknown_rule_is_an_error_that_lists_the_documented_rules() {
     assert!(error.contains("ignored_risky_settings[1]") && error.lines().count() == 1, "{error}");
     let (_, wanted) =
         error.split_once("\"node-timeout\" is no rule of config_risky: wanted one of ").expect(&error);
-    let (_, section) = include_str!("../../../../docs/alerts.md").split_once("## Risky settings\n").unwrap();
+    let (_, section) =
+        include_str!("../../../../docs/reference/alerts.md").split_once("## Risky settings\n").unwrap();
     let rows = section.split("\n#").next().unwrap().lines().filter(|line| line.starts_with("| `"));
     let documented: Vec<&str> = rows.filter_map(|row| row.split('`').nth(1)).collect();
     assert_eq!(wanted.lines().next().unwrap(), documented.join(", "));

@@ -49,7 +49,7 @@ fn healthy_states() -> Vec<State> {
     healthy
 }
 
-/// The exposition without HELP lines, which docs/metrics.md has, and without samples that are not wanted. Metrics without
+/// The exposition without HELP lines, which docs/reference/metrics.md has, and without samples that are not wanted. Metrics without
 /// samples get no TYPE line either.
 fn filter_exposition(result: &Arc<PollResult>, wanted: impl Fn(&str, Option<&str>) -> bool) -> String {
     let (mut text, mut head) = (String::new(), "");

@@ -1,4 +1,4 @@
-//! Tables of `docs/alerts.md`: the questions, the alerts of each question with their thresholds, which alert inhibits which, and the
+//! Tables of `docs/reference/alerts.md`: the questions, the alerts of each question with their thresholds, which alert inhibits which, and the
 //! alerts about the exporter itself.
 
 use redis_cluster_exporter::checks::{CHECKS, Check};
@@ -28,20 +28,32 @@ pub(crate) fn update(document: &str) -> String {
     replace_block(&text, "### Alerts about the exporter", &table(head, exporter_alerts()))
 }
 
+/// The page about P1 alerts with a current table.
+pub(crate) fn update_pages(document: &str) -> String {
+    let urgent = CHECKS.into_iter().filter(|check| check.severity == Severity::P1);
+    let rows = urgent.map(|check| {
+        [format!("[`{0}`](runbooks/{0}.md)", check.code), format_hold(check), check.summary.to_owned()]
+    });
+    replace_block(document, "## The P1 alerts", &table(["check and runbook", "hold", "meaning"], rows))
+}
+
+fn format_hold(check: &Check) -> String {
+    if check.hold.is_zero() { "-".to_owned() } else { format_duration(check.hold) }
+}
+
 fn question_row(question: &Question) -> [String; 3] {
     let urgent = question.checks().into_iter().filter(|check| check.severity == Severity::P1);
     [question.to_link(), question.topics.to_owned(), codes(urgent.map(|check| check.code))]
 }
 
 fn check_row(check: &Check, keys: &[ConfigKey]) -> [String; 5] {
-    let name = format!("[{}](runbooks/{code}.md)<br>`{code}`", alert_name(check), code = check.code);
-    let hold = if check.hold.is_zero() { "-".to_owned() } else { format_duration(check.hold) };
+    let name = format!("[{}](../runbooks/{code}.md)<br>`{code}`", alert_name(check), code = check.code);
     let thresholds = keys.iter().filter(|key| key.checks.contains(&check.code)).map(|key| {
         let name = key.path.trim_start_matches("defaults.").trim_start_matches("limits.");
         key.default.as_ref().map_or_else(|| format!("`{name}`"), |value| format!("`{name}` {value}"))
     });
     let priority = check.severity.as_str().to_owned();
-    [name, priority, hold, check.summary.to_owned(), thresholds.collect::<Vec<_>>().join(", ")]
+    [name, priority, format_hold(check), check.summary.to_owned(), thresholds.collect::<Vec<_>>().join(", ")]
 }
 
 /// The alerts of `alerts/exporter.rules.yml`.
@@ -69,17 +81,17 @@ fn exporter_alerts() -> Vec<[String; 5]> {
 /// A section whose question was removed would keep its old table.
 #[test]
 fn document_has_one_row_for_each_check() {
-    let document = update(include_str!("../../../../docs/alerts.md"));
+    let document = update(include_str!("../../../../docs/reference/alerts.md"));
     for check in CHECKS {
         let rows = document.matches(&format!("| [{}](", alert_name(check))).count();
         assert_eq!(rows, 1, "rows of {} in the document", check.code);
     }
 }
 
-/// `docs/configuration.md` has no table of them.
+/// `docs/reference/configuration.md` has no table of them.
 #[test]
 fn document_lists_every_threshold() {
-    let document = update(include_str!("../../../../docs/alerts.md"));
+    let document = update(include_str!("../../../../docs/reference/alerts.md"));
     for key in config_keys() {
         let Some(name) = key.path.strip_prefix("defaults.limits.") else { continue };
         assert!(document.contains(&format!("`{name}`")), "{name}");

@@ -1,4 +1,5 @@
-//! Tables of `docs/configuration.md`: the keys with their flags and environment variables, and all commands.
+//! Tables of `docs/reference/configuration.md`: the keys with their flags and environment variables. And the table
+//! of `docs/reference/commands.md`.
 
 use clap::{Arg, ArgAction, Command, CommandFactory};
 use redis_cluster_exporter::cli::Cli;
@@ -19,7 +20,7 @@ const SECTIONS: [(&str, &str); 7] = [
     ("### Logging: `log`", "log."),
 ];
 
-/// The thresholds have no table here. `docs/alerts.md` lists them with their checks.
+/// The thresholds have no table here. `docs/reference/alerts.md` lists them with their checks.
 const LIMITS: &str = "defaults.limits.";
 
 /// The document with current tables.
@@ -36,11 +37,15 @@ pub(crate) fn update(document: &str) -> String {
         assert!(text.contains(&format!("`--{flag}")), "the text must mention --{flag}, which sets no key");
     }
     let messages = LOG_MESSAGES.iter().map(|(name, meaning)| [format!("`{name}`"), (*meaning).to_owned()]);
-    text = replace_block(&text, "### Log messages", &table(["`event`", "Meaning"], messages));
+    replace_block(&text, "### Log messages", &table(["`event`", "Meaning"], messages))
+}
+
+/// The page of the commands with a current table.
+pub(crate) fn update_commands(document: &str) -> String {
     let program = Cli::command();
     let commands =
         program.get_subcommands().flat_map(|command| command_rows("", command)).collect::<Vec<_>>();
-    replace_block(&text, "## Commands", &table(["Command", "Meaning"], commands))
+    replace_block(document, "# Commands", &table(["Command", "Meaning"], commands))
 }
 
 fn row(key: &ConfigKey, prefix: &str, flags: &[String]) -> [String; 3] {

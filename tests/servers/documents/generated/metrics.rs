@@ -1,4 +1,4 @@
-//! Tables of `docs/metrics.md`: the metrics of clusters and nodes, and those of the exporter itself.
+//! Tables of `docs/reference/metrics.md`: the metrics of clusters and nodes, and those of the exporter itself.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! Generated parts of `docs/redis-acl.md`: the ACL commands for each server version, and the table of all commands.
+//! Generated parts of `docs/reference/redis-acl.md`: the ACL commands for each server version, and the table of all commands.
 
 use redis_cluster_exporter::checks::CHECKS;
 use redis_cluster_exporter::commands::{COMMANDS, Command, Frequency, Need};
@@ -8,7 +8,8 @@ use super::blocks::{replace_block, table};
 
 /// The document with current ACL commands and table.
 pub(crate) fn update(document: &str) -> String {
-    let mut text = replace_block(document, "## Create the user on all nodes at once", &shell_commands());
+    let mut text =
+        replace_block(document, "## Create the user on all nodes at once", &shell_commands("'>PASSWORD'"));
     for (servers, since) in ACL_SERVERS {
         let block = format!("```\n{}\n```", acl_line(since));
         text = replace_block(&text, &format!("### {servers}"), &block);
@@ -20,7 +21,7 @@ pub(crate) fn update(document: &str) -> String {
     let mut costs = Vec::new();
     for check in CHECKS {
         let Some(row) = check.without_settings else { continue };
-        let link = format!("[`{0}`](runbooks/{0}.md)", check.code);
+        let link = format!("[`{0}`](../runbooks/{0}.md)", check.code);
         costs.push([link, row.still_finds.to_owned(), row.unknown_when.to_owned()]);
     }
     costs.sort();
@@ -30,9 +31,14 @@ pub(crate) fn update(document: &str) -> String {
     replace_block(&text, "## All commands", &table(head, COMMANDS.iter().map(row)))
 }
 
+/// The first page of the manual with a current command. Its reader has the password in a file.
+pub(crate) fn update_first_steps(document: &str) -> String {
+    replace_block(document, "### Add the user to all nodes", &shell_commands("\">$(cat password)\""))
+}
+
 /// Creates the user with `redis-cli --cluster call`. That takes words that begin with a minus for its own options, so the rules
 /// start from `reset` instead of `-@all`.
-fn shell_commands() -> String {
+fn shell_commands(password: &str) -> String {
     let (_, redis_7_0) = ACL_SERVERS[1];
     let line = acl_line(redis_7_0);
     let (_, rules) = line.split_once(" -@all ").expect("rules after -@all");
@@ -41,7 +47,7 @@ fn shell_commands() -> String {
     let rules: Vec<String> = rules.chunks(7).map(|rules| rules.join(" ")).collect();
     format!(
         "```sh\n\
-         redis-cli --cluster call 10.0.0.1:6379 ACL SETUSER monitor reset on '>PASSWORD' resetchannels \\\n  {}\n\
+         redis-cli --cluster call 10.0.0.1:6379 ACL SETUSER monitor reset on {password} resetchannels \\\n  {}\n\
          redis-cli --cluster call 10.0.0.1:6379 CONFIG REWRITE  # or ACL SAVE, if the servers have an aclfile\n```",
         rules.join(" \\\n  ")
     )

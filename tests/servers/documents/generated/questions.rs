@@ -1,4 +1,4 @@
-//! The questions by which `docs/alerts.md` groups the alerts. Each check belongs to exactly one question.
+//! The questions by which `docs/reference/alerts.md` groups the alerts. Each check belongs to exactly one question.
 
 use redis_cluster_exporter::checks::{CHECKS, Check};
 
