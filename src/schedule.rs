@@ -126,6 +126,8 @@ pub(crate) struct NodeSchedule {
     /// Whether CLUSTER LINKS is due in this poll.
     links: bool,
     last_links_query: LastQuery,
+    /// Whether CONFIG GET is due in this poll. While a replica waits for its sync, only the settings show whether a hold is the reason.
+    settings: bool,
     command_stats: CommandStatsSchedule,
     /// When all its keys are to be counted again, between the polls.
     pub(crate) next_key_count: MonotonicTime,
@@ -185,6 +187,7 @@ impl Schedule {
             node.links = false;
             let (last, snapshot) = (node.last_links_query, previous.get(target).copied());
             node.command_stats.update(snapshot);
+            node.settings = snapshot.is_some_and(NodeSnapshot::has_replica_waiting_for_sync);
             let reason = last.due_reason(snapshot, self.last_slow_poll, self.full_link_ratio);
             due.extend(reason.map(|reason| (reason, last.poll, target)));
         }
@@ -198,11 +201,12 @@ impl Schedule {
 
     /// What to query a node for in this poll.
     pub(crate) fn options(&self, target: &Target) -> QueryOptions<'_> {
+        let node = self.nodes.get(target);
         QueryOptions {
             slow: self.is_slow_poll(),
-            settings: self.sampled.as_ref() == Some(target),
+            settings: self.sampled.as_ref() == Some(target) || node.is_some_and(|node| node.settings),
             tables: !self.is_large_cluster,
-            links: self.nodes.get(target).is_some_and(|node| node.links),
+            links: node.is_some_and(|node| node.links),
             count_slots: self.count_slots.get(target).map_or(&[], Vec::as_slice),
             unsupported: &self.unsupported,
         }

@@ -181,9 +181,7 @@ impl Member {
 
     /// Whether one of its replicas waits for a full sync that has not begun.
     pub(crate) fn has_replica_waiting_for_sync(&self) -> bool {
-        let is_idle = self.info().and_then(|info| info.text("rdb_bgsave_in_progress")) != Some("1");
-        let mut replicas = self.replication().into_iter().flat_map(|replication| &replication.replicas);
-        is_idle && replicas.any(|replica| replica.state == "wait_bgsave")
+        self.snapshot.as_deref().is_some_and(NodeSnapshot::has_replica_waiting_for_sync)
     }
 
     /// The address that a replica calls for its keys. It stays when the node tables lose or change the address of its primary.

@@ -39,6 +39,13 @@ impl NodeSnapshot {
         self.info.as_ref().ok()?.unsigned(field)
     }
 
+    /// Whether one of its replicas waits for a full sync that has not begun.
+    pub(crate) fn has_replica_waiting_for_sync(&self) -> bool {
+        let mut replicas = self.replication.iter().flat_map(|replication| &replication.replicas);
+        replicas.any(|replica| replica.state == "wait_bgsave")
+            && self.text("rdb_bgsave_in_progress") != Some("1")
+    }
+
     /// The process of the server (INFO `run_id`): a restarted server has another one. `None` if it does not report it.
     pub fn run_id(&self) -> Option<&str> {
         self.shared_run_id().map(|id| &**id)

@@ -1,6 +1,7 @@
 //! `hold` and `release`.
 
 use super::harness::{Fault, Operator, all_settings, boot, setting};
+use crate::common::exporter::{CLUSTER, Exporter};
 use crate::common::real_servers::{Cluster, Standalone, await_that, cli, id, set};
 
 const DELAY: &str = "repl-diskless-sync-delay";
@@ -37,6 +38,31 @@ fn release_sets_back_what_hold_has_changed() {
         operator.run(&format!("release {node} --yes")).expect(0, "allows full syncs again");
         assert_eq!(setting(&cluster, node, DELAY), setting(&cluster, cluster.primary(2), DELAY));
     }
+}
+
+/// Otherwise its steps are those for a broken link at first, and later ask to end a hold that is over.
+#[test]
+fn running_exporter_follows_a_hold_without_a_slow_poll() {
+    let Some(cluster) = boot(Cluster::of(3, 1)) else { return };
+    let (primary, replica, operator) = (cluster.primary(0), cluster.replica(0), Operator::new());
+    await_that("the replica is in sync", || cluster.cli(replica, &["INFO"]).contains("link_status:up"));
+    let exporter = Exporter::with_file(&format!(
+        "poll: {{ slow_interval: 1h }}\nclusters: [{{ name: {CLUSTER}, seeds: ['{primary}'] }}]"
+    ));
+    exporter.fresh();
+    let shows = |text: &str| exporter.get("/api/v1/clusters", "").unwrap().body.contains(text);
+
+    operator.run(&format!("hold {primary} --yes")).expect(0, "holds back");
+    // A replica that has followed another primary needs a full sync.
+    let other = cluster.primary(1);
+    set(&cluster, other, DELAY, "0");
+    assert_eq!(cluster.cli(replica, &["CLUSTER", "REPLICATE", &id(&cluster, other)]), "OK");
+    await_that("it has copied the other", || cluster.cli(replica, &["INFO"]).contains("link_status:up"));
+    assert_eq!(cluster.cli(replica, &["CLUSTER", "REPLICATE", &id(&cluster, primary)]), "OK");
+    await_that("the exporter names the hold", || shows("primary_holds_back_syncs"));
+
+    operator.run(&format!("release {primary} --discard-keys --yes")).expect(0, "allows full syncs again");
+    await_that("no finding names the hold", || !shows("holds_back_syncs") && !shows("syncs_held"));
 }
 
 #[test]
