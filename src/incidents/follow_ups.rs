@@ -95,22 +95,29 @@ impl FollowUps {
         }
     }
 
-    /// Replaces the steps of the findings that have new ones. The others keep theirs: a cause may have taken their place.
+    /// Replaces the steps of the findings that have new ones. The others keep theirs: a cause may have taken their place. A step
+    /// that is listed already keeps its position, because a restore that overtakes a rejoin brings back older values.
     fn replace_steps(&mut self, new: Vec<FollowUp>) {
         if new.is_empty() {
             return;
         }
         let steps = Arc::make_mut(&mut self.steps);
         steps.retain(|old| {
-            !new.iter().any(|step| (step.check == old.check && step.since == old.since) || step.is_like(old))
+            let is_renewed = new.iter().any(|step| step.check == old.check && step.since == old.since);
+            !is_renewed || new.iter().any(|step| step.is_like(old))
         });
-        for step in new {
-            if steps.iter().any(|known| known.is_like(&step)) {
+        for (index, step) in new.iter().enumerate() {
+            let (earlier, later) = new.split_at(index);
+            if earlier.iter().any(|other| other.is_like(step)) {
                 continue;
             }
-            match steps.len() < MAX_STEPS {
-                true => steps.push(step),
-                false => self.is_incomplete = true,
+            if let Some(known) = steps.iter_mut().find(|known| known.is_like(step)) {
+                known.clone_from(step);
+            } else if steps.len() < MAX_STEPS {
+                let next = steps.iter().position(|known| later.iter().any(|other| other.is_like(known)));
+                steps.insert(next.unwrap_or(steps.len()), step.clone());
+            } else {
+                self.is_incomplete = true;
             }
         }
     }
@@ -127,4 +134,32 @@ fn read_steps(own: &[UrgentFinding<'_>], poll: &PollFacts<'_>) -> Vec<FollowUp> 
         steps.extend(outlasting.map(|marked| FollowUp::new(urgent, &marked.step, poll.view.polled_at)));
     }
     steps
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn list(check: &str, texts: &[&str]) -> Vec<FollowUp> {
+        let (since, at) = Default::default();
+        let step = |text: &&str| FollowUp {
+            check: check.into(),
+            since,
+            at,
+            is_due: false,
+            text: (*text).into(),
+            commands: Vec::new(),
+        };
+        texts.iter().map(step).collect()
+    }
+
+    #[test]
+    fn step_keeps_its_position_when_another_finding_has_it_too() {
+        let mut follow_ups = FollowUps::default();
+        follow_ups.replace_steps(list("first", &["obsolete", "restore"]));
+        follow_ups.replace_steps(list("first", &["rejoin", "restore"]));
+        follow_ups.replace_steps(list("second", &["rejoin"]));
+        follow_ups.replace_steps(list("second", &["rejoin", "set back"]));
+        assert!(follow_ups.steps.iter().map(|step| &*step.text).eq(["rejoin", "restore", "set back"]));
+    }
 }
