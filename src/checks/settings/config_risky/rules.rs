@@ -149,7 +149,7 @@ fn find_node_timeout_risk<'a>(context: &Context<'a>, node: Node<'a>) -> Option<R
     let why = if own < *SAFE_NODE_TIMEOUTS.start() {
         format!("{own} ms: a fork or a slow script looks like a failure")
     } else {
-        format!("{own} ms: as long no failover, and a cut-off primary takes writes that will be lost")
+        format!("{own} ms: a failover waits that long, and a cut-off primary takes writes that will be lost")
     };
     Some(Risk { why, changes: change_on_all(&[node], NODE_TIMEOUT, safe) })
 }
