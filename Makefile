@@ -18,8 +18,11 @@ demo-heal: ## undo all faults in the running demo
 test: ## run the checks that a change must pass, and first install what they need: `scripts/setup list test` shows that
 	@scripts/test
 
+# These targets share the build of `make test`.
+optimised = RUSTC_WORKSPACE_WRAPPER="$(CURDIR)/scripts/test-rustc"
+
 test-core: ## test parsers, checks and metrics without servers: for a change of a check
-	$(CARGO) test --locked --test core
+	$(optimised) $(CARGO) test --locked --test core
 
 test-release: ## run the short forms of campaigns, managed services, fuzzing, soak and chaos, and the longest other tests
 	@scripts/test release
@@ -66,7 +69,7 @@ fmt: ## format the code
 	$(CARGO) fmt --all
 
 docs: ## regenerate documents and golden files; check the diff before you commit it
-	UPDATE=1 $(CARGO) test --locked --tests -- --skip real_cluster
+	UPDATE=1 $(optimised) $(CARGO) test --locked --tests -- --skip real_cluster
 
 campaign: ## test every fault, its notifications and every procedure on real clusters; ten minutes without a fault; needs root or sudo
 	@scripts/setup
