@@ -114,7 +114,10 @@ fn no_tracker_gets_the_summary() {
 #[test]
 fn only_the_documented_files_read_run_ids() {
     let reads = |file: &SourceFile| {
-        file.code.contains("run_id()") || file.texts.iter().any(|(_, text)| text == "\"run_id\"")
+        // In trackers, that text is a key of the state file.
+        let names_field =
+            file.module[0] != "trackers" && file.texts.iter().any(|(_, text)| text == "\"run_id\"");
+        names_field || file.code.contains("run_id()")
     };
     let (_, section) = ARCHITECTURE.split_once("## Counters\n").unwrap();
     let words = section.split("\n## ").next().unwrap().split('`');
