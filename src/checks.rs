@@ -180,7 +180,9 @@ mod tests {
     #[test]
     fn checks_that_share_steps_have_the_same_extra_query() {
         // The steps for a busy replica name no slot, and its primary must not get the query.
-        for check in CHECKS.into_iter().filter(|check| check.sources != source::REPLICATION_OFFSETS) {
+        for check in
+            CHECKS.into_iter().filter(|check| check.sources != framework::source::REPLICATION_OFFSETS)
+        {
             if let Some(other) = check.shares_steps_of.and_then(find_check) {
                 assert_eq!(check.extra_query, other.extra_query, "{}", check.code);
             }
