@@ -3,8 +3,10 @@
 //! Version 1 is frozen in `tests/released`. A field may be added with `#[serde(default)]`. Any other change needs a new version,
 //! and a migration in [`SavedState::from_bytes`].
 
+use std::io::{self, BufWriter, Write};
 use std::time::Duration;
 
+use flate2::CrcWriter;
 use itertools::Itertools;
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
@@ -66,9 +68,8 @@ struct Head {
     version: u64,
 }
 
-#[derive(Serialize, Deserialize)]
+#[derive(Deserialize)]
 struct File<'a> {
-    version: u64,
     /// Of the text of `state`. One wrong digit could be a data loss.
     crc32: u32,
     #[serde(borrow)]
@@ -116,13 +117,23 @@ impl SavedState {
         self.members.iter().map(|member| member.id).sorted().collect()
     }
 
-    /// Writes the content of the file.
+    /// Returns the content of the file.
     ///
     /// # Errors
     /// None that is known: all maps have texts as keys.
     pub fn to_bytes(&self) -> serde_json::Result<Vec<u8>> {
-        let state = serde_json::value::to_raw_value(self)?;
-        serde_json::to_vec(&File { version: VERSION, crc32: checksum(&state), state: &state })
+        let mut bytes = Vec::new();
+        self.write_to(&mut bytes).map_err(serde_json::Error::io)?;
+        Ok(bytes)
+    }
+
+    /// Writes the content of the file piece by piece, with the checksum at its end. The allocator would keep the memory of a whole text.
+    pub(crate) fn write_to(&self, out: &mut dyn Write) -> io::Result<()> {
+        write!(out, r#"{{"version":{VERSION},"state":"#)?;
+        let mut state = BufWriter::new(CrcWriter::new(&mut *out));
+        serde_json::to_writer(&mut state, self)?;
+        let crc32 = state.into_inner()?.crc().sum();
+        write!(out, r#","crc32":{crc32}}}"#)
     }
 
     /// Reads the content of a file, and converts its times to the monotonic clock of this process.

@@ -8,7 +8,7 @@
 //! | `NAME.state.damaged`, `NAME.state.newer` | the last file of each kind that was set aside |
 
 use std::fs::{self, DirBuilder, File, TryLockError};
-use std::io::{self, ErrorKind, Read, Write};
+use std::io::{self, ErrorKind, Read};
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -104,17 +104,17 @@ impl StateFile {
             self.set_aside(&error)?;
         }
         self.is_replaceable = true;
-        let bytes = state.to_bytes()?;
-        if bytes.len() as u64 > MAX_SIZE {
-            return Err(FileError::TooLarge);
-        }
         let (temporary, path) = (self.hidden_path("tmp"), self.path("json"));
-        let written = write_new(&temporary, &bytes).and_then(|()| fs::rename(&temporary, &path));
-        if written.is_err() {
+        let saved = match write_new(&temporary, state) {
+            Ok(size) if size > MAX_SIZE => Err(FileError::TooLarge),
+            Ok(size) => fs::rename(&temporary, &path).map(|()| size as usize).map_err(cannot("write", &path)),
+            Err(error) => Err(cannot("write", &path)(error)),
+        };
+        if saved.is_err() {
             // On a full disk, others need the space.
             drop(fs::remove_file(&temporary));
         }
-        written.map(|()| bytes.len()).map_err(cannot("write", &path))
+        saved
     }
 
     /// Sets the file aside, or else reports that it is not used.
@@ -208,9 +208,11 @@ fn is_same_file(file: &File, path: &Path) -> bool {
 }
 
 /// Writes a file that only this user can read, and waits until the disk has it. What a killed process has left is removed first.
-fn write_new(path: &Path, bytes: &[u8]) -> io::Result<()> {
+/// Returns the size.
+fn write_new(path: &Path, state: &SavedState) -> io::Result<u64> {
     drop(fs::remove_file(path));
     let mut file = File::options().write(true).create_new(true).mode(0o600).open(path)?;
-    file.write_all(bytes)?;
-    file.sync_all()
+    state.write_to(&mut file)?;
+    file.sync_all()?;
+    Ok(file.metadata()?.len())
 }

@@ -117,7 +117,7 @@ fn only_the_documented_files_read_run_ids() {
         // In trackers, that text is a key of the state file.
         let names_field =
             file.module[0] != "trackers" && file.texts.iter().any(|(_, text)| text == "\"run_id\"");
-        names_field || file.code.contains("run_id()")
+        names_field || file.code.contains(".run_id()") || file.code.contains(".shared_run_id()")
     };
     let (_, section) = ARCHITECTURE.split_once("## Counters\n").unwrap();
     let words = section.split("\n## ").next().unwrap().split('`');
