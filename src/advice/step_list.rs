@@ -29,6 +29,9 @@ const IF_KEYS_ARE_MISSING: &str = "Leave this step out if applications miss no k
 /// The actions after which a node runs and is connected.
 const RETURNING_ACTIONS: [&str; 4] = ["start", "resume", "resume_or_start", "reconnect"];
 
+/// The other actions that may start a server with its own files. Later steps cannot count on that.
+const STARTING_ACTIONS: [&str; 2] = ["start_if_aof", "start_with_old_volume"];
+
 /// The actions that leave a copy of the files of a server.
 const COPYING_ACTIONS: [&str; 3] = ["copy_data_directory", "copy_rdb_file", "save_on_host"];
 
@@ -242,9 +245,12 @@ impl<'a> StepList<'a> {
         if nodes.is_empty() {
             nodes = placeholders::find_named_nodes(step.text, roles, self.view);
         }
-        if RETURNING_ACTIONS.contains(&name) {
+        let is_returning = RETURNING_ACTIONS.contains(&name);
+        if is_returning || STARTING_ACTIONS.contains(&name) {
             let returning = Finding::default().with_nodes("RETURNING", nodes.iter().copied());
             self.call(REPAIR_DISK, &["RETURNING"], &returning, "");
+        }
+        if is_returning {
             self.progress.returned.extend(nodes.iter().map(|node| node.id));
         }
         self.progress.has_copied_files |= COPYING_ACTIONS.contains(&name) && !step.is_choice;

@@ -81,7 +81,7 @@ fn silent_replica_comes_back_before_a_primary_that_may_be_empty() {
     // The replica can still have the file of its last full sync.
     let without_files = watch(&saving("nothing"), &failed(failed(saving("nothing"), "m1"), "r1"));
     assert_eq!(without_files.finding(UNCOVERED).situation, "silent_replica_may_have_the_keys");
-    steps.insert(1, "Look whether `10.0.0.1:6379` has `appendonly yes`");
+    steps.insert(2, "Look whether `10.0.0.1:6379` has `appendonly yes`");
     analyze(&failed(failed(saving("aof"), "m1"), "r1")).assert_steps(UNCOVERED, &steps);
     let with_aof = watch(&saving("aof"), &failed(failed(saving("aof"), "m1"), "r1"));
     assert_eq!(with_aof.finding(UNCOVERED).situation, "owner_has_the_keys");
