@@ -4,8 +4,9 @@
 
 use std::fs::OpenOptions;
 use std::io::{Read, Seek, Write};
-use std::net::TcpListener;
 use std::ops::Range;
+
+use tokio::net::TcpSocket;
 
 /// Lower than the ports that the kernel gives to outgoing connections and to port 0. They are handed out in their order, so
 /// that one whose server ended comes again after all others.
@@ -32,7 +33,7 @@ pub fn free_ports(count: u16) -> u16 {
             next = PORTS.start;
             first = next;
         }
-        let is_free = TcpListener::bind(("127.0.0.1", next)).is_ok();
+        let is_free = can_bind(next);
         next += 1;
         if !is_free {
             first = next;
@@ -42,4 +43,11 @@ pub fn free_ports(count: u16) -> u16 {
     // Always five digits, which replace the previous ones.
     write!(file, "{next}").expect("a file");
     first
+}
+
+/// Does not listen: a process that another thread starts has a copy of the socket for a moment, and would keep the port from its server.
+fn can_bind(port: u16) -> bool {
+    let socket = TcpSocket::new_v4().expect("a socket");
+    socket.set_reuseaddr(true).expect("an option of sockets");
+    socket.bind(([127, 0, 0, 1], port).into()).is_ok()
 }
