@@ -64,6 +64,29 @@ pub(crate) struct HostAction {
     pub(crate) nodes: Vec<Arc<str>>,
 }
 
+/// What a [`HostAction`] means for the other steps of its list.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum ActionEffect {
+    /// Afterwards, the node runs and is connected.
+    BringsBack,
+    /// It may start a server with its own files. Later steps cannot count on that.
+    MayStart,
+    /// It leaves a copy of the files of a server.
+    CopiesFiles,
+    Other,
+}
+
+impl ActionEffect {
+    pub(super) fn from_name(action: &str) -> Self {
+        match action {
+            "start" | "resume" | "resume_or_start" | "reconnect" => Self::BringsBack,
+            "start_if_aof" | "start_with_old_volume" => Self::MayStart,
+            "copy_data_directory" | "copy_rdb_file" | "save_on_host" => Self::CopiesFiles,
+            _ => Self::Other,
+        }
+    }
+}
+
 /// The way out if a node or volume is gone permanently. Only a person can know that, so it is a decision and not a step.
 #[derive(Clone, Debug)]
 pub struct LastResort {

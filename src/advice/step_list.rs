@@ -5,7 +5,7 @@ use super::procedures::{
     CHANGE_SETTING, Call, HOLD_BACK_SYNCS, PROMOTE, Procedure, Progress, REPAIR_DISK, RESTORE_KEYS,
     SAVE_A_COPY, TAKE_OVER,
 };
-use super::step::{HostAction, MarkedStep, ShellCommand, Step};
+use super::step::{ActionEffect, HostAction, MarkedStep, ShellCommand, Step};
 use super::templates::{Endangered, StepTemplate};
 use super::{placeholders, pods, replacements};
 use crate::checks::Check;
@@ -25,15 +25,6 @@ const MAY_HAVE_LAST_COPY: &str = "It may have keys that no other node has, and a
 
 /// Ends the step that restores keys from copies which were saved as a precaution.
 const IF_KEYS_ARE_MISSING: &str = "Leave this step out if applications miss no keys.";
-
-/// The actions after which a node runs and is connected.
-const RETURNING_ACTIONS: [&str; 4] = ["start", "resume", "resume_or_start", "reconnect"];
-
-/// The other actions that may start a server with its own files. Later steps cannot count on that.
-const STARTING_ACTIONS: [&str; 2] = ["start_if_aof", "start_with_old_volume"];
-
-/// The actions that leave a copy of the files of a server.
-const COPYING_ACTIONS: [&str; 3] = ["copy_data_directory", "copy_rdb_file", "save_on_host"];
 
 /// Stands for work on a host: who may not stop a server has no access to its host.
 const STOPS_SERVER: &str = "SHUTDOWN";
@@ -245,15 +236,15 @@ impl<'a> StepList<'a> {
         if nodes.is_empty() {
             nodes = placeholders::find_named_nodes(step.text, roles, self.view);
         }
-        let is_returning = RETURNING_ACTIONS.contains(&name);
-        if is_returning || STARTING_ACTIONS.contains(&name) {
+        let effect = ActionEffect::from_name(name);
+        if matches!(effect, ActionEffect::BringsBack | ActionEffect::MayStart) {
             let returning = Finding::default().with_nodes("RETURNING", nodes.iter().copied());
             self.call(REPAIR_DISK, &["RETURNING"], &returning, "");
         }
-        if is_returning {
+        if effect == ActionEffect::BringsBack {
             self.progress.returned.extend(nodes.iter().map(|node| node.id));
         }
-        self.progress.has_copied_files |= COPYING_ACTIONS.contains(&name) && !step.is_choice;
+        self.progress.has_copied_files |= effect == ActionEffect::CopiesFiles && !step.is_choice;
         HostAction { name, nodes: nodes.iter().map(|node| node.label.clone()).collect() }
     }
 
@@ -292,7 +283,7 @@ impl<'a> StepList<'a> {
     /// that is started only if it has an AOF has all keys of its replicas.
     fn keeps_keys_on_return(&self, template: &StepTemplate<'_>, node: &'a Member) -> bool {
         let (view, progress) = (self.view, &self.progress);
-        let is_returning = template.action.is_some_and(|name| RETURNING_ACTIONS.contains(&name));
+        let is_returning = template.action.map(ActionEffect::from_name) == Some(ActionEffect::BringsBack);
         let primaries = progress.find_next_primaries(node, view);
         let is_harmless = |primary: &&Member| {
             let stays_down = matches!(template.endangers, Endangered::Nodes(_))

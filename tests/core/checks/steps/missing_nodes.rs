@@ -242,6 +242,17 @@ fn disk_of_a_missing_node_is_looked_at_first_if_another_node_of_its_shard_cannot
 }
 
 #[test]
+fn old_volume_that_was_full_gets_space_before_a_server_is_started_with_it() {
+    let lone = || Cluster::healthy(3, 0);
+    let replaced = lone().replace("m1", "new").noaddr("m1");
+    let full = lone().info("m1", "rdb_last_bgsave_status", "err");
+    let (find, start) = ("Find the old volume", "Start");
+    watch(&[lone(), replaced.clone()]).assert_steps("slots_uncovered", &[find, start]);
+    watch(&[lone(), full, replaced])
+        .assert_steps("slots_uncovered", &[find, "Give the data directory", start]);
+}
+
+#[test]
 fn emptied_primary_is_reconnected_before_its_replica_returns_and_is_elected() {
     let full = with_keys(healthy(), &["m1", "r1"], 5000);
     let away = lose(full.clone(), "r1");
