@@ -61,7 +61,7 @@ fn primaries_that_take_no_new_clients_are_found_with_the_cause() {
     if !available(&server()) || !available("prlimit") {
         return;
     }
-    let cluster = Cluster::of(4, 0).node_timeout_ms(60_000).conf("maxclients 50").boot();
+    let cluster = Cluster::of(4, 0).node_timeout_ms(60_000).conf("maxclients 1000").boot();
     let [full, without_files, moved, with_password] = [0, 1, 2, 3].map(|index| cluster.primary(index));
     let exporter = Exporter::with_file(&write_config(cluster.nodes(), ""));
     exporter.until("all nodes are probed", |s| {
@@ -78,7 +78,8 @@ fn primaries_that_take_no_new_clients_are_found_with_the_cause() {
     set(&cluster, with_password, "requirepass", "secret");
     await_findings(&exporter, "node_unreachable", &[(with_password, "login_rejected")]);
     let _clients = Vec::from_iter((0..50).map(|_| TcpStream::connect(full).expect("a connection")));
-    set(&cluster, moved, "maxclients", "1000");
+    // With the limit set first, a brief connection could take a place from these clients, and then leave it free.
+    set(&cluster, full, "maxclients", "50");
     await_findings(&exporter, "connections_refused", &[(full, "limit_reached")]);
     limit_open_files(cluster.pid(without_files), 8);
     await_findings(
