@@ -22,6 +22,10 @@ const MAX_COMMAND_BYTES: usize = 1500;
 /// Time after which the steps of a finding are read again.
 const RENEWAL_TIME: Duration = Duration::from_secs(15);
 
+/// Time for which the status page must show a finding before somebody can have followed its steps. A repair causes such brief
+/// findings itself, and their steps would name files that nobody has saved.
+const MIN_TIME_SHOWN: Duration = Duration::from_secs(12);
+
 /// One step.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct FollowUp {
@@ -84,10 +88,15 @@ impl FollowUps {
     /// Follows the findings of the incident in a poll.
     pub(super) fn update(&mut self, own: &[UrgentFinding<'_>], poll: &PollFacts<'_>) {
         let now = poll.view.polled_at;
-        let is_old = self.renewed_at.is_none_or(|at| now.duration_since(at) >= RENEWAL_TIME);
-        if !own.is_empty() && (is_old || own.iter().any(|urgent| urgent.since == now)) {
+        // The status page shows this poll until the next one.
+        let min_age = MIN_TIME_SHOWN.saturating_sub(poll.interval);
+        let lasting = Vec::from_iter(own.iter().copied().filter(|urgent| urgent.since.plus(min_age) <= now));
+        let needs_reading = self.renewed_at.is_none_or(|at| {
+            now.duration_since(at) >= RENEWAL_TIME || lasting.iter().any(|it| it.since.plus(min_age) > at)
+        });
+        if !lasting.is_empty() && needs_reading {
             self.renewed_at = Some(now);
-            self.replace_steps(read_steps(own, poll));
+            self.replace_steps(read_steps(&lasting, poll));
         }
         let is_due = |step: &FollowUp| !own.iter().any(|urgent| step.belongs_to(urgent));
         if !poll.is_resuming && self.steps.iter().any(|step| step.is_due != is_due(step)) {

@@ -137,7 +137,7 @@ impl Incident {
                 format!("At least {} confirmed {verb} lost.", format_with_commas(self.lost_writes))
             }
             0 if self.had_split_brain => {
-                "Writes to one of two primaries are lost; their number is not known.".to_owned()
+                "Writes to one of two primaries are lost, unless somebody has restored them.".to_owned()
             }
             0 if self.are_keys_compared => "No shard lost its keys.".to_owned(),
             0 => "It is not known whether keys were lost.".to_owned(),

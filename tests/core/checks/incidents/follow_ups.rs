@@ -61,6 +61,17 @@ fn way_back_of_a_setting_stays_once_however_often_the_outage_returns() {
 }
 
 #[test]
+fn finding_that_ends_before_anybody_can_follow_it_leaves_no_work() {
+    let has_work = [1, 2, 3].map(|polls| {
+        let mut shop = Shop::open();
+        shop.fill_memory(16);
+        shop.lose_cluster(polls);
+        !list_steps(&shop.serve(2)).is_empty()
+    });
+    assert_eq!(has_work, [false, false, true]);
+}
+
+#[test]
 fn incident_without_such_steps_has_none() {
     let mut shop = Shop::open();
     shop.fill_memory(16);
