@@ -16,6 +16,7 @@
 //! | `findings.jsonl` | the JSON keys of the findings in the broken states of `tests/data/captures/`, evidence included |
 //! | `help.txt` | `--help` of all commands |
 //! | `http.json`, `metrics.txt` | responses of all routes; one series of each kind |
+//! | `keys.resp` | a file of its `repair save`, since 0.6.0; `tests/servers/repair/files.rs` restores it |
 //! | `library/` | Rust code that uses its public items; `tests/released_library/main.rs` compiles it |
 //! | `log_messages.txt` | names of all log messages, since 0.3.0 |
 //! | `public_items.txt` | its public Rust items, since 0.4.0; `tests/released_library/public_items/` writes and reads it |

@@ -126,3 +126,14 @@ fn released_file_is_restored() {
     );
     assert_eq!(cluster.cli(cluster.primary(2), &["FCALL", "one", "0"]), "1");
 }
+
+#[test]
+fn file_of_version_0_6_0_is_restored_into_any_cluster() {
+    let Some(cluster) = boot(Cluster::of(3, 0)) else { return };
+    let file = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/0.6.0/keys.resp");
+    write_keys(&cluster, cluster.primary(0), "b", "own", 10);
+    let restored = Operator::new().run(&format!("restore {file} {} --yes", cluster.primary(0)));
+    restored.expect(0, "4 keys restored, 1 function library loaded.");
+    assert_eq!(cluster.cli(cluster.primary(1), &["PEXPIRETIME", "{c}expiring"]), "4102444800000");
+    assert_eq!(cluster.cli(cluster.primary(2), &["LRANGE", "{a}list", "0", "-1"]), "one\ntwo");
+}
