@@ -75,7 +75,7 @@ campaign: ## test every fault, its notifications and every procedure on real clu
 	@scripts/setup
 	CAMPAIGN=full $(CARGO) test --locked --test release campaign_scenes -- --test-threads 1
 	CAMPAIGN=full $(CARGO) test --locked --test release paging_chain
-	ulimit -n 4096 && CAMPAIGN=full $(CARGO) test --locked --release --test release owner_pages -- --nocapture
+	ulimit -n 4096 && CAMPAIGN=full $(CARGO) test --locked --release --test release owner_pages -- --include-ignored --nocapture
 	CARGO="$(CARGO)" scripts/witness procedures $(if $(JOBS),--jobs $(JOBS))
 	CARGO="$(CARGO)" scripts/witness regressions $(if $(JOBS),--jobs $(JOBS))
 
@@ -123,12 +123,16 @@ e2e: ## run only the tests with real clusters
 
 maintenance: ## restart and rebalance real clusters by plan, and stop nodes that must not be stopped
 	@scripts/setup
-	MAINTENANCE=full $(CARGO) test --locked --test servers planned_restart_scenes -- --test-threads 2
+	MAINTENANCE=full $(CARGO) test --locked --test servers planned_restart_scenes -- --include-ignored --test-threads 2
 
-repair: ## test each operation of `repair` with killed, frozen and black-holed nodes, on Redis 7.0, Redis 8.6 and Valkey 9
+redis_6_2 = $(abspath $(or $(CARGO_TARGET_DIR),target)/redis-6.2)
+
+repair: ## test each operation of `repair` with killed, frozen and black-holed nodes, on Redis 7.0, Redis 8.6 and Valkey 9; four on Redis 6.2
 	@scripts/setup
 	@scripts/servers get redis-7.0 redis-8.6 valkey-9
 	for server in redis-7.0 redis-8.6 valkey-9; do \
 	  RCE_SERVER=$$(scripts/servers path $$server) RCE_CLI=$$(scripts/servers path $$server cli) REPAIR=full \
-	    $(CARGO) test --locked --test servers repair:: -- --test-threads 4 || exit; \
+	    $(CARGO) test --locked --test servers repair:: -- --test-threads 4 $$([ $$server != valkey-9 ] || echo --include-ignored) || exit; \
 	done
+	[ -d $(redis_6_2) ] || micromamba create --yes --quiet --prefix $(redis_6_2) --channel conda-forge redis-server=6.2
+	RCE_SERVER=$(redis_6_2)/bin/redis-server RCE_CLI=$(redis_6_2)/bin/redis-cli $(CARGO) test --locked --test servers work_on_every_server

@@ -4,8 +4,6 @@ mod completions;
 mod export;
 mod maintenance;
 mod mistaken_commands;
-#[doc(hidden)]
-pub mod repair;
 mod usage_error;
 
 use std::collections::BTreeMap;
@@ -73,7 +71,7 @@ pub enum Subcommand {
     /// Repair a cluster: print the commands of one operation, ask, send them, and prove the result. The exit code is 0 if the
     /// result is there, 1 if the operation was refused or has failed, and 3 if the cluster cannot be reached
     #[doc(hidden)]
-    Repair(repair::Repair),
+    Repair(crate::operations::arguments::Repair),
     /// Write the files for a monitoring setup into a directory: alert rules, dashboards, the command that creates the ACL user,
     /// and configurations for the exporter, Prometheus and Alertmanager
     Export(Export),

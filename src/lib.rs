@@ -9,8 +9,10 @@
 //! | [`model`] | shared types |
 //! | [`commands`] | the commands sent to each node |
 //! | [`parse`] | parses the replies of a node into a snapshot |
+//! | `shard` | who works in a shard, whose copy is newest, votes, handovers |
 //! | `trackers` | what a single poll cannot show: topology changes, lost keys, replication lag, rates |
 //! | [`checks`] | finds problems |
+//! | `operations` | the operations of `repair`: their arguments, and what they must send or why they refuse |
 //! | [`advice`] | what to do about a finding |
 //! | `alerts` | since when findings are open, which alerts are due, and their texts |
 //! | [`history`] | owns trackers and alerts from poll to poll |
@@ -18,7 +20,6 @@
 //! | `unreachable_together` | which clusters are unreachable together with many others |
 //! | `paste` | judges pasted replies and `nodes.conf` files |
 //! | [`maintenance`] | which nodes may be stopped, in which order to restart them, which slots to move |
-//! | `repair_plan` | what an operation of `repair` must send, or why it refuses |
 //! | [`metrics`], [`status`] | output: metrics; status pages and JSON |
 //! | [`generated`] | generates alerts and reference documents |
 //! | `bounded_read` | reads files up to a limit |
@@ -82,6 +83,8 @@ pub mod log;
 pub mod maintenance;
 pub mod metrics;
 pub mod model;
+#[doc(hidden)]
+pub mod operations;
 pub mod parse;
 #[doc(hidden)]
 pub mod paste;
@@ -91,10 +94,9 @@ pub mod query;
 mod released;
 #[doc(hidden)]
 pub mod repair;
-#[doc(hidden)]
-pub mod repair_plan;
 pub mod run;
 pub mod schedule;
+mod shard;
 pub mod status;
 #[doc(hidden)]
 pub mod storage;

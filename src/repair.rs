@@ -1,7 +1,17 @@
 //! The command `repair`: the only code that changes a server, and only when a person runs it.
 //!
 //! Each operation polls the cluster, prints what it will send, asks, sends it within time limits, and proves the result. Its
-//! temporary settings are set back after success, failure and signals. The decisions are in `repair_plan`.
+//! temporary settings are set back after success, failure and signals. The decisions are in `operations`.
+//!
+//! All operations use the same layer, which keeps these guarantees:
+//!
+//! | guarantee | file |
+//! |---|---|
+//! | A run acts on the cluster that was named. | `session/place.rs` |
+//! | Nothing changes before the person has agreed, and nothing in a dry run. | `connection.rs`, `pipeline.rs` |
+//! | A loss that the flags do not state is refused. | `session.rs` |
+//! | Nothing is deleted before its copy is safe. | `replicas.rs`, `session/side_files.rs` |
+//! | Success is read from the servers at the end, and a failure names the way forward. | `session/proof.rs`, `session/way_forward.rs` |
 
 #![allow(clippy::disallowed_methods, reason = "part of the shell: each wait has a time limit")]
 
@@ -12,7 +22,9 @@ mod error;
 mod hold;
 mod keys;
 mod move_orphans;
+mod pipeline;
 mod rejoin;
+mod replicas;
 mod restore;
 mod save;
 mod save_on_server;
@@ -24,9 +36,9 @@ mod wait;
 use secrecy::SecretString;
 use tokio::signal::unix::{SignalKind, signal};
 
-use crate::cli::repair::{Operation, Repair, Save};
 use crate::config::Sources;
-use crate::repair_plan::managed::check_command;
+use crate::operations::arguments::{Operation, Repair, Save};
+use crate::operations::managed::check_command;
 use access::Access;
 use error::{RepairError, Result};
 use session::Session;
@@ -40,11 +52,25 @@ pub async fn run(command: &Repair, sources: &Sources, password: Option<SecretStr
         return result.map_or_else(|error| terminal.report(&error), |()| 0);
     }
     let mut session = match Access::new(command, sources, password) {
-        Ok(access) => Session::new(access, terminal),
+        Ok(access) => Session::new(command, sources, access),
         Err(error) => return terminal.report(&error),
     };
-    let result = run_until_signal(run_with_logins(&mut session, &command.operation)).await;
-    session.finish(result).await
+    let result = run_until_signal(run_with_logins(&mut session, command)).await;
+    if let Err(error) = &result {
+        terminal.report(error);
+    }
+    let left = session.undo_at_the_end().await;
+    if result
+        .as_ref()
+        .is_err_and(|error| session.leaves_work(error) && !matches!(error, RepairError::Interrupted))
+    {
+        let examination = async {
+            session.examine_failure().await;
+            Ok(())
+        };
+        run_until_signal(examination).await.unwrap_or_default();
+    }
+    session.finish(result.and(left)).await
 }
 
 /// Runs the operation until it ends or a signal arrives. Later signals are ignored, so that they cannot end the undoing.
@@ -53,33 +79,44 @@ async fn run_until_signal(operation: impl Future<Output = Result<()>>) -> Result
         |kind| signal(kind).map_err(|error| RepairError::Failed(format!("cannot handle signals: {error}")));
     let mut interrupt = listen(SignalKind::interrupt())?;
     let mut terminate = listen(SignalKind::terminate())?;
-    let mut hangup = listen(SignalKind::hangup())?;
+    let mut hangup = (!ignores_hangups()).then(|| listen(SignalKind::hangup())).transpose()?;
     tokio::select! {
         biased;
         _ = interrupt.recv() => Err(RepairError::Interrupted),
         _ = terminate.recv() => Err(RepairError::Interrupted),
-        _ = hangup.recv() => Err(RepairError::Interrupted),
+        Some(()) = async { hangup.as_mut()?.recv().await } => Err(RepairError::Interrupted),
         result = Box::pin(operation) => result,
     }
 }
 
-/// Runs the operation; again with another login, if the person enters one before the first change.
-async fn run_with_logins(session: &mut Session, operation: &Operation) -> Result<()> {
+/// Whether the process was started by `nohup`. A handler would undo that. Only Linux shows it without unsafe code.
+fn ignores_hangups() -> bool {
+    let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
+    let mask =
+        status.lines().find_map(|line| u64::from_str_radix(line.strip_prefix("SigIgn:")?.trim(), 16).ok());
+    mask.is_some_and(|mask| mask & 1 << (SignalKind::hangup().as_raw_value() - 1) != 0)
+}
+
+/// Runs the operation; again with another login, if there is one before the first change.
+async fn run_with_logins(session: &mut Session, command: &Repair) -> Result<()> {
     loop {
-        match run_operation(session, operation).await {
-            Err(error) if error.needs_other_login() && session.ask_for_login(&error).await => {}
-            result => return result,
+        match run_operation(session, command).await {
+            Err(error) if error.needs_other_login() && session.find_other_login(&error).await => {}
+            Err(error) => return Err(error),
+            Ok(()) => return session.conclude("").await,
         }
     }
 }
 
-async fn run_operation(session: &mut Session, operation: &Operation) -> Result<()> {
+async fn run_operation(session: &mut Session, command: &Repair) -> Result<()> {
+    let operation = &command.operation;
     // These also work on a server that is in no cluster.
     let view = match operation {
         Operation::Hold(_) | Operation::Release(_) | Operation::Save(_) => session.look().await,
         _ => session.reach_cluster().await?,
     };
-    check_command(&view.facts, name_main_command(operation))?;
+    session.check_place(command).await?;
+    check_command(&view.facts, operation.name_main_command())?;
     match operation {
         Operation::Hold(arguments) => hold::run_hold(session, arguments).await,
         Operation::Release(arguments) => hold::run_release(session, arguments).await,
@@ -98,26 +135,5 @@ async fn run_operation(session: &mut Session, operation: &Operation) -> Result<(
         Operation::Resync(arguments) => topology::membership::run_resync(session, arguments).await,
         Operation::CopyFunctions(arguments) => topology::functions::run(session, arguments).await,
         Operation::Wait(arguments) => wait::run(session, arguments).await,
-    }
-}
-
-/// The command without which an operation is impossible. A managed service may refuse it.
-fn name_main_command(operation: &Operation) -> &'static str {
-    match operation {
-        Operation::Save(save) if save.aof => "BGREWRITEAOF",
-        Operation::Save(save) if save.file.is_none() => "BGSAVE",
-        Operation::Save(_) => "DUMP",
-        Operation::Restore(_) | Operation::CutAof(_) => "RESTORE",
-        Operation::Hold(_) | Operation::Release(_) | Operation::Rejoin(_) | Operation::Set(_) => "CONFIG SET",
-        // A provider offers a handover as a test, which is no way out of an outage.
-        Operation::Promote(promote) if topology::promote::is_for_outage(promote) => "CLUSTER FAILOVER FORCE",
-        Operation::Promote(_) => "CLUSTER FAILOVER",
-        Operation::Assign(_) => "CLUSTER ADDSLOTS",
-        Operation::MoveOrphans(_) | Operation::CloseSlots(_) => "CLUSTER SETSLOT",
-        Operation::Forget(_) => "CLUSTER FORGET",
-        Operation::Meet(_) => "CLUSTER MEET",
-        Operation::Resync(_) => "CLUSTER RESET",
-        Operation::CopyFunctions(_) => "FUNCTION RESTORE",
-        Operation::Wait(_) => "INFO",
     }
 }

@@ -9,6 +9,7 @@ use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::finding::Finding;
 use crate::model::operator::{EXPORTER, REDIS_CLI};
 use crate::model::shell_quote::quote_for_shell;
+use crate::operations::arguments::Repair;
 
 /// Separates a command from what to know about it.
 const COMMENT: &str = "  # ";
@@ -41,6 +42,8 @@ pub(super) struct Command {
     pub(super) sends: Option<String>,
     /// Whether it is an operation of `repair`.
     pub(super) is_repair: bool,
+    /// That operation, unless the reader must fill in its slots or a number.
+    pub(super) call: Option<Repair>,
 }
 
 impl Command {
@@ -71,8 +74,14 @@ impl CommandWriter<'_> {
         let mut commands = Vec::new();
         for index in 0..placeholders::count_repetitions(&words, self.roles, self.view) {
             let is_repair = matches!(call, [EXPORTER, "repair", ..]);
+            let mut repair = None;
             let (call, sends) = match call {
-                [EXPORTER, arguments @ ..] if is_repair => self.write_repair(arguments, index),
+                [EXPORTER, arguments @ ..] if is_repair => {
+                    let line;
+                    (line, repair) = self.write_repair(arguments, index);
+                    let sends = Vec::from_iter(self.sends.unwrap_or(CHANGES_CLUSTER).split(' '));
+                    (line, Some(self.fill_in(&sends, index)))
+                }
                 [EXPORTER, arguments @ ..] => (self.write_exporter(arguments, index), None),
                 [REDIS_CLI, arguments @ ..] => self.write_redis_cli(arguments, index),
                 _ => (self.fill_in(call, index), None),
@@ -84,7 +93,7 @@ impl CommandWriter<'_> {
                 }
                 _ => comment.clone(),
             };
-            commands.push(Command { shell: ShellCommand { line, comment }, sends, is_repair });
+            commands.push(Command { shell: ShellCommand { line, comment }, sends, is_repair, call: repair });
         }
         commands
     }
@@ -147,8 +156,22 @@ impl CommandWriter<'_> {
         join([self.start(EXPORTER), self.fill_in(arguments, index), cluster])
     }
 
-    fn write_repair(&self, arguments: &[&str], index: usize) -> (String, Option<String>) {
-        let (mut words, mut has_entry) = (vec![self.start(EXPORTER)], false);
+    /// Reads the operation of a template, and prints the command from that value.
+    fn write_repair(&self, arguments: &[&str], index: usize) -> (String, Option<Repair>) {
+        let (filled, needs_cluster) = self.fill_in_repair(arguments, index);
+        let call = Repair::from_command_line(&filled);
+        let words = [
+            self.start(EXPORTER),
+            call.as_ref().map_or(filled, Repair::to_command_line),
+            if needs_cluster { self.write_access() } else { String::new() },
+            if self.reader == Reader::Program { "--yes".to_owned() } else { String::new() },
+        ];
+        (join(words), call)
+    }
+
+    /// The arguments with their nodes, and with a seed if none of these replies. Also returns whether the operation needs a cluster.
+    fn fill_in_repair(&self, arguments: &[&str], index: usize) -> (String, bool) {
+        let (mut words, mut has_entry) = (Vec::new(), false);
         for (position, word) in arguments.iter().enumerate() {
             let Some(nodes) = self.find_arguments(word, index) else {
                 words.push(self.fill_in(&[word], index));
@@ -160,13 +183,9 @@ impl CommandWriter<'_> {
             let separator = option.map_or(" ".to_owned(), |option| format!(" {option} "));
             words.push(Vec::from_iter(nodes.into_iter().map(|(name, _)| name)).join(&separator));
         }
-        if arguments.get(1) != Some(&"cut-aof") {
-            words.extend((!has_entry).then(|| format!("--seed {}", self.write_seed())));
-            words.push(self.write_access());
-        }
-        words.extend((self.reader == Reader::Program).then(|| "--yes".to_owned()));
-        let sends = Vec::from_iter(self.sends.unwrap_or(CHANGES_CLUSTER).split(' '));
-        (join(words), Some(self.fill_in(&sends, index)))
+        let needs_cluster = arguments.get(1) != Some(&"cut-aof");
+        words.extend((needs_cluster && !has_entry).then(|| format!("--seed {}", self.write_seed())));
+        (join(words), needs_cluster)
     }
 
     /// The flags of `repair` for the user, and for the configuration or TLS.

@@ -16,8 +16,9 @@ use super::placeholders;
 use super::templates::{self, StepTemplate};
 use crate::model::address::Target;
 use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::{ClusterView, Member, Presence};
+use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::finding::Finding;
+use crate::shard::{Presence, Votes};
 
 /// The page of the procedures in Markdown: the text for people, followed by the templates of the steps.
 #[doc(hidden)]
@@ -127,10 +128,10 @@ impl Progress {
 
     /// Whether a majority of the voting primaries reaches each other after the earlier steps.
     pub(super) fn has_quorum(&self, view: &ClusterView) -> bool {
-        let mut votes = BTreeSet::from_iter(view.live_voters().map(|voter| voter.id));
-        votes.extend(self.returned.iter().filter(|id| view.is_voting_primary(**id)));
-        votes.extend(self.promoted.iter().filter_map(|id| view.member(*id)?.primary));
-        votes.len() >= view.quorum() || view.voting_primaries().next().is_none()
+        let mut votes = Votes::from_working(view);
+        votes.add(view, self.returned.iter().copied());
+        votes.add(view, self.promoted.iter().filter_map(|id| view.member(*id)?.primary));
+        votes.has_quorum() || view.voting_primaries().next().is_none()
     }
 
     /// Whether a node replies, or does after the earlier steps.

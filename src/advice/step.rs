@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use crate::model::cluster_nodes::NodeId;
+use crate::operations::arguments::Repair;
 
 /// One step, which can be followed without the others in view.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -29,6 +30,8 @@ pub struct MarkedStep {
     pub step: Step,
     /// The nodes whose keys or files it can delete.
     pub endangered: Vec<NodeId>,
+    /// The operations of `repair` from which its commands are printed, also if they are a choice.
+    pub calls: Vec<Repair>,
     /// What is done by hand before its commands.
     pub(crate) action: Option<HostAction>,
     /// Whether the later steps may be followed only if all its commands have succeeded.
@@ -42,10 +45,16 @@ pub struct MarkedStep {
 }
 
 impl MarkedStep {
+    /// The name of what is done by hand in it.
+    pub fn name_action(&self) -> Option<&'static str> {
+        self.action.as_ref().map(|action| action.name)
+    }
+
     pub(super) fn new(step: Step, operation: usize) -> Self {
         Self {
             step,
             endangered: Vec::new(),
+            calls: Vec::new(),
             action: None,
             must_succeed: false,
             outlasts_finding: false,

@@ -9,8 +9,9 @@ use super::step::{ActionEffect, HostAction, MarkedStep, ShellCommand, Step};
 use super::templates::{Endangered, StepTemplate};
 use super::{placeholders, pods, replacements};
 use crate::checks::Check;
-use crate::model::cluster_view::{ClusterView, Member, Presence};
+use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::finding::{Finding, MISSED_DELETION, UNSAVED};
+use crate::shard::Presence;
 
 /// Precedes a step of any other check that would end a split brain, in whichever shard.
 const SAVE_LOSER_FIRST: &str = "Follow [split_brain](split_brain.md) before the next step: when the nodes reach each other \
@@ -187,11 +188,12 @@ impl<'a> StepList<'a> {
         marked.endangered = endangered.iter().map(|node| node.id).collect();
         marked.outlasts_finding = template.outlasts_finding;
         let had_commands = !commands.is_empty();
+        let calls = Vec::from_iter(commands.iter().filter_map(|command| command.call.clone()));
         let replaced = replacements::replace_refused(&marked, commands, self.view);
         if !replaced.steps.is_empty() || (had_commands && replaced.commands.is_empty()) {
             return replaced.steps.into_iter().for_each(|step| replacements::add_once(&mut self.steps, step));
         }
-        marked.step.commands = replaced.commands;
+        (marked.step.commands, marked.calls) = (replaced.commands, calls);
         if template.is_choice && self.reader == Reader::Program {
             marked.step.commands.retain(|command| command.line.is_empty());
         }
@@ -224,7 +226,12 @@ impl<'a> StepList<'a> {
         if let Some(host) = template.host {
             let comment = placeholders::fill_in_text(host, roles, self.view).replace('`', "");
             let shell = ShellCommand { line: String::new(), comment };
-            commands.push(Command { shell, sends: Some(STOPS_SERVER.to_owned()), is_repair: false });
+            commands.push(Command {
+                shell,
+                sends: Some(STOPS_SERVER.to_owned()),
+                is_repair: false,
+                call: None,
+            });
         }
         Some(commands)
     }

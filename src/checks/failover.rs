@@ -8,18 +8,15 @@ mod failover_progress;
 pub(super) mod failover_stalled;
 pub(super) mod failover_traffic_missing;
 pub(super) mod failure_domain_risk;
-mod outdated_epoch;
 mod promotion;
 mod redundancy;
 pub(super) mod replicas_missing;
 pub(super) mod too_few_primaries;
 
 pub(super) use failover_progress::is_failover_under_way;
-pub(super) use outdated_epoch::describe_outdated_epoch;
+pub(crate) use promotion::find_lag;
 pub(super) use promotion::{
-    Candidates, describe_incompatible_versions, failover_candidates, group_candidates, replicas_for_handover,
-    replicas_in_sync, replicas_of,
+    Candidates, describe_incompatible_versions, group_candidates, replicas_for_handover,
 };
-pub(crate) use promotion::{Promotion, check_promotion, link_down_reason};
 pub use redundancy::Redundancy;
 pub(crate) use redundancy::{DOMAINS, count_survived_failures};

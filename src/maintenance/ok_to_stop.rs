@@ -17,13 +17,10 @@ use crate::checks::Context;
 use crate::checks::addresses::{OWN_ADDRESS_DIFFERS, describe_own_address};
 use crate::checks::settings::{find_handover_risks, find_long_sync_delay};
 use crate::model::cluster_view::Member;
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, Subject};
 use crate::model::time::MonotonicTime;
 use crate::poll_result::PollResult;
-
-/// Bytes that a replica may be behind for a handover. The primary pauses its clients for it, and aborts it after five seconds
-/// if the replica has not caught up.
-const MAX_HANDOVER_LAG: u64 = 10_000_000;
+use crate::shard::{Votes, list_weaknesses};
 
 /// The answer in one word.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -131,8 +128,8 @@ pub struct StopSimulation<'a> {
     restarted: BTreeSet<usize>,
     /// Reasons and gaps that hold for every node, because of the present state of the cluster.
     present: StopAnswer,
-    /// Number of voting primaries that work, and of all.
-    voters: (usize, usize),
+    /// The votes of the primaries that work.
+    votes: Votes,
     /// The causes of the findings: some guard the last copy of keys.
     causes: Causes<'a>,
 }
@@ -142,11 +139,10 @@ impl<'a> StopSimulation<'a> {
     pub fn new(result: &'a PollResult) -> Self {
         let context = Context::without_settings(&result.view, &result.history);
         let shards = Shards::from_view(&result.view);
-        let working = result.view.owners().filter(|owner| absence::is_working(owner));
-        let voters = (working.count(), result.view.owners().count());
-        let present = cluster_state::evaluate(&context, voters);
+        let votes = Votes::from_working(&result.view);
+        let present = cluster_state::evaluate(&context, &votes);
         let causes = Causes::new(&result.check_results, &result.view);
-        Self { context, shards, restarted: BTreeSet::new(), present, voters, causes }
+        Self { context, shards, restarted: BTreeSet::new(), present, votes, causes }
     }
 
     /// Answers whether these members may be stopped at the same time. `members` are indices into those of the view.
@@ -163,12 +159,28 @@ impl<'a> StopSimulation<'a> {
             if !handovers.is_empty() && self.evaluate(&after, &stopped).verdict() == Answer::Yes {
                 answer.risks.extend(handovers.iter().flat_map(|handover| self.find_differences(handover)));
                 answer.handovers = handovers;
+            } else if handovers.is_empty() {
+                answer.risks.extend(self.find_weaknesses(members));
             }
         }
         answer.risks.extend(self.find_held_syncs(members));
         answer.risks.extend(self.find_other_own_addresses(members, &stopped));
         answer.nodes = stopped.iter().map(|index| Arc::clone(&self.member(*index).label)).collect();
         answer
+    }
+
+    /// Why the replicas of those of these members that own slots would serve worse.
+    fn find_weaknesses(&self, members: &[usize]) -> Vec<Reason> {
+        let mut risks = Vec::new();
+        for shard in self.shards.of_members(members).iter().filter(|shard| members.contains(&shard.primary)) {
+            for replica in self.context.view.members_at(&shard.replicas) {
+                for weakness in list_weaknesses(self.context.view, replica) {
+                    let content = Finding::new(Subject::node(replica), weakness.text);
+                    risks.push(Reason { code: "nodes_differ", content });
+                }
+            }
+        }
+        risks
     }
 
     /// The long sync delays in the shards of these members. After a handover or a failover, any of their nodes is the primary.

@@ -11,7 +11,6 @@ mod membership;
 mod migrations;
 mod partitions;
 mod pasted;
-mod presence;
 mod response_times;
 mod service_facts;
 mod service_signs;
@@ -44,7 +43,6 @@ pub(crate) use host_names::{HostName, find_pod};
 pub use member::Member;
 pub(crate) use membership::is_same_cluster;
 pub use membership::{ClusterSeeds, NonMember, SeedAddress};
-pub(crate) use presence::Presence;
 pub(crate) use service_signs::{OutageReason, ServiceSigns};
 pub use slot_coverage::Coverage;
 

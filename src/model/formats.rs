@@ -94,6 +94,11 @@ pub(crate) fn format_with_commas(count: u64) -> String {
     count.to_string().as_bytes().rchunks(3).rev().map(String::from_utf8_lossy).join(",")
 }
 
+/// Writes `1 key`, `16,212 keys`.
+pub(crate) fn format_keys(count: u64) -> String {
+    format!("{} {}", format_with_commas(count), super::plural::choose_form(count, "key", "keys"))
+}
+
 /// Writes an estimate with two significant digits: `16,000`.
 pub(crate) fn format_rounded_count(count: f64) -> String {
     let unit = 10_f64.powf((count.log10().floor() - 1.0).max(0.0));

@@ -12,6 +12,14 @@ pub struct ServerVersion([u32; 3]);
 /// A feature that no reply to the exporter shows. All others are learned from replies, and do not belong here.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Feature {
+    /// `CONFIG GET` takes several names.
+    SeveralSettings,
+    /// `PEXPIRETIME`.
+    ExpiryTimes,
+    /// `CLUSTER ADDSLOTSRANGE` and `CLUSTER DELSLOTSRANGE`.
+    SlotRanges,
+    /// `CLUSTER MYSHARDID`. `repair` must not find that out by an error reply.
+    ShardIds,
     /// `SPUBLISH` and `SSUBSCRIBE`.
     ShardedChannels,
     /// A node table has the port of each peer for the protocol of the client, and 0 if the peer has none for it.
@@ -28,8 +36,10 @@ impl Feature {
     /// Whether the server of this reply has the feature; `None` if it reports no version.
     pub(crate) fn is_in(self, info: &Info) -> Option<bool> {
         let (since_redis, since_valkey) = match self {
-            Self::ShardedChannels => (Some((7, 0)), Some((7, 2))),
-            Self::PortForEachProtocol => (Some((7, 2)), Some((7, 2))),
+            Self::SeveralSettings | Self::ExpiryTimes | Self::SlotRanges | Self::ShardedChannels => {
+                (Some((7, 0)), Some((7, 2)))
+            }
+            Self::ShardIds | Self::PortForEachProtocol => (Some((7, 2)), Some((7, 2))),
             Self::LightPublishMessages => (None, Some((8, 0))),
             Self::HiddenForeignKeys => (Some((8, 4)), None),
             Self::KindsOfSlotStats => (Some((8, 6)), None),

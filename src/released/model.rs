@@ -41,9 +41,8 @@ pub mod hot_slots {
 
 /// Keys that were lost.
 pub mod key_loss {
-    pub use crate::trackers::data_loss::{
-        DataLoss, KeyHistory, KeyLoss, LossCause, MIN_LOST_KEYS, MovedLoss, is_loss, is_most_lost,
-    };
+    pub use crate::shard::{MIN_LOST_KEYS, is_loss, is_most_lost};
+    pub use crate::trackers::data_loss::{DataLoss, KeyHistory, KeyLoss, LossCause, MovedLoss};
 }
 
 /// Remarks on the result of a poll that are not problems of the cluster.

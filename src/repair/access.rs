@@ -8,8 +8,9 @@ use itertools::Itertools;
 
 use secrecy::SecretString;
 
+use super::connection::{Connection, Consent};
 use super::error::{RepairError, Result};
-use crate::cli::repair::Repair;
+use super::keys::foreign_keys::read_table;
 use crate::commands::CommandId;
 use crate::config::{self, Cluster, Config, Credentials, Poll, Secret, Sources, Web, describe_path};
 use crate::dns::Resolver;
@@ -18,11 +19,12 @@ use crate::model::address::Target;
 use crate::model::cluster_view::ClusterView;
 use crate::model::errors::QueryError;
 use crate::model::formats::join_first;
-
+use crate::model::server_version::Feature;
+use crate::operations::arguments::Repair;
+use crate::operations::decision::Refusal;
+use crate::operations::nodes::{find_node, is_host_name, is_id, parse_target};
 use crate::poll::{Poller, PollerContext};
 use crate::query::Connector;
-use crate::repair_plan::decision::Refusal;
-use crate::repair_plan::nodes::{find_node, is_host_name, is_id, parse_target};
 use crate::run::known_names::fetch_names;
 use crate::run::output::print_error;
 
@@ -30,6 +32,12 @@ use crate::run::output::print_error;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
 const TLS_SCHEME: &str = "rediss://";
+
+/// The name of a cluster for which nobody has configured one.
+const UNNAMED: &str = "default";
+
+const NEEDED_COMMANDS: [CommandId; 5] =
+    [CommandId::Ping, CommandId::Info, CommandId::ClusterInfo, CommandId::ClusterNodes, CommandId::ConfigGet];
 
 /// The way into a cluster.
 pub(super) struct Access {
@@ -42,8 +50,8 @@ pub(super) struct Access {
     operator_login: Option<Credentials>,
     /// The addresses that were found from the configured seeds. Only they get the login of the configuration.
     configured_nodes: BTreeSet<Target>,
-    /// The commands that no node has. They are not sent again, because the servers count each as a failed request.
-    unsupported: Vec<CommandId>,
+    /// The commands that the next poll leaves out.
+    unneeded: Vec<CommandId>,
     /// The arguments that are names of pods or hosts. Only for them does a poll wait for DNS.
     host_names: Vec<String>,
     /// Where an exporter with this configuration listens, until it has been asked for names.
@@ -104,12 +112,36 @@ impl Access {
             cluster.service.uses_tls = arguments.tls.is_some();
             cluster.tls = arguments.tls;
         }
-        let translate = |seed: Target| match &seed {
-            Target::Tcp(address) => cluster.address_map.get(address).cloned().unwrap_or(seed),
-            Target::Unix(_) => seed,
-        };
-        let further_seeds = arguments.seeds.into_iter().map(translate).collect();
-        Ok(Self::with_seeds(cluster, config, further_seeds))
+        let mut this = Self::with_seeds(cluster, config, Vec::new());
+        this.further_seeds = arguments.seeds.into_iter().map(|seed| this.translate(seed)).collect();
+        Ok(this)
+    }
+
+    /// Where to connect for an address, by `address_map`.
+    pub(super) fn translate(&self, target: Target) -> Target {
+        match &target {
+            Target::Tcp(address) => self.cluster.address_map.get(address).cloned().unwrap_or(target),
+            Target::Unix(_) => target,
+        }
+    }
+
+    /// The name of the cluster, if somebody has configured one.
+    pub(super) fn find_configured_name(&self) -> Option<&str> {
+        Some(&*self.cluster.name).filter(|name| *name != UNNAMED)
+    }
+
+    /// Stops using the login of the configuration if this server needs none, as `redis-cli` would. Returns whether it has.
+    pub(super) async fn drop_configured_login(&mut self, target: &Target) -> bool {
+        if self.operator_login.is_some() || self.cluster.credentials == Credentials::default() {
+            return false;
+        }
+        let configured = std::mem::take(&mut self.cluster.credentials);
+        let server = Connection::open(&self.create_connector(target, true), target, Consent::default()).await;
+        let is_open = async { read_table(&mut server?).await }.await.is_ok();
+        if !is_open {
+            self.cluster.credentials = configured;
+        }
+        is_open
     }
 
     /// Uses the login of a person from now on. With the name `default`, a server without a password accepts any password.
@@ -144,7 +176,7 @@ impl Access {
     }
 
     fn with_seeds(cluster: Cluster, config: Config, further_seeds: Vec<Target>) -> Self {
-        let (operator_login, configured_nodes, unsupported, host_names) = Default::default();
+        let (operator_login, configured_nodes, unneeded, host_names) = Default::default();
         let (poll, exporter) = (config.poll, Some(config.web));
         Self {
             cluster,
@@ -152,15 +184,30 @@ impl Access {
             further_seeds,
             operator_login,
             configured_nodes,
-            unsupported,
+            unneeded,
             host_names,
             exporter,
         }
     }
 
     /// Polls the cluster. A node keeps the name that it had in the previous poll, or that a running exporter remembers.
-    pub(super) async fn poll(&mut self, previous: &ClusterView) -> Arc<ClusterView> {
+    ///
+    /// `first` is the first poll of the run. If the seeds lead to another cluster by now, its other nodes are the seeds.
+    pub(super) async fn poll(&mut self, previous: &ClusterView, first: &ClusterView) -> Arc<ClusterView> {
+        let is_other = |view: &ClusterView| {
+            first.members.len() > 1
+                && view.members.len() > 1
+                && view.ids().all(|id| first.member(id).is_none())
+        };
         let mut view = Arc::unwrap_or_clone(self.poll_nodes(previous).await);
+        if is_other(&view) {
+            let foreign = view.known_addresses();
+            self.cluster.seeds =
+                first.known_addresses().into_iter().filter(|it| !foreign.contains(it)).cloned().collect();
+            self.further_seeds.clear();
+            let again = Arc::unwrap_or_clone(self.poll_nodes(first).await);
+            view = if is_other(&again) { ClusterView::default() } else { again };
+        }
         view.add_known_names(&previous.host_names);
         let is_unknown = |name: &String| matches!(find_node(&view, name), Err(Refusal::UnknownNode(_)));
         let needs_names = view.has_reply() && self.host_names.iter().any(is_unknown);
@@ -172,7 +219,7 @@ impl Access {
 
     /// Polls without any history. `previous` helps if no seed replies any longer.
     async fn poll_nodes(&mut self, previous: &ClusterView) -> Arc<ClusterView> {
-        self.unsupported.extend(CommandId::ALL.into_iter().filter(|id| is_unsupported(*id, previous)));
+        self.unneeded = list_unneeded_commands(previous);
         let has_configured_login =
             self.operator_login.is_none() && self.cluster.credentials != Credentials::default();
         if has_configured_login {
@@ -222,23 +269,31 @@ impl Access {
     }
 
     async fn poll_from(&self, seeds: Vec<Target>, credentials: Credentials) -> Arc<ClusterView> {
-        self.create_poller(seeds, credentials).poll().await.view
+        let mut poller = self.create_poller(seeds, credentials);
+        let view = poller.poll().await.view;
+        // A connection reads the settings one by one after the server has refused to send all at once.
+        let needs_second_poll =
+            view.members.iter().any(|node| node.has_feature(Feature::SeveralSettings) == Some(false));
+        if needs_second_poll { poller.poll().await.view } else { view }
     }
 
     fn create_poller(&self, seeds: Vec<Target>, credentials: Credentials) -> Poller {
         let cluster = Arc::new(Cluster { seeds, credentials, ..self.cluster.clone() });
         let poller = Poller::new(&cluster, self.poll, History::default(), PollerContext::default())
             .with_complete_first_poll()
-            .without_commands(self.unsupported.clone());
+            .without_commands(self.unneeded.clone());
         if self.host_names.is_empty() { poller } else { poller.with_host_names() }
     }
 }
 
-/// Whether all nodes that reply lack a command. Decisions need to see in every poll that `CONFIG GET` is missing.
-fn is_unsupported(id: CommandId, view: &ClusterView) -> bool {
-    let name = id.definition().name;
-    let results = view.snapshots().flat_map(|node| &node.executed_commands).filter(|it| it.command == name);
-    id != CommandId::ConfigGet && results.map(|it| it.succeeded).all_equal_value() == Ok(None)
+/// The commands that no decision needs. A server counts each that it lacks as a failed request, so shard ids are read only from those
+/// that are known to have them.
+fn list_unneeded_commands(previous: &ClusterView) -> Vec<CommandId> {
+    let mut known = previous.members.iter().filter_map(|node| node.has_feature(Feature::ShardIds));
+    let has_shard_ids = known.all_equal_value() == Ok(true) && !previous.facts.is_managed();
+    let is_needed =
+        |id: &CommandId| NEEDED_COMMANDS.contains(id) || (*id == CommandId::ShardId && has_shard_ids);
+    CommandId::ALL.into_iter().filter(|id| !is_needed(id)).collect()
 }
 
 /// The arguments that are addresses. A host without a port counts only if nothing else leads to the cluster.

@@ -1,19 +1,24 @@
-//! A connection that sends any command to one server. No wait on it is endless.
+//! A connection that sends any command to one server. No wait on it is endless, and no reply.
 //!
 //! The `redis` crate packs the commands. Its own connection is not used: it keeps several copies of a large value, and its time
 //! limit cannot tell a long transfer from a server that hangs.
 
+use std::borrow::Cow;
+use std::cell::Cell;
+use std::rc::Rc;
 use std::time::Duration;
 
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::time::timeout;
 
 use super::error::{RepairError, Result};
+use super::pipeline::{Pipeline, name_command};
 use crate::model::address::Target;
 use crate::model::error_codes::NOPERM;
 use crate::model::errors::QueryError;
+use crate::model::formats::format_bytes;
 use crate::model::info::Info;
-use crate::model::reply::{Reply, ReplyDecoder};
+use crate::model::reply::{DecodeError, Reply, ReplyDecoder};
 use crate::query::{ByteStream, Connector};
 
 /// How long a server may be silent, unless [`Connection::patience`] is changed.
@@ -25,26 +30,53 @@ pub(super) const LONG_REPLY_TIMEOUT: Duration = Duration::from_secs(120);
 /// Bytes that are read or written at once.
 const CHUNK: usize = 64 << 10;
 
-/// Commands whose second word belongs to their name.
-const CONTAINERS: [&str; 6] = ["ACL", "CLIENT", "CLUSTER", "CONFIG", "FUNCTION", "MEMORY"];
+/// The most memory of one reply, in bytes. The largest ones list all keys of a slot.
+const REPLY_LIMIT: usize = 256 << 20;
+
+/// The same for the value of a key. A server takes no longer one by default, and only a key that it reports as larger may be so.
+pub(super) const VALUE_LIMIT: usize = 513 << 20;
+
+/// Whether the person has agreed to changes. All connections of a run share it, and refuse each change without it. A dry run never
+/// has it.
+#[derive(Clone, Default)]
+pub(super) struct Consent(Rc<Cell<bool>>);
+
+impl Consent {
+    pub(super) fn is_given(&self) -> bool {
+        self.0.get()
+    }
+
+    pub(super) fn set(&self, is_given: bool) {
+        self.0.set(is_given);
+    }
+}
 
 /// An open connection. After [`RepairError::NoReply`] it cannot be used again.
 pub(super) struct Connection {
     pub(super) target: Target,
     /// How long the server may neither read nor send a byte.
     pub(super) patience: Duration,
+    /// The most bytes of the value of a key.
+    pub(super) value_limit: usize,
     stream: BufReader<Box<dyn ByteStream>>,
-    decoder: ReplyDecoder,
+    consent: Consent,
     database: u32,
 }
 
 impl Connection {
     /// Connects and logs in. A server that needs no login is accepted although it refuses ours.
-    pub(super) async fn open(connector: &Connector, target: &Target) -> Result<Self> {
+    pub(super) async fn open(connector: &Connector, target: &Target, consent: Consent) -> Result<Self> {
         let to_error = |reason| RepairError::from_query(target, reason);
         let stream = connector.open_bare_stream(target, LONG_REPLY_TIMEOUT).await.map_err(to_error)?;
-        let (stream, decoder) = (BufReader::with_capacity(CHUNK, stream), ReplyDecoder::for_values());
-        let mut this = Self { target: target.clone(), patience: REPLY_TIMEOUT, stream, decoder, database: 0 };
+        let stream = BufReader::with_capacity(CHUNK, stream);
+        let mut this = Self {
+            target: target.clone(),
+            patience: REPLY_TIMEOUT,
+            value_limit: VALUE_LIMIT,
+            stream,
+            consent,
+            database: 0,
+        };
         let mut refusal = None;
         for login in connector.list_login_commands().await.map_err(to_error)? {
             this.write(&login.get_packed_command()).await?;
@@ -64,14 +96,26 @@ impl Connection {
 
     /// Sends a command, and returns its reply. An error reply is an error.
     pub(super) async fn call(&mut self, words: &[impl AsRef<[u8]>]) -> Result<Reply> {
-        let mut bytes = Vec::new();
-        pack_command(&mut bytes, words);
-        self.write(&bytes).await?;
+        self.send(&Pipeline::from_command(words)).await?;
         let reply = self.read().await?;
         self.check(&name_command(words), reply)
     }
 
-    /// The same for a reply that is a text.
+    /// The same without the test of the consent, for a command that is not run.
+    async fn call_unchecked(&mut self, words: &[impl AsRef<[u8]>]) -> Result<Reply> {
+        self.write(&Pipeline::from_command(words).bytes).await?;
+        let reply = self.read().await?;
+        self.check(&name_command(words), reply)
+    }
+
+    /// Sends a command whose reply must be kept byte for byte.
+    pub(super) async fn call_for_value(&mut self, words: &[impl AsRef<[u8]>]) -> Result<Reply> {
+        self.send(&Pipeline::from_command(words)).await?;
+        let reply = self.read_value().await?;
+        self.check(&name_command(words), reply)
+    }
+
+    /// Sends a command whose reply is a text.
     pub(super) async fn call_for_text(&mut self, words: &[impl AsRef<[u8]>]) -> Result<String> {
         let reply = self.call(words).await?;
         let text = reply.bytes().map(|bytes| String::from_utf8_lossy(bytes).into_owned());
@@ -88,9 +132,9 @@ impl Connection {
         &mut self,
         commands: &[impl AsRef<[W]>],
     ) -> Result<Vec<Reply>> {
-        let mut bytes = Vec::new();
-        commands.iter().for_each(|words| pack_command(&mut bytes, words.as_ref()));
-        self.write(&bytes).await?;
+        let mut pipeline = Pipeline::default();
+        commands.iter().for_each(|words| pipeline.push(words.as_ref()));
+        self.send(&pipeline).await?;
         let mut replies = Vec::with_capacity(commands.len());
         for _ in commands {
             replies.push(self.read().await?);
@@ -126,19 +170,45 @@ impl Connection {
     /// Fails if the login may not run this command. A server tests that when it queues a command in a transaction, which is then
     /// discarded. Nothing is known if the login may not use transactions.
     pub(super) async fn check_permission(&mut self, words: &[impl AsRef<[u8]>]) -> Result<()> {
-        if self.call(&["MULTI"]).await.is_err() {
+        if self.call_unchecked(&["MULTI"]).await.is_err() {
             return Ok(());
         }
-        let queued = self.call(words).await;
-        self.call(&["DISCARD"]).await?;
+        let queued = self.call_unchecked(words).await;
+        self.call_unchecked(&["DISCARD"]).await?;
         match queued {
             Ok(_) | Err(RepairError::ErrorReply { .. }) => Ok(()),
             Err(error) => Err(error),
         }
     }
 
-    /// Sends packed commands. Their replies must be taken with [`Self::read`].
-    pub(super) async fn write(&mut self, bytes: &[u8]) -> Result<()> {
+    /// Sends commands. Their replies must be taken with [`Self::read`].
+    pub(super) async fn send(&mut self, pipeline: &Pipeline) -> Result<()> {
+        if let Some(command) = &pipeline.first_change {
+            self.require_consent(command)?;
+        }
+        self.write(&pipeline.bytes).await
+    }
+
+    /// The same for packed commands `RESTORE`.
+    pub(super) async fn send_restores(&mut self, parts: &[Cow<'_, [u8]>]) -> Result<()> {
+        self.require_consent("RESTORE")?;
+        for part in parts {
+            self.write(part).await?;
+        }
+        Ok(())
+    }
+
+    fn require_consent(&self, command: &str) -> Result<()> {
+        if self.consent.is_given() {
+            return Ok(());
+        }
+        Err(RepairError::Failed(format!(
+            "{command} was not announced, so it is not sent to {}.",
+            self.target
+        )))
+    }
+
+    async fn write(&mut self, bytes: &[u8]) -> Result<()> {
         for chunk in bytes.chunks(CHUNK) {
             let stream = self.stream.get_mut();
             let written =
@@ -151,13 +221,33 @@ impl Connection {
 
     /// The next reply, also if it is an error.
     pub(super) async fn read(&mut self) -> Result<Reply> {
+        self.decode(ReplyDecoder::new(REPLY_LIMIT), REPLY_LIMIT).await
+    }
+
+    /// The same for a reply that must be kept byte for byte, such as that to `DUMP`.
+    pub(super) async fn read_value(&mut self) -> Result<Reply> {
+        self.decode(ReplyDecoder::for_values(self.value_limit), self.value_limit).await
+    }
+
+    async fn decode(&mut self, mut decoder: ReplyDecoder, limit: usize) -> Result<Reply> {
         loop {
             let mut rest = self.stream.buffer();
-            let decoded = self.decoder.decode(&mut rest);
+            let decoded = decoder.decode(&mut rest);
             let used = self.stream.buffer().len() - rest.len();
             self.stream.consume(used);
-            if let Some(reply) = decoded.map_err(|_| self.lose("the reply is not in the Redis protocol"))? {
-                return Ok(reply);
+            match decoded {
+                Ok(Some(reply)) => return Ok(reply),
+                Ok(None) => {}
+                Err(DecodeError::Malformed) => {
+                    return Err(self.lose("the reply is not in the Redis protocol"));
+                }
+                Err(DecodeError::TooLarge) => {
+                    let limit = format_bytes(limit as u64);
+                    return Err(RepairError::Failed(format!(
+                        "A reply of {} is too large. The limit is {limit}.",
+                        self.target
+                    )));
+                }
             }
             let arrived =
                 timeout(self.patience, async { self.stream.fill_buf().await.map(<[u8]>::len) }).await;
@@ -196,25 +286,5 @@ impl Connection {
 
     fn lose(&self, reason: impl ToString) -> RepairError {
         RepairError::from_query(&self.target, QueryError::Connect(reason.to_string()))
-    }
-}
-
-/// Appends a command in the Redis protocol.
-pub(super) fn pack_command(bytes: &mut Vec<u8>, words: &[impl AsRef<[u8]>]) {
-    let size = words.iter().map(|word| word.as_ref().len()).sum();
-    let mut command = redis::Cmd::with_capacity(words.len(), size);
-    for word in words {
-        command.arg(word.as_ref());
-    }
-    command.write_packed_command(bytes);
-}
-
-/// The name of a command, without its arguments.
-fn name_command(words: &[impl AsRef<[u8]>]) -> String {
-    let mut words = words.iter().map(|word| String::from_utf8_lossy(word.as_ref()));
-    let first = words.next().unwrap_or_default();
-    match words.next().filter(|_| CONTAINERS.contains(&&*first)) {
-        Some(second) => format!("{first} {second}"),
-        None => first.into_owned(),
     }
 }

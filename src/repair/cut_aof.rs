@@ -8,10 +8,10 @@ use std::path::{Path, PathBuf};
 use super::error::{RepairError, Result};
 use super::keys::resp_reader::{ReadError, RespReader};
 use super::terminal::{Progress, Terminal};
-use crate::cli::repair::CutAof;
 use crate::model::formats::format_bytes;
 use crate::model::plural::format_count;
-use crate::repair_plan::decision::Announcement;
+use crate::operations::arguments::CutAof;
+use crate::operations::decision::Announcement;
 
 /// The line that stands where a file was cut, so that a second run cuts no more. Servers skip such annotations.
 const MARK: &[u8] = b"#cut by redis-cluster-exporter\r\n";
@@ -54,7 +54,8 @@ pub(super) async fn run(terminal: Terminal, arguments: &CutAof) -> Result<()> {
         "Cut the last {bytes} off {name}, from byte {offset} of {}.",
         paths[first].display()
     ))
-    .caution("Do this only to a copy. The writes after the flush are cut off, too.");
+    .note("Do this only to a copy.")
+    .caution(format!("The {bytes} also have all writes after the flush."));
     terminal.print(&announcement.to_string());
     terminal.ask("Go on?").await?;
     check_is_copy(&paths, &sizes)?;

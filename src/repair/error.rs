@@ -2,7 +2,7 @@
 
 use crate::model::address::Target;
 use crate::model::errors::QueryError;
-use crate::repair_plan::decision::Refusal;
+use crate::operations::decision::Refusal;
 use crate::run::exit_code::{FAILED, INVALID, UNKNOWN};
 
 /// The result of an operation, or of a part of one.
@@ -21,7 +21,7 @@ pub(super) enum RepairError {
     #[error("Cancelled.")]
     Cancelled,
     /// A signal has arrived.
-    #[error("Interrupted. Run the command again to finish it.")]
+    #[error("Interrupted.")]
     Interrupted,
     /// The result is not there.
     #[error("Failed: {0}")]

@@ -3,45 +3,66 @@
 use super::connection::Connection;
 use super::error::{RepairError, Result};
 use super::session::Session;
-use crate::cli::repair::{Hold, Release};
 use crate::model::address::Target;
 use crate::model::shell_quote::quote_for_shell;
-use crate::repair_plan::decision::Announcement;
-use crate::repair_plan::holds::{SyncSettings, announce_change, check_release, check_unseen_replicas};
+use crate::operations::arguments::{Hold, Release};
+use crate::operations::decision::Announcement;
+use crate::operations::holds::{
+    SyncSettings, announce_change, check_release, check_unseen_replicas, describe_endangered_replica,
+    find_useless_hold,
+};
+use crate::operations::server_state::Reliance;
 
 pub(super) async fn run_hold(session: &mut Session, arguments: &Hold) -> Result<()> {
     let mut server = session.wait_for_named_server(&arguments.node, false).await?;
     let (target, now) = (server.target.clone(), read_settings(&mut server).await?);
     let wanted = now.to_held(&session.view);
-    let way_back = format!("`repair release {}`", quote_for_shell(&target.to_string()));
+    session.watch(&target, Reliance::Role).await?;
+    let risk = find_useless_hold(&session.view, &target, &server.read_info().await?);
+    session.check_risks(risk.as_slice())?;
     if now != wanted {
+        let way_back = format!("`repair release {}`", quote_for_shell(&target.to_string()));
         let announcement = Announcement::new(format!("Hold back the full syncs of {target}."))
-            .caution(format!("No replica gets a full sync until `repair rejoin` or {way_back}."));
-        session.confirm(&announce_change(announcement, &target, now, wanted)).await?;
+            .note(format!("No replica gets a full sync until `repair rejoin` or {way_back}."));
+        session.confirm(&announce_change(announcement.risk(risk), &target, now, wanted)).await?;
         hold(session, &target).await?;
     }
-    session.print(format!("{target} holds back its full syncs. A restart of that server ends the hold."));
-    Ok(())
+    session
+        .conclude(format!("{target} holds back its full syncs. A restart of that server ends the hold."))
+        .await
 }
 
 pub(super) async fn run_release(session: &mut Session, arguments: &Release) -> Result<()> {
-    let mut server = session.wait_for_named_server(&arguments.node, false).await?;
-    let (target, now) = (server.target.clone(), read_settings(&mut server).await?);
-    if !now.is_hold() {
+    let target = session.wait_for_named_server(&arguments.node, false).await?.target;
+    if !ask_and_release(session, &target, arguments.discard_keys).await? {
         session.print(format!("{target} does not hold back its full syncs."));
-        return Ok(());
     }
-    let announcement = Announcement::new(format!("Allow the full syncs of {target} again."))
-        .caution("A replica that needs a full sync then deletes its keys.");
-    let announcement = announce_change(announcement, &target, now, now.to_released(&session.view));
+    Ok(())
+}
+
+/// Ends the hold of a server, unless a replica would lose keys that nobody has given up. Returns whether it had a hold.
+pub(super) async fn ask_and_release(
+    session: &mut Session,
+    target: &Target,
+    discards_keys: bool,
+) -> Result<bool> {
     loop {
-        if !arguments.discard_keys {
-            let (info, view) = (session.connect(&target).await?.read_info().await?, session.look().await);
-            check_release(&view, &target)?;
-            check_unseen_replicas(&view, &target, &info)?;
+        let mut server = session.connect(target).await?;
+        let now = read_settings(&mut server).await?;
+        if !now.is_hold() {
+            session.record_hold(target, false);
+            return Ok(false);
         }
-        if !session.confirm(&announcement).await? {
-            return release(session, &target).await;
+        let (info, view) = (server.read_info().await?, session.look().await);
+        if !discards_keys {
+            check_release(&view, target)?;
+            check_unseen_replicas(&view, target, &info)?;
+        }
+        let mut announcement = Announcement::new(format!("Allow the full syncs of {target} again."))
+            .note("A replica that needs a full sync then deletes its keys.");
+        announcement.cautions.extend(describe_endangered_replica(&view, target));
+        if !session.confirm(&announce_change(announcement, target, now, now.to_released(&view))).await? {
+            return release(session, target).await.map(|()| true);
         }
     }
 }
@@ -84,7 +105,7 @@ async fn change_settings(
     now: SyncSettings,
     wanted: SyncSettings,
 ) -> Result<()> {
-    server.call(&now.to_command(wanted)).await?;
+    server.call_all(&now.to_commands(wanted)).await?;
     session.has_changed = true;
     if read_settings(server).await? != wanted {
         return Err(RepairError::Failed(format!(

@@ -1,81 +1,141 @@
 //! The operation `move-orphans`: moves the keys that a primary has in the slots of others to their owners.
 
+use std::collections::BTreeSet;
+
+use super::connection::Connection;
 use super::error::{RepairError, Result};
-use super::keys::batch::format_keys;
+use super::keys::batch::Batch;
 use super::keys::foreign_keys::{
-    count_foreign_keys, count_slots, import_foreign_slots, read_table, refuse_unowned,
+    ForeignKeys, count_foreign_keys, count_keys_in, import_foreign_slots, read_table, refuse_unowned,
 };
 use super::keys::restorer::Restorer;
 use super::keys::scanner::{KeyScanner, call_for_keys};
 use super::restore;
 use super::session::Session;
-use crate::cli::repair::MoveOrphans;
-use crate::model::cluster_nodes::NodeId;
+use crate::model::cluster_nodes::{ClusterNodes, NodeId};
+use crate::model::formats::format_keys;
+use crate::model::info::Info;
 use crate::model::slots::SlotSet;
-use crate::repair_plan::decision::Announcement;
-use crate::repair_plan::key_access::{find_owners, list_databases};
-use crate::repair_plan::routes::{Route, Routes};
+use crate::operations::arguments::MoveOrphans;
+use crate::operations::decision::Announcement;
+use crate::operations::key_access::{find_abandoned_imports, find_owners};
+use crate::operations::origin::Origin;
+use crate::operations::routes::{Route, Routes};
+use crate::operations::server_state::Reliance;
+
+/// The orphaned keys of a node, before anything moves.
+struct Orphans {
+    server: Connection,
+    info: Info,
+    table: ClusterNodes,
+    foreign: ForeignKeys,
+    /// The slots that it imports although nothing migrates them, as after a run that was killed.
+    abandoned: SlotSet,
+    /// The keys in both kinds of slots.
+    keys: u64,
+}
 
 pub(super) async fn run(session: &mut Session, arguments: &MoveOrphans) -> Result<()> {
     let id = session.wait_for_node(&arguments.node).await?;
-    let (mut server, info, table, foreign) = loop {
-        let mut server = session.connect_to(id).await?;
-        let (node, info, table) =
-            (server.target.clone(), server.read_info().await?, read_table(&mut server).await?);
-        if info.text("role") != Some("master") {
-            return Err(RepairError::refuse(format!(
-                "{node} is a replica. Run the command for its primary."
-            )));
-        }
-        let foreign = count_foreign_keys(&mut server, &info, &table).await?;
-        if foreign.keys == 0 {
-            session.print(format!("{node} has no orphaned keys."));
+    let (mut orphans, origin) = loop {
+        let mut orphans = find_orphans(session, id).await?;
+        if orphans.keys == 0 {
+            session.print(format!("{} has no orphaned keys.", orphans.server.target));
             return Ok(());
         }
-        find_owners(&table, &foreign.slots).map_err(|slots| refuse_unowned(&server, &slots))?;
-        check_owners(session, id, &foreign.slots)?;
-        let announcement = Announcement::new(format!(
-            "Move {} from {node} to the owners of the slots.",
-            format_keys(foreign.keys)
-        ))
-        .send(&node, "CLUSTER SETSLOT SLOT IMPORTING OWNER, then SCAN and DUMP");
-        let announcement = restore::announce(announcement, &session.view)
-            .send(&node, "UNLINK for each key that its owner has, then CLUSTER SETSLOT SLOT STABLE")
-            .caution("If the owner has a key already, the orphaned value is deleted.");
-        if !session.confirm(&announcement).await? {
-            break (server, info, table, foreign);
+        let origin = session.read_origin(&mut orphans.server, &orphans.info).await?;
+        let backup = session.open_backup(&id.to_string(), &origin);
+        if !session.confirm(&announce(session, &orphans, backup)).await? {
+            break (orphans, origin);
         }
         session.reach_cluster().await?;
     };
-    let slots = import_foreign_slots(session, &mut server, &table, &foreign).await?;
+    let node = orphans.server.target.clone();
+    session.watch(&node, Reliance::Role).await?;
+    let slots = import_foreign_slots(session, &mut orphans.server, &orphans.table, &orphans.foreign).await?;
+    let slots = slots.union(&orphans.abandoned);
+    session.add_marks(&node, &orphans.abandoned);
     check_owners(session, id, &slots)?;
-    let mut scanner = KeyScanner::new(server, &info, session.terminal);
+    let mut scanner = KeyScanner::new(orphans.server, &orphans.info, session.terminal);
     (scanner.importing, scanner.reads_only_importing) = (slots.clone(), true);
-    let mut restorer = Restorer::start(session).await?;
+    let (mut restorer, mut obstacle) = (Restorer::start(session).await?, None);
     while let Some(batch) = scanner.read_batch().await? {
-        restorer.restore(session, &batch).await?;
-        restorer.tally.check()?;
-        // If the node has got one of the slots meanwhile, its key is the only one.
-        check_owners(session, id, &slots)?;
-        let names = Vec::from_iter(batch.keys.iter().map(|key| &key.name[..]));
-        call_for_keys(&mut scanner.server, &[&["UNLINK"]], &names, &slots).await?;
-    }
-    let mut server = scanner.server;
-    for database in list_databases(&info) {
-        server.select(database).await?;
-        let left: u64 = count_slots(&mut server, &slots).await?.0.iter().map(|(_, keys)| keys).sum();
-        if left > 0 {
-            return Err(RepairError::Failed(format!(
-                "{} still has {} in these slots.",
-                server.target,
-                format_keys(left)
-            )));
+        if !batch.keys.is_empty() {
+            let names = copy_batch(session, &mut restorer, &batch, (id, &origin), &mut obstacle).await?;
+            // If the node has got one of the slots meanwhile, its key is the only one.
+            check_owners(session, id, &slots)?;
+            call_for_keys(&mut scanner.server, &[&["UNLINK"]], &names, &slots).await?;
         }
     }
+    if let left @ 1.. = count_keys_in(&mut scanner.server, &orphans.info, &slots).await? {
+        let reason = obstacle.map(|error| format!("\n{error}")).unwrap_or_default();
+        return Err(RepairError::Failed(format!(
+            "{node} still has {} in these slots.{reason}",
+            format_keys(left)
+        )));
+    }
     session.undo().await?;
-    let tally = restorer.finish(session)?;
-    session.print(format!("{tally} {} has no orphaned keys now.", server.target));
-    Ok(())
+    let tally = restorer.finish(session).await?;
+    let gone = tally.describe_rest(orphans.keys);
+    session.conclude(format!("{tally}{gone} {node} has no orphaned keys now.")).await
+}
+
+async fn find_orphans(session: &Session, id: NodeId) -> Result<Orphans> {
+    let mut server = session.connect_to(id).await?;
+    let (info, table) = (server.read_info().await?, read_table(&mut server).await?);
+    if info.text("role") != Some("master") {
+        return Err(RepairError::refuse(format!(
+            "{} is a replica. Run the command for its primary.",
+            server.target
+        )));
+    }
+    let (foreign, abandoned) = (
+        count_foreign_keys(&mut server, &info, &table).await?,
+        find_abandoned_imports(&session.view, &table),
+    );
+    let keys = foreign.keys + count_keys_in(&mut server, &info, &abandoned).await?;
+    find_owners(&table, &foreign.slots).map_err(|slots| refuse_unowned(&server, &slots))?;
+    check_owners(session, id, &foreign.slots)?;
+    Ok(Orphans { server, info, table, foreign, abandoned, keys })
+}
+
+fn announce(session: &Session, orphans: &Orphans, backup: Option<String>) -> Announcement {
+    let (node, keys) = (&orphans.server.target, format_keys(orphans.keys));
+    let announcement = Announcement::new(format!("Move {keys} from {node} to the owners of the slots."))
+        .send(node, "CLUSTER SETSLOT SLOT IMPORTING OWNER, then SCAN and DUMP");
+    let announcement = restore::announce(announcement, &session.view, &format!("the {keys} of {node}")).send(
+        node,
+        "UNLINK for each key that its owner and the replicas have, then CLUSTER SETSLOT SLOT STABLE",
+    );
+    announcement.note(match backup {
+        Some(file) => format!("{file} has a copy until the end. If the owner has a key already, the orphaned value is saved to a file."),
+        None => "No file can be written here. If the owner has a key already, the orphaned value stays.".to_owned(),
+    })
+}
+
+/// Gives keys to their owners, and returns those that are safe to delete. `obstacle` is why the others have to stay.
+async fn copy_batch<'a>(
+    session: &mut Session,
+    restorer: &mut Restorer,
+    batch: &'a Batch,
+    (node, origin): (NodeId, &Origin),
+    obstacle: &mut Option<RepairError>,
+) -> Result<Vec<&'a [u8]>> {
+    session.back_up(batch.database, &batch.keys).await;
+    let dropped = restorer.restore(session, batch).await?;
+    restorer.tally.check()?;
+    if !dropped.is_empty() && obstacle.is_none() {
+        *obstacle = session
+            .save_dropped(&node.to_string(), origin, batch.database, dropped.iter().copied())
+            .await
+            .err();
+    }
+    restorer.require_copies(session).await?;
+    if !session.has_backup() {
+        session.check_watched().await?;
+    }
+    let staying = BTreeSet::from_iter(dropped.iter().filter(|_| obstacle.is_some()).map(|key| &key.name));
+    Ok(batch.keys.iter().filter(|key| !staying.contains(&key.name)).map(|key| &key.name[..]).collect())
 }
 
 /// Refuses slots that another primary than the node does not serve alone.

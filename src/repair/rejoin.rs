@@ -5,21 +5,22 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use super::error::{RepairError, Result};
-use super::keys::batch::format_keys;
 use super::keys::file_writer::KeyWriter;
 use super::session::{NODE_WAIT, Session};
 use super::{hold, restore, save};
-use crate::cli::repair::Rejoin;
 use crate::model::address::Target;
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
+use crate::model::formats::format_keys;
+use crate::model::formats::join_first;
 use crate::model::shell_quote::quote_for_shell;
-use crate::repair_plan::decision::{Announcement, Refusal};
-use crate::repair_plan::holds::{SyncSettings, announce_change, check_unseen_replicas};
-use crate::repair_plan::nodes::{find_target, require_target};
-use crate::repair_plan::rejoin::{
-    describe_membership, have_requested_full_syncs, is_outdated_primary, list_endangered_nodes,
-    list_possible_holders, needs_replicas_to_write,
+use crate::operations::arguments::{Operation, Rejoin, Restore};
+use crate::operations::decision::{Announcement, Refusal};
+use crate::operations::holds::{SyncSettings, announce_change, check_unseen_replicas};
+use crate::operations::nodes::{find_target, require_target};
+use crate::operations::rejoin::{
+    describe_membership, describe_missed_hold, have_requested_full_syncs, is_outdated_primary,
+    list_endangered_nodes, list_possible_holders, needs_replicas_to_write,
 };
 
 /// How long a replica takes to call its primary. It tries once a second.
@@ -44,8 +45,15 @@ pub(super) async fn run(session: &mut Session, arguments: &Rejoin) -> Result<()>
     }
     let held = find_holders(session, arguments).await?;
     let mut nodes = BTreeSet::from_iter(node);
-    if !held.is_empty() {
+    let unprotected = node.and_then(|id| describe_missed_hold(&session.view, id, &held));
+    if held.is_empty() {
+        session.print("No server of the shard holds back a full sync, so no key is saved or restored.");
+    } else {
         nodes.extend(rescue(session, arguments, &held, node.is_none()).await?);
+    }
+    if let Some(text) = unprotected {
+        session.set_way_forward([]);
+        return Err(RepairError::Failed(text));
     }
     if node.is_none() {
         let again = held
@@ -122,7 +130,10 @@ async fn rescue(
         session.wait_for("the replicas to call their primary", REQUEST_WAIT, have_requested).await;
     }
     let first = list_endangered_nodes(&session.view, &holders).first().map(|node| node.id);
-    let mut file = first.map(|id| create_file(arguments, id)).transpose()?;
+    let mut file = match first {
+        Some(id) => Some(create_file(session, arguments, id).await?),
+        None => None,
+    };
     let announcement =
         announce(session, arguments, held, file.as_ref().map(|(_, file)| &*file.name), is_away).await?;
     if session.confirm(&announcement).await? {
@@ -137,7 +148,7 @@ async fn rescue(
     {
         let (_, writer) = match &mut file {
             Some(file) => file,
-            None => file.insert(create_file(arguments, id)?),
+            None => file.insert(create_file(session, arguments, id).await?),
         };
         let target = session
             .view
@@ -158,10 +169,10 @@ async fn rescue(
         "Saved them to {}. Keep that file: it also has their values of the keys that both sides changed.",
         writer.name
     ));
-    let seed = holders.first().map(quote).unwrap_or_default();
-    let note =
-        format!("To restore the saved keys, run `repair restore {} {seed}`.", quote_for_shell(&writer.name));
-    session.set_failure_note("restore", Some(note));
+    let seed = session.view.any_replying_member().and_then(|node| session.write_address(node));
+    let restore = Restore { source: writer.name.clone(), seed: seed.unwrap_or_default() };
+    let again = Operation::Rejoin(Rejoin { file: None, ..arguments.clone() });
+    session.set_way_forward([Operation::Restore(restore), again.clone()]);
     // While the hold stays, a run that is interrupted can simply be repeated. So it is released last, if the cluster allows that.
     if needs_replicas_to_write(&session.view, &holders) {
         release_all(session, &holders, &saved).await?;
@@ -169,19 +180,30 @@ async fn rescue(
             prove_membership(session, *id).await?;
         }
     }
-    match restore::restore_file(session, &path).await {
-        Ok(tally) => session.print(tally.to_string()),
+    let restored = match restore::restore_file(session, &path, writer.keys).await {
+        Ok(tally) => session.conclude(tally.to_string()).await,
+        Err(error) => Err(error),
+    };
+    match restored {
+        Ok(()) => session.set_way_forward([again]),
         Err(error) if error.needs_other_login() => return Err(error),
         // The file has the keys now, and the shard needs its replicas.
-        Err(error) => return release_all(session, &holders, &saved).await.and(Err(error)),
+        Err(error) => {
+            release_all(session, &holders, &saved)
+                .await
+                .unwrap_or_else(|error| session.print(error.to_string()));
+            return Err(error);
+        }
     }
-    session.set_failure_note("restore", None);
     release_all(session, &holders, &saved).await.map(|()| saved)
 }
 
-fn create_file(arguments: &Rejoin, node: NodeId) -> Result<(PathBuf, KeyWriter)> {
-    let path = arguments.file.clone().unwrap_or_else(|| KeyWriter::choose_path(node));
-    KeyWriter::create(&path, WAY_OUT).map(|writer| (path, writer))
+async fn create_file(session: &Session, arguments: &Rejoin, node: NodeId) -> Result<(PathBuf, KeyWriter)> {
+    let path = arguments.file.clone().unwrap_or_else(|| KeyWriter::choose_path(&node.to_string(), ""));
+    let mut server = session.connect_to(node).await?;
+    let info = server.read_info().await?;
+    let origin = session.read_origin(&mut server, &info).await?;
+    KeyWriter::create(&path, WAY_OUT).map(|writer| (path, writer.with_origin(&origin)))
 }
 
 /// What the rescue will do. It also tests that the login may release the holds.
@@ -200,15 +222,21 @@ async fn announce(
         (false, None) => "No node waits for a full sync with keys. End the hold.".to_owned(),
     });
     let holders = Vec::from_iter(held.iter().map(|(holder, _)| holder.clone()));
-    for node in list_endangered_nodes(&session.view, &holders) {
+    let endangered = list_endangered_nodes(&session.view, &holders);
+    for node in &endangered {
         announcement = save::announce(announcement, &mut session.connect_to(node.id).await?).await?;
     }
     if file.is_some() {
-        announcement = restore::announce(announcement, &session.view);
+        let keys = format_keys(endangered.iter().filter_map(|node| node.keys()).sum());
+        announcement = restore::announce(
+            announcement,
+            &session.view,
+            &format!("the {keys} of {}", join_first(&endangered, 5)),
+        );
     }
     for (holder, now) in held {
         let wanted = now.to_released(&session.view);
-        session.connect(holder).await?.check_permission(&now.to_command(wanted)).await?;
+        session.connect(holder).await?.check_permission(&now.to_commands(wanted)[0]).await?;
         announcement = announce_change(announcement, holder, *now, wanted);
     }
     if is_away {

@@ -5,21 +5,25 @@ use std::os::fd::AsFd;
 use std::os::unix::fs::FileTypeExt;
 use std::path::Path;
 
-use super::connection::Connection;
+use super::connection::{Connection, Consent};
 use super::error::{RepairError, Result};
-use super::keys::batch::{Batch, format_keys};
+use super::keys::batch::Batch;
 use super::keys::file_reader::KeyReader;
 use super::keys::restorer::{Restorer, Tally};
 use super::keys::scanner::KeyScanner;
-use super::session::Session;
-use crate::cli::repair::Restore;
+use super::session::{Session, read_state};
 use crate::model::address::Target;
 use crate::model::cluster_view::ClusterView;
-use crate::repair_plan::decision::Announcement;
-use crate::repair_plan::key_access::{BATCH_BYTES, has_same_dataset, list_databases};
-use crate::repair_plan::nodes::parse_target;
-use crate::repair_plan::routes::list_owners_awaiting_coverage;
-use crate::repair_plan::topology::set::FULL_COVERAGE;
+use crate::model::formats::format_keys;
+use crate::model::formats::format_seconds;
+use crate::operations::arguments::Restore;
+use crate::operations::decision::Announcement;
+use crate::operations::key_access::{BATCH_BYTES, list_databases};
+use crate::operations::nodes::parse_target;
+use crate::operations::routes::list_owners_awaiting_coverage;
+use crate::operations::server_state::{Reliance, count_keys};
+use crate::operations::topology::set::FULL_COVERAGE;
+use crate::system_clock::wall_time;
 
 /// Where the keys come from.
 enum Source<'a> {
@@ -43,51 +47,83 @@ pub(super) async fn run(session: &mut Session, arguments: &Restore) -> Result<()
         Some(kind) => kind.is_socket(),
         None => matches!(target, Target::Tcp(_)) || source.starts_with("unix://"),
     };
-    let tally = match parse_target(source).filter(is_server) {
-        _ if source.contains("://") && source.contains('@') && kind.is_none() => {
-            return Err(RepairError::Invalid(
-                "SOURCE must not have a login: put the password into REDISCLI_AUTH.".to_owned(),
-            ));
-        }
+    let result = match parse_target(source).filter(is_server) {
         Some(target) => restore_server(session, &target, source.starts_with("redis://")).await?,
         None if source == "-" => restore_stream(session, open_standard_input().await?).await?,
         None if kind.is_some_and(|kind| kind.is_fifo()) => {
             restore_stream(session, KeyReader::open(path).await?).await?
         }
         None => {
-            let keys = KeyReader::open(path).await?.verify(session.terminal).await?;
-            confirm(
-                session,
-                format!(
-                    "{source} is complete, and has {}. Restore those that the cluster lacks.",
-                    format_keys(keys)
-                ),
-            )
-            .await?;
-            restore_file(session, path).await?
+            let mut reader = KeyReader::open(path).await?;
+            let keys = reader.verify(session.terminal).await?;
+            confirm_file(session, source, &reader, Some(keys)).await?;
+            restore_file(session, path, keys).await?.to_string()
         }
     };
-    session.print(tally.to_string());
-    Ok(())
+    session.conclude(result).await
 }
 
-/// Adds the commands of a restore, and what it cannot do.
-pub(super) fn announce(mut announcement: Announcement, view: &ClusterView) -> Announcement {
+/// Adds the commands of a restore, and what it cannot do. `keys` names them, as in "the 5 keys of NODE".
+pub(super) fn announce(mut announcement: Announcement, view: &ClusterView, keys: &str) -> Announcement {
     for owner in list_owners_awaiting_coverage(view) {
         announcement = announcement.send(&owner, format!("CONFIG SET {FULL_COVERAGE} no, until the end"));
     }
-    announcement.send("owner of each key", "EXISTS, and RESTORE if it is missing").caution(
-        "Keys that clients have deleted since come back. A key that the cluster has keeps its value.",
-    )
+    for owner in view.owners() {
+        announcement =
+            announcement.send(owner, "EXISTS for each key of its slots, and RESTORE if it is missing");
+    }
+    announcement
+        .note("A key that the cluster has keeps its value.")
+        .caution(format!("Keys that clients have deleted since come back, out of {keys}."))
 }
 
-/// Restores a file that is known to be complete. It does not ask.
-pub(super) async fn restore_file(session: &mut Session, path: &Path) -> Result<Tally> {
-    transfer(session, Batch::default(), Source::File(Box::new(KeyReader::open(path).await?))).await
+/// Restores a file that is known to be complete, and to have so many keys. It does not ask.
+pub(super) async fn restore_file(session: &mut Session, path: &Path, keys: u64) -> Result<Tally> {
+    let tally =
+        transfer(session, Batch::default(), Source::File(Box::new(KeyReader::open(path).await?))).await?;
+    if tally.count() != keys {
+        return Err(RepairError::Failed(format!(
+            "{} had {}, and has changed meanwhile. So far: {tally}",
+            path.display(),
+            format_keys(keys)
+        )));
+    }
+    Ok(tally)
 }
 
-async fn confirm(session: &mut Session, summary: String) -> Result<()> {
-    if session.confirm(&announce(Announcement::new(summary), &session.view)).await? {
+/// Shows where the keys of a file are from, and asks. Their number is known once the file is verified.
+async fn confirm_file(
+    session: &mut Session,
+    name: &str,
+    reader: &KeyReader,
+    keys: Option<u64>,
+) -> Result<()> {
+    let (summary, subject) = match keys.map(format_keys) {
+        Some(keys) => (
+            format!("{name} is complete, and has {keys}. Restore those that the cluster lacks."),
+            format!("the {keys}"),
+        ),
+        None => ("Restore the keys of the input that the cluster lacks.".to_owned(), "the keys".to_owned()),
+    };
+    let Some(origin) = &reader.origin else {
+        return confirm(session, Announcement::new(summary), &subject).await;
+    };
+    let age = format_seconds(wall_time().seconds_since(origin.saved_at()).max(0.0).round());
+    let mut announcement = Announcement::new(format!("{summary} They were saved from {origin}, {age} ago."));
+    if origin.is_foreign_to(&session.view, session.access.find_configured_name()) {
+        let merge = origin.describe_merge(&session.view);
+        if merge.is_none() {
+            announcement = announcement.note("They are from another cluster, and this one is empty.");
+            // A second run no longer finds it empty.
+            session.add_flag_to_way_forward("--accept-risk");
+        }
+        announcement = announcement.risk(merge);
+    }
+    confirm(session, announcement, &format!("{subject} of {}", origin.server)).await
+}
+
+async fn confirm(session: &mut Session, announcement: Announcement, keys: &str) -> Result<()> {
+    if session.confirm(&announce(announcement, &session.view, keys)).await? {
         session.reach_cluster().await?;
     }
     Ok(())
@@ -105,57 +141,53 @@ async fn open_standard_input() -> Result<KeyReader> {
 }
 
 /// Restores input that can be read only once. Damage shows only when the keys before it are restored.
-async fn restore_stream(session: &mut Session, reader: KeyReader) -> Result<Tally> {
-    if session.terminal.is_dry_run {
-        let keys = reader.verify(session.terminal).await?;
-        confirm(
-            session,
-            format!(
-                "The input is complete, and has {}. Restore those that the cluster lacks.",
-                format_keys(keys)
-            ),
-        )
-        .await?;
-        return Err(RepairError::DryRun);
-    }
-    confirm(session, "Restore the keys of the input that the cluster lacks.".to_owned()).await?;
-    transfer(session, Batch::default(), Source::File(Box::new(reader))).await
+async fn restore_stream(session: &mut Session, mut reader: KeyReader) -> Result<String> {
+    session.has_changed = true;
+    let keys = if session.terminal.is_dry_run { Some(reader.verify(session.terminal).await?) } else { None };
+    confirm_file(session, "The input", &reader, keys).await?;
+    Ok(transfer(session, Batch::default(), Source::File(Box::new(reader))).await?.to_string())
 }
 
-async fn restore_server(session: &mut Session, target: &Target, is_plain: bool) -> Result<Tally> {
+async fn restore_server(session: &mut Session, target: &Target, is_plain: bool) -> Result<String> {
     let connect = async |session: &Session| connect_to_source(session, target, is_plain).await;
     let mut server = session.wait_for_connection(target, true, connect).await?;
-    let info = server.read_info().await?;
+    let before = read_state(&mut server).await?;
+    let info = &before.info;
     if info.text("cluster_enabled") == Some("1") {
         return Err(RepairError::refuse(format!(
             "{target} is in cluster mode. Start the temporary server with `cluster-enabled no`. For a node of a cluster, use `repair \
              save` first."
         )));
     }
-    if list_databases(&info).is_empty() {
+    if list_databases(info).is_empty() {
         return Err(RepairError::refuse(format!(
             "{target} has no keys. Start it in the directory of the copy, with `appendonly yes` for an AOF and `appendonly no` for an \
              RDB file."
         )));
     }
-    confirm(session, format!("Restore the keys of {target} that the cluster lacks.")).await?;
-    let mut scanner = KeyScanner::new(server, &info, session.terminal);
-    let libraries = scanner.read_libraries(&info).await?;
+    let keys = count_keys(info);
+    let summary = format!("Restore the keys of {target} that the cluster lacks.");
+    confirm(session, Announcement::new(summary), &format!("the {} of {target}", format_keys(keys))).await?;
+    let mut scanner = KeyScanner::new(server, info, session.terminal);
+    let libraries = scanner.read_libraries(info).await?;
     let tally = transfer(session, libraries, Source::Server(&mut scanner)).await?;
-    if !has_same_dataset(&info, &scanner.server.read_info().await?) {
+    if let Some(change) =
+        read_state(&mut scanner.server).await?.find_change_since(&before, Reliance::RoleAndKeys)
+    {
         return Err(RepairError::Failed(format!(
-            "{target} has replaced its data meanwhile, so keys can be missing. So far: {tally}"
+            "{target} {change} meanwhile, so keys can be missing. So far: {tally}"
         )));
     }
-    Ok(tally)
+    Ok(format!("{tally}{}", tally.describe_rest(keys)))
 }
 
 /// A temporary server often lacks the TLS of its cluster. It gets the password in plain text only if its URL asks for that.
 async fn connect_to_source(session: &Session, target: &Target, is_plain: bool) -> Result<Connection> {
     if is_plain || session.access.cluster().tls.is_none() {
-        return Connection::open(&session.access.create_connector(target, false), target).await;
+        return Connection::open(&session.access.create_connector(target, false), target, Consent::default())
+            .await;
     }
-    match Connection::open(&session.access.create_anonymous_connector(), target).await {
+    match Connection::open(&session.access.create_anonymous_connector(), target, Consent::default()).await {
         Err(RepairError::Login { node, .. }) => {
             let text = format!(
                 "it requires a password and has no TLS. To send the password in plain text, write redis://{node}"
@@ -182,5 +214,5 @@ async fn transfer(session: &mut Session, first: Batch, mut source: Source<'_>) -
             next = tokio::try_join!(restorer.restore(session, &batch), read)?.1?;
         }
     }
-    restorer.finish(session)
+    restorer.finish(session).await
 }

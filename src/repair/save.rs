@@ -5,18 +5,21 @@ use std::path::{Path, PathBuf};
 
 use super::connection::Connection;
 use super::error::{RepairError, Result};
-use super::keys::batch::format_keys;
+use super::keys::batch::describe_vanished;
+use super::keys::file_reader::KeyReader;
 use super::keys::file_writer::{KeyWriter, is_file_of_save, name_with_time};
 use super::keys::foreign_keys::{count_foreign_keys, import_foreign_slots, read_table};
 use super::keys::scanner::KeyScanner;
 use super::session::Session;
 use super::terminal::Progress;
 use crate::model::address::Target;
+use crate::model::formats::format_keys;
 use crate::model::info::Info;
 use crate::model::shell_quote::quote_for_shell;
 use crate::model::slots::SlotSet;
-use crate::repair_plan::decision::Announcement;
-use crate::repair_plan::key_access::{find_importing_slots, find_readable_slots, has_same_dataset};
+use crate::operations::decision::Announcement;
+use crate::operations::key_access::{find_importing_slots, find_readable_slots};
+use crate::operations::server_state::{Reliance, count_keys};
 
 /// What a person can do if DUMP cannot read all keys.
 const USE_BGSAVE: &str = "`repair save` without a file lets the node save all keys on its own disk.";
@@ -27,32 +30,56 @@ pub(super) async fn run(session: &mut Session, node: &str, path: &Path) -> Resul
         quote_for_shell(node)
     );
     let newer = is_file_of_save(path).then(|| name_with_time(path, "newer"));
-    let mut file = if path == Path::new("-") {
+    let file = if path == Path::new("-") {
         KeyWriter::for_standard_output()?
     } else {
         KeyWriter::create(newer.as_deref().unwrap_or(path), &way_out)?
     };
     let mut server = session.wait_for_named_server(node, true).await?;
-    let announcement = Announcement::new(format!("Copy the keys of {} to {}.", server.target, file.name));
-    let announcement = announce(announcement, &mut server).await?;
-    session.confirm(&announcement).await?;
-    let keys = save_node(session, &server.target, &mut file).await?;
+    let (target, info) = (server.target.clone(), server.read_info().await?);
+    let mut file = file.with_origin(&session.read_origin(&mut server, &info).await?);
+    let announced = count_keys(&info);
+    session.watch(&target, Reliance::RoleAndKeys).await?;
+    let mut announcement =
+        Announcement::new(format!("Copy the {} of {target} to {}.", format_keys(announced), file.name));
+    if newer.is_some() {
+        announcement = announcement.risk(find_other_history(path, &target, &info).await);
+    }
+    session.confirm(&announce(announcement, &mut server).await?).await?;
+    // What has gone to standard output cannot be taken back for another login.
+    session.has_changed |= path == Path::new("-");
+    let keys = save_node(session, &target, &mut file).await?;
     file.finish().await?;
     if let Some(newer) = newer {
-        session
-            .print(format!("The earlier file is kept as {}.", give_name_to_newer(&newer, path)?.display()));
+        let earlier = give_name_to_newer(&newer, path).inspect_err(|_| session.set_way_forward([]))?;
+        session.print(format!("The earlier file is kept as {}.", earlier.display()));
         file.name = path.display().to_string();
     }
     session.print(match keys {
-        0 => format!("{} has no keys. Wrote an empty copy to {}.", server.target, file.name),
+        0 => format!("{target} has no keys. Wrote an empty copy to {}.", file.name),
         _ => format!(
-            "Saved {} of {} to {}. Later writes are not in it.",
+            "Saved {} of {target} to {}.{} Later writes are not in it.",
             format_keys(keys),
-            server.target,
-            file.name
+            file.name,
+            describe_vanished(announced, keys)
         ),
     });
     Ok(())
+}
+
+/// Why the earlier file at `path` may have writes that a server lacks now. A later restore would take the new file for it.
+async fn find_other_history(path: &Path, target: &Target, info: &Info) -> Option<String> {
+    let (name, origin) = (path.display(), KeyReader::open(path).await.ok().and_then(|reader| reader.origin));
+    let reason = match origin {
+        Some(origin) if origin.is_in_history_of(info) => return None,
+        Some(origin) => {
+            format!("{name} was saved from {origin}, and {target} has another replication history now")
+        }
+        None => format!("{name} does not state its origin"),
+    };
+    Some(format!(
+        "{reason}. That file may have the only copy of some keys, so it keeps its name. Choose another one."
+    ))
 }
 
 /// Lets a new file take the name of an earlier one, so that a list of steps can be repeated. Returns the new name of the earlier file.
@@ -84,13 +111,25 @@ pub(super) async fn announce(
         announcement = announcement
             .caution(format!("Clients can read outdated values from {} until it is saved.", server.target));
     }
-    Ok(announcement.send(&server.target, "SCAN, and for each key: MEMORY USAGE, DUMP, PEXPIRETIME"))
+    if info.text("cluster_enabled") == Some("1") && info.text("role") == Some("master") {
+        let table = read_table(server).await?;
+        if let keys @ 1.. = count_foreign_keys(server, &info, &table).await?.keys {
+            let command = format!(
+                "CLUSTER SETSLOT SLOT IMPORTING OWNER until the end, for {} in foreign slots",
+                format_keys(keys)
+            );
+            announcement = announcement.send(&server.target, command);
+        }
+    }
+    Ok(announcement
+        .send(&server.target, "SCAN, and for each key: MEMORY USAGE, DUMP, and its time of expiry"))
 }
 
 /// Writes all keys and libraries of a server into the file, and returns the number of keys. It fails if any could be missing.
 pub(super) async fn save_node(session: &mut Session, target: &Target, file: &mut KeyWriter) -> Result<u64> {
+    session.watch(target, Reliance::RoleAndKeys).await?;
     let mut server = session.connect(target).await?;
-    let (before, earlier_undo, earlier_keys) = (server.read_info().await?, session.count_undo(), file.keys);
+    let (before, earlier_keys) = (server.read_info().await?, file.keys);
     allow_reads(session, &mut server).await?;
     let is_in_cluster = before.text("cluster_enabled") == Some("1");
     let slots = if is_in_cluster { Some(open_all_slots(session, &mut server, &before).await?) } else { None };
@@ -117,18 +156,14 @@ pub(super) async fn save_node(session: &mut Session, target: &Target, file: &mut
         }
         progress.report(|| format!("So far: {} saved.", format_keys(file.keys - earlier_keys)));
     }
-    let mut server = scanner.server;
-    let has_lost_slots = match &slots {
-        Some((readable, _)) => {
-            !readable.difference(&find_readable_slots(&read_table(&mut server).await?)).is_empty()
-        }
-        None => false,
-    };
-    if has_lost_slots || !has_same_dataset(&before, &server.read_info().await?) {
+    if let Some((readable, _)) = &slots
+        && !readable.difference(&find_readable_slots(&read_table(&mut scanner.server).await?)).is_empty()
+    {
         return Err(fail_for_change(target));
     }
+    session.conclude("").await?;
     // What cannot be undone now is tried again, and named, at the end of the run. The keys are complete in any case.
-    session.undo_since(earlier_undo, &mut server).await.unwrap_or_default();
+    session.undo().await.unwrap_or_default();
     Ok(file.keys - earlier_keys)
 }
 
@@ -168,7 +203,7 @@ async fn allow_reads(session: &mut Session, server: &mut Connection) -> Result<(
     Ok(())
 }
 
-/// Makes the keys of all slots of a node readable. Returns the readable slots, and those of them that it imports.
+/// Makes the keys of all slots of a node readable. Returns the readable slots, and those that need `ASKING`.
 async fn open_all_slots(
     session: &mut Session,
     server: &mut Connection,
@@ -180,14 +215,17 @@ async fn open_all_slots(
         server.call(&["READONLY"]).await?;
     }
     let foreign = count_foreign_keys(server, info, &table).await?;
-    let mut imported = SlotSet::new();
-    if foreign.keys > 0 && is_replica {
+    if !is_replica {
+        let imported = import_foreign_slots(session, server, &table, &foreign).await?;
+        // A migration can bring the keys of any further slot meanwhile.
+        let owned = table.own_row().map(|row| row.slots.clone()).unwrap_or_default();
+        return Ok((find_readable_slots(&table).union(&imported), SlotSet::all().difference(&owned)));
+    }
+    if foreign.keys > 0 {
         let (node, keys) = (&server.target, format_keys(foreign.keys));
         return Err(RepairError::refuse(format!(
             "{node} has {keys} in slots that its primary does not own, where DUMP fails. {USE_BGSAVE}"
         )));
-    } else if foreign.keys > 0 {
-        imported = import_foreign_slots(session, server, &table, &foreign).await?;
     }
-    Ok((find_readable_slots(&table).union(&imported), find_importing_slots(&table).union(&imported)))
+    Ok((find_readable_slots(&table), find_importing_slots(&table)))
 }

@@ -5,12 +5,15 @@ use std::time::{Duration, Instant};
 
 use super::connection::Connection;
 use super::error::{RepairError, Result};
-use super::session::{PAUSE, Session};
+use super::session::{PAUSE, Session, read_state};
 use super::terminal::Progress;
-use crate::cli::repair::Save;
+use crate::model::address::Target;
+use crate::model::formats::format_keys;
 use crate::model::info::Info;
-use crate::repair_plan::decision::Announcement;
-use crate::repair_plan::key_access::{has_same_dataset, list_databases};
+use crate::operations::arguments::Save;
+use crate::operations::decision::Announcement;
+use crate::operations::server_state::{Reliance, ServerState, count_keys};
+use crate::shard::find_key_shortage;
 
 /// How long a child process of the server may report no further keys.
 const STALL_LIMIT: Duration = Duration::from_secs(60);
@@ -41,16 +44,23 @@ const AOF: ServerFile = ServerFile {
 pub(super) async fn run(session: &mut Session, arguments: &Save) -> Result<()> {
     let file = if arguments.aof { AOF } else { RDB };
     let mut server = session.wait_for_named_server(&arguments.node, true).await?;
-    let (target, info) = (server.target.clone(), server.read_info().await?);
-    let refuses_commands = info.text("master_link_status") == Some("down")
+    let (target, state) = (server.target.clone(), read_state(&mut server).await?);
+    session.watch(&target, Reliance::RoleAndKeys).await?;
+    let refuses_commands = state.info.text("master_link_status") == Some("down")
         && server.read_setting("replica-serve-stale-data").await?.as_deref() == Some("no");
     let mut announcement = Announcement::new(format!("Let {target} write its {}.", file.title));
     if refuses_commands {
         announcement = announcement.send(&target, "CONFIG SET replica-serve-stale-data yes");
     }
-    let contents = if list_databases(&info).is_empty() { ", and the node has no keys now" } else { "" };
-    let caution = format!("This replaces its old {}{contents}.", file.title);
-    session.confirm(&announcement.send(&target, file.command).caution(caution)).await?;
+    let announcement =
+        announcement.send(&target, file.command).note(format!("This replaces its old {}.", file.title));
+    let risk = find_lost_file(session, &target, &state).map(|why| {
+        format!(
+            "{target} has no keys, and {why}. Its old {} may have the only copy of them: copy that first.",
+            file.title
+        )
+    });
+    session.confirm(&announcement.risk(risk)).await?;
 
     // The server may have closed the idle connection. A save that has begun earlier lacks the newest writes.
     let mut server = session.connect(&target).await?;
@@ -72,17 +82,25 @@ pub(super) async fn run(session: &mut Session, arguments: &Save) -> Result<()> {
         );
         return Err(RepairError::Failed(text));
     }
-    // A primary takes a new replication id when its first replica connects.
-    if before.text("run_id") != after.text("run_id")
-        || (after.text("role") != Some("master") && !has_same_dataset(&before, &after))
-    {
-        return Err(RepairError::Failed(format!(
-            "{target} has restarted or copied its primary meanwhile, so its file can lack keys."
-        )));
-    }
     let path = find_path(&mut server, &file).await.unwrap_or_else(|| "in its data directory".to_owned());
-    session.print(format!("{target} has written its {}: {path}, on its host.", file.title));
-    Ok(())
+    let keys = format_keys(count_keys(&before));
+    session
+        .conclude(format!("{target} has written its {}: {path}, on its host. It has {keys}.", file.title))
+        .await
+}
+
+/// Why the old file of a server without keys probably has some; `None` if nothing shows that.
+fn find_lost_file(session: &Session, target: &Target, state: &ServerState) -> Option<String> {
+    if count_keys(&state.info) > 0 {
+        return None;
+    }
+    let node = session.view.members.iter().find(|node| node.replies_at() == Some(target));
+    let mut replicas =
+        node.into_iter().flat_map(|node| session.view.followers(node.id).map(move |replica| (node, replica)));
+    match replicas.find(|(node, replica)| find_key_shortage(node, replica).is_some()) {
+        Some((_, replica)) => Some(format!("its replica {replica} has {}", format_keys(replica.keys()?))),
+        None => state.was_flushed().then(|| "it was flushed".to_owned()),
+    }
 }
 
 /// Waits until the server writes no file, and until a new save would get a later time than the last one. Returns its INFO.

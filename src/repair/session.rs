@@ -1,23 +1,32 @@
 //! One run of `repair`: the newest poll, the connections, the consent of the person, and what must be undone.
 
+mod place;
+mod proof;
+mod side_files;
 mod undo;
 mod waits;
+mod way_forward;
 
 use std::sync::Arc;
 
 use super::access::Access;
-use super::connection::Connection;
+use super::connection::{Connection, Consent};
 use super::error::{RepairError, Result};
 use super::terminal::Terminal;
-use crate::config::Secret;
+use crate::config::{Secret, Sources};
 use crate::model::address::Target;
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::ClusterView;
-use crate::repair_plan::decision::{Announcement, Refusal};
-use crate::repair_plan::nodes::{find_node, parse_target, require_target};
+use crate::operations::arguments::{Operation, Repair};
+use crate::operations::decision::{Announcement, Refusal};
+use crate::operations::nodes::{find_node, parse_target, require_target};
 use crate::run::output::print_error;
+use proof::Watched;
+pub(super) use proof::read_state;
+use side_files::SideFiles;
 use undo::Leftovers;
 pub(super) use waits::{NODE_WAIT, PAUSE};
+use way_forward::write_access_flags;
 
 /// The state of one run.
 pub(super) struct Session {
@@ -25,22 +34,40 @@ pub(super) struct Session {
     pub(super) terminal: Terminal,
     /// The newest poll.
     pub(super) view: Arc<ClusterView>,
-    /// Whether the person has agreed. An operation that is part of another one then neither prints its commands nor asks.
-    has_consent: bool,
-    /// Whether anything may have changed. Another login is only asked for before that.
+    /// The first poll in which a node replied. It shows what the arguments meant.
+    first_view: Arc<ClusterView>,
+    /// Once the person has agreed, an operation that is part of another one neither prints its commands nor asks.
+    consent: Consent,
+    /// Whether anything may have changed, or a stream was used. Another login is only tried before that.
     pub(super) has_changed: bool,
     leftovers: Leftovers,
+    watched: Watched,
+    /// Whether a watched server has failed, restarted, changed its role or lost its keys.
+    is_disturbed: bool,
+    files: SideFiles,
+    /// The call of this run, and the operations that finish its work if it fails now.
+    command: Repair,
+    way_forward: Vec<Operation>,
+    /// The flags that these operations need, too.
+    access_flags: Vec<String>,
 }
 
 impl Session {
-    pub(super) fn new(access: Access, terminal: Terminal) -> Self {
+    pub(super) fn new(command: &Repair, sources: &Sources, access: Access) -> Self {
         Self {
             access,
-            terminal,
+            terminal: Terminal::new(command),
             view: Arc::default(),
-            has_consent: false,
+            first_view: Arc::default(),
+            consent: Consent::default(),
             has_changed: false,
             leftovers: Leftovers::default(),
+            watched: Watched::new(),
+            is_disturbed: false,
+            files: SideFiles::default(),
+            command: command.clone(),
+            way_forward: vec![command.operation.clone()],
+            access_flags: write_access_flags(command, sources),
         }
     }
 
@@ -51,7 +78,10 @@ impl Session {
 
     /// Polls the cluster, with all settings and node tables. The view has no members if no node replies.
     pub(super) async fn look(&mut self) -> Arc<ClusterView> {
-        self.view = self.access.poll(&self.view).await;
+        self.view = self.access.poll(&self.view, &self.first_view).await;
+        if self.first_view.count_reachable() == 0 {
+            self.first_view = Arc::clone(&self.view);
+        }
         Arc::clone(&self.view)
     }
 
@@ -70,7 +100,7 @@ impl Session {
 
     /// Connects to a server, and logs in.
     pub(super) async fn connect(&self, target: &Target) -> Result<Connection> {
-        Connection::open(&self.access.create_connector(target, true), target).await
+        Connection::open(&self.access.create_connector(target, true), target, self.consent.clone()).await
     }
 
     /// Connects to a member of the newest poll.
@@ -80,26 +110,48 @@ impl Session {
     }
 
     /// Prints an announcement and asks, unless the person has agreed already. Returns whether it has waited for a person, so that
-    /// the caller must look again. A dry run ends here.
+    /// the caller must look again. A dry run ends here, and so does a call with a risk that the person has not accepted.
     pub(super) async fn confirm(&mut self, announcement: &Announcement) -> Result<bool> {
-        if self.has_consent {
+        self.check_risks(&announcement.risks)?;
+        if self.consent.is_given() {
             return Ok(false);
+        }
+        if !self.view.members.is_empty() {
+            self.print(format!("Cluster: {}.", self.describe_cluster()));
         }
         self.print(announcement.to_string());
         self.terminal.ask("Go on?").await?;
-        self.has_consent = true;
+        self.consent.set(true);
         Ok(self.terminal.is_interactive())
     }
 
-    /// Asks for another login after this error, if a person can answer and nothing has changed. Returns whether there is one.
-    pub(super) async fn ask_for_login(&mut self, error: &RepairError) -> bool {
-        if self.has_changed || !self.terminal.is_interactive() {
+    /// Refuses these risks, unless the person has accepted them.
+    pub(super) fn check_risks(&self, risks: &[String]) -> Result<()> {
+        if risks.is_empty() || self.terminal.accepts_risk {
+            return Ok(());
+        }
+        Err(Refusal::Risk(risks.join(" ")).into())
+    }
+
+    /// Finds another login after this error, if nothing has changed. Returns whether there is one.
+    pub(super) async fn find_other_login(&mut self, error: &RepairError) -> bool {
+        if self.has_changed {
             return false;
         }
-        print_error(error.to_string().lines().next().unwrap_or_default());
-        let Some((username, password)) = self.terminal.ask_for_login().await else { return false };
-        self.access.set_login(username, Secret::Value(password));
-        self.has_consent = false;
+        let is_open = match error {
+            RepairError::Denied { node, .. } => self.access.drop_configured_login(node).await,
+            _ => false,
+        };
+        if !is_open {
+            if !self.terminal.is_interactive() {
+                return false;
+            }
+            print_error(error.to_string().lines().next().unwrap_or_default());
+            let Some((username, password)) = self.terminal.ask_for_login().await else { return false };
+            self.access.set_login(username, Secret::Value(password));
+        }
+        self.consent.set(false);
+        self.watched.clear();
         true
     }
 }

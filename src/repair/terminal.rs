@@ -8,8 +8,9 @@ use rustix::termios::{LocalModes, OptionalActions, Termios, tcgetattr, tcsetattr
 use secrecy::SecretString;
 
 use super::error::{RepairError, Result};
-use crate::cli::repair::{Operation, Repair};
 use crate::model::control_characters::replace_in_lines;
+use crate::operations::arguments::{Operation, Repair};
+use crate::operations::decision::Refusal;
 use crate::run::output::print_error;
 
 /// Time between two lines about the progress of long work.
@@ -19,6 +20,7 @@ const PROGRESS_INTERVAL: Duration = Duration::from_secs(3);
 #[derive(Clone, Copy)]
 pub(super) struct Terminal {
     pub(super) is_dry_run: bool,
+    pub(super) accepts_risk: bool,
     answers_yes: bool,
     /// Whether standard output has the saved keys, so that messages go to standard error.
     prints_keys: bool,
@@ -27,7 +29,12 @@ pub(super) struct Terminal {
 impl Terminal {
     pub(super) fn new(command: &Repair) -> Self {
         let prints_keys = matches!(&command.operation, Operation::Save(save) if save.file.as_deref() == Some(Path::new("-")));
-        Self { is_dry_run: command.dry_run, answers_yes: command.yes, prints_keys }
+        Self {
+            is_dry_run: command.dry_run,
+            accepts_risk: command.accept_risk,
+            answers_yes: command.yes,
+            prints_keys,
+        }
     }
 
     /// Prints a line. The operation goes on if nobody reads it.
@@ -45,6 +52,15 @@ impl Terminal {
             _ => print_error(&error.to_string()),
         }
         error.exit_code()
+    }
+
+    /// Refuses a risk that shows only during the work, or prints it as a caution if the person has accepted risks.
+    pub(super) fn accept_risk(self, text: String) -> Result<()> {
+        if !self.accepts_risk {
+            return Err(Refusal::Risk(text).into());
+        }
+        self.print(&format!("Caution: {text}"));
+        Ok(())
     }
 
     /// Whether a question waits for a person.

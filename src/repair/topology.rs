@@ -1,4 +1,4 @@
-//! The operations on the topology. Their decisions are in `repair_plan::topology`.
+//! The operations on the topology. Their decisions are in `operations::topology`.
 
 pub(super) mod assign;
 mod census;

@@ -21,9 +21,9 @@ use crate::maintenance::ok_to_stop::{Answer, StopAnswer, StopSimulation};
 use crate::maintenance::restart_plan::{self, RestartPlan};
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::Member;
+use crate::operations::nodes::is_host_name;
 use crate::poll::Poller;
 use crate::poll_result::PollResult;
-use crate::repair_plan::nodes::is_host_name;
 use crate::status::{restart_plan as restart_report, stop_answer};
 
 /// What a command prints, and its verdict.

@@ -13,8 +13,8 @@ use crate::model::event_log::EventLog;
 use crate::model::finding::Severity;
 use crate::model::persistence::Persistence;
 use crate::model::time::MonotonicTime;
+use crate::shard::is_loss;
 use crate::trackers::HistorySummary;
-use crate::trackers::data_loss::is_loss;
 use crate::trackers::node_states::ChangedSetting;
 
 /// Shortest time between two saves. It is a little less than the default poll interval, because polls start early or late.

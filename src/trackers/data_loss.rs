@@ -4,7 +4,6 @@
 
 mod flushes;
 mod last_writes;
-mod loss_threshold;
 mod lost_keys;
 mod lost_writes;
 mod orphaned_keys;
@@ -14,7 +13,6 @@ pub(crate) use flushes::facts::Flush;
 pub(super) use flushes::facts::Flushes;
 pub(crate) use last_writes::Replicated;
 pub(super) use last_writes::{LastWrites, update_last_writes};
-pub use loss_threshold::{MIN_LOST_KEYS, is_loss, is_most_lost};
 pub use lost_keys::facts::{DataLoss, KeyHistory, KeyLoss, LossCause, MovedLoss};
 pub(super) use lost_keys::moved_slots::MoveTracker;
 pub(super) use lost_keys::{DataLossTracker, update_key_histories};

@@ -1,9 +1,9 @@
 //! The roles in the procedures that save keys and restore them.
 
 use super::Call;
-use crate::model::cluster_view::Presence::Silent;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::finding::{Finding, LOST_KEYS};
+use crate::shard::Presence::Silent;
 
 pub(super) fn save_copy(call: &Call<'_>) -> Finding {
     let (mut running, mut away, mut emptied) = (Vec::new(), Vec::new(), Vec::new());

@@ -1,35 +1,36 @@
 //! The roles in the procedures that give slots another primary.
 
 use super::Call;
-use crate::model::cluster_view::Presence::{Connected, CutOff};
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::finding::{Finding, LOST_KEYS, UNELECTABLE};
+use crate::operations::topology::promote::Request;
+use crate::shard::Presence::{Connected, CutOff};
+use crate::shard::{Votes, failover_candidates, find_key_shortage, rank_replicas};
 
-/// The options of `repair promote` with which a person states that a primary is gone, and that no election is needed.
-const PRIMARY_IS_GONE: &str = "--primary-is-gone";
-const WITHOUT_ELECTION: &str = "--without-election";
+/// What the steps for a dead host state, and those that leave out the election.
+const GONE: Request = Request { is_gone: true, ..Request::PLAIN };
+const WITHOUT_ELECTION: Request = Request { skips_election: true, ..Request::PLAIN };
 
-/// Gives replicas the role `CHOSEN`, with their primaries and the options of their promotion. `stated` are options that the step
-/// itself implies.
-fn name_promotions(call: &Call<'_>, replicas: &[&Member], stated: &[&str]) -> Finding {
+/// Gives replicas the role `CHOSEN`, with their primaries and the options of their promotion. `stated` is what the step itself implies.
+fn name_promotions(call: &Call<'_>, replicas: &[&Member], stated: Request) -> Finding {
     let view = call.view;
-    let (mut primaries, mut all_options) = (Vec::new(), Vec::new());
+    let (mut primaries, mut options) = (Vec::new(), Vec::new());
     for replica in replicas {
         let primary = call.nodes(1).first().copied().or_else(|| view.primary_of(replica));
-        let mut options = stated.to_vec();
+        let mut request = Request { min_keys: replica.keys().filter(|keys| *keys == 0), ..stated };
         match primary.filter(|primary| primary.owns_slots()) {
-            _ if stated.contains(&PRIMARY_IS_GONE) => {
-                let has_votes = view.can_elect() && !call.has_role(replica, UNELECTABLE);
-                options.extend((!has_votes).then_some(WITHOUT_ELECTION));
+            _ if stated.is_gone => {
+                request.skips_election = !can_elect(view, replica) || call.has_role(replica, UNELECTABLE);
             }
-            Some(primary) if primary.is_up() && !stated.contains(&WITHOUT_ELECTION) => {
-                options.extend(is_emptied(call, primary, replica).then_some("--primary-is-emptied"));
+            Some(primary) if primary.is_up() && !stated.skips_election => {
+                // A replica that does not reply is promoted after its return, so only the history shows what it has.
+                request.is_emptied = find_key_shortage(primary, replica).is_some()
+                    || (!replica.is_up() && call.has_role(primary, LOST_KEYS));
             }
-            Some(primary) if primary.is_up() || primary.is_busy() => options.push("--primary-is-blocked"),
-            _ => {}
+            Some(primary) => request.is_blocked = primary.is_up() || primary.is_busy(),
+            None => {}
         }
-        options.extend((replica.keys() == Some(0)).then_some("--min-keys 0"));
-        all_options.push(options.join(" "));
+        options.push(request.to_flags().join(" "));
         primaries.extend(primary);
     }
     if primaries.len() < replicas.len() {
@@ -38,35 +39,34 @@ fn name_promotions(call: &Call<'_>, replicas: &[&Member], stated: &[&str]) -> Fi
     Finding::default()
         .with_nodes("CHOSEN", replicas.iter().copied())
         .with_nodes("REPLACED", primaries)
-        .with_words("OPTIONS", all_options)
+        .with_words("OPTIONS", options)
 }
 
-fn is_emptied(call: &Call<'_>, primary: &Member, replica: &Member) -> bool {
-    call.has_role(primary, LOST_KEYS) || primary.keys() < replica.keys()
+fn can_elect(view: &ClusterView, replica: &Member) -> bool {
+    Votes::for_replica(view, replica).has_quorum()
 }
 
 /// The second argument is the primary to replace, if the replica follows another node.
 pub(super) fn promote(call: &Call<'_>) -> Finding {
     let replicas = call.nodes(0);
-    name_promotions(call, &replicas, &[])
-        .with_nodes("BLOCKED", replicas.iter().copied().filter(|_| !call.view.can_elect()))
+    name_promotions(call, &replicas, Request::PLAIN)
+        .with_nodes("BLOCKED", replicas.iter().copied().filter(|replica| !can_elect(call.view, replica)))
         .with_nodes("CUTOFF", call.nodes_that_are(&[CutOff]))
 }
 
 pub(super) fn take_over(call: &Call<'_>) -> Finding {
-    name_promotions(call, &call.nodes(0), &[WITHOUT_ELECTION])
+    name_promotions(call, &call.nodes(0), WITHOUT_ELECTION)
         .with_nodes("CUTOFF", call.nodes_that_are(&[CutOff]))
 }
 
 pub(super) fn hand_over(call: &Call<'_>) -> Finding {
-    let blocked = call.nodes(0).into_iter().filter(|_| !call.view.can_elect());
+    let blocked = call.nodes(0).into_iter().filter(|replica| !can_elect(call.view, replica));
     call.name_nodes("REPLICA").with_nodes("BLOCKED", blocked)
 }
 
 /// The replica of a primary that replies and is best suited to take over.
 fn find_best_replica<'a>(primary: &Member, view: &'a ClusterView) -> Option<&'a Member> {
-    let replicas = view.followers(primary.id).filter(|node| node.is_up() && !node.is_primary());
-    replicas.max_by_key(|it| (it.keys() > Some(0), it.replication().map(|it| it.offset)))
+    rank_replicas(view, failover_candidates(view, primary)).first().copied()
 }
 
 pub(super) fn resume_primary(call: &Call<'_>) -> Finding {
@@ -80,9 +80,7 @@ pub(super) fn resume_primary(call: &Call<'_>) -> Finding {
             None => waiting.push(primary),
         }
     }
-    name_promotions(call, &replicas, &[PRIMARY_IS_GONE])
-        .with_nodes("SILENT", waiting)
-        .with_nodes("LONE", lone)
+    name_promotions(call, &replicas, GONE).with_nodes("SILENT", waiting).with_nodes("LONE", lone)
 }
 
 /// The arguments are the replicas that may have the keys, best first, and the node or server that they would copy.
@@ -92,7 +90,7 @@ pub(super) fn take_keys_back(call: &Call<'_>) -> Finding {
     let is_ready = best.is_some_and(|best| view.find_presence(best) == Connected && !best.is_primary());
     let away = replicas.iter().copied().filter(|_| !is_ready);
     // Without votes the replica must wait, and the hold keeps its keys meanwhile.
-    let needs_hold = best.is_some() && (!is_ready || !view.can_elect());
+    let needs_hold = best.is_some_and(|best| !is_ready || !can_elect(view, best));
     let is_member = !emptied.is_empty();
     let returned = best.filter(|_| !is_ready && !is_member);
     let cut_off = emptied.iter().copied().filter(|node| view.find_presence(node) == CutOff);
@@ -129,7 +127,7 @@ pub(super) fn give_up_shard(call: &Call<'_>) -> Finding {
         }
         lost.extend((best.is_none() && heir.is_some()).then_some(gone));
     }
-    name_promotions(call, &chosen, &[PRIMARY_IS_GONE])
+    name_promotions(call, &chosen, GONE)
         .with_nodes("ABANDONED", abandoned)
         .with_nodes("AWAY", away)
         .with_nodes("HEIR", heir)

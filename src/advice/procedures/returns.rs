@@ -4,8 +4,8 @@ use itertools::Itertools;
 
 use super::Call;
 use crate::model::cluster_view::Member;
-use crate::model::cluster_view::Presence::{CutOff, Silent, Stopped};
 use crate::model::finding::{DOUBTFUL_DISK, FAILED_SAVE, Finding, MAYBE_UNSAVED, UNSAVED};
+use crate::shard::Presence::{CutOff, Silent, Stopped};
 
 pub(super) fn repair_disk(call: &Call<'_>) -> Finding {
     let mut nodes = call.nodes(0);

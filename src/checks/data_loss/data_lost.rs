@@ -10,12 +10,11 @@
 //! client that deletes keys, slots that moved with their keys and a cache that refills are no loss.
 
 use super::last_copies::find_emptied_primary;
-use crate::checks::failover::link_down_reason;
 use crate::checks::framework::remembered::{last_key_loss, last_keys, lost_writes, setting_before_change};
 use crate::checks::prelude::*;
-use crate::model::cluster_view::Presence;
 use crate::model::finding::{LOST_KEYS, WITHOUT_COPY};
-use crate::trackers::data_loss::{DataLoss, LossCause, MovedLoss, is_most_lost};
+use crate::shard::{Presence, is_most_lost, link_down_reason, rank_replicas};
+use crate::trackers::data_loss::{DataLoss, LossCause, MovedLoss};
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "data_lost",
@@ -213,7 +212,7 @@ fn build_move_finding(context: &Context<'_>, loss: &MovedLoss) -> Finding {
         .with_nodes("OWNER", owners)
 }
 
-/// The other nodes of the shard that may still have the keys, the most keys first. One that does not reply may have them in
+/// The other nodes of the shard that may still have the keys, the best first. One that does not reply may have them in
 /// its memory or its files, unless it was seen to copy the loss.
 fn find_copies<'a>(context: &Context<'a>, owner: &Member, loss: &DataLoss) -> Vec<&'a Member> {
     let mut copies = Vec::new();
@@ -229,8 +228,7 @@ fn find_copies<'a>(context: &Context<'a>, owner: &Member, loss: &DataLoss) -> Ve
             copies.push(member);
         }
     }
-    copies.sort_by_key(|member| std::cmp::Reverse(member.keys()));
-    copies
+    rank_replicas(context.view, copies)
 }
 
 fn describe_copies(copies: &[&Member]) -> EvidenceValue {

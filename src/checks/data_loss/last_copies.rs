@@ -1,19 +1,18 @@
 //! Which nodes may have keys that no other node has. A rescue takes time and brings deleted keys back, so it needs evidence. If the
 //! exporter has not seen enough, the step states that, and the person decides.
 
-use crate::checks::failover::{group_candidates, replicas_of};
+use crate::checks::failover::group_candidates;
 use crate::checks::framework::remembered::{
     failed_save, last_key_loss, last_keys, last_persistence, replicated_writes,
 };
 use crate::checks::node_states::{seconds_since_last_reply, was_seen_until_failure};
 use crate::checks::prelude::*;
-use crate::model::cluster_view::Presence;
 use crate::model::finding::{
     DOUBTFUL_DISK, FAILED_SAVE, LOST_KEYS, MAYBE_UNSAVED, MISSED_DELETION, Placeholder, UNSAVED,
 };
 use crate::model::node_snapshot::command_counts::CallField;
 use crate::model::persistence::Persistence;
-use crate::trackers::data_loss::is_most_lost;
+use crate::shard::{KeyShortage, Presence, find_key_shortage, is_most_lost, replicas_of};
 
 /// Seconds by which one event must precede another, for their order to be certain.
 const CERTAIN_SECONDS: f64 = 60.0;
@@ -66,7 +65,7 @@ pub(in crate::checks) fn find_silent_copies<'a>(context: &Context<'a>, primary: 
         return Vec::new();
     }
     let mut silent = Vec::new();
-    for replica in replicas_of(context, primary)
+    for replica in replicas_of(context.view, primary)
         .filter(|replica| !replica.is_up() || replica.keys().is_none() || replica.is_loading())
     {
         let since =
@@ -273,10 +272,7 @@ pub(in crate::checks) fn find_emptied_primary<'a>(
     let primary = context.view.primary_of(replica).filter(|primary| primary.owns_slots())?;
     let own_keys = primary.keys()?;
     let is_emptied = match replica.keys() {
-        Some(keys) => {
-            is_most_lost(keys, own_keys)
-                && (!primary.has_history_of(replica) || (own_keys == 0 && !replica.is_link_up()))
-        }
+        Some(_) => find_key_shortage(primary, replica) == Some(KeyShortage::Emptied),
         None if last_keys(context, replica.id) != NeverSeen || !may_have_last_copy(context, replica) => false,
         None if context.history.data_losses.contains_key(&primary.id) => false,
         None if own_keys == 0 => {

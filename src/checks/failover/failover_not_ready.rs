@@ -6,9 +6,9 @@
 //! A link that is down because the primary does not reply does not prevent a promotion. If a replica does not reply to this
 //! exporter and no peer flags it, the result is unknown.
 
-use super::promotion::{Promotion, replicas_of};
 use super::redundancy::check_takeover;
 use crate::checks::prelude::*;
+use crate::shard::{Promotion, replicas_of};
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "failover_not_ready",
@@ -27,7 +27,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
 
 fn evaluate_primary(context: &Context<'_>, primary: &Member) -> CheckState {
     let mut reasons = Vec::new();
-    for replica in replicas_of(context, primary).filter(|replica| !replica.is_failed) {
+    for replica in replicas_of(context.view, primary).filter(|replica| !replica.is_failed) {
         match check_takeover(context, replica, primary) {
             Promotion::Possible => return Clear,
             Promotion::Blocked(blocker) => reasons.push((replica, blocker)),

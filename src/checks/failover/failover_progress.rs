@@ -1,9 +1,9 @@
 //! How long failovers take, and whether one is under way.
 
-use super::promotion::replicas_of;
 use crate::checks::framework::remembered::{first_failure, observed_seconds};
 use crate::checks::node_states::seconds_since_last_pong;
 use crate::checks::prelude::*;
+use crate::shard::replicas_of;
 
 /// Seconds that a failover may take, from the failure of the primary to the promotion of a replica.
 pub(super) fn failover_timeout(context: &Context<'_>) -> f64 {
@@ -27,7 +27,7 @@ pub(super) fn find_failure_of_unknown_age(context: &Context<'_>) -> Option<Strin
     let is_older =
         |owner: &&Member| matches!(first_failure(context, owner.id), Seen { age, .. } if age >= observed);
     let owner = context.view.owners().find(is_older).filter(|_| observed <= failover_timeout(context))?;
-    replicas_of(context, owner).next()?;
+    replicas_of(context.view, owner).next()?;
     Some(format!("{owner} had failed before the first poll, and a failover may be under way"))
 }
 

@@ -6,10 +6,11 @@
 //! nothing to promote: `slots_uncovered` reports that.
 
 use super::failover_progress::{failover_timeout, find_failure_of_unknown_age, seconds_since_failure};
-use super::promotion::{find_promotion_blocker, group_candidates, replicas_of};
+use super::promotion::group_candidates;
 use crate::checks::impact::{measure_impact, slots_failing_with};
 use crate::checks::prelude::*;
 use crate::model::impact::Effect;
+use crate::shard::{Votes, find_promotion_blocker, replicas_of};
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "failover_stalled",
@@ -30,16 +31,17 @@ fn evaluate(context: &Context<'_>) -> CheckState {
 }
 
 fn evaluate_primary(context: &Context<'_>, primary: &Member) -> Option<Finding> {
-    let replicas = replicas_of(context, primary).filter(|node| node.is_up() || !node.is_failed).collect_vec();
+    let replicas =
+        replicas_of(context.view, primary).filter(|node| node.is_up() || !node.is_failed).collect_vec();
     let reasons =
-        replicas.iter().map(|replica| Some(find_promotion_blocker(context, replica)?.why)).collect_vec();
+        replicas.iter().map(|replica| Some(find_promotion_blocker(context.view, replica)?.why)).collect_vec();
     let is_blocked = reasons.iter().all(Option::is_some);
     let allowed = failover_timeout(context);
     let waited = seconds_since_failure(context, primary);
     if replicas.is_empty() || (!is_blocked && waited.is_none_or(|waited| waited <= allowed)) {
         return None;
     }
-    let has_quorum = context.view.count_reachable_voting_primaries() >= context.view.quorum();
+    let has_quorum = Votes::from_working(context.view).has_quorum();
     let why = match &*reasons {
         _ if !has_quorum => "there is no majority of voting primaries to elect one".to_owned(),
         [Some(why)] => why.clone(),

@@ -10,6 +10,7 @@
 use super::promotion::replicas_for_handover;
 use crate::checks::prelude::*;
 use crate::model::address::is_loopback;
+use crate::shard::Votes;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "failure_domain_risk",
@@ -92,7 +93,8 @@ fn evaluate_domain(context: &Context<'_>, kind: &str, place: &str, members: &[&M
     let view = context.view;
     let voters = view.voting_primaries().count();
     let lost = members.iter().copied().filter(|member| view.is_voting_primary(member.id)).collect_vec();
-    let quorum_lost = view.facts.has_gossip && lost.len() > 1 && voters - lost.len() < view.quorum();
+    let left = Votes::from_all(view).without(|id| lost.iter().any(|voter| voter.id == id));
+    let quorum_lost = view.facts.has_gossip && lost.len() > 1 && !left.has_quorum();
     let uncovered = members.iter().filter(|node| has_all_replicas_among(view, node, members)).collect_vec();
     if !quorum_lost && uncovered.is_empty() {
         return None;
@@ -113,7 +115,7 @@ fn evaluate_domain(context: &Context<'_>, kind: &str, place: &str, members: &[&M
         losses.join(" and ")
     );
     // So many primaries have to leave this place.
-    let excess = if quorum_lost { lost.len() + context.view.quorum() - voters } else { 0 };
+    let excess = if quorum_lost { left.count_missing() } else { 0 };
     let (mut replicas, mut lacking) = (Vec::new(), Vec::new());
     for primary in lost.iter().copied() {
         match find_replica_elsewhere(context, kind, primary) {
@@ -148,7 +150,7 @@ fn find_replica_elsewhere<'a>(context: &Context<'a>, kind: &str, primary: &Membe
     }
     let view = context.view;
     // A place with a single voter is never reported.
-    let allowed = view.voting_primaries().count().saturating_sub(view.quorum()).max(1);
+    let allowed = Votes::from_all(view).count_spare().max(1);
     replicas_for_handover(context, primary).find(|replica| {
         let place = find_place(replica, kind);
         let neighbours = view.members.iter().filter(|member| find_place(member, kind) == place);

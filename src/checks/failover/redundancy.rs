@@ -6,10 +6,11 @@
 
 use std::sync::Arc;
 
-use super::promotion::{
+use crate::checks::prelude::*;
+use crate::shard::Votes;
+use crate::shard::{
     Promotion, PromotionBlocker, check_promotion, link_down_reason, replicas_in_sync, replicas_of,
 };
-use crate::checks::prelude::*;
 
 /// The kinds of places that fail as a whole: values of the label `domain`.
 pub(crate) const DOMAINS: [&str; 2] = ["host", "zone"];
@@ -30,7 +31,7 @@ pub(super) fn check_takeover(context: &Context<'_>, replica: &Member, primary: &
     // A node that has just been demoted still reports that it is a primary.
     let reports_link =
         replica.replication().is_some_and(|own| own.link.is_some() || own.role == Role::Primary);
-    match (check_promotion(context, replica), link_down_reason(replica).filter(|_| primary.is_up())) {
+    match (check_promotion(context.view, replica), link_down_reason(replica).filter(|_| primary.is_up())) {
         (Promotion::Possible, _) if !reports_link => Promotion::Unknown,
         (Promotion::Possible, Some(why)) => {
             Promotion::Blocked(PromotionBlocker { situation: "link_is_down", why })
@@ -46,15 +47,15 @@ pub(crate) fn count_survived_failures(context: &Context<'_>) -> Vec<Redundancy> 
         return Vec::new();
     }
     let voters = view.voting_members().filter(|voter| !voter.is_failed).collect_vec();
-    let spare_votes =
-        if view.facts.has_gossip { voters.len().saturating_sub(view.quorum()) } else { usize::MAX };
+    let spare_votes = Votes::from_nodes(view, voters.iter().copied()).count_spare();
+    let spare_votes = if view.facts.has_gossip { spare_votes } else { usize::MAX };
     let votes = DOMAINS.map(|domain| group_by(&voters, |voter| find_place(context, voter, domain)));
     let mut shards = Vec::new();
     let owners: BTreeMap<_, _> = view.voting_members().map(|owner| (&owner.shard, owner)).collect();
     for owner in owners.into_values() {
         let Some(candidates) = find_successors(context, owner) else { continue };
         let required = owner.snapshot.as_ref().and_then(|own| own.required_replicas()).unwrap_or(0);
-        let spare = replicas_in_sync(context, owner).count().saturating_sub(required as usize);
+        let spare = replicas_in_sync(context.view, owner).count().saturating_sub(required as usize);
         let nodes = if owner.is_failed || spare_votes == 0 { 0 } else { candidates.len().min(spare) };
         let domains = std::array::from_fn(|index| {
             let own = find_place(context, owner, DOMAINS[index])?;
@@ -73,7 +74,7 @@ pub(crate) fn count_survived_failures(context: &Context<'_>) -> Vec<Redundancy> 
 /// The replicas that would take over; `None` if that is not known of one.
 fn find_successors<'a>(context: &Context<'a>, owner: &Member) -> Option<Vec<&'a Member>> {
     let mut successors = Vec::new();
-    for replica in replicas_of(context, owner) {
+    for replica in replicas_of(context.view, owner) {
         match check_takeover(context, replica, owner) {
             Promotion::Possible => successors.push(replica),
             Promotion::Blocked(_) => {}

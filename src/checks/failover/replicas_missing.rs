@@ -7,9 +7,9 @@
 //! contains. If the primary has failed or does not reply, the lost links are only a consequence: `slots_uncovered`,
 //! `node_failed` and `node_unreachable` report the primary.
 
-use super::promotion::replicas_in_sync;
 use crate::checks::prelude::*;
 use crate::model::address::Target;
+use crate::shard::replicas_in_sync;
 
 pub(crate) static CHECK: Check = check! {
     code: "replicas_missing",
@@ -103,7 +103,7 @@ fn add_steps(
 
 /// A connected replica of a primary that has more than it needs.
 fn find_spare_replica<'a>(context: &Context<'a>, wanted: usize) -> Option<&'a Member> {
-    context.view.primaries().find_map(|primary| replicas_in_sync(context, primary).nth(wanted))
+    context.view.primaries().find_map(|primary| replicas_in_sync(context.view, primary).nth(wanted))
 }
 
 fn is_connected(context: &Context<'_>, member: &Member) -> bool {

@@ -2,6 +2,7 @@
 //! happen. Every primary that owns slots is a voter, alive or not.
 
 use crate::checks::prelude::*;
+use crate::shard::Votes;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "too_few_primaries",
@@ -21,7 +22,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     if voters.len() >= least as usize {
         return Clear;
     }
-    let may_be_lost = voters.len().saturating_sub(view.quorum());
+    let may_be_lost = Votes::from_all(view).count_spare();
     let summary = format!(
         "{} voting {}, fewer than {least}: a failover takes a majority of {}, so {} may be lost.",
         voters.len(),

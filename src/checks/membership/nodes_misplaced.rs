@@ -2,8 +2,8 @@
 //! two more than another; and nodes that came back after `CLUSTER FORGET`. Scaling out looks the same at first, which the hold
 //! covers.
 
-use crate::checks::failover::{replicas_in_sync, replicas_of};
 use crate::checks::prelude::*;
+use crate::shard::{replicas_in_sync, replicas_of};
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "nodes_misplaced",
@@ -21,7 +21,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     let mut shards = view
         .owners()
         .filter(|owner| owner.is_up())
-        .map(|owner| (replicas_of(context, owner).count(), owner))
+        .map(|owner| (replicas_of(context.view, owner).count(), owner))
         .collect_vec();
     let mut findings = Vec::new();
     for idle in view.primaries().filter(|node| node.is_up() && node.slots.is_empty()) {
@@ -48,7 +48,7 @@ fn describe_idle_primary(
     idle: &Member,
     shards: &mut [(usize, &Member)],
 ) -> Option<Finding> {
-    let (replicas, keys) = (replicas_of(context, idle).count(), idle.keys()?);
+    let (replicas, keys) = (replicas_of(context.view, idle).count(), idle.keys()?);
     let summary = format!(
         "Primary {idle} owns no slots and replicates nothing; it has {} and {}.",
         format_count(replicas, "replica"),
@@ -71,7 +71,7 @@ fn describe_idle_primary(
 fn find_uneven_replicas(context: &Context<'_>, shards: &[(usize, &Member)]) -> Option<Finding> {
     let (fewest, poor) = *shards.iter().min_by_key(|(count, _)| *count)?;
     let (most, rich) = *shards.iter().max_by_key(|(count, _)| *count)?;
-    let spare = replicas_in_sync(context, rich).nth(fewest + 1)?;
+    let spare = replicas_in_sync(context.view, rich).nth(fewest + 1)?;
     let summary = format!("Uneven replicas: {rich} has {most}, and {poor} has {fewest}.");
     let finding = Finding::new(Subject::cluster(), summary)
         .in_situation("uneven_replicas")

@@ -3,7 +3,9 @@
 //! allocated before it is filled, so the result is unknown. Neither does the part of the replication backlog count that was
 //! never written: before Redis 7.0, all of it is allocated at once.
 
-use crate::checks::failover::replicas_in_sync;
+use std::cmp::Reverse;
+
+use crate::checks::failover::replicas_for_handover;
 use crate::checks::prelude::*;
 
 pub(in crate::checks) static CHECK: Check = check! {
@@ -45,7 +47,8 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         .with_evidence("used", Bytes(used))
         .with_evidence("resident", Bytes(resident))
         .with_optional_evidence("host_memory", node.unsigned("total_system_memory").map(Bytes));
-    let replica = replicas_in_sync(context, node.member).max_by_key(|replica| context.free_memory(replica));
+    let replica =
+        replicas_for_handover(context, node.member).min_by_key(|it| Reverse(context.free_memory(it)));
     // The only node with its keys must not be restarted.
     let restarted = Some(node.member).filter(|node| replica.is_some() || !node.is_primary());
     finding.with_nodes("REPLICA", replica).with_nodes("SWAPPED", restarted).into()

@@ -6,6 +6,7 @@
 //! `split_brain` once both sides own the slots. Nodes that do not know each other are reported by `membership_disagrees`.
 
 use crate::checks::prelude::*;
+use crate::shard::Votes;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "partitioned",
@@ -41,8 +42,8 @@ fn build_finding(context: &Context<'_>, sides: &[&Vec<&Member>]) -> Finding {
     let mut descriptions = Vec::new();
     let mut groups = Vec::new();
     for side in sides {
-        let voters = side.iter().filter(|member| view.is_voting_primary(member.id)).count();
-        let has_quorum = voters >= view.quorum();
+        let votes = Votes::from_nodes(view, side.iter().copied());
+        let (voters, has_quorum) = (votes.count(), votes.has_quorum());
         let remark = if has_quorum { " with quorum" } else { "" };
         descriptions.push(format!("{{{}}}{remark}", side.iter().join(", ")));
         groups.push(EvidenceValue::map([

@@ -11,9 +11,9 @@ use crate::checks::addresses::find_outdated_addresses;
 use crate::checks::data_loss::{find_silent_copies, persistence_at_failure};
 use crate::checks::failover::group_candidates;
 use crate::checks::prelude::*;
-use crate::model::cluster_view::Presence;
 use crate::model::finding::UNSAVED;
 use crate::model::persistence::Persistence;
+use crate::shard::{Presence, Votes};
 
 pub(crate) static CHECK: Check = check! {
     code: "quorum_lost",
@@ -39,13 +39,11 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     if voters == 0 {
         return Unknown("no primary owns slots, so there are no voters".to_owned());
     }
-    let reachable = view.partitions.iter().map(|group| reachable_voters(context, group)).max_by_key(Vec::len);
-    let reachable = reachable.unwrap_or_default();
-    let quorum = view.quorum();
+    let reachable = Votes::from_best_side(view);
     let mut moved = find_outdated_addresses(context);
     moved.retain(|node| view.is_voting_primary(node.member.id));
-    let missing = moved.iter().filter(|node| !reachable.contains(&node.member.id)).count();
-    if reachable.len() < quorum && reachable.len() + missing >= quorum {
+    let missing = moved.iter().filter(|node| !reachable.contains(node.member.id)).count();
+    if (1..=missing).contains(&reachable.count_missing()) {
         let primaries = format_count_with(
             moved.len(),
             "live voting primary has a new address",
@@ -53,27 +51,8 @@ fn evaluate(context: &Context<'_>) -> CheckState {
         );
         return Unknown(format!("{primaries}: see address_lost"));
     }
-    let lost = (reachable.len() < quorum).then(|| build_finding(context, &reachable, voters, quorum));
+    let lost = (!reachable.has_quorum()).then(|| build_finding(context, &reachable, voters));
     context.clear_only_with_majority(lost)
-}
-
-/// The voters of a group: those that replied, and those that one of them sees alive.
-fn reachable_voters(context: &Context<'_>, group: &[usize]) -> Vec<NodeId> {
-    let view = context.view;
-    let mut observers = view.members_at(group);
-    if view.count_votes(group) > 0 {
-        observers.retain(|member| view.is_voting_primary(member.id));
-    }
-    view.voting_members().filter(|voter| is_reachable(voter, &observers)).map(|voter| voter.id).collect()
-}
-
-fn is_reachable(voter: &Member, observers: &[&Member]) -> bool {
-    if voter.cluster_nodes().is_some() {
-        return observers.iter().any(|observer| observer.id == voter.id);
-    }
-    // Redis does not flag a node whose address it has lost, but it cannot request its vote either.
-    let mut rows = observers.iter().filter_map(|observer| observer.row_of(voter.id));
-    rows.any(|row| !row.is_flagged() && row.address.is_some())
 }
 
 fn describe_state(view: &ClusterView, voter: &Member) -> String {
@@ -85,15 +64,16 @@ fn describe_state(view: &ClusterView, voter: &Member) -> String {
     format!("{words}suspected by {}", format_count(voter.flagged_by, "peer"))
 }
 
-fn build_finding(context: &Context<'_>, reachable: &[NodeId], voters: usize, quorum: usize) -> Finding {
+fn build_finding(context: &Context<'_>, reachable: &Votes, voters: usize) -> Finding {
+    let quorum = reachable.count_needed();
     let all = context.view.voting_members().sorted_by_key(|voter| &voter.label);
-    let (present, missing): (Vec<_>, Vec<_>) = all.partition(|voter| reachable.contains(&voter.id));
+    let (present, missing): (Vec<_>, Vec<_>) = all.partition(|voter| reachable.contains(voter.id));
     let primaries = format_count_with(voters, "voting primary", "voting primaries");
-    let verb = choose_form(reachable.len(), "is", "are");
+    let verb = choose_form(reachable.count(), "is", "are");
     let summary = format!(
         "Quorum lost: only {} of {primaries} {verb} reachable, so no failover can happen. \
          Required: {quorum}; missing: {}.",
-        reachable.len(),
+        reachable.count(),
         missing.iter().join(", ")
     );
     // They run, but the others cannot reach them.

@@ -13,6 +13,7 @@ use crate::checks::addresses::InternalAddresses;
 use crate::checks::prelude::*;
 use crate::commands::Need;
 use crate::model::errors::{ErrorCause, QueryError};
+use crate::shard::Votes;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "view_incomplete",
@@ -63,7 +64,7 @@ fn may_reach_majority(context: &Context<'_>) -> bool {
     let may_reply = context.view.voting_members().filter(|voter| {
         voter.cluster_nodes().is_some() || (voter.snapshot.is_none() && voter.target.is_some())
     });
-    context.view.count_reachable() > 0 && may_reply.count() >= context.view.quorum()
+    context.view.count_reachable() > 0 && Votes::from_nodes(context.view, may_reply).has_quorum()
 }
 
 fn build_minority_finding(context: &Context<'_>, why: &str) -> Finding {

@@ -15,7 +15,7 @@ mod remedy;
 mod unassigned;
 
 use crate::checks::connections::{connections_refused, find_refusal};
-use crate::checks::failover::{describe_outdated_epoch, failover_candidates, group_candidates};
+use crate::checks::failover::group_candidates;
 use crate::checks::impact::{confirmed_uncovered_slots, measure_impact, slots_failing_with};
 use crate::checks::membership::{has_dissolved, has_never_had_slots, is_being_created};
 use crate::checks::node_states::describe_last_work;
@@ -25,6 +25,7 @@ use crate::model::errors::ErrorCause;
 use crate::model::event_log::restart::RestartSign;
 use crate::model::formats::format_percent;
 use crate::model::impact::Effect;
+use crate::shard::{describe_outdated_epoch, failover_candidates};
 
 pub(crate) static CHECK: Check = check! {
     code: "slots_uncovered",
@@ -146,7 +147,7 @@ fn start_finding(
 fn build_finding(context: &Context<'_>, reason: &'static str, slots: &SlotSet, owner: &Member) -> Finding {
     let why = describe_owner(context, reason, owner);
     let replicas = group_candidates(context, owner);
-    let candidates = failover_candidates(context, owner).filter(|replica| !replica.is_failed);
+    let candidates = failover_candidates(context.view, owner).filter(|replica| !replica.is_failed);
     // The owner runs, but the other nodes cannot reach it.
     let replying = Some(&owner.label).filter(|_| owner.is_up() && reason != "owner_loading");
     let mut finding = start_finding(context, reason, slots, Some(owner), &why)
@@ -210,7 +211,8 @@ fn describe_owner(context: &Context<'_>, reason: &str, owner: &Member) -> String
         return format!("{state}, and {}, {which}, has taken over only its other slots", heir.member);
     }
     let replicas = context.view.followers(owner.id).collect_vec();
-    let outdated = replicas.iter().map(|replica| describe_outdated_epoch(context, replica)).collect_vec();
+    let outdated =
+        replicas.iter().map(|replica| describe_outdated_epoch(context.view, replica)).collect_vec();
     if let (Some(replica), Some(Some(why))) = (replicas.first(), outdated.first())
         && outdated.iter().all(Option::is_some)
     {

@@ -12,7 +12,7 @@ use crate::checks::membership::find_duplicates;
 use crate::checks::prelude::*;
 use crate::model::finding::LOST_KEYS;
 use crate::model::impact::Effect;
-use crate::trackers::data_loss::is_most_lost;
+use crate::shard::{Votes, is_most_lost};
 
 pub(crate) static CHECK: Check = check! {
     code: "split_brain",
@@ -134,7 +134,8 @@ fn describe_claimant(context: &Context<'_>, member: &Member) -> EvidenceValue {
 fn is_on_quorum_side(context: &Context<'_>, member: &Member) -> bool {
     let view = context.view;
     let Some(index) = view.index_of(member.id) else { return false };
-    view.partitions.iter().any(|group| group.contains(&index) && view.count_votes(group) >= view.quorum())
+    let side = view.partitions.iter().find(|group| group.contains(&index));
+    side.is_some_and(|group| Votes::from_nodes(view, view.members_at(group)).has_quorum())
 }
 
 /// Bytes of writes that the loser will lose. The winner's replication history forked from the loser's at

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use super::{Handover, MAX_HANDOVER_LAG, Reason, ShardRoles, StopAnswer, StopSimulation};
-use crate::checks::failover::{Promotion, check_promotion, link_down_reason};
+use super::{Handover, Reason, ShardRoles, StopAnswer, StopSimulation};
+use crate::checks::failover::find_lag;
 use crate::checks::replication::find_replication_lag;
 use crate::maintenance::waits::{write_handover, write_wait_for_demotion};
 use crate::model::cluster_view::Member;
@@ -13,11 +13,9 @@ use crate::model::formats::format_seconds;
 use crate::model::node_snapshot::NodeSnapshot;
 use crate::model::plural::{choose_form, format_count, format_count_with};
 use crate::model::slots::SlotSet;
-
-/// Whether a primary serves its slots and can vote, as far as its peers and this exporter see.
-pub(super) fn is_working(primary: &Member) -> bool {
-    !primary.is_failed && (primary.is_up() || primary.flagged_by == 0)
-}
+use crate::shard::{
+    HandoverObstacle, Promotion, check_promotion, find_handover_obstacle, link_down_reason, rank_for_handover,
+};
 
 impl StopSimulation<'_> {
     /// Evaluates one shard without the stopped members.
@@ -56,7 +54,7 @@ impl StopSimulation<'_> {
             ));
         }
         let mut promotions =
-            stopped_replicas.iter().map(|replica| check_promotion(&self.context, &members[*replica]));
+            stopped_replicas.iter().map(|replica| check_promotion(self.context.view, &members[*replica]));
         if !candidates.is_empty() || promotions.all(|promotion| matches!(promotion, Promotion::Blocked(_))) {
             return;
         }
@@ -94,7 +92,7 @@ impl StopSimulation<'_> {
         if self.restarted.contains(&replica) {
             return None;
         }
-        match check_promotion(&self.context, member) {
+        match check_promotion(self.context.view, member) {
             Promotion::Blocked(blocker) => Some(blocker.why),
             Promotion::Unknown => Some("it does not reply to this exporter".to_owned()),
             Promotion::Possible => link_down_reason(member),
@@ -162,12 +160,16 @@ impl StopSimulation<'_> {
         stopped: &BTreeSet<usize>,
         answer: &mut StopAnswer,
     ) {
-        let (working, all) = self.voters;
-        let lost = find_stopped_owners(shards, stopped)
-            .filter(|shard| is_working(self.member(shard.primary)))
-            .count();
-        let (left, quorum) = (working.saturating_sub(lost), all / 2 + 1);
-        if lost == 0 || left >= quorum {
+        // After a simulated handover, the vote of a shard still has the id of its present owner.
+        let view = self.context.view;
+        let lost = SlotSet::union_of(find_stopped_owners(shards, stopped).map(|shard| &shard.slots));
+        if lost.is_empty() {
+            return;
+        }
+        let is_lost = |voter| view.member(voter).is_some_and(|voter| !voter.slots.is_disjoint(&lost));
+        let votes = self.votes.clone().without(is_lost);
+        let (left, quorum, all) = (votes.count(), votes.count_needed(), view.voting_primaries().count());
+        if left == self.votes.count() || votes.has_quorum() {
             return;
         }
         let summary = format!(
@@ -220,11 +222,11 @@ impl StopSimulation<'_> {
         if !is_working && !self.restarted.contains(&shard.primary) {
             return None;
         }
+        // A plan may have changed the roles, so the replicas are those of the simulation.
         let running = shard.replicas.iter().copied().filter(|replica| !stopped.contains(replica));
-        let replica = running
-            .filter(|replica| self.can_take_over(*replica))
-            .min_by_key(|replica| self.lag(*replica))?;
-        let member = &members[replica];
+        let ready = running.filter(|replica| self.can_take_over(*replica)).map(|replica| &members[replica]);
+        let member = *rank_for_handover(ready, |replica| find_lag(&self.context, replica)).first()?;
+        let replica = view.index_of(member.id)?;
         Some(Handover {
             from: Arc::clone(&primary.label),
             to: Arc::clone(&member.label),
@@ -234,14 +236,13 @@ impl StopSimulation<'_> {
         })
     }
 
-    /// Whether a replica is ready for a handover. `cluster-replica-no-failover` allows a failover by command.
+    /// Whether a replica may get a handover. One that the plan has restarted has caught up. Migrations are a reason of their own.
     fn can_take_over(&self, replica: usize) -> bool {
-        let is_ready = !self.context.view.is_flagged(self.member(replica)) && self.is_connected(replica);
-        self.restarted.contains(&replica) || (is_ready && self.lag(replica) <= MAX_HANDOVER_LAG)
-    }
-
-    fn lag(&self, replica: usize) -> u64 {
-        find_replication_lag(&self.context, replica).map_or(0, |lag| lag.bytes)
+        let (view, member) = (self.context.view, self.member(replica));
+        match find_handover_obstacle(view, member, &[], find_lag(&self.context, member)) {
+            Some(HandoverObstacle::NotReady(_)) => self.restarted.contains(&replica) || member.owns_slots(),
+            obstacle => obstacle.is_none(),
+        }
     }
 }
 

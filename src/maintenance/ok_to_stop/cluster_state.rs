@@ -5,9 +5,10 @@ use crate::checks::Context;
 use crate::model::cluster_view::Member;
 use crate::model::finding::{EvidenceValue, Finding, Subject};
 use crate::model::plural::{choose_form, format_count_with};
+use crate::shard::Votes;
 
-/// Evaluates the present state. `voters` are the number of voting primaries that work, and of all.
-pub(super) fn evaluate(context: &Context<'_>, voters: (usize, usize)) -> StopAnswer {
+/// Evaluates the present state. `votes` are those of the primaries that work.
+pub(super) fn evaluate(context: &Context<'_>, votes: &Votes) -> StopAnswer {
     if let Some(reason) = context.view.find_lack_of_files().or_else(|| context.find_no_majority()) {
         return StopAnswer::cannot_tell(reason);
     }
@@ -19,9 +20,8 @@ pub(super) fn evaluate(context: &Context<'_>, voters: (usize, usize)) -> StopAns
     let mut reasons = Vec::new();
     reasons.extend(uncovered_slots(context));
     reasons.extend(slot_conflict(context));
-    let (working, all) = voters;
-    let reachable = working.min(context.view.count_reachable_voting_primaries());
-    if reachable < context.view.quorum() {
+    let (reachable, all) = (votes.count(), context.view.voting_primaries().count());
+    if !votes.has_quorum() {
         let summary = format!(
             "Quorum lost: {reachable} of {} {}, so no replica can take over.",
             format_count_with(all, "voting primary", "voting primaries"),
@@ -40,9 +40,10 @@ pub(super) fn evaluate(context: &Context<'_>, voters: (usize, usize)) -> StopAns
 fn has_common_slot_map(context: &Context<'_>) -> bool {
     let view = context.view;
     let Some(reference) = &view.reference_table else { return false };
-    let replies = view.voting_members().filter_map(Member::cluster_nodes);
-    let agreeing = replies.filter(|reply| reply.table.slot_map_hash == reference.slot_map_hash);
-    agreeing.count() >= view.quorum()
+    let agrees = |voter: &&Member| {
+        voter.cluster_nodes().is_some_and(|reply| reply.table.slot_map_hash == reference.slot_map_hash)
+    };
+    Votes::from_nodes(view, view.voting_members().filter(agrees)).has_quorum()
 }
 
 fn uncovered_slots(context: &Context<'_>) -> Option<Reason> {

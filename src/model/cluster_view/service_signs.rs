@@ -3,7 +3,7 @@
 //!
 //! The view has the signs that two polls show. `trackers::service_signs` adds those that need limits, clocks or a list of clients.
 
-use super::{ClusterView, Member, Presence};
+use super::{ClusterView, Member};
 use crate::model::errors::{ErrorCause, QueryError};
 
 /// Bytes that an idle primary may send to its replicas between two polls: pings.
@@ -117,6 +117,12 @@ impl ClusterView {
         self.index_of(member.id).and_then(|index| self.signs.get(index)).copied().unwrap_or_default()
     }
 
+    /// Whether the host of a node refuses the connection, or another server has its address.
+    pub(crate) fn is_stopped(&self, member: &Member) -> bool {
+        !self.is_running(member)
+            && (member.error_cause() == Some(ErrorCause::ConnectionRefused) || !member.has_its_address())
+    }
+
     /// Whether the poll shows nothing about the service: no node replies, and no host shows that its server has ended.
     pub(crate) fn is_blind(&self) -> bool {
         self.signs.iter().all(|signs| signs.is_silent && !signs.has_ended) && !self.signs.is_empty()
@@ -127,8 +133,7 @@ impl ClusterView {
 fn has_ended(view: &ClusterView, member: &Member) -> bool {
     let has_no_route =
         matches!(member.query_error(), Some(QueryError::Connect(_))) && !view.node_tables.is_empty();
-    (has_no_route || view.find_presence(member) == Presence::Stopped)
-        && view.count_connected_peers(member.id) == 0
+    (has_no_route || view.is_stopped(member)) && view.count_connected_peers(member.id) == 0
 }
 
 fn is_blocked(member: &Member) -> bool {

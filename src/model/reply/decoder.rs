@@ -10,6 +10,9 @@ use crate::model::info::parse_digits;
 /// Longest text that is read, in bytes. Most of such an INFO is not kept: see [`BulkText`].
 const MAX_TEXT_BYTES: usize = 256 << 20;
 
+/// Longest status or error, in bytes.
+const MAX_LINE_BYTES: usize = 16 << 20;
+
 /// Nested arrays. Servers send four.
 const MAX_DEPTH: usize = 16;
 
@@ -50,9 +53,9 @@ impl ReplyDecoder {
         }
     }
 
-    /// Creates a decoder without limits that never takes a text for INFO.
-    pub(crate) fn for_values() -> Self {
-        Self { reads_values: true, ..Self::new(usize::MAX) }
+    /// Creates a decoder that never takes a text for INFO, and whose texts have only the limit of the memory.
+    pub(crate) fn for_values(memory_limit: usize) -> Self {
+        Self { reads_values: true, ..Self::new(memory_limit) }
     }
 
     /// Takes one reply from the beginning of `input`; `None` if more is needed.
@@ -92,6 +95,9 @@ impl ReplyDecoder {
         let (part, rest) = input.split_at(end.unwrap_or(input.len()));
         *input = rest;
         self.check_memory(part.len())?;
+        if self.line.len() > MAX_LINE_BYTES {
+            return Err(DecodeError::TooLarge);
+        }
         if end.is_some() && self.line.is_empty() {
             return strip_line_end(part).map(|line| Some(Cow::Borrowed(line)));
         }
@@ -116,7 +122,9 @@ impl ReplyDecoder {
             b'-' => Reply::error(&String::from_utf8_lossy(rest)),
             b':' => Reply::Int(number?),
             _ if rest == b"-1" => Reply::Nil,
-            b'$' if length? > MAX_TEXT_BYTES && !self.reads_values => return Err(DecodeError::TooLarge),
+            b'$' if length? > if self.reads_values { self.memory_limit } else { MAX_TEXT_BYTES } => {
+                return Err(DecodeError::TooLarge);
+            }
             b'$' => {
                 if let Some((text, [b'\r', b'\n', more @ ..])) = input.split_at_checked(length?)
                     && !self.arrays.is_empty()

@@ -3,9 +3,8 @@
 use std::borrow::Cow;
 use std::io::Write;
 
-use crate::model::formats::format_with_commas;
-use crate::model::plural::choose_form;
-use crate::repair::connection::pack_command;
+use crate::model::formats::format_keys;
+use crate::repair::pipeline::pack_command;
 
 /// The text of the first command of a file, before the version of its format.
 pub(super) const FILE_HEAD: &str = "redis-cluster-exporter keys ";
@@ -25,6 +24,13 @@ pub(in crate::repair) struct SavedKey {
     pub(super) value: Vec<u8>,
 }
 
+impl SavedKey {
+    /// The size of its name and its value.
+    pub(super) fn count_bytes(&self) -> u64 {
+        (self.name.len() + self.value.len()) as u64
+    }
+}
+
 /// Keys of one database that move together.
 #[derive(Default)]
 pub(in crate::repair) struct Batch {
@@ -37,7 +43,7 @@ pub(in crate::repair) struct Batch {
 impl Batch {
     /// The size of names and values.
     pub(in crate::repair) fn count_bytes(&self) -> u64 {
-        self.keys.iter().map(|key| (key.name.len() + key.value.len()) as u64).sum()
+        self.keys.iter().map(SavedKey::count_bytes).sum()
     }
 }
 
@@ -70,13 +76,18 @@ pub(super) fn pack_restores<'a>(keys: impl Iterator<Item = (&'a SavedKey, bool)>
     parts
 }
 
-/// Writes `1 key`, `16,212 keys`.
-pub(in crate::repair) fn format_keys(count: u64) -> String {
-    format!("{} {}", format_with_commas(count), choose_form(count, "key", "keys"))
-}
-
 /// The beginning of the name of a key, in quotes and without special bytes.
 pub(in crate::repair) fn quote_key(name: &[u8]) -> String {
     let (shown, rest) = name.split_at(name.len().min(80));
     format!("\"{}{}\"", shown.escape_ascii(), if rest.is_empty() { "" } else { "…" })
+}
+
+/// The sentence, after a space, about announced keys that a scan has not found; empty if there are none.
+pub(in crate::repair) fn describe_vanished(announced: u64, found: u64) -> String {
+    match announced.saturating_sub(found) {
+        0 => String::new(),
+        missing => {
+            format!(" Before they were read, {} had expired, moved or been deleted.", format_keys(missing))
+        }
+    }
 }

@@ -7,9 +7,10 @@ use std::path::Path;
 use super::batch::{Batch, FILE_HEAD, FILE_VERSION, SavedKey, format_file_end};
 use super::resp_reader::{ReadError, RespReader};
 use crate::model::info::parse_digits;
+use crate::operations::key_access::BATCH_BYTES;
+use crate::operations::origin::Origin;
 use crate::repair::error::{RepairError, Result};
 use crate::repair::terminal::{Progress, Terminal};
-use crate::repair_plan::key_access::BATCH_BYTES;
 
 /// The most keys in one batch.
 const BATCH_KEYS: usize = 4096;
@@ -19,6 +20,8 @@ pub(in crate::repair) struct KeyReader {
     input: RespReader,
     /// The file in messages.
     name: String,
+    /// Where the keys were saved; `None` in a file of version 0.6.0.
+    pub(in crate::repair) origin: Option<Origin>,
     database: u32,
     keys: u64,
     has_ended: bool,
@@ -32,15 +35,17 @@ impl KeyReader {
         Self::from_file(file, name).await
     }
 
-    /// Reads the first command, which has the version.
+    /// Reads the first command, which has the version and the origin.
     pub(in crate::repair) async fn from_file(file: File, name: String) -> Result<Self> {
-        let mut this = Self { input: RespReader::new(file), name, database: 0, keys: 0, has_ended: false };
+        let mut this =
+            Self { input: RespReader::new(file), name, origin: None, database: 0, keys: 0, has_ended: false };
         let first = match this.input.read_command().await {
             Ok(None) => return Err(this.reject(&ReadError::CutOff)),
             Ok(Some(words)) => words,
             Err(ReadError::Damaged) => Vec::new(),
             Err(error) => return Err(this.reject(&error)),
         };
+        this.origin = first.get(2).and_then(|text| serde_json::from_slice(text).ok());
         let problem = match first.get(1).and_then(|text| text.strip_prefix(FILE_HEAD.as_bytes())) {
             Some(version) if version == FILE_VERSION.as_bytes() => return Ok(this),
             Some(_) => "has the format of a newer version of this program.",
@@ -60,7 +65,7 @@ impl KeyReader {
     }
 
     /// Reads all the rest, and returns the number of keys in the file.
-    pub(in crate::repair) async fn verify(mut self, terminal: Terminal) -> Result<u64> {
+    pub(in crate::repair) async fn verify(&mut self, terminal: Terminal) -> Result<u64> {
         let mut progress = Progress::new(terminal);
         while self.read_batch().await?.is_some() {
             progress.report(|| format!("Verifying {}.", self.name));

@@ -9,10 +9,11 @@ use flate2::Crc;
 use tokio::fs::File;
 use tokio::io::AsyncWriteExt;
 
-use super::batch::{Batch, FILE_HEAD, FILE_VERSION, format_file_end, format_keys, pack_restores};
-use crate::model::cluster_nodes::NodeId;
-use crate::repair::connection::pack_command;
+use super::batch::{Batch, FILE_HEAD, FILE_VERSION, SavedKey, format_file_end, pack_restores};
+use crate::model::formats::format_keys;
+use crate::operations::origin::Origin;
 use crate::repair::error::{RepairError, Result};
+use crate::repair::pipeline::pack_command;
 use crate::run::output::print_error;
 use crate::system_clock::wall_time;
 
@@ -28,12 +29,14 @@ pub(in crate::repair) struct KeyWriter {
     database: u32,
     checksum: Crc,
     pub(in crate::repair) keys: u64,
+    /// Whether the file may end within a command.
+    is_within_keys: bool,
 }
 
 impl KeyWriter {
-    /// A name in the current directory that no other run uses, for the keys of a node.
-    pub(in crate::repair) fn choose_path(node: NodeId) -> PathBuf {
-        PathBuf::from(format!("keys-{:.8}-{}.resp", node.to_string(), wall_time().0 / 1000))
+    /// A name in the current directory that no other run uses, for the keys of the node with this id. `kind` ends the name.
+    pub(in crate::repair) fn choose_path(node: &str, kind: &str) -> PathBuf {
+        PathBuf::from(format!("keys-{node:.8}-{}{kind}.resp", wall_time().0 / 1000))
     }
 
     /// Creates a file that only its owner can read. `way_out` explains what to do if no file can be written here.
@@ -61,32 +64,68 @@ impl KeyWriter {
     }
 
     fn new(file: std::fs::File, unfinished: Option<PathBuf>, name: String) -> Self {
-        let mut pending = Vec::new();
-        pack_command(&mut pending, &["ECHO", &format!("{FILE_HEAD}{FILE_VERSION}")]);
-        Self {
-            output: File::from_std(file),
-            unfinished,
-            name,
-            pending,
-            database: 0,
-            checksum: Crc::new(),
-            keys: 0,
-        }
+        let (output, pending, checksum) = (File::from_std(file), Vec::new(), Crc::new());
+        Self { output, unfinished, name, pending, database: 0, checksum, keys: 0, is_within_keys: false }
+    }
+
+    /// Adds the first command, which must be done before any key is written. It reads two keys, so it changes no server that loads
+    /// the file, and version 0.6.0 takes it for its own first command.
+    pub(in crate::repair) fn with_origin(mut self, origin: &Origin) -> Self {
+        let origin = serde_json::to_string(origin).unwrap_or_default();
+        pack_command(&mut self.pending, &["EXISTS", &format!("{FILE_HEAD}{FILE_VERSION}"), &origin]);
+        self
     }
 
     pub(in crate::repair) async fn write_batch(&mut self, batch: &Batch) -> Result<()> {
         for code in &batch.libraries {
             pack_command(&mut self.pending, &[&b"FUNCTION"[..], b"LOAD", code]);
         }
-        if std::mem::replace(&mut self.database, batch.database) != batch.database {
-            pack_command(&mut self.pending, &["SELECT", &batch.database.to_string()]);
+        self.write_keys(batch.database, &batch.keys).await
+    }
+
+    /// Writes keys, and waits until they would outlast this process.
+    pub(in crate::repair) async fn write_and_flush<'a>(
+        &mut self,
+        database: u32,
+        keys: impl IntoIterator<Item = &'a SavedKey>,
+    ) -> Result<()> {
+        self.write_keys(database, keys).await?;
+        self.output.flush().await.map_err(|error| self.fail(&error))
+    }
+
+    async fn write_keys<'a>(
+        &mut self,
+        database: u32,
+        keys: impl IntoIterator<Item = &'a SavedKey>,
+    ) -> Result<()> {
+        if std::mem::replace(&mut self.database, database) != database {
+            pack_command(&mut self.pending, &["SELECT", &database.to_string()]);
         }
+        self.is_within_keys = true;
         self.write_pending().await?;
-        for part in pack_restores(batch.keys.iter().map(|key| (key, false))) {
+        let keys = Vec::from_iter(keys.into_iter().map(|key| (key, false)));
+        for part in pack_restores(keys.iter().copied()) {
             self.write(&part).await?;
         }
-        self.keys += batch.keys.len() as u64;
+        (self.keys, self.is_within_keys) = (self.keys + keys.len() as u64, false);
         Ok(())
+    }
+
+    /// Waits until what was written is on the disk.
+    pub(in crate::repair) async fn sync(&mut self) -> Result<()> {
+        self.output.sync_all().await.map_err(|error| self.fail(&error))
+    }
+
+    /// Whether it has keys, and no write was interrupted.
+    pub(in crate::repair) fn can_finish(&self) -> bool {
+        self.keys > 0 && !self.is_within_keys
+    }
+
+    /// Removes the file.
+    pub(in crate::repair) fn discard(mut self) {
+        if let Some(path) = self.unfinished.take() {
+            std::fs::remove_file(path).unwrap_or_default();
+        }
     }
 
     /// Writes the last command, and waits until a file is on the disk.
@@ -95,8 +134,8 @@ impl KeyWriter {
         pack_command(&mut self.pending, &["ECHO", &format_file_end(self.keys, self.checksum.sum())]);
         self.write_pending().await?;
         self.output.flush().await.map_err(|error| self.fail(&error))?;
-        if let Some(path) = &self.unfinished {
-            self.output.sync_all().await.map_err(|error| self.fail(&error))?;
+        if let Some(path) = self.unfinished.clone() {
+            self.sync().await?;
             // So that the name survives a crash, too. Not all file systems can do that.
             let directory =
                 std::path::absolute(path).and_then(|path| std::fs::File::open(path.with_file_name(".")));

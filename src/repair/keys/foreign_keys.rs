@@ -2,18 +2,21 @@
 
 use itertools::Itertools;
 
-use crate::model::cluster_nodes::{ClusterNodes, NodeId};
+use crate::model::cluster_nodes::{ClusterNodes, NodeId, SlotDirection};
+use crate::model::formats::format_keys;
 use crate::model::info::Info;
+use crate::model::migration::{MigrationMechanism, OpenMigration};
 use crate::model::reply::Reply;
 use crate::model::slots::SlotSet;
+use crate::operations::key_access::{find_owners, find_readable_slots, hides_foreign_keys, list_databases};
 use crate::parse::parse_single_table;
 use crate::repair::connection::Connection;
 use crate::repair::error::{RepairError, Result};
 use crate::repair::session::Session;
-use crate::repair_plan::key_access::{find_owners, find_readable_slots, hides_foreign_keys, list_databases};
 
-/// Slots that are counted in one pipeline. A full node must not evict keys for it.
+/// Slots that are counted in one pipeline, and those that are searched in one transaction. A full node must not evict keys for it.
 const SLOTS_AT_ONCE: usize = 512;
+const SEARCHED_AT_ONCE: usize = 128;
 
 /// The keys of a node in slots that it does not let clients read.
 #[derive(Default)]
@@ -29,25 +32,26 @@ pub(in crate::repair) async fn read_table(server: &mut Connection) -> Result<Clu
         .ok_or_else(|| server.reject_reply("CLUSTER NODES"))
 }
 
-/// Counts them in all databases, and changes nothing.
+/// Counts them in all databases, and changes nothing. Keys that a migration brings meanwhile are not foreign.
 pub(in crate::repair) async fn count_foreign_keys(
     server: &mut Connection,
     info: &Info,
     table: &ClusterNodes,
 ) -> Result<ForeignKeys> {
-    let readable = find_readable_slots(table);
-    let mut found = ForeignKeys::default();
+    let (unreadable, mut counts) = (SlotSet::all().difference(&find_readable_slots(table)), Vec::new());
     for database in list_databases(info) {
         server.select(database).await?;
-        let (counts, _) = count_slots(server, &SlotSet::all().difference(&readable)).await?;
-        found.keys += counts.iter().map(|(_, keys)| keys).sum::<u64>();
-        found.slots = found.slots.union(&SlotSet::with_keys(&counts));
+        counts.extend(count_slots(server, &unreadable).await?.0);
     }
+    let readable = find_readable_slots(&read_table(server).await?);
+    counts.retain(|(slot, _)| !readable.contains(*slot));
+    let mut found =
+        ForeignKeys { keys: counts.iter().map(|(_, keys)| keys).sum(), slots: SlotSet::with_keys(&counts) };
     if found.keys == 0 && hides_foreign_keys(info) {
         // Writes distort a count, so three in a row must miss keys.
         found.keys = u64::MAX;
         for _ in 0..3 {
-            let (counts, total) = count_slots(server, &readable).await?;
+            let (counts, total) = count_slots(server, &SlotSet::all()).await?;
             found.keys = found.keys.min(total.saturating_sub(counts.iter().map(|(_, keys)| keys).sum()));
             if found.keys == 0 {
                 break;
@@ -55,6 +59,20 @@ pub(in crate::repair) async fn count_foreign_keys(
         }
     }
     Ok(found)
+}
+
+/// The keys in these slots, in all databases.
+pub(in crate::repair) async fn count_keys_in(
+    server: &mut Connection,
+    info: &Info,
+    slots: &SlotSet,
+) -> Result<u64> {
+    let mut total = 0;
+    for database in list_databases(info).into_iter().filter(|_| !slots.is_empty()) {
+        server.select(database).await?;
+        total += count_slots(server, slots).await?.0.iter().map(|(_, keys)| keys).sum::<u64>();
+    }
+    Ok(total)
 }
 
 /// The keys in each of these slots of the selected database, and its smallest size meanwhile.
@@ -74,7 +92,7 @@ pub(in crate::repair) async fn count_slots(
     Ok((counts, total))
 }
 
-/// Lets a primary import the slots of its foreign keys until the session undoes that, and returns these slots.
+/// Lets a primary import the slots of its foreign keys until the session removes these marks, and returns the slots.
 pub(in crate::repair) async fn import_foreign_slots(
     session: &mut Session,
     server: &mut Connection,
@@ -83,17 +101,21 @@ pub(in crate::repair) async fn import_foreign_slots(
 ) -> Result<SlotSet> {
     let slots = match foreign.slots.non_empty() {
         Some(slots) => slots,
-        None => find_hidden_slots(session, server, table).await?,
+        None if foreign.keys == 0 => return Ok(SlotSet::new()),
+        None => find_hidden_slots(session, server, table, foreign.keys).await?,
     };
-    let owners = find_owners(table, &slots).map_err(|unowned| refuse_unowned(server, &unowned))?;
-    if !slots.is_empty() {
+    // A mark that another program has set since is not ours to remove.
+    let unmarked = slots.difference(&find_readable_slots(&read_table(server).await?));
+    let owners = find_owners(table, &unmarked).map_err(|unowned| refuse_unowned(server, &unowned))?;
+    if !unmarked.is_empty() {
+        let target = &server.target;
         session.print(format!(
-            "If this run is killed, send: {}> CLUSTER SETSLOT SLOT STABLE, for the slots {slots}",
-            server.target
+            "If this run is killed, send: {target}> CLUSTER SETSLOT SLOT STABLE, for the slots {unmarked}"
         ));
     }
+    session.add_marks(&server.target, &unmarked);
     for chunk in owners.into_iter().collect_vec().chunks(SLOTS_AT_ONCE) {
-        import_slots(session, server, chunk).await?;
+        server.call_all(&chunk.iter().map(|(slot, owner)| write_import(*slot, *owner)).collect_vec()).await?;
     }
     Ok(slots)
 }
@@ -108,48 +130,72 @@ pub(in crate::repair) fn refuse_unowned(server: &Connection, slots: &SlotSet) ->
     ))
 }
 
-/// A server shows hidden keys while it imports their slot. So each foreign slot is imported for a moment.
+/// A server shows hidden keys while it imports their slot. So each foreign slot is imported within a transaction, where no other
+/// client sees that mark.
 async fn find_hidden_slots(
     session: &mut Session,
     server: &mut Connection,
     table: &ClusterNodes,
+    keys: u64,
 ) -> Result<SlotSet> {
     let foreign = SlotSet::all().difference(&find_readable_slots(table));
     let mut peers = table.table.rows.iter().filter(|row| row.id != table.myself && row.is_voting_primary());
     let peer = peers.next().ok_or_else(|| refuse_unowned(server, &foreign))?.id;
-    session.print(format!(
-        "Looking for hidden keys. If this run is killed, run `repair close-slots {}`.",
-        server.target
-    ));
+    let migrations = session.look().await.open_migrations();
+    let mut running = migrations.iter().filter(|open| !open.is_left_over && is_moving(session, open));
+    if running.any(|open| [open.source, open.target].contains(&Some(table.myself))) {
+        session.terminal.accept_risk(format!(
+            "{} hides {}, and a search for their slots can abort the migration in which it takes part. Finish that first, or run \
+             `repair save` without a file.",
+            server.target,
+            format_keys(keys)
+        ))?;
+    }
     let mut found = SlotSet::new();
-    for chunk in foreign.iter().map(|slot| (slot, peer)).collect_vec().chunks(SLOTS_AT_ONCE) {
-        let earlier = session.count_undo();
-        import_slots(session, server, chunk).await?;
-        let (counts, _) =
-            count_slots(server, &SlotSet::from_slots(chunk.iter().map(|(slot, _)| *slot))).await?;
-        found = found.union(&SlotSet::with_keys(&counts));
-        session.undo_since(earlier, server).await?;
+    for chunk in foreign.iter().collect_vec().chunks(SEARCHED_AT_ONCE) {
+        found = found.union(&search_slots(server, chunk, peer).await?);
     }
     Ok(found)
 }
 
-async fn import_slots(
-    session: &mut Session,
-    server: &mut Connection,
-    sources: &[(u16, NodeId)],
-) -> Result<()> {
-    let earlier = session.count_undo();
-    for (slot, _) in sources {
-        session.add_undo(&server.target, &["CLUSTER", "SETSLOT", &slot.to_string(), "STABLE"]);
+/// Whether the source of a migration sends keys. A mark on the target alone is left from a run that was killed.
+fn is_moving(session: &Session, open: &OpenMigration) -> bool {
+    let source = open.source.and_then(|id| session.view.member(id)?.cluster_nodes());
+    open.mechanism == MigrationMechanism::Atomic
+        || source.is_some_and(|table| table.open_slots.iter().any(|mark| open.slots.contains(mark.slot)))
+}
+
+/// Those of these slots in which a node has hidden keys.
+async fn search_slots(server: &mut Connection, slots: &[u16], peer: NodeId) -> Result<SlotSet> {
+    let mut commands = vec![format_words("MULTI"), format_words("CLUSTER NODES")];
+    for slot in slots {
+        commands.push(write_import(*slot, peer));
+        commands.extend(
+            [format!("CLUSTER COUNTKEYSINSLOT {slot}"), format!("CLUSTER SETSLOT {slot} STABLE")]
+                .map(|it| format_words(&it)),
+        );
     }
-    let commands = sources
+    commands.push(format_words("EXEC"));
+    let replies = server.call_all(&commands).await?;
+    let replies = replies.last().and_then(Reply::array).and_then(<[Reply]>::split_first);
+    let (table, replies) = replies.ok_or_else(|| server.reject_reply("EXEC"))?;
+    let table = parse_single_table(table).ok_or_else(|| server.reject_reply("CLUSTER NODES"))?;
+    // A migration has begun in the last moment, and gets its marks back.
+    for mark in table.open_slots.iter().filter(|mark| slots.contains(&mark.slot)) {
+        let direction = if mark.direction == SlotDirection::Importing { "IMPORTING" } else { "MIGRATING" };
+        server
+            .call(&format_words(&format!("CLUSTER SETSLOT {} {direction} {}", mark.slot, mark.peer)))
+            .await?;
+    }
+    let counts = slots
         .iter()
-        .map(|(slot, source)| format_words(&format!("CLUSTER SETSLOT {slot} IMPORTING {source}")));
-    let result = server.call_all(&commands.collect_vec()).await;
-    if matches!(result, Err(RepairError::Denied { .. })) {
-        session.forget_undo_since(earlier);
-    }
-    result.map(drop)
+        .copied()
+        .zip(replies.iter().skip(1).step_by(3).map(|count| count.unsigned().unwrap_or(0)));
+    Ok(SlotSet::with_keys(&counts.collect_vec()).difference(&find_readable_slots(&table)))
+}
+
+fn write_import(slot: u16, source: NodeId) -> Vec<String> {
+    format_words(&format!("CLUSTER SETSLOT {slot} IMPORTING {source}"))
 }
 
 fn format_words(command: &str) -> Vec<String> {

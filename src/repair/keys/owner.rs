@@ -1,22 +1,27 @@
 //! Restores keys to one primary, without overwriting a key and without causing error replies.
 
+use itertools::Itertools;
 use tokio::sync::Mutex;
 
 use super::batch::{SavedKey, pack_restores};
 use crate::model::info::Info;
 use crate::model::reply::Reply;
-use crate::repair::connection::{Connection, LONG_REPLY_TIMEOUT, pack_command};
+use crate::operations::decision::Refusal;
+use crate::operations::key_access::BATCH_BYTES;
+use crate::operations::room::{MAX_GROWTH, MIN_GROWTH, Overflow, count_fitting};
+use crate::repair::connection::{Connection, LONG_REPLY_TIMEOUT};
 use crate::repair::error::{RepairError, Result};
+use crate::repair::pipeline::Pipeline;
 use crate::repair::terminal::Terminal;
-use crate::repair_plan::key_access::{BATCH_BYTES, measure_free_memory};
+use crate::shard::MemoryUse;
 use crate::system_clock::wall_time;
 
 /// Error codes of a server that may take the key later, or that no longer has its slot.
 const PASSING_ERRORS: [&str; 9] =
     ["ASK", "MOVED", "TRYAGAIN", "CLUSTERDOWN", "LOADING", "READONLY", "NOREPLICAS", "BUSY", "UNBLOCKED"];
 
-/// Bytes of memory that a key needs in addition to its name and its value, roughly.
-const KEY_OVERHEAD: usize = 80;
+/// Only keys of so many bytes show how their memory relates to their size. The writes of clients would distort it for others.
+const MEASURED_SIZE: u64 = 1000;
 
 /// What has become of a key.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -30,6 +35,8 @@ pub(super) enum Outcome {
     Rejected(String),
     /// The server takes no key now, for this reason.
     Failed(String),
+    /// It would do this harm, which the person has not accepted.
+    Refused(String),
     /// It can be tried again after a new poll.
     Postponed(String),
 }
@@ -38,19 +45,28 @@ pub(super) enum Outcome {
 pub(super) struct Owner {
     pub(super) server: Connection,
     /// `proto-max-bulk-len`. A longer value would make the server close the connection.
-    pub(super) longest_value: u64,
-    /// `false` if the server is known to have no `maxmemory`.
-    pub(super) may_have_limit: bool,
+    longest_value: u64,
+    /// `false` if the server is known to have no `maxmemory`, or if the person has accepted that it gets full.
+    minds_memory: bool,
+    /// The most memory that a byte of a key has taken so far.
+    growth: u64,
+    /// The size of the last key if it was sent alone, and the memory of the server before that.
+    last_single: Option<(u64, u64)>,
 }
 
 impl Owner {
+    pub(super) fn new(server: Connection, longest_value: u64) -> Self {
+        Self { server, longest_value, minds_memory: true, growth: MIN_GROWTH, last_single: None }
+    }
+
     /// Restores those of the keys that the server lacks, each with whether it needs ASKING. Returns an outcome for each key.
+    /// Only the holder of `question` may ask the person.
     pub(super) async fn restore(
         &mut self,
         database: u32,
         keys: &[(&SavedKey, bool)],
         terminal: Terminal,
-        may_evict: &Mutex<bool>,
+        question: &Mutex<()>,
     ) -> Result<Vec<Outcome>> {
         match self.server.select(database).await {
             Err(RepairError::ErrorReply { code, .. }) if code == "ERR" => {
@@ -65,32 +81,42 @@ impl Owner {
             result => result?,
         }
         let mut outcomes = self.find_existing(keys).await?;
-        let missing = keys.iter().zip(&outcomes).filter(|(_, outcome)| **outcome == Outcome::Restored);
-        let missing = Vec::from_iter(missing.map(|(key, _)| *key));
-        let bytes =
-            missing.iter().map(|(key, _)| (key.name.len() + key.value.len() + KEY_OVERHEAD) as u64).sum();
-        if bytes > 0 && self.may_have_limit {
-            // The keys pass through the buffer of the connection, which can have twice the size of a value.
-            let largest = missing.iter().map(|(key, _)| key.value.len() as u64).max().unwrap_or(0);
-            let buffer = (2 * largest).max(u64::min(bytes, BATCH_BYTES / 4));
-            self.check_memory(bytes + buffer, terminal, may_evict).await?;
+        let missing = Vec::from_iter(outcomes.iter().positions(|outcome| *outcome == Outcome::Restored));
+        let sizes = Vec::from_iter(missing.iter().map(|index| keys[*index].0.count_bytes()));
+        let mut done = 0;
+        while done < missing.len() {
+            let count = match self.count_fitting(&sizes[done..], terminal, question).await {
+                Ok(count) => count,
+                Err(RepairError::Refused(Refusal::Risk(text))) => {
+                    missing[done..]
+                        .iter()
+                        .for_each(|index| outcomes[*index] = Outcome::Refused(text.clone()));
+                    break;
+                }
+                Err(error) => return Err(error),
+            };
+            let part = &missing[done..done + count];
+            let results = self.send_keys(&Vec::from_iter(part.iter().map(|index| keys[*index]))).await?;
+            part.iter().zip(results).for_each(|(index, outcome)| outcomes[*index] = outcome);
+            done += count;
         }
+        Ok(outcomes)
+    }
+
+    async fn send_keys(&mut self, keys: &[(&SavedKey, bool)]) -> Result<Vec<Outcome>> {
         let usual_patience = self.server.patience;
-        if bytes > 4 * BATCH_BYTES {
+        if keys.iter().map(|(key, _)| key.count_bytes()).sum::<u64>() > 4 * BATCH_BYTES {
             self.server.patience = LONG_REPLY_TIMEOUT;
         }
-        for part in pack_restores(missing.iter().copied()) {
-            self.server.write(&part).await?;
-        }
-        let (sent, now) =
-            (outcomes.iter_mut().filter(|outcome| **outcome == Outcome::Restored), wall_time().0 / 1000);
-        for (outcome, (key, needs_asking)) in sent.zip(missing) {
-            *outcome = match self.read_reply("RESTORE", needs_asking).await? {
+        self.server.send_restores(&pack_restores(keys.iter().copied())).await?;
+        let (mut outcomes, now) = (Vec::with_capacity(keys.len()), wall_time().0 / 1000);
+        for (key, needs_asking) in keys {
+            outcomes.push(match self.read_reply("RESTORE", *needs_asking).await? {
                 // The server replies OK, and creates nothing.
                 Ok(_) if (1..=now).contains(&key.expires_at) => Outcome::Expired,
                 Ok(_) => Outcome::Restored,
                 Err(outcome) => outcome,
-            };
+            });
         }
         self.server.patience = usual_patience;
         Ok(outcomes)
@@ -98,14 +124,14 @@ impl Owner {
 
     /// The outcomes that are known before RESTORE. Keys that must be sent have [`Outcome::Restored`].
     async fn find_existing(&mut self, keys: &[(&SavedKey, bool)]) -> Result<Vec<Outcome>> {
-        let mut bytes = Vec::new();
+        let mut pipeline = Pipeline::default();
         for (key, needs_asking) in keys {
             if *needs_asking {
-                pack_command(&mut bytes, &["ASKING"]);
+                pipeline.push(&["ASKING"]);
             }
-            pack_command(&mut bytes, &[&b"EXISTS"[..], &key.name]);
+            pipeline.push(&[&b"EXISTS"[..], &key.name]);
         }
-        self.server.write(&bytes).await?;
+        self.server.send(&pipeline).await?;
         let mut outcomes = Vec::with_capacity(keys.len());
         for (key, needs_asking) in keys {
             outcomes.push(match self.read_reply("EXISTS", *needs_asking).await? {
@@ -149,30 +175,38 @@ impl Owner {
         }))
     }
 
-    /// Stops before so many more bytes make the server refuse the writes of clients, and asks before they make it evict keys.
-    async fn check_memory(&mut self, bytes: u64, terminal: Terminal, may_evict: &Mutex<bool>) -> Result<()> {
+    /// How many of the next keys may be sent, by the memory that the server reports now. If none fits, the person decides.
+    async fn count_fitting(
+        &mut self,
+        sizes: &[u64],
+        terminal: Terminal,
+        question: &Mutex<()>,
+    ) -> Result<usize> {
+        if !self.minds_memory {
+            return Ok(sizes.len());
+        }
         let info = Info::parse(&self.server.call_for_text(&["INFO", "memory"]).await?);
-        let Some(free) = measure_free_memory(&info) else {
-            self.may_have_limit = false;
-            return Ok(());
+        let Some(memory) = MemoryUse::from_info(&info).filter(|memory| memory.limit.is_some()) else {
+            self.minds_memory = false;
+            return Ok(sizes.len());
         };
-        if free >= bytes {
-            return Ok(());
+        if let Some((size @ MEASURED_SIZE.., used)) = self.last_single.take() {
+            self.growth = self.growth.max(memory.used.saturating_sub(used).div_ceil(size)).min(MAX_GROWTH);
         }
-        let node = &self.server.target;
-        if info.text("maxmemory_policy") == Some("noeviction") {
-            return Err(RepairError::Failed(format!(
-                "{node} has no memory for more keys. Raise its maxmemory."
-            )));
+        if let count @ 1.. = count_fitting(memory, sizes, self.growth) {
+            self.last_single = (count == 1).then_some((sizes[0], memory.used));
+            return Ok(count);
         }
-        let mut may_evict = may_evict.lock().await;
-        if !*may_evict {
-            terminal.print(&format!(
-                "Caution: {node} is full. It will evict other keys to store the restored ones."
-            ));
-            terminal.ask("Go on?").await?;
-            *may_evict = true;
+        let info = self.server.read_info().await?;
+        let _turn = question.lock().await;
+        match Overflow::from_info(&self.server.target, memory, &info) {
+            Overflow::Harmful(text) => terminal.accept_risk(text)?,
+            Overflow::Usual(text) => {
+                terminal.print(&format!("Caution: {text}"));
+                terminal.ask("Go on?").await?;
+            }
         }
-        Ok(())
+        self.minds_memory = false;
+        Ok(sizes.len())
     }
 }

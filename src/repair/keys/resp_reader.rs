@@ -35,7 +35,7 @@ pub(in crate::repair) struct RespReader {
 impl RespReader {
     pub(in crate::repair) fn new(file: std::fs::File) -> Self {
         let input = BufReader::with_capacity(BUFFER, File::from_std(file));
-        Self { input, decoder: ReplyDecoder::for_values(), offset: 0, checksum: Crc::new() }
+        Self { input, decoder: ReplyDecoder::for_values(usize::MAX), offset: 0, checksum: Crc::new() }
     }
 
     /// The words of the next command; `None` at the end of the file.

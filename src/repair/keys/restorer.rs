@@ -1,5 +1,6 @@
 //! Restores batches of keys, each key to the primary that has its slot, and counts the outcomes.
 
+mod receipts;
 mod tally;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,24 +14,26 @@ use super::batch::{Batch, SavedKey};
 use super::owner::{Outcome, Owner};
 use crate::model::address::Target;
 use crate::model::reply::Reply;
+use crate::operations::routes::{Route, Routes, compute_slot, list_owners_awaiting_coverage};
+use crate::operations::topology::set::FULL_COVERAGE;
 use crate::repair::error::{RepairError, Result};
 use crate::repair::session::{PAUSE, Session};
 use crate::repair::terminal::Progress;
-use crate::repair_plan::routes::{Route, Routes, compute_slot, list_owners_awaiting_coverage};
-use crate::repair_plan::topology::set::FULL_COVERAGE;
+use receipts::Receipts;
 pub(in crate::repair) use tally::Tally;
 
 /// The default of `proto-max-bulk-len`.
 const LONGEST_VALUE: u64 = 512 << 20;
 
-/// Restores keys to a cluster. It follows failovers and migrations.
+/// Restores keys to a cluster. It follows migrations, and waits for an owner that has got no keys yet.
 pub(in crate::repair) struct Restorer {
     routes: Routes,
     owners: BTreeMap<Target, Owner>,
     /// By database and open slot: the keys that its owner still had. EXISTS would reply ASK for all others.
     unmoved: BTreeMap<(u32, u16), BTreeSet<Vec<u8>>>,
-    /// Whether the person has accepted evictions.
-    may_evict: Mutex<bool>,
+    /// Lets one owner at a time ask the person.
+    question: Mutex<()>,
+    receipts: Receipts,
     progress: Progress,
     pub(in crate::repair) tally: Tally,
 }
@@ -42,26 +45,33 @@ impl Restorer {
             let mut owner = session.connect(&target).await?;
             session.set_temporarily(&mut owner, FULL_COVERAGE, "no").await?;
         }
-        let (owners, unmoved, may_evict, tally) = Default::default();
+        let (owners, unmoved, question, receipts, tally) = Default::default();
         Ok(Self {
             routes: Routes::from_view(&session.view),
             owners,
             unmoved,
-            may_evict,
+            question,
+            receipts,
             progress: Progress::new(session.terminal),
             tally,
         })
     }
 
-    /// Restores the keys and libraries that the cluster lacks. It waits for slots that are not served.
-    pub(in crate::repair) async fn restore(&mut self, session: &mut Session, batch: &Batch) -> Result<()> {
+    /// Restores the keys and libraries that the cluster lacks, and returns the keys that it had. It waits for slots that are not served.
+    pub(in crate::repair) async fn restore<'a>(
+        &mut self,
+        session: &mut Session,
+        batch: &'a Batch,
+    ) -> Result<Vec<&'a SavedKey>> {
         // SCAN can list a key twice.
         let mut keys =
             batch.keys.iter().sorted_by_key(|key| &key.name).dedup_by(|a, b| a.name == b.name).collect_vec();
-        let end = Instant::now() + session.topology_wait();
+        self.tally.existing += (batch.keys.len() - keys.len()) as u64;
+        let (end, mut existing, mut has_waited) =
+            (Instant::now() + session.topology_wait(), Vec::new(), false);
         loop {
             let outcomes = self.try_keys(session, batch.database, &keys).await;
-            let counted = self.tally.add(&mut keys, outcomes);
+            let counted = self.tally.add(&mut keys, &mut existing, outcomes);
             session.has_changed |= self.tally.restored > 0;
             session.set_failure_note("tally", Some(format!("So far: {}", self.tally)));
             let Some(obstacle) = counted? else { break };
@@ -71,18 +81,30 @@ impl Restorer {
             self.progress.report(|| format!("Waiting: {obstacle}."));
             tokio::time::sleep(PAUSE).await;
             self.routes = Routes::from_view(&*session.look().await);
-            (self.owners, self.unmoved) = Default::default();
+            (self.owners, self.unmoved, has_waited) = (BTreeMap::new(), BTreeMap::new(), true);
+        }
+        if has_waited {
+            session.check_watched().await?;
         }
         for code in &batch.libraries {
             self.restore_library(session, code).await?;
         }
         self.progress.report(|| format!("So far: {}", self.tally));
+        Ok(existing)
+    }
+
+    /// Fails unless the replicas of the owners get all keys so far.
+    pub(in crate::repair) async fn require_copies(&mut self, session: &Session) -> Result<()> {
+        for replicas in self.receipts.replicas.values_mut() {
+            replicas.require_copies(session).await?;
+        }
         Ok(())
     }
 
-    /// Fails if a server has rejected keys.
-    pub(in crate::repair) fn finish(self, session: &mut Session) -> Result<Tally> {
+    /// Fails if a server has rejected keys, or if the keys are not with the owners of their slots. The caller concludes the run.
+    pub(in crate::repair) async fn finish(self, session: &mut Session) -> Result<Tally> {
         self.tally.check()?;
+        self.receipts.verify(session).await?;
         session.set_failure_note("tally", None);
         Ok(self.tally)
     }
@@ -90,7 +112,7 @@ impl Restorer {
     /// Sends the keys to all their primaries at the same time, and returns the result for each group of keys, by their indices.
     async fn try_keys(
         &mut self,
-        session: &Session,
+        session: &mut Session,
         database: u32,
         keys: &[&SavedKey],
     ) -> Vec<(Vec<usize>, Result<Vec<Outcome>>)> {
@@ -117,11 +139,18 @@ impl Restorer {
                     let (indices, share) = shares.entry(target).or_default();
                     indices.push(index);
                     share.push((*key, needs_asking));
+                    self.receipts.record(slot, target, database, key);
                 }
                 Err(outcome) => results.push((vec![index], Ok(vec![outcome]))),
             }
         }
-        let may_evict = &self.may_evict;
+        for target in shares.keys().copied().collect_vec() {
+            if let Err(error) = self.receipts.watch(session, target).await {
+                let (indices, _) = shares.remove(target).unwrap_or_default();
+                results.push((indices, Err(error)));
+            }
+        }
+        let (session, question) = (&*session, &self.question);
         let transfers = shares.into_iter().map(|(target, (indices, share))| {
             let known = self.owners.remove(target);
             async move {
@@ -129,7 +158,7 @@ impl Restorer {
                     Ok(owner) => owner,
                     Err(error) => return (None, (indices, Err(error))),
                 };
-                let outcomes = owner.restore(database, &share, session.terminal, may_evict).await;
+                let outcomes = owner.restore(database, &share, session.terminal, question).await;
                 (Some(owner), (indices, outcomes))
             }
         });
@@ -190,5 +219,5 @@ async fn connect(session: &Session, target: &Target, known: Option<Owner>) -> Re
     let snapshot = session.view.snapshots().find(|snapshot| snapshot.target == *target);
     let longest_value =
         snapshot.and_then(|node| node.unsigned_setting("proto-max-bulk-len")).unwrap_or(LONGEST_VALUE);
-    Ok(Owner { server: session.connect(target).await?, longest_value, may_have_limit: true })
+    Ok(Owner::new(session.connect(target).await?, longest_value))
 }

@@ -2,29 +2,37 @@
 
 use std::collections::VecDeque;
 
+use itertools::Itertools;
+
 use super::batch::{Batch, SavedKey, quote_key};
 use crate::model::errors::QueryError;
 use crate::model::formats::format_bytes;
 use crate::model::info::Info;
 use crate::model::reply::Reply;
+use crate::model::server_version::Feature;
 use crate::model::slots::SlotSet;
-use crate::repair::connection::{Connection, LONG_REPLY_TIMEOUT, pack_command};
+use crate::operations::key_access::{choose_batch_bytes, list_databases};
+use crate::operations::routes::compute_slot;
+use crate::repair::connection::{Connection, LONG_REPLY_TIMEOUT, VALUE_LIMIT};
 use crate::repair::error::{RepairError, Result};
+use crate::repair::pipeline::Pipeline;
 use crate::repair::terminal::Terminal;
-use crate::repair_plan::key_access::{choose_batch_bytes, list_databases};
-use crate::repair_plan::routes::compute_slot;
 
 /// DUMP of a key with so many bytes of memory can block a server for a second or more.
 const HUGE_KEY_BYTES: u64 = 32 << 20;
 
+/// The largest value that is read, whatever the server reports.
+const MAX_VALUE_BYTES: u64 = 8 << 30;
+
 /// Reads all keys of a server in batches. After an error reply, the same batch can be read again.
 pub(in crate::repair) struct KeyScanner {
     pub(in crate::repair) server: Connection,
-    /// The slots that the server imports.
+    /// The slots that the server may import. Each command for their keys follows `ASKING`.
     pub(in crate::repair) importing: SlotSet,
     /// Whether only the keys of these slots are read.
     pub(in crate::repair) reads_only_importing: bool,
     terminal: Terminal,
+    info: Info,
     /// The databases that are not finished, the current one first.
     databases: VecDeque<u32>,
     /// `None` if SCAN has reached the end of the current database.
@@ -43,6 +51,7 @@ impl KeyScanner {
             importing: SlotSet::new(),
             reads_only_importing: false,
             terminal,
+            info: info.clone(),
             databases: list_databases(info).into(),
             cursor: Some(0),
             listed: VecDeque::new(),
@@ -96,8 +105,9 @@ impl KeyScanner {
             self.terminal.ask("Go on?").await?;
             self.server.patience = LONG_REPLY_TIMEOUT;
         }
+        expect_size(&mut self.server, self.listed.front().map_or(0, |(_, size)| *size));
         let names = Vec::from_iter(self.listed.iter().take(count).map(|(name, _)| &name[..]));
-        let keys = read_keys(&mut self.server, &names, &self.importing).await?;
+        let keys = read_keys(&mut self.server, &self.info, &names, &self.importing).await?;
         self.server.patience = usual_patience;
         self.listed.drain(..count);
         Ok(Some(Batch { database, keys, libraries: Vec::new() }))
@@ -136,25 +146,45 @@ impl KeyScanner {
     }
 }
 
-/// Reads these keys of the selected database, without those that no longer exist. `importing` are the slots that the server imports.
+/// Reads these keys of the selected database, without those that no longer exist. `importing` are the slots that the server may
+/// import. `info` is its reply.
 pub(in crate::repair) async fn read_keys(
     server: &mut Connection,
+    info: &Info,
     names: &[&[u8]],
     importing: &SlotSet,
 ) -> Result<Vec<SavedKey>> {
-    let mut replies =
-        call_for_keys(server, &[&["DUMP"], &["PEXPIRETIME"]], names, importing).await?.into_iter();
+    // Without PEXPIRETIME, the time to live is added to the time of the server. That is read first, so no key lives longer.
+    let (command, start) = match Feature::ExpiryTimes.is_in(info) {
+        Some(false) => ("PTTL", read_milliseconds(server).await?),
+        _ => ("PEXPIRETIME", 0),
+    };
+    let mut replies = call_for_keys(server, &[&["DUMP"], &[command]], names, importing).await?.into_iter();
     let mut keys = Vec::with_capacity(names.len());
     for name in names {
         match (replies.next(), replies.next()) {
             (Some(Reply::Nil), _) | (_, Some(Reply::Nil | Reply::Int(-2))) => {}
             (Some(Reply::Bulk(value)), Some(Reply::Int(time))) => {
-                keys.push(SavedKey { name: name.to_vec(), expires_at: time.try_into().unwrap_or(0), value });
+                let expires_at = u64::try_from(time).map_or(0, |time| start + time);
+                keys.push(SavedKey { name: name.to_vec(), expires_at, value });
             }
             _ => return Err(server.reject_reply("DUMP")),
         }
     }
     Ok(keys)
+}
+
+async fn read_milliseconds(server: &mut Connection) -> Result<u64> {
+    let reply = server.call(&["TIME"]).await?;
+    let parts = reply.array().into_iter().flatten().filter_map(|part| part.text()?.parse::<u64>().ok());
+    let (seconds, micros) = parts.collect_tuple().ok_or_else(|| server.reject_reply("TIME"))?;
+    Ok(seconds * 1000 + micros / 1000)
+}
+
+/// Lets a connection read a key that takes so many bytes of memory.
+pub(in crate::repair) fn expect_size(server: &mut Connection, size: u64) {
+    server.value_limit =
+        size.saturating_mul(2).clamp(VALUE_LIMIT as u64, MAX_VALUE_BYTES).try_into().unwrap_or(usize::MAX);
 }
 
 /// Sends each of the commands for each key in one pipeline, and returns the replies. That for a key which has migrated is nil.
@@ -164,24 +194,24 @@ pub(in crate::repair) async fn call_for_keys(
     names: &[&[u8]],
     importing: &SlotSet,
 ) -> Result<Vec<Reply>> {
-    let (mut bytes, mut words, mut sent) = (Vec::new(), Vec::new(), Vec::new());
+    let (mut pipeline, mut words, mut sent) = (Pipeline::default(), Vec::new(), Vec::new());
     let imports = !importing.is_empty();
     for name in names {
         for command in commands {
             if imports && importing.contains(compute_slot(name)) {
-                pack_command(&mut bytes, &["ASKING"]);
+                pipeline.push(&["ASKING"]);
                 sent.push(None);
             }
             words.clear();
             words.extend(command.iter().map(|word| word.as_bytes()).chain([*name]));
-            pack_command(&mut bytes, &words);
+            pipeline.push(&words);
             sent.push(Some(command));
         }
     }
-    server.write(&bytes).await?;
+    server.send(&pipeline).await?;
     let (mut replies, mut failure) = (Vec::with_capacity(sent.len()), None);
     for command in sent {
-        match (server.read().await?, command) {
+        match (server.read_value().await?, command) {
             (Reply::Error { code, .. }, Some(_)) if code == "ASK" => replies.push(Reply::Nil),
             (error @ Reply::Error { .. }, _) if failure.is_none() => {
                 failure =

@@ -7,7 +7,10 @@ use itertools::Itertools;
 
 use super::Session;
 use crate::model::address::Target;
+use crate::model::cluster_view::Member;
 use crate::model::shell_quote::quote_for_shell;
+use crate::model::slots::SlotSet;
+use crate::operations::key_access::{find_arriving_slots, find_importing_slots};
 use crate::repair::connection::Connection;
 use crate::repair::error::{RepairError, Result};
 use crate::run::output::print_error;
@@ -21,6 +24,8 @@ const UNDO_PAUSE: Duration = Duration::from_millis(200);
 pub(super) struct Leftovers {
     /// Commands that undo temporary changes, oldest first.
     commands: Vec<(Target, Vec<String>)>,
+    /// The slots that it has let servers import.
+    marks: BTreeMap<Target, SlotSet>,
     /// Servers whose hold may protect keys.
     holds: BTreeSet<Target>,
     /// Sentences that the person needs if the run fails now, by their subject.
@@ -60,19 +65,31 @@ impl Session {
         self.leftovers.commands.len()
     }
 
-    /// Undoes the changes after the first `earlier` ones. All of them must have been made on this server.
-    pub(in crate::repair) async fn undo_since(
-        &mut self,
-        earlier: usize,
-        server: &mut Connection,
-    ) -> Result<()> {
-        server
-            .call_all(
-                &self.leftovers.commands.iter().skip(earlier).rev().map(|(_, words)| words).collect_vec(),
-            )
-            .await?;
-        self.forget_undo_since(earlier);
-        Ok(())
+    /// Records marks `IMPORTING` that [`Self::undo`] removes. Call it before they are set, which may be interrupted.
+    pub(in crate::repair) fn add_marks(&mut self, target: &Target, slots: &SlotSet) {
+        if !slots.is_empty() {
+            let known = self.leftovers.marks.entry(target.clone()).or_default();
+            *known = known.union(slots);
+        }
+    }
+
+    /// Turns the marks into commands, except for those that a migration has taken over or that are gone.
+    async fn prepare_removal_of_marks(&mut self) {
+        if self.leftovers.marks.is_empty() {
+            return;
+        }
+        let view = self.look().await;
+        for (target, mut slots) in std::mem::take(&mut self.leftovers.marks) {
+            let node = view.members.iter().find(|node| node.replies_at() == Some(&target));
+            if let Some(table) = node.and_then(Member::cluster_nodes) {
+                slots = slots
+                    .intersection(&find_importing_slots(table))
+                    .difference(&find_arriving_slots(&view, table.myself));
+            }
+            slots.iter().for_each(|slot| {
+                self.add_undo(&target, &["CLUSTER", "SETSLOT", &slot.to_string(), "STABLE"])
+            });
+        }
     }
 
     /// Drops the commands after the first `earlier` ones, because there is nothing to undo.
@@ -82,6 +99,7 @@ impl Session {
 
     /// Undoes the temporary changes, newest first. Those that fail are kept.
     pub(in crate::repair) async fn undo(&mut self) -> Result<()> {
+        self.prepare_removal_of_marks().await;
         let mut result = Ok(());
         let targets = self.leftovers.commands.iter().rev().map(|(target, _)| target.clone());
         for target in targets.sorted().dedup().collect_vec() {
@@ -123,30 +141,35 @@ impl Session {
         };
     }
 
-    /// Ends a run with this result: prints its error, undoes what is temporary, and names what is left. Returns the exit code.
+    /// Undoes what is temporary, and names what is left.
+    pub(in crate::repair) async fn undo_at_the_end(&mut self) -> Result<()> {
+        // A run that has asked for another login must undo what it did with the first one.
+        self.consent.set(self.consent.is_given() || !self.leftovers.commands.is_empty());
+        let Err(error) = self.undo().await else { return Ok(()) };
+        print_error(&error.to_string());
+        print_error("Temporary changes are left. Send these commands when the node replies:");
+        for (target, words) in self.leftovers.commands.iter().rev() {
+            print_error(&format!("  {target}> {}", words.iter().map(|word| quote_for_shell(word)).join(" ")));
+        }
+        Err(error)
+    }
+
+    /// Ends a run whose error was printed: completes its files, and names what stays and what to do. Returns the exit code.
     pub(in crate::repair) async fn finish(&mut self, result: Result<()>) -> u8 {
-        let mut code = result.as_ref().map_or_else(|error| self.terminal.report(error), |()| 0);
-        if let Err(error) = self.undo().await {
-            print_error(&error.to_string());
-            print_error("Temporary changes are left. Send these commands when the node replies:");
-            for (target, words) in self.leftovers.commands.iter().rev() {
-                print_error(&format!(
-                    "  {target}> {}",
-                    words.iter().map(|word| quote_for_shell(word)).join(" ")
-                ));
-            }
-            code = code.max(error.exit_code());
+        let closed =
+            self.close_files(result.is_ok()).await.inspect_err(|error| print_error(&error.to_string()));
+        let Some(error) = result.and(closed).err().filter(|error| error.exit_code() != 0) else { return 0 };
+        self.leftovers.notes.values().for_each(|note| print_error(note));
+        for target in &self.leftovers.holds {
+            let name = quote_for_shell(&target.to_string()).into_owned();
+            print_error(&format!(
+                "{target} still holds back its full syncs, which protects the keys of its replicas. `repair rejoin {name}` saves them \
+                 and ends the hold. `repair release {name}` only ends it."
+            ));
         }
-        if code != 0 {
-            self.leftovers.notes.values().for_each(|note| print_error(note));
-            for target in &self.leftovers.holds {
-                let name = quote_for_shell(&target.to_string()).into_owned();
-                print_error(&format!(
-                    "{target} still holds back its full syncs, which protects the keys of its replicas. `repair rejoin {name}` saves \
-                     them and ends the hold. `repair release {name}` only ends it."
-                ));
-            }
+        if self.leaves_work(&error) {
+            self.print_way_forward();
         }
-        code
+        error.exit_code()
     }
 }

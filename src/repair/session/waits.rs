@@ -12,11 +12,11 @@ use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::errors::QueryError;
 use crate::model::formats::{format_bytes, join_first};
 use crate::model::info::Info;
+use crate::operations::decision::Refusal;
+use crate::operations::nodes::{find_target, is_host_name, parse_target};
 use crate::repair::connection::Connection;
 use crate::repair::error::{RepairError, Result};
 use crate::repair::terminal::Progress;
-use crate::repair_plan::decision::Refusal;
-use crate::repair_plan::nodes::{find_target, is_host_name, parse_target};
 
 /// How long a server that was just started may take to reply, or to load more of its data.
 pub(in crate::repair) const NODE_WAIT: Duration = Duration::from_secs(15);
@@ -32,6 +32,11 @@ impl Session {
     /// The longest time for a change of the topology: an election that has failed is repeated after four node timeouts.
     pub(in crate::repair) fn topology_wait(&self) -> Duration {
         Duration::from_secs_f64(4.0 * self.view.node_timeout()) + NODE_WAIT
+    }
+
+    /// How long nodes may take to flag a dead node, or to clear the flag of one that has returned.
+    pub(in crate::repair) fn gossip_wait(&self) -> Duration {
+        Duration::from_secs_f64(2.0 * self.view.node_timeout()) + NODE_WAIT
     }
 
     /// Polls until a node replies.

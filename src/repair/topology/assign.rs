@@ -3,23 +3,26 @@
 use super::census::take_census;
 use super::plans::{find_absent, run_plan};
 use super::servers::read_server;
-use crate::cli::repair::Assign;
+use crate::model::server_version::Feature;
+use crate::operations::arguments::Assign;
+use crate::operations::nodes::parse_target;
+use crate::operations::server_state::Reliance;
+use crate::operations::topology::assign::{Request, decide, decide_alone};
 use crate::repair::error::Result;
 use crate::repair::session::Session;
-use crate::repair_plan::nodes::parse_target;
-use crate::repair_plan::topology::assign::{Request, decide, decide_alone};
 
 const FAILURE: &str = "Not all nodes accept the new owner. Compare CLUSTER NODES on them.";
 
 pub(in crate::repair) async fn run(session: &mut Session, arguments: &Assign) -> Result<()> {
     let is_dissolved = session.view.members.len() <= 1 && arguments.from.is_none();
     if let Some(target) = arguments.to.as_deref().and_then(parse_target).filter(|_| is_dissolved) {
-        session.wait_for_server(&target, true).await?;
+        let info = session.wait_for_server(&target, true).await?.read_info().await?;
+        let has_ranges = Feature::SlotRanges.is_in(&info) != Some(false);
         if read_server(session, &target).await?.rows.len() == 1 {
             let decide = async |session: &Session| {
-                Ok(decide_alone(&read_server(session, &target).await?, &arguments.slots))
+                Ok(decide_alone(&read_server(session, &target).await?, &arguments.slots, has_ranges))
             };
-            return run_plan(session, FAILURE, decide).await;
+            return run_plan(session, FAILURE, Reliance::RoleAndKeys, decide).await;
         }
     }
     let mut request =
@@ -41,5 +44,5 @@ pub(in crate::repair) async fn run(session: &mut Session, arguments: &Assign) ->
         let census = take_census(session, |node| !is_given && Some(node.id) != request.from).await?;
         Ok(decide(&session.view, &request, &census))
     };
-    run_plan(session, FAILURE, decide).await
+    run_plan(session, FAILURE, Reliance::RoleAndKeys, decide).await
 }

@@ -2,11 +2,11 @@
 
 use crate::model::cluster_view::Member;
 use crate::model::slots::SlotSet;
+use crate::operations::key_access::list_databases;
+use crate::operations::topology::assign::{Census, KeyPlaces};
 use crate::repair::error::Result;
 use crate::repair::keys::foreign_keys::{count_foreign_keys, count_slots, read_table};
 use crate::repair::session::Session;
-use crate::repair_plan::key_access::list_databases;
-use crate::repair_plan::topology::assign::{Census, KeyPlaces};
 
 /// Counts the keys on those primaries that reply and that `is_wanted` selects.
 pub(super) async fn take_census(session: &Session, is_wanted: impl Fn(&Member) -> bool) -> Result<Census> {

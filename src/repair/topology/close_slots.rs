@@ -3,21 +3,25 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::census::take_census;
-use super::migrate::{Key, Migration, list_keys};
-use super::plans::{Attempts, CHANGED, REPEAT, agree, carry_out, compute_gossip_wait, run_plan, send};
-use crate::cli::repair::CloseSlots;
+use super::migrate::{BATCH_KEYS, Key, Migration, list_keys};
+use super::plans::{Attempts, CHANGED, REPEAT, agree, carry_out, run_plan, send};
 use crate::model::cluster_nodes::NodeId;
-use crate::model::formats::format_bytes;
+use crate::model::formats::{format_bytes, format_keys};
 use crate::model::slots::SlotSet;
+use crate::operations::arguments::CloseSlots;
+use crate::operations::key_access::list_databases;
+use crate::operations::nodes::find_target;
+use crate::operations::room::Overflow;
+use crate::operations::server_state::Reliance;
+use crate::operations::topology::close_slots::{decide_keep, decide_move, find_overflow, is_involved};
+use crate::operations::topology::plan::{NodeCommand, Plan, list_nodes};
 use crate::repair::connection::LONG_REPLY_TIMEOUT;
 use crate::repair::error::{RepairError, Result};
-use crate::repair::keys::batch::{Batch, format_keys, quote_key};
-use crate::repair::keys::file_writer::KeyWriter;
+use crate::repair::keys::batch::quote_key;
 use crate::repair::keys::scanner::read_keys;
+use crate::repair::replicas::Replicas;
 use crate::repair::session::Session;
 use crate::repair::terminal::Progress;
-use crate::repair_plan::topology::close_slots::{decide_keep, decide_move, describe_eviction, is_involved};
-use crate::repair_plan::topology::plan::{NodeCommand, Plan, list_nodes};
 
 /// A key of so many bytes blocks both nodes noticeably while it moves.
 const HUGE_KEY: u64 = 16 << 20;
@@ -34,26 +38,37 @@ pub(in crate::repair) async fn run(session: &mut Session, arguments: &CloseSlots
             let census = take_census(session, |node| is_involved(&session.view, owner, node)).await?;
             Ok(decide_keep(&session.view, owner, &census))
         };
-        return run_plan(session, FAILURE, decide).await;
+        return run_plan(session, FAILURE, Reliance::RoleAndKeys, decide).await;
     };
     let target = session.wait_for_node(name).await?;
+    let mut server = session.connect_to(owner).await?;
+    let info = server.read_info().await?;
+    let origin = session.read_origin(&mut server, &info).await?;
+    session.open_backup(&owner.to_string(), &origin);
+    // Only a second poll has the shard ids, which show the successor of a failed node.
+    session.reach_cluster().await?;
     let announce = async |session: &Session| match decide_move(&session.view, owner, target) {
         Ok(plan) if !plan.terms.is_empty() => describe_keys(session, owner, target, plan).await.map(Ok),
         other => Ok(other),
     };
     let Some(plan) = agree(session, &announce).await? else { return Ok(()) };
+    // An owner that gives away its last slot becomes a replica.
+    let keeps_role =
+        session.view.member(owner).is_some_and(|owner| !owner.slots.difference(&plan.terms).is_empty());
+    session.watch(&server.target, if keeps_role { Reliance::Role } else { Reliance::Process }).await?;
+    session.watch(&find_target(&session.view, &target.to_string())?, Reliance::RoleAndKeys).await?;
     if !plan.terms.is_empty() {
         // The printed plan also has the commands with placeholders.
         let marks = decide_move(&session.view, owner, target).map_err(|_| RepairError::refuse(CHANGED))?;
         send(session, &marks.commands).await?;
-        let note = "The remaining slots stay open, and clients find all keys. Remove the cause, and run the command again.";
+        let note = "The remaining slots stay open.";
         session.set_failure_note("slots", Some(note.to_owned()));
         // From now on the owner creates no key in these slots, so its databases with keys are known.
         move_slots(session, Migration::open(session, owner, target).await?, &plan.terms, target).await?;
         session.look().await;
     }
     let decide = async |session: &Session| Ok(decide_move(&session.view, owner, target));
-    let attempts = Attempts { interval: REPEAT, limit: compute_gossip_wait(session), failure: FAILURE };
+    let attempts = Attempts { interval: REPEAT, limit: session.gossip_wait(), failure: FAILURE };
     carry_out(session, &Plan { terms: SlotSet::new(), ..plan }, attempts, &decide).await
 }
 
@@ -68,7 +83,7 @@ async fn describe_keys(
     let migrate = migration.describe();
     migration.owner.check_permission(&migrate.words).await?;
     let (mut keys, mut bytes, mut huge) = (0u64, 0, Vec::new());
-    for database in migration.databases.clone() {
+    for database in list_databases(&migration.info) {
         migration.select(database).await?;
         for slot in plan.terms.iter() {
             for (key, size) in migration.measure_keys(slot).await? {
@@ -84,15 +99,26 @@ async fn describe_keys(
     for server in [&migration.target, &migration.owner] {
         plan.commands.push(NodeCommand::new(&server.target, "CLUSTER SETSLOT SLOT NODE").with(target));
     }
-    plan.cautions.push(
-        "A key on both nodes keeps the value of the owner. The other value is saved to a file first."
-            .to_owned(),
-    );
+    plan.summary +=
+        " A key on both nodes keeps the value of the owner, and the other value is saved to a file first.";
     if !huge.is_empty() {
         plan.cautions
             .push(format!("Both nodes serve no client while a huge key moves: {}.", list_nodes(huge)));
     }
-    plan.cautions.extend(session.view.member(target).and_then(|target| describe_eviction(target, bytes)));
+    match session.view.member(target).and_then(|target| find_overflow(target, bytes)) {
+        Some(Overflow::Usual(text)) => plan.cautions.push(text),
+        Some(Overflow::Harmful(text)) => plan.risks.push(text),
+        None => {}
+    }
+    if keys > 0 && !session.has_backup() {
+        let (target, replicas) =
+            (&migration.target.target.clone(), Replicas::find(session, &mut migration.target).await?);
+        let endangered = if replicas.is_empty() { keys } else { keys.min(BATCH_KEYS as u64) };
+        plan.cautions.push(format!(
+            "No file can be written here, so up to {} are lost if {target} fails meanwhile.",
+            format_keys(endangered)
+        ));
+    }
     Ok(plan)
 }
 
@@ -103,7 +129,7 @@ async fn move_slots(
     slots: &SlotSet,
     target: NodeId,
 ) -> Result<()> {
-    let (databases, mut doubles) = (migration.databases.clone(), Doubles::new());
+    let (databases, mut doubles) = (list_databases(&migration.info), Doubles::new());
     for database in &databases {
         migration.select(*database).await?;
         for slot in slots.iter() {
@@ -113,6 +139,9 @@ async fn move_slots(
     if doubles.values().any(|keys| !keys.is_empty()) {
         save_doubles(session, &mut migration, &doubles, target).await?;
     }
+    let mut replicas = Replicas::find(session, &mut migration.target).await?;
+    // A replica that lags shows before the first key is deleted.
+    replicas.require_copies(session).await?;
     let (mut moved, mut progress) = (0, Progress::new(session.terminal));
     for slot in slots.iter() {
         for (database, doubles) in &doubles {
@@ -120,9 +149,10 @@ async fn move_slots(
             let keys = migration.measure_keys(slot).await?;
             let mut rest = &keys[..];
             while !rest.is_empty() {
-                let count =
-                    migration.move_batch(rest, doubles).await.map_err(|error| explain(error, &migration))?;
-                (rest, moved) = (&rest[count..], moved + count);
+                let batch = migration.choose_batch(rest, doubles);
+                move_batch(session, &mut migration, batch, doubles.contains(&batch[0].0)).await?;
+                replicas.require_copies(session).await?;
+                (rest, moved) = (&rest[batch.len()..], moved + batch.len());
                 progress.report(|| format!("Moved {}.", format_keys(moved as u64)));
             }
             // The owner deletes the keys that it has in a slot when it learns that the slot has moved.
@@ -145,6 +175,23 @@ async fn move_slots(
     Ok(())
 }
 
+/// `MIGRATE` deletes a key before any replica of the target has it, so the keys go into the backup first.
+async fn move_batch(
+    session: &mut Session,
+    migration: &mut Migration,
+    keys: &[(Key, u64)],
+    replaces: bool,
+) -> Result<()> {
+    if session.has_backup() {
+        match migration.read_batch(keys).await {
+            Ok(values) => session.back_up(migration.database, &values).await,
+            Err(RepairError::Denied { text, .. }) => session.give_up_backup(&text),
+            Err(error) => return Err(error),
+        }
+    }
+    migration.move_batch(keys, replaces).await.map_err(|error| explain(error, migration))
+}
+
 fn explain(error: RepairError, migration: &Migration) -> RepairError {
     if !error.has_code("IOERR") {
         return error;
@@ -157,29 +204,21 @@ fn explain(error: RepairError, migration: &Migration) -> RepairError {
 
 /// Saves the values that the target has for keys which the owner has, too.
 async fn save_doubles(
-    session: &Session,
+    session: &mut Session,
     migration: &mut Migration,
     doubles: &Doubles,
     target: NodeId,
 ) -> Result<()> {
-    let way_out =
-        "Both nodes have some keys, which must be saved. Run the command in a directory that can be written.";
-    let mut file = KeyWriter::create(&KeyWriter::choose_path(target), way_out)?;
+    let info = migration.target.read_info().await?;
+    let origin = session.read_origin(&mut migration.target, &info).await?;
     migration.target.patience = LONG_REPLY_TIMEOUT;
     for (database, names) in doubles {
         migration.select(*database).await?;
         // One at a time: a key is usually on both nodes because it was too large for MIGRATE.
         for name in names {
-            let keys = read_keys(&mut migration.target, &[name], &SlotSet::all()).await?;
-            file.write_batch(&Batch { database: *database, keys, libraries: Vec::new() }).await?;
+            let keys = read_keys(&mut migration.target, &info, &[name], &SlotSet::all()).await?;
+            session.save_dropped(&target.to_string(), &origin, *database, &keys).await?;
         }
     }
-    file.finish().await?;
-    session.print(format!(
-        "Both nodes have {}. Saved the values of {} to {}.",
-        format_keys(file.keys),
-        migration.target.target,
-        file.name
-    ));
     Ok(())
 }

@@ -1,12 +1,13 @@
 //! The operation `copy-functions`.
 
-use super::plans::{agree, wait_for_nodes};
-use crate::cli::repair::CopyFunctions;
+use super::plans::{agree, wait_for_nodes, watch_receivers};
 use crate::model::cluster_nodes::NodeId;
+use crate::operations::arguments::CopyFunctions;
+use crate::operations::server_state::Reliance;
+use crate::operations::topology::functions::{Libraries, decide};
+use crate::operations::topology::plan::Stop;
 use crate::repair::error::{RepairError, Result};
 use crate::repair::session::Session;
-use crate::repair_plan::topology::functions::{Libraries, decide};
-use crate::repair_plan::topology::plan::Stop;
 
 pub(in crate::repair) async fn run(session: &mut Session, arguments: &CopyFunctions) -> Result<()> {
     let source = session.wait_for_node(&arguments.source).await?;
@@ -19,8 +20,9 @@ pub(in crate::repair) async fn run(session: &mut Session, arguments: &CopyFuncti
         Ok(decide(&session.view, &read_libraries(session, source).await?, &nodes, arguments.replace))
     };
     let Some(plan) = agree(session, &decide).await? else { return Ok(()) };
+    watch_receivers(session, &plan.commands, Reliance::Role).await?;
     let mut server = session.connect_to(source).await?;
-    let dump = server.call(&["FUNCTION", "DUMP"]).await?;
+    let dump = server.call_for_value(&["FUNCTION", "DUMP"]).await?;
     let payload = dump.bytes().ok_or_else(|| server.reject_reply("FUNCTION DUMP"))?;
     for command in &plan.commands {
         session
@@ -33,8 +35,7 @@ pub(in crate::repair) async fn run(session: &mut Session, arguments: &CopyFuncti
     let Err(Stop::Done(text)) = decide(session).await? else {
         return Err(RepairError::Failed("The libraries still differ from those of the source.".to_owned()));
     };
-    session.print(text);
-    Ok(())
+    session.conclude(text).await
 }
 
 async fn read_libraries(session: &Session, id: NodeId) -> Result<Libraries> {

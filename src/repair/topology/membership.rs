@@ -5,16 +5,17 @@ use std::time::{Duration, Instant};
 
 use super::plans::{Attempts, REPEAT, agree, carry_out, find_absent, run_plan, send, wait_for_nodes};
 use super::servers::read_server;
-use crate::cli::repair::{Forget, Meet, Resync};
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
+use crate::operations::arguments::{Forget, Meet, Operation, Resync, Wait};
+use crate::operations::decision::Refusal;
+use crate::operations::nodes::find_target;
+use crate::operations::server_state::Reliance;
+use crate::operations::topology::plan::{NodeCommand, Stop};
+use crate::operations::topology::{forget, meet, resync};
 use crate::repair::connection::LONG_REPLY_TIMEOUT;
 use crate::repair::error::{RepairError, Result};
 use crate::repair::session::{PAUSE, Session};
-use crate::repair_plan::decision::Refusal;
-use crate::repair_plan::nodes::find_target;
-use crate::repair_plan::topology::plan::{NodeCommand, Stop};
-use crate::repair_plan::topology::{forget, meet, resync};
 
 /// A node ignores a forgotten node for a minute.
 const BAN_WAIT: Duration = Duration::from_secs(70);
@@ -34,7 +35,7 @@ pub(in crate::repair) async fn run_forget(session: &mut Session, arguments: &For
         return Ok(());
     }
     let decide = async |session: &Session| Ok(forget::decide(&session.view, &ids, &on));
-    run_plan(session, "Some nodes still list the entry.", decide).await
+    run_plan(session, "Some nodes still list the entry.", Reliance::Process, decide).await
 }
 
 pub(in crate::repair) async fn run_meet(session: &mut Session, arguments: &Meet) -> Result<()> {
@@ -62,6 +63,12 @@ pub(in crate::repair) async fn run_meet(session: &mut Session, arguments: &Meet)
         Ok(meet::decide_as_replicas(&session.view, &guide, &nodes, &filled))
     };
     let Some(plan) = agree(session, &decide).await? else { return Ok(()) };
+    for target in &targets {
+        session.watch(target, Reliance::Process).await?;
+    }
+    session
+        .watch(&guide, if arguments.as_replica { Reliance::RoleAndKeys } else { Reliance::Process })
+        .await?;
     let failure = "Not all nodes reach each other. Check that their cluster bus ports are open, and announced correctly.";
     // Since Redis 7.2, the next ping of any peer can bring a ban back. Each peer pings within half of the node timeout.
     let table = read_server(session, &guide).await?.rows;
@@ -112,6 +119,19 @@ pub(in crate::repair) async fn run_resync(session: &mut Session, arguments: &Res
     for command in [meet, replicate] {
         server.check_permission(&command.words).await?;
     }
+    let primary = find_target(&session.view, &plan.terms.to_string())?;
+    session.watch(&primary, Reliance::RoleAndKeys).await?;
+    session.watch(&target, Reliance::Process).await?;
+    // Once the node is reset, the call itself would be refused.
+    let guide = session
+        .view
+        .member(plan.terms)
+        .and_then(|primary| session.write_address(primary))
+        .unwrap_or_default();
+    session.set_way_forward([
+        Operation::Meet(Meet { guide, nodes: vec![arguments.node.clone()], as_replica: true }),
+        Operation::Wait(Wait { node: arguments.node.clone(), old_process: None }),
+    ]);
     let earlier = session.count_undo();
     session.add_undo(&target, &Vec::from_iter(replicate.words.iter().map(String::as_str)));
     // Deleting many keys takes long. Both commands go out together, so that an interruption leaves the node in the cluster.
@@ -136,7 +156,7 @@ async fn wait_for_sync(session: &mut Session, id: NodeId) -> Result<()> {
             .await;
         let read = session.view.member(id).and_then(Member::link).map_or(0, |link| link.sync_read_bytes);
         match outcome {
-            Some(result) => return result.map(|text| session.print(text)).map_err(RepairError::Failed),
+            Some(result) => return session.conclude(result.map_err(RepairError::Failed)?).await,
             None if read > received => received = read,
             None => {
                 return Err(RepairError::Failed(

@@ -6,21 +6,20 @@ use std::time::Duration;
 use super::servers::read_port;
 use crate::model::address::Address;
 use crate::model::cluster_nodes::NodeId;
+use crate::model::info::Info;
 use crate::model::reply::Reply;
 use crate::model::slots::SlotSet;
+use crate::operations::key_access::{BATCH_BYTES, choose_batch_bytes};
+use crate::operations::topology::close_slots::compute_migrate_timeout;
+use crate::operations::topology::plan::NodeCommand;
 use crate::repair::connection::{Connection, LONG_REPLY_TIMEOUT};
 use crate::repair::error::{RepairError, Result};
-use crate::repair::keys::scanner::call_for_keys;
+use crate::repair::keys::batch::SavedKey;
+use crate::repair::keys::scanner::{call_for_keys, expect_size, read_keys};
 use crate::repair::session::Session;
-use crate::repair_plan::key_access::list_databases;
-use crate::repair_plan::topology::close_slots::compute_migrate_timeout;
-use crate::repair_plan::topology::plan::NodeCommand;
 
 /// The most keys in one `MIGRATE`.
-const BATCH_KEYS: usize = 100;
-
-/// The most bytes in one `MIGRATE`, unless one key is larger.
-const BATCH_BYTES: u64 = 1 << 20;
+pub(super) const BATCH_KEYS: usize = 100;
 
 /// The name of a key.
 pub(super) type Key = Vec<u8>;
@@ -32,10 +31,10 @@ pub(super) struct Migration {
     /// Where the owner connects.
     pub(super) address: Address,
     pub(super) timeout: Duration,
-    /// The databases in which the owner has keys.
-    pub(super) databases: Vec<u32>,
+    /// The reply of the owner to `INFO` at the start.
+    pub(super) info: Info,
     /// The selected database of both connections.
-    database: u32,
+    pub(super) database: u32,
     /// The arguments of `MIGRATE` for the login. They contain the password.
     login: Vec<Vec<u8>>,
 }
@@ -55,10 +54,9 @@ impl Migration {
         }
         let login = find_login(session, &mut target).await?;
 
-        let (timeout, databases) =
-            (compute_migrate_timeout(&session.view), list_databases(&owner.read_info().await?));
+        let (timeout, info) = (compute_migrate_timeout(&session.view), owner.read_info().await?);
         owner.patience += timeout;
-        Ok(Self { owner, target, address, timeout, databases, database: 0, login })
+        Ok(Self { owner, target, address, timeout, info, database: 0, login })
     }
 
     /// Selects a database on both nodes. `MIGRATE` would put the keys of a database that the target lacks into another one.
@@ -89,31 +87,59 @@ impl Migration {
         Ok(list_keys(&mut self.owner, slot).await?.into_iter().filter(|key| arrived.contains(key)).collect())
     }
 
-    /// Moves the first keys, and returns their number. Only a key in `doubles` overwrites one on the target.
-    pub(super) async fn move_batch(&mut self, keys: &[(Key, u64)], doubles: &BTreeSet<Key>) -> Result<usize> {
+    /// The first of these keys that move together. Either all or none of them are in `doubles`.
+    pub(super) fn choose_batch<'a>(
+        &self,
+        keys: &'a [(Key, u64)],
+        doubles: &BTreeSet<Key>,
+    ) -> &'a [(Key, u64)] {
         let replaces = keys.first().is_some_and(|(key, _)| doubles.contains(key));
-        let (mut batch, mut bytes) = (Vec::new(), 0);
-        for (key, size) in keys.iter().take(BATCH_KEYS) {
+        let (limit, mut bytes) = (choose_batch_bytes(&self.info), 0);
+        let fitting = keys.iter().take(BATCH_KEYS).take_while(|(key, size)| {
             bytes += size;
-            if !batch.is_empty() && (bytes > BATCH_BYTES || doubles.contains(key) != replaces) {
-                break;
-            }
-            batch.push(&key[..]);
+            bytes <= limit && doubles.contains(key) == replaces
+        });
+        &keys[..fitting.count().max(1).min(keys.len())]
+    }
+
+    /// Reads keys of the owner.
+    pub(super) async fn read_batch(&mut self, keys: &[(Key, u64)]) -> Result<Vec<SavedKey>> {
+        let usual = self.allow_time(keys);
+        expect_size(&mut self.owner, keys.first().map_or(0, |(_, size)| *size));
+        let names = Vec::from_iter(keys.iter().map(|(key, _)| &key[..]));
+        let values = read_keys(&mut self.owner, &self.info, &names, &SlotSet::new()).await;
+        self.owner.patience = usual;
+        values
+    }
+
+    /// Lets the owner take long if the first key is large. Returns its usual time limit.
+    fn allow_time(&mut self, keys: &[(Key, u64)]) -> Duration {
+        let usual = self.owner.patience;
+        if keys.first().is_some_and(|(_, size)| *size > BATCH_BYTES) {
+            self.owner.patience = LONG_REPLY_TIMEOUT;
         }
+        usual
+    }
+
+    /// Moves keys. With `replaces`, they overwrite those of the target.
+    pub(super) async fn move_batch(&mut self, keys: &[(Key, u64)], replaces: bool) -> Result<()> {
+        let usual = self.allow_time(keys);
         let [port, database, timeout] =
             [self.address.port.into(), self.database.into(), self.timeout.as_millis()]
                 .map(|number: u128| number.to_string());
         let mut words =
             Vec::from(["MIGRATE", &self.address.host, &port, "", &database, &timeout].map(str::as_bytes));
         words.extend(replaces.then_some(&b"REPLACE"[..]));
-        words.extend(self.login.iter().map(Vec::as_slice).chain([&b"KEYS"[..]]).chain(batch.iter().copied()));
-        let usual = self.owner.patience;
-        if keys.first().is_some_and(|(_, size)| *size > BATCH_BYTES) {
-            self.owner.patience = LONG_REPLY_TIMEOUT;
-        }
+        words.extend(
+            self.login
+                .iter()
+                .map(Vec::as_slice)
+                .chain([&b"KEYS"[..]])
+                .chain(keys.iter().map(|(key, _)| &key[..])),
+        );
         self.owner.call(&words).await?;
         self.owner.patience = usual;
-        Ok(batch.len())
+        Ok(())
     }
 
     /// The command as the person reads it.

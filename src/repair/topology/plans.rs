@@ -9,11 +9,12 @@ use tokio::time::sleep;
 
 use crate::model::cluster_nodes::NodeId;
 use crate::model::formats::format_seconds;
+use crate::operations::server_state::Reliance;
+use crate::operations::topology::addresses::find_former_holder;
+use crate::operations::topology::plan::{Decision, NodeCommand, Plan, Stop};
 use crate::repair::error::{RepairError, Result};
-use crate::repair::session::{NODE_WAIT, PAUSE, Session};
+use crate::repair::session::{PAUSE, Session};
 use crate::repair::terminal::Progress;
-use crate::repair_plan::topology::addresses::find_former_holder;
-use crate::repair_plan::topology::plan::{Decision, NodeCommand, Plan, Stop};
 
 /// Time after which the commands of a plan are sent again. A request for a failover lasts five seconds.
 pub(super) const REPEAT: Duration = Duration::from_secs(3);
@@ -29,11 +30,6 @@ const PRINTED_COMMANDS: usize = 12;
 
 /// The most connections that are open at once.
 const OPEN_CONNECTIONS: usize = 64;
-
-/// How long nodes may take to flag a dead node, or to clear the flag of one that has returned.
-pub(super) fn compute_gossip_wait(session: &Session) -> Duration {
-    Duration::from_secs_f64(2.0 * session.view.node_timeout()) + NODE_WAIT
-}
 
 /// The id of a node that is expected to be down. Its address may belong to another server by now.
 pub(super) async fn find_absent(session: &Session, name: &str) -> Result<NodeId> {
@@ -72,15 +68,28 @@ pub(super) async fn agree<T: PartialEq>(
     session.reach_cluster().await?;
     match wait_for_plan(session, decide).await? {
         Some(new) if new.terms != plan.terms => Err(RepairError::refuse(CHANGED)),
-        new => Ok(new),
+        Some(new) => session.check_risks(&new.risks).map(|()| Some(new)),
+        None => Ok(None),
     }
+}
+
+/// Relies on the servers that get these commands.
+pub(super) async fn watch_receivers(
+    session: &mut Session,
+    commands: &[NodeCommand],
+    reliance: Reliance,
+) -> Result<()> {
+    for command in commands {
+        session.watch(&command.target, reliance).await?;
+    }
+    Ok(())
 }
 
 async fn wait_for_plan<T>(
     session: &mut Session,
     decide: &impl AsyncFn(&Session) -> Result<Decision<T>>,
 ) -> Result<Option<Plan<T>>> {
-    let (limit, start, mut printed) = (compute_gossip_wait(session), Instant::now(), None);
+    let (limit, start, mut printed) = (session.gossip_wait(), Instant::now(), None);
     loop {
         match decide(session).await? {
             Ok(plan) => return Ok(Some(plan)),
@@ -144,6 +153,7 @@ pub(super) async fn carry_out<T: PartialEq>(
         match decide(session).await? {
             Ok(new) if new.terms != plan.terms => obstacle = Some(CHANGED.to_owned()),
             Ok(new) if sent_at.is_none_or(|at: Instant| at.elapsed() >= attempts.interval) => {
+                session.check_risks(&new.risks)?;
                 sent_at = Some(Instant::now());
                 if let Err(error) = send_to_each(session, &new.commands).await {
                     errors += 1;
@@ -156,10 +166,7 @@ pub(super) async fn carry_out<T: PartialEq>(
                 }
             }
             Ok(_) => {}
-            Err(Stop::Done(text)) => {
-                session.print(text);
-                return Ok(());
-            }
+            Err(Stop::Done(text)) => return session.conclude(text).await,
             Err(Stop::Wait(text)) => reason = text,
             Err(Stop::Refuse(text)) => obstacle = Some(text),
         }
@@ -183,13 +190,15 @@ pub(super) async fn send_to_each(session: &mut Session, commands: &[NodeCommand]
     result
 }
 
-/// Agrees on a plan and carries it out, with the usual time limits.
+/// Agrees on a plan and carries it out, with the usual time limits. `reliance` is what its receivers must keep.
 pub(super) async fn run_plan<T: PartialEq>(
     session: &mut Session,
     failure: &str,
+    reliance: Reliance,
     decide: impl AsyncFn(&Session) -> Result<Decision<T>>,
 ) -> Result<()> {
     let Some(plan) = agree(session, &decide).await? else { return Ok(()) };
-    let attempts = Attempts { interval: REPEAT, limit: compute_gossip_wait(session), failure };
+    watch_receivers(session, &plan.commands, reliance).await?;
+    let attempts = Attempts { interval: REPEAT, limit: session.gossip_wait(), failure };
     carry_out(session, &plan, attempts, &decide).await
 }

@@ -4,19 +4,20 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::plans::{Attempts, REPEAT, agree, carry_out, find_absent};
-use crate::cli::repair::{Promote, Rejoin};
 use crate::model::address::{Address, Target};
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::Member;
 use crate::model::plural::format_count;
+use crate::operations::arguments::{Promote, Rejoin};
+use crate::operations::holds::SyncSettings;
+use crate::operations::nodes::parse_target;
+use crate::operations::server_state::Reliance;
+use crate::operations::topology::plan::{Decision, NodeCommand, Plan};
+use crate::operations::topology::promote::{self, Method, Promotion, Request, Threat, require_votes};
 use crate::repair::error::{RepairError, Result};
-use crate::repair::hold::{hold, release};
+use crate::repair::hold::{ask_and_release, hold, release};
 use crate::repair::rejoin;
 use crate::repair::session::{NODE_WAIT, Session};
-use crate::repair_plan::holds::{SyncSettings, check_release};
-use crate::repair_plan::nodes::parse_target;
-use crate::repair_plan::topology::plan::{Decision, NodeCommand, Plan};
-use crate::repair_plan::topology::promote::{self, Method, Promotion, Request, Threat, require_votes};
 
 pub(in crate::repair) async fn run(session: &mut Session, arguments: &Promote) -> Result<()> {
     let id = session.wait_for_node(&arguments.node).await?;
@@ -36,8 +37,7 @@ pub(in crate::repair) async fn run(session: &mut Session, arguments: &Promote) -
         }
     };
     if let Some(target) = newcomer {
-        check_release(&session.view, &target)?;
-        release(session, &target).await?;
+        ask_and_release(session, &target, false).await?;
     }
     if request.is_emptied {
         merge_keys(session, id).await?;
@@ -51,17 +51,6 @@ pub(in crate::repair) async fn run(session: &mut Session, arguments: &Promote) -
     Ok(())
 }
 
-/// Whether the arguments ask for more than a handover.
-pub(in crate::repair) fn is_for_outage(arguments: &Promote) -> bool {
-    let Promote { primary_is_gone, primary_is_emptied, primary_is_blocked, without_election, .. } =
-        *arguments;
-    arguments.replaces.is_some()
-        || primary_is_gone
-        || primary_is_emptied
-        || primary_is_blocked
-        || without_election
-}
-
 async fn read_request(session: &Session, arguments: &Promote, id: NodeId) -> Result<Request> {
     let replaces = match &arguments.replaces {
         None => None,
@@ -72,20 +61,18 @@ async fn read_request(session: &Session, arguments: &Promote, id: NodeId) -> Res
             Err(error) => return Err(error),
         },
     };
-    Ok(Request {
-        replaces,
-        min_keys: arguments.min_keys,
-        is_gone: arguments.primary_is_gone,
-        is_emptied: arguments.primary_is_emptied,
-        is_blocked: arguments.primary_is_blocked,
-        skips_election: arguments.without_election,
-    })
+    Ok(Request { accepts_risk: session.terminal.accepts_risk, ..arguments.to_request(replaces) })
 }
 
 /// The plan as the person reads it, with the holds.
 fn announce(session: &Session, id: NodeId, request: &Request) -> Decision<Promotion> {
     let view = &session.view;
     let mut plan = promote::decide(view, id, request)?;
+    if let Some(target) =
+        view.member(id).filter(|node| node.has_failed_to_save()).and_then(Member::replies_at)
+    {
+        plan.commands.insert(0, NodeCommand::new(target, "CLUSTER SAVECONFIG"));
+    }
     match &plan.terms.threat {
         None => require_votes(view, id, plan.terms.method)?,
         Some(Threat::Newcomer(address)) => {
@@ -96,10 +83,9 @@ fn announce(session: &Session, id: NodeId, request: &Request) -> Decision<Promot
                 let Some((target, now)) = node.replies_at().zip(SyncSettings::from_member(node)) else {
                     continue;
                 };
-                plan.commands.insert(
-                    0,
-                    NodeCommand { target: target.clone(), words: now.to_command(now.to_held(view)) },
-                );
+                let commands = now.to_commands(now.to_held(view)).into_iter();
+                plan.commands
+                    .splice(0..0, commands.map(|words| NodeCommand { target: target.clone(), words }));
             }
             plan.summary +=
                 " Both hold back their full syncs until `repair rejoin`, which this command runs, too.";
@@ -116,7 +102,15 @@ async fn promote(
     plan: &Plan<Promotion>,
 ) -> Result<Option<Target>> {
     let terms = &plan.terms;
-    let mut newcomer = None;
+    let (target, mut newcomer) = (find_address(session, id)?, None);
+    session.watch(&target, Reliance::Keys).await?;
+    if terms.method == Method::Handover && session.view.member(terms.primary).is_some_and(Member::is_up) {
+        // If it fails during a handover, the replica is elected without the last writes.
+        session.watch(&find_address(session, terms.primary)?, Reliance::Process).await?;
+    }
+    if session.view.member(id).is_some_and(Member::has_failed_to_save) {
+        check_disk(session, &target).await?;
+    }
     match &terms.threat {
         None => {}
         Some(Threat::Newcomer(address)) => newcomer = hold_newcomer(session, address).await,
@@ -161,6 +155,17 @@ async fn promote(
     result.map(|()| newcomer)
 }
 
+/// A server exits if it cannot write its `nodes.conf` when it is promoted. This command writes that file, and only reports an error.
+async fn check_disk(session: &Session, target: &Target) -> Result<()> {
+    match session.connect(target).await?.call(&["CLUSTER", "SAVECONFIG"]).await {
+        Err(RepairError::ErrorReply { text, .. }) => session.terminal.accept_risk(format!(
+            "{target} cannot save its nodes.conf ({text}), so it would exit when it is promoted, and lose the keys in its memory. \
+             Repair its disk first."
+        )),
+        result => result.map(drop),
+    }
+}
+
 fn find_address(session: &Session, id: NodeId) -> Result<Target> {
     let target = session.view.member(id).and_then(Member::replies_at).cloned();
     target.ok_or_else(|| RepairError::Failed(format!("The cluster has no address for the node {id}.")))
@@ -168,8 +173,7 @@ fn find_address(session: &Session, id: NodeId) -> Result<Target> {
 
 /// The promotion is what saves the keys, so it goes on without this hold.
 async fn hold_newcomer(session: &mut Session, address: &Address) -> Option<Target> {
-    let target =
-        session.access.cluster().address_map.get(address).cloned().unwrap_or(Target::Tcp(address.clone()));
+    let target = session.access.translate(Target::Tcp(address.clone()));
     match hold(session, &target).await {
         Ok(()) => return Some(target),
         Err(RepairError::NoReply { .. }) => {}
@@ -200,7 +204,7 @@ async fn merge_keys(session: &mut Session, id: NodeId) -> Result<()> {
         rejoin::run(session, &Rejoin { node, file: None, primary: Some(primary.id.to_string()) }).await?;
     }
     for target in held.into_iter().filter_map(Member::replies_at) {
-        release(session, target).await?;
+        ask_and_release(session, target, false).await?;
     }
     Ok(())
 }

@@ -4,11 +4,11 @@ use std::net::IpAddr;
 
 use crate::model::address::{Address, Target, is_loopback};
 use crate::model::cluster_nodes::NodeRow;
+use crate::operations::topology::meet::Server;
 use crate::repair::connection::Connection;
 use crate::repair::error::{RepairError, Result};
 use crate::repair::keys::foreign_keys::read_table;
 use crate::repair::session::Session;
-use crate::repair_plan::topology::meet::Server;
 
 /// Reads the node table and the address of a server, which need not be a member.
 pub(super) async fn read_server(session: &Session, target: &Target) -> Result<Server> {

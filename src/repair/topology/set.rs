@@ -2,14 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use super::plans::{agree, send_to_each, wait_for_nodes};
-use crate::cli::repair::Set;
+use super::plans::{agree, send_to_each, wait_for_nodes, watch_receivers};
 use crate::model::address::Target;
 use crate::model::plural::format_count;
+use crate::operations::arguments::Set;
+use crate::operations::server_state::Reliance;
+use crate::operations::topology::plan::{NodeCommand, Stop, list_nodes};
+use crate::operations::topology::set::{decide, is_secret};
 use crate::repair::error::{RepairError, Result};
 use crate::repair::session::Session;
-use crate::repair_plan::topology::plan::{NodeCommand, Stop, list_nodes};
-use crate::repair_plan::topology::set::{decide, is_secret};
 
 pub(in crate::repair) async fn run(session: &mut Session, arguments: &Set) -> Result<()> {
     let (name, value) = (&arguments.name.to_ascii_lowercase(), &arguments.value);
@@ -35,6 +36,7 @@ pub(in crate::repair) async fn run(session: &mut Session, arguments: &Set) -> Re
         Ok(Ok(plan))
     };
     let Some(plan) = agree(session, &decide).await? else { return Ok(()) };
+    watch_receivers(session, &plan.commands, Reliance::Process).await?;
     session.set_failure_note("set", Some("Some nodes may have the new value already.".to_owned()));
     send_to_each(session, &plan.commands).await?;
     let new = read_values(session, name, &plan.commands).await?;
@@ -45,8 +47,7 @@ pub(in crate::repair) async fn run(session: &mut Session, arguments: &Set) -> Re
     if is_plain(value) && new.keys().any(|new| is_plain(new) && new != value) {
         return Err(RepairError::Failed(describe_values(name, &new)));
     }
-    session.print(describe_values(name, &new));
-    Ok(())
+    session.conclude(describe_values(name, &new)).await
 }
 
 /// The values of a setting on the servers of these commands, each with the servers that have it.

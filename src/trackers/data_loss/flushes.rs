@@ -14,7 +14,6 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::loss_threshold::is_most_lost;
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::event_log::Event;
@@ -22,6 +21,7 @@ use crate::model::event_log::flush_command::FlushCommand;
 use crate::model::node_snapshot::NodeSnapshot;
 use crate::model::node_snapshot::command_counts::{CallField, CommandCounts};
 use crate::model::time::MonotonicTime;
+use crate::shard::is_most_lost;
 use crate::trackers::counters::{Process, Span, Totals, as_run_id};
 use aof::AofState;
 use facts::{Flush, Flushes};

@@ -6,9 +6,10 @@
 use serde::{Deserialize, Serialize};
 
 use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::{ClusterView, Member, Presence};
+use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::slots::SlotSet;
 use crate::model::time::MonotonicTime;
+use crate::shard::Presence;
 
 /// The last writes of a primary.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]

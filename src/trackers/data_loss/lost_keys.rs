@@ -16,13 +16,13 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::loss_threshold::{is_loss, is_most_lost};
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::event_log::{NodeChange, TopologyChange};
 use crate::model::node_snapshot::NodeSnapshot;
 use crate::model::slots::SlotSet;
 use crate::model::time::MonotonicTime;
+use crate::shard::{is_loss, is_most_lost};
 use crate::trackers::counters::Process;
 use crate::trackers::previous_poll::PreviousPoll;
 use facts::{DataLoss, KeyHistory, KeyLoss, LossCause};

@@ -6,11 +6,12 @@ use std::sync::Mutex;
 
 use redis_cluster_exporter::advice::{self, Causes, Step};
 use redis_cluster_exporter::checks::CheckResult;
-use redis_cluster_exporter::model::cluster_view::ClusterView;
+use redis_cluster_exporter::model::cluster_view::{ClusterView, Member};
 use redis_cluster_exporter::model::errors::QueryError;
 use redis_cluster_exporter::model::finding::{Finding, Placeholder};
 use redis_cluster_exporter::poll_result::PollResult;
 
+use super::first_operation::find_refusal;
 use super::step_rules::{count_sentences, find_placeholder, find_shell_syntax, remove_code, remove_quoted};
 
 const MAX_SENTENCES: usize = 3;
@@ -60,10 +61,13 @@ fn assert_finding_has_steps(
     if PASSED.lock().unwrap().contains(&hash) {
         return;
     }
-    let mut steps = advice::find_steps(check_result, finding, view);
-    let mut faults = Vec::new();
+    let is_replaced =
+        Causes::new(&result.check_results, view).find_replacement(check_result, finding).is_some();
+    let marked = advice::find_marked_steps(check_result, finding, view);
+    let mut faults = Vec::from_iter(find_refusal(&marked, view).filter(|_| !is_replaced));
+    let mut steps = Vec::from_iter(marked.into_iter().map(|marked| marked.step));
     if steps.is_empty() {
-        if Causes::new(&result.check_results, view).find_replacement(check_result, finding).is_some() {
+        if is_replaced {
             return;
         }
         faults.push("it has no steps, and names no finding that has".to_owned());
@@ -71,6 +75,7 @@ fn assert_finding_has_steps(
     if let Some(last_resort) = advice::find_last_resort(check_result, finding, view) {
         let left = find_placeholder(&remove_code(&last_resort.text), finding);
         faults.extend(left.map(|word| format!("{word} is not filled in: {}", last_resort.text)));
+        faults.extend(find_refusal(&last_resort.steps, view).filter(|_| !is_replaced));
         steps.extend(last_resort.steps.into_iter().map(|marked| marked.step));
     }
     for step in &steps {
@@ -112,7 +117,15 @@ fn hash_cluster(view: &ClusterView) -> u64 {
     view.coverage.conflicting.is_empty().hash(&mut hasher);
     for node in &view.members {
         (&node.label, node.primary, node.owns_slots(), node.is_failed, node.is_up()).hash(&mut hasher);
-        (node.is_link_up(), node.is_loading(), node.keys().map(|keys| keys > 0)).hash(&mut hasher);
+        (node.is_link_up(), node.is_loading(), node.keys().map(|keys| keys.checked_ilog2()))
+            .hash(&mut hasher);
+        // The decisions of `repair` also depend on how the offsets of a shard compare, and on its limits.
+        let read_offset = |node: &Member| node.replication()?.offset;
+        let siblings = node.primary.into_iter().flat_map(|primary| view.followers(primary));
+        siblings.for_each(|other| read_offset(other).cmp(&read_offset(node)).hash(&mut hasher));
+        for field in ["maxmemory", "maxmemory_policy", "rdb_last_bgsave_status"] {
+            node.info().and_then(|info| info.text(field)).hash(&mut hasher);
+        }
         node.query_error().map(QueryError::kind).hash(&mut hasher);
     }
     hasher.finish()

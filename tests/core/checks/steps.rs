@@ -8,4 +8,5 @@ mod incident_reports;
 mod missing_nodes;
 mod pods;
 mod procedures;
+mod random_shards;
 mod replacements;

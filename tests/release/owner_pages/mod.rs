@@ -171,8 +171,9 @@ fn dead_shard_pages_its_owner_and_lost_network_pages_each_owner_once() {
 }
 
 #[test]
+#[ignore = "make campaign"]
 fn nobody_is_paged_while_a_second_exporter_reaches_the_clusters() {
-    let Some(platform) = is_full().then(|| Platform::start(6)).flatten() else { return };
+    let Some(platform) = Platform::start(6) else { return };
     let since = Instant::now();
     platform.watch(1, |cluster| platform.seed(cluster));
     platform.watch(0, |cluster| format!("127.0.0.{}:1", cluster + 1));

@@ -8,19 +8,21 @@ use std::collections::BTreeSet;
 use source_file::{SourceFile, read_sources};
 
 /// Layers of modules. A module may use only those of the lines above its own.
-const LAYERS: [&[&str]; 21] = [
+const LAYERS: [&[&str]; 23] = [
     &["model"],
     &["commands"],
     &["parse"],
+    &["shard"],
     &["trackers"],
     &["checks"],
+    &["operations"],
     &["advice"],
     &["alerts"],
     &["incidents"],
     &["history"],
     &["poll_result"],
     &["maintenance", "paste", "unreachable_together"],
-    &["metrics", "status", "repair_plan"],
+    &["metrics", "status"],
     &["generated"],
     &["fault_injection", "bounded_read"],
     &["system_clock", "config", "dns", "exporter_metrics", "capture"],
@@ -36,7 +38,7 @@ const LAYERS: [&[&str]; 21] = [
 const LAST_LAYER: usize = LAYERS.len() - 1;
 
 /// Index of the last layer without I/O.
-const LAST_PURE_LAYER: usize = 12;
+const LAST_PURE_LAYER: usize = 14;
 
 /// Names that pure modules must not use. Types that only hold a value, such as `Duration` and `IpAddr`, are allowed.
 const IMPURE: [&str; 14] = [

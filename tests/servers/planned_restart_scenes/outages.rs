@@ -4,7 +4,6 @@ use std::time::{Duration, Instant};
 
 use serde_json::Value as Json;
 
-use super::scripts::is_full_run;
 use crate::common::exporter::{CLUSTER, Exporter};
 use crate::common::real_servers::{Cluster, available, await_that, id, server};
 
@@ -62,8 +61,9 @@ fn stopped_primary_and_stopped_shard_cost_their_slots() {
 }
 
 #[test]
+#[ignore = "make maintenance"]
 fn last_candidate_is_needed_while_its_primary_fails() {
-    if !is_full_run() || !available(&server()) {
+    if !available(&server()) {
         return;
     }
     let (cluster, exporter) = boot("appendonly no");
@@ -77,8 +77,9 @@ fn last_candidate_is_needed_while_its_primary_fails() {
 }
 
 #[test]
+#[ignore = "make maintenance"]
 fn without_quorum_no_replica_takes_over() {
-    if !is_full_run() || !available(&server()) {
+    if !available(&server()) {
         return;
     }
     let (cluster, exporter) = boot("appendonly no");
@@ -90,8 +91,9 @@ fn without_quorum_no_replica_takes_over() {
 }
 
 #[test]
+#[ignore = "make maintenance"]
 fn primary_with_too_few_replicas_refuses_writes() {
-    if !is_full_run() || !available(&server()) {
+    if !available(&server()) {
         return;
     }
     let (cluster, exporter) = boot("min-replicas-to-write 1");
@@ -103,8 +105,9 @@ fn primary_with_too_few_replicas_refuses_writes() {
 }
 
 #[test]
+#[ignore = "make maintenance"]
 fn migration_breaks_off_when_its_source_stops() {
-    if !is_full_run() || !available(&server()) {
+    if !available(&server()) {
         return;
     }
     let (cluster, exporter) = boot("appendonly no");

@@ -8,10 +8,7 @@ use crate::common::real_servers::{Cluster, Standalone};
 #[test]
 fn flushed_keys_of_all_databases_come_back() {
     let databases = if has_databases() { "cluster-databases 4" } else { "" };
-    let Some(cluster) = boot(Cluster::of(3, 0).conf("appendonly yes\nappendfsync always").conf(databases))
-    else {
-        return;
-    };
+    let cluster = boot(Cluster::of(3, 0).conf("appendonly yes\nappendfsync always").conf(databases));
     let (node, operator) = (cluster.primary(0), Operator::new());
     write_keys(&cluster, node, "b", "", 100);
     if has_databases() {

@@ -2,11 +2,12 @@
 
 mod membership;
 mod promote;
+mod risks;
 mod slots;
 
 use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
 use redis_cluster_exporter::model::cluster_view::ClusterView;
-use redis_cluster_exporter::repair_plan::topology::plan::{Decision, Stop};
+use redis_cluster_exporter::operations::topology::plan::{Decision, Stop};
 
 use crate::common::scenario::Analyzer;
 use crate::common::simulated_cluster::{Cluster, Link};
@@ -25,9 +26,10 @@ fn with_failed_m1(cluster: Cluster, replicas: &[&str]) -> Cluster {
     replicas.iter().fold(cluster, |cluster, name| cluster.link(name, Link::Down { seconds: 20 }))
 }
 
-/// The commands of a plan with the names of the nodes, or `done`, `wait` or `refuse` with the reason.
+/// The commands of a plan with the names of the nodes, or `risk`, `done`, `wait` or `refuse` with the reason.
 fn describe<T>(cluster: &Cluster, decision: Decision<T>) -> String {
     let mut text = match decision {
+        Ok(plan) if !plan.risks.is_empty() => format!("risk: {}", plan.risks.join(" ")),
         Ok(plan) => {
             let lines = plan.commands.iter().map(|it| format!("{} {}", it.target, it.words.join(" ")));
             lines.collect::<Vec<_>>().join("; ")

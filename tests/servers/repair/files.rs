@@ -15,7 +15,7 @@ const RELEASED: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/keys
 fn keys_of_every_kind_come_back_unchanged() {
     let shape =
         if has_databases() { Cluster::of(3, 0).conf("cluster-databases 4") } else { Cluster::of(3, 0) };
-    let Some(cluster) = boot(shape) else { return };
+    let cluster = boot(shape);
     let (node, seed, operator) = (cluster.primary(0), cluster.primary(1), Operator::new());
     let mut client = Client::new(node);
     write_keys(&cluster, node, "b", "plain", 3000);
@@ -73,7 +73,7 @@ fn keys_of_every_kind_come_back_unchanged() {
 
 #[test]
 fn damaged_file_changes_nothing_that_is_not_reported() {
-    let Some(cluster) = boot(Cluster::of(3, 0)) else { return };
+    let cluster = boot(Cluster::of(3, 0));
     let (node, operator) = (cluster.primary(0), Operator::new());
     operator.run(&format!("save {node} empty --yes")).expect(0, "has no keys");
     operator.run(&format!("restore empty {node} --yes")).expect(0, "0 keys restored");
@@ -115,7 +115,7 @@ fn damaged_file_changes_nothing_that_is_not_reported() {
 
 #[test]
 fn released_file_is_restored() {
-    let Some(cluster) = boot(Cluster::of(3, 0)) else { return };
+    let cluster = boot(Cluster::of(3, 0));
     let restored = Operator::new().run(&format!("restore {RELEASED} {} --yes", cluster.primary(0)));
     restored.expect(0, "3 keys restored, 1 expired, 1 function library loaded.");
     assert_eq!(cluster.cli(cluster.primary(0), &["GET", "{b}text"]), "value");
@@ -129,7 +129,7 @@ fn released_file_is_restored() {
 
 #[test]
 fn file_of_version_0_6_0_is_restored_into_any_cluster() {
-    let Some(cluster) = boot(Cluster::of(3, 0)) else { return };
+    let cluster = boot(Cluster::of(3, 0));
     let file = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/0.6.0/keys.resp");
     write_keys(&cluster, cluster.primary(0), "b", "own", 10);
     let restored = Operator::new().run(&format!("restore {file} {} --yes", cluster.primary(0)));

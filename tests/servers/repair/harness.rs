@@ -1,6 +1,7 @@
 //! Runs `repair` as a process, and breaks nodes of real clusters.
 
 use std::fs::File;
+use std::io::{PipeWriter, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
@@ -8,16 +9,11 @@ use std::time::Duration;
 
 use tempfile::TempDir;
 
-use crate::common::real_servers::{Cluster, Shape, available, await_that, end, field, server, signal};
+use crate::common::real_servers::{Cluster, Shape, await_that, end, field, server, signal};
 
-/// Whether the long tests run.
-pub(super) fn is_full() -> bool {
-    std::env::var("REPAIR").is_ok_and(|value| value == "full")
-}
-
-/// Boots a cluster that fails over quickly; `None` if no server is installed.
-pub(super) fn boot(shape: Shape) -> Option<Cluster> {
-    available(&server()).then(|| shape.node_timeout_ms(2000).boot())
+/// Boots a cluster that fails over quickly.
+pub(super) fn boot(shape: Shape) -> Cluster {
+    shape.node_timeout_ms(2000).boot()
 }
 
 /// A person with a working directory and an environment, and without a terminal, a shell or `redis-cli`.
@@ -59,6 +55,55 @@ impl Operator {
     pub(super) fn run(&self, arguments: &str) -> Ended {
         self.start(arguments).wait()
     }
+
+    /// Starts `repair` on a terminal, and waits until it asks for consent.
+    pub(super) fn start_until_question(&self, arguments: &str) -> Question {
+        let (reader, keyboard) = std::io::pipe().unwrap();
+        let line = format!("{} repair {arguments}", env!("CARGO_BIN_EXE_redis-cluster-exporter"));
+        let mut command = Command::new("script");
+        command
+            .args(["-qec", &line, "/dev/null"])
+            .current_dir(&self.dir)
+            .env_remove("REDISCLI_AUTH")
+            .stdin(reader);
+        let mut running = Running::start(command);
+        running.await_text("Go on?");
+        Question { running, keyboard }
+    }
+
+    /// Runs the commands that a failed run has printed. There must be some, and each must succeed.
+    #[track_caller]
+    pub(super) fn follow_way_forward(&self, printed: &str) {
+        let (_, rest) = printed.split_once("Way forward").unwrap();
+        let calls = Vec::from_iter(
+            rest.lines().filter_map(|line| line.strip_prefix("  $ redis-cluster-exporter repair ")),
+        );
+        assert!(!calls.is_empty());
+        for call in calls {
+            self.run(call).expect(0, "");
+        }
+    }
+}
+
+/// A run that waits for an answer.
+pub(super) struct Question {
+    running: Running,
+    keyboard: PipeWriter,
+}
+
+impl Question {
+    pub(super) fn answer(&mut self, text: &str) {
+        writeln!(self.keyboard, "{text}").unwrap();
+    }
+
+    pub(super) fn wait(self) -> Ended {
+        self.running.wait()
+    }
+
+    pub(super) fn agree(mut self) -> Ended {
+        self.answer("y");
+        self.wait()
+    }
 }
 
 /// A process of `repair`. It is killed when dropped.
@@ -72,6 +117,10 @@ impl Running {
         let output = tempfile::NamedTempFile::new().unwrap();
         let file = File::options().append(true).open(output.path()).unwrap();
         Self { child: command.stdout(file.try_clone().unwrap()).stderr(file).spawn().unwrap(), output }
+    }
+
+    pub(super) fn id(&self) -> u32 {
+        self.child.id()
     }
 
     /// Standard output and standard error so far.
@@ -151,7 +200,11 @@ pub(super) struct Broken<'a> {
 impl Fault {
     /// The faults to test: all in the long run, else this one.
     pub(super) fn or_all(self) -> Vec<Self> {
-        if is_full() { vec![Self::Killed, Self::Frozen, Self::BlackHoled] } else { vec![self] }
+        if std::env::var("REPAIR").is_ok_and(|value| value == "full") {
+            vec![Self::Killed, Self::Frozen, Self::BlackHoled]
+        } else {
+            vec![self]
+        }
     }
 
     pub(super) fn apply<'a>(self, cluster: &'a Cluster, node: &'a str) -> Broken<'a> {
@@ -257,9 +310,9 @@ pub(super) fn cut_link(cluster: &Cluster, replica: &str) {
     assert_eq!(cluster.cli(replica, &["CLIENT", "KILL", "TYPE", "master"]), "1");
 }
 
-/// The lines of INFO that count the error replies of all nodes, other than ERR: a poll causes that for commands which a version lacks.
+/// The lines of INFO that count the error replies of all nodes.
 pub(super) fn list_errors(cluster: &Cluster) -> Vec<String> {
     let replies = cluster.nodes().iter().map(|node| cluster.cli(node, &["INFO", "errorstats"]));
     let lines = replies.flat_map(|reply| Vec::from_iter(reply.lines().map(str::to_owned)));
-    lines.filter(|line| line.starts_with("errorstat_") && !line.starts_with("errorstat_ERR")).collect()
+    lines.filter(|line| line.starts_with("errorstat_")).collect()
 }

@@ -9,7 +9,7 @@ const DELAY: &str = "repl-diskless-sync-delay";
 #[test]
 fn release_sets_back_what_hold_has_changed() {
     for fault in Fault::Killed.or_all() {
-        let Some(cluster) = boot(Cluster::of(3, 0)) else { return };
+        let cluster = boot(Cluster::of(3, 0));
         let (node, operator) = (cluster.primary(0), Operator::new());
         for (name, value) in
             [("repl-diskless-sync", "no"), (DELAY, "7"), ("repl-diskless-sync-max-replicas", "2")]
@@ -43,7 +43,7 @@ fn release_sets_back_what_hold_has_changed() {
 /// Otherwise its steps are those for a broken link at first, and later ask to end a hold that is over.
 #[test]
 fn running_exporter_follows_a_hold_without_a_slow_poll() {
-    let Some(cluster) = boot(Cluster::of(3, 1)) else { return };
+    let cluster = boot(Cluster::of(3, 1));
     let (primary, replica, operator) = (cluster.primary(0), cluster.replica(0), Operator::new());
     await_that("the replica is in sync", || cluster.cli(replica, &["INFO"]).contains("link_status:up"));
     let exporter = Exporter::with_file(&format!(
@@ -67,7 +67,7 @@ fn running_exporter_follows_a_hold_without_a_slow_poll() {
 
 #[test]
 fn holds_a_server_that_is_in_no_cluster() {
-    let Some(cluster) = boot(Cluster::of(3, 0)) else { return };
+    let cluster = boot(Cluster::of(3, 0));
     let (server, operator) = (Standalone::start(), Operator::new().with("REDISCLI_AUTH", "unused"));
     let read_delay = || cli(&server.address, None, &["CONFIG", "GET", DELAY]);
     operator.run(&format!("hold {} --yes", server.address)).expect(0, "holds back");

@@ -6,15 +6,15 @@ use redis_cluster_exporter::model::address::Target;
 use redis_cluster_exporter::model::cluster_view::ClusterView;
 use redis_cluster_exporter::model::info::Info;
 use redis_cluster_exporter::model::service::{Service, ServiceFacts};
-use redis_cluster_exporter::repair_plan::decision::Refusal;
-use redis_cluster_exporter::repair_plan::holds::{SyncSettings, check_release};
-use redis_cluster_exporter::repair_plan::key_access::choose_batch_bytes;
-use redis_cluster_exporter::repair_plan::managed::check_command;
-use redis_cluster_exporter::repair_plan::nodes::find_node;
-use redis_cluster_exporter::repair_plan::rejoin::{
+use redis_cluster_exporter::operations::decision::Refusal;
+use redis_cluster_exporter::operations::holds::{SyncSettings, check_release};
+use redis_cluster_exporter::operations::key_access::choose_batch_bytes;
+use redis_cluster_exporter::operations::managed::check_command;
+use redis_cluster_exporter::operations::nodes::find_node;
+use redis_cluster_exporter::operations::rejoin::{
     describe_membership, is_outdated_primary, list_possible_holders,
 };
-use redis_cluster_exporter::repair_plan::routes::{Route, Routes, compute_slot};
+use redis_cluster_exporter::operations::routes::{Route, Routes, compute_slot};
 
 use crate::common::scenario::Analyzer;
 use crate::common::simulated_cluster::{Cluster, Link};
@@ -61,14 +61,17 @@ fn keys_go_only_to_a_primary_that_serves_their_slot_alone() {
 fn second_hold_keeps_the_values_from_before_the_first() {
     let view = ClusterView::default();
     for (is_diskless, delay, max_replicas) in [(true, 5, 0), (false, 0, 0), (true, 120, 99)] {
-        let old = SyncSettings { is_diskless, delay, max_replicas };
+        let old = SyncSettings { is_diskless, delay, max_replicas: Some(max_replicas) };
         let held = old.to_held(&view);
         assert!(
-            held.is_hold() && held.is_diskless && held.max_replicas == 0 && held.delay <= i32::MAX as u64
+            held.is_hold()
+                && held.is_diskless
+                && held.max_replicas == Some(0)
+                && held.delay <= i32::MAX as u64
         );
         assert_eq!((held.to_held(&view), held.to_released(&view)), (held, old));
     }
-    let by_hand = SyncSettings { is_diskless: true, delay: 100_000, max_replicas: 0 };
+    let by_hand = SyncSettings { is_diskless: true, delay: 100_000, max_replicas: Some(0) };
     assert_eq!(by_hand.to_released(&view).delay, 5);
 }
 

@@ -6,7 +6,7 @@ use std::process::{Command, Stdio};
 
 use super::harness::{Client, Operator, Running, boot, count_keys, setting, write_keys};
 use crate::common::authority::Authority;
-use crate::common::real_servers::{Cluster, Standalone, available, cli, id};
+use crate::common::real_servers::{Cluster, Standalone, cli, id};
 
 const PASSWORD: &str = "test-only";
 
@@ -26,7 +26,7 @@ fn password_goes_to_a_cluster_with_tls_and_ipv6_and_the_source_needs_none() {
         .conf("port 0\ntls-port {port}\ntls-cluster yes")
         .conf(&format!("tls-ca-cert-file {ca}\ntls-cert-file {certificate}\ntls-key-file {key}"))
         .cli_options(&format!("--tls --cacert {ca} --cert {certificate} --key {key}"));
-    let Some(cluster) = boot(shape) else { return };
+    let cluster = boot(shape);
     let (node, source) = (cluster.primary(0), Standalone::start());
     Client::new(&source.address).send("MSET {b}1 one {b}2 two");
     let flags = format!(
@@ -55,7 +55,7 @@ fn password_goes_to_a_cluster_with_tls_and_ipv6_and_the_source_needs_none() {
 
 #[test]
 fn login_is_that_of_the_flags_then_of_the_environment_then_of_the_configuration() {
-    let Some(cluster) = boot(Cluster::of(3, 0).password(PASSWORD)) else { return };
+    let cluster = boot(Cluster::of(3, 0).password(PASSWORD));
     let (node, files) = (cluster.primary(0), Operator::new());
     add_user(&cluster, "admin on >of-admin ~* &* +@all");
     add_user(&cluster, "monitor on >of-monitor +ping +info +cluster|nodes +cluster|info +config|get");
@@ -113,10 +113,7 @@ fn login_is_that_of_the_flags_then_of_the_environment_then_of_the_configuration(
 
 #[test]
 fn person_on_a_terminal_is_asked_for_consent_and_for_a_missing_login() {
-    let Some(cluster) = available("script").then(|| boot(Cluster::of(3, 0).password(PASSWORD))).flatten()
-    else {
-        return;
-    };
+    let cluster = boot(Cluster::of(3, 0).password(PASSWORD));
     let (node, operator) = (cluster.primary(0), Operator::new());
     let run = |arguments: &str, dialogue: &[(&str, &str)]| {
         let (reader, mut writer) = std::io::pipe().unwrap();

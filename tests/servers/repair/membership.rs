@@ -1,12 +1,12 @@
 //! `forget`, `meet`, `resync`, `set` and `copy-functions`, and the refusal on a managed service.
 
-use super::harness::{Fault, Operator, await_info, boot, count_keys, is_full, setting, write_keys};
+use super::harness::{Fault, Operator, await_info, boot, count_keys, setting, write_keys};
 use crate::common::real_servers::{Cluster, await_that, id};
 
 #[test]
 fn dead_replica_is_forgotten_on_all_nodes_at_once() {
     for fault in Fault::Killed.or_all() {
-        let Some(cluster) = boot(Cluster::of(2, 1)) else { return };
+        let cluster = boot(Cluster::of(2, 1));
         let (ghost, operator) = (id(&cluster, cluster.replica(1)), Operator::new());
         let call = format!("forget {ghost} --seed {} --yes", cluster.primary(0));
         operator.run(&call).expect(1, "runs and replies");
@@ -21,9 +21,7 @@ fn dead_replica_is_forgotten_on_all_nodes_at_once() {
 
 #[test]
 fn nodes_at_new_addresses_meet_and_replicas_follow() {
-    let Some(mut cluster) = boot(Cluster::of(3, 1).conf("appendonly yes\nappendfsync always")) else {
-        return;
-    };
+    let mut cluster = boot(Cluster::of(3, 1).conf("appendonly yes\nappendfsync always"));
     write_keys(&cluster, cluster.primary(0), "b", "", 20);
     let old = cluster.nodes().to_vec();
     old.iter().for_each(|node| cluster.kill(node));
@@ -37,9 +35,9 @@ fn nodes_at_new_addresses_meet_and_replicas_follow() {
 
 #[test]
 fn meet_refuses_another_cluster_and_a_broken_node_and_outlasts_a_ban() {
-    let Some(cluster) = is_full().then(|| boot(Cluster::of(3, 0))).flatten() else { return };
+    let cluster = boot(Cluster::of(3, 0));
     let (guide, node, operator) = (cluster.primary(0), cluster.primary(2), Operator::new());
-    let other = boot(Cluster::of(3, 0)).unwrap();
+    let other = boot(Cluster::of(3, 0));
     operator.run(&format!("meet {guide} {} --yes", other.primary(0))).expect(1, "another cluster");
     for fault in Fault::Killed.or_all() {
         let broken = fault.apply(&other, other.primary(1));
@@ -48,7 +46,9 @@ fn meet_refuses_another_cluster_and_a_broken_node_and_outlasts_a_ban() {
             .expect(1, "does not reply");
         broken.bring_back();
     }
-    operator.run(&format!("forget {node} --on {guide} --on {} --yes", cluster.primary(1))).expect(0, "gone");
+    operator
+        .run(&format!("forget {node} --on {guide} --on {} --yes --accept-risk", cluster.primary(1)))
+        .expect(0, "gone");
     let mut first = operator.start(&format!("meet {guide} {} --yes", node.replace("127.0.0.1", "localhost")));
     first.await_text("CLUSTER MEET 127.0.0.1");
     drop(first.interrupt("HUP"));
@@ -60,7 +60,7 @@ fn meet_refuses_another_cluster_and_a_broken_node_and_outlasts_a_ban() {
 
 #[test]
 fn replica_that_uses_sync_is_reset_and_attached_again() {
-    let Some(cluster) = is_full().then(|| boot(Cluster::of(3, 1))).flatten() else { return };
+    let cluster = boot(Cluster::of(3, 1));
     let (primary, replica, operator) = (cluster.primary(0), cluster.replica(0), Operator::new());
     write_keys(&cluster, primary, "b", "", 20);
     assert_eq!(cluster.cli(primary, &["ACL", "SETUSER", "default", "-psync"]), "OK");
@@ -82,7 +82,7 @@ fn replica_that_uses_sync_is_reset_and_attached_again() {
 
 #[test]
 fn copies_functions_and_settings_unless_a_provider_runs_the_servers() {
-    let Some(cluster) = boot(Cluster::of(3, 0)) else { return };
+    let cluster = boot(Cluster::of(3, 0));
     let ([source, other, third], operator) = ([0, 1, 2].map(|shard| cluster.primary(shard)), Operator::new());
     for (node, result) in [(source, 1), (other, 2)] {
         let code = format!("#!lua name=lib\nredis.register_function('f', function() return {result} end)");

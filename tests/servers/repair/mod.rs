@@ -1,8 +1,10 @@
-//! The operations of `repair` on real servers, and their decisions. `REPAIR=full` adds the long tests.
+//! The operations of `repair` on real servers, and their decisions. With `REPAIR=full`, a node is away in each way, and not only in one.
 
 mod cut_aof;
 mod decisions;
+mod disturbances;
 mod files;
+mod guarantees;
 mod harness;
 mod holds;
 mod key_decisions;

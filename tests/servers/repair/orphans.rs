@@ -1,11 +1,11 @@
 //! Keys in slots that their node does not own: `save` and `move-orphans`.
 
-use super::harness::{Client, Fault, Operator, boot, count_keys, is_full, write_keys};
+use super::harness::{Client, Fault, Operator, boot, count_keys, write_keys};
 use crate::common::real_servers::{Cluster, await_that, id};
 
 /// Leaves 50 keys on the first primary in a slot of the second, which has 10 of them, too.
-fn boot_with_orphans() -> Option<Cluster> {
-    let cluster = boot(Cluster::of(3, 0).conf("cluster-require-full-coverage no"))?;
+fn boot_with_orphans() -> Cluster {
+    let cluster = boot(Cluster::of(3, 0).conf("cluster-require-full-coverage no"));
     let (node, owner) = (cluster.primary(0), cluster.primary(1));
     let (slot, mut client) = (cluster.cli(node, &["CLUSTER", "KEYSLOT", "c"]), Client::new(node));
     write_keys(&cluster, node, "b", "", 5);
@@ -16,7 +16,7 @@ fn boot_with_orphans() -> Option<Cluster> {
         client.send(format!("SET {{c}}{number} orphaned"));
     }
     client.send(format!("CLUSTER SETSLOT {slot} STABLE"));
-    Some(cluster)
+    cluster
 }
 
 fn has_open_slot(cluster: &Cluster) -> bool {
@@ -26,7 +26,7 @@ fn has_open_slot(cluster: &Cluster) -> bool {
 #[test]
 fn orphaned_keys_are_saved_and_moved_without_overwriting() {
     for fault in Fault::Killed.or_all() {
-        let Some(cluster) = boot_with_orphans() else { return };
+        let cluster = boot_with_orphans();
         let (node, owner, operator) = (cluster.primary(0), cluster.primary(1), Operator::new());
         let _broken = fault.apply(&cluster, cluster.primary(2));
         operator.run(&format!("save {node} keys --yes")).expect(0, "Saved 55 keys");
@@ -36,6 +36,11 @@ fn orphaned_keys_are_saved_and_moved_without_overwriting() {
             .run(&format!("move-orphans {node} --yes"))
             .expect(0, "40 keys restored, 10 in the cluster already");
         assert_eq!([node, owner].map(|node| count_keys(&cluster, node)), [5, 50]);
+        let files =
+            Vec::from_iter(std::fs::read_dir(operator.path("")).unwrap().map(|file| file.unwrap().path()));
+        let dropped = files.iter().find(|file| file.to_string_lossy().ends_with("-dropped.resp")).unwrap();
+        let values = String::from_utf8_lossy(&std::fs::read(dropped).unwrap()).matches("orphaned").count();
+        assert_eq!((files.len(), values), (2, 10));
         assert_eq!(["{c}10", "{c}11"].map(|key| cluster.cli(owner, &["GET", key])), ["value10", "orphaned"]);
         assert!(!has_open_slot(&cluster));
         operator.run(&format!("move-orphans {node} --yes")).expect(0, "has no orphaned keys");
@@ -44,7 +49,7 @@ fn orphaned_keys_are_saved_and_moved_without_overwriting() {
 
 #[test]
 fn orphaned_keys_stay_if_their_owner_does_not_take_them() {
-    let Some(cluster) = is_full().then(boot_with_orphans).flatten() else { return };
+    let cluster = boot_with_orphans();
     let (node, owner, operator) = (cluster.primary(0), cluster.primary(1), Operator::new());
     assert_eq!(cluster.cli(owner, &["CLIENT", "PAUSE", "60000", "WRITE"]), "OK");
     let running = operator.start(&format!("move-orphans {node} --yes"));
@@ -59,4 +64,14 @@ fn orphaned_keys_stay_if_their_owner_does_not_take_them() {
         broken.bring_back();
     }
     assert_eq!(count_keys(&cluster, node), 55);
+}
+
+#[test]
+fn orphans_behind_the_mark_of_a_killed_run_are_moved() {
+    let cluster = boot_with_orphans();
+    let (node, owner) = (cluster.primary(0), cluster.primary(1));
+    let slot = cluster.cli(node, &["CLUSTER", "KEYSLOT", "c"]);
+    Client::new(node).send(format!("CLUSTER SETSLOT {slot} IMPORTING {}", id(&cluster, owner)));
+    Operator::new().run(&format!("move-orphans {node} --yes")).expect(0, "40 keys restored");
+    assert_eq!((count_keys(&cluster, node), has_open_slot(&cluster)), (5, false));
 }

@@ -1,21 +1,19 @@
 //! `promote`.
 
-use super::harness::{
-    Fault, Operator, all_settings, await_info, boot, count_keys, is_full, setting, write_keys,
-};
+use super::harness::{Fault, Operator, all_settings, await_info, boot, count_keys, setting, write_keys};
 use crate::common::real_servers::{Cluster, Shape, await_that, field, id, set};
 
 const DELAY: &str = "repl-diskless-sync-delay";
 
 /// Boots a cluster whose replicas are not elected unless somebody asks. The first two shards have 100 keys.
-fn boot_filled(shape: Shape) -> Option<Cluster> {
-    let cluster = boot(shape)?;
+fn boot_filled(shape: Shape) -> Cluster {
+    let cluster = boot(shape);
     cluster.all(&["CONFIG", "SET", "cluster-replica-no-failover", "yes"]);
     for (shard, tag) in ["b", "c"].into_iter().enumerate() {
         write_keys(&cluster, cluster.primary(shard), tag, "old", 100);
         await_that("the replica has the keys", || count_keys(&cluster, cluster.replica(shard)) == 100);
     }
-    Some(cluster)
+    cluster
 }
 
 fn is_primary(cluster: &Cluster, node: &str) -> bool {
@@ -40,9 +38,7 @@ fn empty_primary(cluster: &Cluster) {
 #[test]
 fn replaces_a_broken_primary_with_a_named_user_and_without_stale_reads() {
     for fault in Fault::Killed.or_all() {
-        let Some(cluster) = boot_filled(Cluster::of(3, 1).conf("replica-serve-stale-data no")) else {
-            return;
-        };
+        let cluster = boot_filled(Cluster::of(3, 1).conf("replica-serve-stale-data no"));
         let (old, new) = (cluster.primary(0), cluster.replica(0));
         cluster.all(&["ACL", "SETUSER", "admin", "on", ">test-only", "~*", "&*", "+@all"]);
         let (before, _broken) = (all_settings(&cluster, new), fault.apply(&cluster, old));
@@ -70,7 +66,7 @@ fn replaces_a_broken_primary_with_a_named_user_and_without_stale_reads() {
 
 #[test]
 fn working_primary_only_hands_over() {
-    let Some(cluster) = boot_filled(Cluster::of(3, 1)) else { return };
+    let cluster = boot_filled(Cluster::of(3, 1));
     let (old, new, operator) = (cluster.primary(0), cluster.replica(0), Operator::new());
     // The replica waits for a sync, while its primary accepts writes.
     set(&cluster, new, "masteruser", "nobody");
@@ -91,7 +87,7 @@ fn working_primary_only_hands_over() {
 
 #[test]
 fn emptied_primary_is_replaced_and_keeps_its_new_keys() {
-    let Some(cluster) = boot_filled(Cluster::of(3, 1)) else { return };
+    let cluster = boot_filled(Cluster::of(3, 1));
     let (old, new, operator) = (cluster.primary(0), cluster.replica(0), Operator::new());
     empty_primary(&cluster);
     operator.run(&format!("hold {old} --yes")).expect(0, "holds back");
@@ -106,7 +102,7 @@ fn emptied_primary_is_replaced_and_keeps_its_new_keys() {
 
 #[test]
 fn failed_or_interrupted_election_leaves_a_named_hold_and_all_keys() {
-    let Some(cluster) = is_full().then(|| boot_filled(Cluster::of(3, 1))).flatten() else { return };
+    let cluster = boot_filled(Cluster::of(3, 1));
     let (old, new, operator) = (cluster.primary(0), cluster.replica(0), Operator::new());
     empty_primary(&cluster);
     set(&cluster, old, DELAY, "200");
@@ -131,8 +127,8 @@ fn failed_or_interrupted_election_leaves_a_named_hold_and_all_keys() {
 
 #[test]
 fn takes_over_without_a_quorum_only_on_request() {
-    for fault in Fault::Killed.or_all().into_iter().filter(|_| is_full()) {
-        let Some(cluster) = boot_filled(Cluster::of(3, 1)) else { return };
+    for fault in Fault::Killed.or_all() {
+        let cluster = boot_filled(Cluster::of(3, 1));
         let (restarted, operator) = (cluster.replica(0), Operator::new());
         assert_eq!(cluster.cli(restarted, &["SAVE"]), "OK");
         let _broken = [0, 1].map(|shard| fault.apply(&cluster, cluster.primary(shard)));
@@ -153,7 +149,7 @@ fn takes_over_without_a_quorum_only_on_request() {
 
 #[test]
 fn stale_replica_is_refused_and_its_sibling_is_promoted() {
-    let Some(cluster) = is_full().then(|| boot_filled(Cluster::of(3, 2))).flatten() else { return };
+    let cluster = boot_filled(Cluster::of(3, 2));
     let (old, stale, current, operator) =
         (cluster.primary(0), cluster.replica(0), cluster.replica(3), Operator::new());
     set(&cluster, stale, "masteruser", "nobody");
@@ -169,7 +165,7 @@ fn stale_replica_is_refused_and_its_sibling_is_promoted() {
 
 #[test]
 fn newcomer_at_the_address_of_the_primary_is_held_and_released() {
-    let Some(cluster) = is_full().then(|| boot_filled(Cluster::of(3, 1))).flatten() else { return };
+    let cluster = boot_filled(Cluster::of(3, 1));
     let (old, new, operator) = (cluster.primary(0), cluster.replica(0), Operator::new());
     let old_id = id(&cluster, old);
     cluster.stop(new);
@@ -185,11 +181,35 @@ fn newcomer_at_the_address_of_the_primary_is_held_and_released() {
 #[test]
 fn primary_that_a_script_blocks_is_replaced_on_request() {
     let shape = Cluster::of(3, 1).conf("busy-reply-threshold 100");
-    let Some(cluster) = is_full().then(|| boot_filled(shape)).flatten() else { return };
+    let cluster = boot_filled(shape);
     let (old, new, operator) = (cluster.primary(0), cluster.replica(0), Operator::new());
     let mut client = std::net::TcpStream::connect(old).unwrap();
     std::io::Write::write_all(&mut client, b"EVAL \"while true do end\" 0\r\n").unwrap();
     await_that("the script blocks", || cluster.cli(old, &["PING"]).contains("BUSY"));
     operator.run(&format!("promote {new} --primary-is-gone --yes")).expect(1, "a script blocks it");
     operator.run(&format!("promote {new} --primary-is-blocked --yes")).expect(0, "is the primary");
+}
+
+#[test]
+fn replica_whose_save_has_failed_is_refused_only_if_it_would_exit() {
+    let cluster = boot_filled(Cluster::of(3, 1));
+    let (old, new, operator) = (cluster.primary(0), cluster.replica(0), Operator::new());
+    // A directory cannot be replaced by the new file.
+    let file = cluster.file(new, "dump.rdb");
+    std::fs::remove_file(&file).unwrap_or_default();
+    std::fs::create_dir(&file).unwrap();
+    cluster.cli(new, &["BGSAVE"]);
+    await_info(&cluster, new, "rdb_last_bgsave_status", "err");
+    operator.run(&format!("promote {new} --yes")).expect(1, "--accept-risk");
+    cluster.kill(old);
+    await_that("all nodes have noticed", || {
+        cluster.cli(new, &["CLUSTER", "INFO"]).contains("cluster_state:fail")
+    });
+    let (table, kept) = (cluster.file(new, "nodes.conf"), cluster.file(new, "kept.conf"));
+    std::fs::rename(&table, &kept).unwrap();
+    std::fs::create_dir(&table).unwrap();
+    operator.run(&format!("promote {new} --yes")).expect(1, "would exit when it is promoted");
+    std::fs::remove_dir(&table).unwrap();
+    std::fs::rename(&kept, &table).unwrap();
+    operator.run(&format!("promote {new} --yes")).expect(0, "Caution: The last save");
 }

@@ -1,7 +1,7 @@
 //! `rejoin`: a primary returns with writes that its successor lacks.
 
 use super::harness::{
-    Broken, Fault, Operator, Running, all_settings, await_info, boot, count_keys, cut_link, is_full, setting,
+    Broken, Fault, Operator, Running, all_settings, await_info, boot, count_keys, cut_link, setting,
     write_keys,
 };
 use crate::common::real_servers::{Cluster, await_that, set};
@@ -27,7 +27,7 @@ fn lose_primary(cluster: &Cluster, fault: Fault) -> Broken<'_> {
 #[test]
 fn rejoin_brings_back_the_writes_of_the_old_primary() {
     for fault in Fault::Killed.or_all() {
-        let Some(cluster) = boot(Cluster::of(3, 1)) else { return };
+        let cluster = boot(Cluster::of(3, 1));
         let (old, new, operator) = (cluster.primary(0), cluster.replica(0), Operator::new());
         let broken = lose_primary(&cluster, fault);
         let before = all_settings(&cluster, new);
@@ -57,8 +57,8 @@ fn rejoin_brings_back_the_writes_of_the_old_primary() {
 
 #[test]
 fn rejoin_ends_the_hold_for_a_node_that_stays_away() {
-    for fault in Fault::Killed.or_all().into_iter().filter(|_| is_full()) {
-        let Some(cluster) = boot(Cluster::of(3, 1)) else { return };
+    for fault in Fault::Killed.or_all() {
+        let cluster = boot(Cluster::of(3, 1));
         let (old, new, operator) = (cluster.primary(0), cluster.replica(0), Operator::new());
         let _broken = lose_primary(&cluster, fault);
         operator.run(&format!("hold {new} --yes")).expect(0, "holds back");
@@ -71,7 +71,7 @@ fn rejoin_ends_the_hold_for_a_node_that_stays_away() {
 
 #[test]
 fn rejoin_that_is_interrupted_in_its_restore_can_be_repeated() {
-    let Some(cluster) = is_full().then(|| boot(Cluster::of(3, 1))).flatten() else { return };
+    let cluster = boot(Cluster::of(3, 1));
     let (old, new, operator) = (cluster.primary(0), cluster.replica(0), Operator::new());
     let broken = lose_primary(&cluster, Fault::Frozen);
     operator.run(&format!("hold {new} --yes")).expect(0, "holds back");
@@ -88,7 +88,7 @@ fn rejoin_that_is_interrupted_in_its_restore_can_be_repeated() {
 
 #[test]
 fn rejoin_saves_the_replica_of_an_emptied_primary() {
-    let Some(cluster) = boot(Cluster::of(3, 1).conf("replica-serve-stale-data no")) else { return };
+    let cluster = boot(Cluster::of(3, 1).conf("replica-serve-stale-data no"));
     let (primary, replica, operator) = (cluster.primary(0), cluster.replica(0), Operator::new());
     cluster.all(&["CONFIG", "SET", "cluster-replica-no-failover", "yes"]);
     write_keys(&cluster, primary, "b", "", 100);

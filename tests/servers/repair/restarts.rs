@@ -14,7 +14,7 @@ fn run_exporter(arguments: &str) -> Output {
 
 #[test]
 fn wait_ends_when_another_process_has_the_data_at_a_new_address() {
-    let Some(mut cluster) = boot(Cluster::of(3, 1)) else { return };
+    let mut cluster = boot(Cluster::of(3, 1));
     let (seed, replica) = (cluster.primary(0).to_owned(), cluster.replica(1).to_owned());
     let process = field(&cluster.cli(&replica, &["INFO"]), "run_id").unwrap();
     let (operator, node) = (Operator::new(), id(&cluster, &replica));
@@ -31,11 +31,8 @@ fn wait_ends_when_another_process_has_the_data_at_a_new_address() {
 
 #[test]
 fn plan_names_pods_and_its_handover_works_by_name() {
-    let Some(cluster) = boot(Cluster::of(3, 1)) else { return };
+    let cluster = boot(Cluster::of(3, 1));
     let seed = cluster.primary(0);
-    if cluster.cli(seed, &["CONFIG", "GET", "cluster-announce-hostname"]).trim().is_empty() {
-        return;
-    }
     for (index, node) in cluster.nodes().iter().enumerate() {
         set(&cluster, node, "cluster-announce-hostname", &format!("redis-{index}.redis.shop.svc.invalid"));
     }
@@ -71,7 +68,7 @@ fn plan_names_pods_and_its_handover_works_by_name() {
 
 #[test]
 fn plan_without_a_view_of_the_cluster_fails_with_the_cause() {
-    let Some(cluster) = boot(Cluster::of(3, 0).password("hunter2")) else { return };
+    let cluster = boot(Cluster::of(3, 0).password("hunter2"));
     for (seed, cause) in [(cluster.primary(0), "a seed never gets the login"), ("127.0.0.1:1", "refused")] {
         let restarts = ["", " --format json", " --watch", " --below-version 1.0.0", " --zone a"];
         let others = ["plan rebalance", "plan drain", "ok-to-stop"].map(str::to_owned);

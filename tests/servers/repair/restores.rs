@@ -16,7 +16,7 @@ fn start_source(keys: usize) -> Standalone {
 #[test]
 fn restore_waits_for_the_owner_and_can_be_interrupted() {
     for fault in Fault::Frozen.or_all() {
-        let Some(cluster) = boot(Cluster::of(3, 1)) else { return };
+        let cluster = boot(Cluster::of(3, 1));
         let (source, operator) = (start_source(100), Operator::new());
         set(&cluster, cluster.replica(0), "cluster-replica-no-failover", "yes");
         await_info(&cluster, cluster.replica(0), "master_link_status", "up");
@@ -34,7 +34,7 @@ fn restore_waits_for_the_owner_and_can_be_interrupted() {
 
 #[test]
 fn keys_of_an_open_slot_are_not_doubled_and_cause_no_errors() {
-    let Some(cluster) = boot(Cluster::of(3, 0)) else { return };
+    let cluster = boot(Cluster::of(3, 0));
     let (owner, target, source) = (cluster.primary(0), cluster.primary(1), start_source(30));
     write_keys(&cluster, owner, "b", "", 10);
     let slot = cluster.cli(owner, &["CLUSTER", "KEYSLOT", "b"]);
@@ -52,7 +52,7 @@ fn keys_of_an_open_slot_are_not_doubled_and_cause_no_errors() {
 
 #[test]
 fn restore_reports_what_the_cluster_cannot_take() {
-    let Some(cluster) = boot(Cluster::of(3, 0)) else { return };
+    let cluster = boot(Cluster::of(3, 0));
     let (node, source, operator) = (cluster.primary(0), start_source(0), Operator::new());
     let arguments = format!("restore {} {node} --yes", source.address);
     operator.run(&arguments).expect(1, "has no keys");
@@ -86,7 +86,7 @@ fn restore_reports_what_the_cluster_cannot_take() {
 
 #[test]
 fn restore_works_while_another_shard_is_down_and_sets_full_coverage_back() {
-    let Some(cluster) = boot(Cluster::of(3, 0)) else { return };
+    let cluster = boot(Cluster::of(3, 0));
     let (owner, source) = (cluster.primary(0), start_source(10));
     let _broken = Fault::Killed.apply(&cluster, cluster.primary(2));
     await_that("the cluster is down", || {

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::{Child, Stdio};
 
 use super::harness::{
-    Client, Fault, Operator, all_settings, await_info, boot, count_keys, is_full, setting, write_keys,
+    Client, Fault, Operator, all_settings, await_info, boot, count_keys, setting, write_keys,
 };
 use crate::common::real_servers::{Cluster, Standalone, await_that, cli, set, signal};
 
@@ -22,7 +22,7 @@ fn saves_a_replica_that_refuses_reads_and_leaves_no_setting() {
     for fault in Fault::Killed.or_all() {
         let shape =
             Cluster::of(3, 1).conf("replica-serve-stale-data no\nrepl-timeout 3\nrepl-ping-replica-period 1");
-        let Some(cluster) = boot(shape) else { return };
+        let cluster = boot(shape);
         let (primary, replica, operator) = (cluster.primary(0), cluster.replica(0), Operator::new());
         set(&cluster, replica, "cluster-replica-no-failover", "yes");
         write_keys(&cluster, primary, "b", "", 20_000);
@@ -38,7 +38,7 @@ fn saves_a_replica_that_refuses_reads_and_leaves_no_setting() {
         operator.run(&format!("save {replica} --yes")).expect(0, &cluster.file(replica, "dump.rdb"));
         assert_eq!(all_settings(&cluster, replica), before);
 
-        for name in ["INT", "TERM", "HUP"].into_iter().take(if is_full() { 3 } else { 1 }) {
+        for name in ["INT", "TERM", "HUP"] {
             let mut child = start_blocked_save(&operator, replica);
             assert_eq!(setting(&cluster, replica, "replica-serve-stale-data"), "yes");
             signal(child.id(), name);
@@ -50,7 +50,7 @@ fn saves_a_replica_that_refuses_reads_and_leaves_no_setting() {
 
 #[test]
 fn save_fails_if_the_node_loses_its_keys_meanwhile() {
-    let Some(cluster) = boot(Cluster::of(3, 1)) else { return };
+    let cluster = boot(Cluster::of(3, 1));
     let (primary, replica, operator) = (cluster.primary(0), cluster.replica(0), Operator::new());
     await_info(&cluster, replica, "master_link_status", "up");
     write_keys(&cluster, primary, "b", "", 20_000);
@@ -65,8 +65,8 @@ fn save_fails_if_the_node_loses_its_keys_meanwhile() {
 
 #[test]
 fn save_of_a_node_that_is_away_fails_and_leaves_no_file() {
-    for fault in Fault::Killed.or_all().into_iter().filter(|_| is_full()) {
-        let Some(cluster) = boot(Cluster::of(3, 0)) else { return };
+    for fault in Fault::Killed.or_all() {
+        let cluster = boot(Cluster::of(3, 0));
         let (node, operator) = (cluster.primary(0), Operator::new());
         let _broken = fault.apply(&cluster, node);
         operator
@@ -78,7 +78,7 @@ fn save_of_a_node_that_is_away_fails_and_leaves_no_file() {
 
 #[test]
 fn full_node_evicts_nothing_while_it_is_saved() {
-    let Some(cluster) = boot(Cluster::of(3, 0)) else { return };
+    let cluster = boot(Cluster::of(3, 0));
     let (node, mut client) = (cluster.primary(0), Client::new(cluster.primary(0)));
     set(&cluster, node, "rdbcompression", "no");
     (0..2000).for_each(|number| drop(client.send(format!("SETRANGE {{b}}{number} 5000 x"))));
@@ -91,7 +91,7 @@ fn full_node_evicts_nothing_while_it_is_saved() {
 
 #[test]
 fn save_on_the_server_waits_for_a_rewrite_and_reports_a_failure() {
-    let Some(cluster) = boot(Cluster::of(3, 0).conf("appendonly yes")) else { return };
+    let cluster = boot(Cluster::of(3, 0).conf("appendonly yes"));
     let (node, operator) = (cluster.primary(0), Operator::new());
     write_keys(&cluster, node, "b", "", 100);
     set(&cluster, node, "rdb-key-save-delay", "20000");

@@ -1,6 +1,6 @@
 //! `assign` and `close-slots`.
 
-use super::harness::{Fault, Operator, all_settings, boot, count_keys, is_full, setting, write_keys};
+use super::harness::{Fault, Operator, all_settings, boot, count_keys, setting, write_keys};
 use crate::common::authority::Authority;
 use crate::common::real_servers::{Cluster, await_that, id, set};
 
@@ -21,7 +21,7 @@ fn has_marks(cluster: &Cluster, node: &str) -> bool {
 
 #[test]
 fn whole_range_goes_back_to_the_node_with_a_few_keys() {
-    let Some(cluster) = boot(Cluster::of(3, 0)) else { return };
+    let cluster = boot(Cluster::of(3, 0));
     let (owner, other, operator) = (cluster.primary(0), cluster.primary(1), Operator::new());
     write_keys(&cluster, owner, "b", "", 8);
     await_that("no node lists the slots", || {
@@ -40,7 +40,7 @@ fn whole_range_goes_back_to_the_node_with_a_few_keys() {
 #[test]
 fn healthy_shard_serves_and_gets_the_slots_of_two_dead_ones() {
     for fault in Fault::Killed.or_all() {
-        let Some(cluster) = boot(Cluster::of(3, 0)) else { return };
+        let cluster = boot(Cluster::of(3, 0));
         let (heir, operator) = (cluster.primary(2), Operator::new());
         write_keys(&cluster, heir, "a", "", 1);
         let (before, _first) = (all_settings(&cluster, heir), fault.apply(&cluster, cluster.primary(0)));
@@ -70,8 +70,8 @@ fn healthy_shard_serves_and_gets_the_slots_of_two_dead_ones() {
 
 #[test]
 fn other_nodes_accept_the_heir_of_a_dead_shard() {
-    for fault in Fault::Killed.or_all().into_iter().filter(|_| is_full()) {
-        let Some(cluster) = boot(Cluster::of(3, 1)) else { return };
+    for fault in Fault::Killed.or_all() {
+        let cluster = boot(Cluster::of(3, 1));
         // The last primary has the highest epoch.
         let (owner, heir, operator) = (cluster.primary(2), cluster.primary(0), Operator::new());
         let _broken = [cluster.replica(2), owner].map(|node| fault.apply(&cluster, node));
@@ -87,11 +87,7 @@ fn other_nodes_accept_the_heir_of_a_dead_shard() {
 
 #[test]
 fn nodes_without_their_tables_get_their_slots_and_meet() {
-    let Some(cluster) =
-        is_full().then(|| boot(Cluster::of(3, 0).conf("appendonly yes\nappendfsync always"))).flatten()
-    else {
-        return;
-    };
+    let cluster = boot(Cluster::of(3, 0).conf("appendonly yes\nappendfsync always"));
     let operator = Operator::new();
     write_keys(&cluster, cluster.primary(0), "b", "", 5);
     cluster.nodes().iter().for_each(|node| cluster.kill(node));
@@ -116,7 +112,7 @@ fn open_slot_moves_over_tls_with_a_password_and_a_doubled_key_is_saved() {
         "tls-ca-cert-file {}\ntls-cert-file {}\ntls-key-file {}",
         files[0], files[1], files[2]
     ));
-    let Some(cluster) = boot(shape) else { return };
+    let cluster = boot(shape);
     let (owner, target) = (cluster.primary(0), cluster.primary(1));
     let operator = Operator::new().with("REDISCLI_AUTH", "test-only");
     write_keys(&cluster, owner, "b", "", 250);
@@ -148,7 +144,7 @@ fn open_slot_moves_over_tls_with_a_password_and_a_doubled_key_is_saved() {
 
 #[test]
 fn first_error_of_migrate_and_a_signal_leave_all_keys_reachable() {
-    let Some(cluster) = is_full().then(|| boot(Cluster::of(3, 0))).flatten() else { return };
+    let cluster = boot(Cluster::of(3, 0));
     let (owner, target, operator) = (cluster.primary(0), cluster.primary(1), Operator::new());
     write_keys(&cluster, owner, "b", "", 200_000);
     assert_eq!(cluster.cli(owner, &["SETRANGE", "{b}huge", "20000000", "x"]), "20000001");
@@ -156,7 +152,8 @@ fn first_error_of_migrate_and_a_signal_leave_all_keys_reachable() {
     let call = format!("close-slots {owner} {target}");
     operator.run(&format!("{call} --dry-run")).expect(0, "\"{b}huge\"");
     set(&cluster, target, "maxmemory", "1");
-    operator.run(&format!("{call} --yes")).expect(1, "OOM");
+    operator.run(&format!("{call} --yes")).expect(1, "has no memory for more keys");
+    operator.run(&format!("{call} --yes --accept-risk")).expect(1, "OOM");
     assert!(cluster.cli(owner, &["INFO", "commandstats"]).contains("cmdstat_migrate:calls=1,"));
     set(&cluster, target, "maxmemory", "0");
     let running = operator.start(&format!("{call} --yes"));
@@ -169,26 +166,23 @@ fn first_error_of_migrate_and_a_signal_leave_all_keys_reachable() {
 
 #[test]
 fn owner_keeps_a_slot_whose_target_is_broken() {
-    for fault in Fault::Killed.or_all().into_iter().filter(|_| is_full()) {
-        let Some(cluster) = boot(Cluster::of(3, 0)) else { return };
+    for fault in Fault::Killed.or_all() {
+        let cluster = boot(Cluster::of(3, 0));
         let (owner, target, operator) = (cluster.primary(0), cluster.primary(1), Operator::new());
         write_keys(&cluster, owner, "b", "", 5);
         mark(&cluster, owner, "MIGRATING", target);
         let _broken = fault.apply(&cluster, target);
         operator.run(&format!("close-slots {owner} {target} --yes")).expect(1, "does not reply");
-        operator.run(&format!("close-slots {owner} --yes")).expect(0, "do not come back");
+        operator.run(&format!("close-slots {owner} --yes")).expect(1, "do not come back");
+        operator.run(&format!("close-slots {owner} --yes --accept-risk")).expect(0, "do not come back");
         assert_eq!((has_marks(&cluster, owner), count_keys(&cluster, owner)), (false, 5));
     }
 }
 
 #[test]
+#[ignore = "needs Valkey 9; make repair"]
 fn keys_of_all_databases_move() {
-    let has_databases =
-        |cluster: &Cluster| !setting(cluster, cluster.primary(0), "cluster-databases").is_empty();
-    if !is_full() || !boot(Cluster::of(1, 0)).is_some_and(|cluster| has_databases(&cluster)) {
-        return;
-    }
-    let cluster = boot(Cluster::of(3, 1).conf("cluster-databases 4")).unwrap();
+    let cluster = boot(Cluster::of(3, 1).conf("cluster-databases 4"));
     let (owner, target) = (cluster.primary(0), cluster.primary(1));
     assert_eq!(cluster.cli(owner, &["-n", "3", "SET", "{b}1", "third"]), "OK");
     mark(&cluster, target, "IMPORTING", owner);

@@ -5,7 +5,8 @@ use crate::checks::framework::remembered::last_keys;
 use crate::checks::prelude::*;
 use crate::model::event_log::flush_command::FlushCommand;
 use crate::model::persistence::Persistence;
-use crate::trackers::data_loss::{Flush, is_most_lost};
+use crate::shard::is_most_lost;
+use crate::trackers::data_loss::Flush;
 
 /// Servers count their times in whole seconds.
 const ROUNDING: f64 = 2.0;

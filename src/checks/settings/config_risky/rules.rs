@@ -1,6 +1,5 @@
 //! The rules of `config_risky`, one for each setting.
 
-use crate::checks::failover::replicas_of;
 use crate::checks::framework::remembered::bytes_written;
 use crate::checks::framework::setting_change::{SettingChange, change_on_all};
 use crate::checks::prelude::*;
@@ -8,6 +7,7 @@ use crate::checks::replication::{enlarge_buffers_for_sync, estimate_full_sync};
 use crate::model::check_limits::risky_settings::{
     BACKLOG_SIZE, MAXMEMORY, MIN_REPLICAS, NODE_TIMEOUT, OUTPUT_BUFFER_LIMIT,
 };
+use crate::shard::replicas_of;
 
 /// The rule for one setting.
 pub(super) struct Rule {
@@ -157,13 +157,13 @@ fn find_node_timeout_risk<'a>(context: &Context<'a>, node: Node<'a>) -> Option<R
 /// A primary that takes over has one replica less until the old one returns.
 fn find_min_replicas_risk<'a>(context: &Context<'a>, node: Node<'a>) -> Option<Risk<'a>> {
     let wanted = node.snapshot.required_replicas()?;
-    let replicas = replicas_of(context, node.member).count() as u64;
+    let replicas = replicas_of(context.view, node.member).count() as u64;
     if !node.member.owns_slots() || wanted < replicas {
         return None;
     }
     let nodes = context.replying_nodes().collect_vec();
     let owners = nodes.iter().filter(|node| node.member.owns_slots());
-    let fewest = owners.map(|node| replicas_of(context, node.member).count() as u64).min().unwrap_or(0);
+    let fewest = owners.map(|node| replicas_of(context.view, node.member).count() as u64).min().unwrap_or(0);
     let why =
         format!("{wanted} of {replicas} must be connected: no writes while one is down, or after a failover");
     Some(Risk { why, changes: change_on_all(&nodes, MIN_REPLICAS, fewest.saturating_sub(1)) })

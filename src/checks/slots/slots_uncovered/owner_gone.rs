@@ -11,11 +11,11 @@
 
 use super::start_finding;
 use crate::checks::data_loss::{persistence_at_failure, was_empty_at_failure};
-use crate::checks::failover::{failover_candidates, replicas_of};
 use crate::checks::framework::remembered::{last_key_loss, last_keys};
 use crate::checks::prelude::*;
-use crate::model::cluster_view::{NonMember, Presence};
+use crate::model::cluster_view::NonMember;
 use crate::model::persistence::Persistence;
+use crate::shard::{Presence, failover_candidates, rank_replicas, replicas_of};
 use crate::trackers::data_loss::KeyLoss;
 
 /// A replica of the lost primary that replies.
@@ -49,16 +49,17 @@ impl Replica<'_> {
 
 /// The finding for the slots of one owner that is gone.
 pub(super) fn build_finding(context: &Context<'_>, owner: &Member, slots: &SlotSet) -> Finding {
-    let replicas: Vec<Replica<'_>> = failover_candidates(context, owner)
+    let replicas: Vec<Replica<'_>> = rank_replicas(context.view, failover_candidates(context.view, owner))
+        .into_iter()
         .filter_map(|member| read_replica(context, owner, member))
         .collect();
-    let best = replicas.iter().filter(|replica| replica.has_the_keys()).max_by_key(|replica| replica.keys);
+    let best = replicas.iter().find(|replica| replica.has_the_keys());
     let copied: Vec<&Replica<'_>> = replicas.iter().filter(|replica| replica.has_copied_keys()).collect();
     let held = match last_keys(context, owner.id) {
         Seen { value, .. } if value > 0 || was_empty_at_failure(context, owner) => Some(value),
         Seen { .. } | NeverSeen => None,
     };
-    let mut silent = replicas_of(context, owner).filter(|replica| !replica.is_up());
+    let mut silent = replicas_of(context.view, owner).filter(|replica| !replica.is_up());
     let silent = silent.find(|replica| held != Some(0) && !was_empty_at_failure(context, replica));
     let has_no_files = persistence_at_failure(context, owner) == Some(Persistence::Nothing);
     // Only a server that is in no cluster may be changed.

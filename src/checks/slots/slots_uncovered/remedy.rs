@@ -7,13 +7,12 @@
 
 use super::{full_coverage, left_behind};
 use crate::checks::data_loss::{find_silent_copies, persistence_at_failure};
-use crate::checks::failover::{Candidates, describe_outdated_epoch, failover_candidates};
+use crate::checks::failover::Candidates;
 use crate::checks::framework::remembered::last_keys;
 use crate::checks::prelude::*;
-use crate::model::cluster_view::Presence;
 use crate::model::finding::UNELECTABLE;
 use crate::model::persistence::Persistence;
-use crate::trackers::data_loss::is_most_lost;
+use crate::shard::{Presence, describe_outdated_epoch, failover_candidates, is_most_lost};
 
 /// Adds the situation and its nodes to the finding about the slots of an owner that does not serve them.
 pub(super) fn add_remedy(
@@ -24,10 +23,10 @@ pub(super) fn add_remedy(
     finding: Finding,
 ) -> Finding {
     let electable = replicas.with_keys.iter().chain(&replicas.with_old_keys).copied();
-    let best = electable.clone().find(|replica| describe_outdated_epoch(context, replica).is_none());
+    let best = electable.clone().find(|replica| describe_outdated_epoch(context.view, replica).is_none());
     let persistence = persistence_at_failure(context, owner);
-    let outdated = failover_candidates(context, owner)
-        .filter(|replica| describe_outdated_epoch(context, replica).is_some());
+    let outdated = failover_candidates(context.view, owner)
+        .filter(|replica| describe_outdated_epoch(context.view, replica).is_some());
     let finding = finding
         .with_nodes("OWNER", [owner])
         .with_nodes("REPLICA", best)

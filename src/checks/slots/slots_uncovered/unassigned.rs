@@ -2,10 +2,10 @@
 
 use super::start_finding;
 use crate::checks::data_loss::slots_to_give_back;
-use crate::checks::failover::{Candidates, failover_candidates, group_candidates};
+use crate::checks::failover::{Candidates, group_candidates};
 use crate::checks::framework::remembered::last_owned_slots;
 use crate::checks::prelude::*;
-use crate::model::cluster_view::Presence;
+use crate::shard::{Presence, failover_candidates, rank_replicas};
 
 /// The finding for all unassigned slots.
 pub(super) fn build_finding(context: &Context<'_>, slots: &SlotSet) -> Finding {
@@ -94,14 +94,14 @@ fn add_claimants(context: &Context<'_>, slots: &SlotSet, finding: Finding) -> Fi
         replicas.without_votes.extend(own.without_votes);
         replicas.indirect.extend(own.indirect);
     }
-    let candidates = owners.iter().flat_map(|owner| failover_candidates(context, owner));
+    let candidates = owners.iter().flat_map(|owner| failover_candidates(context.view, owner));
     replicas
         .add_evidence(finding)
         .with_list("replicas_that_could_take_over", candidates.filter(|replica| !replica.is_failed))
         .with_list("owners_that_reply", owners.iter().filter(|owner| owner.is_up()))
 }
 
-/// The live replica with most keys that no owner of slots leads to: it follows a node that is a replica, too, so that nobody
+/// The best live replica that no owner of slots leads to: it follows a node that is a replica, too, so that nobody
 /// in its shard owns the slots. After a failover two nodes can follow each other. If no primary that replies is known to have
 /// owned the slots, a stopped primary without slots may have, so its replica counts, too.
 fn find_replica_of_nobody<'a>(context: &Context<'a>, is_owner_unknown: bool) -> Option<&'a Member> {
@@ -113,7 +113,7 @@ fn find_replica_of_nobody<'a>(context: &Context<'a>, is_owner_unknown: bool) -> 
             !primary.is_primary() || (is_owner_unknown && is_stopped && primary.slots.is_empty())
         })
     });
-    replicas.filter(|member| member.keys() > Some(0)).max_by_key(|member| member.keys())
+    rank_replicas(view, replicas.filter(|member| member.keys() > Some(0))).first().copied()
 }
 
 /// The primaries that have keys in these slots, each with their number; `None` if no keys were counted.

@@ -2,10 +2,11 @@
 
 use std::fmt;
 
-use crate::model::formats::format_with_commas;
+use crate::model::formats::{format_keys, format_with_commas};
 use crate::model::plural::format_count_with;
+use crate::operations::decision::Refusal;
 use crate::repair::error::{RepairError, Result};
-use crate::repair::keys::batch::{SavedKey, format_keys, quote_key};
+use crate::repair::keys::batch::{SavedKey, describe_vanished, quote_key};
 use crate::repair::keys::owner::Outcome;
 
 /// The outcomes so far.
@@ -21,9 +22,11 @@ pub(in crate::repair) struct Tally {
 
 impl Tally {
     /// Counts the results for groups of keys, and leaves in `keys` those to try again. Returns why these were postponed.
-    pub(super) fn add(
+    /// The keys that the cluster had already are added to `existing`.
+    pub(super) fn add<'a>(
         &mut self,
-        keys: &mut Vec<&SavedKey>,
+        keys: &mut Vec<&'a SavedKey>,
+        existing: &mut Vec<&'a SavedKey>,
         results: Vec<(Vec<usize>, Result<Vec<Outcome>>)>,
     ) -> Result<Option<String>> {
         let (mut postponed, mut obstacle, mut failure) = (Vec::new(), None, None);
@@ -41,7 +44,11 @@ impl Tally {
             for (index, outcome) in indices.into_iter().zip(outcomes) {
                 match outcome {
                     Outcome::Restored => self.restored += 1,
-                    Outcome::Existing => self.existing += 1,
+                    Outcome::Existing => {
+                        self.existing += 1;
+                        existing.push(keys[index]);
+                    }
+                    Outcome::Refused(text) => failure = Some(Refusal::Risk(text).into()),
                     Outcome::Expired => self.expired += 1,
                     Outcome::Rejected(reason) => {
                         self.reject(format!("the key {}: {reason}", quote_key(&keys[index].name)));
@@ -61,6 +68,16 @@ impl Tally {
     pub(super) fn reject(&mut self, description: String) {
         self.rejected += 1;
         self.first_rejection.get_or_insert(description);
+    }
+
+    /// The keys with an outcome.
+    pub(in crate::repair) fn count(&self) -> u64 {
+        self.restored + self.existing + self.expired
+    }
+
+    /// The sentence about those of so many announced keys that a running server no longer had; empty if there are none.
+    pub(in crate::repair) fn describe_rest(&self, announced: u64) -> String {
+        describe_vanished(announced, self.count())
     }
 
     /// Fails if anything was rejected.

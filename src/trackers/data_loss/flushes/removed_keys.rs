@@ -13,7 +13,7 @@ use crate::model::cluster_view::Member;
 use crate::model::event_log::flush_command::FlushCommand;
 use crate::model::node_snapshot::NodeSnapshot;
 use crate::model::time::MonotonicTime;
-use crate::trackers::data_loss::loss_threshold::{is_loss, is_most_lost};
+use crate::shard::{is_loss, is_most_lost};
 
 /// A fall by less than one in so many keys is everyday expiry and deletion.
 const SMALLEST_FALL: u64 = 10;

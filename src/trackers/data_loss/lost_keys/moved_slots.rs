@@ -19,7 +19,7 @@ use crate::model::migration::OpenMigration;
 use crate::model::node_snapshot::NodeSnapshot;
 use crate::model::slots::{SLOT_COUNT, SlotSet};
 use crate::model::time::MonotonicTime;
-use crate::trackers::data_loss::loss_threshold::{MIN_LOST_KEYS, is_loss, is_most_lost};
+use crate::shard::{MIN_LOST_KEYS, is_loss, is_most_lost};
 use crate::trackers::data_loss::orphaned_keys::OrphanedKeys;
 
 /// Polls after which moved slots are counted, if no more have followed.

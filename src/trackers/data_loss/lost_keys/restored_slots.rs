@@ -11,7 +11,7 @@ use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::slots::SlotSet;
 use crate::model::time::MonotonicTime;
-use crate::trackers::data_loss::loss_threshold::is_most_lost;
+use crate::shard::is_most_lost;
 
 /// Seconds after which the totals decide, if the keys have not been counted.
 const MAX_COUNT_TIME: f64 = 300.0;

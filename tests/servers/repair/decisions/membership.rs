@@ -2,7 +2,7 @@
 
 use redis_cluster_exporter::model::address::Target;
 use redis_cluster_exporter::model::cluster_nodes::FailureFlag::Fail;
-use redis_cluster_exporter::repair_plan::topology::{forget, functions, meet, resync, set};
+use redis_cluster_exporter::operations::topology::{forget, functions, meet, resync, set};
 
 use super::{assert_begins, describe, poll, with_failed_m1, with_keys};
 use crate::common::simulated_cluster::{Cluster, Link};
@@ -20,7 +20,7 @@ fn only_an_unused_dead_node_is_forgotten() {
     assert_begins(&decide(&healthy.clone().kill("m1"), "m1", &[]), "refuse: m1 owns");
     let slotless = healthy.clone().kill("m1").unassign(0..=6000);
     assert_begins(&decide(&slotless, "m1", &[]), "wait: r1 is still a replica of m1");
-    assert_eq!(decide(&healthy, "m1", &["m2"]), "m2 CLUSTER FORGET m1");
+    assert_eq!(decide(&healthy, "r1", &["m2"]), "m2 CLUSTER FORGET r1");
     assert_begins(&decide(&healthy, "m1", &["r1"]), "refuse: r1 cannot forget m1");
 }
 

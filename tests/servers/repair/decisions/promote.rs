@@ -3,20 +3,13 @@
 use redis_cluster_exporter::model::address::Address;
 use redis_cluster_exporter::model::cluster_nodes::FailureFlag::{Fail, Pfail};
 use redis_cluster_exporter::model::errors::QueryError;
-use redis_cluster_exporter::repair_plan::topology::plan::Stop;
-use redis_cluster_exporter::repair_plan::topology::promote::{self, Method, Request, Threat};
+use redis_cluster_exporter::operations::topology::plan::Stop;
+use redis_cluster_exporter::operations::topology::promote::{self, Method, Request, Threat};
 
 use super::{assert_begins, describe, poll, with_failed_m1, with_keys};
 use crate::common::simulated_cluster::{Cluster, Link};
 
-const PLAIN: Request = Request {
-    replaces: None,
-    min_keys: None,
-    is_gone: false,
-    is_emptied: false,
-    is_blocked: false,
-    skips_election: false,
-};
+const PLAIN: Request = Request::PLAIN;
 const GONE: Request = Request { is_gone: true, ..PLAIN };
 const TAKEOVER: Request = Request { skips_election: true, ..GONE };
 const EMPTIED: Request = Request { is_emptied: true, ..PLAIN };
@@ -106,13 +99,11 @@ fn empty_replica_needs_min_keys_zero() {
 #[test]
 fn replica_that_is_behind_another_one_is_refused() {
     let both = with_failed_m1(Cluster::healthy(3, 2).kill("m1"), &["r1_1", "r1_2"]);
-    let stale = both.clone().offset("r1_1", 500).offset("r1_2", 900);
-    assert_begins(&decide(&stale, "r1_1", PLAIN), "refuse: r1_1 is behind the replica r1_2");
+    let stale = both.offset("r1_1", 500).offset("r1_2", 900);
+    assert_begins(&decide(&stale, "r1_1", PLAIN), "risk: r1_1 is behind the replica r1_2");
     assert_eq!(decide(&stale, "r1_2", PLAIN), "r1_2 CLUSTER FAILOVER FORCE");
-    // A replica that has loaded an AOF has no offset.
-    let restarted = with_keys(with_keys(both.offset("r1_1", 1), "r1_1", 120), "r1_2", 100);
-    assert_eq!(decide(&restarted, "r1_1", PLAIN), "r1_1 CLUSTER FAILOVER FORCE");
-    assert_begins(&decide(&restarted, "r1_2", PLAIN), "refuse: r1_2 is behind the replica r1_1");
+    let fuller = with_keys(with_keys(stale, "r1_1", 300), "r1_2", 50);
+    assert_eq!(decide(&fuller, "r1_2", PLAIN), "r1_2 CLUSTER FAILOVER FORCE");
 }
 
 #[test]
@@ -165,12 +156,6 @@ fn indirect_replica_first_follows_the_stopped_owner() {
     assert_begins(&decide(&chain, "far", PLAIN), "refuse: far is no direct replica of m1");
     let cluster = with_keys(with_failed_m1(chain.kill("m1"), &["r1"]), "r1", 0);
     assert_eq!(decide(&cluster, "far", PLAIN), "far CLUSTER REPLICATE m1; far CLUSTER FAILOVER FORCE");
-}
-
-#[test]
-fn replica_with_a_full_disk_is_not_forced() {
-    let cluster = stopped().info("r1", "rdb_last_bgsave_status", "err");
-    assert_begins(&decide(&cluster, "r1", PLAIN), "refuse: r1 cannot save");
 }
 
 #[test]

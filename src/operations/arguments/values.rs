@@ -1,0 +1,46 @@
+//! Parses the values in the arguments of `repair`.
+
+use std::path::PathBuf;
+
+use crate::model::address::Address;
+use crate::model::slots::SlotSet;
+use crate::parse::{is_slot_range, parse_slot_range};
+
+const WITHOUT_LOGIN: &str = "wanted an address without a login: put the password into REDISCLI_AUTH";
+
+/// Accepts the name of a node, but no address with a password. Later errors repeat the name.
+pub(super) fn parse_node(text: &str) -> Result<String, String> {
+    if let Some(address) = Address::from_node_table(text) {
+        return Ok(address.to_string());
+    }
+    let is_socket = text.starts_with("unix:///") || text.starts_with('/');
+    if text.contains(['@', '?', '=', ' ']) && !is_socket {
+        return Err(WITHOUT_LOGIN.to_owned());
+    }
+    parse_source(text)
+}
+
+/// Accepts any text, unless it is an address with a password: `user:password@host`, or a URL with a login or a query.
+pub(super) fn parse_source(text: &str) -> Result<String, String> {
+    let (is_url, rest) = text.split_once("://").map_or((false, text), |(_, rest)| (true, rest));
+    let login = rest.rsplit_once('@').filter(|_| !rest.starts_with(['/', '.']));
+    let has_login =
+        login.is_some_and(|(login, host)| is_url || login.contains(':') || host.parse::<Address>().is_ok());
+    let has_query =
+        text.split(['?', '&', ',']).skip(1).any(|part| part.to_ascii_lowercase().starts_with("pass"));
+    if has_login || has_query || (is_url && rest.contains('?')) {
+        return Err(WITHOUT_LOGIN.to_owned());
+    }
+    Ok(text.to_owned())
+}
+
+/// Accepts a path. A person can swap it with an address.
+pub(super) fn parse_path(text: &str) -> Result<PathBuf, String> {
+    parse_source(text).map(PathBuf::from)
+}
+
+/// Parses `0-5460,7000`.
+pub(super) fn parse_slots(text: &str) -> Result<SlotSet, String> {
+    let ranges = text.split(',').map(|range| parse_slot_range(range).filter(|_| is_slot_range(range)));
+    ranges.collect::<Option<_>>().ok_or_else(|| "wanted slots from 0 to 16383, as in 0-5460,7000".to_owned())
+}

@@ -1,0 +1,93 @@
+//! Finds the nodes that a question is about, by the names that people and scripts have for them.
+
+use itertools::Itertools;
+
+use crate::model::address::{Address, Target};
+use crate::model::cluster_view::{ClusterView, Member};
+
+/// Names of nodes, as they were given.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct NodeNames {
+    /// Addresses `host:port`, hosts, node ids, or pod names: the first part of a host name.
+    pub nodes: Vec<String>,
+    /// Availability zones, as nodes report them in INFO (Valkey).
+    pub zones: Vec<String>,
+}
+
+/// The nodes of one cluster that have these names.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Selection {
+    /// Indices into the members of the view, ascending.
+    pub members: Vec<usize>,
+    /// The names without any node: `node 10.0.0.9:6379`, `zone eu-1c`.
+    pub unknown: Vec<String>,
+}
+
+impl Selection {
+    fn add(&mut self, view: &ClusterView, name: String, is_meant: impl Fn(&Member) -> bool) {
+        if !view.members.iter().any(&is_meant) {
+            self.unknown.push(name);
+        }
+        self.members.extend(view.members.iter().positions(is_meant));
+    }
+}
+
+/// Finds the nodes with these names.
+pub fn select_nodes(view: &ClusterView, names: &NodeNames) -> Selection {
+    let mut selection = Selection::default();
+    for name in &names.nodes {
+        selection.add(view, format!("node {name}"), |member| has_name(view, member, name));
+    }
+    for zone in &names.zones {
+        selection.add(view, format!("zone {zone}"), |member| member.availability_zone() == Some(zone));
+    }
+    selection.members.sort_unstable();
+    selection.members.dedup();
+    selection
+}
+
+/// Whether a member is called so. An address belongs to the node that replies there, not to one that was replaced.
+fn has_name(view: &ClusterView, member: &Member, name: &str) -> bool {
+    if member.id.to_string().eq_ignore_ascii_case(name) || has_host_name(view, member, name) {
+        return true;
+    }
+    if let Some(Target::Tcp(address)) = member.find_new_address()
+        && is_address(address, name)
+    {
+        return true;
+    }
+    let connected = match &member.target {
+        Some(Target::Tcp(address)) => Some(address.clone()),
+        _ => None,
+    };
+    let row = view.reference_row(member.id);
+    let by_name =
+        row.and_then(|row| Some(Address::new(row.hostname.as_deref()?, row.address.as_ref()?.port)));
+    let addresses = [connected, member.announced_address.clone(), by_name];
+    member.owns_label
+        && (*member.label == *name || addresses.iter().flatten().any(|address| is_address(address, name)))
+}
+
+/// Whether this is the name of its pod or host, or the beginning of that name up to a dot. A pod that has lost its volume is a new
+/// node, which takes the name from the old one.
+fn has_host_name(view: &ClusterView, member: &Member, name: &str) -> bool {
+    let Some(own) = view.host_names.get(&member.id) else { return false };
+    let is_meant = own.full.split_at_checked(name.len()).is_some_and(|(start, rest)| {
+        start.eq_ignore_ascii_case(name) && (rest.is_empty() || rest.starts_with('.'))
+    });
+    let is_successor = |other: &Member| other.is_up() && view.pod_of(other) == view.pod_of(member);
+    match view.pod_of(member) {
+        Some(_) => is_meant && (member.is_up() || !view.members.iter().any(is_successor)),
+        None => is_meant && member.owns_label,
+    }
+}
+
+/// Whether this is the address, its host, or the first part of its host name.
+fn is_address(address: &Address, name: &str) -> bool {
+    let host = name.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')).unwrap_or(name);
+    let is_ip = address.host.parse::<std::net::IpAddr>().is_ok();
+    let is_pod = address.host.split('.').next().is_some_and(|first| first.eq_ignore_ascii_case(name));
+    address.host.eq_ignore_ascii_case(host)
+        || address.to_string().eq_ignore_ascii_case(name)
+        || (is_pod && !is_ip)
+}

@@ -1,0 +1,113 @@
+//! Decides to which node a key is restored.
+
+use super::topology::set::FULL_COVERAGE;
+use crate::model::address::Target;
+use crate::model::cluster_nodes::SlotDirection;
+use crate::model::cluster_view::{ClusterView, Member};
+use crate::model::slots::SLOT_COUNT;
+use crate::shard::{Presence, Votes};
+
+/// The slot of a key: CRC16 (XMODEM) of its hash tag, or of the whole key if it has none.
+pub fn compute_slot(key: &[u8]) -> u16 {
+    let after_brace = memchr::memchr(b'{', key).map(|start| &key[start + 1..]);
+    let tag = after_brace.and_then(|rest| Some(&rest[..memchr::memchr(b'}', rest)?]));
+    let mut crc = 0_u16;
+    for byte in tag.filter(|tag| !tag.is_empty()).unwrap_or(key) {
+        let mut high = (crc >> 8) ^ u16::from(*byte);
+        high ^= high >> 4;
+        crc = (crc << 8) ^ (high << 12) ^ (high << 5) ^ high;
+    }
+    crc % SLOT_COUNT
+}
+
+/// Where the keys of a slot belong.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Route {
+    /// To its owner.
+    Owner(Target),
+    /// The slot is open. A key that the owner lacks belongs to the target, which needs `ASKING`.
+    Moving {
+        /// The node that still owns the slot.
+        owner: Target,
+        /// The node that imports it.
+        target: Target,
+    },
+    /// Nowhere now, for this reason.
+    Blocked(String),
+}
+
+/// The routes of all slots.
+pub struct Routes {
+    routes: Vec<Route>,
+    /// For each slot, an index into `routes`.
+    by_slot: Vec<usize>,
+}
+
+impl Routes {
+    /// The routes in this poll.
+    pub fn from_view(view: &ClusterView) -> Self {
+        let unowned = Route::Blocked("no node owns the slot of a key".to_owned());
+        let mut this = Self { routes: vec![unowned], by_slot: vec![0; SLOT_COUNT.into()] };
+        for owner in view.owners() {
+            let route = find_serving_target(owner).map_or_else(Route::Blocked, Route::Owner);
+            this.add(owner.slots.iter(), route);
+            let open_slots = owner.cluster_nodes().into_iter().flat_map(|reply| &reply.open_slots);
+            for open in open_slots
+                .filter(|open| open.direction == SlotDirection::Migrating && owner.slots.contains(open.slot))
+            {
+                let route = find_moving_route(owner, view.member(open.peer), open.slot);
+                this.add([open.slot], route.unwrap_or_else(Route::Blocked));
+            }
+        }
+        // The keys would be lost if they went to the primary that loses the slot.
+        this.add(
+            view.coverage.conflicting.iter(),
+            Route::Blocked("two primaries claim the slot of a key".to_owned()),
+        );
+        this
+    }
+
+    fn add(&mut self, slots: impl IntoIterator<Item = u16>, route: Route) {
+        slots.into_iter().for_each(|slot| self.by_slot[usize::from(slot)] = self.routes.len());
+        self.routes.push(route);
+    }
+
+    /// The route of a slot.
+    pub fn find(&self, slot: u16) -> &Route {
+        &self.routes[self.by_slot[usize::from(slot)]]
+    }
+}
+
+/// The primaries that refuse all keys only because they require full coverage, and another shard is down.
+pub fn list_owners_awaiting_coverage(view: &ClusterView) -> Vec<Target> {
+    let is_stopped = |owner: &&Member| {
+        owner.cluster_info().is_some_and(|info| !info.state_ok)
+            && owner.setting(FULL_COVERAGE) == Some("yes")
+            && view.find_presence(owner) == Presence::Connected
+    };
+    let is_waiting = view.coverage.count_uncovered() > 0 && Votes::from_working(view).has_quorum();
+    let owners = view.owners().filter(|_| is_waiting);
+    owners.filter(is_stopped).filter_map(Member::replies_at).cloned().collect()
+}
+
+/// Where a primary takes writes, or why it takes none.
+fn find_serving_target(primary: &Member) -> Result<Target, String> {
+    match primary.replies_at().filter(|_| primary.is_up() && !primary.is_loading()) {
+        None => Err(format!("{primary} does not reply, or loads its data")),
+        Some(_) if !primary.cluster_info().is_some_and(|info| info.state_ok) => {
+            Err(format!("{primary} has cluster_state:fail"))
+        }
+        Some(_) if primary.claimed_slots().is_none() => Err(format!("{primary} has become a replica")),
+        Some(target) => Ok(target.clone()),
+    }
+}
+
+fn find_moving_route(owner: &Member, target: Option<&Member>, slot: u16) -> Result<Route, String> {
+    let imports = |target: &&Member| {
+        target.cluster_nodes().is_some_and(|reply| reply.owned_or_importing_slots().contains(slot))
+    };
+    let target = target.filter(imports);
+    let target = target
+        .ok_or_else(|| format!("{owner} migrates the slot {slot} to a node that does not import it"))?;
+    Ok(Route::Moving { owner: find_serving_target(owner)?, target: find_serving_target(target)? })
+}

@@ -1,0 +1,14 @@
+//! The decisions of the operations on the topology. Each is a pure function of a [`ClusterView`](crate::model::cluster_view::ClusterView).
+
+pub mod addresses;
+pub mod assign;
+pub mod close_slots;
+pub mod forget;
+pub mod functions;
+pub mod meet;
+pub mod plan;
+pub mod promote;
+mod requirements;
+pub mod resync;
+pub mod set;
+mod setting_effects;

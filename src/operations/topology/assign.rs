@@ -1,0 +1,204 @@
+//! Decides which primary gets slots that have no working owner.
+
+use std::collections::BTreeMap;
+
+use super::requirements::{require_agreement, require_connected, require_gone};
+use itertools::Itertools;
+
+use super::meet::Server;
+use super::plan::{Decision, NodeCommand, Plan, Stop, find_member, find_replying, list_nodes};
+use crate::model::address::Target;
+use crate::model::cluster_nodes::NodeId;
+use crate::model::cluster_view::{ClusterView, Member};
+use crate::model::plural::format_count;
+use crate::model::server_version::Feature;
+use crate::model::slots::SlotSet;
+use crate::shard::{Liveness, find_liveness, find_root, list_replicas};
+
+/// The arguments of `repair assign`.
+#[derive(Clone, Debug, Default)]
+pub struct Request {
+    /// The slots.
+    pub slots: SlotSet,
+    /// `--to`
+    pub to: Option<NodeId>,
+    /// `--from`
+    pub from: Option<NodeId>,
+    /// `--owner-is-gone`
+    pub is_gone: bool,
+}
+
+/// Where the keys of a primary are, in all its databases.
+#[derive(Clone, Debug, Default)]
+pub struct KeyPlaces {
+    /// The slots in which it shows keys. Those that it owns in the tables of most nodes may be missing.
+    pub slots: SlotSet,
+    /// Number of keys that it shows in no slot. Redis 8.4 and later hide the keys of slots that a node does not own.
+    pub hidden: u64,
+}
+
+/// The [`KeyPlaces`] of the primaries that reply.
+pub type Census = BTreeMap<NodeId, KeyPlaces>;
+
+/// Decides how to assign slots. The terms are the new owner.
+pub fn decide(view: &ClusterView, request: &Request, census: &Census) -> Decision<NodeId> {
+    let slots = find_wanted_slots(view, request)?;
+    let heir = choose_heir(view, request, &slots, census)?;
+    let (heir, target) = find_replying(view, heir)?;
+    if !heir.is_primary() {
+        return Err(Stop::Refuse(format!("{heir} is a replica, and only a primary can own slots.")));
+    }
+    require_connected(view, heir)?;
+    let missing = slots.difference(&heir.slots);
+    let mut rivals = view.node_tables.iter().flat_map(|reported| &reported.table.rows);
+    let is_contested = rivals.any(|row| row.id != heir.id && !row.slots.is_disjoint(&slots));
+    if missing.is_empty() {
+        match require_agreement(view, heir, &slots) {
+            Ok(()) => return Err(Stop::Done(format!("{heir} owns the slots {slots}."))),
+            Err(stop) if !is_contested => return Err(stop),
+            Err(_) => {}
+        }
+    }
+    let mut cautions = Vec::new();
+    if let Some(owner) = request.from.and_then(|id| view.member(id)) {
+        require_abandoned(view, owner, request.is_gone)?;
+        cautions.push(format!(
+            "The keys that only {owner} and its replicas have in these {} are lost: they delete them when they rejoin.",
+            format_count(slots.len(), "slot")
+        ));
+    } else if let silent @ [_, ..] = &view.primaries().filter(|it| !it.is_up()).collect::<Vec<_>>()[..] {
+        cautions.push(format!(
+            "Keys in these slots are lost if they are on {}, which cannot be queried.",
+            list_nodes(silent)
+        ));
+    }
+    let rows = heir.cluster_nodes().into_iter().flat_map(|reply| &reply.table.rows);
+    let listed = SlotSet::union_of(rows.map(|row| &row.slots)).intersection(&missing);
+    let (mut commands, has_ranges) = (Vec::new(), heir.has_feature(Feature::SlotRanges) != Some(false));
+    commands.extend(write_slot_command(target, "DELSLOTS", &listed, has_ranges));
+    commands.extend(write_slot_command(target, "ADDSLOTS", &missing, has_ranges));
+    // The other nodes accept a claim on the slots of another node only with a higher epoch.
+    commands.extend(is_contested.then(|| NodeCommand::new(target, "CLUSTER BUMPEPOCH")));
+    let summary = format!("{heir} gets {} ({slots}).", format_count(slots.len(), "slot"));
+    Ok(Plan { cautions, ..Plan::new(summary, commands, heir.id) })
+}
+
+/// Decides how to give slots to a node that knows no other node, as after the loss of all `nodes.conf`.
+pub fn decide_alone(node: &Server, slots: &SlotSet, has_ranges: bool) -> Decision {
+    let missing = slots.difference(&SlotSet::union_of(node.rows.iter().map(|row| &row.slots)));
+    if missing.is_empty() {
+        return Err(Stop::Done(format!("{node} owns the slots {slots}.")));
+    }
+    let summary = format!("{node}, which is alone, gets {} ({slots}).", format_count(slots.len(), "slot"));
+    let command = write_slot_command(&node.target, "ADDSLOTS", &missing, has_ranges);
+    Ok(Plan::new(summary, Vec::from_iter(command), ()))
+}
+
+/// The requested slots, without those that a working primary has taken over from `--from`.
+fn find_wanted_slots(view: &ClusterView, request: &Request) -> Result<SlotSet, Stop> {
+    let (mut wanted, mut serving) = (request.slots.clone(), Vec::new());
+    let from = request.from.map(|id| find_member(view, id)).transpose()?;
+    for owner in view.owners().filter(|it| Some(it.id) != request.to && !it.slots.is_disjoint(&request.slots))
+    {
+        let taken = owner.slots.intersection(&request.slots);
+        let is_working = find_liveness(view, owner) == Liveness::Replying;
+        if is_working && (from.is_some() || request.to.is_none()) {
+            wanted = wanted.difference(&taken);
+            serving.push(owner);
+        } else if is_working {
+            return Err(Stop::Refuse(format!("{owner} owns the slots {taken}, and works.")));
+        } else if Some(owner.id) != request.from {
+            return Err(Stop::Refuse(format!(
+                "{owner} owns the slots {taken}. Bring it back, promote its replica, or name it with --from."
+            )));
+        }
+    }
+    if wanted.is_empty() {
+        for owner in &serving {
+            require_agreement(view, owner, &owner.slots.intersection(&request.slots))?;
+        }
+        return Err(Stop::Done(format!(
+            "The slots {} are served by {}.",
+            request.slots,
+            list_nodes(serving)
+        )));
+    }
+    Ok(wanted)
+}
+
+/// The node of `--to`, or else the only one with keys, or else the one that lacks these slots. No other node may have keys in the
+/// slots, which clients would not find.
+fn choose_heir(
+    view: &ClusterView,
+    request: &Request,
+    slots: &SlotSet,
+    census: &Census,
+) -> Result<NodeId, Stop> {
+    let named = request.to.and_then(|id| view.member(id));
+    if let Some(heir) = named.filter(|heir| slots.difference(&heir.slots).is_empty()) {
+        return Ok(heir.id);
+    }
+    let (mut showing, mut hiding) = (Vec::new(), Vec::new());
+    for member in view.members.iter().filter(|member| Some(member.id) != request.from) {
+        match census.get(&member.id) {
+            Some(places) if !places.slots.is_disjoint(slots) => showing.push(member),
+            Some(places) if places.hidden > 0 && request.from.is_none() => hiding.push(member),
+            _ => {}
+        }
+    }
+    // The slots of hidden keys are not known. They count against a node only if that node has no keys itself.
+    let has_keys = |id| showing.iter().chain(&hiding).any(|member| member.id == id);
+    if !request.to.is_some_and(has_keys) {
+        require_no_stray_replica(view)?;
+        showing.append(&mut hiding);
+    }
+    showing.retain(|member| Some(member.id) != request.to);
+    let refusal = match (request.to, &showing[..]) {
+        (Some(id), []) => return Ok(id),
+        (None, [only]) => return Ok(only.id),
+        (None, []) => match view.find_owner_that_lacks(slots) {
+            Some(owner) => return Ok(owner.id),
+            None => {
+                "No primary that replies has keys in these slots. Name their new owner with --to.".to_owned()
+            }
+        },
+        (_, holders) => format!(
+            "Keys of these slots may be on {}. Give each node the slots of its keys, with --to.",
+            list_nodes(holders)
+        ),
+    };
+    Err(Stop::Refuse(refusal))
+}
+
+/// Succeeds unless a replica has keys in a shard that has neither slots nor a primary that replies.
+fn require_no_stray_replica(view: &ClusterView) -> Result<(), Stop> {
+    for replica in view.members.iter().filter(|member| !member.is_primary() && member.keys() > Some(0)) {
+        if !find_root(view, replica).is_some_and(|root| root.is_up() || root.owns_slots()) {
+            return Err(Stop::Refuse(format!(
+                "The replica {replica} may have the keys of these slots. Run `repair promote {replica} --without-election` first."
+            )));
+        }
+    }
+    Ok(())
+}
+
+fn require_abandoned(view: &ClusterView, owner: &Member, is_gone: bool) -> Result<(), Stop> {
+    if !owner.owns_slots() {
+        return Ok(());
+    }
+    if let Some(replica) = list_replicas(view, owner).find(|it| it.keys() > Some(0) || it.is_loading()) {
+        return Err(Stop::Refuse(format!(
+            "The replica {replica} has keys of {owner}. Run `repair promote {replica} --replaces {owner}` instead."
+        )));
+    }
+    require_gone(view, owner, is_gone, "--owner-is-gone")
+}
+
+/// Writes `CLUSTER ADDSLOTS` or `CLUSTER DELSLOTS`, with ranges if the server takes them. `None` without slots.
+fn write_slot_command(target: &Target, name: &str, slots: &SlotSet, has_ranges: bool) -> Option<NodeCommand> {
+    let line = match has_ranges {
+        true => format!("CLUSTER {name}RANGE {}", slots.to_range_arguments()),
+        false => format!("CLUSTER {name} {}", slots.iter().join(" ")),
+    };
+    (!slots.is_empty()).then(|| NodeCommand::new(target, &line))
+}

@@ -1,0 +1,93 @@
+//! Decides which nodes remove which entries from their node tables.
+
+use super::plan::{Decision, NodeCommand, Plan, Stop, find_replying, list_nodes};
+use super::requirements::require_gone;
+use crate::model::cluster_nodes::NodeId;
+use crate::model::cluster_view::{ClusterView, Member};
+use crate::model::plural::format_count;
+use crate::shard::is_working;
+
+/// The fewest nodes from which `redis-cli` creates a cluster.
+const SMALLEST_CLUSTER: usize = 3;
+
+/// Decides how to remove nodes from the tables of the nodes `on`, or else from the tables of all nodes that reply.
+pub fn decide(view: &ClusterView, ids: &[NodeId], on: &[NodeId]) -> Decision {
+    let forgotten = Vec::from_iter(ids.iter().filter_map(|id| view.member(*id)));
+    let mut cautions = Vec::new();
+    let viewers: Vec<&Member> = if on.is_empty() {
+        forgotten.iter().try_for_each(|node| require_unused(view, node))?;
+        let others = view.members.iter().filter(|member| !ids.contains(&member.id));
+        let (replying, silent): (Vec<_>, Vec<_>) = others.partition(|member| member.is_up());
+        if !silent.is_empty() {
+            cautions.push(format!(
+                "These nodes do not reply, and can bring the entry back: {}.",
+                list_nodes(silent)
+            ));
+        }
+        replying
+    } else {
+        on.iter().map(|id| Ok(find_replying(view, *id)?.0)).collect::<Result<_, Stop>>()?
+    };
+    let mut commands = Vec::new();
+    for node in &forgotten {
+        for viewer in viewers.iter().filter(|viewer| viewer.row_of(node.id).is_some()) {
+            if node.id == viewer.id || viewer.primary == Some(node.id) {
+                return Err(Stop::Refuse(format!(
+                    "{viewer} cannot forget {node}, which is itself or its primary."
+                )));
+            }
+            commands
+                .extend(viewer.replies_at().map(|at| NodeCommand::new(at, "CLUSTER FORGET").with(node.id)));
+        }
+    }
+    let mut risks = Vec::new();
+    for owner in forgotten.iter().filter(|node| node.owns_slots()) {
+        let slots = format_count(owner.slots.len(), "slot");
+        let text = format!("The {slots} of {owner} then have no owner on {}.", list_nodes(&viewers));
+        match is_working(owner) && owner.has_its_address() && !is_separation(view, &forgotten, &viewers) {
+            true => risks.push(format!("{text} It works, and no other primary has its keys.")),
+            false => cautions.push(text),
+        }
+    }
+    let viewers = format_count(viewers.len(), "node");
+    if commands.is_empty() {
+        return Err(Stop::Done(format!("The entry is gone from the tables of {viewers}.")));
+    }
+    let spread =
+        if on.is_empty() { "" } else { " Since Redis 7.2, each node that they reach forgets it, too." };
+    let summary = format!("The tables of {viewers} lose the entry of {}.{spread}", list_nodes(forgotten));
+    Ok(Plan { cautions, risks, ..Plan::new(summary, commands, ()) })
+}
+
+/// Whether a call divides the nodes into two clusters: each node that takes part is on one of the sides, and the forgotten side is
+/// either large enough for a cluster, or no longer connected.
+fn is_separation(view: &ClusterView, forgotten: &[&Member], viewers: &[&Member]) -> bool {
+    let is_named = |node: &Member| forgotten.iter().chain(viewers).any(|named| named.id == node.id);
+    let reaches_forgotten = |node: &Member| {
+        let mut rows = forgotten.iter().filter_map(|other| node.row_of(other.id));
+        rows.any(|row| !row.is_flagged() && !node.is_disconnected_from(row.id))
+    };
+    view.members.iter().all(|node| is_named(node) || !reaches_forgotten(node))
+        && (forgotten.len() >= SMALLEST_CLUSTER || !viewers.iter().any(|viewer| reaches_forgotten(viewer)))
+}
+
+/// Succeeds if a node is gone, and the cluster does not need its entry.
+fn require_unused(view: &ClusterView, node: &Member) -> Result<(), Stop> {
+    if node.is_up() {
+        return Err(Stop::Refuse(format!("{node} runs and replies. Stop it first, or its entry returns.")));
+    }
+    if node.owns_slots() {
+        return Err(Stop::Refuse(format!(
+            "{node} owns {}. Promote its replica or assign its slots first.",
+            format_count(node.slots.len(), "slot")
+        )));
+    }
+    require_gone(view, node, true, "")?;
+    match view.followers(node.id).find(|replica| replica.is_up()) {
+        // Just after a failover, the other replicas have not switched yet.
+        Some(replica) => {
+            Err(Stop::Wait(format!("{replica} is still a replica of {node}. Give it another primary first.")))
+        }
+        None => Ok(()),
+    }
+}

@@ -1,0 +1,104 @@
+//! Computes what a promotion can lose. A primary that works is not exchanged for a worse one. If it is down, the same facts are
+//! cautions, because the slots are not served meanwhile.
+
+use super::{Promotion, Request, Threat};
+use crate::model::cluster_view::{ClusterView, Member};
+use crate::model::formats::{format_keys, format_seconds};
+use crate::operations::decision::OVERRIDE;
+use crate::operations::holds::describe_endangered_replica;
+use crate::operations::topology::plan::{Plan, Stop};
+use crate::shard::{
+    HandoverObstacle, Presence, compare_copies, describe_missing_votes, describe_outdated_epoch,
+    find_handover_obstacle, is_better_copy, list_replicas, list_weaknesses, measure_lag,
+};
+
+pub(super) fn judge_handover(
+    view: &ClusterView,
+    node: &Member,
+    primary: &Member,
+    request: &Request,
+    plan: &mut Plan<Promotion>,
+) -> Result<(), Stop> {
+    match find_handover_obstacle(view, node, &view.open_migrations(), measure_lag(view, node)) {
+        Some(HandoverObstacle::NotReady(text)) if !request.accepts_risk => {
+            return Err(Stop::Wait(format!("{text} {OVERRIDE}")));
+        }
+        Some(HandoverObstacle::NotReady(text) | HandoverObstacle::Harmful(text)) => plan.risks.push(text),
+        None => {}
+    }
+    // The new primary would not hold back the sync.
+    let holder = primary.replies_at().filter(|_| primary.has_hold() && !node.has_hold());
+    plan.risks.extend(holder.and_then(|holder| describe_endangered_replica(view, holder)));
+    Ok(())
+}
+
+pub(super) fn judge_replacement(
+    view: &ClusterView,
+    node: &Member,
+    primary: &Member,
+    plan: &mut Plan<Promotion>,
+) -> Result<(), Stop> {
+    plan.cautions.push(match plan.terms.threat {
+        Some(Threat::Emptied) => format!(
+            "The {} of {primary} are saved to a file and added. A key that both nodes have keeps the older value of {node}.",
+            format_keys(primary.keys().unwrap_or(0))
+        ),
+        _ => format!("Writes that only {primary} has are lost: it deletes its keys when it rejoins. {}", describe_copy(node)),
+    });
+    plan.cautions.extend(list_weaknesses(view, node).into_iter().map(|weakness| weakness.text));
+    // While both receive writes, their offsets differ by chance.
+    if primary.is_up() && primary.is_primary() && node.is_link_up() {
+        return Ok(());
+    }
+    for other in list_replicas(view, primary).filter(|other| other.id != node.id) {
+        compare_with(view, node, other, plan)?;
+    }
+    Ok(())
+}
+
+/// Adds what the promotion of a node would lose of another replica.
+fn compare_with(
+    view: &ClusterView,
+    node: &Member,
+    other: &Member,
+    plan: &mut Plan<Promotion>,
+) -> Result<(), Stop> {
+    if other.is_loading() {
+        return Err(Stop::Wait(format!("The other replica {other} is loading, and may have newer keys.")));
+    }
+    if other.keys().is_none_or(|keys| keys == 0) {
+        return Ok(());
+    }
+    let behind = format!("{node} is behind the replica {other}, which would delete its later writes.");
+    match compare_copies(other, node) {
+        _ if is_better_copy(view, other, node) && can_take_over(view, other, plan) => {
+            plan.risks.push(format!("{behind} Promote {other} instead."));
+        }
+        Some(order) => plan.cautions.extend(order.is_gt().then_some(behind)),
+        None => plan.cautions.push(format!(
+            "The copies of {node} and {other} are not comparable, and the number of keys does not show which is newer. {} It deletes \
+             them after the promotion: `repair save {other} FILE` keeps them.",
+            describe_copy(other)
+        )),
+    }
+    Ok(())
+}
+
+/// Whether the same call would work for another replica.
+fn can_take_over(view: &ClusterView, other: &Member, plan: &Plan<Promotion>) -> bool {
+    other.primary == Some(plan.terms.primary)
+        && view.find_presence(other) == Presence::Connected
+        && describe_missing_votes(view, other).or_else(|| describe_outdated_epoch(view, other)).is_none()
+}
+
+/// One sentence about the keys of a replica, and their age.
+fn describe_copy(replica: &Member) -> String {
+    let link = match replica.link() {
+        Some(link) if link.up => "still reports its link as up".to_owned(),
+        link => match link.and_then(|link| link.down_seconds) {
+            Some(seconds) => format!("lost its link {} ago", format_seconds(seconds as f64)),
+            None => "has had no link since its start, so they can be of any age".to_owned(),
+        },
+    };
+    format!("{replica} has {}, and {link}.", format_keys(replica.keys().unwrap_or(0)))
+}

@@ -1,0 +1,102 @@
+//! Waits until the replicas of a primary have its writes. Before that, a failover would lose them.
+
+use std::time::{Duration, Instant};
+
+use super::connection::Connection;
+use super::error::{RepairError, Result};
+use super::pipeline::Pipeline;
+use super::session::{NODE_WAIT, Session};
+use crate::model::address::{Address, Target};
+use crate::model::formats::{format_seconds, join_first};
+use crate::model::info::{Info, sub_value};
+use crate::operations::decision::OVERRIDE;
+
+/// The pause between two looks at the offsets doubles up to this length.
+const LONGEST_PAUSE: Duration = Duration::from_millis(100);
+
+/// The replicas that were linked to a primary when an operation began.
+pub(super) struct Replicas {
+    primary: Target,
+    linked: Vec<Address>,
+    /// One connection reads the offsets, while the other one waits in `WAIT`.
+    connections: Option<(Connection, Connection)>,
+}
+
+impl Replicas {
+    /// Lists those that are online. A replica that the cluster flags as FAIL, or that never acknowledges, cannot take over anyway.
+    pub(super) async fn find(session: &Session, primary: &mut Connection) -> Result<Self> {
+        let (view, info) = (&session.view, read_replication(primary).await?);
+        let useless = view.members.iter().filter(|node| node.is_failed || view.has_never_acknowledged(node));
+        let useless = Vec::from_iter(useless.filter_map(|node| node.announced_address.as_ref()));
+        let linked =
+            list_offsets(&info).map(|(address, _)| address).filter(|address| !useless.contains(&address));
+        Ok(Self { primary: primary.target.clone(), linked: linked.collect(), connections: None })
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.linked.is_empty()
+    }
+
+    /// Fails unless they get all writes so far within the usual limit. A person who accepts the risk is warned once instead.
+    pub(super) async fn require_copies(&mut self, session: &Session) -> Result<()> {
+        let Some(text) = self.wait(session, NODE_WAIT).await? else { return Ok(()) };
+        if !session.terminal.accepts_risk {
+            return Err(RepairError::Failed(format!("{text} No further key is deleted. {OVERRIDE}")));
+        }
+        self.linked.clear();
+        session.terminal.accept_risk(text)
+    }
+
+    /// Waits until they have all writes so far. Returns a sentence about those that do not get them within the limit.
+    pub(super) async fn wait(&mut self, session: &Session, limit: Duration) -> Result<Option<String>> {
+        if self.linked.is_empty() {
+            return Ok(None);
+        }
+        let (reader, asker) = match &mut self.connections {
+            Some(connections) => connections,
+            none => {
+                none.insert((session.connect(&self.primary).await?, session.connect(&self.primary).await?))
+            }
+        };
+        let written = read_replication(reader).await?.unsigned("master_repl_offset").unwrap_or(0);
+        // `WAIT` counts only the writes of its own connection. But if it cannot succeed, the primary asks all replicas for their
+        // offsets at once, which they send only once a second otherwise.
+        asker.send(&Pipeline::from_command(&["WAIT", "1000000", "1"])).await?;
+        let (end, mut pause) = (Instant::now() + limit, Duration::from_millis(1));
+        let behind = loop {
+            tokio::time::sleep(pause).await;
+            let info = read_replication(reader).await?;
+            let has_all = |replica: &&Address| {
+                list_offsets(&info).any(|(address, offset)| address == **replica && offset >= written)
+            };
+            let behind = Vec::from_iter(self.linked.iter().filter(|replica| !has_all(replica)));
+            if behind.is_empty() || Instant::now() >= end {
+                break behind;
+            }
+            pause = LONGEST_PAUSE.min(2 * pause);
+        };
+        // An idle server notices the timeout of `WAIT` only at its next command.
+        reader.call(&["PING"]).await?;
+        asker.read().await?;
+        Ok((!behind.is_empty()).then(|| {
+            let (replicas, time) = (join_first(behind, 5), format_seconds(limit.as_secs_f64()));
+            format!("The last writes of {} have not reached {replicas} within {time}, so a failover would lose them.", self.primary)
+        }))
+    }
+}
+
+async fn read_replication(server: &mut Connection) -> Result<Info> {
+    Ok(Info::parse(&server.call_for_text(&["INFO", "replication"]).await?))
+}
+
+/// The replicas that are online, each with the offset that it has acknowledged.
+fn list_offsets(info: &Info) -> impl Iterator<Item = (Address, u64)> {
+    let lines = info
+        .with_prefix("slave")
+        .map(|(_, line)| line)
+        .filter(|line| sub_value(line, "state") == Some("online"));
+    lines.filter_map(|line| {
+        let address = Address::new(sub_value(line, "ip")?, sub_value(line, "port")?.parse().ok()?);
+        Some((address, sub_value(line, "offset")?.parse().ok()?))
+    })
+}

@@ -1,0 +1,60 @@
+//! Makes sure that a run acts on the cluster that the person has named.
+
+use super::Session;
+use crate::model::info::Info;
+use crate::operations::arguments::{Operation, Repair};
+use crate::operations::nodes::{find_node, parse_target};
+use crate::operations::origin::{Origin, describe_cluster, is_in_other_cluster};
+use crate::repair::connection::Connection;
+use crate::repair::error::Result;
+use crate::repair::keys::foreign_keys::read_table;
+use crate::system_clock::wall_time;
+
+impl Session {
+    /// Refuses a call whose receivers and seeds are not all in the cluster of the newest poll.
+    pub(in crate::repair) async fn check_place(&self, command: &Repair) -> Result<()> {
+        let seed = match &command.operation {
+            Operation::Restore(restore) => Some(&restore.seed),
+            _ => None,
+        };
+        let seeds = command.seeds.iter().chain(seed).map(|name| (name, true));
+        let receivers = command.operation.list_receivers().into_iter().map(|name| (name, false));
+        for (name, is_seed) in seeds.chain(receivers) {
+            // A member that does not reply is awaited by the operation. Another server may have taken its address, though.
+            let is_member = find_node(&self.view, name).is_ok_and(|node| node.replaced_by.is_none());
+            let Some(target) = parse_target(name).filter(|_| !is_member) else { continue };
+            let target = self.access.translate(target);
+            let table = async { read_table(&mut self.connect(&target).await?).await }.await;
+            let is_foreign = match &table {
+                Ok(table) => is_in_other_cluster(&self.view, table, is_seed),
+                // The configured login is not sent to it, so only its own cluster could show that it belongs here.
+                Err(error) => is_seed && error.needs_other_login() && self.view.has_reply(),
+            };
+            if is_foreign {
+                self.terminal.accept_risk(format!(
+                    "{target} does not belong to the cluster of the configuration or of the first address: {}. Check the addresses \
+                     and --cluster.name.",
+                    self.describe_cluster()
+                ))?;
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) fn describe_cluster(&self) -> String {
+        describe_cluster(&self.view, self.access.find_configured_name())
+    }
+
+    /// The origin of the keys of a server, for a file. `info` is its reply.
+    pub(in crate::repair) async fn read_origin(
+        &self,
+        server: &mut Connection,
+        info: &Info,
+    ) -> Result<Origin> {
+        let is_in_cluster = info.text("cluster_enabled") == Some("1");
+        let table = if is_in_cluster { Some(read_table(server).await?) } else { None };
+        let is_member = table.as_ref().is_some_and(|table| self.view.member(table.myself).is_some());
+        let name = self.access.find_configured_name().filter(|_| is_member);
+        Ok(Origin::new(server.target.to_string(), info, table.as_ref(), name, wall_time()))
+    }
+}

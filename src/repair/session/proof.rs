@@ -1,0 +1,78 @@
+//! Watches the servers that an operation relies on. A reply proves nothing if its server has restarted, changed its role or been
+//! flushed since, so no run succeeds before they were read once more.
+
+use std::collections::BTreeMap;
+
+use super::Session;
+use crate::model::address::Target;
+use crate::model::formats::format_keys;
+use crate::model::info::Info;
+use crate::operations::server_state::{Reliance, ServerState};
+use crate::repair::connection::Connection;
+use crate::repair::error::{RepairError, Result};
+
+/// The watched servers, each with its state when the operation began to rely on it.
+pub(super) type Watched = BTreeMap<Target, (ServerState, Reliance)>;
+
+impl Session {
+    /// Relies on a server from now on, unless the run does so already.
+    pub(in crate::repair) async fn watch(&mut self, target: &Target, reliance: Reliance) -> Result<()> {
+        if !self.watched.contains_key(target) {
+            let state = read_state(&mut self.connect(target).await?).await?;
+            self.watched.insert(target.clone(), (state, reliance));
+        }
+        Ok(())
+    }
+
+    /// Fails unless each watched server replies, and is as the operation needs it.
+    pub(in crate::repair) async fn check_watched(&mut self) -> Result<()> {
+        self.compare_watched().await.map(drop)
+    }
+
+    /// Prints the result of an operation, if the watched servers still bear it out. They are not watched any longer.
+    pub(in crate::repair) async fn conclude(&mut self, result: impl AsRef<str>) -> Result<()> {
+        let evictions = self.compare_watched().await?;
+        self.watched.clear();
+        for (target, keys) in evictions {
+            self.print(format!("Caution: {target} has evicted {} meanwhile.", format_keys(keys)));
+        }
+        if !result.as_ref().is_empty() {
+            self.print(result);
+        }
+        Ok(())
+    }
+
+    /// Returns the servers that have evicted keys on which the operation relies.
+    async fn compare_watched(&mut self) -> Result<Vec<(Target, u64)>> {
+        let mut evictions = Vec::new();
+        for (target, (before, reliance)) in &self.watched {
+            let now = async { read_state(&mut self.connect(target).await?).await }.await;
+            let error = match now.map(|now| (now.find_change_since(before, *reliance), now)) {
+                Ok((None, now)) => {
+                    let keys = now.count_evicted_since(before);
+                    evictions
+                        .extend((keys > 0 && *reliance != Reliance::Process).then(|| (target.clone(), keys)));
+                    continue;
+                }
+                Ok((Some(change), _)) => {
+                    RepairError::Failed(format!("{target} {change} meanwhile, so the result is not certain."))
+                }
+                Err(error) => error,
+            };
+            self.is_disturbed = true;
+            return Err(error);
+        }
+        Ok(evictions)
+    }
+}
+
+/// Reads what shows a restart, a change of role and a flush.
+pub(in crate::repair) async fn read_state(server: &mut Connection) -> Result<ServerState> {
+    let info = server.read_info().await?;
+    let commands = match server.call_for_text(&["INFO", "commandstats"]).await {
+        Ok(text) => Some(Info::parse(&text)),
+        Err(RepairError::ErrorReply { .. } | RepairError::Denied { .. }) => None,
+        Err(error) => return Err(error),
+    };
+    Ok(ServerState::new(info, commands.as_ref()))
+}

@@ -1,0 +1,118 @@
+//! Prints the commands that finish the work of a run that has failed.
+
+use std::sync::Arc;
+
+use super::Session;
+use crate::config::Sources;
+use crate::model::address::Target;
+use crate::model::cluster_view::{ClusterView, Member};
+use crate::model::operator::EXPORTER;
+use crate::model::shell_quote::quote_for_shell;
+use crate::operations::arguments::{Operation, Repair};
+use crate::operations::nodes::find_node;
+use crate::repair::error::RepairError;
+use crate::run::output::print_error;
+use crate::shard::{Promotion, check_promotion, failover_candidates};
+
+/// The only general flag without a value.
+const SWITCH: &str = "--cluster.tls.insecure-skip-verify";
+
+/// The flags with which a call finds its cluster and logs in, for a shell. None of them has a password.
+pub(super) fn write_access_flags(command: &Repair, sources: &Sources) -> Vec<String> {
+    let file = sources.file.as_ref().map(|file| ("--config.file", file.to_string_lossy()));
+    let general = sources.flags.iter().map(|(flag, value)| (&**flag, value.into()));
+    let user = command.user.as_ref().map(|name| ("--user", name.into()));
+    let flags = file.into_iter().chain(general).chain(user).map(|(flag, value)| match flag {
+        SWITCH => flag.to_owned(),
+        _ => format!("{flag} {}", quote_for_shell(&value)),
+    });
+    let switches = [("--accept-risk", command.accept_risk), ("--yes", command.yes)];
+    flags.chain(switches.into_iter().filter(|(_, is_set)| *is_set).map(|(flag, _)| flag.to_owned())).collect()
+}
+
+impl Session {
+    /// Whether a run that ends with this error leaves work behind.
+    pub(in crate::repair) fn leaves_work(&self, error: &RepairError) -> bool {
+        self.consent.is_given() && !matches!(error, RepairError::Invalid(_) | RepairError::Cancelled)
+    }
+
+    /// Finds out whether a server has failed under the run, and waits for its failover. The way forward then names its successor.
+    pub(in crate::repair) async fn examine_failure(&mut self) {
+        if !self.is_disturbed
+            && let Err(error @ RepairError::Failed(_)) = self.check_watched().await
+        {
+            print_error(&error.to_string());
+        }
+        let (mut named, first) = (Vec::new(), Arc::clone(&self.first_view));
+        for operation in &mut self.way_forward {
+            named.extend(
+                operation.list_primaries().into_iter().filter_map(|name| find_node(&first, name).ok()),
+            );
+        }
+        let is_settled = |view: &ClusterView| {
+            let mut owners = named.iter().filter_map(|node| find_owner(view, node));
+            (!owners.any(|owner| is_failing_over(view, owner))).then_some(())
+        };
+        self.wait_for("a failover, to print the way forward", self.gossip_wait(), is_settled).await;
+    }
+
+    pub(super) fn print_way_forward(&self) {
+        if self.way_forward.is_empty() {
+            return print_error("Way forward: no command can finish this. Run `check` for the next steps.");
+        }
+        print_error("Way forward: when the cause is gone and each shard has a working primary, run:");
+        for operation in &self.way_forward {
+            let mut call = Repair { operation: operation.clone(), ..self.command.clone() };
+            call.operation.list_primaries().into_iter().for_each(|name| self.name_successor(name));
+            let mut names = call.seeds.iter().chain(call.operation.list_nodes());
+            if !names.any(|name| find_node(&self.view, name).is_ok_and(Member::is_up)) {
+                let entry = self.view.any_replying_member().filter(|node| node.is_up());
+                call.seeds.extend(entry.and_then(|node| self.write_address(node)));
+            }
+            let words =
+                [EXPORTER.to_owned(), call.to_command_line()].into_iter().chain(self.access_flags.clone());
+            print_error(&format!("  $ {}", Vec::from_iter(words).join(" ")));
+        }
+    }
+
+    /// Adds a flag to the commands of the way forward.
+    pub(in crate::repair) fn add_flag_to_way_forward(&mut self, flag: &str) {
+        if self.access_flags.iter().all(|known| known != flag) {
+            self.access_flags.push(flag.to_owned());
+        }
+    }
+
+    /// Replaces the name of a primary that has lost its role by that of the present owner of its slots.
+    fn name_successor(&self, name: &mut String) {
+        let Ok(named) = find_node(&self.first_view, name) else { return };
+        if self.view.member(named.id).is_some_and(Member::owns_slots) {
+            return;
+        }
+        if let Some(address) = find_owner(&self.view, named).and_then(|owner| self.write_address(owner)) {
+            *name = address;
+        }
+    }
+
+    /// A node as an argument.
+    pub(in crate::repair) fn write_address(&self, node: &Member) -> Option<String> {
+        let target = node.replies_at()?;
+        let uses_tls = self.access.cluster().tls.is_some() && matches!(target, Target::Tcp(_));
+        Some(format!("{}{target}", if uses_tls { "rediss://" } else { "" }))
+    }
+
+    /// Replaces the call itself in the way forward.
+    pub(in crate::repair) fn set_way_forward(&mut self, operations: impl IntoIterator<Item = Operation>) {
+        self.way_forward = operations.into_iter().collect();
+    }
+}
+
+/// The primary that has most of the slots which a node had in an earlier poll.
+fn find_owner<'a>(view: &'a ClusterView, earlier: &Member) -> Option<&'a Member> {
+    let owners = view.owners().filter(|owner| !owner.slots.is_disjoint(&earlier.slots));
+    owners.max_by_key(|owner| (owner.slots.intersection(&earlier.slots).len(), owner.config_epoch))
+}
+
+fn is_failing_over(view: &ClusterView, owner: &Member) -> bool {
+    let mut replicas = failover_candidates(view, owner);
+    !owner.is_up() && replicas.any(|replica| matches!(check_promotion(view, replica), Promotion::Possible))
+}

@@ -1,0 +1,64 @@
+//! How the nodes of a shard are related, and how their copies of the keys compare.
+
+use std::cmp::Ordering;
+
+use crate::model::cluster_view::{ClusterView, Member};
+use crate::model::node_snapshot::Replication;
+use crate::shard::is_most_lost;
+
+/// The primary at the end of the chain that a node replicates. `None` for a primary, and for replicas of each other.
+pub(crate) fn find_root<'a>(view: &'a ClusterView, member: &'a Member) -> Option<&'a Member> {
+    let chain = std::iter::successors(view.primary_of(member), |node| view.primary_of(node));
+    chain.take(view.members.len()).find(|node| node.is_primary())
+}
+
+/// The direct and indirect replicas of a primary.
+pub(crate) fn list_replicas<'a>(view: &'a ClusterView, primary: &Member) -> impl Iterator<Item = &'a Member> {
+    let id = primary.id;
+    view.members.iter().filter(move |member| find_root(view, member).is_some_and(|root| root.id == id))
+}
+
+/// The primary that takes slots away from this one as soon as they reach each other: it claims them with a higher epoch.
+pub(crate) fn find_winner<'a>(view: &'a ClusterView, primary: &Member) -> Option<&'a Member> {
+    let mut others = view.owners().filter(|other| other.id != primary.id);
+    others.find(|other| other.config_epoch > primary.config_epoch && !other.slots.is_disjoint(&primary.slots))
+}
+
+/// Which of two copies has the later writes; `None` if they are not comparable.
+///
+/// Only the offsets within one replication history prove that. A node that has loaded an AOF has no offset, and one that has copied
+/// a restarted primary has another history. The number of keys proves nothing, because writes also delete keys.
+pub(crate) fn compare_copies(one: &Member, other: &Member) -> Option<Ordering> {
+    let (one, other) = one.replication().zip(other.replication())?;
+    // Before its first sync a replica reports -1, 0 or 1.
+    let offsets = one.offset.zip(other.offset).filter(|(one, other)| *one > 1 && *other > 1)?;
+    (one.replid == other.replid || continues(one, other) || continues(other, one))
+        .then(|| offsets.0.cmp(&offsets.1))
+}
+
+/// Whether a history began where an earlier one had reached this offset, or later.
+fn continues(later: &Replication, earlier: &Replication) -> bool {
+    later.replid2 == earlier.replid && earlier.offset < later.second_offset
+}
+
+/// Why a primary has fewer than half of the keys of a replica that does not receive its writes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum KeyShortage {
+    /// It has another replication history, or no key at all.
+    Emptied,
+    /// It has all writes of the replica, so clients have deleted the keys since. Only a person knows whether that was a mistake.
+    Deleted,
+}
+
+/// Whether a primary lacks most of the keys of a replica. Both must reply.
+pub(crate) fn find_key_shortage(primary: &Member, replica: &Member) -> Option<KeyShortage> {
+    let (left, copied) = primary.keys().zip(replica.keys())?;
+    if primary.is_replicated_by(replica) || !is_most_lost(copied, left) {
+        return None;
+    }
+    Some(if left > 0 && primary.has_history_of(replica) {
+        KeyShortage::Deleted
+    } else {
+        KeyShortage::Emptied
+    })
+}

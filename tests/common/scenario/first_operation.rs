@@ -1,0 +1,158 @@
+//! Gives the first operation of a list of steps to its own decision. A step must never print a call that `repair` refuses.
+
+use redis_cluster_exporter::advice::MarkedStep;
+use redis_cluster_exporter::model::address::Target;
+use redis_cluster_exporter::model::cluster_nodes::NodeId;
+use redis_cluster_exporter::model::cluster_view::ClusterView;
+use redis_cluster_exporter::operations::arguments::{Operation, Promote};
+use redis_cluster_exporter::operations::holds::{check_release, find_useless_hold};
+use redis_cluster_exporter::operations::nodes::{find_node, find_target};
+use redis_cluster_exporter::operations::topology::addresses::find_former_holder;
+use redis_cluster_exporter::operations::topology::assign::{self, Census};
+use redis_cluster_exporter::operations::topology::plan::{Decision, Stop};
+use redis_cluster_exporter::operations::topology::{close_slots, forget, meet, promote, resync, set};
+
+/// The actions after which the cluster is as before. After `start_if_aof`, the list goes on only if nothing was started.
+const LOOKS: [&str; 6] =
+    ["inspect", "find_volume", "copy_data_directory", "copy_rdb_file", "save_on_host", "start_if_aof"];
+
+/// The words of commands that change more than a setting.
+const CHANGES: [&str; 5] = [" SHUTDOWN", " KILL", " CLUSTER RESET", " CLUSTER REPLICATE", " CLUSTER SETSLOT"];
+
+/// Why `repair` would refuse the first operation of a list. Saves and settings change no role, so the operation after them is decided,
+/// too. Nothing can be decided after a step that changes the cluster in another way.
+pub(crate) fn find_refusal(steps: &[MarkedStep], view: &ClusterView) -> Option<String> {
+    for step in steps {
+        for call in &step.calls {
+            if let Err(reason) = decide(&call.operation, view) {
+                return Some(format!("{:?} is refused: {reason}", call.operation));
+            }
+            if !matches!(call.operation, Operation::Save(_) | Operation::Set(_)) {
+                return None;
+            }
+        }
+        if changes_cluster(step, view) {
+            return None;
+        }
+    }
+    None
+}
+
+fn changes_cluster(step: &MarkedStep, view: &ClusterView) -> bool {
+    let mut lines = step.step.commands.iter().map(|command| &command.line);
+    match step.name_action() {
+        Some("keep_stopped") => view.members.iter().any(|node| node.is_up() && node.flagged_by > 0),
+        Some(action) => !LOOKS.contains(&action),
+        // A step without a command leads to another finding, or asks to wait.
+        None => {
+            step.step.commands.is_empty()
+                || lines.any(|line| CHANGES.iter().any(|words| line.contains(words)))
+        }
+    }
+}
+
+/// The decision of an operation, as far as a poll shows it. What only a further command shows, such as hidden keys, is taken as empty.
+fn decide(operation: &Operation, view: &ClusterView) -> Result<(), String> {
+    let find =
+        |name: &String| find_node(view, name).map(|node| node.id).map_err(|refusal| refusal.to_string());
+    let find_all = |names: &[String]| names.iter().map(find).collect::<Result<Vec<_>, _>>();
+    let find_absent = |name: &String| find_former_holder(view, name).map_or_else(|| find(name), Ok);
+    let locate = |name: &String| find_target(view, name).map_err(|refusal| refusal.to_string());
+    match operation {
+        Operation::Promote(it) => {
+            decide_promotion(it, find(&it.node)?, it.replaces.as_ref().map(find_absent).transpose()?, view)
+        }
+        Operation::Hold(it) => {
+            let target = locate(&it.node)?;
+            let info =
+                view.snapshots().find(|node| node.target == target).and_then(|node| node.info.as_ref().ok());
+            info.and_then(|info| find_useless_hold(view, &target, info)).map_or(Ok(()), Err)
+        }
+        Operation::Release(it) => {
+            check_release(view, &locate(&it.node)?).map_err(|refusal| refusal.to_string())
+        }
+        // Without a receiver, it depends on the keys. In a cluster that was dissolved, it depends on one node.
+        Operation::Assign(it) if it.to.is_none() || view.members.len() <= 1 => Ok(()),
+        Operation::Assign(it) => {
+            let (to, from) =
+                (it.to.as_ref().map(find).transpose()?, it.from.as_ref().map(find_absent).transpose()?);
+            let request = assign::Request { slots: it.slots.clone(), to, from, is_gone: it.owner_is_gone };
+            accept(assign::decide(view, &request, &count_keys(view)))
+        }
+        Operation::CloseSlots(it) => match &it.target {
+            Some(target) => accept(close_slots::decide_move(view, find(&it.owner)?, find(target)?)),
+            None => accept(close_slots::decide_keep(view, find(&it.owner)?, &Census::new())),
+        },
+        Operation::Set(it) => accept(set::decide(view, &it.name, &it.value, &find_all(&it.nodes)?)),
+        Operation::Forget(it) => {
+            let ids = Vec::from_iter(it.nodes.iter().filter_map(|name| find_absent(name).ok()));
+            accept(forget::decide(view, &ids, &find_all(&it.on)?))
+        }
+        Operation::Resync(it) => accept(resync::decide(view, find(&it.node)?)),
+        Operation::Meet(it) => {
+            let read = |name| read_server(view, &locate(name).ok()?);
+            // A server outside the cluster is not in the poll.
+            let Some((guide, nodes)) =
+                read(&it.guide).zip(it.nodes.iter().map(read).collect::<Option<Vec<_>>>())
+            else {
+                return Ok(());
+            };
+            match it.as_replica {
+                true => accept(meet::decide_as_replicas(view, &guide, &nodes, &[])),
+                false => accept(meet::decide(view, &guide, &nodes)),
+            }
+        }
+        // They depend on keys, files or libraries. Their nodes must exist.
+        Operation::Save(it) => locate(&it.node).map(drop),
+        Operation::Restore(it) => locate(&it.seed).map(drop),
+        Operation::Rejoin(it) => find(&it.node).map(drop),
+        Operation::MoveOrphans(it) => find(&it.node).map(drop),
+        Operation::CopyFunctions(it) => find_all(&it.nodes).and(find(&it.source)).map(drop),
+        Operation::Wait(_) | Operation::CutAof(_) => Ok(()),
+    }
+}
+
+fn decide_promotion(
+    call: &Promote,
+    id: NodeId,
+    replaces: Option<NodeId>,
+    view: &ClusterView,
+) -> Result<(), String> {
+    accept(promote::decide(view, id, &call.to_request(replaces)).and_then(|plan| {
+        promote::require_votes(view, id, plan.terms.method)?;
+        Ok(plan)
+    }))
+}
+
+/// A wait is no refusal: the cluster of a scenario may be in the middle of a change.
+fn accept<T>(decision: Decision<T>) -> Result<(), String> {
+    match decision {
+        Ok(plan) if !plan.risks.is_empty() => Err(plan.risks.join(" ")),
+        Err(Stop::Refuse(text)) => Err(text),
+        _ => Ok(()),
+    }
+}
+
+/// The slots in which the poll has counted keys.
+fn count_keys(view: &ClusterView) -> Census {
+    let mut census = Census::new();
+    for node in view.primaries().filter(|node| node.is_up()) {
+        let counts = node.snapshot.iter().flat_map(|snapshot| &snapshot.slot_key_counts);
+        let places = census.entry(node.id).or_default();
+        counts.filter(|(_, keys)| *keys > 0).for_each(|(slot, _)| places.slots.insert(*slot));
+    }
+    census
+}
+
+fn read_server(view: &ClusterView, target: &Target) -> Option<meet::Server> {
+    let node = view.members.iter().find(|node| node.replies_at() == Some(target))?;
+    let table = node.cluster_nodes()?;
+    Some(meet::Server {
+        target: target.clone(),
+        id: node.id,
+        rows: table.table.rows.iter().filter(|row| !row.handshake).cloned().collect(),
+        disconnected: table.disconnected_peers.clone(),
+        address: node.current_address()?.clone(),
+        bus_port: node.own_row()?.bus_port,
+    })
+}
