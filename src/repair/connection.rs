@@ -89,7 +89,13 @@ impl Connection {
             (Err(RepairError::Login { .. } | RepairError::Denied { .. }), Some(reason)) => {
                 Err(to_error(reason))
             }
-            (Err(error @ (RepairError::Login { .. } | RepairError::NoReply { .. })), _) => Err(error),
+            (
+                Err(
+                    error
+                    @ (RepairError::Login { .. } | RepairError::NoReply { .. } | RepairError::Failed(_)),
+                ),
+                _,
+            ) => Err(error),
             _ => Ok(this),
         }
     }

@@ -5,7 +5,7 @@ use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::finding::{Finding, LOST_KEYS, UNELECTABLE};
 use crate::operations::topology::promote::Request;
 use crate::shard::Presence::{Connected, CutOff};
-use crate::shard::{Votes, failover_candidates, find_key_shortage, rank_replicas};
+use crate::shard::{Liveness, Votes, failover_candidates, find_key_shortage, find_liveness, rank_replicas};
 
 /// What the steps for a dead host state, and those that leave out the election.
 const GONE: Request = Request { is_gone: true, ..Request::PLAIN };
@@ -73,7 +73,9 @@ pub(super) fn resume_primary(call: &Call<'_>) -> Finding {
     let view = call.view;
     let (mut replicas, mut waiting, mut lone) = (Vec::new(), Vec::new(), Vec::new());
     for primary in call.nodes(0) {
-        let best = find_best_replica(primary, view);
+        // A server that refuses the login has no dead host.
+        let best =
+            find_best_replica(primary, view).filter(|_| find_liveness(view, primary) != Liveness::Unreadable);
         match best.filter(|replica| replica.keys() > Some(0) && view.find_presence(replica) == Connected) {
             Some(replica) => replicas.push(replica),
             None if view.followers(primary.id).all(|replica| replica.keys() == Some(0)) => lone.push(primary),

@@ -8,6 +8,7 @@ use crate::model::address::{Address, Target};
 use crate::model::cluster_nodes::{NodeId, NodeRow};
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::formats::format_keys;
+use crate::model::slots::SlotSet;
 use crate::shard::{find_key_shortage, find_winner};
 
 /// A server that replies, and that need not be a member of the cluster.
@@ -70,7 +71,7 @@ impl fmt::Display for Server {
 pub fn decide(view: &ClusterView, guide: &Server, nodes: &[Server]) -> Decision {
     let (mut commands, mut unmet, mut waiting) = (Vec::new(), Vec::new(), Vec::new());
     for node in nodes.iter().filter(|node| node.id != guide.id) {
-        require_same_cluster(guide, node, nodes)?;
+        require_same_cluster(view, guide, node, nodes)?;
         if !guide.reaches(node) || !guide.lists_address_of(node) || node.row_of(guide.id).is_none() {
             commands.push(node.write_meet(&guide.target));
             unmet.push(node);
@@ -175,10 +176,23 @@ pub fn decide_as_replicas(
 }
 
 /// Succeeds unless meeting a node would merge two clusters, or make a primary delete its keys.
-fn require_same_cluster(guide: &Server, node: &Server, nodes: &[Server]) -> Result<(), Stop> {
+fn require_same_cluster(
+    view: &ClusterView,
+    guide: &Server,
+    node: &Server,
+    nodes: &[Server],
+) -> Result<(), Stop> {
     // A guide that is alone joins the cluster of the first node that has one.
     let cluster = nodes.iter().find(|it| guide.rows.len() == 1 && it.rows.len() > 1).unwrap_or(guide);
-    if node.rows.len() > 1 && node.rows.iter().all(|row| cluster.row_of(row.id).is_none()) {
+    // Nodes that have forgotten each other are still one cluster if each part has the slots that the other one lacks.
+    let [own_slots, other_slots] =
+        [node, cluster].map(|it| SlotSet::union_of(it.rows.iter().map(|row| &row.slots)));
+    let is_missing_part = view.member(node.id).is_some()
+        && !own_slots.is_empty()
+        && !other_slots.is_empty()
+        && own_slots.is_disjoint(&other_slots);
+    if !is_missing_part && node.rows.len() > 1 && node.rows.iter().all(|row| cluster.row_of(row.id).is_none())
+    {
         return Err(Stop::Refuse(format!(
             "{node} belongs to another cluster than {cluster}. Meeting it would merge the two."
         )));

@@ -85,10 +85,13 @@ impl Session {
     /// Replaces the name of a primary that has lost its role by that of the present owner of its slots.
     fn name_successor(&self, name: &mut String) {
         let Ok(named) = find_node(&self.first_view, name) else { return };
-        if self.view.member(named.id).is_some_and(Member::owns_slots) {
+        if self.view.member(named.id).is_some_and(|node| node.is_up() && node.owns_slots()) {
             return;
         }
-        if let Some(address) = find_owner(&self.view, named).and_then(|owner| self.write_address(owner)) {
+        if let Some(address) = find_owner(&self.view, named)
+            .filter(|owner| owner.id != named.id)
+            .and_then(|owner| self.write_address(owner))
+        {
             *name = address;
         }
     }

@@ -3,7 +3,8 @@
 use redis_cluster_exporter::advice::MarkedStep;
 use redis_cluster_exporter::model::address::Target;
 use redis_cluster_exporter::model::cluster_nodes::NodeId;
-use redis_cluster_exporter::model::cluster_view::ClusterView;
+use redis_cluster_exporter::model::cluster_view::{ClusterView, Member};
+use redis_cluster_exporter::model::errors::QueryError;
 use redis_cluster_exporter::operations::arguments::{Operation, Promote};
 use redis_cluster_exporter::operations::holds::{check_release, find_useless_hold};
 use redis_cluster_exporter::operations::nodes::{find_node, find_target};
@@ -41,7 +42,7 @@ pub(crate) fn find_refusal(steps: &[MarkedStep], view: &ClusterView) -> Option<S
 fn changes_cluster(step: &MarkedStep, view: &ClusterView) -> bool {
     let mut lines = step.step.commands.iter().map(|command| &command.line);
     match step.name_action() {
-        Some("keep_stopped") => view.members.iter().any(|node| node.is_up() && node.flagged_by > 0),
+        Some("keep_stopped") => view.members.iter().any(|node| is_running(node) && node.flagged_by > 0),
         Some(action) => !LOOKS.contains(&action),
         // A step without a command leads to another finding, or asks to wait.
         None => {
@@ -49,6 +50,12 @@ fn changes_cluster(step: &MarkedStep, view: &ClusterView) -> bool {
                 || lines.any(|line| CHANGES.iter().any(|words| line.contains(words)))
         }
     }
+}
+
+/// Whether a server replies, if only with an error.
+fn is_running(node: &Member) -> bool {
+    !matches!(node.query_error(), Some(QueryError::Connect(_) | QueryError::Timeout { .. }))
+        && node.snapshot.is_some()
 }
 
 /// The decision of an operation, as far as a poll shows it. What only a further command shows, such as hidden keys, is taken as empty.

@@ -71,8 +71,10 @@ fn meet(cluster: &Cluster, guide: &str, node: &str) -> String {
 fn meeting_merges_no_clusters_and_empties_no_node() {
     let healthy = Cluster::healthy(3, 1);
     assert_begins(&meet(&healthy, "m1", "m2"), "done:");
+    let parted = healthy.clone().strangers(&["m3", "r3"]);
+    assert_begins(&meet(&parted, "m1", "m3"), "m1 CLUSTER MEET ");
     assert_begins(
-        &meet(&healthy.clone().strangers(&["m3", "r3"]), "m1", "m3"),
+        &meet(&parted.claims("m3", 0..=16383), "m1", "m3"),
         "refuse: m3 belongs to another cluster",
     );
     let alone = healthy.join("new").strangers(&["new"]);

@@ -124,11 +124,15 @@ fn outdated_node_table_takes_no_slots_from_a_working_primary() {
 
 #[test]
 fn emptied_primary_is_verified_and_held() {
-    let emptied = with_keys(Cluster::healthy(3, 1).link("r1", Link::NeverUp), "m1", 20);
+    let shrunk = with_keys(Cluster::healthy(3, 1).link("r1", Link::NeverUp), "m1", 20);
+    // It has all writes of its replica, so clients have deleted the keys. Only a person can call that a loss.
+    assert_begins(&decide(&shrunk, "r1", PLAIN), "refuse: m1 runs and replies, and r1 has no link");
+    assert_eq!(decide(&shrunk, "r1", EMPTIED), "r1 CLUSTER FAILOVER FORCE");
+    let emptied = shrunk.info("m1", "master_replid", &"f".repeat(40));
     assert_begins(&decide(&emptied, "r1", PLAIN), "refuse: The primary runs with few keys");
     let terms = promote::decide(&poll(&emptied), emptied.id("r1"), &EMPTIED).unwrap().terms;
     assert_eq!((terms.method, terms.threat), (Method::Force, Some(Threat::Emptied)));
-    let unnoticed = emptied.link("r1", Link::Up).info("m1", "master_replid", &"f".repeat(40));
+    let unnoticed = emptied.link("r1", Link::Up);
     assert_eq!(decide(&unnoticed, "r1", EMPTIED), "r1 CLUSTER FAILOVER FORCE");
     assert!(decide(&Cluster::healthy(3, 1), "r1", EMPTIED).contains("repair rejoin r1"));
 }
