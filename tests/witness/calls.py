@@ -39,7 +39,6 @@ class Call:
         self.nodes = scene.named(" ".join(self.list_targets()))
         self.markers: set[str] = set()
         self.has_no_more_keys = False
-        self.is_a_guess = False  # the RDB file of a copy is tried although the copy has an AOF
         for node in self.nodes if self.operation in ("save", "promote") else []:
             within(30, lambda: scene.info(node, "loading") != "1")  # noqa: B023 (called at once)
             self.markers = scene.in_memory(node)
@@ -84,7 +83,7 @@ class Call:
     def is_refusal_right(self) -> bool:
         if self.operation == "set" and self.arguments[:2] == ["cluster-require-full-coverage", "yes"]:
             return not self.scene.service().is_complete()
-        return self.needs_dead_node() or self.is_a_guess or (self.operation == "promote" and self.has_no_more_keys)
+        return self.needs_dead_node() or (self.operation == "promote" and self.has_no_more_keys)
 
     def find_problem(self, status: int | None, output: str, must_succeed: bool) -> str:
         """Why the operator is stuck after this command; empty if not."""

@@ -4,6 +4,7 @@ import json
 import subprocess
 import sys
 import urllib.request
+from pathlib import Path
 
 import lab
 from lab import Json
@@ -13,7 +14,7 @@ from shape import name_tls_files
 ADDRESS, CLUSTER = "127.0.0.1:19121", "shop"
 
 
-def start_exporter(binary: str, scene: Scene, settings: Json | None = None) -> None:
+def write_config(scene: Scene, settings: Json | None = None) -> Path:
     """`settings` are keys of the cluster in the configuration. The value None leaves a key out."""
     folder, shape = scene.folder, scene.shape
     cluster: Json = dict(name=CLUSTER, seeds=[f"node-{node.index}.test" if shape.names else node.ip for node in scene.nodes])
@@ -27,8 +28,12 @@ def start_exporter(binary: str, scene: Scene, settings: Json | None = None) -> N
     cluster = {key: value for key, value in (cluster | (settings or {})).items() if value is not None}
     poll = dict(interval="2s") | cluster.pop("poll", {})
     (folder / "config.yaml").write_text(json.dumps(dict(poll=poll, clusters=[cluster])))
+    return folder / "config.yaml"
+
+
+def start_exporter(binary: str, scene: Scene, settings: Json | None = None) -> None:
     subprocess.Popen(
-        [binary, "--config.file", folder / "config.yaml", "--web.listen-address", ADDRESS, "--log.level", "error"],
+        [binary, "--config.file", write_config(scene, settings), "--web.listen-address", ADDRESS, "--log.level", "error"],
         stdout=sys.stderr,
         start_new_session=True,
     )

@@ -15,43 +15,60 @@ from pathlib import Path
 
 import isolation
 import lab
+from disturbed import judge
+from disturbed.deck import plan_third
+from disturbed.trial import run_trial
 from exporter import start_exporter
 from lab import Json
+from ledger import add_up, list_needless_revivals
+from ledger_scene import LedgerScene
 from oncall import Operator
 from outcome import Outcome, list_problems, verdicts
-from scene import Scene
 from shape import Shape
 from witness import SERVERS, draw, rows
 
 ROUNDS = 3
-DECKS = dict(first="faults.txt", second="situations.txt")
+DECKS = dict(first="faults.txt", second="situations.txt", third="operations.txt")
 ORDINARY = "ordinary"  # begins the name of the cards that are counted apart
 
 
 def trial(binary: str, folder: Path, plan: Json) -> Json:
     """Runs inside the trial's namespaces. A control has no rounds."""
-    scene = Scene(folder, plan["server"], plan["persistence"], Shape(**plan["shape"]))
+    if plan["deck"] == "third":
+        return run_trial(binary, folder, plan)
+    scene = LedgerScene(folder, plan["server"], plan["persistence"], Shape(**plan["shape"]))
     for node in scene.nodes if plan["traffic"] else []:
         lab.background(scene.write_forever, node)
     if plan["exporter"] == "before":
         start_exporter(binary, scene)
+    scene.write_briefly()
     time.sleep(12)
     scene.existing()  # remembers what each node has, in case it hides that later
     for operation in plan["operations"]:
         scene.cause(operation["steps"], operation["targets"])
     time.sleep(12)
+    scene.write_briefly()
     if plan["exporter"] == "after":
         start_exporter(binary, scene)
     time.sleep(16)
     operator = Operator(scene, binary)
     operator.also_follows = "node_failed" if is_ordinary(plan) else ""
     outcome = Outcome(operator, is_ordinary(plan))
+    scene.audit()
     operator.work(plan["rounds"])
-    return outcome.conclude()
+    scene.audit()
+    scene.write_briefly()
+    record = outcome.conclude()
+    scene.audit()
+    return dict(record, ledger=scene.ledger.count(len(lab.SLOTS)))
+
+
+def name_card(plan: Json) -> str:
+    return str(plan["name"] if plan["deck"] == "third" else plan["operations"][0]["name"])
 
 
 def is_ordinary(plan: Json) -> bool:
-    return bool(plan["operations"][0]["name"].startswith(ORDINARY))
+    return name_card(plan).startswith(ORDINARY)
 
 
 def plan_first(dice: random.Random, number: int, deck: list[list[str]]) -> Json:
@@ -85,9 +102,9 @@ def plan_second(dice: random.Random, number: int, deck: list[list[str]]) -> Json
 
 
 def list_plans(name: str, args: argparse.Namespace) -> list[Json]:
-    deck = [row for row in rows(DECKS[name], "|") for _ in range(int(row[1]))]
+    deck = [row for row in rows(DECKS[name], "|") for _ in range(1 if name == "third" else int(row[1]))]
     random.Random(args.seed).shuffle(deck)
-    plan = plan_first if name == "first" else plan_second
+    plan = dict(first=plan_first, second=plan_second, third=plan_third)[name]
     return [
         dict(plan(random.Random(f"{args.seed}/{n}"), n, deck), deck=name, id=f"{args.seed}/{n}", rounds=ROUNDS)
         for n in args.again or range(args.trials or len(deck))
@@ -96,12 +113,12 @@ def list_plans(name: str, args: argparse.Namespace) -> list[Json]:
 
 def is_selected(plan: Json, args: argparse.Namespace) -> bool:
     is_repeated = not args.again or int(plan["id"].split("/")[1]) in args.again
-    return is_repeated and args.deck in ("both", plan["deck"]) and bool(re.search(args.only, plan["operations"][0]["name"]))
+    return is_repeated and plan["deck"] in args.deck and bool(re.search(args.only, name_card(plan)))
 
 
 def run(binary: str, plan: Json) -> Json:
     record = isolation.run_isolated(binary, plan)
-    if "HARM" in verdicts(record):
+    if plan["deck"] != "third" and "HARM" in verdicts(record):
         record["control"] = isolation.run_isolated(binary, dict(plan, rounds=0))
     return record
 
@@ -126,6 +143,8 @@ def describe(record: Json, with_log: bool) -> str:
         return "\n    ".join([*lines, record["broken"]])
     effort = f"; {record['steps']} steps, {record['commands']} commands"
     lines.append(" > ".join(record["followed"]) + effort if record["followed"] else "no P1 or P2 with steps")
+    if any((counts := add_up(record.get("ledger", []))).values()):
+        lines.append("ledger: " + ", ".join(f"{title} {count}" for title, count in counts.items()))
     if "control" in record:
         lines.append(f"{'caused' if is_caused(record) else 'not prevented'}: the control lost {record['control'].get('lost')}")
     lines += list_problems(record) + record["dead_ends"] + [f"not understood: {text}" for text in record["not_understood"]]
@@ -145,6 +164,8 @@ def summarize(title: str, records: list[Json]) -> str:
         "stuck": sum(bool(record["stuck"]) for record in followed),
         "settings left": sum(bool(record["leftover"]) for record in followed),
         "steps not understood": sum(len(record["not_understood"]) for record in followed),
+        **add_up([shard for record in followed for shard in record.get("ledger", [])]),
+        "revived": sum(bool(list_needless_revivals(record.get("ledger", []))) for record in followed),
     }
     parts = [f"{name} {count}" for name, count in counts.items()]
     for key in ("steps", "commands") if followed else ():
@@ -153,14 +174,22 @@ def summarize(title: str, records: list[Json]) -> str:
     return f"{title}: {', '.join(parts)}"
 
 
+def list_summaries(records: list[Json]) -> list[str]:
+    third = [record for record in records if record["deck"] == "third"]
+    others = [record for record in records if record["deck"] != "third"]
+    groups = {f"{name} deck": [r for r in others if r["deck"] == name and not is_ordinary(r)] for name in DECKS}
+    groups |= {"ordinary failover": list(filter(is_ordinary, others)), "all": others}
+    return [summarize(title, group) for title, group in groups.items() if group] + [judge.summarize(third)] * bool(third)
+
+
 def main() -> bool:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("binary", metavar="BINARY", nargs="?")
-    parser.add_argument("--deck", choices=[*DECKS, "both"], default="both", help="faults.txt, situations.txt, or both (default)")
+    parser.add_argument("--deck", choices=DECKS, nargs="+", default=list(DECKS), help="default: all three")
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--trials", type=int, help="of each deck; default: once through it")
     parser.add_argument("--again", metavar="N", type=int, nargs="+", help="only these trials of the seed")
-    parser.add_argument("--only", metavar="PATTERN", default="", help="only the trials whose first fault has such a name")
+    parser.add_argument("--only", metavar="PATTERN", default="", help="only the trials whose card or first fault has such a name")
     parser.add_argument("--jobs", type=int, default=4, help="trials side by side (4)")
     parser.add_argument("--out", default=os.devnull, help="append the records to this file, one JSON line each")
     parser.add_argument("--read", type=argparse.FileType(), help="judge such a file instead of running trials")
@@ -175,10 +204,8 @@ def main() -> bool:
         for record in selected if args.read else isolation.run_all(functools.partial(run, args.binary), selected, args.jobs):
             records.append(record)
             print(json.dumps(record), file=out, flush=True)
-            print(describe(record, args.log), flush=True)
-    groups = {f"{name} deck": [r for r in records if r["deck"] == name and not is_ordinary(r)] for name in DECKS}
-    groups["ordinary failover"] = list(filter(is_ordinary, records))
-    print(*(summarize(title, group) for title, group in groups.items() if group), summarize("all", records), sep="\n")
+            print((judge.describe if record["deck"] == "third" else describe)(record, args.log), flush=True)
+    print(*list_summaries(records), sep="\n")
     return any("broken" in record for record in records)
 
 

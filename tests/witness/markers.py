@@ -15,18 +15,19 @@ def slot_of(marker: str) -> int:
     return lab.slot(marker[1 : marker.index("}")])
 
 
+def markers_loaded_from(folder: Path, is_aof: bool) -> set[str]:
+    """The markers that a server would load from the AOF in this folder, or else from the RDB file."""
+    keys: set[str] = set()
+    for file in sorted(folder.glob("appendonlydir/*" if is_aof else "dump.rdb"), key=lambda it: ("incr" in it.name, it.name)):
+        with contextlib.suppress(FileNotFoundError):
+            for deleted, key in IN_DATA_FILE.findall(file.read_bytes().decode("latin-1")):
+                (keys.discard if deleted else keys.add)(key)
+    return keys
+
+
 def markers_in(folder: Path) -> set[str]:
     """The markers that a server would load from the RDB file or from the AOF in this folder."""
-    found: set[str] = set()
-    aof = sorted(folder.glob("appendonlydir/*"), key=lambda file: ("incr" in file.name, file.name))
-    for files in list(folder.glob("dump.rdb")), aof:
-        keys: set[str] = set()
-        for file in files:
-            with contextlib.suppress(FileNotFoundError):
-                for deleted, key in IN_DATA_FILE.findall(file.read_bytes().decode("latin-1")):
-                    (keys.discard if deleted else keys.add)(key)
-        found |= keys
-    return found
+    return markers_loaded_from(folder, is_aof=False) | markers_loaded_from(folder, is_aof=True)
 
 
 def markers_saved_in(file: Path) -> set[str]:

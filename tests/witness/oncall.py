@@ -9,7 +9,7 @@ import lab
 from calls import Call
 from exporter import findings, list_open, name_of
 from lab import Json, Node
-from markers import markers_in, markers_saved_in
+from markers import markers_in, markers_loaded_from, markers_saved_in
 from scene import Scene, within
 from terminal import BACKUP_IP, Terminal
 
@@ -183,6 +183,7 @@ class Operator:
         if PLACEHOLDER.search(call.line.split(" #")[0]):
             self.stuck.append(f"placeholder: {call.line}")
             return False
+        self.scene.audit()  # a rescue hides the loss that was its reason
         status, output = self.terminal.run(call)
         lacks_file = bool(status) and call.operation == "restore" and call.arguments[0] in self.unsaved
         if not lacks_file and (problem := call.find_problem(status, output, step["must_succeed"])):
@@ -192,20 +193,18 @@ class Operator:
             self.unsaved.update(call.arguments[1:] if call.operation == "save" else [])
         return status == 0
 
-    def is_worth_restoring(self, copy: Path) -> bool:
-        return bool(markers_in(copy) - self.scene.with_their_owner())
+    def is_worth_restoring(self, markers: set[str]) -> bool:
+        return bool(markers - self.scene.with_their_owner())
 
     def restore_copies(self, line: str, step: Json) -> bool:
-        """Runs a command with a temporary server for each copy."""
+        """Runs a command with a temporary server for each RDB file and each AOF that is worth it. No refusal is excused."""
         results = []
         for copy in self.copies:
-            for aof in ["no"] * (copy / "dump.rdb").exists() + ["yes"] * (copy / "appendonlydir").exists():
-                if self.is_worth_restoring(copy):
+            for aof in "no", "yes":
+                if self.is_worth_restoring(markers_loaded_from(copy, is_aof=aof == "yes")):
                     self.note(f"    temporary server for {copy.name}, appendonly {aof}")
                     with self.terminal.serve_copy(copy, aof):
-                        call = self.terminal.read(line)
-                        call.is_a_guess = aof == "no" and (copy / "appendonlydir").exists()
-                        results.append(self.run(call, step) or call.is_a_guess)
+                        results.append(self.run(self.terminal.read(line), step))
         self.commands += len(results[1:])
         return all(results)
 

@@ -5,6 +5,7 @@ import os
 import lab
 from exporter import list_open, name_of
 from lab import Json, Node
+from ledger import list_needless_revivals
 from markers import markers_in
 from oncall import Operator
 from scene import Scene, within
@@ -98,11 +99,13 @@ def verdicts(record: Json) -> list[str]:
     if "broken" in record or not record["followed"]:
         return ["VOID"]
     harm = record["lost"] or record["crashes"] or record["stopped"]
-    words = dict(HARM=harm, STUCK=record["stuck"], LEFTOVER=record["leftover"])
+    revivals = list_needless_revivals(record.get("ledger", []))
+    words = dict(HARM=harm, STUCK=record["stuck"], LEFTOVER=record["leftover"], REVIVED=revivals)
     return ["UNREPAIRED" if harm or record["defects"] else "REPAIRED", *(word for word, applies in words.items() if applies)]
 
 
 def list_problems(record: Json) -> list[str]:
     lost = f"{record['lost']} of {record['existed']} markers lost, {record['destroyed']} of them in no node any more"
     harm = [lost] * bool(record["lost"]) + [f"shards stopped: {record['stopped']}"] * bool(record["stopped"])
-    return [*harm, *record["crashes"], *record["defects"], *record["stuck"], *record["leftover"]]
+    revivals = list_needless_revivals(record.get("ledger", []))
+    return [*harm, *record["crashes"], *record["defects"], *record["stuck"], *record["leftover"], *revivals]

@@ -65,8 +65,8 @@ class Player(Operator):
         self.operations: set[str] = set()
         self.disturbed: Json | None = None  # the step
 
-    def is_worth_restoring(self, copy: Path) -> bool:
-        return bool(markers_in(copy))
+    def is_worth_restoring(self, markers: set[str]) -> bool:
+        return bool(markers)
 
     def is_sabotaged(self) -> bool:
         return bool(self.disturbed) and isinstance(self.disturbance, Sabotage)

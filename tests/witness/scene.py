@@ -67,13 +67,23 @@ class Scene(lab.Lab):
         self.unassigned: list[tuple[Node, range]] = []
         self.crashes: list[str] = []
         for node in self.primaries:
-            self.do_write(node, 200)
+            self.write_first_keys(node)
         for node in self.nodes if persistence == "rdb" else []:
             lab.ask(node.connection(60), "SAVE")
         for node in self.primaries:
             self.do_write(node, 40)  # newer than the RDB files
         self.usual = {node: self.settings(node) for node in self.nodes}
         self.set_by_faults: set[tuple[Node, str, str]] = set()
+
+    def write_first_keys(self, node: Node) -> None:
+        """Writes the keys that are in the RDB files, too."""
+        self.do_write(node, 200)
+
+    def write_marker(self, connection: redis.Connection, shard: int, marker: str) -> None:
+        lab.ask(connection, "SET", marker, "x")
+
+    def audit(self) -> None:
+        """Compares the owners of the slots with the ledger, in a scene that has one."""
 
     def connect(self, node: Node, timeout: float = 1) -> redis.Connection:
         """A connection of the application."""
@@ -108,7 +118,7 @@ class Scene(lab.Lab):
         """As a client, so that a node which no client reaches gets none."""
         connection = self.connect(node, 3 if self.replies(node) else 1)
         for tag in itertools.islice(itertools.cycle(lab.TAGS[node.shard]), int(count)):
-            lab.ask(connection, "SET", f"{{{tag}}}mk{next(self.numbers):05}", "x")
+            self.write_marker(connection, node.shard, f"{{{tag}}}mk{next(self.numbers):05}")
         time.sleep(0.3)
 
     def do_at(self, node: Node, who: str, *words: str) -> None:
@@ -314,6 +324,14 @@ class Scene(lab.Lab):
         line = re.search(r"myself,master.*connected(.*)", self.ask(node, "CLUSTER", "NODES"))
         ranges = re.findall(r" (\d+)(?:-(\d+))?", line[1] if line else "")
         return set[int]().union(*(range(int(first), int(last or first) + 1) for first, last in ranges))
+
+    def find_owners(self, nodes: list[Node]) -> dict[int, Node]:
+        """The owner of each slot among the nodes that reply. Of two nodes that claim a slot, the higher epoch wins."""
+        epochs = {}
+        for node in filter(self.replies, nodes):
+            if epoch := re.search(r"cluster_my_epoch:(\d+)", self.ask(node, "CLUSTER", "INFO")):
+                epochs[node] = int(epoch[1])
+        return {slot: node for node in sorted(epochs, key=epochs.__getitem__) for slot in self.own_slots(node)}
 
     def with_their_owner(self) -> set[str]:
         """The markers that the owner of their slot has, even if it refuses commands because another shard is down."""

@@ -1,0 +1,1 @@
+"""The third deck of the follower, which disturbs the operations of `repair`."""

@@ -1,0 +1,42 @@
+"""The cards of operations.txt, and what the seed makes of them."""
+
+import random
+import re
+
+from disturbed.situations import SITUATIONS
+from lab import Json
+from witness import SERVERS
+
+UNDISTURBED = "none"
+# What happens to the victim while the call is stopped. `run N` lets the call go on for N seconds in between.
+FAULTS = {
+    "crash": "crash",
+    "restart": "restart",
+    "failover": "failover",
+    "flush": "flush",
+    "freeze": "down freeze ; run 7",
+    "lag": "lag ; add 20 ; run 7",
+    "lag-crash": "lag ; run 3 ; crash",
+}
+REPETITIONS = ("twice", "together")
+WRONG_CALLS = ("wrong-node", "wrong-cluster", "old")
+
+
+def plan_third(dice: random.Random, number: int, deck: list[list[str]]) -> Json:
+    """The next card of the shuffled deck."""
+    card = [re.sub(r"\[(.*?)\]", lambda match: dice.choice(match[1].split(",")), cell) for cell in deck[number % len(deck)]]
+    situation, disturbance, detail, steps = [*card, "", ""][:4]
+    if disturbance not in (UNDISTURBED, *FAULTS, *REPETITIONS, *WRONG_CALLS):
+        raise ValueError(f"operations.txt has the unknown disturbance {disturbance}")
+    words = detail if disturbance in WRONG_CALLS else SITUATIONS[situation].words
+    return dict(
+        name=f"{words.split()[0]}/{situation}/{disturbance}",
+        situation=situation,
+        disturbance=disturbance,
+        words=words,
+        victim=detail if disturbance in FAULTS else "",
+        before=steps.split(" ; ") if steps else [],
+        server=dice.choice(SERVERS),
+        shard=dice.randrange(3),
+        moment=dice.choice(SITUATIONS[situation].moments),
+    )
