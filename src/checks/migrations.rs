@@ -1,7 +1,8 @@
 //! Slot migrations that are slow, stalled or unsafe.
 //!
-//! Other modules may estimate how much memory a migration needs on its target.
+//! Other modules may estimate how much memory a migration needs on its target, and name an open slot as the cause of a finding.
 
+mod hidden_owners;
 mod long_migrations;
 mod migrate_calls;
 mod migration_memory;
@@ -9,4 +10,5 @@ pub(super) mod migration_slow;
 pub(super) mod migration_stalled;
 pub(super) mod migration_unsafe;
 
+pub(super) use hidden_owners::explain_by_import;
 pub(crate) use migration_memory::{MigrationMemory, estimate_migration_memory};

@@ -17,6 +17,7 @@ pub(super) mod paused_writes;
 use super::failure_causes::{evaluate_requests, find_uncounted_errors};
 use super::refusal_rates::{REFUSALS, rate_of_refusals};
 use crate::checks::data_loss::find_replicas_that_cannot_save;
+use crate::checks::migrations::explain_by_import;
 use crate::checks::prelude::*;
 use crate::trackers::requests::ErrorLevel;
 
@@ -73,12 +74,18 @@ fn evaluate_node<'a>(context: &Context<'a>, node: Node<'a>) -> CheckState {
     // No setting lets it accept writes that its AOF does not take.
     let stops_writes = node.text("aof_last_write_status") != Some("err");
     let caused_by = matches!(refused[..], [("OOM", ..)]).then_some("memory_exhaustion");
-    Finding { caused_by, ..Finding::new(subject, summary) }
+    let finding = Finding { caused_by, ..Finding::new(subject, summary) }
         .in_situation(situation)
         .with_nodes("NODE", [node.member])
         .with_nodes("FAILING", find_replicas_that_cannot_save(context, node.member))
         .with_nodes("STOPPING", stops_writes.then_some(node.member))
         .with_word("MIN_REPLICAS", node.snapshot.required_replicas().unwrap_or(1))
-        .with_map("refused", rates)
-        .into()
+        .with_map("refused", rates);
+    match refused[..] {
+        [("CLUSTERDOWN", ..), ..] => {
+            explain_by_import(context, &[node.member], &node.member.find_slots_without_live_owner(), finding)
+                .into()
+        }
+        _ => finding.into(),
+    }
 }

@@ -6,6 +6,7 @@
 //! of slots are compared, nothing else in the node tables.
 
 use crate::checks::impact::measure_impact;
+use crate::checks::migrations::explain_by_import;
 use crate::checks::prelude::*;
 use crate::model::cluster_nodes::NodeTable;
 use crate::model::impact::Effect;
@@ -88,16 +89,17 @@ fn build_finding(
         (false, true) => "deleted_on_the_owner",
         (false, false) => "cut_off_from_the_owner",
     };
-    Finding::new(Subject::slots(slots.clone(), &deviating), summary)
+    let finding = Finding::new(Subject::slots(slots.clone(), &deviating), summary)
         .in_situation(situation)
-        .with_nodes("DEVIATING", deviating)
+        .with_nodes("DEVIATING", deviating.iter().copied())
         .with_nodes("REPLYING", owners.iter().copied().filter(|owner| owner.is_up()))
         .with_nodes("OWNER", owners)
         .with_impact(measure_impact(context, Effect::Redirected, &slots))
-        .with_evidence("slots", slots)
+        .with_evidence("slots", slots.clone())
         .with_evidence("owners_by_most", usual)
         .with_evidence("owners_by_these", different)
-        .with_evidence("agreeing_nodes", Count(agreeing as u64))
+        .with_evidence("agreeing_nodes", Count(agreeing as u64));
+    explain_by_import(context, &deviating, &slots, finding)
 }
 
 /// Slots that have different owners in two tables, or an owner in only one of them.

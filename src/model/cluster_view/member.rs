@@ -6,7 +6,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use crate::model::address::{Address, Target};
-use crate::model::cluster_nodes::{ClusterNodes, NodeId, NodeRow, Role};
+use crate::model::cluster_nodes::{ClusterNodes, FailureFlag, NodeId, NodeRow, Role};
 use crate::model::errors::{ErrorCause, QueryError};
 use crate::model::info::Info;
 use crate::model::node_snapshot::{ClusterInfo, NodeSnapshot, PrimaryLink, Replication};
@@ -202,11 +202,15 @@ impl Member {
         replica.is_link_up() && self.has_history_of(replica)
     }
 
+    /// Whether a replica receives its writes, and no peer flags that replica.
+    pub(crate) fn is_followed_by(&self, replica: &Self) -> bool {
+        self.is_replicated_by(replica) && replica.flagged_by == 0
+    }
+
     /// How many more keys a replica has that receives its writes. Before Redis 7.2, a replica keeps the keys of slots that its primary
     /// has lost.
     pub(crate) fn count_extra_keys_of(&self, replica: &Self) -> u64 {
-        let is_in_sync = self.is_replicated_by(replica) && replica.flagged_by == 0;
-        let keys = replica.keys().zip(self.keys()).filter(|_| is_in_sync);
+        let keys = replica.keys().zip(self.keys()).filter(|_| self.is_followed_by(replica));
         keys.map_or(0, |(copied, own)| copied.saturating_sub(own))
     }
 
@@ -242,6 +246,26 @@ impl Member {
     pub(crate) fn has_failed_to_save(&self) -> bool {
         let has_failed = |field| self.info().and_then(|info| info.text(field)) == Some("err");
         has_failed("rdb_last_bgsave_status") || has_failed("aof_last_write_status")
+    }
+
+    /// Whether it reports that it writes an AOF.
+    pub(crate) fn has_aof(&self) -> bool {
+        self.info().and_then(|info| info.text("aof_enabled")) == Some("1")
+    }
+
+    /// Its successful calls of these commands since it was started, by the last reading of `INFO commandstats`; 0 without one.
+    pub(crate) fn count_calls(&self, names: &[&str]) -> u64 {
+        let all = self.snapshot.as_ref().and_then(|snapshot| snapshot.command_counts.as_ref());
+        let calls = names.iter().filter_map(|name| Some(all?.find(name)?.count_successes()));
+        calls.fold(0, u64::saturating_add)
+    }
+
+    /// The slots that have no owner in its node table, or one with the flag FAIL. Empty if it reported no table.
+    pub(crate) fn find_slots_without_live_owner(&self) -> SlotSet {
+        let Some(own) = self.cluster_nodes() else { return SlotSet::new() };
+        let live = own.table.rows.iter().filter(|row| row.failure_flag != FailureFlag::Fail);
+        let owners = live.filter(|row| row.is_voting_primary());
+        owners.fold(SlotSet::all(), |missing, row| missing.difference(&row.slots))
     }
 
     /// Whether it can be started at its address. It cannot if the address is lost, or if another server has it.

@@ -6,7 +6,7 @@ use super::assign::Census;
 use super::plan::{Decision, NodeCommand, Plan, Stop, find_replying, list_nodes};
 use super::requirements::require_agreement;
 use crate::model::cluster_nodes::{NodeId, OpenSlot, SlotDirection};
-use crate::model::cluster_view::{ClusterView, Member};
+use crate::model::cluster_view::{ClusterView, Member, Presence};
 use crate::model::plural::format_count;
 use crate::model::slots::SlotSet;
 use crate::operations::room::Overflow;
@@ -45,8 +45,17 @@ fn write_setslot(node: &Member, slot: u16, change: &str) -> Option<NodeCommand> 
     Some(NodeCommand::new(node.replies_at()?, &format!("CLUSTER SETSLOT {slot} {change}")))
 }
 
+/// Whether a node serves again as soon as it learns who owns the slots that it imports.
+fn lacks_only_hidden_owners(view: &ClusterView, node: &Member) -> bool {
+    let hidden = SlotSet::from_slots(view.find_hidden_owners(node).into_iter().map(|(slot, _)| slot));
+    !hidden.is_empty()
+        && node.find_slots_without_live_owner().difference(&hidden).is_empty()
+        && view.find_presence(node) == Presence::Connected
+}
+
 /// Decides how to finish the migration from an owner to a target. The terms are the slots whose keys move. The commands mark these
-/// slots on both nodes, so that clients find all keys, and remove the marks of slots that have arrived.
+/// slots on both nodes, so that clients find all keys, and remove the marks of slots that have arrived. A node that has missed the
+/// failover of a source first learns its new primary.
 pub fn decide_move(view: &ClusterView, owner: NodeId, target: NodeId) -> Decision<SlotSet> {
     if owner == target {
         return Err(Stop::Refuse("The owner and the target are the same node.".to_owned()));
@@ -87,10 +96,18 @@ pub fn decide_move(view: &ClusterView, owner: NodeId, target: NodeId) -> Decisio
             )));
         }
     }
-    if let Some(node) = [owner, target].into_iter().find(|node| !is_serving(node)) {
+    if let Some(node) =
+        [owner, target].into_iter().find(|node| !is_serving(node) && !lacks_only_hidden_owners(view, node))
+    {
         return Err(Stop::Wait(format!("{node} reports that the cluster is down, so no key can move.")));
     }
     let mut commands = Vec::new();
+    // With the id of the target, this command would make the owner delete its keys.
+    for node in [target, owner] {
+        for (slot, hidden) in view.find_hidden_owners(node) {
+            commands.extend(write_setslot(node, slot, &format!("NODE {}", hidden.id)));
+        }
+    }
     for slot in arrived.iter() {
         commands.extend(
             [target, owner]

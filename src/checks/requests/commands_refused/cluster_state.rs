@@ -10,6 +10,7 @@ use crate::checks::failover::{group_candidates, is_failover_under_way};
 use crate::checks::impact::{
     REJOIN_SECONDS, join_refused_slots, lastingly_refusing_primaries, measure_impact,
 };
+use crate::checks::migrations::explain_by_import;
 use crate::checks::prelude::*;
 use crate::model::impact::Effect;
 
@@ -98,13 +99,10 @@ fn find_reason(context: &Context<'_>, primary: &Member) -> Reason {
 
 /// The slots for which a primary refuses all commands: those without an owner in its node table, or with one flagged FAIL.
 fn find_missing_slots(primary: &Member) -> SlotSet {
-    let full_coverage = primary.setting("cluster-require-full-coverage");
-    let Some(own) = primary.cluster_nodes().filter(|_| full_coverage != Some("no")) else {
-        return SlotSet::new();
-    };
-    let live = own.table.rows.iter().filter(|row| row.failure_flag != FailureFlag::Fail);
-    let owners = live.filter(|row| row.is_voting_primary());
-    owners.fold(SlotSet::all(), |missing, row| missing.difference(&row.slots))
+    match primary.setting("cluster-require-full-coverage") {
+        Some("no") => SlotSet::new(),
+        _ => primary.find_slots_without_live_owner(),
+    }
 }
 
 /// Seconds until the clock of a server reaches the time of its start, if it was set back to before that.
@@ -126,7 +124,8 @@ fn build_finding(context: &Context<'_>, reason: Reason, refusing: &[&Member]) ->
     let wait = refusing.iter().filter_map(|primary| seconds_until_start(context, primary)).reduce(f64::max);
     let duration = wait.map(|seconds| format!(", in {}", format_seconds(seconds))).unwrap_or_default();
     let mut promotable: Vec<&Member> = Vec::new();
-    for primary in refusing {
+    // A promoted replica does not know that it imports slots, so clients would not find the keys that have moved.
+    for primary in refusing.iter().filter(|primary| context.view.find_hidden_owners(primary).is_empty()) {
         let replicas = group_candidates(context, primary).with_keys;
         promotable.extend(replicas.into_iter().find(|replica| !context.view.find_signs(replica).is_refusing));
     }
@@ -149,8 +148,12 @@ fn build_finding(context: &Context<'_>, reason: Reason, refusing: &[&Member]) ->
         .with_map("refused", [("CLUSTERDOWN", refused)])
         .with_list("primaries", refusing)
         .with_list("replicas_that_could_take_over", promotable)
-        .with_optional_evidence("missing_slots", (reason == Reason::SlotsMissing).then_some(missing))
+        .with_optional_evidence("missing_slots", (reason == Reason::SlotsMissing).then(|| missing.clone()))
         .with_optional_evidence("time_to_wait", wait.map(Seconds));
+    let finding = match reason {
+        Reason::SlotsMissing => explain_by_import(context, refusing, &missing, finding),
+        _ => finding,
+    };
     let slots = join_refused_slots(context, refusing.iter().copied());
     if slots.is_empty() {
         finding

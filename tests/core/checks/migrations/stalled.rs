@@ -6,9 +6,11 @@ use std::time::Duration;
 use redis_cluster_exporter::commands::CommandId;
 use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
 use redis_cluster_exporter::model::node_snapshot::NodeSnapshot;
+use redis_cluster_exporter::model::slots::SlotSet;
 
 use crate::checks::check_groups::SETUP_CHECKS;
 use crate::checks::polls::{PollSequence, healthy, on_all, poll_once, poll_twice};
+use crate::checks::timeline::Timeline;
 use crate::common::scenario::{commands, evidence};
 use crate::common::simulated_cluster::{Cluster, START, Server};
 
@@ -38,6 +40,32 @@ fn failover_is_the_cause_after_the_old_source_has_returned() {
         summary.contains(": the source failed over to 10.0.0.4:6379 during the migration; left open"),
         "{summary}"
     );
+}
+
+#[test]
+fn target_that_has_missed_the_failover_of_its_source_leads_to_the_open_slot() {
+    // A node ignores what its peers report about a slot that it imports.
+    let missed = |cluster: Cluster| {
+        let others = SlotSet::from_iter([(0, 299), (301, 5460)]);
+        let cluster = cluster.promote("r1").importing("m2", 300, "m1");
+        cluster.told("m2", "r1", |row| row.slots = others).cluster_info("m2", "cluster_state", "fail")
+    };
+    let source_is_down = missed(healthy().kill("m1")).told("m2", "m1", |row| row.slots.insert(300));
+    for cluster in [missed(healthy()), source_is_down] {
+        let mut timeline = Timeline::new();
+        let checked = timeline.poll(&cluster, 12);
+        let with_errors = timeline.poll(&cluster.info("m2", "errorstat_CLUSTERDOWN", "count=50"), 1);
+        for code in ["commands_refused", "slot_maps_disagree"] {
+            for finding in with_errors.findings(code) {
+                assert_eq!(finding.situation, "import_hides_the_owner", "{}", finding.summary);
+                assert!(finding.summary.contains("slot 300") && !finding.summary.contains("Promote"));
+            }
+        }
+        for code in ["commands_refused", "slot_maps_disagree", "migration_stalled"] {
+            let close = "redis-cluster-exporter repair close-slots 10.0.0.4:6379 10.0.0.2:6379 --yes";
+            assert_eq!(commands(&checked, code), [close], "{code}");
+        }
+    }
 }
 
 #[test]

@@ -103,6 +103,24 @@ fn half_open_slot_is_marked_on_both_nodes_before_keys_move() {
 }
 
 #[test]
+fn target_learns_the_new_owner_of_the_source_before_keys_move() {
+    let decide = |cluster: &Cluster| {
+        describe(cluster, close_slots::decide_move(&poll(cluster), cluster.id("r1"), cluster.id("m2")))
+    };
+    let open = Cluster::healthy(3, 1).promote("r1").importing("m2", 0, "m1");
+    let down = open.cluster_info("m2", "cluster_state", "fail");
+    assert_begins(&decide(&down), "wait: m2 reports that the cluster is down");
+    let missed = down.told("m2", "r1", |row| row.slots = [(1, 5460)].into_iter().collect());
+    assert_eq!(
+        decide(&missed),
+        "m2 CLUSTER SETSLOT 0 NODE r1; m2 CLUSTER SETSLOT 0 IMPORTING r1; r1 CLUSTER SETSLOT 0 MIGRATING m2"
+    );
+    let without_other_slots =
+        missed.told("m2", "m3", |row| row.slots = [(16_000, 16_383)].into_iter().collect());
+    assert_begins(&decide(&without_other_slots), "wait: m2 reports that the cluster is down");
+}
+
+#[test]
 fn marks_are_removed_only_if_no_key_has_moved() {
     let cluster = Cluster::healthy(3, 1).open_slot(7, "m1", "m2");
     let decide = |places| {

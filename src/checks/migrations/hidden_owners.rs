@@ -1,0 +1,27 @@
+//! A target that has missed the failover of its source. It knows no working owner of the slots that it imports, and refuses
+//! commands. Other checks see these consequences, and must lead to the open slots.
+
+use crate::checks::prelude::*;
+
+/// If the imports of these nodes explain all of these slots, names that cause in a finding, and gives it the steps that finish the
+/// first of these migrations. The check needs the situation `import_hides_the_owner`.
+pub(in crate::checks) fn explain_by_import(
+    context: &Context<'_>,
+    nodes: &[&Member],
+    slots: &SlotSet,
+    finding: Finding,
+) -> Finding {
+    let hidden = nodes.iter().map(|node| context.view.find_hidden_owners(node)).collect_vec();
+    let explained = SlotSet::from_slots(hidden.iter().flatten().map(|(slot, _)| *slot));
+    let is_explained = !slots.is_empty() && slots.difference(&explained).is_empty();
+    let first = nodes.iter().zip(&hidden).find_map(|(target, hidden)| Some((*target, *hidden.first()?)));
+    let Some((target, (slot, owner))) = first.filter(|_| is_explained) else { return finding };
+    let summary = format!(
+        "{} {target} still imports slot {slot}, and has missed that {owner} owns it now.",
+        finding.summary
+    );
+    Finding { summary, ..finding }
+        .in_situation("import_hides_the_owner")
+        .with_nodes("OWNER", [owner])
+        .with_nodes("TARGET", [target])
+}
