@@ -43,8 +43,8 @@ use addresses::HostNameTracker;
 use connections::NewConnectionTracker;
 use counter_rates::{CounterRateTracker, CounterRates};
 use data_loss::{
-    DataLossTracker, FlushTracker, KeyHistory, MoveTracker, OrphanedKeys, update_key_histories,
-    update_orphaned_keys,
+    AbsenceTracker, DataLossTracker, FlushTracker, KeptKeyTracker, KeyHistory, LossFacts, MoveTracker,
+    OrphanedKeys, update_key_histories, update_orphaned_keys,
 };
 use failover::{ClientListResult, TopologyTracker, TrafficTracker};
 use forecasts::ForecastTracker;
@@ -106,6 +106,8 @@ pub(crate) struct Trackers {
     #[serde(default)]
     flushes: FlushTracker,
     #[serde(default)]
+    absences: AbsenceTracker,
+    #[serde(default)]
     load: LoadTracker,
     #[serde(default)]
     hit_rates: HitRateTracker,
@@ -128,6 +130,8 @@ pub(crate) struct Trackers {
     counter_rates: CounterRateTracker,
     #[serde(skip)]
     new_connections: NewConnectionTracker,
+    #[serde(skip)]
+    kept_keys: KeptKeyTracker,
     #[serde(skip)]
     fullest_slots: FullestSlotTracker,
     #[serde(skip)]
@@ -190,6 +194,7 @@ impl Trackers {
         let (moved_losses, nodes_with_moves) =
             self.moves.update(view, changes, &migrations, &self.orphaned_keys);
         let data_losses = self.data_loss.update(view, previous, changes);
+        let (kept_keys, nodes_with_kept_keys) = self.kept_keys.update(view, &self.orphaned_keys);
         let (fullest_slots, full_nodes) = self.fullest_slots.update(view, limits);
         let flushes = self.flushes.update(view, limits.flush_recent_seconds);
 
@@ -221,6 +226,14 @@ impl Trackers {
         let facts =
             WorkFacts { previous, migrations: &migrations, loads: &loads, stalls: &self.load.stalls.all };
         let states = self.node_states.update(view, resolved_names, &outages, &facts);
+        let facts = LossFacts {
+            changes,
+            data_losses: &data_losses,
+            moved_losses: &moved_losses,
+            flushes: &flushes,
+            replicated: &states.replicated,
+        };
+        let absences = self.absences.update(view, &facts);
 
         HistorySummary {
             change_totals: topology.totals,
@@ -258,7 +271,11 @@ impl Trackers {
             orphaned_keys: self.orphaned_keys.clone(),
             moved_losses,
             data_losses,
-            nodes_to_count: &nodes_with_moves | &full_nodes,
+            nodes_to_count: nodes_with_moves
+                .into_iter()
+                .chain(full_nodes)
+                .chain(nodes_with_kept_keys)
+                .collect(),
             fullest_slots,
             defragmentation: self.defragmentation.update(view),
             flushes,
@@ -285,6 +302,8 @@ impl Trackers {
                 followed_directions: states.directions_followed_at,
                 changed_settings: states.changed_settings,
                 replicated: states.replicated,
+                absences,
+                kept_keys,
                 work_before_silence: states.work_before_silence,
                 lost_writes: states.lost_writes,
                 with_old_address: states.with_old_address,
@@ -323,6 +342,7 @@ impl Trackers {
         if absence > SHORT_ABSENCE {
             self.topology.is_outdated = true;
             self.orphaned_keys.clear();
+            self.absences.mark_unobserved();
             self.migration_progress = MigrationTracker::default();
             self.migrate_calls = MigrateTracker::default();
             self.traffic = TrafficTracker::default();

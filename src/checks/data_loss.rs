@@ -11,6 +11,6 @@ pub(super) mod persistence_failing;
 
 pub(super) use former_owner::slots_to_give_back;
 pub(super) use last_copies::{
-    find_emptied_primary, find_replicas_that_cannot_save, find_silent_copies, may_have_last_copy,
-    persistence_at_failure, was_empty_at_failure, with_unsaved_nodes,
+    find_primary_with_loss, find_replicas_that_cannot_save, find_silent_copies, may_have_last_copy,
+    offer_rescue, persistence_at_failure, was_empty_at_failure, with_unsaved_nodes,
 };

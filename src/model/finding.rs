@@ -133,7 +133,7 @@ pub enum Planning {
 /// The role of nodes for which there is evidence of keys that no other node has. A step that saves them precedes one that can delete them.
 pub(crate) const UNSAVED: &str = "UNSAVED";
 
-/// The role of missing nodes of which the exporter has seen too little to tell whether they have such keys.
+/// The role of nodes of which the exporter has seen too little to tell whether they have such keys.
 pub(crate) const MAYBE_UNSAVED: &str = "MAYBE_UNSAVED";
 
 /// The role of replicas that may have missed a flush, or the loss of slots. No hold prevents that they delete their keys when they return.

@@ -4,8 +4,10 @@
 //!
 //! A count that stops early continues later at the same slot. The part that was counted is kept in the history, so it
 //! survives a reload. If a count finds orphaned keys, a second one follows that includes all other slots, to name theirs.
+//!
+//! A replica is counted only if the history asks for that, and then in all slots.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -16,8 +18,8 @@ use tokio::time::{sleep, timeout_at};
 
 use crate::commands::Replies;
 use crate::model::address::Target;
-use crate::model::cluster_nodes::ClusterNodes;
-use crate::model::cluster_view::ClusterView;
+use crate::model::cluster_nodes::{ClusterNodes, NodeId};
+use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::errors::{CommandError, QueryError};
 use crate::model::node_snapshot::KeyCount;
 use crate::model::slots::SlotSet;
@@ -65,6 +67,8 @@ pub(super) struct KeyCounter {
     pub(super) partial: PartialKeyCounts,
     nodes: BTreeMap<Target, CountedNode>,
     to_retry: Vec<Target>,
+    /// The nodes whose counts the history needs.
+    requested: BTreeSet<NodeId>,
 }
 
 /// What the counts of one node add to its replies.
@@ -80,7 +84,15 @@ struct CountedNode {
 impl KeyCounter {
     /// Counts each primary once per `interval`, and continues the `partial` counts.
     pub(super) fn new(interval: Duration, connector: Arc<Connector>, partial: PartialKeyCounts) -> Self {
-        Self { interval, connector, running: None, partial, nodes: BTreeMap::new(), to_retry: Vec::new() }
+        Self {
+            interval,
+            connector,
+            running: None,
+            partial,
+            nodes: BTreeMap::new(),
+            to_retry: Vec::new(),
+            requested: BTreeSet::new(),
+        }
     }
 
     /// Counts the primaries that are due, one after the other, until the future is dropped. Losses are only found in slots that were
@@ -106,7 +118,8 @@ impl KeyCounter {
         if self.running.is_some() {
             return;
         }
-        let next = primaries(view).min_by_key(|(target, _)| schedule.node(target).next_key_count);
+        let next = list_counted_nodes(view, &self.requested)
+            .min_by_key(|(target, _)| schedule.node(target).next_key_count);
         let Some((target, node_table)) = next else { return };
         if schedule.node(target).next_key_count > due_at {
             return;
@@ -115,7 +128,9 @@ impl KeyCounter {
         self.partial.retain(|target, _| known.contains_key(target));
         self.nodes.retain(|target, _| known.contains_key(target));
 
-        let (target, slots) = (target.clone(), node_table.owned_or_importing_slots());
+        let is_replica = node_table.own_row().is_some_and(|row| row.primary.is_some());
+        let slots = if is_replica { SlotSet::all() } else { node_table.owned_or_importing_slots() };
+        let target = target.clone();
         let count = self.partial.entry(target.clone()).or_default();
         if count.slots != slots && count.slots != SlotSet::all() {
             *count = start_count(slots);
@@ -135,6 +150,7 @@ impl KeyCounter {
             self.running = None;
             self.partial.clear();
         }
+        self.requested.clone_from(&result.history.nodes_to_count);
         for target in
             result.history.nodes_to_count.iter().filter_map(|id| result.view.member(*id)?.replies_at())
         {
@@ -166,7 +182,7 @@ impl KeyCounter {
 
     /// Counts all primaries now. Those that are not counted within `limit` get a timeout as the reason.
     pub(super) async fn count_all(&mut self, view: &ClusterView, schedule: &mut Schedule, limit: Duration) {
-        let max_time = limit / (1 + primaries(view).count() as u32);
+        let max_time = limit / (1 + list_counted_nodes(view, &self.requested).count() as u32);
         let deadline = Instant::now() + limit;
         loop {
             self.start_next(view, schedule, now(), max_time);
@@ -176,7 +192,7 @@ impl KeyCounter {
         }
         self.running = None;
         let overdue = QueryError::Timeout { during: "counting keys", after_ms: limit.as_millis() as u64 };
-        for (target, _) in primaries(view) {
+        for (target, _) in list_counted_nodes(view, &self.requested) {
             if schedule.node(target).next_key_count <= now() {
                 self.nodes.entry(target.clone()).or_default().error = Some(overdue.clone().into());
             }
@@ -269,10 +285,15 @@ async fn count_slots(
     }
 }
 
-/// The reachable primaries that own slots, each with its node table.
-fn primaries(view: &ClusterView) -> impl Iterator<Item = (&Target, &ClusterNodes)> {
-    let primaries = view.members.iter().filter(|member| member.is_up() && member.is_primary());
-    let tables =
-        primaries.filter_map(|member| Some((&member.snapshot.as_ref()?.target, member.cluster_nodes()?)));
-    tables.filter(|(_, table)| table.own_row().is_some_and(|row| !row.slots.is_empty()))
+/// The reachable primaries that own slots, and the reachable replicas that are `requested`, each with its node table.
+fn list_counted_nodes<'a>(
+    view: &'a ClusterView,
+    requested: &BTreeSet<NodeId>,
+) -> impl Iterator<Item = (&'a Target, &'a ClusterNodes)> {
+    let is_counted = |member: &&Member| match member.claimed_slots() {
+        Some(slots) => !slots.is_empty(),
+        None => requested.contains(&member.id),
+    };
+    let counted = view.members.iter().filter(|member| member.is_up()).filter(is_counted);
+    counted.filter_map(|member| Some((&member.snapshot.as_ref()?.target, member.cluster_nodes()?)))
 }

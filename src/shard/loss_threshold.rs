@@ -13,3 +13,6 @@ pub const MIN_LOST_KEYS: u64 = 100;
 pub fn is_loss(keys_before: u64, keys_now: u64) -> bool {
     is_most_lost(keys_before, keys_now) && keys_before - keys_now >= MIN_LOST_KEYS
 }
+
+/// The commands with which clients usually delete keys.
+pub(super) const DELETING_COMMANDS: [&str; 3] = ["del", "unlink", "getdel"];

@@ -1,16 +1,22 @@
 //! Where the keys are: keys that were lost in a restart, a failover or a slot migration, lost writes, flushed keys, and orphaned keys.
 //!
-//! Checks may read the losses, the flushes and the orphaned keys, and apply the threshold of a loss.
+//! Checks may read the losses, the flushes, the orphaned keys and what a node has missed while it was away, and apply the threshold of a loss.
 
+mod absences;
 mod flushes;
+mod kept_keys;
 mod last_writes;
 mod lost_keys;
 mod lost_writes;
 mod orphaned_keys;
 
+pub(crate) use absences::{Absence, MIGRATING_COMMANDS};
+pub(super) use absences::{AbsenceTracker, LossFacts};
 pub(super) use flushes::FlushTracker;
 pub(crate) use flushes::facts::Flush;
 pub(super) use flushes::facts::Flushes;
+pub(super) use kept_keys::KeptKeyTracker;
+pub(crate) use kept_keys::KeptKeys;
 pub(crate) use last_writes::Replicated;
 pub(super) use last_writes::{LastWrites, update_last_writes};
 pub use lost_keys::facts::{DataLoss, KeyHistory, KeyLoss, LossCause, MovedLoss};

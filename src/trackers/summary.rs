@@ -5,7 +5,9 @@ use std::sync::Arc;
 
 use super::connections::NewConnections;
 use super::counter_rates::CounterRates;
-use super::data_loss::{DataLoss, Flushes, KeyHistory, LostWrites, MovedLoss, OrphanedKeys, Replicated};
+use super::data_loss::{
+    Absence, DataLoss, Flushes, KeptKeys, KeyHistory, LostWrites, MovedLoss, OrphanedKeys, Replicated,
+};
 use super::failover::{ChangeTotals, Failover, FailoverTraffic};
 use super::forecasts::{Forecast, NodeBuffer};
 use super::load::{HotSlot, NodeLoad, ShardSeries};
@@ -192,6 +194,10 @@ pub struct FactTimes {
     pub(crate) healthy_rates: Option<MonotonicTime>,
     /// Whether a replica has the last writes of each primary that does not reply, as far as polls have shown that.
     pub(crate) replicated: BTreeMap<NodeId, Replicated>,
+    /// What has happened since a node last had the keys of its shard, for the nodes that do not have them now.
+    pub(crate) absences: BTreeMap<NodeId, Absence>,
+    /// The keys that nodes have kept as replicas, in slots that their primaries have lost.
+    pub(crate) kept_keys: BTreeMap<NodeId, KeptKeys>,
     /// What a node was doing at its last reply before its latest silence.
     pub(crate) work_before_silence: BTreeMap<NodeId, (Work, MonotonicTime)>,
     /// The last loss of writes of each former primary.

@@ -41,14 +41,17 @@ pub(super) fn rejoin(call: &Call<'_>) -> Finding {
         nodes.filter(|node| call.has_role(node, role)).collect_vec()
     };
     let (rescued, holding) = pair_with_primaries(call, with_role(UNSAVED));
+    let (running, missing): (Vec<_>, Vec<_>) =
+        with_role(MAYBE_UNSAVED).into_iter().partition(|node| node.is_up());
     let (stopped, silent): (Vec<_>, Vec<_>) =
-        with_role(MAYBE_UNSAVED).into_iter().partition(|node| call.view.find_presence(node) == Stopped);
+        missing.into_iter().partition(|node| call.view.find_presence(node) == Stopped);
     let (unseen, waiting) = pair_with_primaries(call, silent);
     joining.retain(|node| unseen.iter().all(|other| other.id != node.id));
     Finding::default()
         .with_nodes("RESCUED", rescued)
         .with_nodes("HOLDING", holding)
         .with_nodes("UNCOPIED", stopped)
+        .with_nodes("UNDECIDED", running)
         .with_nodes("UNSEEN", unseen)
         .with_nodes("SUCCESSOR", waiting)
         .with_nodes("JOINING", joining)

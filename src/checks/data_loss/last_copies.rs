@@ -1,5 +1,8 @@
-//! Which nodes may have keys that no other node has. A rescue takes time and brings deleted keys back, so it needs evidence. If the
-//! exporter has not seen enough, the step states that, and the person decides.
+//! Which nodes may have keys that no other node has. A rescue takes time and brings deleted keys back, so it needs evidence: the
+//! node has writes that its successor never got, or that successor has lost something since. If the exporter has not seen enough,
+//! the step states that, and the person decides.
+
+mod replicas;
 
 use crate::checks::failover::group_candidates;
 use crate::checks::framework::remembered::{
@@ -10,28 +13,15 @@ use crate::checks::prelude::*;
 use crate::model::finding::{
     DOUBTFUL_DISK, FAILED_SAVE, LOST_KEYS, MAYBE_UNSAVED, MISSED_DELETION, Placeholder, UNSAVED,
 };
-use crate::model::node_snapshot::command_counts::CallField;
 use crate::model::persistence::Persistence;
 use crate::shard::{KeyShortage, Presence, find_key_shortage, is_most_lost, replicas_of};
+use replicas::{
+    LastCopy, find_successor, has_missed_loss_of_slots, has_run_flush, has_seen_evidence, has_started_since,
+    judge_failed_replica, judge_running_replica,
+};
 
 /// Seconds by which one event must precede another, for their order to be certain.
 const CERTAIN_SECONDS: f64 = 60.0;
-
-/// Whether a node has keys that it loses when it has to copy another node.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum LastCopy {
-    No,
-    /// The exporter has not seen the node before it failed.
-    Unknown,
-    /// There is evidence for it.
-    Probable,
-}
-
-impl From<bool> for LastCopy {
-    fn from(has_evidence: bool) -> Self {
-        if has_evidence { Self::Probable } else { Self::No }
-    }
-}
 
 /// What a node that is down saved to disk when it failed; `None` if that was not seen.
 pub(in crate::checks) fn persistence_at_failure(
@@ -104,6 +94,12 @@ pub(in crate::checks) fn with_unsaved_nodes(context: &Context<'_>, finding: Find
         match judge_last_copy(context, node) {
             _ if finding.nodes_with_role(UNSAVED).contains(&node.id) => unsaved.push(node),
             LastCopy::Probable => unsaved.push(node),
+            // Steps offer a choice for a node that replies only if their check has given it the role.
+            LastCopy::Unknown
+                if node.is_up() && !finding.nodes_with_role(MAYBE_UNSAVED).contains(&node.id) =>
+            {
+                unsaved.extend(may_have_last_copy(context, node).then_some(node));
+            }
             LastCopy::Unknown => unknown.push(node),
             LastCopy::No => {}
         }
@@ -113,7 +109,7 @@ pub(in crate::checks) fn with_unsaved_nodes(context: &Context<'_>, finding: Find
     }
     let mut behind = unsaved.clone();
     behind.retain(|node| {
-        view.primary_of(node).is_some_and(has_run_flush) || has_missed_loss_of_slots(context, node)
+        find_successor(context, node).is_some_and(has_run_flush) || has_missed_loss_of_slots(context, node)
     });
     let roles = [
         (FAILED_SAVE, failing),
@@ -163,9 +159,38 @@ fn has_lost_keys(context: &Context<'_>, node: &Member) -> bool {
     context.history.data_losses.contains_key(&node.id) || last_key_loss(context, node.id) != NeverSeen
 }
 
-/// Whether a node may have keys that it loses when it has to copy another node.
+/// Whether a node may have keys that it loses when it has to copy another node. Where the history does not show that, the replies
+/// decide for a replica that replies.
 pub(in crate::checks) fn may_have_last_copy(context: &Context<'_>, node: &Member) -> bool {
-    judge_last_copy(context, node) != LastCopy::No
+    match judge_last_copy(context, node) {
+        LastCopy::No => false,
+        LastCopy::Unknown => !context
+            .view
+            .primary_of(node)
+            .is_some_and(|primary| primary.has_keys_of(node) && !has_run_flush(primary)),
+        LastCopy::Probable => true,
+    }
+}
+
+/// Gives a node the role [`MAYBE_UNSAVED`] if the exporter cannot tell whether it has such keys. The steps must then offer the choice.
+pub(in crate::checks) fn offer_rescue(context: &Context<'_>, node: &Member, finding: Finding) -> Finding {
+    match judge_last_copy(context, node) {
+        LastCopy::Unknown => finding.with_nodes(MAYBE_UNSAVED, [node]),
+        LastCopy::No | LastCopy::Probable => finding,
+    }
+}
+
+/// The primary that must take the keys back from a replica. Fewer keys are no loss if clients have deleted them, and a restart is
+/// none if the primary has loaded keys from an AOF.
+pub(in crate::checks) fn find_primary_with_loss<'a>(
+    context: &Context<'a>,
+    replica: &Member,
+) -> Option<&'a Member> {
+    find_emptied_primary(context, replica).filter(|primary| match judge_last_copy(context, replica) {
+        LastCopy::No => false,
+        LastCopy::Unknown => !primary.has_aof() || primary.keys() == Some(0),
+        LastCopy::Probable => true,
+    })
 }
 
 fn judge_last_copy(context: &Context<'_>, node: &Member) -> LastCopy {
@@ -174,38 +199,43 @@ fn judge_last_copy(context: &Context<'_>, node: &Member) -> LastCopy {
         return LastCopy::No;
     }
     if node.is_up() {
-        return has_last_copy_in_memory(context, node).into();
+        return judge_running_node(context, node);
     }
     if has_no_keys_left(context, node) || view.count_connected_peers(node.id) > 0 {
         return LastCopy::No;
     }
-    match view.primary_of(node) {
+    if has_seen_evidence(context, node) || has_missed_loss_of_slots(context, node) {
+        return LastCopy::Probable;
+    }
+    match view.primary_of(node).and_then(|_| find_successor(context, node)) {
         None => judge_failed_primary(context, node),
-        Some(_) if has_missed_loss_of_slots(context, node) => LastCopy::Probable,
         Some(primary) if primary.is_up() => judge_failed_replica(context, node, primary),
         Some(primary) => (persistence_at_failure(context, primary) != Some(Persistence::EveryWrite)).into(),
     }
 }
 
-fn has_last_copy_in_memory(context: &Context<'_>, node: &Member) -> bool {
+fn judge_running_node(context: &Context<'_>, node: &Member) -> LastCopy {
     let view = context.view;
-    match view.primary_of(node) {
+    let has_last_copy = match view.primary_of(node) {
         _ if node.keys() == Some(0) => false,
+        Some(primary) if primary.is_up() && has_seen_evidence(context, node) => true,
         // Only the exporter does not reach the primary.
         Some(primary) if !primary.is_up() && view.is_reported_healthy(primary) => !node.is_link_up(),
         // A primary that continues has all its keys, and so has one that loads its AOF.
-        Some(primary) if view.find_presence(primary) == Presence::Silent => false,
+        Some(primary) if view.find_presence(primary) == Presence::Silent => has_seen_evidence(context, node),
         Some(primary) if !primary.is_up() && primary.has_its_address() => {
             persistence_at_failure(context, primary) != Some(Persistence::EveryWrite)
+                || has_seen_evidence(context, node)
         }
-        Some(primary) => !primary.has_keys_of(node),
+        Some(primary) => return judge_running_replica(context, node, primary),
         // Its replica can be elected at any moment.
         None => {
             node.flagged_by > 0
                 && view.followers(node.id).next().is_some()
                 && view.find_presence(node) == Presence::CutOff
         }
-    }
+    };
+    has_last_copy.into()
 }
 
 fn judge_failed_primary(context: &Context<'_>, primary: &Member) -> LastCopy {
@@ -224,43 +254,6 @@ fn judge_failed_primary(context: &Context<'_>, primary: &Member) -> LastCopy {
         }
         _ => LastCopy::Unknown,
     }
-}
-
-/// A replica has no keys of its own, unless its primary has lost some since.
-fn judge_failed_replica(context: &Context<'_>, replica: &Member, primary: &Member) -> LastCopy {
-    if has_lost_keys(context, primary) {
-        return LastCopy::Probable;
-    }
-    let has_restarted = has_started_since(context, primary, replica, 1.0);
-    match last_keys(context, replica.id) {
-        // The replica may have failed before it had copied a primary that was restarted shortly before.
-        Seen { value, .. } if primary.keys().is_some_and(|keys| is_most_lost(value, keys)) => {
-            LastCopy::Probable
-        }
-        Seen { .. } => has_restarted.into(),
-        NeverSeen if has_restarted && seconds_since_last_reply(context, replica.id).is_some() => {
-            LastCopy::Probable
-        }
-        NeverSeen if primary.keys() == Some(0) && has_run_flush(primary) => LastCopy::Probable,
-        NeverSeen => LastCopy::Unknown,
-    }
-}
-
-/// Whether another primary has probably taken slots by force from the primary of a replica that is down. Their former owner has
-/// deleted the keys then.
-fn has_missed_loss_of_slots(context: &Context<'_>, replica: &Member) -> bool {
-    let Some(primary) = replica.primary.filter(|_| !replica.is_up()) else { return false };
-    let mut others = context.view.owners().filter(|owner| owner.id != primary);
-    context.history.moved_losses.iter().any(|loss| loss.old_owner == primary)
-        || (last_keys(context, replica.id) == NeverSeen
-            && others.any(|owner| has_run(owner, &["cluster|bumpepoch"])))
-}
-
-/// Whether a primary may have been started after its replica stopped replying, or at most so many seconds before.
-fn has_started_since(context: &Context<'_>, primary: &Member, replica: &Member, margin: f64) -> bool {
-    let uptime = primary.snapshot_with_info().and_then(NodeSnapshot::uptime_seconds);
-    let silent = seconds_since_last_reply(context, replica.id);
-    uptime.zip(silent).is_none_or(|(uptime, silent)| uptime as f64 <= silent + margin)
 }
 
 /// The primary of a replica, if it has lost most of the keys that the replica has. If the replica is down and was never seen,
@@ -284,16 +277,4 @@ pub(in crate::checks) fn find_emptied_primary<'a>(
         }
     };
     is_emptied.then_some(primary)
-}
-
-fn has_run_flush(node: &Member) -> bool {
-    has_run(node, &["flushall", "flushdb"])
-}
-
-/// Whether a node has run one of these commands since it was started.
-fn has_run(node: &Member, names: &[&str]) -> bool {
-    let Some(all) = node.snapshot.as_ref().and_then(|snapshot| snapshot.command_counts.as_ref()) else {
-        return false;
-    };
-    names.iter().filter_map(|name| all.find(name)).any(|counts| counts.count(CallField::Calls) > 0)
 }

@@ -5,8 +5,10 @@
 //! The exporter counts from time to time: DBSIZE minus the keys in the node's own and importing slots, which works on every
 //! version. Keys that expire meanwhile distort a count, so several counts in a row must find some; without a previous poll,
 //! a single count is enough. Redis deletes the keys of slots that it gave away in the background, which takes less than the
-//! hold. Replicas are not checked: they own no slots and have the keys of their primary. Keys in a slot that no node owns
+//! hold. A replica is checked only if it has more keys than its primary: see `kept_by_replica`. Keys in a slot that no node owns
 //! are found as soon as that slot is counted, without a count of all keys.
+
+mod kept_by_replica;
 
 use super::former_owner::slots_to_give_back;
 use crate::checks::prelude::*;
@@ -43,10 +45,12 @@ fn evaluate(context: &Context<'_>) -> CheckState {
             _ => {}
         }
     }
+    let uncounted_replica = kept_by_replica::add_findings(context, &mut findings);
     CheckState::from_findings(findings)
         .or_unknown(context.replying_primaries().find_map(describe_count_error))
         .or_unknown((!has_count).then_some("no node's keys have been counted yet"))
         .or_unknown(unconfirmed.map(|node| format!("another count must confirm the keys found on {node}")))
+        .or_unknown(uncounted_replica)
         .or_unknown(find_uncounted_databases(context))
 }
 

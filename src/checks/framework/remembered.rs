@@ -6,7 +6,7 @@ use crate::model::event_log::stall::{Stall, StallCause};
 use crate::model::persistence::Persistence;
 use crate::model::time::MonotonicTime;
 use crate::trackers::counter_rates::Counter;
-use crate::trackers::data_loss::{KeyLoss, LostWrites, Replicated};
+use crate::trackers::data_loss::{Absence, KeptKeys, KeyLoss, LostWrites, Replicated};
 use crate::trackers::node_states::Work;
 use crate::trackers::requests::{NodeRequests, OwnerRate};
 
@@ -102,6 +102,24 @@ pub(in crate::checks) fn replicated_writes(context: &Context<'_>, id: NodeId) ->
         Replicated::Incompletely => (false, context.view.polled_at),
     });
     remember(context, seen)
+}
+
+/// What has happened since a node last had the keys of its shard; never seen if it has them now, or if its shard is unknown.
+pub(in crate::checks) fn absence(context: &Context<'_>, id: NodeId) -> Remembered<Absence> {
+    remember(
+        context,
+        context.history.times.absences.get(&id).map(|absence| (*absence, context.view.polled_at)),
+    )
+}
+
+/// The keys that nodes have kept as replicas, in slots that their primaries have lost. Each has the time of its count.
+pub(in crate::checks) fn list_kept_keys<'a>(context: &Context<'a>) -> &'a BTreeMap<NodeId, KeptKeys> {
+    &context.history.times.kept_keys
+}
+
+/// Whether a node was seen with keys of slots that its primary has lost, and that may not be served.
+pub(in crate::checks) fn has_kept_keys(context: &Context<'_>, id: NodeId) -> bool {
+    matches!(context.history.times.kept_keys.get(&id), Some(KeptKeys::Unserved { .. }))
 }
 
 /// What a node was doing at its last reply before its latest silence; never seen if it did nothing notable.

@@ -7,7 +7,7 @@
 
 use super::bus_links::describe_bus_difference;
 use super::flagged_by::find_flagging_peers;
-use crate::checks::data_loss::find_emptied_primary;
+use crate::checks::data_loss::{find_primary_with_loss, offer_rescue};
 use crate::checks::framework::remembered::last_keys;
 use crate::checks::node_states::{describe_last_work, is_blocked_by_its_work};
 use crate::checks::prelude::*;
@@ -70,7 +70,7 @@ fn build_finding(context: &Context<'_>, member: &Member) -> Finding {
             .in_situation(situation)
             .with_nodes("WORKING", is_blocked_by_its_work(context, member).then_some(member))
             .with_nodes("FORGOTTEN", forgotten);
-    if let Some(primary) = find_emptied_primary(context, member) {
+    if let Some(primary) = find_primary_with_loss(context, member) {
         finding.summary += &match (primary.keys(), member.keys()) {
             (Some(0), _) => {
                 format!(" Its primary {primary} has no keys, and may have lost them in a restart.")
@@ -86,7 +86,7 @@ fn build_finding(context: &Context<'_>, member: &Member) -> Finding {
             .with_nodes(LOST_KEYS, [primary])
             .guarding_last_copy();
     }
-    finding
+    offer_rescue(context, member, finding)
         .with_evidence("role", role)
         .with_evidence("slots", member.slots.clone())
         .with_evidence("failed_for", flagged_by.labels())

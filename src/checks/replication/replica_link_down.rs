@@ -11,12 +11,12 @@
 //! A link also counts as down if the primary refuses `REPLCONF`, and so closes it once a second.
 
 use super::unacknowledged::find_refused_replconf;
-use crate::checks::data_loss::{find_emptied_primary, may_have_last_copy};
+use crate::checks::data_loss::{find_primary_with_loss, may_have_last_copy, offer_rescue};
 use crate::checks::failover::describe_incompatible_versions;
 use crate::checks::node_states::describe_last_work;
 use crate::checks::prelude::*;
 use crate::model::errors::ErrorCause;
-use crate::model::finding::LOST_KEYS;
+use crate::model::finding::{LOST_KEYS, MAYBE_UNSAVED};
 use crate::model::node_snapshot::PrimaryLink;
 
 pub(in crate::checks) static CHECK: Check = check! {
@@ -54,7 +54,13 @@ fn evaluate_silent_replica(context: &Context<'_>, replica: &Member) -> Option<Ch
         describe_last_work(context, replica)
     );
     let finding = Finding::new(Subject::node(replica), summary).with_evidence("primary", &primary.label);
-    Some(finding.with_nodes("PRIMARY", [primary]).in_situation("no_connection").into())
+    Some(
+        finding
+            .with_nodes("PRIMARY", [primary])
+            .with_nodes("UNDECIDED", [])
+            .in_situation("no_connection")
+            .into(),
+    )
 }
 
 fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
@@ -94,11 +100,13 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         .with_optional_evidence("primary_keys", primary_keys.map(Count))
         .with_optional_evidence("different_versions", versions);
     finding = match primary {
-        Some(primary) if find_emptied_primary(context, node.member).is_some() => {
+        Some(primary) if find_primary_with_loss(context, node.member).is_some() => {
             finding.in_situation("primary_is_empty").with_nodes(LOST_KEYS, [primary]).guarding_last_copy()
         }
         Some(primary) if primary.has_hold() && primary.has_replica_waiting_for_sync() => {
-            let rescued = may_have_last_copy(context, node.member).then_some(node.member);
+            // Somebody has begun a rescue. `repair release` has no history, and refuses unless the replies show that no key is lost.
+            let is_copy = keys == Some(0) || primary.has_keys_of(node.member);
+            let rescued = (!is_copy || may_have_last_copy(context, node.member)).then_some(node.member);
             finding.in_situation("primary_holds_back_syncs").with_nodes("RESCUED", rescued)
         }
         Some(primary) if context.view.calls_old_address(node.member, primary) => {
@@ -107,7 +115,9 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         Some(primary) if is_login_refused(context, primary) => finding.in_situation("login_refused"),
         _ => finding.in_situation("no_connection"),
     };
-    finding.into()
+    let finding = offer_rescue(context, node.member, finding);
+    let is_undecided = !finding.nodes_with_role(MAYBE_UNSAVED).is_empty();
+    finding.with_nodes("UNDECIDED", is_undecided.then_some(node.member)).into()
 }
 
 fn is_login_refused(context: &Context<'_>, primary: &Member) -> bool {

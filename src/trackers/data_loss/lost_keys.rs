@@ -249,7 +249,7 @@ impl SlotOwner {
 }
 
 /// Number of keys of a replica that has not been connected to its primary since that was restarted: what the primary had
-/// before, if no earlier poll shows it.
+/// before, if no earlier poll shows it. If the primary has loaded an AOF, each deleting command since explains one missing key.
 fn keys_on_cut_off_replica(view: &ClusterView, primary: &Member, own: &NodeSnapshot) -> Option<u64> {
     let uptime = own.uptime_seconds().unwrap_or(0);
     let keys = view.followers(primary.id).filter_map(|replica| {
@@ -258,7 +258,8 @@ fn keys_on_cut_off_replica(view: &ClusterView, primary: &Member, own: &NodeSnaps
         let is_restarted = link.down_seconds? >= uptime;
         is_restarted.then(|| KeyCounts::from_snapshot(snapshot)).flatten()
     });
-    keys.map(|keys| keys.remaining_after(0.0)).max()
+    let deleted = if primary.has_aof() { primary.count_calls(&DELETING_COMMANDS) } else { 0 };
+    keys.map(|keys| keys.remaining_after(0.0).saturating_sub(deleted)).max()
 }
 
 /// Updates the number of keys of each node, whatever its role. A primary that has lost its files, and the replicas that then

@@ -20,6 +20,10 @@ pub(in crate::trackers) fn update_orphaned_keys(
     orphans.retain(|id, _| view.member(*id).is_some());
     for snapshot in view.snapshots() {
         let (Ok(count), Ok(reply)) = (&snapshot.full_key_count, &snapshot.cluster_nodes) else { continue };
+        if reply.own_row().is_some_and(|row| row.primary.is_some()) {
+            // `kept_keys` reads the counts of replicas.
+            continue;
+        }
         let own_slots = reply.owned_or_importing_slots();
         let Some(mut keys) = count_orphaned_keys(count, &own_slots) else { continue };
         let mut confirmations = u32::from(keys > 0);

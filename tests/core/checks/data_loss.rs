@@ -1,9 +1,11 @@
 //! Keys that are lost, flushed or at risk.
 
+mod kept_keys;
 mod keys_flushed;
 mod lost_keys;
 mod lost_volume;
 mod lost_writes;
 mod orphaned_keys;
 mod persistence;
+mod rescues;
 mod unseen_copies;

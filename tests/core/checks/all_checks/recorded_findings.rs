@@ -37,7 +37,8 @@ const EXPECTED_FINDINGS: [(&str, &str); 53] = [
     ("master_pfail", "slots_uncovered failover_not_ready node_unreachable config_drift"),
     ("maxmemory_reached", "memory_exhaustion config_drift"),
     ("mem_frag", "config_drift"),
-    ("mig_dest_claims", "migration_stalled?"),
+    // On Redis 7.0, the replica of the source keeps the keys of the slot.
+    ("mig_dest_claims", "migration_stalled? orphaned_keys?"),
     ("mig_half_importing", "migration_stalled"),
     ("mig_half_migrating", "migration_stalled"),
     ("noaddr_ghost_stays", "config_drift? ghost_nodes"),

@@ -108,7 +108,13 @@ fn stopped_node_is_rescued_only_if_its_primary_may_lack_its_keys() {
 #[test]
 fn replica_with_far_more_keys_is_saved_before_its_link_is_repaired() {
     let cluster = with_keys(saving("rdb").link("r1", Link::Down { seconds: 30 }), &["m1"], 7);
+    // Clients may have deleted them.
     analyze(&cluster).assert_steps(
+        "replica_link_down",
+        &["Read in the log", "Decide whether to save", "Open the network"],
+    );
+    let flushed = cluster.info("m1", "cmdstat_flushall", "calls=1,usec=9,rejected_calls=0,failed_calls=0");
+    analyze(&flushed).assert_steps(
         "replica_link_down",
         &["Read in the log", "Save the keys of `10.0.0.4:6379`", "Open the network", "Restore"],
     );

@@ -117,6 +117,9 @@ pub(super) static SCENES: &[Scene] = &[
     }),
     Scene("orphaned_keys another_node_owns_the_slots", move_slot_without_keys),
     Scene("orphaned_keys server_hides_the_keys", move_slot_without_keys),
+    Scene("orphaned_keys replica_keeps_lost_keys", take_slot_by_force),
+    Scene("commands_refused import_hides_the_owner", fail_source),
+    Scene("slot_maps_disagree import_hides_the_owner", fail_source),
 ];
 
 /// Slot 0 has a key, and is open from the first primary to the second one.
@@ -166,6 +169,40 @@ fn close_slot_with_doubled_key(name: &'static str) -> Outcome {
     assert_eq!(stage.send(&target, "MGET {06S}doubled {06S}a"), "new\nold");
     assert_eq!(stage.cluster.cli(&target, &["GET", odd_key]), "odd");
     assert!(!has_databases || stage.send(&target, "-n 2 GET {06S}doubled") == "second");
+    stage.finish()
+}
+
+/// The source fails over after a key has moved, and stays down until the slot is closed.
+fn fail_source(name: &'static str) -> Outcome {
+    if super::super::version().starts_with("Valkey") {
+        return Err("Redis");
+    }
+    let mut stage = open_slot(name, in_memory());
+    let target = stage.node(1);
+    stage.change(&stage.primary, &format!("MIGRATE {} {{06S}}moved 0 5000", target.replace(':', " ")));
+    stage.send(&stage.primary, "WAIT 1 1000");
+    stage.cluster.kill(&stage.primary);
+    stage.await_reply(&stage.replica, "ROLE", "master");
+    stage.let_failed_nodes_rejoin();
+    assert_eq!(stage.send(&target, "GET {06S}moved"), "value");
+    stage.finish()
+}
+
+/// Another primary takes slot 0. Its former owner deletes the keys, and the replica keeps them.
+fn take_slot_by_force(name: &'static str) -> Outcome {
+    let mut stage = Stage::new(name, in_memory());
+    let owner = stage.node(1);
+    stage.change(&stage.primary, "SET {06S}kept value");
+    stage.await_reply(&stage.replica, "KEYS {06S}kept", "kept");
+    stage.change(&owner, &format!("CLUSTER SETSLOT 0 IMPORTING {}", stage.id(&stage.primary)));
+    stage.change(&owner, &format!("CLUSTER SETSLOT 0 NODE {}", stage.id(&owner)));
+    stage.await_reply(&stage.primary, "GET {06S}kept", "MOVED");
+    stage.exporter.fresh();
+    if !stage.send(&stage.replica, "KEYS {06S}kept").contains("kept") {
+        return Err("Redis before 7.2");
+    }
+    stage.follow_all();
+    assert_eq!(stage.send(&owner, "GET {06S}kept"), "value");
     stage.finish()
 }
 

@@ -25,6 +25,13 @@ pub(super) static SCENES: &[Scene] = &[
         stage.change(&stage.replica, "CONFIG SET masterauth secret");
         stage.finish()
     }),
+    Scene("replica_link_down no_connection", |name| {
+        let mut stage = Stage::new(name, in_memory());
+        stage.break_link();
+        stage.follow_up_to("reconnect");
+        stage.cluster.cli(&stage.replica, &["CONFIG", "SET", "masterauth", ""]);
+        stage.finish()
+    }),
     Scene("replica_link_down primary_holds_back_syncs", |name| {
         let stage = Stage::new(name, without_failover());
         stage.change(&stage.primary, "CONFIG SET repl-diskless-sync-delay 86400");

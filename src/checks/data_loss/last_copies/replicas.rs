@@ -1,0 +1,135 @@
+//! Whether a replica that is away, or has no link, has keys that its primary has lost. A replica that was merely away has older
+//! keys, and none of its own. If the exporter has not seen the absence begin, the replies of this poll must show the evidence.
+
+use crate::checks::framework::remembered::{absence, has_kept_keys, last_keys};
+use crate::checks::node_states::seconds_since_last_reply;
+use crate::checks::prelude::*;
+use crate::shard::{is_most_lost};
+use crate::trackers::data_loss::{MIGRATING_COMMANDS};
+
+/// Whether a node has keys that it loses when it has to copy another node.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum LastCopy {
+    No,
+    /// The exporter has not seen the node before it failed, or lost its link.
+    Unknown,
+    /// There is evidence for it.
+    Probable,
+}
+
+impl From<bool> for LastCopy {
+    fn from(has_evidence: bool) -> Self {
+        if has_evidence { Self::Probable } else { Self::No }
+    }
+}
+
+/// Whether earlier polls have shown that a node has writes which its successor never got, or that this successor has lost something.
+pub(super) fn has_seen_evidence(context: &Context<'_>, node: &Member) -> bool {
+    let Seen { value, .. } = absence(context, node.id) else { return false };
+    value.has_own_writes || value.has_missed_loss || has_missed_loss_of_slots(context, node)
+}
+
+fn is_absence_observed(context: &Context<'_>, node: &Member) -> bool {
+    matches!(absence(context, node.id), Seen { value, .. } if value.is_observed)
+}
+
+/// The node that serves the shard of a node that is away. The node tables keep the former primary of a failed replica.
+pub(super) fn find_successor<'a>(context: &Context<'a>, node: &Member) -> Option<&'a Member> {
+    match absence(context, node.id) {
+        Seen { value, .. } => context.view.member(value.successor),
+        NeverSeen => context.view.primary_of(node),
+    }
+}
+
+/// Judges a replica that does not reply, if [`has_seen_evidence`] is false. Its primary replies.
+pub(super) fn judge_failed_replica(context: &Context<'_>, replica: &Member, primary: &Member) -> LastCopy {
+    if is_absence_observed(context, replica) {
+        return LastCopy::No;
+    }
+    let has_started_without_aof = !primary.has_aof()
+        && seconds_since_last_reply(context, replica.id).is_some()
+        && has_started_since(context, primary, replica, 1.0);
+    let is_emptied = match last_keys(context, replica.id) {
+        // The replica may have failed before it had copied a primary that was restarted shortly before.
+        Seen { value, .. } => {
+            primary.keys().is_some_and(|keys| is_most_lost(value, keys))
+                && (!primary.has_aof() || has_run_flush(primary))
+        }
+        NeverSeen => primary.keys() == Some(0) && has_run_flush(primary),
+    };
+    match has_started_without_aof || is_emptied || context.history.data_losses.contains_key(&primary.id) {
+        true => LastCopy::Probable,
+        false => LastCopy::Unknown,
+    }
+}
+
+/// Judges a replica that replies, if [`has_seen_evidence`] is false.
+pub(super) fn judge_running_replica(context: &Context<'_>, replica: &Member, primary: &Member) -> LastCopy {
+    if !primary.is_up() || primary.is_followed_by(replica) {
+        return (!primary.has_keys_of(replica)).into();
+    }
+    let uptime = primary.snapshot_with_info().and_then(NodeSnapshot::uptime_seconds);
+    let down = replica.link().and_then(|link| link.down_seconds);
+    let has_restarted = uptime.zip(down).is_some_and(|(uptime, down)| uptime <= down);
+    if is_ahead_of(replica, primary) && !(has_restarted && primary.has_aof()) {
+        return LastCopy::Probable;
+    }
+    if is_absence_observed(context, replica) {
+        return LastCopy::No;
+    }
+    let has_started_without_aof = !primary.has_aof() && (has_restarted || !primary.has_history_of(replica));
+    let is_flushed = has_run_flush(primary) && replica.keys() > primary.keys();
+    match has_started_without_aof || is_flushed || context.history.data_losses.contains_key(&primary.id) {
+        true => LastCopy::Probable,
+        false => LastCopy::Unknown,
+    }
+}
+
+/// Whether a replica has applied writes of the former primary that the present one never got.
+fn is_ahead_of(replica: &Member, primary: &Member) -> bool {
+    let (Some(copy), Some(own)) = (replica.replication(), primary.replication()) else { return false };
+    copy.replid == own.replid2 && own.second_offset.is_some() && copy.offset >= own.second_offset
+}
+
+/// Whether another primary has probably taken slots by force from the successor of a node that is away. Their former owner has
+/// deleted the keys then.
+pub(super) fn has_missed_loss_of_slots(context: &Context<'_>, node: &Member) -> bool {
+    if let Seen { value, .. } = absence(context, node.id)
+        && (value.has_missed_loss_of_slots
+            || has_kept_keys(context, node.id)
+            || (!value.is_observed && lists_lost_slots(context, node)))
+    {
+        return true;
+    }
+    let Some(primary) = node.primary.filter(|_| !node.is_up()) else { return false };
+    let mut others = context.view.owners().filter(|owner| owner.id != primary);
+    context.history.moved_losses.iter().any(|loss| loss.old_owner == primary)
+        || (last_keys(context, node.id) == NeverSeen
+            && others.any(|owner| owner.count_calls(&["cluster|bumpepoch"]) > 0))
+}
+
+/// Whether a replica that is cut off still lists slots for its primary that are gone, although that primary has migrated nothing.
+fn lists_lost_slots(context: &Context<'_>, replica: &Member) -> bool {
+    let Some(primary) = context.view.primary_of(replica).filter(|primary| primary.is_up()) else {
+        return false;
+    };
+    primary.count_calls(&MIGRATING_COMMANDS) == 0
+        && replica.row_of(primary.id).is_some_and(|row| !row.slots.difference(&primary.slots).is_empty())
+}
+
+/// Whether a primary may have been started after its replica stopped replying, or at most so many seconds before.
+pub(super) fn has_started_since(
+    context: &Context<'_>,
+    primary: &Member,
+    replica: &Member,
+    margin: f64,
+) -> bool {
+    let uptime = primary.snapshot_with_info().and_then(NodeSnapshot::uptime_seconds);
+    let silent = seconds_since_last_reply(context, replica.id);
+    uptime.zip(silent).is_none_or(|(uptime, silent)| uptime as f64 <= silent + margin)
+}
+
+/// Whether a node has run a flush since it was started.
+pub(super) fn has_run_flush(node: &Member) -> bool {
+    node.count_calls(&["flushall", "flushdb"]) > 0
+}

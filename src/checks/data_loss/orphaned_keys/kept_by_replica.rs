@@ -1,0 +1,47 @@
+//! Keys that a replica has kept in slots which its primary has lost: see `trackers::data_loss`. While `data_lost` reports these
+//! slots, its steps restore them.
+
+use crate::checks::framework::remembered::list_kept_keys;
+use crate::checks::prelude::*;
+use crate::trackers::data_loss::KeptKeys;
+
+/// Adds a finding for each node with such keys, unless it has one. Returns why it is unknown whether another node has some.
+pub(super) fn add_findings(context: &Context<'_>, findings: &mut Vec<Finding>) -> Option<String> {
+    let (view, mut why_unknown) = (context.view, None);
+    for (id, kept) in list_kept_keys(context) {
+        let Some(member) = view.member(*id) else { continue };
+        let is_linked = view.primary_of(member).is_some_and(|primary| primary.is_followed_by(member));
+        match kept {
+            _ if findings.iter().any(|finding| finding.subject.nodes == [member.label.clone()]) => {}
+            KeptKeys::Unserved { slots, .. }
+                if context.history.moved_losses.iter().any(|loss| !loss.slots.is_disjoint(slots)) => {}
+            KeptKeys::Unserved { keys, slots, keys_at_owners, counted_at }
+                if is_linked || member.is_primary() =>
+            {
+                let finding = build_finding(member, *keys, slots, *keys_at_owners);
+                findings.push(finding.with_evidence("last_counted", context.time(*counted_at)));
+            }
+            _ => {
+                why_unknown = Some(format!("{member} may have kept keys of slots that its primary has lost"))
+            }
+        }
+    }
+    why_unknown
+}
+
+fn build_finding(member: &Member, keys: u64, slots: &SlotSet, keys_at_owners: u64) -> Finding {
+    let summary = format!(
+        "{} on {member}: it has kept {} when its shard lost {}. Clients find {} there, so it may have the last copy of some.",
+        format_count(keys, "orphaned key"),
+        choose_form(keys, "this key", "them"),
+        choose_form(slots.len(), "the slot", "the slots"),
+        format_count(keys_at_owners, "key")
+    );
+    let situation =
+        if member.is_primary() { "another_node_owns_the_slots" } else { "replica_keeps_lost_keys" };
+    Finding::new(Subject::node(member), summary)
+        .with_evidence("keys", Count(keys))
+        .with_evidence("found_in", slots.clone())
+        .with_evidence("slots_have_owner", true)
+        .in_situation(situation)
+}

@@ -1,0 +1,313 @@
+//! Follows what a node misses while it neither serves its shard nor receives its writes. The steps rescue its keys only if it has
+//! writes that its *successor* never got, or if that successor has lost something since. The successor is the node that serves
+//! the shard now.
+//!
+//! A successor loses something in a flush, in a start without a complete AOF, or when slots leave it without a migration. Keys
+//! that clients delete are no loss, so the numbers of keys of two nodes are never compared.
+
+mod dataset;
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use super::flushes::facts::Flushes;
+use super::last_writes::Replicated;
+use super::lost_keys::facts::{DataLoss, MovedLoss};
+use crate::model::cluster_nodes::NodeId;
+use crate::model::cluster_view::{ClusterView, Member};
+use crate::model::event_log::{NodeChange, TopologyChange};
+use crate::model::slots::SlotSet;
+use crate::model::time::MonotonicTime;
+use dataset::Dataset;
+
+/// The commands that a source runs when slots leave it with their keys.
+pub(crate) const MIGRATING_COMMANDS: [&str; 3] = ["migrate", "cluster|migrateslots", "cluster|syncslots"];
+
+/// What has happened since a node last had the keys of its shard.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Absence {
+    pub(crate) successor: NodeId,
+    /// Whether the exporter has seen it begin, and has polled since. Only then is a loss known not to have happened.
+    pub(crate) is_observed: bool,
+    /// The node has writes that its successor never got.
+    pub(crate) has_own_writes: bool,
+    /// The successor has lost keys.
+    pub(crate) has_missed_loss: bool,
+    /// Slots have left the successor without a migration.
+    pub(crate) has_missed_loss_of_slots: bool,
+}
+
+/// What other trackers have found in the same poll.
+pub(in crate::trackers) struct LossFacts<'a> {
+    pub(in crate::trackers) changes: &'a [NodeChange],
+    pub(in crate::trackers) data_losses: &'a BTreeMap<NodeId, DataLoss>,
+    pub(in crate::trackers) moved_losses: &'a [MovedLoss],
+    pub(in crate::trackers) flushes: &'a Flushes,
+    pub(in crate::trackers) replicated: &'a BTreeMap<NodeId, Replicated>,
+}
+
+/// The place of a node in the replication stream of its shard.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+struct Position {
+    at: MonotonicTime,
+    replid: String,
+    offset: u64,
+}
+
+impl Position {
+    fn from_member(member: &Member, at: MonotonicTime) -> Option<Self> {
+        let own = member.replication()?;
+        Some(Self { at, replid: own.replid.clone(), offset: own.offset? })
+    }
+
+    /// Whether a promoted node got the writes up to here; `None` if its replication ids do not show that.
+    fn was_reached_by(&self, promoted: &Member) -> Option<bool> {
+        let new = promoted.replication().filter(|new| new.replid2 == self.replid)?;
+        Some(self.offset < new.second_offset?)
+    }
+}
+
+/// An owner of slots at one of its replies.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+struct OwnerState {
+    at: MonotonicTime,
+    slots: SlotSet,
+    /// Its calls of [`MIGRATING_COMMANDS`].
+    migrations: u64,
+}
+
+impl OwnerState {
+    fn from_owner(owner: &Member, at: MonotonicTime) -> Self {
+        Self { at, slots: owner.slots.clone(), migrations: owner.count_calls(&MIGRATING_COMMANDS) }
+    }
+}
+
+/// What is known of the keys of one node.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+struct NodeCopy {
+    /// The node that serves its shard, which may be itself.
+    owner: Option<NodeId>,
+    dataset: Dataset,
+    /// Its last reply as the owner, or as a replica with a link.
+    position: Option<Position>,
+    /// The latest state of the owner whose writes it has applied.
+    applied: Option<OwnerState>,
+    since_applied: SinceApplied,
+    /// The last poll in which it lost keys as the owner, or in which the owner that it has replaced did.
+    lost_keys_at: Option<MonotonicTime>,
+    /// The same for slots that left without their keys.
+    lost_slots_at: Option<MonotonicTime>,
+}
+
+/// What has happened to a node since it last had the writes of its shard.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+struct SinceApplied {
+    was_owner: bool,
+    /// A replica got its last writes before it stopped replying.
+    was_replicated: bool,
+    has_restarted: bool,
+    /// It has started without some of its keys.
+    is_incomplete: bool,
+    has_own_writes: bool,
+    has_missed_loss_of_slots: bool,
+    /// The exporter was away for long.
+    is_unobserved: bool,
+}
+
+/// The copies of all nodes.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(in crate::trackers) struct AbsenceTracker {
+    nodes: BTreeMap<NodeId, NodeCopy>,
+}
+
+impl AbsenceTracker {
+    /// Adds a view. Returns the absences of the nodes that neither own slots nor receive the writes of an owner.
+    pub(in crate::trackers) fn update(
+        &mut self,
+        view: &ClusterView,
+        facts: &LossFacts<'_>,
+    ) -> BTreeMap<NodeId, Absence> {
+        if !view.members.is_empty() {
+            self.nodes.retain(|id, _| view.member(*id).is_some());
+        }
+        for member in &view.members {
+            self.nodes.entry(member.id).or_default().follow_process(member, facts, view.polled_at);
+        }
+        for event in facts.changes {
+            if let TopologyChange::Failover { before_id, .. } = &event.change
+                && let Some(new) = view.member(event.id)
+            {
+                self.add_failover(*before_id, new);
+            }
+        }
+        // A replica is compared with the previous reply of its primary, so the owners come second.
+        let (owners, others): (Vec<_>, Vec<_>) = view.members.iter().partition(|it| is_owner(view, it));
+        let away = Vec::from_iter(others.into_iter().filter(|member| !self.follow_replica(view, member)));
+        for owner in owners {
+            self.nodes.entry(owner.id).or_default().follow_owner(owner, view.polled_at);
+        }
+        self.add_losses(facts);
+        away.into_iter().filter_map(|member| Some((member.id, self.follow_absence(view, member)?))).collect()
+    }
+
+    /// Notes that the exporter was away for long, so that it may have missed a loss.
+    pub(in crate::trackers) fn mark_unobserved(&mut self) {
+        self.nodes.values_mut().for_each(|node| node.since_applied.is_unobserved = true);
+    }
+
+    fn add_failover(&mut self, old_id: NodeId, new: &Member) {
+        let old = self.nodes.get(&old_id).cloned().unwrap_or_default();
+        let promoted = self.nodes.entry(new.id).or_default();
+        let has_all = old.position.as_ref().is_some_and(|last| last.was_reached_by(new) == Some(true));
+        promoted.since_applied.is_incomplete &= !has_all;
+        // A replica that has missed a loss still has the keys.
+        let applied_at = promoted.applied.as_ref().map(|state| state.at);
+        let is_copied = |at: &MonotonicTime| has_all || Some(*at) <= applied_at;
+        promoted.lost_keys_at = old.find_last_loss().filter(is_copied).max(promoted.lost_keys_at);
+        promoted.lost_slots_at = old.lost_slots_at.max(promoted.lost_slots_at);
+        let linked_at = promoted.position.as_ref().map(|position| position.at);
+        for (id, node) in self.nodes.iter_mut().filter(|(id, it)| **id == old_id || it.owner == Some(old_id))
+        {
+            node.owner = Some(new.id);
+            if let Some(applied) = &mut node.applied {
+                applied.migrations = new.count_calls(&MIGRATING_COMMANDS);
+            }
+            // `last_writes` follows the writes of the former primary.
+            if let Some(last) = node.position.as_ref().filter(|_| *id != old_id && *id != new.id) {
+                let is_ahead = last.was_reached_by(new).map_or(Some(last.at) > linked_at, |reached| !reached);
+                node.since_applied.has_own_writes |= is_ahead;
+            }
+        }
+    }
+
+    /// Follows a node that owns no slots, and returns whether it receives the writes of an owner.
+    fn follow_replica(&mut self, view: &ClusterView, replica: &Member) -> bool {
+        let Some(primary) = view.primary_of(replica).filter(|primary| is_owner(view, primary)) else {
+            return false;
+        };
+        let is_linked = primary.is_followed_by(replica) && !replica.is_loading();
+        let position = Position::from_member(replica, view.polled_at).filter(|_| is_linked);
+        let applied = position.as_ref().and_then(|own| self.find_applied_state(primary, own));
+        let node = self.nodes.entry(replica.id).or_default();
+        node.owner = Some(primary.id);
+        if applied.is_some() {
+            (node.applied, node.since_applied) = (applied, SinceApplied::default());
+        }
+        node.position = position.or(node.position.take());
+        is_linked
+    }
+
+    /// The state of a primary that a replica has reached: that of this poll, or else that of its previous reply.
+    fn find_applied_state(&self, primary: &Member, replica: &Position) -> Option<OwnerState> {
+        if primary.replication()?.offset? <= replica.offset {
+            return Some(OwnerState::from_owner(primary, replica.at));
+        }
+        let known = self.nodes.get(&primary.id)?;
+        let before = known.position.as_ref()?;
+        known.applied.clone().filter(|_| before.replid == replica.replid && before.offset <= replica.offset)
+    }
+
+    fn add_losses(&mut self, facts: &LossFacts<'_>) {
+        let flushes = facts.flushes.recent.iter().map(|flush| (flush.node, flush.emptied_at));
+        for (id, at) in facts.data_losses.iter().map(|(id, loss)| (*id, loss.seen_at)).chain(flushes) {
+            if let Some(owner) = self.find_owner(id) {
+                owner.lost_keys_at = owner.lost_keys_at.max(Some(at));
+            }
+        }
+        for loss in facts.moved_losses {
+            if let Some(owner) = self.find_owner(loss.old_owner) {
+                owner.lost_slots_at = owner.lost_slots_at.max(Some(loss.seen_at));
+            }
+        }
+    }
+
+    fn find_owner(&mut self, id: NodeId) -> Option<&mut NodeCopy> {
+        let owner = self.nodes.get(&id)?.owner?;
+        self.nodes.get_mut(&owner)
+    }
+
+    fn follow_absence(&mut self, view: &ClusterView, member: &Member) -> Option<Absence> {
+        let successor = view.member(self.nodes.get(&member.id)?.owner.filter(|id| *id != member.id)?)?;
+        let owner = self.nodes.get(&successor.id)?;
+        let (lost_keys_at, lost_slots_at) = (owner.find_last_loss(), owner.lost_slots_at);
+        let node = self.nodes.get_mut(&member.id)?;
+        node.follow_own_writes(member, successor);
+        let has_lost_slots = node.follow_slots(view, successor);
+        let applied_at = node.applied.as_ref().map(|state| state.at);
+        Some(Absence {
+            successor: successor.id,
+            is_observed: applied_at.is_some() && !node.since_applied.is_unobserved,
+            has_own_writes: node.since_applied.has_own_writes,
+            has_missed_loss: lost_keys_at > applied_at,
+            has_missed_loss_of_slots: has_lost_slots || lost_slots_at > applied_at,
+        })
+    }
+}
+
+impl NodeCopy {
+    fn follow_process(&mut self, member: &Member, facts: &LossFacts<'_>, now: MonotonicTime) {
+        let since = &mut self.since_applied;
+        if let Some(replicated) = facts.replicated.get(&member.id) {
+            since.was_replicated = *replicated != Replicated::Incompletely;
+        }
+        if let Some(start) = self.dataset.update(member, now) {
+            since.has_restarted = true;
+            since.is_incomplete |= !start.has_all_keys;
+            self.lost_keys_at = self.lost_keys_at.max(start.unexplained_fall_at);
+        }
+        // The loser of a split brain is no voting primary, and accepts writes all the same.
+        if member.owns_slots() && member.cluster_info().is_some_and(|info| info.state_ok) {
+            (since.was_owner, since.was_replicated) = (true, false);
+        }
+    }
+
+    fn follow_owner(&mut self, owner: &Member, now: MonotonicTime) {
+        self.owner = Some(owner.id);
+        let Some(position) = Position::from_member(owner, now).filter(|_| !owner.is_loading()) else {
+            return;
+        };
+        if self.since_applied.is_incomplete {
+            self.lost_keys_at = Some(now);
+        }
+        (self.position, self.applied) = (Some(position), Some(OwnerState::from_owner(owner, now)));
+        self.since_applied = SinceApplied { was_owner: true, ..SinceApplied::default() };
+    }
+
+    /// The last poll in which it has lost keys, or may have.
+    fn find_last_loss(&self) -> Option<MonotonicTime> {
+        self.lost_keys_at.max(self.dataset.unexplained_fall_at)
+    }
+
+    /// Follows a former primary that waits for a sync. A restart can have replaced its replication id, so the polls before its
+    /// failure decide then.
+    fn follow_own_writes(&mut self, member: &Member, successor: &Member) {
+        let since = &mut self.since_applied;
+        if since.was_owner && member.link().is_some() && successor.replication().is_some() {
+            let is_replicated = since.was_replicated && since.has_restarted;
+            since.has_own_writes |= !is_replicated && !successor.has_history_of(member);
+        }
+    }
+
+    /// Returns whether slots have left the successor without a migration, or may have: its commands are not read in every poll.
+    fn follow_slots(&mut self, view: &ClusterView, successor: &Member) -> bool {
+        let Some(applied) = &mut self.applied else { return false };
+        let taken = applied.slots.difference(&successor.slots).intersection(&view.coverage.covered);
+        if taken.is_empty() {
+            return self.since_applied.has_missed_loss_of_slots;
+        }
+        if ![0, applied.migrations].contains(&successor.count_calls(&MIGRATING_COMMANDS)) {
+            applied.slots = applied.slots.difference(&taken);
+            return self.since_applied.has_missed_loss_of_slots;
+        }
+        let is_read =
+            successor.snapshot_with_info().is_some_and(|it| it.command_stats_at == Some(it.queried_at));
+        self.since_applied.has_missed_loss_of_slots |= is_read;
+        true
+    }
+}
+
+/// A restarted former primary claims its slots for a moment, until it learns of its successor.
+fn is_owner(view: &ClusterView, member: &Member) -> bool {
+    member.owns_slots() && view.is_voting_primary(member.id)
+}

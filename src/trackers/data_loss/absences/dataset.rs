@@ -1,0 +1,62 @@
+//! Decides whether a node has all of its keys after a restart, and notices a fall in their number that may be a flush.
+
+use serde::{Deserialize, Serialize};
+
+use crate::model::cluster_view::Member;
+use crate::model::node_snapshot::NodeSnapshot;
+use crate::model::time::MonotonicTime;
+use crate::trackers::counters::Process;
+use crate::shard::{MIN_LOST_KEYS, is_most_lost};
+use crate::trackers::data_loss::loss_threshold::{DELETING_COMMANDS};
+
+/// The keys of a node at its last reply.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(super) struct Dataset {
+    process: Option<Process>,
+    has_aof: bool,
+    keys: u64,
+    keys_without_ttl: u64,
+    /// The poll in which most keys of a primary were gone. It is cleared when its commands have been read, which show a flush.
+    pub(super) unexplained_fall_at: Option<MonotonicTime>,
+}
+
+/// The first reply of a new process.
+pub(super) struct Start {
+    /// Whether it has loaded an AOF with all writes of the previous process.
+    pub(super) has_all_keys: bool,
+    /// A fall in the keys of the previous process, whose commands can no longer be read.
+    pub(super) unexplained_fall_at: Option<MonotonicTime>,
+}
+
+impl Dataset {
+    /// Adds a poll, and returns the start that it is the first to show. A node that is loading has only a part of its keys.
+    pub(super) fn update(&mut self, member: &Member, now: MonotonicTime) -> Option<Start> {
+        let snapshot = member.snapshot_with_info().filter(|_| !member.is_loading())?;
+        let (keys, keys_without_ttl) = (member.keys()?, count_keys_without_ttl(snapshot));
+        let process = self.process.get_or_insert_with(|| Process::from_snapshot(snapshot));
+        let start = (!process.follow(snapshot)).then(|| Start {
+            has_all_keys: self.has_aof && member.has_aof() && !self.is_shortened(member, keys_without_ttl),
+            unexplained_fall_at: self.unexplained_fall_at.take(),
+        });
+        if snapshot.command_stats_at == Some(snapshot.queried_at) {
+            self.unexplained_fall_at = None;
+        } else if start.is_none() && member.owns_slots() && is_most_lost(self.keys, keys) {
+            self.unexplained_fall_at = Some(now);
+        }
+        (self.has_aof, self.keys, self.keys_without_ttl) = (member.has_aof(), keys, keys_without_ttl);
+        start
+    }
+
+    /// Whether the AOF has lacked keys: a new process has clearly fewer than the previous one, and has not deleted any.
+    fn is_shortened(&self, member: &Member, keys_without_ttl: u64) -> bool {
+        let has_fewer = self.keys_without_ttl.saturating_sub(keys_without_ttl) >= MIN_LOST_KEYS
+            || is_most_lost(self.keys_without_ttl, keys_without_ttl);
+        has_fewer && member.count_calls(&DELETING_COMMANDS) == 0
+    }
+}
+
+fn count_keys_without_ttl(snapshot: &NodeSnapshot) -> u64 {
+    let lasting =
+        snapshot.databases.iter().map(|database| database.keys.saturating_sub(database.expiring_keys));
+    lasting.fold(0, u64::saturating_add)
+}

@@ -1,0 +1,180 @@
+//! Finds the keys that a replica has kept in slots which its primary has lost. Before Redis 7.2, a primary deletes such keys
+//! without its replicas, so a replica can have the last copy. Reported by `orphaned_keys`.
+//!
+//! A replica is counted only if it has more keys than its lag explains. Its keys count as served when the owners of the slots have
+//! as many, and have also run the `RESTORE` commands for them. The numbers alone prove nothing, because clients create other keys.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::orphaned_keys::OrphanedKeys;
+use crate::model::cluster_nodes::NodeId;
+use crate::model::cluster_view::{ClusterView, Member};
+use crate::model::node_snapshot::KeyCount;
+use crate::model::slots::SlotSet;
+use crate::model::time::MonotonicTime;
+
+/// The fewest bytes with which the replication stream creates or deletes a key, except in a flush.
+const MIN_BYTES_PER_KEY: u64 = 7;
+
+/// Seconds after which the nodes are counted again, while kept keys are not served.
+const RECOUNT_SECONDS: f64 = 20.0;
+
+/// The keys that a node has kept from its time as a replica, and that are not known to be served.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum KeptKeys {
+    /// It may have some, and a count is missing.
+    Uncounted,
+    /// The owners of their slots may lack some of them.
+    Unserved { keys: u64, slots: SlotSet, keys_at_owners: u64, counted_at: MonotonicTime },
+}
+
+/// The last count of a node.
+#[derive(Clone, Debug)]
+struct Counted {
+    /// Its keys in the slots of other shards.
+    keys: u64,
+    slots: SlotSet,
+    /// How many more keys than its primary it was known to have then.
+    surplus: u64,
+    counted_at: MonotonicTime,
+    /// The keys of each owner in these slots, and when they were counted.
+    at_owners: BTreeMap<NodeId, (u64, MonotonicTime)>,
+    /// The first count that found the keys, and the `RESTORE` calls of the owners in their first reading since.
+    found_at: MonotonicTime,
+    earlier_restores: Option<u64>,
+    is_served: bool,
+}
+
+/// The nodes that were counted because they had more keys than their primaries.
+#[derive(Clone, Debug, Default)]
+pub(in crate::trackers) struct KeptKeyTracker {
+    nodes: BTreeMap<NodeId, Counted>,
+}
+
+impl KeptKeyTracker {
+    /// Adds a view. Returns the kept keys by node, and the nodes whose keys are to be counted now.
+    pub(in crate::trackers) fn update(
+        &mut self,
+        view: &ClusterView,
+        orphaned: &BTreeMap<NodeId, OrphanedKeys>,
+    ) -> (BTreeMap<NodeId, KeptKeys>, BTreeSet<NodeId>) {
+        let (mut kept, mut to_count) = (BTreeMap::new(), BTreeSet::new());
+        let mut known = std::mem::take(&mut self.nodes);
+        for member in &view.members {
+            let (fewest, most) = bound_surplus(view, member).unwrap_or((0, u64::MAX));
+            let mut counted = known.remove(&member.id).filter(|_| most > 0);
+            if let Some(count) = find_count(member).filter(|_| counted.is_some() || !member.is_primary()) {
+                counted = Counted::new(view, member, count, orphaned, fewest).map(|new| new.follow(counted));
+            }
+            // The keys of a primary are counted anyway.
+            counted.take_if(|counted| member.is_primary() && (counted.keys == 0 || counted.is_served));
+            if fewest > counted.as_ref().map_or(0, |counted| counted.keys.max(counted.surplus)) {
+                to_count.insert(member.id);
+                kept.insert(member.id, KeptKeys::Uncounted);
+            }
+            if let Some(mut counted) = counted {
+                kept.extend(counted.update(view, member, &mut to_count).map(|keys| (member.id, keys)));
+                self.nodes.insert(member.id, counted);
+            }
+        }
+        (kept, to_count)
+    }
+}
+
+impl Counted {
+    fn new(
+        view: &ClusterView,
+        member: &Member,
+        count: &KeyCount,
+        orphaned: &BTreeMap<NodeId, OrphanedKeys>,
+        surplus: u64,
+    ) -> Option<Self> {
+        let primary = view.primary_of(member).unwrap_or(member);
+        let own_slots = primary.cluster_nodes()?.owned_or_importing_slots();
+        let foreign = SlotSet::with_keys(&count.keys_by_slot).difference(&own_slots);
+        let slots = foreign.intersection(&view.coverage.covered);
+        // A replica also has the orphaned keys of its primary.
+        let shared =
+            orphaned.get(&primary.id).filter(|_| primary.id != member.id).map_or(0, |found| found.keys);
+        Some(Self {
+            keys: sum_keys(count, &slots).saturating_sub(shared),
+            slots,
+            surplus,
+            counted_at: view.polled_at,
+            at_owners: BTreeMap::new(),
+            found_at: view.polled_at,
+            earlier_restores: None,
+            is_served: false,
+        })
+    }
+
+    /// Keeps what is known about the owners, unless the node has kept further keys.
+    fn follow(self, before: Option<Self>) -> Self {
+        match before {
+            Some(before) if self.slots == before.slots && self.keys <= before.keys => {
+                Self { keys: self.keys, surplus: self.surplus, counted_at: self.counted_at, ..before }
+            }
+            _ => self,
+        }
+    }
+
+    /// Adds what the owners of the slots report. Returns the keys unless they are served.
+    fn update(
+        &mut self,
+        view: &ClusterView,
+        member: &Member,
+        to_count: &mut BTreeSet<NodeId>,
+    ) -> Option<KeptKeys> {
+        if self.keys == 0 || self.is_served {
+            return None;
+        }
+        let is_due = |at| view.polled_at.seconds_since(at) >= RECOUNT_SECONDS;
+        to_count.extend(is_due(self.counted_at).then_some(member.id));
+        let owners = Vec::from_iter(view.owners().filter(|owner| !owner.slots.is_disjoint(&self.slots)));
+        self.at_owners.retain(|id, _| owners.iter().any(|owner| owner.id == *id));
+        for owner in &owners {
+            if let Some(count) = find_count(owner) {
+                let keys = sum_keys(count, &self.slots.intersection(&owner.slots));
+                self.at_owners.insert(owner.id, (keys, view.polled_at));
+            }
+            to_count
+                .extend(self.at_owners.get(&owner.id).is_none_or(|(_, at)| is_due(*at)).then_some(owner.id));
+        }
+        let restores =
+            owners.iter().map(|owner| owner.count_calls(&["restore"])).fold(0, u64::saturating_add);
+        let read_at = owners.iter().filter_map(|owner| owner.snapshot.as_ref()?.command_stats_at).min();
+        let is_read = read_at.is_none_or(|at| at >= self.found_at);
+        self.earlier_restores = self.earlier_restores.or(is_read.then_some(restores));
+        if self.at_owners.len() < owners.len() {
+            return Some(KeptKeys::Uncounted);
+        }
+        let keys_at_owners = self.at_owners.values().map(|(keys, _)| *keys).fold(0, u64::saturating_add);
+        if keys_at_owners >= self.keys {
+            // A restore leaves out the keys that clients have written again, so a later one need not have as many calls.
+            self.is_served =
+                restores >= self.keys || self.earlier_restores.is_some_and(|calls| restores > calls);
+            if self.is_served || !is_read {
+                return (!self.is_served).then_some(KeptKeys::Uncounted);
+            }
+        }
+        let (keys, slots, counted_at) = (self.keys, self.slots.clone(), self.counted_at);
+        Some(KeptKeys::Unserved { keys, slots, keys_at_owners, counted_at })
+    }
+}
+
+/// How many more keys than its primary a replica has, at least and at most; `None` unless it receives the writes of that primary.
+fn bound_surplus(view: &ClusterView, replica: &Member) -> Option<(u64, u64)> {
+    let primary = view.primary_of(replica).filter(|it| it.owns_slots() && it.is_followed_by(replica))?;
+    let lag = primary.replication()?.offset?.abs_diff(replica.replication()?.offset?) / MIN_BYTES_PER_KEY;
+    let (own, keys) = (primary.keys()?, replica.keys()?);
+    Some((keys.saturating_sub(own).saturating_sub(lag), keys.saturating_add(lag).saturating_sub(own)))
+}
+
+fn find_count(member: &Member) -> Option<&KeyCount> {
+    member.snapshot.as_ref()?.full_key_count.as_ref().ok()
+}
+
+fn sum_keys(count: &KeyCount, slots: &SlotSet) -> u64 {
+    let in_slots = count.keys_by_slot.iter().filter(|(slot, _)| slots.contains(*slot));
+    in_slots.map(|(_, keys)| *keys).fold(0, u64::saturating_add)
+}

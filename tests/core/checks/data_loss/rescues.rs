@@ -1,0 +1,173 @@
+//! A node is rescued if it has writes that its successor never got, or if that successor has lost something since. A node that
+//! was merely away is not rescued, however many keys clients have deleted meanwhile.
+
+use crate::checks::polls::on_all;
+use crate::checks::timeline::{Timeline, failed, restarted, with_keys};
+use crate::common::scenario::{CheckedPoll, analyze, commands};
+use crate::common::simulated_cluster::{Cluster, Link};
+
+const OLD_HISTORY: &str = "1111111111111111111111111111111111111111";
+const NEW_HISTORY: &str = "2222222222222222222222222222222222222222";
+
+/// The offset of all nodes when a scenario begins.
+const START: u64 = 1_000_000;
+
+type Change = fn(Cluster) -> Cluster;
+
+/// The ways in which the first replica is away, each with the check that reports it.
+const ABSENCES: [(&str, &str, Change); 4] = [
+    ("stopped", "node_failed", |it| failed(it, "r1")),
+    ("frozen", "node_failed", |it| failed(it, "r1").hang("r1")),
+    ("cut off", "node_failed", |it| it.split(&["r1"]).link("r1", Link::Down { seconds: 60 })),
+    ("without a link", "replica_link_down", |it| it.link("r1", Link::Down { seconds: 60 })),
+];
+
+/// Three shards with 1000 keys on each node.
+fn filled(replicas: u16, has_aof: bool) -> Cluster {
+    on_all(Cluster::healthy(3, replicas), |it, name| {
+        with_keys(it, &[name], 1000).info(name, "aof_enabled", if has_aof { "1" } else { "0" })
+    })
+}
+
+fn run(cluster: Cluster, name: &str, command: &str) -> Cluster {
+    cluster.info(name, &format!("cmdstat_{command}"), "calls=1,usec=9,rejected_calls=0,failed_calls=0")
+}
+
+fn delete(cluster: Cluster, name: &str, keys_left: u64) -> Cluster {
+    with_keys(run(cluster, name, "del"), &[name], keys_left).offset(name, START + 5000)
+}
+
+fn restart(cluster: Cluster, name: &str, keys: u64) -> Cluster {
+    restarted(cluster, name, keys).info(name, "master_replid", NEW_HISTORY)
+}
+
+/// Another primary takes slots from the first one, which its replica does not learn.
+fn take_slots(cluster: Cluster) -> Cluster {
+    let cluster = cluster.assign("m2", 0..=99).told("r1", "m1", |row| row.slots.insert_range(0, 99));
+    cluster.told("r1", "m2", |row| row.slots = row.slots.difference(&[(0, 99)].into_iter().collect()))
+}
+
+/// Polls a healthy cluster, and then the result of each change.
+fn play(healthy: Cluster, changes: &[Change]) -> CheckedPoll {
+    let (mut timeline, mut cluster) = (Timeline::new(), healthy);
+    let mut checked = timeline.poll(&cluster, 2);
+    for change in changes {
+        cluster = change(cluster);
+        checked = timeline.poll(&cluster, 2);
+    }
+    checked
+}
+
+/// Whether a program that follows the steps restores keys.
+fn is_rescued(checked: &CheckedPoll, code: &str) -> bool {
+    let restores = |line: &String| line.contains("repair rejoin") || line.contains("repair restore");
+    commands(checked, code).iter().any(restores) && !is_choice(checked, code)
+}
+
+fn is_choice(checked: &CheckedPoll, code: &str) -> bool {
+    let steps = checked.shown_steps(code);
+    steps.iter().any(|step| step.starts_with("Decide whether") || step.contains("has not seen it fail"))
+}
+
+#[test]
+fn replica_that_was_merely_away_is_not_rescued() {
+    let events: [(&str, &[Change]); 4] = [
+        ("some keys are deleted", &[|it| delete(it, "m1", 800)]),
+        ("most keys are deleted", &[|it| delete(it, "m1", 100)]),
+        ("a restart with an AOF", &[|it| restart(it, "m1", 1000), |it| delete(it, "m1", 100)]),
+        ("a reshard", &[|it| with_keys(run(it, "m1", "migrate"), &["m1"], 950).assign("m2", 0..=99)]),
+    ];
+    for (absence, code, leave) in ABSENCES {
+        for (event, changes) in events {
+            let checked = play(filled(1, true), &[&[leave], changes].concat());
+            assert!(!is_rescued(&checked, code) && !is_choice(&checked, code), "{absence}, {event}");
+        }
+    }
+}
+
+#[test]
+fn replica_is_rescued_after_a_loss_although_its_primary_has_as_many_keys() {
+    let refill: Change = |it| with_keys(it, &["m1"], 1000);
+    let events: [(&str, bool, &[Change]); 5] = [
+        ("a restart without an AOF", false, &[|it| restart(it, "m1", 1000)]),
+        ("a restart with a new AOF", false, &[|it| restart(it, "m1", 1000).info("m1", "aof_enabled", "1")]),
+        ("a restart with a shortened AOF", true, &[|it| restart(it, "m1", 800), refill]),
+        ("slots are taken", true, &[take_slots]),
+        (
+            "a flush",
+            true,
+            &[|it| with_keys(run(it, "m1", "flushall"), &["m1"], 0).offset("m1", START + 5000), refill],
+        ),
+    ];
+    for (absence, code, leave) in ABSENCES {
+        for (event, has_aof, changes) in events {
+            let checked = play(filled(1, has_aof), &[&[leave], changes].concat());
+            let is_guarded = checked.shown_steps(code).iter().any(|step| step.starts_with("Follow ["));
+            assert!(is_rescued(&checked, code) || is_guarded, "{absence}, {event}");
+        }
+    }
+}
+
+#[test]
+fn loss_that_a_replica_has_copied_is_no_reason_for_its_rescue() {
+    let copy: Change = |it| restart(it, "m1", 1000).info("r1", "master_replid", NEW_HISTORY);
+    for (absence, code, leave) in ABSENCES {
+        let checked = play(filled(1, false), &[copy, leave, |it| delete(it, "m1", 800)]);
+        assert!(!is_rescued(&checked, code), "{absence}");
+    }
+}
+
+#[test]
+fn without_history_a_restart_with_an_aof_makes_the_rescue_a_choice() {
+    for (absence, code, leave) in ABSENCES {
+        let deleted = delete(restart(leave(filled(1, true)), "m1", 1000), "m1", 100);
+        let checked =
+            analyze(&deleted.info("m1", "cmdstat_del", "calls=900,usec=9,rejected_calls=0,failed_calls=0"));
+        assert!(is_choice(&checked, code) && checked.findings("data_lost").is_empty(), "{absence}");
+    }
+}
+
+#[test]
+fn state_file_keeps_the_reason_for_a_rescue() {
+    for has_aof in [true, false] {
+        let (mut timeline, away) = (Timeline::new(), failed(filled(1, has_aof), "r1"));
+        timeline.poll(&filled(1, has_aof), 2);
+        timeline.poll(&restart(away.clone(), "m1", 1000), 2);
+        timeline.restart(60);
+        let checked = timeline.poll(&restart(away, "m1", 1000), 2);
+        assert_eq!(is_rescued(&checked, "node_failed"), !has_aof);
+        assert!(!is_choice(&checked, "node_failed"));
+    }
+}
+
+#[test]
+fn former_primary_is_rescued_only_after_its_successor_has_lost_something() {
+    let fail_over: Change = |it| failed(it, "m1").promote("r1").info("r1", "second_repl_offset", "1000001");
+    let events: [(&str, bool, Change); 4] = [
+        ("most keys are deleted", false, |it| delete(it, "r1", 100)),
+        ("a restart with an AOF", false, |it| restart(it, "r1", 1000)),
+        ("a restart without an AOF", true, |it| restart(it, "r1", 1000).info("r1", "aof_enabled", "0")),
+        ("slots are taken", true, |it| it.assign("m2", 0..=99)),
+    ];
+    for (event, expected, change) in events {
+        let checked = play(filled(1, true), &[fail_over, change]);
+        assert_eq!(is_rescued(&checked, "node_failed"), expected, "{event}");
+    }
+}
+
+#[test]
+fn replica_is_rescued_after_a_failover_only_if_the_new_primary_lacks_its_writes() {
+    let healthy = ["m1", "r1_1", "r1_2"]
+        .iter()
+        .fold(filled(2, false), |it, name| it.info(name, "master_replid", OLD_HISTORY));
+    for (next_offset, expected) in [(START + 1, false), (START - 5000, true)] {
+        let (mut timeline, away) = (Timeline::new(), failed(healthy.clone(), "r1_1"));
+        timeline.poll(&healthy, 2);
+        timeline.poll(&away, 2);
+        let promoted = away.promote("r1_2").info("r1_2", "master_replid2", OLD_HISTORY);
+        let promoted = promoted.info("r1_2", "second_repl_offset", &next_offset.to_string());
+        let promoted =
+            ["m1", "r1_2"].iter().fold(promoted, |it, name| it.info(name, "master_replid", NEW_HISTORY));
+        assert_eq!(is_rescued(&timeline.poll(&promoted, 2), "node_failed"), expected);
+    }
+}
