@@ -22,7 +22,7 @@ mod votes;
 
 pub(crate) use capacity::{MemoryUse, count_clients, list_weaknesses};
 pub(crate) use copies::{
-    KeyShortage, compare_copies, find_key_shortage, find_root, find_winner, list_replicas,
+    KeyShortage, compare_copies, find_key_shortage, find_root, find_winner, is_ahead_of, list_replicas,
 };
 pub(crate) use election::{
     Promotion, PromotionBlocker, check_promotion, describe_missing_votes, describe_outdated_epoch,
@@ -30,6 +30,7 @@ pub(crate) use election::{
 };
 pub(crate) use handover::{HandoverObstacle, find_handover_obstacle, measure_lag};
 pub(crate) use liveness::{Liveness, find_liveness, is_serving, is_working};
+pub(crate) use loss_threshold::DELETING_COMMANDS;
 pub use loss_threshold::{MIN_LOST_KEYS, is_loss, is_most_lost};
 pub(crate) use presence::Presence;
 pub(crate) use ranking::{is_better_copy, rank_for_handover, rank_replicas};

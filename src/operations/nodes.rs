@@ -16,10 +16,14 @@ const USUAL_ID: usize = 8;
 
 /// The address in a name: `host:port`, a URL or a socket. `None` for a node id, and for a host without a port.
 pub fn parse_target(name: &str) -> Option<Target> {
-    match name.split_once("://").map_or(name, |(_, rest)| rest) {
+    match strip_scheme(name) {
         path if path.starts_with('/') => Some(Target::Unix(PathBuf::from(path))),
         address => address.trim_end_matches('/').parse().ok().map(Target::Tcp),
     }
+}
+
+fn strip_scheme(name: &str) -> &str {
+    name.split_once("://").map_or(name, |(_, rest)| rest)
 }
 
 /// Whether a name can be a node id, or the beginning of one.
@@ -45,7 +49,7 @@ pub fn find_node<'a>(view: &'a ClusterView, name: &str) -> Result<&'a Member, Re
     {
         return Ok(member);
     }
-    let plain_name = target.map_or_else(|| name.to_owned(), |target| target.to_string());
+    let plain_name = target.map_or_else(|| strip_scheme(name).to_owned(), |target| target.to_string());
     let names = NodeNames { nodes: vec![plain_name], zones: Vec::new() };
     let mut found = view.members_at(&select_nodes(view, &names).members);
     if found.is_empty() && is_id(name) {

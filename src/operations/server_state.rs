@@ -1,8 +1,11 @@
 //! What a server must keep while an operation runs, so that its earlier replies still hold at the end.
 
+use crate::model::cluster_view::Member;
 use crate::model::formats::format_keys;
 use crate::model::info::{Info, sub_value};
 use crate::shard::is_loss;
+
+const FLUSHES: [&str; 2] = ["flushall", "flushdb"];
 
 /// What an operation relies on, in addition to the process of the server.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -30,11 +33,19 @@ impl ServerState {
     pub(crate) fn new(info: Info, commands: Option<&Info>) -> Self {
         let counted = commands.filter(|commands| commands.with_prefix("cmdstat_").next().is_some());
         let flushes = counted.map(|commands| {
-            let lines =
-                ["cmdstat_flushall", "cmdstat_flushdb"].into_iter().filter_map(|name| commands.text(name));
-            lines.filter_map(|line| sub_value(line, "calls")?.parse::<u64>().ok()).sum()
+            let lines = FLUSHES.into_iter().filter_map(|name| commands.text(&format!("cmdstat_{name}")));
+            let count =
+                |line, field| sub_value(line, field).and_then(|text| text.parse::<u64>().ok()).unwrap_or(0);
+            lines.map(|line| count(line, "calls").saturating_sub(count(line, "failed_calls"))).sum()
         });
         Self { info, flushes }
+    }
+
+    /// A member as a poll has seen it; `None` if it has not replied.
+    pub(crate) fn from_member(member: &Member) -> Option<Self> {
+        let is_counted = member.snapshot.as_ref()?.command_counts.is_some();
+        let flushes = is_counted.then(|| member.count_calls(&FLUSHES));
+        Some(Self { info: member.info()?.clone(), flushes })
     }
 
     /// Whether it has been flushed since its start.

@@ -36,8 +36,14 @@ const TLS_SCHEME: &str = "rediss://";
 /// The name of a cluster for which nobody has configured one.
 const UNNAMED: &str = "default";
 
-const NEEDED_COMMANDS: [CommandId; 5] =
-    [CommandId::Ping, CommandId::Info, CommandId::ClusterInfo, CommandId::ClusterNodes, CommandId::ConfigGet];
+const NEEDED_COMMANDS: [CommandId; 6] = [
+    CommandId::Ping,
+    CommandId::Info,
+    CommandId::ClusterInfo,
+    CommandId::ClusterNodes,
+    CommandId::ConfigGet,
+    CommandId::CommandStats,
+];
 
 /// The way into a cluster.
 pub(super) struct Access {

@@ -36,6 +36,8 @@ pub(super) struct Session {
     pub(super) view: Arc<ClusterView>,
     /// The first poll in which a node replied. It shows what the arguments meant.
     first_view: Arc<ClusterView>,
+    /// The poll on which the announcement is based.
+    announced: Arc<ClusterView>,
     /// Once the person has agreed, an operation that is part of another one neither prints its commands nor asks.
     consent: Consent,
     /// Whether anything may have changed, or a stream was used. Another login is only tried before that.
@@ -59,6 +61,7 @@ impl Session {
             terminal: Terminal::new(command),
             view: Arc::default(),
             first_view: Arc::default(),
+            announced: Arc::default(),
             consent: Consent::default(),
             has_changed: false,
             leftovers: Leftovers::default(),
@@ -120,6 +123,7 @@ impl Session {
             self.print(format!("Cluster: {}.", self.describe_cluster()));
         }
         self.print(announcement.to_string());
+        self.announced = Arc::clone(&self.view);
         self.terminal.ask("Go on?").await?;
         self.consent.set(true);
         Ok(self.terminal.is_interactive())

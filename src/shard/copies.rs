@@ -41,6 +41,12 @@ fn continues(later: &Replication, earlier: &Replication) -> bool {
     later.replid2 == earlier.replid && earlier.offset < later.second_offset
 }
 
+/// Whether a replica has applied writes of the former primary that the present one never got.
+pub(crate) fn is_ahead_of(replica: &Member, primary: &Member) -> bool {
+    let (Some(copy), Some(own)) = (replica.replication(), primary.replication()) else { return false };
+    copy.replid == own.replid2 && own.second_offset.is_some() && copy.offset >= own.second_offset
+}
+
 /// Why a primary has fewer than half of the keys of a replica that does not receive its writes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum KeyShortage {

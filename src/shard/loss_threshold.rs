@@ -15,4 +15,4 @@ pub fn is_loss(keys_before: u64, keys_now: u64) -> bool {
 }
 
 /// The commands with which clients usually delete keys.
-pub(super) const DELETING_COMMANDS: [&str; 3] = ["del", "unlink", "getdel"];
+pub(crate) const DELETING_COMMANDS: [&str; 3] = ["del", "unlink", "getdel"];

@@ -83,6 +83,8 @@ class Call:
     def is_refusal_right(self) -> bool:
         if self.operation == "set" and self.arguments[:2] == ["cluster-require-full-coverage", "yes"]:
             return not self.scene.service().is_complete()
+        if self.operation == "hold" and self.nodes and all(map(self.scene.replies, self.nodes)):
+            return not any(map(self.scene.is_primary, self.nodes))  # another replica was elected first
         return self.needs_dead_node() or (self.operation == "promote" and self.has_no_more_keys)
 
     def find_problem(self, status: int | None, output: str, must_succeed: bool) -> str:

@@ -217,9 +217,8 @@ def restore_inflates_record(run: Run) -> None:
     failures, errors = count_failures(), count_errors()
     with run.operator.terminal.serve_copy(run.operator.copies[0], "no"):
         run.operator.take(make_step(run.scene, f"restore {BACKUP_IP}:{lab.PORT} $3"))
-    # Its first poll finds out which commands the servers lack.
     added = count_errors() - errors
-    run.expect(f"the restore gets error replies only to its first poll, but: {added}", added <= 5 * len(run.nodes))
+    run.expect(f"the restore gets no error reply, but: {added}", added == 0)
     run.expect("the restore raises no finding", not within(20, lambda: "requests_failing" in " ".join(list_open())))
     run.expect("the record does not count the restore as failed requests", count_failures() < failures + 2000)
     run.problems += run.operator.stuck

@@ -14,7 +14,7 @@ use crate::model::finding::{
     DOUBTFUL_DISK, FAILED_SAVE, LOST_KEYS, MAYBE_UNSAVED, MISSED_DELETION, Placeholder, UNSAVED,
 };
 use crate::model::persistence::Persistence;
-use crate::shard::{KeyShortage, Presence, find_key_shortage, is_most_lost, replicas_of};
+use crate::shard::{KeyShortage, Presence, find_key_shortage, replicas_of};
 use replicas::{
     LastCopy, find_successor, has_missed_loss_of_slots, has_run_flush, has_seen_evidence, has_started_since,
     judge_failed_replica, judge_running_replica,

@@ -18,6 +18,7 @@ use crate::checks::prelude::*;
 use crate::model::errors::ErrorCause;
 use crate::model::finding::{LOST_KEYS, MAYBE_UNSAVED};
 use crate::model::node_snapshot::PrimaryLink;
+use crate::shard::{find_key_shortage, rank_replicas, replicas_of};
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "replica_link_down",
@@ -101,6 +102,9 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         .with_optional_evidence("different_versions", versions);
     finding = match primary {
         Some(primary) if find_primary_with_loss(context, node.member).is_some() => {
+            let keepers = replicas_of(context.view, primary)
+                .filter(|other| other.id == node.member.id || find_key_shortage(primary, other).is_some());
+            let finding = finding.with_nodes("KEEPER", rank_replicas(context.view, keepers).first().copied());
             finding.in_situation("primary_is_empty").with_nodes(LOST_KEYS, [primary]).guarding_last_copy()
         }
         Some(primary) if primary.has_hold() && primary.has_replica_waiting_for_sync() => {

@@ -72,6 +72,13 @@ pub fn decide(view: &ClusterView, request: &Request, census: &Census) -> Decisio
             list_nodes(silent)
         ));
     }
+    for other in view.primaries().filter(|it| it.id != heir.id && Some(it.id) != request.from) {
+        if census.get(&other.id).is_some_and(|places| !places.slots.is_disjoint(&slots)) {
+            cautions.push(format!(
+                "{other} has keys in these slots, too. Clients find them only after `repair move-orphans {other}`."
+            ));
+        }
+    }
     let rows = heir.cluster_nodes().into_iter().flat_map(|reply| &reply.table.rows);
     let listed = SlotSet::union_of(rows.map(|row| &row.slots)).intersection(&missing);
     let (mut commands, has_ranges) = (Vec::new(), heir.has_feature(Feature::SlotRanges) != Some(false));
@@ -102,7 +109,10 @@ fn find_wanted_slots(view: &ClusterView, request: &Request) -> Result<SlotSet, S
     {
         let taken = owner.slots.intersection(&request.slots);
         let is_working = find_liveness(view, owner) == Liveness::Replying;
-        if is_working && (from.is_some() || request.to.is_none()) {
+        // After a failover, the node of `--to` follows the one that has got its slots.
+        let is_wanted =
+            request.to.is_none_or(|id| view.member(id).is_some_and(|it| it.primary == Some(owner.id)));
+        if is_working && (from.is_some() || is_wanted) {
             wanted = wanted.difference(&taken);
             serving.push(owner);
         } else if is_working {
@@ -152,7 +162,13 @@ fn choose_heir(
         require_no_stray_replica(view)?;
         showing.append(&mut hiding);
     }
-    showing.retain(|member| Some(member.id) != request.to);
+    // A slot in which several nodes have keys can go to only one of them.
+    let shared = request.to.and_then(|id| census.get(&id)).map(|places| &places.slots);
+    let has_only_shared = |member: &Member| {
+        let own = census[&member.id].slots.intersection(slots);
+        !own.is_empty() && shared.is_some_and(|shared| own.difference(shared).is_empty())
+    };
+    showing.retain(|member| Some(member.id) != request.to && !has_only_shared(member));
     let refusal = match (request.to, &showing[..]) {
         (Some(id), []) => return Ok(id),
         (None, [only]) => return Ok(only.id),

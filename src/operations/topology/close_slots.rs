@@ -9,8 +9,8 @@ use crate::model::cluster_nodes::{NodeId, OpenSlot, SlotDirection};
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::plural::format_count;
 use crate::model::slots::SlotSet;
-use crate::shard::{MemoryUse, Presence, is_serving};
 use crate::operations::room::Overflow;
+use crate::shard::{MemoryUse, Presence, is_serving};
 
 /// The timeout of `MIGRATE`. The owner is blocked while it waits for the target, and must not be flagged as failed in that time.
 pub fn compute_migrate_timeout(view: &ClusterView) -> Duration {
@@ -88,20 +88,12 @@ pub fn decide_move(view: &ClusterView, owner: NodeId, target: NodeId) -> Decisio
         require_agreement(view, target, &target.slots)?;
         return Err(Stop::Done(format!("No slot is open between {owner} and {target}.")));
     }
-    for third in view.primaries().filter(|it| it.id != owner.id && it.id != target.id) {
-        if let Some(mark) = list_marks(third).find(|mark| moving.contains(mark.slot)) {
-            return Err(Stop::Refuse(format!(
-                "Slot {} is open on {third}, too, which may have keys of it.",
-                mark.slot
-            )));
-        }
-    }
+    let mut commands = clear_third_nodes(view, [owner.id, target.id], &moving)?;
     if let Some(node) =
         [owner, target].into_iter().find(|node| !is_serving(node) && !lacks_only_hidden_owners(view, node))
     {
         return Err(Stop::Wait(format!("{node} reports that the cluster is down, so no key can move.")));
     }
-    let mut commands = Vec::new();
     // With the id of the target, this command would make the owner delete its keys.
     for node in [target, owner] {
         for (slot, hidden) in view.find_hidden_owners(node) {
@@ -122,6 +114,41 @@ pub fn decide_move(view: &ClusterView, owner: NodeId, target: NodeId) -> Decisio
     let open = moving.union(&arrived);
     let summary = format!("{target} gets {} ({open}) from {owner}.", format_count(open.len(), "slot"));
     Ok(Plan::new(summary, commands, moving))
+}
+
+/// The commands that remove the marks of other primaries. A source that was replaced can return with its marks, and without keys.
+fn clear_third_nodes(
+    view: &ClusterView,
+    named: [NodeId; 2],
+    slots: &SlotSet,
+) -> Result<Vec<NodeCommand>, Stop> {
+    let mut commands = Vec::new();
+    for third in view.primaries().filter(|it| !named.contains(&it.id)) {
+        for mark in list_marks(third).filter(|mark| slots.contains(mark.slot)) {
+            if third.keys() != Some(0) || third.is_loading() {
+                return Err(Stop::Refuse(format!(
+                    "Slot {} is open on {third}, too, which may have keys of it.",
+                    mark.slot
+                )));
+            }
+            commands.extend(write_setslot(third, mark.slot, "STABLE"));
+        }
+    }
+    Ok(commands)
+}
+
+/// Why a call that finds nothing to do has probably named the wrong target.
+pub(crate) fn find_other_target(view: &ClusterView, owner: NodeId) -> Option<String> {
+    let owner = view.member(owner)?;
+    let leaving = list_marks(owner).find(|mark| mark.direction == SlotDirection::Migrating);
+    let importing = || {
+        view.primaries()
+            .find(|node| node.id != owner.id && list_marks(node).any(|it| owner.slots.contains(it.slot)))
+    };
+    let other = leaving.and_then(|mark| view.member(mark.peer)).or_else(importing)?;
+    Some(format!(
+        "The open slots of {owner} go to {other}. Run `repair close-slots {owner} {other}` instead."
+    ))
 }
 
 /// Decides how to remove the marks of an owner that keeps its slots, and the marks that other nodes have for its slots.

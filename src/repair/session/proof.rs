@@ -24,6 +24,21 @@ impl Session {
         Ok(())
     }
 
+    /// Relies on a server as it was in the poll that has led to the announcement. A person may have read that for a long time.
+    pub(in crate::repair) async fn watch_as_announced(
+        &mut self,
+        target: &Target,
+        reliance: Reliance,
+    ) -> Result<()> {
+        let members = self.announced.members.iter();
+        let mut there = members.filter(|node| node.is_up() && node.replies_at() == Some(target));
+        let Some(state) = there.find_map(ServerState::from_member) else {
+            return self.watch(target, reliance).await;
+        };
+        self.watched.insert(target.clone(), (state, reliance));
+        Ok(())
+    }
+
     /// Fails unless each watched server replies, and is as the operation needs it.
     pub(in crate::repair) async fn check_watched(&mut self) -> Result<()> {
         self.compare_watched().await.map(drop)

@@ -109,10 +109,12 @@ impl Session {
     }
 }
 
-/// The primary that has most of the slots which a node had in an earlier poll.
+/// The primary that has most of the slots which a node had in an earlier poll, or else the one of its shard.
 fn find_owner<'a>(view: &'a ClusterView, earlier: &Member) -> Option<&'a Member> {
     let owners = view.owners().filter(|owner| !owner.slots.is_disjoint(&earlier.slots));
-    owners.max_by_key(|owner| (owner.slots.intersection(&earlier.slots).len(), owner.config_epoch))
+    let heir =
+        owners.max_by_key(|owner| (owner.slots.intersection(&earlier.slots).len(), owner.config_epoch));
+    heir.or_else(|| view.owners().find(|owner| earlier.slots.is_empty() && owner.shard == earlier.shard))
 }
 
 fn is_failing_over(view: &ClusterView, owner: &Member) -> bool {

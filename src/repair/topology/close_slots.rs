@@ -13,8 +13,10 @@ use crate::operations::key_access::list_databases;
 use crate::operations::nodes::find_target;
 use crate::operations::room::Overflow;
 use crate::operations::server_state::Reliance;
-use crate::operations::topology::close_slots::{decide_keep, decide_move, find_overflow, is_involved};
-use crate::operations::topology::plan::{NodeCommand, Plan, list_nodes};
+use crate::operations::topology::close_slots::{
+    decide_keep, decide_move, find_other_target, find_overflow, is_involved,
+};
+use crate::operations::topology::plan::{NodeCommand, Plan, Stop, list_nodes};
 use crate::repair::connection::LONG_REPLY_TIMEOUT;
 use crate::repair::error::{RepairError, Result};
 use crate::repair::keys::batch::quote_key;
@@ -49,14 +51,22 @@ pub(in crate::repair) async fn run(session: &mut Session, arguments: &CloseSlots
     session.reach_cluster().await?;
     let announce = async |session: &Session| match decide_move(&session.view, owner, target) {
         Ok(plan) if !plan.terms.is_empty() => describe_keys(session, owner, target, plan).await.map(Ok),
+        Err(Stop::Done(text)) => {
+            session.check_risks(find_other_target(&session.view, owner).as_slice())?;
+            Ok(Err(Stop::Done(text)))
+        }
         other => Ok(other),
     };
     let Some(plan) = agree(session, &announce).await? else { return Ok(()) };
     // An owner that gives away its last slot becomes a replica.
     let keeps_role =
         session.view.member(owner).is_some_and(|owner| !owner.slots.difference(&plan.terms).is_empty());
-    session.watch(&server.target, if keeps_role { Reliance::Role } else { Reliance::Process }).await?;
-    session.watch(&find_target(&session.view, &target.to_string())?, Reliance::RoleAndKeys).await?;
+    session
+        .watch_as_announced(&server.target, if keeps_role { Reliance::Role } else { Reliance::Process })
+        .await?;
+    session
+        .watch_as_announced(&find_target(&session.view, &target.to_string())?, Reliance::RoleAndKeys)
+        .await?;
     if !plan.terms.is_empty() {
         // The printed plan also has the commands with placeholders.
         let marks = decide_move(&session.view, owner, target).map_err(|_| RepairError::refuse(CHANGED))?;

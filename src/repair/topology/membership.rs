@@ -64,10 +64,13 @@ pub(in crate::repair) async fn run_meet(session: &mut Session, arguments: &Meet)
     };
     let Some(plan) = agree(session, &decide).await? else { return Ok(()) };
     for target in &targets {
-        session.watch(target, Reliance::Process).await?;
+        session.watch_as_announced(target, Reliance::Process).await?;
     }
     session
-        .watch(&guide, if arguments.as_replica { Reliance::RoleAndKeys } else { Reliance::Process })
+        .watch_as_announced(
+            &guide,
+            if arguments.as_replica { Reliance::RoleAndKeys } else { Reliance::Process },
+        )
         .await?;
     let failure = "Not all nodes reach each other. Check that their cluster bus ports are open, and announced correctly.";
     // Since Redis 7.2, the next ping of any peer can bring a ban back. Each peer pings within half of the node timeout.
@@ -120,8 +123,8 @@ pub(in crate::repair) async fn run_resync(session: &mut Session, arguments: &Res
         server.check_permission(&command.words).await?;
     }
     let primary = find_target(&session.view, &plan.terms.to_string())?;
-    session.watch(&primary, Reliance::RoleAndKeys).await?;
-    session.watch(&target, Reliance::Process).await?;
+    session.watch_as_announced(&primary, Reliance::RoleAndKeys).await?;
+    session.watch_as_announced(&target, Reliance::Process).await?;
     // Once the node is reset, the call itself would be refused.
     let guide = session
         .view

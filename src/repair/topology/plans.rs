@@ -80,7 +80,7 @@ pub(super) async fn watch_receivers(
     reliance: Reliance,
 ) -> Result<()> {
     for command in commands {
-        session.watch(&command.target, reliance).await?;
+        session.watch_as_announced(&command.target, reliance).await?;
     }
     Ok(())
 }

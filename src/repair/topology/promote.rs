@@ -41,6 +41,7 @@ pub(in crate::repair) async fn run(session: &mut Session, arguments: &Promote) -
     }
     if request.is_emptied {
         merge_keys(session, id).await?;
+        session.watch_as_announced(&find_address(session, id)?, Reliance::Keys).await?;
     }
     if let slots @ 1.. = session.view.coverage.count_uncovered() {
         session.print(format!(
@@ -103,11 +104,12 @@ async fn promote(
 ) -> Result<Option<Target>> {
     let terms = &plan.terms;
     let (target, mut newcomer) = (find_address(session, id)?, None);
-    session.watch(&target, Reliance::Keys).await?;
+    session.watch_as_announced(&target, Reliance::Keys).await?;
     if terms.method == Method::Handover && session.view.member(terms.primary).is_some_and(Member::is_up) {
         // If it fails during a handover, the replica is elected without the last writes.
-        session.watch(&find_address(session, terms.primary)?, Reliance::Process).await?;
+        session.watch_as_announced(&find_address(session, terms.primary)?, Reliance::Process).await?;
     }
+    session.check_watched().await?;
     if session.view.member(id).is_some_and(Member::has_failed_to_save) {
         check_disk(session, &target).await?;
     }

@@ -22,7 +22,7 @@ use crate::model::event_log::{NodeChange, TopologyChange};
 use crate::model::node_snapshot::NodeSnapshot;
 use crate::model::slots::SlotSet;
 use crate::model::time::MonotonicTime;
-use crate::shard::{is_loss, is_most_lost};
+use crate::shard::{DELETING_COMMANDS, is_loss, is_most_lost};
 use crate::trackers::counters::Process;
 use crate::trackers::previous_poll::PreviousPoll;
 use facts::{DataLoss, KeyHistory, KeyLoss, LossCause};

@@ -26,7 +26,8 @@
 //! | `values.yaml` | all values of the Helm chart |
 //! | `web.yml` | a web configuration with all keys |
 //!
-//! `state-N.json` is a state file of format N. `tests/core/checks/released_state.rs` writes and reads it.
+//! `state-N.json` is a state file of format N. `tests/core/checks/released_state.rs` writes and reads it. `keys-N*.resp` are
+//! files of `repair save` in format N.
 
 mod alerts;
 mod cluster;

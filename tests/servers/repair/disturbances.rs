@@ -164,6 +164,30 @@ fn operations_that_only_read_fail_if_the_dataset_vanishes() {
 }
 
 #[test]
+fn handover_fails_if_the_announced_keys_are_gone_before_the_answer() {
+    let (cluster, operator) = (boot_linked(), Operator::new());
+    let (primary, replica) = (cluster.primary(0), cluster.replica(0));
+    write_keys(&cluster, primary, "b", "", 200);
+    await_that("the replica has the keys", || count_keys(&cluster, replica) == 200);
+    let question = operator.start_until_question(&format!("promote {replica}"));
+    assert_eq!(cluster.cli(primary, &["FLUSHALL"]), "OK");
+    await_that("the replica is flushed", || count_keys(&cluster, replica) == 0);
+    question.agree().expect(1, "was flushed meanwhile");
+    await_info(&cluster, replica, "role", "slave");
+}
+
+#[test]
+fn migration_to_another_target_is_not_reported_as_finished() {
+    let (cluster, operator) = (boot(Cluster::of(3, 0)), Operator::new());
+    let [owner, target, other] = [0, 1, 2].map(|shard| cluster.primary(shard));
+    assert_eq!(cluster.cli(owner, &["CLUSTER", "SETSLOT", SLOT, "MIGRATING", &id(&cluster, target)]), "OK");
+    let wrong = format!("close-slots {owner} {other} --yes");
+    operator.run(&wrong).expect(1, &format!("Run `repair close-slots {owner} {target}` instead."));
+    operator.run(&format!("close-slots {owner} {target} --yes")).expect(0, "No slot is open");
+    operator.run(&wrong).expect(0, "No slot is open");
+}
+
+#[test]
 fn no_operation_succeeds_if_its_node_crashes_after_the_question() {
     let mut cluster = boot_linked();
     let (new, operator) = (cluster.add(), Operator::new());

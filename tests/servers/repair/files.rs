@@ -128,6 +128,17 @@ fn released_file_is_restored() {
 }
 
 #[test]
+fn released_file_with_an_origin_shows_it() {
+    let (cluster, operator) = (boot(Cluster::of(3, 0)), Operator::new());
+    let file = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/keys-1-origin.resp");
+    let call = format!("restore {file} {} --yes", cluster.primary(0));
+    let printed = operator.run(&call).expect(0, "2 keys restored");
+    assert!(printed.contains(" of the cluster shop on 2026-12-31 at "), "{printed}");
+    assert_eq!(cluster.cli(cluster.primary(0), &["GET", "{b}text"]), "value");
+    operator.run(&call).expect(1, "are from another cluster");
+}
+
+#[test]
 fn file_of_version_0_6_0_is_restored_into_any_cluster() {
     let cluster = boot(Cluster::of(3, 0));
     let file = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/0.6.0/keys.resp");

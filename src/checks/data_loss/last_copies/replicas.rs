@@ -4,8 +4,8 @@
 use crate::checks::framework::remembered::{absence, has_kept_keys, last_keys};
 use crate::checks::node_states::seconds_since_last_reply;
 use crate::checks::prelude::*;
-use crate::shard::{is_most_lost};
-use crate::trackers::data_loss::{MIGRATING_COMMANDS};
+use crate::shard::{is_ahead_of, is_most_lost};
+use crate::trackers::data_loss::MIGRATING_COMMANDS;
 
 /// Whether a node has keys that it loses when it has to copy another node.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -83,12 +83,6 @@ pub(super) fn judge_running_replica(context: &Context<'_>, replica: &Member, pri
         true => LastCopy::Probable,
         false => LastCopy::Unknown,
     }
-}
-
-/// Whether a replica has applied writes of the former primary that the present one never got.
-fn is_ahead_of(replica: &Member, primary: &Member) -> bool {
-    let (Some(copy), Some(own)) = (replica.replication(), primary.replication()) else { return false };
-    copy.replid == own.replid2 && own.second_offset.is_some() && copy.offset >= own.second_offset
 }
 
 /// Whether another primary has probably taken slots by force from the successor of a node that is away. Their former owner has

@@ -9,7 +9,7 @@ use crate::operations::holds::describe_endangered_replica;
 use crate::operations::topology::plan::{Plan, Stop};
 use crate::shard::{
     HandoverObstacle, Presence, compare_copies, describe_missing_votes, describe_outdated_epoch,
-    find_handover_obstacle, is_better_copy, list_replicas, list_weaknesses, measure_lag,
+    find_handover_obstacle, find_key_shortage, is_better_copy, list_replicas, list_weaknesses, measure_lag,
 };
 
 pub(super) fn judge_handover(
@@ -86,7 +86,10 @@ fn compare_with(
 
 /// Whether the same call would work for another replica.
 fn can_take_over(view: &ClusterView, other: &Member, plan: &Plan<Promotion>) -> bool {
+    let is_emptied =
+        view.primary_of(other).is_some_and(|primary| find_key_shortage(primary, other).is_some());
     other.primary == Some(plan.terms.primary)
+        && (is_emptied || plan.terms.threat != Some(Threat::Emptied))
         && view.find_presence(other) == Presence::Connected
         && describe_missing_votes(view, other).or_else(|| describe_outdated_epoch(view, other)).is_none()
 }
