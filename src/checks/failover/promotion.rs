@@ -5,7 +5,7 @@ use crate::checks::prelude::*;
 use crate::model::server_version::ServerVersion;
 use crate::shard::{
     describe_missing_votes, failover_candidates, find_handover_obstacle, find_promotion_blocker,
-    rank_for_handover, rank_replicas,
+    is_better_copy, rank_for_handover, rank_replicas,
 };
 
 /// How long the link of a replica may have been down before its primary failed, in seconds, for its keys to count as current.
@@ -70,6 +70,10 @@ pub(in crate::checks) fn group_candidates<'a>(context: &Context<'a>, primary: &M
     }
     candidates.indirect = find_indirect_replicas(context, primary);
     let Candidates { with_keys, with_old_keys, without_votes, indirect } = &mut candidates;
+    // The offsets prove more than the age of a link, which a restart resets.
+    let is_newer = |old: &mut &Member| with_keys.iter().any(|other| is_better_copy(context.view, old, other));
+    let newer = Vec::from_iter(with_old_keys.extract_if(.., is_newer));
+    with_keys.extend(newer);
     for list in [with_keys, with_old_keys, without_votes, indirect] {
         *list = rank_replicas(context.view, list.iter().copied());
     }

@@ -41,6 +41,12 @@ fn find_primary(view: &ClusterView, id: NodeId) -> Result<&Member, Stop> {
     Ok(node)
 }
 
+/// The primary that stands for the node in a mark. After a failover, a mark still names the former primary of the shard.
+fn find_receiver(view: &ClusterView, peer: NodeId) -> Option<&Member> {
+    let peer = view.member(peer)?;
+    view.primary_of(peer).or_else(|| view.find_successor(peer).filter(|_| !peer.is_up())).or(Some(peer))
+}
+
 fn write_setslot(node: &Member, slot: u16, change: &str) -> Option<NodeCommand> {
     Some(NodeCommand::new(node.replies_at()?, &format!("CLUSTER SETSLOT {slot} {change}")))
 }
@@ -68,9 +74,7 @@ pub fn decide_move(view: &ClusterView, owner: NodeId, target: NodeId) -> Decisio
         }
         _ => find_primary(view, owner)?,
     };
-    // After a failover, a mark still names the former primary of the shard.
-    let is_for_target =
-        |peer| peer == target.id || view.member(peer).is_some_and(|it| it.shard == target.shard);
+    let is_for_target = |peer| find_receiver(view, peer).is_some_and(|it| it.shard == target.shard);
     let leaving =
         list_marks(owner).filter(|it| it.direction == SlotDirection::Migrating && is_for_target(it.peer));
     let arriving = list_marks(target).filter(|it| it.direction == SlotDirection::Importing);
@@ -145,7 +149,7 @@ pub(crate) fn find_other_target(view: &ClusterView, owner: NodeId) -> Option<Str
         view.primaries()
             .find(|node| node.id != owner.id && list_marks(node).any(|it| owner.slots.contains(it.slot)))
     };
-    let other = leaving.and_then(|mark| view.member(mark.peer)).or_else(importing)?;
+    let other = leaving.and_then(|mark| find_receiver(view, mark.peer)).or_else(importing)?;
     Some(format!(
         "The open slots of {owner} go to {other}. Run `repair close-slots {owner} {other}` instead."
     ))
