@@ -20,6 +20,7 @@ mod connection;
 mod cut_aof;
 mod error;
 mod hold;
+mod key_file;
 mod keys;
 mod move_orphans;
 mod pipeline;

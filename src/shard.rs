@@ -29,9 +29,9 @@ pub(crate) use election::{
     failover_candidates, find_promotion_blocker, link_down_reason, replicas_in_sync, replicas_of,
 };
 pub(crate) use handover::{HandoverObstacle, find_handover_obstacle, measure_lag};
-pub(crate) use liveness::{Liveness, find_liveness, is_serving, is_working};
+pub(crate) use liveness::{Liveness, find_liveness, is_serving};
 pub(crate) use loss_threshold::DELETING_COMMANDS;
 pub use loss_threshold::{MIN_LOST_KEYS, is_loss, is_most_lost};
 pub(crate) use presence::Presence;
 pub(crate) use ranking::{is_better_copy, rank_for_handover, rank_replicas};
-pub(crate) use votes::Votes;
+pub(crate) use votes::{Votes, is_working};

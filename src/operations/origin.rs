@@ -5,7 +5,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use crate::model::cluster_nodes::{ClusterNodes, NodeId};
-use crate::model::cluster_view::ClusterView;
+use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::formats::{format_keys, join_first};
 use crate::model::info::Info;
 use crate::model::plural::format_count;
@@ -74,7 +74,7 @@ impl Origin {
 
     /// What a restore of keys from another cluster would do; `None` if the cluster has no keys that they could mix with.
     pub(crate) fn describe_merge(&self, view: &ClusterView) -> Option<String> {
-        let counts: Option<Vec<u64>> = view.owners().map(|owner| owner.keys()).collect();
+        let counts: Option<Vec<u64>> = view.owners().map(Member::keys).collect();
         let own = match counts.map(|counts| counts.iter().sum()) {
             Some(0) => return None,
             Some(keys) => format!("the {}", format_keys(keys)),

@@ -10,7 +10,6 @@ use secrecy::SecretString;
 
 use super::connection::{Connection, Consent};
 use super::error::{RepairError, Result};
-use super::keys::foreign_keys::read_table;
 use crate::commands::CommandId;
 use crate::config::{self, Cluster, Config, Credentials, Poll, Secret, Sources, Web, describe_path};
 use crate::dns::Resolver;
@@ -143,7 +142,7 @@ impl Access {
         }
         let configured = std::mem::take(&mut self.cluster.credentials);
         let server = Connection::open(&self.create_connector(target, true), target, Consent::default()).await;
-        let is_open = async { read_table(&mut server?).await }.await.is_ok();
+        let is_open = async { server?.read_table().await }.await.is_ok();
         if !is_open {
             self.cluster.credentials = configured;
         }

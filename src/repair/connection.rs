@@ -14,11 +14,13 @@ use tokio::time::timeout;
 use super::error::{RepairError, Result};
 use super::pipeline::{Pipeline, name_command};
 use crate::model::address::Target;
+use crate::model::cluster_nodes::ClusterNodes;
 use crate::model::error_codes::NOPERM;
 use crate::model::errors::QueryError;
 use crate::model::formats::format_bytes;
 use crate::model::info::Info;
 use crate::model::reply::{DecodeError, Reply, ReplyDecoder};
+use crate::parse::parse_single_table;
 use crate::query::{ByteStream, Connector};
 
 /// How long a server may be silent, unless [`Connection::patience`] is changed.
@@ -164,6 +166,12 @@ impl Connection {
     /// The default sections of INFO.
     pub(super) async fn read_info(&mut self) -> Result<Info> {
         Ok(Info::parse(&self.call_for_text(&["INFO"]).await?))
+    }
+
+    /// Its node table.
+    pub(super) async fn read_table(&mut self) -> Result<ClusterNodes> {
+        parse_single_table(&self.call(&["CLUSTER", "NODES"]).await?)
+            .ok_or_else(|| self.reject_reply("CLUSTER NODES"))
     }
 
     /// The value of a setting; `None` if the server has no such setting.

@@ -6,7 +6,7 @@ use std::os::unix::fs::{FileExt, MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
 use super::error::{RepairError, Result};
-use super::keys::resp_reader::{ReadError, RespReader};
+use super::key_file::resp_reader::{ReadError, RespReader};
 use super::terminal::{Progress, Terminal};
 use crate::model::formats::format_bytes;
 use crate::model::plural::format_count;

@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use super::connection::Connection;
 use super::error::{RepairError, Result};
-use super::keys::batch::Batch;
+use super::key_file::batch::Batch;
 use super::keys::foreign_keys::{
-    ForeignKeys, count_foreign_keys, count_keys_in, import_foreign_slots, read_table, refuse_unowned,
+    ForeignKeys, count_foreign_keys, count_keys_in, import_foreign_slots, refuse_unowned,
 };
 use super::keys::restorer::Restorer;
 use super::keys::scanner::{KeyScanner, call_for_keys};
@@ -82,7 +82,7 @@ pub(super) async fn run(session: &mut Session, arguments: &MoveOrphans) -> Resul
 
 async fn find_orphans(session: &Session, id: NodeId) -> Result<Orphans> {
     let mut server = session.connect_to(id).await?;
-    let (info, table) = (server.read_info().await?, read_table(&mut server).await?);
+    let (info, table) = (server.read_info().await?, server.read_table().await?);
     if info.text("role") != Some("master") {
         return Err(RepairError::refuse(format!(
             "{} is a replica. Run the command for its primary.",

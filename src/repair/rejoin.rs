@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use super::error::{RepairError, Result};
-use super::keys::file_writer::KeyWriter;
+use super::key_file::file_writer::KeyWriter;
 use super::session::{NODE_WAIT, Session};
 use super::{hold, restore, save};
 use crate::model::address::Target;

@@ -7,8 +7,8 @@ use std::path::Path;
 
 use super::connection::{Connection, Consent};
 use super::error::{RepairError, Result};
-use super::keys::batch::Batch;
-use super::keys::file_reader::KeyReader;
+use super::key_file::batch::Batch;
+use super::key_file::file_reader::KeyReader;
 use super::keys::restorer::{Restorer, Tally};
 use super::keys::scanner::KeyScanner;
 use super::session::{Session, read_state};

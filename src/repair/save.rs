@@ -5,10 +5,10 @@ use std::path::{Path, PathBuf};
 
 use super::connection::Connection;
 use super::error::{RepairError, Result};
-use super::keys::batch::describe_vanished;
-use super::keys::file_reader::KeyReader;
-use super::keys::file_writer::{KeyWriter, is_file_of_save, name_with_time};
-use super::keys::foreign_keys::{count_foreign_keys, import_foreign_slots, read_table};
+use super::key_file::batch::describe_vanished;
+use super::key_file::file_reader::KeyReader;
+use super::key_file::file_writer::{KeyWriter, is_file_of_save, name_with_time};
+use super::keys::foreign_keys::{count_foreign_keys, import_foreign_slots};
 use super::keys::scanner::KeyScanner;
 use super::session::Session;
 use super::terminal::Progress;
@@ -112,7 +112,7 @@ pub(super) async fn announce(
             .caution(format!("Clients can read outdated values from {} until it is saved.", server.target));
     }
     if info.text("cluster_enabled") == Some("1") && info.text("role") == Some("master") {
-        let table = read_table(server).await?;
+        let table = server.read_table().await?;
         if let keys @ 1.. = count_foreign_keys(server, &info, &table).await?.keys {
             let command = format!(
                 "CLUSTER SETSLOT SLOT IMPORTING OWNER until the end, for {} in foreign slots",
@@ -157,7 +157,7 @@ pub(super) async fn save_node(session: &mut Session, target: &Target, file: &mut
         progress.report(|| format!("So far: {} saved.", format_keys(file.keys - earlier_keys)));
     }
     if let Some((readable, _)) = &slots
-        && !readable.difference(&find_readable_slots(&read_table(&mut scanner.server).await?)).is_empty()
+        && !readable.difference(&find_readable_slots(&scanner.server.read_table().await?)).is_empty()
     {
         return Err(fail_for_change(target));
     }
@@ -209,7 +209,7 @@ async fn open_all_slots(
     server: &mut Connection,
     info: &Info,
 ) -> Result<(SlotSet, SlotSet)> {
-    let table = read_table(server).await?;
+    let table = server.read_table().await?;
     let is_replica = info.text("role") != Some("master");
     if is_replica {
         server.call(&["READONLY"]).await?;

@@ -5,12 +5,6 @@ use crate::model::cluster_nodes::NodeRow;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::errors::QueryError;
 
-/// Whether a primary serves its slots and can vote, as far as its peers and the exporter see.
-pub(crate) fn is_working(primary: &Member) -> bool {
-    !primary.is_failed
-        && (primary.is_up() || (primary.announced_address.is_some() && primary.flagged_by == 0))
-}
-
 /// What is known about a node that would be replaced.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Liveness {

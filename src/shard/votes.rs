@@ -1,6 +1,5 @@
 //! Counts the votes of primaries. A failover needs those of a majority of the primaries that own slots.
 
-use super::liveness::is_working;
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
 
@@ -101,6 +100,12 @@ impl Votes {
     pub(crate) fn has_quorum(&self) -> bool {
         self.count_missing() == 0
     }
+}
+
+/// Whether a primary serves its slots and can vote, as far as its peers and the exporter see.
+pub(crate) fn is_working(primary: &Member) -> bool {
+    !primary.is_failed
+        && (primary.is_up() || (primary.announced_address.is_some() && primary.flagged_by == 0))
 }
 
 fn is_reached_by(voter: &Member, observers: &[&Member]) -> bool {

@@ -26,12 +26,6 @@ pub(in crate::repair) struct ForeignKeys {
     pub(in crate::repair) slots: SlotSet,
 }
 
-/// The node table of a server.
-pub(in crate::repair) async fn read_table(server: &mut Connection) -> Result<ClusterNodes> {
-    parse_single_table(&server.call(&["CLUSTER", "NODES"]).await?)
-        .ok_or_else(|| server.reject_reply("CLUSTER NODES"))
-}
-
 /// Counts them in all databases, and changes nothing. Keys that a migration brings meanwhile are not foreign.
 pub(in crate::repair) async fn count_foreign_keys(
     server: &mut Connection,
@@ -43,7 +37,7 @@ pub(in crate::repair) async fn count_foreign_keys(
         server.select(database).await?;
         counts.extend(count_slots(server, &unreadable).await?.0);
     }
-    let readable = find_readable_slots(&read_table(server).await?);
+    let readable = find_readable_slots(&server.read_table().await?);
     counts.retain(|(slot, _)| !readable.contains(*slot));
     let mut found =
         ForeignKeys { keys: counts.iter().map(|(_, keys)| keys).sum(), slots: SlotSet::with_keys(&counts) };
@@ -105,7 +99,7 @@ pub(in crate::repair) async fn import_foreign_slots(
         None => find_hidden_slots(session, server, table, foreign.keys).await?,
     };
     // A mark that another program has set since is not ours to remove.
-    let unmarked = slots.difference(&find_readable_slots(&read_table(server).await?));
+    let unmarked = slots.difference(&find_readable_slots(&server.read_table().await?));
     let owners = find_owners(table, &unmarked).map_err(|unowned| refuse_unowned(server, &unowned))?;
     if !unmarked.is_empty() {
         let target = &server.target;

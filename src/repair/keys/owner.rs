@@ -3,7 +3,6 @@
 use itertools::Itertools;
 use tokio::sync::Mutex;
 
-use super::batch::{SavedKey, pack_restores};
 use crate::model::info::Info;
 use crate::model::reply::Reply;
 use crate::operations::decision::Refusal;
@@ -11,6 +10,7 @@ use crate::operations::key_access::BATCH_BYTES;
 use crate::operations::room::{MAX_GROWTH, MIN_GROWTH, Overflow, count_fitting};
 use crate::repair::connection::{Connection, LONG_REPLY_TIMEOUT};
 use crate::repair::error::{RepairError, Result};
+use crate::repair::key_file::batch::{SavedKey, pack_restores};
 use crate::repair::pipeline::Pipeline;
 use crate::repair::terminal::Terminal;
 use crate::shard::MemoryUse;

@@ -10,13 +10,13 @@ use futures_util::future::join_all;
 use itertools::Itertools;
 use tokio::sync::Mutex;
 
-use super::batch::{Batch, SavedKey};
 use super::owner::{Outcome, Owner};
 use crate::model::address::Target;
 use crate::model::reply::Reply;
 use crate::operations::routes::{Route, Routes, compute_slot, list_owners_awaiting_coverage};
 use crate::operations::topology::set::FULL_COVERAGE;
 use crate::repair::error::{RepairError, Result};
+use crate::repair::key_file::batch::{Batch, SavedKey};
 use crate::repair::session::{PAUSE, Session};
 use crate::repair::terminal::Progress;
 use receipts::Receipts;

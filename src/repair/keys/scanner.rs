@@ -4,7 +4,6 @@ use std::collections::VecDeque;
 
 use itertools::Itertools;
 
-use super::batch::{Batch, SavedKey, quote_key};
 use crate::model::errors::QueryError;
 use crate::model::formats::format_bytes;
 use crate::model::info::Info;
@@ -15,6 +14,7 @@ use crate::operations::key_access::{choose_batch_bytes, list_databases};
 use crate::operations::routes::compute_slot;
 use crate::repair::connection::{Connection, LONG_REPLY_TIMEOUT, VALUE_LIMIT};
 use crate::repair::error::{RepairError, Result};
+use crate::repair::key_file::batch::{Batch, SavedKey, quote_key};
 use crate::repair::pipeline::Pipeline;
 use crate::repair::terminal::Terminal;
 

@@ -7,7 +7,6 @@ use crate::operations::nodes::{find_node, parse_target};
 use crate::operations::origin::{Origin, describe_cluster, is_in_other_cluster};
 use crate::repair::connection::Connection;
 use crate::repair::error::Result;
-use crate::repair::keys::foreign_keys::read_table;
 use crate::system_clock::wall_time;
 
 impl Session {
@@ -24,7 +23,7 @@ impl Session {
             let is_member = find_node(&self.view, name).is_ok_and(|node| node.replaced_by.is_none());
             let Some(target) = parse_target(name).filter(|_| !is_member) else { continue };
             let target = self.access.translate(target);
-            let table = async { read_table(&mut self.connect(&target).await?).await }.await;
+            let table = async { self.connect(&target).await?.read_table().await }.await;
             let is_foreign = match &table {
                 Ok(table) => is_in_other_cluster(&self.view, table, is_seed),
                 // The configured login is not sent to it, so only its own cluster could show that it belongs here.
@@ -52,7 +51,7 @@ impl Session {
         info: &Info,
     ) -> Result<Origin> {
         let is_in_cluster = info.text("cluster_enabled") == Some("1");
-        let table = if is_in_cluster { Some(read_table(server).await?) } else { None };
+        let table = if is_in_cluster { Some(server.read_table().await?) } else { None };
         let is_member = table.as_ref().is_some_and(|table| self.view.member(table.myself).is_some());
         let name = self.access.find_configured_name().filter(|_| is_member);
         Ok(Origin::new(server.target.to_string(), info, table.as_ref(), name, wall_time()))

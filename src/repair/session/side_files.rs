@@ -8,8 +8,8 @@ use crate::model::formats::format_keys;
 use crate::operations::arguments::{Operation, Restore};
 use crate::operations::origin::Origin;
 use crate::repair::error::Result;
-use crate::repair::keys::batch::SavedKey;
-use crate::repair::keys::file_writer::KeyWriter;
+use crate::repair::key_file::batch::SavedKey;
+use crate::repair::key_file::file_writer::KeyWriter;
 
 /// The files of one run.
 #[derive(Default)]

@@ -87,7 +87,7 @@ impl Session {
                     .difference(&find_arriving_slots(&view, table.myself));
             }
             slots.iter().for_each(|slot| {
-                self.add_undo(&target, &["CLUSTER", "SETSLOT", &slot.to_string(), "STABLE"])
+                self.add_undo(&target, &["CLUSTER", "SETSLOT", &slot.to_string(), "STABLE"]);
             });
         }
     }

@@ -50,7 +50,7 @@ impl Session {
             );
         }
         let is_settled = |view: &ClusterView| {
-            let mut owners = named.iter().filter_map(|node| find_owner(view, node));
+            let mut owners = named.iter().filter_map(|node| find_owner(view, &first, node));
             (!owners.any(|owner| is_failing_over(view, owner))).then_some(())
         };
         self.wait_for("a failover, to print the way forward", self.gossip_wait(), is_settled).await;
@@ -88,7 +88,7 @@ impl Session {
         if self.view.member(named.id).is_some_and(|node| node.is_up() && node.owns_slots()) {
             return;
         }
-        if let Some(address) = find_owner(&self.view, named)
+        if let Some(address) = find_owner(&self.view, &self.first_view, named)
             .filter(|owner| owner.id != named.id)
             .and_then(|owner| self.write_address(owner))
         {
@@ -109,12 +109,12 @@ impl Session {
     }
 }
 
-/// The primary that has most of the slots which a node had in an earlier poll, or else the one of its shard.
-fn find_owner<'a>(view: &'a ClusterView, earlier: &Member) -> Option<&'a Member> {
+/// The primary that has most of the slots which a node had in the `first` poll, or else one that was its replica then.
+fn find_owner<'a>(view: &'a ClusterView, first: &ClusterView, earlier: &Member) -> Option<&'a Member> {
     let owners = view.owners().filter(|owner| !owner.slots.is_disjoint(&earlier.slots));
     let heir =
         owners.max_by_key(|owner| (owner.slots.intersection(&earlier.slots).len(), owner.config_epoch));
-    heir.or_else(|| view.owners().find(|owner| earlier.slots.is_empty() && owner.shard == earlier.shard))
+    heir.or_else(|| view.owners().find(|owner| first.followers(earlier.id).any(|replica| replica.id == owner.id)))
 }
 
 fn is_failing_over(view: &ClusterView, owner: &Member) -> bool {

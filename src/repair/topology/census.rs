@@ -5,7 +5,7 @@ use crate::model::slots::SlotSet;
 use crate::operations::key_access::list_databases;
 use crate::operations::topology::assign::{Census, KeyPlaces};
 use crate::repair::error::Result;
-use crate::repair::keys::foreign_keys::{count_foreign_keys, count_slots, read_table};
+use crate::repair::keys::foreign_keys::{count_foreign_keys, count_slots};
 use crate::repair::session::Session;
 
 /// Counts the keys on those primaries that reply and that `is_wanted` selects.
@@ -19,7 +19,7 @@ pub(super) async fn take_census(session: &Session, is_wanted: impl Fn(&Member) -
 
 async fn find_key_places(session: &Session, node: &Member) -> Result<KeyPlaces> {
     let (mut server, mut places) = (session.connect_to(node.id).await?, KeyPlaces::default());
-    let (info, table) = (server.read_info().await?, read_table(&mut server).await?);
+    let (info, table) = (server.read_info().await?, server.read_table().await?);
     let foreign = count_foreign_keys(&mut server, &info, &table).await?;
     if foreign.slots.is_empty() {
         places.hidden = foreign.keys;

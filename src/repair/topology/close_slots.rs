@@ -19,7 +19,7 @@ use crate::operations::topology::close_slots::{
 use crate::operations::topology::plan::{NodeCommand, Plan, Stop, list_nodes};
 use crate::repair::connection::LONG_REPLY_TIMEOUT;
 use crate::repair::error::{RepairError, Result};
-use crate::repair::keys::batch::quote_key;
+use crate::repair::key_file::batch::quote_key;
 use crate::repair::keys::scanner::read_keys;
 use crate::repair::replicas::Replicas;
 use crate::repair::session::Session;

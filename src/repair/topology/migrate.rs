@@ -14,7 +14,7 @@ use crate::operations::topology::close_slots::compute_migrate_timeout;
 use crate::operations::topology::plan::NodeCommand;
 use crate::repair::connection::{Connection, LONG_REPLY_TIMEOUT};
 use crate::repair::error::{RepairError, Result};
-use crate::repair::keys::batch::SavedKey;
+use crate::repair::key_file::batch::SavedKey;
 use crate::repair::keys::scanner::{call_for_keys, expect_size, read_keys};
 use crate::repair::session::Session;
 

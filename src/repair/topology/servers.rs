@@ -7,13 +7,12 @@ use crate::model::cluster_nodes::NodeRow;
 use crate::operations::topology::meet::Server;
 use crate::repair::connection::Connection;
 use crate::repair::error::{RepairError, Result};
-use crate::repair::keys::foreign_keys::read_table;
 use crate::repair::session::Session;
 
 /// Reads the node table and the address of a server, which need not be a member.
 pub(super) async fn read_server(session: &Session, target: &Target) -> Result<Server> {
     let mut server = session.connect(target).await?;
-    let table = read_table(&mut server).await?;
+    let table = server.read_table().await?;
     let own = table.own_row().ok_or_else(|| server.reject_reply("CLUSTER NODES"))?.clone();
     let rows = table.table.rows.iter().filter(|row| !row.handshake).cloned().collect();
     let disconnected = table.disconnected_peers;

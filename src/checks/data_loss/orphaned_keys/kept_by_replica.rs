@@ -22,7 +22,7 @@ pub(super) fn add_findings(context: &Context<'_>, findings: &mut Vec<Finding>) -
                 findings.push(finding.with_evidence("last_counted", context.time(*counted_at)));
             }
             _ => {
-                why_unknown = Some(format!("{member} may have kept keys of slots that its primary has lost"))
+                why_unknown = Some(format!("{member} may have kept keys of slots that its primary has lost"));
             }
         }
     }

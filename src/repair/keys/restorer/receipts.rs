@@ -8,7 +8,7 @@ use crate::model::slots::SlotSet;
 use crate::operations::routes::{Route, Routes};
 use crate::operations::server_state::Reliance;
 use crate::repair::error::{RepairError, Result};
-use crate::repair::keys::batch::{SavedKey, quote_key};
+use crate::repair::key_file::batch::{SavedKey, quote_key};
 use crate::repair::replicas::Replicas;
 use crate::repair::session::Session;
 

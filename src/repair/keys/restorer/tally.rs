@@ -6,7 +6,7 @@ use crate::model::formats::{format_keys, format_with_commas};
 use crate::model::plural::format_count_with;
 use crate::operations::decision::Refusal;
 use crate::repair::error::{RepairError, Result};
-use crate::repair::keys::batch::{SavedKey, describe_vanished, quote_key};
+use crate::repair::key_file::batch::{SavedKey, describe_vanished, quote_key};
 use crate::repair::keys::owner::Outcome;
 
 /// The outcomes so far.

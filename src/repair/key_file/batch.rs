@@ -19,14 +19,14 @@ const LARGE_VALUE: usize = 64 << 10;
 pub(in crate::repair) struct SavedKey {
     pub(in crate::repair) name: Vec<u8>,
     /// Milliseconds since the Unix epoch; 0 if the key does not expire.
-    pub(super) expires_at: u64,
+    pub(in crate::repair) expires_at: u64,
     /// The reply to DUMP.
-    pub(super) value: Vec<u8>,
+    pub(in crate::repair) value: Vec<u8>,
 }
 
 impl SavedKey {
     /// The size of its name and its value.
-    pub(super) fn count_bytes(&self) -> u64 {
+    pub(in crate::repair) fn count_bytes(&self) -> u64 {
         (self.name.len() + self.value.len()) as u64
     }
 }
@@ -53,7 +53,9 @@ pub(super) fn format_file_end(keys: u64, checksum: u32) -> String {
 }
 
 /// Packs a command RESTORE for each key, after ASKING if its flag is set. The parts must be written in their order.
-pub(super) fn pack_restores<'a>(keys: impl Iterator<Item = (&'a SavedKey, bool)>) -> Vec<Cow<'a, [u8]>> {
+pub(in crate::repair) fn pack_restores<'a>(
+    keys: impl Iterator<Item = (&'a SavedKey, bool)>,
+) -> Vec<Cow<'a, [u8]>> {
     let (mut parts, mut bytes) = (Vec::new(), Vec::new());
     for (key, needs_asking) in keys {
         if needs_asking {
