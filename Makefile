@@ -132,7 +132,7 @@ repair: ## test each operation of `repair` with killed, frozen and black-holed n
 	@scripts/servers get redis-7.0 redis-8.6 valkey-9
 	for server in redis-7.0 redis-8.6 valkey-9; do \
 	  RCE_SERVER=$$(scripts/servers path $$server) RCE_CLI=$$(scripts/servers path $$server cli) REPAIR=full \
-	    $(CARGO) test --locked --test servers repair:: -- --test-threads 4 $$([ $$server != valkey-9 ] || echo --include-ignored) || exit; \
+	    $(CARGO) test --locked --test servers -- repair:: --test-threads 4 $$([ $$server != valkey-9 ] || echo --include-ignored wrong_port_for_clients) || exit; \
 	done
 	[ -d $(redis_6_2) ] || micromamba create --yes --quiet --prefix $(redis_6_2) --channel conda-forge redis-server=6.2
 	RCE_SERVER=$(redis_6_2)/bin/redis-server RCE_CLI=$(redis_6_2)/bin/redis-cli $(CARGO) test --locked --test servers work_on_every_server

@@ -2,14 +2,16 @@
 
 use std::fmt;
 
+use itertools::Itertools;
 use serde::{Deserialize, Serialize};
 
+use super::server_state::ServerState;
 use crate::model::cluster_nodes::{ClusterNodes, NodeId};
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::formats::{format_keys, join_first};
 use crate::model::info::Info;
 use crate::model::plural::format_count;
-use crate::model::slots::SLOT_COUNT;
+use crate::model::slots::{SLOT_COUNT, SlotSet};
 use crate::model::time::WallTime;
 
 /// Where and when keys were saved. A file has it as JSON, and a reader ignores the fields that it does not know.
@@ -63,6 +65,14 @@ impl Origin {
         has("master_replid", "master_repl_offset")
             || (has("master_replid2", "second_repl_offset")
                 && info.unsigned("second_repl_offset") > Some(self.offset))
+    }
+
+    /// The primary that owns all these slots, has got all writes that these keys had, and was never flushed.
+    pub(crate) fn find_successor<'a>(&self, view: &'a ClusterView, slots: &SlotSet) -> Option<&'a Member> {
+        let owner = view.owners().filter(|owner| !owner.slots.is_disjoint(slots)).exactly_one().ok()?;
+        let is_unflushed = ServerState::from_member(owner)?.is_known_unflushed();
+        (slots.difference(&owner.slots).is_empty() && is_unflushed && self.is_in_history_of(owner.info()?))
+            .then_some(owner)
     }
 
     /// Whether the keys are from another cluster than this one, which has the configured name `name`.

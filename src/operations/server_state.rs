@@ -3,9 +3,7 @@
 use crate::model::cluster_view::Member;
 use crate::model::formats::format_keys;
 use crate::model::info::{Info, sub_value};
-use crate::shard::is_loss;
-
-const FLUSHES: [&str; 2] = ["flushall", "flushdb"];
+use crate::shard::{FLUSHES, is_loss};
 
 /// What an operation relies on, in addition to the process of the server.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -51,6 +49,11 @@ impl ServerState {
     /// Whether it has been flushed since its start.
     pub(crate) fn was_flushed(&self) -> bool {
         self.flushes > Some(0)
+    }
+
+    /// Whether it counts its flushes, and has had none since its start.
+    pub(crate) fn is_known_unflushed(&self) -> bool {
+        self.flushes == Some(0)
     }
 
     /// The keys that it has evicted since an earlier moment.

@@ -156,7 +156,12 @@ async fn rescue(
             .map(require_target)
             .ok_or_else(|| Refusal::UnknownNode(id.to_string()))??;
         session.wait_for_server(&target, true).await?;
-        let keys = save::save_node(session, &target, writer).await?;
+        let keys = save::save_node(session, &target, writer).await;
+        let keys = keys.inspect_err(|error| {
+            if matches!(error, RepairError::Refused(_)) {
+                session.set_way_forward([]);
+            }
+        })?;
         session.print(format!("Read {} of {target}.", format_keys(keys)));
         saved.push(id);
         session.reach_cluster().await?;
@@ -170,7 +175,7 @@ async fn rescue(
         writer.name
     ));
     let seed = session.view.any_replying_member().and_then(|node| session.write_address(node));
-    let restore = Restore { source: writer.name.clone(), seed: seed.unwrap_or_default() };
+    let restore = Restore { source: writer.name.clone(), seed: seed.unwrap_or_default(), if_lost: false };
     let again = Operation::Rejoin(Rejoin { file: None, ..arguments.clone() });
     session.set_way_forward([Operation::Restore(restore), again.clone()]);
     // While the hold stays, a run that is interrupted can simply be repeated. So it is released last, if the cluster allows that.

@@ -9,6 +9,7 @@ use super::connection::{Connection, Consent};
 use super::error::{RepairError, Result};
 use super::key_file::batch::Batch;
 use super::key_file::file_reader::KeyReader;
+use super::keys::foreign_keys::count_slots;
 use super::keys::restorer::{Restorer, Tally};
 use super::keys::scanner::KeyScanner;
 use super::session::{Session, read_state};
@@ -23,6 +24,7 @@ use crate::operations::nodes::parse_target;
 use crate::operations::routes::list_owners_awaiting_coverage;
 use crate::operations::server_state::{Reliance, count_keys};
 use crate::operations::topology::set::FULL_COVERAGE;
+use crate::shard::is_most_lost;
 use crate::system_clock::wall_time;
 
 /// Where the keys come from.
@@ -56,6 +58,11 @@ pub(super) async fn run(session: &mut Session, arguments: &Restore) -> Result<()
         None => {
             let mut reader = KeyReader::open(path).await?;
             let keys = reader.verify(session.terminal).await?;
+            if arguments.if_lost
+                && let Some(text) = describe_needless_restore(session, &reader, keys).await?
+            {
+                return session.conclude(text).await;
+            }
             confirm_file(session, source, &reader, Some(keys)).await?;
             restore_file(session, path, keys).await?.to_string()
         }
@@ -89,6 +96,27 @@ pub(super) async fn restore_file(session: &mut Session, path: &Path, keys: u64) 
         )));
     }
     Ok(tally)
+}
+
+/// Why a verified file with so many keys has none that the cluster has lost; `None` unless the servers show that.
+async fn describe_needless_restore(
+    session: &Session,
+    reader: &KeyReader,
+    keys: u64,
+) -> Result<Option<String>> {
+    let successor =
+        reader.origin.as_ref().and_then(|origin| origin.find_successor(&session.view, &reader.slots));
+    let Some(owner) = successor.filter(|owner| !is_most_lost(keys, owner.keys().unwrap_or(0))) else {
+        return Ok(None);
+    };
+    // A slot that has left and returned meanwhile has lost its keys.
+    let (counts, _) = count_slots(&mut session.connect_to(owner.id).await?, &reader.slots).await?;
+    Ok(counts.iter().all(|(_, keys)| *keys > 0).then(|| {
+        format!(
+            "No key is restored: {owner} has got all writes before this save, and has lost nothing since. To bring back keys that clients \
+             have deleted, leave out --if-lost."
+        )
+    }))
 }
 
 /// Shows where the keys of a file are from, and asks. Their number is known once the file is verified.

@@ -6,6 +6,50 @@ use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::node_snapshot::Replication;
 use crate::shard::is_most_lost;
 
+/// The commands that delete all keys.
+pub(crate) const FLUSHES: [&str; 2] = ["flushall", "flushdb"];
+
+impl Member {
+    /// Whether it is known to have all keys of a replica that replies. Equal numbers of keys do not show that. A replica whose
+    /// link is broken may have keys that were deleted since, perhaps by mistake.
+    pub(crate) fn has_keys_of(&self, replica: &Self) -> bool {
+        let is_in_sync = replica.is_link_up() && replica.flagged_by == 0;
+        self.is_up()
+            && self.has_history_of(replica)
+            && (is_in_sync || (replica.keys() <= self.keys() && !self.has_run_flush()))
+    }
+
+    /// Whether a replica receives its writes. One that was cut off still reports its link to a process that has ended since.
+    pub(crate) fn is_replicated_by(&self, replica: &Self) -> bool {
+        replica.is_link_up() && self.has_history_of(replica)
+    }
+
+    /// Whether a replica receives its writes, and no peer flags that replica.
+    pub(crate) fn is_followed_by(&self, replica: &Self) -> bool {
+        self.is_replicated_by(replica) && replica.flagged_by == 0
+    }
+
+    /// How many more keys a replica has that receives its writes. Before Redis 7.2, a replica keeps the keys of slots that its primary
+    /// has lost.
+    pub(crate) fn count_extra_keys_of(&self, replica: &Self) -> u64 {
+        let keys = replica.keys().zip(self.keys()).filter(|_| self.is_followed_by(replica));
+        keys.map_or(0, |(copied, own)| copied.saturating_sub(own))
+    }
+
+    /// Whether all writes that a replica has applied are a part of its replication history.
+    pub(crate) fn has_history_of(&self, replica: &Self) -> bool {
+        let (Some(own), Some(replica)) = (self.replication(), replica.replication()) else { return false };
+        let has = |id: &str| id == own.replid || (id == own.replid2 && replica.offset < own.second_offset);
+        // A primary that starts from an RDB file takes a new id. Until its first write, it is at the place of that file.
+        has(&replica.replid) || (replica.offset < replica.second_offset && has(&replica.replid2))
+    }
+
+    /// Whether it has run a flush since it was started.
+    pub(crate) fn has_run_flush(&self) -> bool {
+        self.count_calls(&FLUSHES) > 0
+    }
+}
+
 /// The primary at the end of the chain that a node replicates. `None` for a primary, and for replicas of each other.
 pub(crate) fn find_root<'a>(view: &'a ClusterView, member: &'a Member) -> Option<&'a Member> {
     let chain = std::iter::successors(view.primary_of(member), |node| view.primary_of(node));

@@ -2,7 +2,7 @@
 
 use super::Call;
 use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::finding::{Finding, LOST_KEYS};
+use crate::model::finding::{Finding, LOST_KEYS, MISSED_DELETION};
 use crate::shard::Presence::Silent;
 
 pub(super) fn save_copy(call: &Call<'_>) -> Finding {
@@ -40,9 +40,12 @@ pub(super) fn restore(call: &Call<'_>) -> Finding {
     let (view, progress) = (call.view, call.progress);
     let target = call.nodes(0).into_iter().find(|node| progress.is_running(node, view));
     let saved = progress.files.iter().filter_map(|id| view.member(*id)).filter(|_| target.is_some());
+    let is_loss_known = |role| view.members.iter().any(|node| call.has_role(node, role));
+    let options = if [LOST_KEYS, MISSED_DELETION].into_iter().any(is_loss_known) { "" } else { "--if-lost" };
     let needs_server = progress.has_copied_files || progress.files.is_empty();
     Finding::default()
         .with_nodes("TARGET", target)
         .with_nodes("SAVED", saved)
+        .with_word("OPTIONS", options)
         .with_nodes("RECEIVER", target.filter(|_| needs_server))
 }

@@ -4,7 +4,7 @@ use itertools::Itertools;
 
 use super::Call;
 use crate::model::cluster_view::Member;
-use crate::model::finding::{DOUBTFUL_DISK, FAILED_SAVE, Finding, MAYBE_UNSAVED, UNSAVED};
+use crate::model::finding::{DOUBTFUL_DISK, FAILED_SAVE, Finding, MAYBE_UNSAVED, MISSED_DELETION, UNSAVED};
 use crate::shard::Presence::{CutOff, Silent, Stopped};
 
 pub(super) fn repair_disk(call: &Call<'_>) -> Finding {
@@ -40,7 +40,11 @@ pub(super) fn rejoin(call: &Call<'_>) -> Finding {
         let nodes = joining.iter().copied().filter(|node| !call.progress.saved.contains(&node.id));
         nodes.filter(|node| call.has_role(node, role)).collect_vec()
     };
-    let (rescued, holding) = pair_with_primaries(call, with_role(UNSAVED));
+    // The files of such a node are copied, and have all its keys. It would not give out those of lost slots.
+    let is_copied =
+        |node: &Member| call.has_role(node, MISSED_DELETION) && call.view.find_presence(node) == Stopped;
+    let unsaved = with_role(UNSAVED).into_iter().filter(|node| !is_copied(node));
+    let (rescued, holding) = pair_with_primaries(call, unsaved.collect());
     let (running, missing): (Vec<_>, Vec<_>) =
         with_role(MAYBE_UNSAVED).into_iter().partition(|node| node.is_up());
     let (stopped, silent): (Vec<_>, Vec<_>) =

@@ -16,7 +16,7 @@ use crate::model::finding::{
 use crate::model::persistence::Persistence;
 use crate::shard::{KeyShortage, Presence, find_key_shortage, replicas_of};
 use replicas::{
-    LastCopy, find_successor, has_missed_loss_of_slots, has_run_flush, has_seen_evidence, has_started_since,
+    LastCopy, find_successor, has_missed_loss_of_slots, has_seen_evidence, has_started_since,
     judge_failed_replica, judge_running_replica,
 };
 
@@ -109,7 +109,8 @@ pub(in crate::checks) fn with_unsaved_nodes(context: &Context<'_>, finding: Find
     }
     let mut behind = unsaved.clone();
     behind.retain(|node| {
-        find_successor(context, node).is_some_and(has_run_flush) || has_missed_loss_of_slots(context, node)
+        find_successor(context, node).is_some_and(Member::has_run_flush)
+            || has_missed_loss_of_slots(context, node)
     });
     let roles = [
         (FAILED_SAVE, failing),
@@ -167,7 +168,7 @@ pub(in crate::checks) fn may_have_last_copy(context: &Context<'_>, node: &Member
         LastCopy::Unknown => !context
             .view
             .primary_of(node)
-            .is_some_and(|primary| primary.has_keys_of(node) && !has_run_flush(primary)),
+            .is_some_and(|primary| primary.has_keys_of(node) && !primary.has_run_flush()),
         LastCopy::Probable => true,
     }
 }
@@ -269,7 +270,7 @@ pub(in crate::checks) fn find_emptied_primary<'a>(
         None if last_keys(context, replica.id) != NeverSeen || !may_have_last_copy(context, replica) => false,
         None if context.history.data_losses.contains_key(&primary.id) => false,
         None if own_keys == 0 => {
-            has_run_flush(primary) || has_started_since(context, primary, replica, CERTAIN_SECONDS)
+            primary.has_run_flush() || has_started_since(context, primary, replica, CERTAIN_SECONDS)
         }
         None => {
             seconds_since_last_reply(context, replica.id).is_some()

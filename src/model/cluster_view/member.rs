@@ -190,36 +190,6 @@ impl Member {
         Some(Address::new(info.text("master_host")?, info.text("master_port")?.parse().ok()?))
     }
 
-    /// Whether it is known to have all keys of a replica that replies. Equal numbers of keys do not show that. A replica whose
-    /// link is broken may have keys that were deleted since, perhaps by mistake.
-    pub(crate) fn has_keys_of(&self, replica: &Self) -> bool {
-        let is_in_sync = replica.is_link_up() && replica.flagged_by == 0;
-        self.is_up() && self.has_history_of(replica) && (is_in_sync || replica.keys() <= self.keys())
-    }
-
-    /// Whether a replica receives its writes. One that was cut off still reports its link to a process that has ended since.
-    pub(crate) fn is_replicated_by(&self, replica: &Self) -> bool {
-        replica.is_link_up() && self.has_history_of(replica)
-    }
-
-    /// Whether a replica receives its writes, and no peer flags that replica.
-    pub(crate) fn is_followed_by(&self, replica: &Self) -> bool {
-        self.is_replicated_by(replica) && replica.flagged_by == 0
-    }
-
-    /// How many more keys a replica has that receives its writes. Before Redis 7.2, a replica keeps the keys of slots that its primary
-    /// has lost.
-    pub(crate) fn count_extra_keys_of(&self, replica: &Self) -> u64 {
-        let keys = replica.keys().zip(self.keys()).filter(|_| self.is_followed_by(replica));
-        keys.map_or(0, |(copied, own)| copied.saturating_sub(own))
-    }
-
-    /// Whether all writes that a replica has applied are a part of its replication history.
-    pub(crate) fn has_history_of(&self, replica: &Self) -> bool {
-        let (Some(own), Some(replica)) = (self.replication(), replica.replication()) else { return false };
-        replica.replid == own.replid || (replica.replid == own.replid2 && replica.offset < own.second_offset)
-    }
-
     /// Whether it reports that it has taken over the replication history of another primary.
     pub(crate) fn was_promoted(&self) -> bool {
         self.is_primary() && self.replication().is_some_and(|replication| replication.second_offset.is_some())

@@ -38,7 +38,9 @@ impl Operation {
                 .add("save", [&it.node])
                 .add_values(it.file.as_deref().map(show))
                 .add_flag("--aof", it.aof),
-            Self::Restore(it) => line.add("restore", [&it.source, &it.seed]),
+            Self::Restore(it) => {
+                line.add("restore", [&it.source, &it.seed]).add_flag("--if-lost", it.if_lost)
+            }
             Self::Hold(it) => line.add("hold", [&it.node]),
             Self::Release(it) => line.add("release", [&it.node]).add_flag("--discard-keys", it.discard_keys),
             Self::Rejoin(it) => line

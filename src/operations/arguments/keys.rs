@@ -29,6 +29,9 @@ pub struct Restore {
     /// Address of any node of the cluster
     #[arg(value_parser = parse_node)]
     pub seed: String,
+    /// Restore nothing if the cluster has got all writes before the save, and has lost neither slots nor its dataset since
+    #[arg(long)]
+    pub if_lost: bool,
 }
 
 /// Arguments of `repair hold`.

@@ -7,8 +7,10 @@ use std::path::Path;
 use super::batch::{Batch, FILE_HEAD, FILE_VERSION, SavedKey, format_file_end};
 use super::resp_reader::{ReadError, RespReader};
 use crate::model::info::parse_digits;
+use crate::model::slots::SlotSet;
 use crate::operations::key_access::BATCH_BYTES;
 use crate::operations::origin::Origin;
+use crate::operations::routes::compute_slot;
 use crate::repair::error::{RepairError, Result};
 use crate::repair::terminal::{Progress, Terminal};
 
@@ -22,6 +24,8 @@ pub(in crate::repair) struct KeyReader {
     name: String,
     /// Where the keys were saved; `None` in a file of version 0.6.0.
     pub(in crate::repair) origin: Option<Origin>,
+    /// The slots of the keys that [`Self::verify`] has read.
+    pub(in crate::repair) slots: SlotSet,
     database: u32,
     keys: u64,
     has_ended: bool,
@@ -37,8 +41,15 @@ impl KeyReader {
 
     /// Reads the first command, which has the version and the origin.
     pub(in crate::repair) async fn from_file(file: File, name: String) -> Result<Self> {
-        let mut this =
-            Self { input: RespReader::new(file), name, origin: None, database: 0, keys: 0, has_ended: false };
+        let mut this = Self {
+            input: RespReader::new(file),
+            name,
+            origin: None,
+            slots: SlotSet::new(),
+            database: 0,
+            keys: 0,
+            has_ended: false,
+        };
         let first = match this.input.read_command().await {
             Ok(None) => return Err(this.reject(&ReadError::CutOff)),
             Ok(Some(words)) => words,
@@ -67,7 +78,8 @@ impl KeyReader {
     /// Reads all the rest, and returns the number of keys in the file.
     pub(in crate::repair) async fn verify(&mut self, terminal: Terminal) -> Result<u64> {
         let mut progress = Progress::new(terminal);
-        while self.read_batch().await?.is_some() {
+        while let Some(batch) = self.read_batch().await? {
+            batch.keys.iter().for_each(|key| self.slots.insert(compute_slot(&key.name)));
             progress.report(|| format!("Verifying {}.", self.name));
         }
         Ok(self.keys)

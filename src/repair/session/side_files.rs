@@ -86,7 +86,11 @@ impl Session {
             ));
             let seed = self.view.any_replying_member().and_then(|node| self.write_address(node));
             if let Some(seed) = seed.filter(|_| self.is_disturbed) {
-                self.way_forward.push(Operation::Restore(Restore { source: file.name.clone(), seed }));
+                self.way_forward.push(Operation::Restore(Restore {
+                    source: file.name.clone(),
+                    seed,
+                    if_lost: false,
+                }));
             }
         }
         Ok(())

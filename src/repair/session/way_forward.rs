@@ -114,7 +114,9 @@ fn find_owner<'a>(view: &'a ClusterView, first: &ClusterView, earlier: &Member) 
     let owners = view.owners().filter(|owner| !owner.slots.is_disjoint(&earlier.slots));
     let heir =
         owners.max_by_key(|owner| (owner.slots.intersection(&earlier.slots).len(), owner.config_epoch));
-    heir.or_else(|| view.owners().find(|owner| first.followers(earlier.id).any(|replica| replica.id == owner.id)))
+    heir.or_else(|| {
+        view.owners().find(|owner| first.followers(earlier.id).any(|replica| replica.id == owner.id))
+    })
 }
 
 fn is_failing_over(view: &ClusterView, owner: &Member) -> bool {

@@ -127,8 +127,7 @@ fn hash_cluster(view: &ClusterView) -> u64 {
     view.coverage.conflicting.is_empty().hash(&mut hasher);
     for node in &view.members {
         (&node.label, node.primary, node.owns_slots(), node.is_failed, node.is_up()).hash(&mut hasher);
-        (node.is_link_up(), node.is_loading(), node.keys().map(u64::checked_ilog2))
-            .hash(&mut hasher);
+        (node.is_link_up(), node.is_loading(), node.keys().map(u64::checked_ilog2)).hash(&mut hasher);
         // The decisions of `repair` also depend on how the offsets of a shard compare, and on its limits.
         let read_offset = |node: &Member| node.replication()?.offset;
         let siblings = node.primary.into_iter().flat_map(|primary| view.followers(primary));

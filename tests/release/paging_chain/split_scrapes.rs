@@ -19,9 +19,6 @@ fn split_brain_is_paged_with_each_choice_of_scrapes() {
     if !available(&server()) || !available(&prometheus_program()) || !available(&alertmanager_program()) {
         return;
     }
-    if !NAME.contains(&std::env::var("CAMPAIGN_ONLY").unwrap_or_default()) {
-        return;
-    }
     let cluster = Cluster::of(3, 1).node_timeout_ms(2000).boot();
     let bus = BusRelays::start(&cluster);
     let (cut, candidate) = (cluster.primary(0), cluster.replica(0));

@@ -174,22 +174,17 @@ fn certificate_is_that_of_the_newest_handshake_and_port_zero_is_found() {
 }
 
 #[test]
+#[ignore = "needs Valkey 9; `make repair` runs it"]
 fn wrong_port_for_clients_is_found_although_the_replica_is_connected() {
     const SETTING: &str = "cluster-announce-client-port";
     if !available(&server()) {
         return;
     }
-    let version = Command::new(server()).arg("--version").output().expect("a version").stdout;
-    if !version.starts_with(b"Valkey") {
-        return skip("only Valkey has addresses for clients");
-    }
     let cluster = Cluster::of(3, 1).boot();
     let (node, port) = (cluster.primary(1), free_port());
     let config = write_config(&cluster.nodes()[..1], "");
     let exporter = Exporter::with_file(&config);
-    if cluster.cli(node, &["CONFIG", "SET", SETTING, &port.to_string()]) != "OK" {
-        return skip("this version has no port for clients");
-    }
+    set(&cluster, node, SETTING, &port.to_string());
     let announced = format!("127.0.0.1:{port}");
     await_findings(&exporter, "address_lost", &[(&announced, "wrong_announced_address")]);
     assert_eq!(run_check(&config, "address_lost"), [(announced, "wrong_announced_address".to_owned())]);

@@ -128,6 +128,25 @@ fn released_file_is_restored() {
 }
 
 #[test]
+fn precautionary_file_is_restored_only_after_a_loss() {
+    let (cluster, operator) = (boot(Cluster::of(3, 0)), Operator::new());
+    let node = cluster.primary(0);
+    write_keys(&cluster, node, "b", "", 100);
+    ["{b}deleted", "{f}alone"].iter().for_each(|key| assert_eq!(cluster.cli(node, &["SET", key, "1"]), "OK"));
+    operator.run(&format!("save {node} keys --yes")).expect(0, "Saved 102 keys");
+    let restore = |text| operator.run(&format!("restore keys {node} --if-lost --yes")).expect(0, text);
+    assert_eq!(cluster.cli(node, &["DEL", "{b}deleted"]), "1");
+    restore("No key is restored");
+    assert_eq!(count_keys(&cluster, node), 101);
+    // An empty slot may have left the node, and returned.
+    assert_eq!(cluster.cli(node, &["DEL", "{f}alone"]), "1");
+    restore("2 keys restored");
+    assert_eq!(cluster.cli(node, &["FLUSHALL"]), "OK");
+    ["b", "f"].iter().for_each(|tag| write_keys(&cluster, node, tag, "new", 100));
+    restore("102 keys restored");
+}
+
+#[test]
 fn released_file_with_an_origin_shows_it() {
     let (cluster, operator) = (boot(Cluster::of(3, 0)), Operator::new());
     let file = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/keys-1-origin.resp");

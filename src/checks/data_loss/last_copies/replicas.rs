@@ -53,9 +53,9 @@ pub(super) fn judge_failed_replica(context: &Context<'_>, replica: &Member, prim
         // The replica may have failed before it had copied a primary that was restarted shortly before.
         Seen { value, .. } => {
             primary.keys().is_some_and(|keys| is_most_lost(value, keys))
-                && (!primary.has_aof() || has_run_flush(primary))
+                && (!primary.has_aof() || primary.has_run_flush())
         }
-        NeverSeen => primary.keys() == Some(0) && has_run_flush(primary),
+        NeverSeen => primary.keys() == Some(0) && primary.has_run_flush(),
     };
     match has_started_without_aof || is_emptied || context.history.data_losses.contains_key(&primary.id) {
         true => LastCopy::Probable,
@@ -78,7 +78,7 @@ pub(super) fn judge_running_replica(context: &Context<'_>, replica: &Member, pri
         return LastCopy::No;
     }
     let has_started_without_aof = !primary.has_aof() && (has_restarted || !primary.has_history_of(replica));
-    let is_flushed = has_run_flush(primary) && replica.keys() > primary.keys();
+    let is_flushed = primary.has_run_flush() && replica.keys() > primary.keys();
     match has_started_without_aof || is_flushed || context.history.data_losses.contains_key(&primary.id) {
         true => LastCopy::Probable,
         false => LastCopy::Unknown,
@@ -121,9 +121,4 @@ pub(super) fn has_started_since(
     let uptime = primary.snapshot_with_info().and_then(NodeSnapshot::uptime_seconds);
     let silent = seconds_since_last_reply(context, replica.id);
     uptime.zip(silent).is_none_or(|(uptime, silent)| uptime as f64 <= silent + margin)
-}
-
-/// Whether a node has run a flush since it was started.
-pub(super) fn has_run_flush(node: &Member) -> bool {
-    node.count_calls(&["flushall", "flushdb"]) > 0
 }
