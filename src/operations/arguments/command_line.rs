@@ -116,7 +116,7 @@ mod tests {
         let lines = [
             "save a:1 'my keys'",
             "save a:1 --aof",
-            "restore keys.resp '[::1]:6379' --seed b:1 --seed c:1",
+            "restore keys.resp '[::1]:6379' --if-lost --seed b:1 --seed c:1",
             "hold a:1",
             "release a:1 --discard-keys",
             "rejoin a:1 --primary b:1 --file keys.resp",

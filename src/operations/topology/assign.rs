@@ -145,7 +145,10 @@ fn choose_heir(
     census: &Census,
 ) -> Result<NodeId, Stop> {
     let named = request.to.and_then(|id| view.member(id));
-    if let Some(heir) = named.filter(|heir| slots.difference(&heir.slots).is_empty()) {
+    // A replica that takes over in a shard without slots claims only those of its keys.
+    let has_begun = named.is_some_and(|heir| heir.was_promoted() && !heir.slots.is_disjoint(slots));
+    let slots = &named.map_or_else(|| slots.clone(), |heir| slots.difference(&heir.slots));
+    if let Some(heir) = named.filter(|_| slots.is_empty()) {
         return Ok(heir.id);
     }
     let (mut showing, mut hiding) = (Vec::new(), Vec::new());
@@ -158,7 +161,7 @@ fn choose_heir(
     }
     // The slots of hidden keys are not known. They count against a node only if that node has no keys itself.
     let has_keys = |id| showing.iter().chain(&hiding).any(|member| member.id == id);
-    if !request.to.is_some_and(has_keys) {
+    if !has_begun && !request.to.is_some_and(has_keys) {
         require_no_stray_replica(view)?;
         showing.append(&mut hiding);
     }

@@ -8,7 +8,7 @@ use crate::model::address::Target;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::operator::EXPORTER;
 use crate::model::shell_quote::quote_for_shell;
-use crate::operations::arguments::{Operation, Repair};
+use crate::operations::arguments::{Assign, Operation, Repair};
 use crate::operations::nodes::find_node;
 use crate::repair::error::RepairError;
 use crate::run::output::print_error;
@@ -64,6 +64,9 @@ impl Session {
         for operation in &self.way_forward {
             let mut call = Repair { operation: operation.clone(), ..self.command.clone() };
             call.operation.list_primaries().into_iter().for_each(|name| self.name_successor(name));
+            if let Operation::Assign(assign @ Assign { from: None, .. }) = &mut call.operation {
+                assign.to.take_if(|name| self.has_left_with_unowned_keys(name));
+            }
             let mut names = call.seeds.iter().chain(call.operation.list_nodes());
             if !names.any(|name| find_node(&self.view, name).is_ok_and(Member::is_up)) {
                 let entry = self.view.any_replying_member().filter(|node| node.is_up());
@@ -94,6 +97,15 @@ impl Session {
         {
             *name = address;
         }
+    }
+
+    /// Whether a node had keys but no slots, and does not reply now. It may come back, or its replica may claim the slots of the keys.
+    fn has_left_with_unowned_keys(&self, name: &str) -> bool {
+        find_node(&self.first_view, name).is_ok_and(|node| {
+            node.keys() > Some(0)
+                && !node.owns_slots()
+                && !self.view.member(node.id).is_some_and(Member::is_up)
+        })
     }
 
     /// A node as an argument.

@@ -4,7 +4,7 @@
 use crate::checks::framework::remembered::{absence, has_kept_keys, last_keys};
 use crate::checks::node_states::seconds_since_last_reply;
 use crate::checks::prelude::*;
-use crate::shard::{is_ahead_of, is_most_lost};
+use crate::shard::{find_root, is_ahead_of, is_most_lost};
 use crate::trackers::data_loss::MIGRATING_COMMANDS;
 
 /// Whether a node has keys that it loses when it has to copy another node.
@@ -107,8 +107,10 @@ fn lists_lost_slots(context: &Context<'_>, replica: &Member) -> bool {
     let Some(primary) = context.view.primary_of(replica).filter(|primary| primary.is_up()) else {
         return false;
     };
-    primary.count_calls(&MIGRATING_COMMANDS) == 0
-        && replica.row_of(primary.id).is_some_and(|row| !row.slots.difference(&primary.slots).is_empty())
+    // After a failover, that primary follows the node that has its slots.
+    let owner = find_root(context.view, replica).unwrap_or(primary);
+    owner.count_calls(&MIGRATING_COMMANDS) == 0
+        && replica.row_of(primary.id).is_some_and(|row| !row.slots.difference(&owner.slots).is_empty())
 }
 
 /// Whether a primary may have been started after its replica stopped replying, or at most so many seconds before.

@@ -1,6 +1,8 @@
 //! A node is rescued if it has writes that its successor never got, or if that successor has lost something since. A node that
 //! was merely away is not rescued, however many keys clients have deleted meanwhile.
 
+use redis_cluster_exporter::operations::holds::check_release;
+
 use crate::checks::polls::on_all;
 use crate::checks::timeline::{Timeline, failed, restarted, with_keys};
 use crate::common::scenario::{CheckedPoll, analyze, commands};
@@ -170,4 +172,35 @@ fn replica_is_rescued_after_a_failover_only_if_the_new_primary_lacks_its_writes(
             ["m1", "r1_2"].iter().fold(promoted, |it, name| it.info(name, "master_replid", NEW_HISTORY));
         assert_eq!(is_rescued(&timeline.poll(&promoted, 2), "node_failed"), expected);
     }
+}
+
+#[test]
+fn failover_that_a_replica_has_missed_is_no_loss_of_slots() {
+    let cluster = filled(2, false).promote("r1_1").split(&["r1_2"]).link("r1_2", Link::Down { seconds: 60 });
+    let cluster = cluster
+        .told("r1_2", "m1", |row| (row.primary, row.slots) = (None, [(0, 5460)].into_iter().collect()))
+        .told("r1_2", "r1_1", |row| {
+            (row.primary, row.slots) = (Some("m1".to_owned()), [].into_iter().collect())
+        })
+        .told("r1_2", "r1_2", |row| row.primary = Some("m1".to_owned()));
+    let lines = commands(&play(cluster, &[]), "partitioned");
+    let restore = lines.iter().find(|line| line.contains("repair restore keys-"));
+    assert!(restore.is_some_and(|line| line.contains("--if-lost")), "{lines:#?}");
+}
+
+#[test]
+fn node_that_has_loaded_an_older_file_of_its_successor_waits_without_keys_of_its_own() {
+    let returned = with_keys(filled(1, false), &["r1"], 900)
+        .link("r1", Link::NeverUp)
+        .info("m1", "master_replid", OLD_HISTORY)
+        .info("r1", "master_replid", NEW_HISTORY)
+        .info("r1", "master_replid2", OLD_HISTORY)
+        .info("r1", "second_repl_offset", "501");
+    let may_release = |cluster: Cluster| {
+        let view = analyze(&cluster).0.view.clone();
+        check_release(&view, view.member(cluster.id("m1")).unwrap().replies_at().unwrap()).is_ok()
+    };
+    assert!(may_release(returned.clone().offset("r1", 500)));
+    assert!(!may_release(returned.clone().offset("r1", 600)), "it has written since its start");
+    assert!(!may_release(run(returned.offset("r1", 500), "m1", "flushall")));
 }

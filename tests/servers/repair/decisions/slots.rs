@@ -52,6 +52,22 @@ fn whole_range_goes_to_the_only_node_with_keys_also_hidden_ones() {
 }
 
 #[test]
+fn keys_of_another_node_do_not_block_a_slot_that_the_heir_needs_or_has() {
+    let cluster = Cluster::healthy(3, 1).unassign(0..=99);
+    let to_m1 = request(&cluster, 0..=100, Some("m1"), None);
+    for other in [7, 100] {
+        assert_begins(
+            &assign(&cluster, &to_m1, &[("m1", &[7], 0), ("m2", &[other], 0)]),
+            "m1 CLUSTER ADDSLOTSRANGE 0 99",
+        );
+    }
+    assert_begins(
+        &assign(&cluster, &to_m1, &[("m1", &[7], 0), ("m2", &[7, 8], 0)]),
+        "refuse: Keys of these slots",
+    );
+}
+
+#[test]
 fn slots_do_not_go_past_the_node_with_their_keys() {
     let cluster = Cluster::healthy(3, 1).unassign(0..=99);
     let to_m3 = request(&cluster, 0..=99, Some("m3"), None);
