@@ -13,6 +13,7 @@ use super::keys::scanner::{KeyScanner, call_for_keys};
 use super::restore;
 use super::session::Session;
 use crate::model::cluster_nodes::{ClusterNodes, NodeId};
+use crate::model::cluster_view::ClusterView;
 use crate::model::formats::format_keys;
 use crate::model::info::Info;
 use crate::model::slots::SlotSet;
@@ -22,6 +23,7 @@ use crate::operations::key_access::{find_abandoned_imports, find_owners};
 use crate::operations::origin::Origin;
 use crate::operations::routes::{Route, Routes};
 use crate::operations::server_state::Reliance;
+use crate::shard::is_serving;
 
 /// The orphaned keys of a node, before anything moves.
 struct Orphans {
@@ -37,6 +39,13 @@ struct Orphans {
 
 pub(super) async fn run(session: &mut Session, arguments: &MoveOrphans) -> Result<()> {
     let id = session.wait_for_node(&arguments.node).await?;
+    // Just after a failover, it has not noticed yet that all slots are served, and gives out no key.
+    let is_ready = |view: &ClusterView| {
+        (view.coverage.count_uncovered() > 0 || view.member(id).is_some_and(is_serving)).then_some(())
+    };
+    if is_ready(&session.view).is_none() {
+        session.wait_for("the node to serve again", session.gossip_wait(), is_ready).await;
+    }
     let (mut orphans, origin) = loop {
         let mut orphans = find_orphans(session, id).await?;
         if orphans.keys == 0 {

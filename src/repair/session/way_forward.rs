@@ -43,14 +43,9 @@ impl Session {
         {
             print_error(&error.to_string());
         }
-        let (mut named, first) = (Vec::new(), Arc::clone(&self.first_view));
-        for operation in &mut self.way_forward {
-            named.extend(
-                operation.list_primaries().into_iter().filter_map(|name| find_node(&first, name).ok()),
-            );
-        }
+        let first = Arc::clone(&self.first_view);
         let is_settled = |view: &ClusterView| {
-            let mut owners = named.iter().filter_map(|node| find_owner(view, &first, node));
+            let mut owners = view.owners().filter(|owner| first.member(owner.id).is_some_and(Member::is_up));
             (!owners.any(|owner| is_failing_over(view, owner))).then_some(())
         };
         self.wait_for("a failover, to print the way forward", self.gossip_wait(), is_settled).await;

@@ -180,7 +180,7 @@ fn failover_that_a_replica_has_missed_is_no_loss_of_slots() {
     let cluster = cluster
         .told("r1_2", "m1", |row| (row.primary, row.slots) = (None, [(0, 5460)].into_iter().collect()))
         .told("r1_2", "r1_1", |row| {
-            (row.primary, row.slots) = (Some("m1".to_owned()), [].into_iter().collect())
+            (row.primary, row.slots) = (Some("m1".to_owned()), [].into_iter().collect());
         })
         .told("r1_2", "r1_2", |row| row.primary = Some("m1".to_owned()));
     let lines = commands(&play(cluster, &[]), "partitioned");
