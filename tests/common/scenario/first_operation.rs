@@ -95,11 +95,11 @@ fn decide(operation: &Operation, view: &ClusterView) -> Result<(), String> {
         Operation::Set(it) => accept(set::decide(view, &it.name, &it.value, &find_all(&it.nodes)?)),
         Operation::Forget(it) => {
             let ids = Vec::from_iter(it.nodes.iter().filter_map(|name| find_absent(name).ok()));
-            // The step is for a node that never comes back from loading or from a script.
+            // The step is for a node that never becomes usable again.
             if ids
                 .iter()
                 .filter_map(|id| view.member(*id))
-                .any(|node| node.is_loading() || matches!(node.query_error(), Some(QueryError::Busy(_))))
+                .any(|node| node.is_loading() || (is_running(node) && !node.is_up()))
             {
                 return Ok(());
             }

@@ -1,6 +1,7 @@
 //! Whether a replica that is away, or has no link, has keys that its primary has lost. A replica that was merely away has older
 //! keys, and none of its own. If the exporter has not seen the absence begin, the replies of this poll must show the evidence.
 
+use super::CERTAIN_SECONDS;
 use crate::checks::framework::remembered::{absence, has_kept_keys, last_keys};
 use crate::checks::node_states::seconds_since_last_reply;
 use crate::checks::prelude::*;
@@ -26,7 +27,9 @@ impl From<bool> for LastCopy {
 /// Whether earlier polls have shown that a node has writes which its successor never got, or that this successor has lost something.
 pub(super) fn has_seen_evidence(context: &Context<'_>, node: &Member) -> bool {
     let Seen { value, .. } = absence(context, node.id) else { return false };
-    value.has_own_writes || value.has_missed_loss || has_missed_loss_of_slots(context, node)
+    // A successor that is down has not deleted the keys of the slots that have left it.
+    let is_running = context.view.member(value.successor).is_some_and(Member::is_up);
+    value.has_own_writes || value.has_missed_loss || (is_running && has_missed_loss_of_slots(context, node))
 }
 
 fn is_absence_observed(context: &Context<'_>, node: &Member) -> bool {
@@ -53,9 +56,13 @@ pub(super) fn judge_failed_replica(context: &Context<'_>, replica: &Member, prim
         // The replica may have failed before it had copied a primary that was restarted shortly before.
         Seen { value, .. } => {
             primary.keys().is_some_and(|keys| is_most_lost(value, keys))
-                && (!primary.has_aof() || primary.has_run_flush())
+                && (!primary.has_aof() || primary.has_run_flush() || primary.keys() == Some(0))
         }
-        NeverSeen => primary.keys() == Some(0) && primary.has_run_flush(),
+        // A primary that has started without its files writes a new AOF.
+        NeverSeen => {
+            primary.keys() == Some(0)
+                && (primary.has_run_flush() || has_started_since(context, primary, replica, CERTAIN_SECONDS))
+        }
     };
     match has_started_without_aof || is_emptied || context.history.data_losses.contains_key(&primary.id) {
         true => LastCopy::Probable,

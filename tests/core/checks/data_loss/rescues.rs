@@ -204,3 +204,11 @@ fn node_that_has_loaded_an_older_file_of_its_successor_waits_without_keys_of_its
     assert!(!may_release(returned.clone().offset("r1", 600)), "it has written since its start");
     assert!(!may_release(run(returned.offset("r1", 500), "m1", "flushall")));
 }
+
+#[test]
+fn without_history_a_primary_that_has_started_empty_makes_the_rescue_certain() {
+    for has_aof in [false, true] {
+        let emptied = restart(failed(filled(1, has_aof), "r1"), "m1", 0);
+        assert!(is_rescued(&play(emptied, &[]), "node_failed"), "{has_aof}");
+    }
+}
