@@ -49,7 +49,7 @@ pub(super) fn judge_failed_replica(context: &Context<'_>, replica: &Member, prim
     if is_absence_observed(context, replica) {
         return LastCopy::No;
     }
-    let has_started_without_aof = !primary.has_aof()
+    let has_started_without_aof = !may_have_loaded_aof(context, primary)
         && seconds_since_last_reply(context, replica.id).is_some()
         && has_started_since(context, primary, replica, 1.0);
     let is_emptied = match last_keys(context, replica.id) {
@@ -84,12 +84,22 @@ pub(super) fn judge_running_replica(context: &Context<'_>, replica: &Member, pri
     if is_absence_observed(context, replica) {
         return LastCopy::No;
     }
-    let has_started_without_aof = !primary.has_aof() && (has_restarted || !primary.has_history_of(replica));
+    let has_started_without_aof =
+        !may_have_loaded_aof(context, primary) && (has_restarted || !primary.has_history_of(replica));
     let is_flushed = primary.has_run_flush() && replica.keys() > primary.keys();
     match has_started_without_aof || is_flushed || context.history.data_losses.contains_key(&primary.id) {
         true => LastCopy::Probable,
         false => LastCopy::Unknown,
     }
+}
+
+/// A primary that starts without its files writes a new AOF. It then has far fewer keys in a slot than each other primary.
+fn may_have_loaded_aof(context: &Context<'_>, primary: &Member) -> bool {
+    let others = context.view.owners().filter(|other| other.id != primary.id);
+    let usual = others.filter_map(|other| {
+        other.keys()?.saturating_mul(primary.slots.len().into()).checked_div(other.slots.len().into())
+    });
+    primary.has_aof() && !usual.min().zip(primary.keys()).is_some_and(|(usual, own)| is_most_lost(usual, own))
 }
 
 /// Whether another primary has probably taken slots by force from the successor of a node that is away. Their former owner has

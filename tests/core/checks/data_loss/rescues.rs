@@ -212,3 +212,10 @@ fn without_history_a_primary_that_has_started_empty_makes_the_rescue_certain() {
         assert!(is_rescued(&play(emptied, &[]), "node_failed"), "{has_aof}");
     }
 }
+
+#[test]
+fn without_history_an_aof_with_few_keys_is_no_reason_to_give_up_a_replica() {
+    let unlinked = filled(1, true).link("r1", Link::Down { seconds: 60 });
+    let checked = play(restart(unlinked, "m1", 20), &[]);
+    assert_eq!(checked.finding("replica_link_down").situation, "primary_is_empty");
+}
