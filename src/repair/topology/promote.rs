@@ -8,7 +8,7 @@ use crate::model::address::{Address, Target};
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::Member;
 use crate::model::plural::format_count;
-use crate::operations::arguments::{Promote, Rejoin};
+use crate::operations::arguments::{Operation, Promote, Rejoin};
 use crate::operations::holds::SyncSettings;
 use crate::operations::nodes::parse_target;
 use crate::operations::server_state::Reliance;
@@ -28,8 +28,9 @@ pub(in crate::repair) async fn run(session: &mut Session, arguments: &Promote) -
         session.record_hold(target, true);
     }
     let decide = async |session: &Session| Ok(announce(session, id, &request));
-    let newcomer = match agree(session, &decide).await? {
-        Some(plan) => promote(session, id, &request, &plan).await?,
+    let plan = agree(session, &decide).await?;
+    let newcomer = match &plan {
+        Some(plan) => promote(session, id, &request, plan).await?,
         // An earlier run, or the step before this one, may have left a hold there.
         None => {
             let target = arguments.replaces.as_deref().and_then(parse_target);
@@ -40,7 +41,9 @@ pub(in crate::repair) async fn run(session: &mut Session, arguments: &Promote) -
         ask_and_release(session, &target, false).await?;
     }
     if request.is_emptied {
-        merge_keys(session, id).await?;
+        let emptied =
+            plan.filter(|plan| plan.terms.threat == Some(Threat::Emptied)).map(|plan| plan.terms.primary);
+        merge_keys(session, id, emptied.or(request.replaces)).await?;
         session.watch_as_announced(&find_address(session, id)?, Reliance::Keys).await?;
     }
     if let slots @ 1.. = session.view.coverage.count_uncovered() {
@@ -195,15 +198,20 @@ async fn release_replica(session: &mut Session, id: NodeId) -> Result<()> {
     Ok(())
 }
 
-/// Saves and restores what the emptied primary has taken, and ends the holds of the shard.
-async fn merge_keys(session: &mut Session, id: NodeId) -> Result<()> {
+/// Saves and restores what the emptied primary has taken, and ends the holds of the shard. If that node has failed meanwhile, the
+/// hold stays, so that it keeps the keys in its files when it returns.
+async fn merge_keys(session: &mut Session, id: NodeId, emptied: Option<NodeId>) -> Result<()> {
     let view = Arc::clone(&session.view);
     let Some(node) = view.member(id) else { return Ok(()) };
     let primary = view.primary_of(node).unwrap_or(node);
     let held = Vec::from_iter(view.followers(primary.id).filter(|replica| replica.has_hold()));
     if primary.has_hold() {
-        let node = held.first().unwrap_or(&primary).id.to_string();
-        rejoin::run(session, &Rejoin { node, file: None, primary: Some(primary.id.to_string()) }).await?;
+        let node = emptied.unwrap_or(held.first().unwrap_or(&primary).id);
+        let rejoin = Rejoin { node: node.to_string(), file: None, primary: Some(primary.id.to_string()) };
+        session.set_way_forward([Operation::Rejoin(rejoin.clone())]);
+        session.watch_as_announced(&find_address(session, node)?, Reliance::Keys).await?;
+        session.conclude("").await?;
+        rejoin::run(session, &rejoin).await?;
     }
     for target in held.into_iter().filter_map(Member::replies_at) {
         ask_and_release(session, target, false).await?;

@@ -1,7 +1,7 @@
 //! `promote`.
 
 use super::harness::{Fault, Operator, all_settings, await_info, boot, count_keys, setting, write_keys};
-use crate::common::real_servers::{Cluster, Shape, await_that, field, id, set};
+use crate::common::real_servers::{Cluster, Shape, await_that, field, id, set, signal};
 
 const DELAY: &str = "repl-diskless-sync-delay";
 
@@ -98,6 +98,27 @@ fn emptied_primary_is_replaced_and_keeps_its_new_keys() {
     assert_eq!(count_keys(&cluster, new), 110);
     assert_eq!([old, new].map(|node| setting(&cluster, node, DELAY)), ["0", "0"]);
     await_that("the old primary has copied the keys", || count_keys(&cluster, old) == 110);
+}
+
+#[test]
+fn crash_of_the_emptied_primary_during_the_election_is_a_failure_that_keeps_the_hold() {
+    let cluster = boot_filled(Cluster::of(3, 1));
+    let (old, new, operator) = (cluster.primary(0), cluster.replica(0), Operator::new());
+    empty_primary(&cluster);
+    operator.run(&format!("hold {old} --yes")).expect(0, "holds back");
+    cluster.resume(new);
+    await_info(&cluster, new, "master_link_status", "down");
+    let voters = [1, 2].map(|shard| Fault::Frozen.apply(&cluster, cluster.primary(shard)));
+    let running = operator.start(&format!("promote {new} --primary-is-emptied --yes"));
+    await_that("the hold is set", || setting(&cluster, new, DELAY) != "0");
+    signal(running.id(), "STOP");
+    cluster.kill(old);
+    voters.into_iter().for_each(super::harness::Broken::bring_back);
+    assert_eq!(cluster.cli(new, &["CLUSTER", "FAILOVER", "TAKEOVER"]), "OK");
+    signal(running.id(), "CONT");
+    let printed = running.wait().expect(1, &format!("{new} still holds back"));
+    assert!(printed.contains("$ redis-cluster-exporter repair rejoin"), "{printed}");
+    assert_ne!(setting(&cluster, new, DELAY), "0");
 }
 
 #[test]
