@@ -189,7 +189,7 @@ components:
         impact: { anyOf: [{ $ref: "#/components/schemas/Impact" }, { type: "null" }], description: Trouble that it causes for clients; only findings about slots have it. }
         evidence: { type: object, description: Observed values by name. }
         situation: { type: [string, "null"], description: "The section of the runbook with the steps; null if the runbook has the same steps for all findings." }
-        cause: { type: [string, "null"], description: "The check whose steps come first. This finding has none then." }
+        cause: { type: [string, "null"], description: "The check whose steps come first. This finding has none then. It can be its own check, if another finding has the steps for several nodes." }
         steps: { type: array, items: { $ref: "#/components/schemas/Step" }, description: "What to do, in this order." }
         commands: { type: array, items: { type: string }, description: The commands of all steps. }
         last_resort: { anyOf: [{ $ref: "#/components/schemas/LastResort" }, { type: "null" }], description: "The way out if a node or volume is gone permanently. It is no part of steps and commands." }
@@ -459,7 +459,7 @@ components:
         failed_requests, peak, slots_not_served, lost_keys, exporter_away, not_observed, changes_before, events, omitted_events, chart, follow_ups]
       properties:
         id: { type: string, description: "It is unique within the cluster, and never changes." }
-        severity: { enum: [P1, P2], description: The highest priority of its findings. }
+        severity: { enum: [P1, P2], description: "The highest priority of its alerts, or of its findings if no alert became due." }
         summary: { type: string, description: The incident in one line. }
         page: { type: string, description: "The path of its page. With `.md` appended, the path of its Markdown." }
         started_at: { type: number, description: "The first poll with one of its findings, or the first short outage that a finding sums up." }
@@ -535,8 +535,8 @@ components:
         follow_ups:
           type: object
           description: >-
-            The steps that were still to be done when their findings ended, such as a restore. The exporter does not know whether somebody
-            has done them. They are for people: the cluster may have changed since.
+            The steps that were still to be done when their findings ended, such as a restore. The exporter cannot see saves and
+            restores. The steps are for people: the cluster may have changed since.
           required: [steps, complete]
           properties:
             complete: { type: boolean, description: False if further steps are left out. }
@@ -545,12 +545,13 @@ components:
               maxItems: 12
               items:
                 type: object
-                required: [at, check, text, shown_commands]
+                required: [at, check, text, shown_commands, done]
                 properties:
                   at: { type: number, description: When the step was written. }
                   check: { type: string }
                   text: { type: string }
                   shown_commands: { type: array, items: { type: string }, description: The commands as the status page has shown them. }
+                  done: { type: boolean, description: Whether the servers show that nothing is left to do. }
         chart:
           type: object
           required: [start, step_seconds, failed_ratios]

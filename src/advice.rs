@@ -7,6 +7,7 @@
 
 mod causes;
 mod command_lines;
+mod effects;
 mod placeholders;
 mod pods;
 mod procedures;
@@ -24,6 +25,7 @@ use crate::model::finding::Finding;
 
 pub use causes::{Causes, RootCause};
 pub(crate) use command_lines::{Reader, write_planned_repair};
+pub(crate) use effects::{EffectKind, StepEffect};
 pub(crate) use procedures::to_anchor;
 pub(crate) use step::is_caution;
 pub use step::{ShellCommand, Step};

@@ -3,12 +3,17 @@
 
 mod alert;
 mod carried_findings;
+mod description;
 mod due_alerts;
+mod ending;
 mod fluctuating_findings;
 mod former_labels;
 mod lasting;
 mod open_findings;
+mod reported_nodes;
 mod text;
+mod text_format;
+mod text_limit;
 
 use std::time::Duration;
 
@@ -20,8 +25,9 @@ use crate::model::cluster_view::ClusterView;
 use crate::model::time::MonotonicTime;
 
 pub use alert::{Alert, AlertPlace};
+pub(crate) use ending::{ENDED, NOT_REPORTED, RECORD, Record, RecordQuery};
 pub(crate) use former_labels::FormerAlert;
-pub(crate) use text::{FIRST_STEP, MORE_STEPS, NEXT_STEP};
+pub(crate) use text_format::{FIRST_STEP, MORE_STEPS, NEXT_STEP};
 
 /// The findings and alerts of one cluster.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -43,8 +49,10 @@ impl Alerts {
         results: &[CheckResult],
         view: &ClusterView,
         interval: Duration,
+        find_record: &dyn Fn(RecordQuery<'_>) -> Option<Record>,
     ) -> Vec<Alert> {
-        self.due.update(results, &self.carried, view, interval)
+        let poll = description::TextSources::new(results, view, find_record);
+        self.due.update(&poll, &self.carried, interval)
     }
 
     /// Sets the owner and the environment for the next decision.

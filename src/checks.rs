@@ -37,14 +37,16 @@ pub(crate) use framework::row::{ExtraQuery, POLL_JITTER};
 pub use framework::source::Source;
 pub(crate) use results::client_failures::measure_failures;
 pub use results::evaluation::{CheckResult, evaluate_all};
+pub(crate) use results::groups::group_findings;
 pub use results::notes::notes;
 
-// The checks for which `paste` has code of its own.
+// The checks for which `paste`, or a group of findings, has code of its own.
 pub(crate) use data_loss::orphaned_keys::CHECK as ORPHANED_KEYS;
 pub(crate) use failover::replicas_missing::CHECK as REPLICAS_MISSING;
 pub(crate) use membership::cluster_not_formed::CHECK as CLUSTER_NOT_FORMED;
 pub(crate) use memory::memory_exhaustion::CHECK as MEMORY_EXHAUSTION;
 pub(crate) use migrations::migration_stalled::CHECK as MIGRATION_STALLED;
+pub(crate) use reachability::node_failed::CHECK as NODE_FAILED;
 pub(crate) use reachability::node_suspected::CHECK as NODE_SUSPECTED;
 pub(crate) use reachability::node_unreachable::CHECK as NODE_UNREACHABLE;
 pub(crate) use reachability::quorum_lost::CHECK as QUORUM_LOST;

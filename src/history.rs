@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::alerts::{Alert, Alerts, FormerAlert};
+use crate::alerts::{Alert, Alerts, FormerAlert, RecordQuery};
 use crate::checks::CheckResult;
 use crate::incidents::{Incident, Incidents, PollFacts};
 use crate::model::address::Target;
@@ -142,7 +142,8 @@ impl History {
 
     /// Decides which alerts are due.
     pub fn decide_alerts(&mut self, check_results: &[CheckResult], view: &ClusterView) -> Vec<Alert> {
-        self.alerts.decide(check_results, view, self.interval)
+        let find_record = |query: RecordQuery<'_>| self.incidents.find_record(query);
+        self.alerts.decide(check_results, view, self.interval, &find_record)
     }
 
     /// Decides which alerts of a cluster with these labels are due. Also returns those that have ended under its former labels.
@@ -189,6 +190,16 @@ impl History {
     /// Whether the next poll is one of the first after a start with a state, in which stored findings may still be missing.
     pub(crate) fn is_resuming(&self) -> bool {
         self.alerts.open.is_resuming()
+    }
+
+    /// The incidents with steps that still help, newest first.
+    pub(crate) fn list_remaining_work(&self, now: MonotonicTime) -> Vec<Arc<Incident>> {
+        self.incidents.list_with_work(now)
+    }
+
+    /// The primaries whose holds a step on the status page sets or ends.
+    pub(crate) fn list_possible_holders(&self) -> impl Iterator<Item = NodeId> {
+        self.incidents.list_possible_holders()
     }
 
     /// Adds a poll to the incidents, and returns them, newest first.

@@ -1,17 +1,20 @@
 //! Joins the P1 and P2 findings of a cluster into incidents, and keeps a record of each. No check and no alert reads them.
 //!
-//! A new finding belongs to the incident that is going on, or that has just ended. Otherwise it begins a new one, which counts
+//! A new finding belongs to an incident that it is related to: see `joining`. Otherwise it begins a new one, which counts
 //! as soon as one of its alerts is due, or its harm has lasted for 15 seconds. Several incidents can be open, because a finding may last for days.
 
 mod chart;
 mod check_part;
 mod events;
+mod follow_up;
 mod follow_ups;
 mod harm;
 mod incident;
+mod joining;
 mod request_sum;
 mod samples;
 mod timeline;
+mod title;
 mod words;
 
 use std::cmp::Reverse;
@@ -20,16 +23,17 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::alerts::Alert;
+use crate::alerts::{Alert, Record, RecordQuery};
 use crate::checks::CheckResult;
 use crate::model::client_failures::ClientFailures;
+use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::ClusterView;
 use crate::model::finding::Finding;
 use crate::model::time::MonotonicTime;
 use crate::trackers::{HistorySummary, MAX_POLL_INTERVALS};
 use samples::Samples;
 
-pub(crate) use follow_ups::FollowUp;
+pub(crate) use follow_up::FollowUp;
 pub(crate) use harm::Period;
 pub(crate) use incident::Incident;
 pub(crate) use request_sum::Basis;
@@ -100,8 +104,29 @@ impl Incidents {
         for incident in self.all.iter_mut().filter(|incident| !incident.is_final) {
             Arc::make_mut(incident).finish_poll(&findings, poll);
         }
+        for incident in self.all.iter_mut().filter(|it| it.is_final && it.follow_ups.needs_polls(now)) {
+            Arc::make_mut(incident).follow_ups.follow_servers(poll.view);
+        }
         self.remove_old(now);
         self.all.iter().rev().filter(|incident| incident.is_recorded()).cloned().collect()
+    }
+
+    /// What the text of an alert takes from its record, as of the previous poll.
+    pub(crate) fn find_record(&self, query: RecordQuery<'_>) -> Option<Record> {
+        let mut records = self.all.iter().rev().filter(|incident| incident.is_recorded());
+        let incident = records.find(|it| query.id.map_or_else(|| it.had_finding(query), |id| id == it.id))?;
+        let has_remaining_steps = incident.follow_ups.has_work();
+        Some(Record { id: incident.id, clients: incident.describe_affected_time(), has_remaining_steps })
+    }
+
+    /// The incidents with steps that still help, newest first. A quick repair leaves no record, and can leave steps all the same.
+    pub(crate) fn list_with_work(&self, now: MonotonicTime) -> Vec<Arc<Incident>> {
+        self.all.iter().rev().filter(|it| !it.follow_ups.list_helpful(now).is_empty()).cloned().collect()
+    }
+
+    /// The primaries whose holds a step of an open incident sets or ends.
+    pub(crate) fn list_possible_holders(&self) -> impl Iterator<Item = NodeId> {
+        self.all.iter().filter(|it| !it.is_final).flat_map(|incident| incident.follow_ups.list_holders())
     }
 
     /// Adds the incidents of a state that is used only after some polls. Its open incidents go on.
@@ -127,9 +152,11 @@ impl Incidents {
     fn assign(&mut self, urgent: &UrgentFinding<'_>, poll: &PollFacts<'_>) {
         let open = self.all.iter().filter(|incident| !incident.is_final);
         let is_full = open.count() >= MAX_OPEN;
-        let mut open = self.all.iter_mut().rev().filter(|incident| !incident.is_final);
-        if let Some(incident) = open.find(|incident| is_full || incident.accepts(urgent, poll)) {
-            return Arc::make_mut(incident).add_finding(urgent);
+        let open = self.all.iter_mut().filter(|incident| !incident.is_final);
+        let closest =
+            open.map(|incident| (incident.find_relation(urgent, poll), incident)).max_by_key(|it| it.0);
+        if let Some((_, incident)) = closest.filter(|(relation, _)| is_full || relation.is_some()) {
+            return Arc::make_mut(incident).add_finding(urgent, poll);
         }
         // The first polls show what is wrong, and not since when.
         let is_start_known =

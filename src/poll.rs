@@ -271,6 +271,8 @@ impl Poller {
             self.schedule.is_slow_poll(),
         );
         self.schedule.compare_sampled_settings(previous.as_deref(), &result.view);
+        let holders = self.history.list_possible_holders();
+        self.schedule.follow_holds(holders.filter_map(|id| result.view.member(id)?.replies_at()));
         self.key_counter.prepare_next_poll(&result, &mut self.schedule);
         result.view.query_errors.iter().for_each(|error| self.context.counters.count_error(error));
         change_log::log_changes(previous.as_deref(), &result);

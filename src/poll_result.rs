@@ -76,6 +76,9 @@ pub struct PollResult {
     /// The incidents of the last 30 days, newest first.
     #[doc(hidden)]
     pub incidents: Vec<Arc<Incident>>,
+    /// The incidents with steps that still help, also those without a record.
+    #[doc(hidden)]
+    pub remaining_work: Vec<Arc<Incident>>,
     /// Whether the series by command are left out of the metrics.
     #[doc(hidden)]
     pub hides_command_stats: bool,
@@ -206,6 +209,7 @@ pub fn analyze_snapshots(
     history.add_last_findings(&mut check_results, &view);
     let redundancy = count_survived_failures(&context);
     let (impact, notes) = (context.cluster_impact(), checks::notes(&context));
+    checks::group_findings(&context, &mut check_results, impact.as_ref().map(|all| &all[..]));
     let (failures, is_resuming) = (checks::measure_failures(&context), history.is_resuming());
     let labels = settings.service.labels.clone();
     let (alerts, former_alerts) = history.decide_labelled_alerts(&check_results, &view, &labels);
@@ -224,6 +228,7 @@ pub fn analyze_snapshots(
     PollResult {
         cluster: cluster.clone(),
         interval: *interval,
+        remaining_work: history.list_remaining_work(view.polled_at),
         view,
         history: summary,
         check_results,

@@ -34,31 +34,74 @@ mod terminal;
 mod topology;
 mod wait;
 
+use futures_util::future::join_all;
+use itertools::Itertools;
 use secrecy::SecretString;
 use tokio::signal::unix::{SignalKind, signal};
 
 use crate::config::Sources;
 use crate::operations::arguments::{Operation, Repair, Save};
 use crate::operations::managed::check_command;
+use crate::run::exit_code::FAILED;
 use access::Access;
 use error::{RepairError, Result};
-use session::Session;
+use session::{Session, SharedRun};
 use terminal::Terminal;
 
 /// Runs an operation, and returns the exit code. `password` is that of the environment.
 pub async fn run(command: &Repair, sources: &Sources, password: Option<SecretString>) -> u8 {
     let terminal = Terminal::new(command);
+    let calls = match command.split() {
+        Ok(calls) => calls,
+        Err(text) => return terminal.report(&RepairError::Invalid(text)),
+    };
     if let Operation::CutAof(arguments) = &command.operation {
         let result = run_until_signal(cut_aof::run(terminal, arguments)).await;
         return result.map_or_else(|error| terminal.report(&error), |()| 0);
     }
-    let mut session = match Access::new(command, sources, password) {
-        Ok(access) => Session::new(command, sources, access),
-        Err(error) => return terminal.report(&error),
-    };
+    let nodes = Vec::from_iter(calls.iter().flat_map(|call| call.operation.list_nodes()));
+    match (Access::new(command, &nodes, sources, password), &calls[..]) {
+        (Err(error), _) => terminal.report(&error),
+        (Ok(access), [call]) => run_call(Session::new(call, sources, access), call).await,
+        (Ok(access), _) => report_each(terminal, &calls, &run_each(&calls, sources, access).await),
+    }
+}
+
+/// Runs the calls of `--each`, and returns their exit codes.
+async fn run_each(calls: &[Repair], sources: &Sources, access: Access) -> Vec<u8> {
+    let shared = SharedRun::new(access.clone());
+    let start = |call| Session::new(call, sources, access.clone()).in_shared_run(&shared);
+    if Repair::can_run_together(calls) {
+        return join_all(calls.iter().map(|call| run_call(start(call), call))).await;
+    }
+    let mut codes = vec![FAILED; calls.len()];
+    for (call, code) in calls.iter().zip(&mut codes).take_while(|_| !shared.is_interrupted()) {
+        let mut session = start(call);
+        session.ask_separately();
+        *code = run_call(session, call).await;
+    }
+    codes
+}
+
+/// Names the calls of `--each` that have failed, and returns the exit code of the whole run.
+fn report_each(terminal: Terminal, calls: &[Repair], codes: &[u8]) -> u8 {
+    let failed = calls.iter().zip(codes).filter(|(_, code)| **code != 0);
+    let failed = Vec::from_iter(failed.map(|(call, _)| call.name_subject()));
+    let result = if terminal.is_dry_run { "Would go on" } else { "Done" };
+    let count = format!("{result} for {} of {}.", calls.len() - failed.len(), calls.len());
+    if failed.is_empty() {
+        terminal.print(&count);
+    } else {
+        terminal.print_error(&format!("{count} Failed: {}. The reasons are above.", failed.join(", ")));
+    }
+    codes.iter().copied().all_equal_value().unwrap_or(FAILED)
+}
+
+/// Runs one call to its end, and returns its exit code.
+async fn run_call(mut session: Session, command: &Repair) -> u8 {
     let result = run_until_signal(run_with_logins(&mut session, command)).await;
     if let Err(error) = &result {
-        terminal.report(error);
+        session.terminal.report(error);
     }
     let left = session.undo_at_the_end().await;
     if result
@@ -69,8 +112,10 @@ pub async fn run(command: &Repair, sources: &Sources, password: Option<SecretStr
             session.examine_failure().await;
             Ok(())
         };
-        run_until_signal(examination).await.unwrap_or_default();
+        let examined = run_until_signal(examination).await;
+        session.record_interruption(&examined);
     }
+    session.record_interruption(&result);
     session.finish(result.and(left)).await
 }
 

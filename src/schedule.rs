@@ -113,6 +113,8 @@ pub(crate) struct Schedule {
     sampled: Option<Target>,
     /// Whether there are too many nodes to query all node tables with every poll.
     pub(crate) is_large_cluster: bool,
+    /// See [`Self::follow_holds`].
+    possible_holders: BTreeSet<Target>,
     /// Migrating slots whose keys the next poll counts, by node.
     pub(crate) count_slots: BTreeMap<Target, Vec<u16>>,
     nodes: BTreeMap<Target, NodeSchedule>,
@@ -126,7 +128,7 @@ pub(crate) struct NodeSchedule {
     /// Whether CLUSTER LINKS is due in this poll.
     links: bool,
     last_links_query: LastQuery,
-    /// Whether CONFIG GET is due in this poll. While a replica waits for its sync, only the settings show whether a hold is the reason.
+    /// Whether CONFIG GET is due in this poll. Only the settings show a hold, which keeps a replica waiting for its sync.
     settings: bool,
     command_stats: CommandStatsSchedule,
     /// When all its keys are to be counted again, between the polls.
@@ -172,6 +174,11 @@ impl Schedule {
         }
     }
 
+    /// Reads the settings of these nodes in the next poll, because steps set or end their holds.
+    pub(crate) fn follow_holds<'a>(&mut self, nodes: impl Iterator<Item = &'a Target>) {
+        self.possible_holders = nodes.cloned().collect();
+    }
+
     /// Starts the queries of `targets`, and chooses those for CLUSTER LINKS. `members` is the known size of the cluster, `previous`
     /// has the snapshots of the previous poll.
     pub(crate) fn start_round(
@@ -183,11 +190,12 @@ impl Schedule {
         self.is_large_cluster = is_large_cluster(members);
         let mut due = Vec::new();
         for target in targets {
+            let may_hold = self.possible_holders.contains(target);
             let node = self.node(target);
             node.links = false;
             let (last, snapshot) = (node.last_links_query, previous.get(target).copied());
             node.command_stats.update(snapshot);
-            node.settings = snapshot.is_some_and(NodeSnapshot::has_replica_waiting_for_sync);
+            node.settings = may_hold || snapshot.is_some_and(NodeSnapshot::has_replica_waiting_for_sync);
             let reason = last.due_reason(snapshot, self.last_slow_poll, self.full_link_ratio);
             due.extend(reason.map(|reason| (reason, last.poll, target)));
         }

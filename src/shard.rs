@@ -23,7 +23,7 @@ mod votes;
 pub(crate) use capacity::{MemoryUse, count_clients, list_weaknesses};
 pub(crate) use copies::{
     FLUSHES, KeyShortage, compare_copies, find_key_shortage, find_root, find_winner, is_ahead_of,
-    list_replicas,
+    is_claimant, list_replicas,
 };
 pub(crate) use election::{
     Promotion, PromotionBlocker, check_promotion, describe_missing_votes, describe_outdated_epoch,

@@ -1,7 +1,8 @@
-//! Finds out which findings are consequences of others: by the same rule by which Alertmanager inhibits their alerts, and by
-//! the cause that a finding names itself. Withholds the steps that can delete a copy which another finding guards.
+//! Finds out which findings are consequences of others: by the same rule by which Alertmanager inhibits their alerts, by the
+//! cause that a finding names itself, and by its group. Withholds the steps that can delete a copy which another finding guards.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use super::command_lines::Reader;
 use super::step::{LastResort, MarkedStep, Step};
@@ -15,6 +16,8 @@ use crate::model::finding::{Finding, WITHOUT_COPY};
 pub struct Causes<'a> {
     view: &'a ClusterView,
     firing: Vec<FiringCheck<'a>>,
+    /// The findings that carry a group.
+    carriers: Vec<(&'a CheckResult, &'a Finding)>,
 }
 
 /// A firing check, with the shards of its findings. The shard is empty if a finding concerns no single one.
@@ -42,7 +45,8 @@ impl FiringCheck<'_> {
         let is_named = finding.caused_by == Some(check.code) && self.shards.contains(effect_shard);
         self.check_result.severity <= effect.severity
             && (is_named
-                || self.shards.iter().any(|shard| check.explains_finding(shard, effect.check, effect_shard)))
+                || (check.explains_from(&self.shards, effect.check, effect_shard)
+                    && !(effect.check.has_own_cause)(finding, check)))
     }
 
     /// Whether a node of this shard may have the last copy of some keys.
@@ -54,12 +58,13 @@ impl FiringCheck<'_> {
 impl<'a> Causes<'a> {
     /// Collects the firing checks of a poll.
     pub fn new(results: &'a [CheckResult], view: &'a ClusterView) -> Self {
-        let mut firing = Vec::new();
+        let (mut firing, mut carriers) = (Vec::new(), Vec::new());
         for check_result in results {
             let findings = check_result.state.findings();
             if findings.is_empty() {
                 continue;
             }
+            carriers.extend(findings.iter().filter(|it| it.carries_group).map(|it| (check_result, it)));
             let guarded = findings.iter().filter(|finding| finding.guards_last_copy);
             firing.push(FiringCheck {
                 check_result,
@@ -69,7 +74,7 @@ impl<'a> Causes<'a> {
             });
         }
         firing.sort_by_key(|check| check.check_result.position());
-        Self { view, firing }
+        Self { view, firing, carriers }
     }
 
     /// Returns the check whose steps come first, if those of a finding must not be followed: the one that explains it, or that
@@ -167,12 +172,60 @@ impl<'a> Causes<'a> {
         build_last_resort(check_result.check, finding, self.view, reader)
     }
 
+    /// Returns the finding that carries the group of a finding, which can be that finding itself.
+    pub(crate) fn find_carrier(&self, finding: &Finding) -> Option<(&'a CheckResult, &'a Finding)> {
+        let group = finding.group.as_ref()?;
+        self.carriers
+            .iter()
+            .copied()
+            .find(|(_, it)| it.group.as_ref().is_some_and(|own| Arc::ptr_eq(own, group)))
+    }
+
+    /// Returns the finding whose steps repair a finding: itself, or its root cause.
+    pub(crate) fn find_root(
+        &self,
+        check_result: &'a CheckResult,
+        finding: &'a Finding,
+    ) -> (&'a CheckResult, &'a Finding) {
+        let mut root = (check_result, finding);
+        // The chain ends: no check explains itself through others, and only a guard comes before a guard.
+        while let Some(next) = self.find_replacement(root.0, root.1) {
+            if let Some(carrier) = self.find_carrier(root.1) {
+                return carrier;
+            }
+            let shard = root.1.subject.shard_in(self.view);
+            let rank =
+                |other: &&Finding| (other.subject.shard_in(self.view) != shard, !other.guards_last_copy);
+            let Some(closest) = next.state.findings().iter().min_by_key(rank) else { break };
+            root = (next, closest);
+        }
+        root
+    }
+
+    /// The findings that no other one explains, worst first.
+    pub(crate) fn list_problems(&self) -> Vec<(&'a CheckResult, &'a Finding)> {
+        let results = self.firing.iter().map(|check| check.check_result);
+        let all =
+            results.flat_map(|result| result.state.findings().iter().map(move |finding| (result, finding)));
+        all.filter(|(result, finding)| self.find_explanation(result, finding).is_none()).collect()
+    }
+
+    /// The positions of the findings of a check: those that no other finding explains, and the others.
+    pub(crate) fn separate_consequences(&self, check_result: &CheckResult) -> (Vec<usize>, Vec<usize>) {
+        let findings = check_result.state.findings();
+        (0..findings.len())
+            .partition(|index| self.find_explanation(check_result, &findings[*index]).is_none())
+    }
+
     /// Returns the check that explains a finding.
     pub(crate) fn find_explanation(
         &self,
         check_result: &CheckResult,
         finding: &Finding,
     ) -> Option<&'a CheckResult> {
+        if let Some((carrier, _)) = self.find_carrier(finding) {
+            return (!finding.carries_group).then_some(carrier);
+        }
         let shard = shard_of(finding, self.view);
         for other in
             self.firing.iter().filter(|other| other.check_result.check.code != check_result.check.code)
@@ -219,8 +272,8 @@ impl<'a> Causes<'a> {
     fn find_cause(&self, effect: &FiringCheck<'a>) -> Option<&FiringCheck<'a>> {
         let mut worst = self.firing.len();
         for finding in effect.check_result.state.findings() {
-            let (shard, mut causes) = (shard_of(finding, self.view), self.firing.iter());
-            worst = worst.min(causes.position(|cause| cause.explains(effect.check_result, finding, shard))?);
+            let cause = self.find_explanation(effect.check_result, finding)?.check;
+            worst = worst.min(self.firing.iter().position(|other| other.check_result.check.is(cause))?);
         }
         self.firing.get(worst)
     }
@@ -236,9 +289,9 @@ impl<'a> Causes<'a> {
 }
 
 /// Whether the steps of a finding are shown whatever others guard. The steps that protect a copy need votes, so they wait for
-/// those that restore the votes, which save each copy that they endanger.
+/// those that restore the votes, which save each copy that they endanger. Those of a group leave guarded shards alone.
 fn is_never_withheld(check_result: &CheckResult, finding: &Finding) -> bool {
-    finding.guards_last_copy || check_result.check.restores_votes
+    finding.guards_last_copy || finding.carries_group || check_result.check.restores_votes
 }
 
 fn shard_of<'a>(finding: &'a Finding, view: &'a ClusterView) -> &'a str {

@@ -95,7 +95,32 @@ impl CommandWriter<'_> {
             };
             commands.push(Command { shell: ShellCommand { line, comment }, sends, is_repair, call: repair });
         }
-        commands
+        self.join_calls(commands)
+    }
+
+    /// Makes one command of the calls that differ only in their nodes and files.
+    fn join_calls(&self, commands: Vec<Command>) -> Vec<Command> {
+        let mut batches: Vec<(Command, Vec<Repair>)> = Vec::new();
+        for command in commands {
+            let batch = batches.iter_mut().find(|(first, _)| {
+                first
+                    .call
+                    .as_ref()
+                    .zip(command.call.as_ref())
+                    .is_some_and(|(first, call)| first.can_join(call))
+            });
+            let call = command.call.clone();
+            match batch {
+                Some((_, calls)) => calls.extend(call),
+                None => batches.push((command, Vec::from_iter(call))),
+            }
+        }
+        for (command, calls) in batches.iter_mut().filter(|(_, calls)| calls.len() > 1) {
+            let Some(call) = Repair::join(calls) else { continue };
+            (command.shell.line, command.call) =
+                (self.complete_repair(call.to_command_line(), true), Some(call));
+        }
+        batches.into_iter().map(|(command, _)| command).collect()
     }
 
     /// Splits a line into words, without each option such as `--replaces OLD_ADDRESS` whose role has no node.
@@ -160,13 +185,17 @@ impl CommandWriter<'_> {
     fn write_repair(&self, arguments: &[&str], index: usize) -> (String, Option<Repair>) {
         let (filled, needs_cluster) = self.fill_in_repair(arguments, index);
         let call = Repair::from_command_line(&filled);
-        let words = [
+        (self.complete_repair(call.as_ref().map_or(filled, Repair::to_command_line), needs_cluster), call)
+    }
+
+    /// Adds the program, the way to the cluster and the consent to the arguments of `repair`.
+    fn complete_repair(&self, arguments: String, needs_cluster: bool) -> String {
+        join([
             self.start(EXPORTER),
-            call.as_ref().map_or(filled, Repair::to_command_line),
+            arguments,
             if needs_cluster { self.write_access() } else { String::new() },
             if self.reader == Reader::Program { "--yes".to_owned() } else { String::new() },
-        ];
-        (join(words), call)
+        ])
     }
 
     /// The arguments with their nodes, and with a seed if none of these replies. Also returns whether the operation needs a cluster.

@@ -16,6 +16,7 @@ use crate::model::address::Target;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::control_characters::replace_control_characters;
 use crate::model::finding::{Finding, Placeholder};
+use crate::model::formats::join_first;
 use crate::model::shell_quote::quote_for_shell;
 
 /// The role of the node that a finding is about.
@@ -59,21 +60,32 @@ pub(super) fn find_named_nodes<'a>(text: &str, finding: &Finding, view: &'a Clus
 
 /// Fills in a text, except for what it contains as code. Whatever a name contains, it becomes code and no markup.
 pub(super) fn fill_in_text(template: &str, finding: &Finding, view: &ClusterView) -> String {
+    fill_in_short_text(template, finding, view, usize::MAX)
+}
+
+/// The same with at most so many nodes for each role.
+pub(super) fn fill_in_short_text(
+    template: &str,
+    finding: &Finding,
+    view: &ClusterView,
+    limit: usize,
+) -> String {
     let mut parts = Vec::new();
     for (index, part) in template.split('`').enumerate() {
         let is_code = index % 2 == 1;
         parts.push(if is_code {
             part.to_owned()
         } else {
-            replace_words(part, |word| format_as_code(word, finding, view))
+            replace_words(part, |word| format_as_code(word, finding, view, limit))
         });
     }
     parts.join("`")
 }
 
 /// What a placeholder in a text stands for; `None` if the word is none.
-fn format_as_code(word: &str, finding: &Finding, view: &ClusterView) -> Option<String> {
+fn format_as_code(word: &str, finding: &Finding, view: &ClusterView, limit: usize) -> Option<String> {
     let mut values = find_values(word, finding, view);
+    let limit = limit.max(values.len());
     values.extend(find_servers(word, finding).iter().map(Target::to_string));
     for value in &mut values {
         *value = to_code(value);
@@ -84,7 +96,7 @@ fn format_as_code(word: &str, finding: &Finding, view: &ClusterView) -> Option<S
         values.push(to_code(&address) + &name.unwrap_or_default());
     }
     values.dedup();
-    (!values.is_empty()).then(|| values.join(", "))
+    (!values.is_empty()).then(|| join_first(values, limit))
 }
 
 fn to_code(text: &str) -> String {

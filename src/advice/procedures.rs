@@ -12,13 +12,14 @@ mod settings;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 
+use super::effects::{EffectKind, StepEffect};
 use super::placeholders;
 use super::templates::{self, StepTemplate};
 use crate::model::address::Target;
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::finding::Finding;
-use crate::shard::{Presence, Votes};
+use crate::shard::{Presence, Votes, find_winner};
 
 /// The page of the procedures in Markdown: the text for people, followed by the templates of the steps.
 #[doc(hidden)]
@@ -28,6 +29,7 @@ pub const PROCEDURES_PAGE: &str =
 /// The procedures that are called without a step of a runbook, or on which later steps depend.
 pub(super) const SAVE_A_COPY: &str = "save-a-copy";
 pub(super) const HOLD_BACK_SYNCS: &str = "hold-back-full-syncs";
+pub(super) const ALLOW_SYNCS: &str = "allow-full-syncs";
 pub(super) const CHANGE_SETTING: &str = "change-a-setting";
 pub(super) const REPAIR_DISK: &str = "repair-a-disk";
 pub(super) const REPLACE: &str = "replace-a-node";
@@ -49,13 +51,14 @@ static PROCEDURES: &[Procedure] = &[
     Procedure { name: "save-a-silent-node-on-its-host", assign_roles: copies::save_on_host },
     Procedure { name: RESTORE_KEYS, assign_roles: copies::restore },
     Procedure { name: HOLD_BACK_SYNCS, assign_roles: settings::hold_back_syncs },
-    Procedure { name: "allow-full-syncs", assign_roles: settings::allow_syncs },
+    Procedure { name: ALLOW_SYNCS, assign_roles: settings::allow_syncs },
     Procedure { name: CHANGE_SETTING, assign_roles: settings::change_setting },
     Procedure { name: REPAIR_DISK, assign_roles: returns::repair_disk },
     Procedure { name: "resume-a-primary", assign_roles: promotions::resume_primary },
     Procedure { name: "start-a-primary", assign_roles: |call| call.name_nodes("STOPPED") },
     Procedure { name: "bring-back-a-node", assign_roles: returns::bring_back },
     Procedure { name: "let-a-node-rejoin", assign_roles: returns::rejoin },
+    Procedure { name: "let-several-nodes-rejoin", assign_roles: returns::rejoin_several },
     Procedure { name: REPLACE, assign_roles: returns::replace },
     Procedure { name: PROMOTE, assign_roles: promotions::promote },
     Procedure { name: TAKE_OVER, assign_roles: promotions::take_over },
@@ -79,6 +82,24 @@ static STEPS: LazyLock<BTreeMap<String, Vec<StepTemplate<'static>>>> = LazyLock:
 impl Procedure {
     pub(super) fn find(name: &str) -> Option<&'static Self> {
         PROCEDURES.iter().find(|procedure| procedure.name == name)
+    }
+
+    /// What its steps with commands do, with these roles.
+    pub(super) fn find_effect(&self, call: &Call<'_>, roles: &Finding) -> StepEffect {
+        let ids = |role| roles.nodes_with_role(role).to_vec();
+        let (kind, nodes, holders) = match self.name {
+            SAVE_A_COPY => (EffectKind::Save, ids("RUNNING"), Vec::new()),
+            HOLD_BACK_SYNCS => (EffectKind::Hold, Vec::new(), ids("HOLDING")),
+            ALLOW_SYNCS => (EffectKind::Release, ids("RESCUED"), [ids("HOLDING"), ids("IDLE")].concat()),
+            RESTORE_KEYS => (EffectKind::Restore, ids("SAVED"), Vec::new()),
+            CHANGE_SETTING => {
+                (EffectKind::Setting, call.nodes(2).iter().map(|node| node.id).collect(), Vec::new())
+            }
+            _ => return StepEffect::default(),
+        };
+        let read_word = |position| shlex::split(call.words(position).first()?)?.pop();
+        let setting = (kind == EffectKind::Setting).then(|| read_word(0).zip(read_word(1))).flatten();
+        StepEffect { kind, nodes, holders, setting }
     }
 
     pub(super) fn steps(&self) -> &'static [StepTemplate<'static>] {
@@ -123,7 +144,7 @@ impl Progress {
             return if promoted.is_empty() { others } else { promoted };
         };
         let successor = view.followers(owner.id).find(|replica| self.promoted.contains(&replica.id));
-        vec![successor.unwrap_or(owner)]
+        vec![successor.or_else(|| find_winner(view, owner)).unwrap_or(owner)]
     }
 
     /// Whether a majority of the voting primaries reaches each other after the earlier steps.

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use super::effects::StepEffect;
 use crate::model::cluster_nodes::NodeId;
 use crate::operations::arguments::Repair;
 
@@ -32,6 +33,8 @@ pub struct MarkedStep {
     pub endangered: Vec<NodeId>,
     /// The operations of `repair` from which its commands are printed, also if they are a choice.
     pub calls: Vec<Repair>,
+    /// What it does, as far as later polls must follow that.
+    pub(crate) effect: StepEffect,
     /// What is done by hand before its commands.
     pub(crate) action: Option<HostAction>,
     /// Whether the later steps may be followed only if all its commands have succeeded.
@@ -55,6 +58,7 @@ impl MarkedStep {
             step,
             endangered: Vec::new(),
             calls: Vec::new(),
+            effect: StepEffect::default(),
             action: None,
             must_succeed: false,
             outlasts_finding: false,

@@ -1,6 +1,7 @@
 //! Builds a list of steps from those of a runbook: inserts the steps of procedures, and those that must precede a dangerous one.
 
 use super::command_lines::{Command, CommandWriter, Reader};
+use super::effects::{EffectKind, StepEffect};
 use super::procedures::{
     CHANGE_SETTING, Call, HOLD_BACK_SYNCS, PROMOTE, Procedure, Progress, REPAIR_DISK, RESTORE_KEYS,
     SAVE_A_COPY, TAKE_OVER,
@@ -10,7 +11,7 @@ use super::templates::{Endangered, StepTemplate};
 use super::{placeholders, pods, replacements};
 use crate::checks::Check;
 use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::finding::{Finding, MISSED_DELETION, UNSAVED};
+use crate::model::finding::{Finding, MAYBE_UNSAVED, MISSED_DELETION, UNSAVED};
 use crate::shard::Presence;
 
 /// Precedes a step of any other check that would end a split brain, in whichever shard.
@@ -29,6 +30,9 @@ const IF_KEYS_ARE_MISSING: &str = "Leave this step out if applications miss no k
 
 /// Stands for work on a host: who may not stop a server has no access to its host.
 const STOPS_SERVER: &str = "SHUTDOWN";
+
+/// The most nodes of a role that the text of a step names, if its commands have all of them.
+const MAX_NAMED_NODES: usize = 3;
 
 /// The steps so far, and what they have done.
 pub(super) struct StepList<'a> {
@@ -63,7 +67,7 @@ impl<'a> StepList<'a> {
             first_dangerous: None,
             last_saving: None,
             skips_settings: false,
-            needs_split_brain_warning: !view.coverage.conflicting.is_empty() && !check.ends_split_brain,
+            needs_split_brain_warning: !check.ends_split_brain && has_unsaved_loser(finding, view),
             may_need_quorum_warning: !check.restores_votes && view.facts.has_gossip && !view.is_pasted,
             has_ended: false,
         }
@@ -106,7 +110,9 @@ impl<'a> StepList<'a> {
         if self.has_ended || is_skipped || placeholders::lacks_a_node(template.text, roles) {
             return;
         }
-        let mut text = placeholders::fill_in_text(template.text, roles, self.view);
+        let has_nodes_in_command = template.action.is_none() && !template.commands.is_empty();
+        let limit = if has_nodes_in_command { MAX_NAMED_NODES } else { usize::MAX };
+        let mut text = placeholders::fill_in_short_text(template.text, roles, self.view, limit);
         if template.takes_reason {
             text = format!("{text} {reason}").trim().to_owned();
         }
@@ -130,16 +136,34 @@ impl<'a> StepList<'a> {
         let call =
             Call { arguments, caller, finding: self.finding, view: self.view, progress: &self.progress };
         let (roles, first) = ((procedure.assign_roles)(&call), self.steps.len());
+        let effect = procedure.find_effect(&call, &roles);
         for template in procedure.steps() {
             self.add(template, &roles, reason);
         }
-        self.steps[first..].iter_mut().for_each(|step| step.procedures.insert(0, procedure.name));
+        for step in &mut self.steps[first..] {
+            if step.procedures.is_empty()
+                && !step.step.commands.is_empty()
+                && effect.kind != EffectKind::Other
+            {
+                // Work by hand concerns other nodes and files than the commands of the same procedure.
+                step.effect = if step.action.is_none() {
+                    effect.clone()
+                } else {
+                    StepEffect { kind: effect.kind, ..StepEffect::default() }
+                };
+            }
+            step.procedures.insert(0, procedure.name);
+        }
         let nodes = arguments.first().map(|role| placeholders::find_nodes(role, caller, self.view));
         let ids = nodes.iter().flatten().map(|node| node.id);
         match name {
             SAVE_A_COPY => {
                 self.progress.saved.extend(ids);
-                self.progress.files.extend(roles.nodes_with_role("RUNNING"));
+                // A restore brings deleted keys back, so a doubt is no reason for one.
+                let doubtful = self.finding.nodes_with_role(MAYBE_UNSAVED);
+                self.progress
+                    .files
+                    .extend(roles.nodes_with_role("RUNNING").iter().filter(|id| !doubtful.contains(id)));
                 if self.steps.len() > first {
                     self.last_saving = Some(self.operation);
                 }
@@ -209,6 +233,11 @@ impl<'a> StepList<'a> {
         self.save_first(template, &endangered);
         marked.must_succeed = template.must_succeed;
         marked.action = template.action.map(|name| self.prepare_action(name, template, roles));
+        if let Some(action) = marked.action.as_ref().filter(|_| template.reconnects_nodes) {
+            let nodes =
+                action.nodes.iter().filter_map(|label| Some(self.view.member_by_label(label)?.id)).collect();
+            marked.effect = StepEffect { kind: EffectKind::Reconnect, nodes, ..StepEffect::default() };
+        }
         if self.view.has_pods() {
             pods::name_pods(&mut marked, self.view);
         }
@@ -310,4 +339,10 @@ impl<'a> StepList<'a> {
         self.operation = operation;
         self.call(RESTORE_KEYS, &["ANY"], &Finding::default(), IF_KEYS_ARE_MISSING);
     }
+}
+
+/// Whether slots have two primaries, neither of which the steps for a finding save.
+fn has_unsaved_loser(finding: &Finding, view: &ClusterView) -> bool {
+    let saved = finding.nodes_with_role("ENDANGERED").iter().filter_map(|id| view.member(*id));
+    !saved.fold(view.coverage.conflicting.clone(), |left, node| left.difference(&node.slots)).is_empty()
 }

@@ -1,14 +1,15 @@
 //! Finds the steps and the last resort of a finding.
 
 use super::command_lines::Reader;
+use super::effects::EffectKind;
 use super::placeholders;
 use super::procedures::REPLACE;
 use super::step::{LastResort, MarkedStep, ShellCommand, Step};
 use super::step_list::StepList;
 use super::templates::{self, Section};
-use crate::checks::{Check, CheckResult, find_check};
+use crate::checks::{Check, CheckResult, NODE_FAILED, find_check};
 use crate::model::cluster_view::ClusterView;
-use crate::model::finding::{Finding, NO_SITUATION, Placeholder};
+use crate::model::finding::{AWAY_TOGETHER, Finding, NO_SITUATION, Placeholder};
 use crate::model::shell_quote::quote_for_shell;
 
 /// When to replace the missing nodes of a list whose runbook has no last resort.
@@ -50,6 +51,9 @@ pub(super) fn build_steps(
     if finding.situation == NO_SITUATION {
         return vec![build_live_check_step(finding, view)];
     }
+    if let Some(roles) = find_group_roles(finding) {
+        return build_steps(&NODE_FAILED, &roles, view, reader);
+    }
     let mut list = StepList::new(check, finding, view, reader);
     list.add_all(&find_section(check, finding.situation).steps);
     list.restore_copies();
@@ -71,6 +75,12 @@ pub(super) fn build_last_resort(
     if view.is_pasted {
         return None;
     }
+    if let Some(roles) = find_group_roles(finding) {
+        let steps = build_steps(&NODE_FAILED, &roles, view, reader);
+        let holds = steps.iter().filter(|step| step.effect.kind == EffectKind::Hold);
+        let holding = holds.flat_map(|step| &step.effect.holders).filter_map(|id| view.member(*id));
+        return build_last_resort(&NODE_FAILED, &roles.with_nodes("HOLDING", holding), view, reader);
+    }
     let section = find_section(check, finding.situation);
     let mut list = StepList::new(check, finding, view, reader);
     let text = if let Some((condition, templates)) = &section.last_resort {
@@ -85,6 +95,17 @@ pub(super) fn build_last_resort(
         placeholders::fill_in_text(IF_NODE_STAYS_AWAY, &roles, view)
     };
     (!list.steps.is_empty()).then_some(LastResort { text, steps: list.steps })
+}
+
+/// The roles for the steps of the group that a finding carries; `None` if it has the steps of its own situation.
+fn find_group_roles(finding: &Finding) -> Option<Finding> {
+    let group = finding.group.clone().filter(|group| finding.carries_group && !group.roles.is_empty())?;
+    Some(Finding {
+        situation: AWAY_TOGETHER,
+        placeholders: group.roles.clone(),
+        group: Some(group),
+        ..Finding::default()
+    })
 }
 
 fn find_section(check: &Check, situation: &str) -> Section<'static> {

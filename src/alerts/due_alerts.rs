@@ -15,9 +15,11 @@ use serde::{Deserialize, Serialize};
 
 use super::alert::{Alert, AlertPlace};
 use super::carried_findings::CarriedFindings;
+use super::description::{Description, TextSources};
 use super::lasting::ProblemTimes;
-use super::text::{AlertText, Description};
-use crate::advice::Causes;
+use super::reported_nodes::ReportedNodes;
+use super::text::AlertText;
+use super::text_limit::limit_texts;
 use crate::checks::{CHECKS, Check, CheckResult, find_check};
 use crate::model::cluster_view::ClusterView;
 use crate::model::finding::{CheckState, Finding, Planning, Severity};
@@ -39,9 +41,6 @@ pub(super) const REPORTED_AFTER_END: Duration = Duration::from_secs(600);
 /// Maximum number of alerts of a check. One that concerns more places still fires.
 const MAX_PLACES: usize = 200;
 
-/// Maximum number of alerts of a cluster that have a text.
-const MAX_TEXTS: usize = 100;
-
 /// The findings of one check in one poll.
 #[derive(Default)]
 struct Places<'a> {
@@ -56,6 +55,8 @@ struct Places<'a> {
 pub(super) struct AlertTracker {
     /// By code of the check.
     checks: BTreeMap<Cow<'static, str>, CheckAlerts>,
+    #[serde(default)]
+    reported_nodes: ReportedNodes,
 }
 
 /// The problems and alerts of one check.
@@ -96,13 +97,13 @@ impl AlertTracker {
     /// Adds the results of a poll. Returns the alerts about which there is a decision, the most urgent first.
     pub(super) fn update(
         &mut self,
-        results: &[CheckResult],
+        poll: &TextSources<'_>,
         carried: &CarriedFindings,
-        view: &ClusterView,
         interval: Duration,
     ) -> Vec<Alert> {
+        let (results, view) = (poll.results, poll.view);
         let (now, step) = (view.polled_at, interval + interval / 2 + view.duration);
-        let causes = Causes::new(results, view);
+        self.reported_nodes.start_poll(results, now);
         let mut alerts = Vec::new();
         for check in CHECKS {
             let tracked = self.checks.entry(check.code.into()).or_default();
@@ -126,16 +127,19 @@ impl AlertTracker {
                 Some((result, _)) => {
                     let places = group_by_place(result, carried, view);
                     tracked.count_problems(check, &places, now, step);
-                    tracked.decide(result, &places, &alerts, now);
-                    tracked.write_texts(result, &places, &causes, view);
+                    tracked.decide(result, &places, &alerts, &self.reported_nodes, now);
+                    tracked.write_texts(result, &places, poll, &alerts);
+                    for (place, finding) in places.findings.iter().filter(|_| check.reports_failed_nodes) {
+                        let is_due = tracked.due.contains_key(&(result.severity, place.clone()));
+                        // A failover that ends the finding shows in the next poll.
+                        self.reported_nodes.add(finding, is_due.then(|| now.plus(step)));
+                    }
                 }
             }
             tracked.report(check, result, &mut alerts);
         }
         alerts.sort_by_key(|alert| alert.severity);
-        for alert in alerts.iter_mut().filter(|alert| alert.text.is_some()).skip(MAX_TEXTS) {
-            alert.text = None;
-        }
+        limit_texts(&mut alerts);
         alerts
     }
 
@@ -178,7 +182,14 @@ impl CheckAlerts {
 
     /// Starts, continues and ends alerts. One that is due needs no second hold when its problem returns. `others` are the
     /// alerts of the more urgent checks.
-    fn decide(&mut self, result: &CheckResult, places: &Places<'_>, others: &[Alert], now: MonotonicTime) {
+    fn decide(
+        &mut self,
+        result: &CheckResult,
+        places: &Places<'_>,
+        others: &[Alert],
+        reported: &ReportedNodes,
+        now: MonotonicTime,
+    ) {
         let (check, is_any_due) = (result.check, !self.due.is_empty());
         for (place, times) in &self.problems {
             let (Some(last_seen), finding) = (times.last_seen(), places.findings.get(place)) else {
@@ -191,6 +202,9 @@ impl CheckAlerts {
                 Severity::P1 if is_any_due && times.are_brief(check) => false,
                 Severity::P1 => self.anywhere.have_lasted(check) && now.duration_since(last_seen) <= RECENT,
                 _ if finding.is_some_and(|finding| is_cause_due(finding, place, others)) => false,
+                _ if result.severity == Severity::P3 && finding.is_some_and(|it| reported.covers(it)) => {
+                    false
+                }
                 Severity::P2 | Severity::P3 => times.have_lasted(check),
             };
             let key = (result.severity, place.clone());
@@ -227,20 +241,24 @@ impl CheckAlerts {
         self.ended.retain(|_, ended| now.duration_since(*ended) < REPORTED_AFTER_END);
     }
 
+    /// `others` are the alerts of the checks before this one.
     fn write_texts(
         &mut self,
         result: &CheckResult,
         places: &Places<'_>,
-        causes: &Causes<'_>,
-        view: &ClusterView,
+        poll: &TextSources<'_>,
+        others: &[Alert],
     ) {
         for ((_, place), due) in &mut self.due {
-            let finding = places.findings.get(place).filter(|it| it.planning != Planning::Undecided);
-            let description = finding.map(|finding| Description::new(result, finding, causes, view));
-            match (&mut due.text, description) {
-                (Some(text), Some(description)) => text.renew(&description),
-                (Some(text), None) => text.drop_steps(due.last_seen, view.polled_at),
-                (None, description) => due.text = description.as_ref().map(AlertText::new),
+            match (&mut due.text, places.findings.get(place)) {
+                (_, Some(finding)) if finding.planning == Planning::Undecided => {}
+                (Some(text), Some(finding)) => text.renew(&Description::new(result, finding, poll)),
+                (None, Some(finding)) => {
+                    let description = Description::new(result, finding, poll);
+                    due.text = Some(AlertText::new(&description, description.is_told_by(others)));
+                }
+                (Some(text), None) => text.tell_end(poll, time_after_end(result.check)),
+                (None, None) => {}
             }
         }
     }

@@ -3,5 +3,6 @@
 pub(super) mod client_failures;
 mod cluster_impact;
 pub(super) mod evaluation;
+pub(super) mod groups;
 mod node_service;
 pub(super) mod notes;

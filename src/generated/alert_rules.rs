@@ -36,12 +36,15 @@ const SHARED_ANNOTATIONS: &str = r#"
               $labels.redis_cluster $labels.check (or $labels.redis_shard ``) (or $labels.redis_node ``)) }}:BEFORE_FINDING
               {{ print (first . | label `text`) (first . | label `more_steps`) | reReplaceAll `MORE_STEPS ` ` ` }}
               {{- else }}{{ with $labels.redis_shard }}, shard {{ . }}{{ end }}{{ with $labels.redis_node }}, node {{ . }}{{ end }}.
-              First: open the status page of the exporter, which has the steps for this case.{{ end }}
+              First: WITHOUT_TEXT, which has the steps for this case.{{ end }}
             runbook_url: >-
               EXPORTER/runbooks/{{ $labels.check }}
             status_url: >-
               EXPORTER/clusters/
               {{- urlquery $labels.redis_cluster | reReplaceAll `[+]` `%20` }}"#;
+
+/// The step of an alert that has no text of the exporter.
+pub(super) const WITHOUT_TEXT: &str = "open the status page of the exporter";
 
 /// The address of an exporter that reports the problem, or else of one that has monitored the cluster lately.
 const EXPORTER_URL: &str = "\
@@ -130,7 +133,7 @@ fn format_rule(check: &Check, shared: Option<String>) -> String {
 
 fn format_shared_annotations(before_finding: &str) -> String {
     let text = SHARED_ANNOTATIONS.replace("EXPORTER", EXPORTER_URL).replace("MORE_STEPS", MORE_STEPS);
-    text.replace("BEFORE_FINDING", before_finding)
+    text.replace("BEFORE_FINDING", before_finding).replace("WITHOUT_TEXT", WITHOUT_TEXT)
 }
 
 /// Formats the annotations of the alert that can have the label `together`. They repeat the shared ones, because strict parsers of

@@ -1,10 +1,10 @@
 //! Generates `alerts/notifications.tmpl`: the templates with which Alertmanager writes an alert for a service.
 //!
-//! They take the annotation `description` apart by the format that `alerts::text` guarantees. They use only the functions of
+//! They take the annotation `description` apart by the format that `alerts::text_format` guarantees. They use only the functions of
 //! Alertmanager 0.25. No template uses another, because the Prometheus Operator needs each one as a whole in its field.
 
-use super::alert_rules::format_client_alerts;
-use crate::alerts::{FIRST_STEP, MORE_STEPS, NEXT_STEP};
+use super::alert_rules::{WITHOUT_TEXT, format_client_alerts};
+use crate::alerts::{ENDED, FIRST_STEP, MORE_STEPS, NEXT_STEP, NOT_REPORTED, RECORD};
 
 const FILE_HEADER: &str = "\
 {{/* Notification templates for the alerts of redis-cluster-exporter, for Alertmanager 0.25 and later. `export` renews this file.
@@ -29,10 +29,14 @@ const READ_ALERT: &str = r#"{{- $cluster := "" }}{{ with .Labels.redis_cluster }
 {{- $title := print $start $sentence }}
 {{- if gt (len $title) TITLE_LENGTH }}{{ $title = reReplaceAll "(?s)^(.{0,TITLE_LENGTH}) .*" "$1…" $title }}{{ end }}"#;
 
-/// Selects the alert that a message is about: the first one about clients, or else the first one. Firing alerts come first.
+/// Selects the alert that a message is about: the first one about clients, or else the first one. Firing alerts come first,
+/// and among them those that have a text of their own and whose problem lasts.
 const SELECT_ALERT: &str = r#"{{- $alerts := or .Alerts.Firing .Alerts.Resolved }}
 {{- $first := index $alerts 0 }}{{ $is_found := false }}
-{{- range $alerts }}{{ if and (not $is_found) HURTS_CLIENTS }}{{ $first = . }}{{ $is_found = true }}{{ end }}{{ end }}
+{{- range $wanted := stringSlice "both" "news" "clients" }}{{ range $alerts }}
+{{- $is_news := not (or (match "NO_TEXT" .Annotations.description) (and (eq .Status "firing") (match ": END_MARK" .Annotations.description))) }}
+{{- if and (not $is_found) (or $is_news (eq $wanted "clients")) (or (eq $wanted "news") HURTS_CLIENTS) }}{{ $first = . }}{{ $is_found = true }}{{ end }}
+{{- end }}{{ end }}
 {{- $number := "" }}{{ if gt (len $alerts) 1 }}{{ $number = printf " (%d alerts)" (len $alerts) }}{{ end }}"#;
 
 /// Whether a group has several clusters that are unreachable together. Its title then names their owner, and no cluster.
@@ -40,19 +44,20 @@ const IS_TOGETHER: &str = "(and $.CommonLabels.together (gt (len $.Alerts) 1))";
 
 /// Describes the other alerts of the group in three lengths. `$others` has up to nine titles. In `$fewer`, the alerts with the name
 /// of the first one have only their places. `$fewest` is one short line. Clusters that are unreachable together have only their names.
-const LIST_OTHERS: &str = r#"{{- $others := "" }}{{ $fewer := "" }}{{ $places := "" }}{{ $names := "" }}{{ $count := "" }}
+const LIST_OTHERS: &str = r#"{{- $others := "" }}{{ $fewer := "" }}{{ $places := "" }}{{ $names := "" }}{{ $count := "" }}{{ $told := "" }}{{ $same := reReplaceAll "(?s)[.] .*" "" $first.Annotations.description }}
 {{- range $status := stringSlice "firing" "resolved" }}{{ range $.Alerts }}
 {{- if and (eq .Status $status) (ne (print .Labels) (print $first.Labels)) (lt (len $count) 9) }}{{ $count = print $count "." }}
 READ_ALERT
-{{- $others = print $others "\n" $title }}
+{{- $is_same := and (eq .Status $first.Status) (eq .Labels.alertname $first.Labels.alertname) .Labels.check (not (match "NO_TEXT" .Annotations.description)) (eq $same (reReplaceAll "(?s)[.] .*" "" .Annotations.description)) }}
+{{- if not (or $is_same (eq $title $told)) }}{{ $others = print $others "\n" $title }}{{ end }}{{ $told = $title }}
 {{- $address := reReplaceAll "(?s)^(?:.*?([^ (]+:[0-9]{2,5})\\b)?.*" "$1" $finding }}
 {{- $place := or .Labels.redis_node $address (and .Labels.redis_shard (printf "shard %.8s" .Labels.redis_shard)) .Labels.instance "the cluster" }}
 {{- if ne .Labels.redis_cluster $first.Labels.redis_cluster }}{{ $place = .Labels.redis_cluster }}{{ end }}
-{{- if ne .Status $first.Status }}
+{{- if or $is_same (ne .Status $first.Status) }}
 {{- else if eq .Labels.alertname $first.Labels.alertname }}{{ $places = print $places ", " $place }}
 {{- else }}{{ $fewer = print $fewer "\n" $title }}{{ $names = print $names ", " .Labels.alertname }}{{ end }}
 {{- end }}{{ end }}{{ end }}
-{{- if gt (len .Alerts) 10 }}{{ $others = printf "%s\nThis group has %d alerts. The status page has all of them." $others (len .Alerts) }}{{ end }}
+{{- if and $others (gt (len .Alerts) 10) }}{{ $others = printf "%s\nThis group has %d alerts. The status page has all of them." $others (len .Alerts) }}{{ end }}
 {{- with $places }}{{ $fewer = print "\nAlso: " (slice . 2) $fewer }}{{ end }}
 {{- $fewest := "" }}{{ with print $names $places }}{{ $fewest = print "\nAlso: " (slice . 2) }}{{ end }}
 {{- if IS_TOGETHER }}{{ $names = "" }}{{ range $alerts }}{{ $names = print $names ", " .Labels.redis_cluster }}{{ end }}
@@ -61,17 +66,21 @@ READ_ALERT
 {{- $fewest = reReplaceAll "^(\n.{40}[^,]*), .*" "$1, …" $fewest }}"#;
 
 /// Finds the parts of the text of an alert. It has only the first step. A resolved alert has none, because nobody should follow it
-/// any more. It links to the incidents, which have the times of the problem itself.
+/// any more. If its text does not tell the end, only the first sentence stays, because the others can be advice. It links to its
+/// record, or else to all incidents.
 const FIND_PARTS: &str = r#"{{- $is_over := eq .Status "resolved" }}
 {{- $steps := "" }}{{ if not $is_over }}{{ $steps = slice $text (len $finding) }}{{ end }}
 {{- $step := reReplaceAll "(?s)(NEXT_STEP|MORE_STEPS).*" "" $steps }}
 {{- $link := "Status page" }}{{ if ne $step $steps }}{{ $link = "Next steps" }}{{ end }}
 {{- $step = $step ESCAPE_STEPS| reReplaceAll "^ " "\n" BREAK_COMMANDSBREAK_COMMANDS}}
+{{- $record := "" }}{{ if match "^END_MARK.*RECORD_MARK" $finding }}{{ $record = reReplaceAll ".*RECORD_MARK" "$1" $finding }}{{ $finding = reReplaceAll "RECORD_MARK" "" $finding }}
+{{- else if and $is_over .Labels.check (not (match "^END_MARK" $finding)) (not (match "NO_TEXT" $text)) }}{{ $finding = $sentence }}{{ end }}
 {{- if and SHOWS_TITLE (eq $title (print $start $sentence)) }}{{ $finding = slice $finding (len $sentence) }}
 {{- else }}{{ $finding = print $start $finding }}{{ end }}
 {{- $url := .Annotations.status_url }}{{ $runbook := .Annotations.runbook_url }}
 {{- if not (match "^https?://" $runbook) }}{{ $runbook = "" }}{{ end }}
-{{- if and $is_over (match "^https?://.*/clusters/" $url) }}{{ $url = print $url `#incidents` }}{{ $link = "Incidents" }}
+{{- if and $record (match "^https?://.*/clusters/" $url) }}{{ $url = print $url "/incidents/" $record }}{{ $link = "Record" }}{{ $runbook = "" }}
+{{- else if and $is_over (match "^https?://.*/clusters/" $url) }}{{ $url = print $url `#incidents` }}{{ $link = "Incidents" }}
 {{- else if not (match "^https?://" $url) }}{{ $url = $runbook }}{{ $runbook = "" }}{{ $link = "Runbook" }}{{ end }}
 {{- $time := print "Since " (.StartsAt.UTC.Format "Jan 2, 15:04") " UTC" }}
 {{- if $is_over }}{{ $time = print "The alert fired from " (.StartsAt.UTC.Format "Jan 2, 15:04") " to " (.EndsAt.UTC.Format "Jan 2, 15:04") " UTC" }}{{ end }}"#;
@@ -241,6 +250,9 @@ impl Format {
             ("LIST_OTHERS", LIST_OTHERS.to_owned()),
             ("FIND_PARTS", FIND_PARTS.to_owned()),
             ("READ_ALERT", READ_ALERT.to_owned()),
+            ("END_MARK", format!("(?:{ENDED}|{NOT_REPORTED})")),
+            ("RECORD_MARK", format!("{RECORD}([0-9]+)[.]$")),
+            ("NO_TEXT", format!("{FIRST_STEP}{WITHOUT_TEXT}")),
             ("PROSE", PROSE.to_owned()),
             ("SENTENCES", [r#""sentence""#; MAX_SENTENCES].join(" ")),
             ("MORE_STEPS", MORE_STEPS.to_owned()),

@@ -1,5 +1,6 @@
 //! Follows the findings of one check within an incident, and their alert.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -7,12 +8,16 @@ use serde::{Deserialize, Serialize};
 use super::harm::Period;
 use super::{PollFacts, UrgentFinding};
 use crate::alerts::AlertPlace;
+use crate::model::cluster_view::ClusterView;
 use crate::model::finding::Severity;
 use crate::model::plural::format_count;
 use crate::model::time::MonotonicTime;
 
 /// Age from which the findings of a check no longer keep an incident open for those of other checks.
 const MAX_JOINING_AGE: Duration = Duration::from_secs(3600);
+
+/// Number of shards beyond which findings count as being in all of them.
+const MAX_SHARDS: usize = 16;
 
 /// The findings of one check in an incident.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -22,6 +27,9 @@ pub(super) struct CheckPart {
     pub(super) seen: Period,
     /// Since when its present findings have been open. All findings that a check opens in one poll belong to one incident.
     pub(super) open: Vec<MonotonicTime>,
+    /// The shards of its findings. An empty name stands for all of them.
+    #[serde(default)]
+    shards: BTreeSet<Box<str>>,
     /// Whether the timeline has its present findings, and their alert.
     is_listed: bool,
     pub(super) is_alert_listed: bool,
@@ -31,7 +39,34 @@ impl CheckPart {
     /// Creates it for the first finding of its check, which is not open in it yet.
     pub(super) fn new(first: &UrgentFinding<'_>) -> Self {
         let (severity, seen) = (first.result.severity, Period { from: first.since, until: first.since });
-        Self { severity, seen, open: Vec::new(), is_listed: false, is_alert_listed: false }
+        Self {
+            severity,
+            seen,
+            open: Vec::new(),
+            shards: BTreeSet::new(),
+            is_listed: false,
+            is_alert_listed: false,
+        }
+    }
+
+    /// Adds a finding, with the others that its check has opened in the same poll.
+    pub(super) fn add(&mut self, urgent: &UrgentFinding<'_>, view: &ClusterView) {
+        self.open.push(urgent.since);
+        let findings = urgent.result.state.findings().iter().zip(&urgent.result.since);
+        for (finding, _) in findings.filter(|(_, since)| **since == urgent.since) {
+            let shard = finding.subject.shard_in(view).filter(|_| self.shards.len() < MAX_SHARDS);
+            self.shards.insert(shard.unwrap_or_default().into());
+        }
+    }
+
+    /// Whether it has had a finding in this shard. An empty name stands for the whole cluster.
+    pub(super) fn concerns(&self, shard: &str) -> bool {
+        shard.is_empty() || self.shards.is_empty() || self.shards.contains("") || self.shards.contains(shard)
+    }
+
+    /// When one of its findings last opened, or when the last one closed.
+    pub(super) fn find_last_change(&self) -> MonotonicTime {
+        self.open.iter().copied().max().unwrap_or(self.seen.until)
     }
 
     pub(super) fn is_young(&self, now: MonotonicTime) -> bool {

@@ -81,6 +81,14 @@ impl Harm {
         self.last.is_some_and(|(_, failures)| failures.is_harmful())
     }
 
+    /// Whether a poll has shown that the failures are over.
+    pub(super) fn has_ended(&self) -> bool {
+        let is_unobserved = self
+            .affected
+            .is_some_and(|it| self.unobserved.iter().any(|gap| gap.from <= it.until && it.until < gap.until));
+        !self.is_ongoing() && !self.is_undecided && !is_unobserved
+    }
+
     /// The seconds of harm, without the reads that replicas refuse during a restart.
     pub(super) fn count_serious_seconds(&self) -> f64 {
         self.affected_seconds - self.passing_seconds

@@ -12,7 +12,6 @@ use super::harm::{Harm, Period};
 use super::samples::{LOOKBACK, Sample, Samples};
 use super::timeline::{Entry, Timeline, shorten};
 use super::{PollFacts, UrgentFinding};
-use crate::advice::Causes;
 use crate::model::client_failures::ClientFailures;
 use crate::model::finding::Severity;
 use crate::model::time::MonotonicTime;
@@ -34,9 +33,6 @@ const MAX_ABSENCES: usize = 10;
 /// Seconds of harm that are recorded without an alert: 15, although polls start slightly early or late.
 const MIN_HARM_SECONDS: f64 = 14.5;
 
-/// By how much the share of failing requests must differ for one moment to be worse than another.
-const SHARE_TOLERANCE: f64 = 0.05;
-
 /// The most urgent finding at the worst moment.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct WorstMoment {
@@ -44,8 +40,19 @@ pub(crate) struct WorstMoment {
     pub(crate) check: Box<str>,
     pub(crate) summary: Box<str>,
     /// The share of failing requests; negative until a poll is added.
-    share: f64,
-    is_alert_due: bool,
+    pub(super) share: f64,
+    pub(super) is_alert_due: bool,
+    /// The priority of the finding. Older records have only that of the incident.
+    #[serde(default)]
+    pub(super) severity: Option<Severity>,
+}
+
+/// The cause of an incident.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct Title {
+    pub(super) text: Box<str>,
+    /// What a finding must exceed to replace it.
+    pub(super) weight: [u64; 4],
 }
 
 /// The first alert that became due.
@@ -61,7 +68,7 @@ pub(crate) struct FirstAlert {
 pub struct Incident {
     /// The Unix time of its start, unless another incident has that number.
     pub(crate) id: u64,
-    /// The highest priority of its findings.
+    /// The highest priority of its alerts, or of its findings until an alert is due.
     pub(crate) severity: Severity,
     pub(crate) started_at: MonotonicTime,
     /// The last poll that showed a finding.
@@ -73,6 +80,8 @@ pub struct Incident {
     pub(crate) is_end_known: bool,
     pub(crate) first_alert: Option<FirstAlert>,
     pub(crate) worst: WorstMoment,
+    #[serde(default)]
+    pub(super) title: Option<Title>,
     pub(crate) harm: Harm,
     pub(crate) chart: Chart,
     /// The keys that shards have lost, and whether the exporter would have seen a loss.
@@ -93,7 +102,7 @@ pub struct Incident {
     pub(super) is_final: bool,
     /// The rank of its most urgent finding now.
     pub(super) rank: Option<(Severity, bool)>,
-    parts: BTreeMap<Box<str>, CheckPart>,
+    pub(super) parts: BTreeMap<Box<str>, CheckPart>,
     /// The first poll in which no node replied, and the harm before it, until nodes reply again.
     unreachable: Option<(MonotonicTime, Box<Harm>)>,
     /// The time up to which it has the events of the log.
@@ -118,7 +127,15 @@ impl Incident {
             is_start_known,
             is_end_known: true,
             first_alert: None,
-            worst: WorstMoment { at: first.since, check, summary, share: -1.0, is_alert_due: false },
+            worst: WorstMoment {
+                at: first.since,
+                check,
+                summary,
+                share: -1.0,
+                is_alert_due: false,
+                severity: Some(first.result.severity),
+            },
+            title: None,
             harm: Harm::default(),
             chart: Chart::new(first.since.minus(LOOKBACK.max(poll.interval * 2)), poll.interval),
             lost_keys: 0,
@@ -136,7 +153,7 @@ impl Incident {
             events_until: first.since.minus(TIME_BEFORE),
         };
         incident.harm.has_gaps = !is_start_known;
-        incident.add_finding(first);
+        incident.add_finding(first, poll);
         incident
     }
 
@@ -149,20 +166,10 @@ impl Incident {
         self.parts.get(urgent.result.check.code).is_some_and(|part| part.open.contains(&urgent.since))
     }
 
-    /// Whether a new finding belongs to it. An old finding keeps it open only for its own relapse.
-    pub(super) fn accepts(&self, new: &UrgentFinding<'_>, poll: &PollFacts<'_>) -> bool {
-        let now = poll.view.polled_at;
-        let is_recent = |part: &CheckPart| now.duration_since(part.seen.until) <= self.relapse_time(poll);
-        let is_relapse = self.parts.get(new.result.check.code).is_some_and(|part| {
-            is_recent(part) && !new.result.since.iter().any(|since| part.open.contains(since))
-        });
-        is_relapse || self.parts.values().any(|part| is_recent(part) && part.is_young(now))
-    }
-
-    pub(super) fn add_finding(&mut self, urgent: &UrgentFinding<'_>) {
+    pub(super) fn add_finding(&mut self, urgent: &UrgentFinding<'_>, poll: &PollFacts<'_>) {
         let part =
             self.parts.entry(urgent.result.check.code.into()).or_insert_with(|| CheckPart::new(urgent));
-        part.open.push(urgent.since);
+        part.add(urgent, poll.view);
     }
 
     /// Follows its own findings among those of a poll, with their alerts.
@@ -186,6 +193,9 @@ impl Incident {
                 .first_alert
                 .as_ref()
                 .is_none_or(|first| first.at == now && part.severity < first.severity);
+            if part.is_alert_listed && (is_first || part.severity < self.severity) {
+                self.severity = part.severity;
+            }
             if part.is_alert_listed && is_first {
                 self.first_alert = Some(FirstAlert { at: now, check: code.clone(), severity: part.severity });
             }
@@ -204,7 +214,8 @@ impl Incident {
         let now = poll.view.polled_at;
         let may_hurt =
             self.rank.is_some_and(|(severity, is_harmless)| severity == Severity::P1 || !is_harmless);
-        let is_current = self.is_current(now);
+        // Failures during a harmless finding are those of another problem, whose finding may follow.
+        let is_current = self.is_current(now) && self.may_cause_failures(poll);
         self.verify_outage(poll);
         for sample in &mut samples.0 {
             if sample.at <= self.chart.until {
@@ -302,6 +313,7 @@ impl Incident {
     pub(super) fn finish_poll(&mut self, findings: &[UrgentFinding<'_>], poll: &PollFacts<'_>) {
         let (now, own) = (poll.view.polled_at, self.select_own(findings));
         self.update_worst_moment(&own, poll);
+        self.update_title(&own, poll);
         self.follow_ups.update(&own, poll);
         let has_just_ended = self.ended_at.is_some_and(|end| now.duration_since(end) <= TIME_AFTER);
         if self.is_current(now) || self.harm.is_ongoing() || has_just_ended {
@@ -330,7 +342,7 @@ impl Incident {
             .plus(TIME_AFTER)
     }
 
-    fn relapse_time(&self, poll: &PollFacts<'_>) -> Duration {
+    pub(super) fn relapse_time(&self, poll: &PollFacts<'_>) -> Duration {
         let time = if self.first_alert.is_some() { RELAPSE } else { RELAPSE_BEFORE_ALERT };
         time.max(poll.interval * MAX_POLL_INTERVALS)
     }
@@ -350,33 +362,6 @@ impl Incident {
         match self.absences.last_mut() {
             Some(last) if is_full => last.until = absence.until,
             _ => self.absences.push(absence),
-        }
-    }
-
-    /// Takes the headline of this poll if its priority is higher, or more requests fail. Among equal moments, the first with an
-    /// alert wins, because the first polls of a fault show only a part of it.
-    fn update_worst_moment(&mut self, own: &[UrgentFinding<'_>], poll: &PollFacts<'_>) {
-        let Some((severity, _)) = self.rank.filter(|(severity, _)| *severity <= self.severity) else {
-            return;
-        };
-        let share = self.harm.last_share();
-        let is_alert_due = self.parts.values().any(|part| part.is_alert_listed && part.severity == severity);
-        let is_as_bad = share >= self.worst.share - SHARE_TOLERANCE;
-        let is_worse = severity < self.severity
-            || share > self.worst.share + SHARE_TOLERANCE
-            || (is_as_bad && is_alert_due && !self.worst.is_alert_due);
-        if !is_worse {
-            return;
-        }
-        let causes = Causes::new(poll.check_results, poll.view);
-        let first = own.iter().min_by_key(|urgent| {
-            let is_consequence = causes.find_explanation(urgent.result, urgent.finding).is_some();
-            (urgent.result.severity, is_consequence, urgent.result.rank())
-        });
-        if let Some(UrgentFinding { result, finding, .. }) = first {
-            let (check, summary) = (result.check.code.into(), shorten(&finding.summary));
-            self.worst = WorstMoment { at: poll.view.polled_at, check, summary, share, is_alert_due };
-            self.severity = severity;
         }
     }
 }

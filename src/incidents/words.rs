@@ -12,6 +12,9 @@ use crate::model::time::{MonotonicTime, WallClock};
 /// Share of the time of an incident below which its line states for how long clients were affected.
 const SHORTER_HARM: f64 = 0.75;
 
+/// Factor between two limits beyond which they stand only among the figures of a record.
+const MAX_FACTOR: f64 = 4.0;
+
 impl Incident {
     /// Its time: `2026-11-22, 03:14:58 to 03:17:10 UTC (2 min 12 s)`.
     pub(crate) fn describe_time(&self, clock: WallClock) -> String {
@@ -49,7 +52,9 @@ impl Incident {
 
     /// What it has cost: the requests and the keys.
     pub(crate) fn describe_cost(&self) -> String {
-        let requests = match (self.harm.peak, self.describe_failed_requests()) {
+        let sum = &self.harm.requests;
+        let is_vague = sum.count().is_none() && sum.most().is_some_and(|most| most > sum.least * MAX_FACTOR);
+        let requests = match (self.harm.peak, self.describe_failed_requests().filter(|_| !is_vague)) {
             (Some(peak), count) => {
                 let total = count.map(|count| format!("; {count} in total")).unwrap_or_default();
                 format!("At worst {} commands failed{total}.", describe_share(peak.share))
@@ -197,14 +202,51 @@ impl Incident {
             "{}, {}. {} {}",
             self.severity.as_str(),
             self.describe_time(clock),
-            self.describe_cause(),
+            self.describe_cause(clock),
             self.describe_cost()
         )
     }
 
-    /// The first sentence of its worst moment. The further ones are about that moment, or are advice for it.
-    pub(crate) fn describe_cause(&self) -> &str {
-        self.worst.summary.split_inclusive(". ").next().unwrap_or_default().trim_end()
+    /// Its cause. Older records have only the first sentence of their worst moment.
+    pub(crate) fn name_cause(&self) -> &str {
+        match &self.title {
+            Some(title) => &title.text,
+            None => self.worst.summary.split(". ").next().unwrap_or_default().trim_end_matches('.'),
+        }
+    }
+
+    /// Its cause, and when clients were served again.
+    pub(crate) fn describe_cause(&self, clock: WallClock) -> String {
+        let cause = format!("{}.", self.name_cause());
+        let who = if self.harm.find_affected_clients().is_some() { "Clients" } else { "All slots" };
+        match self.harm.affected.filter(|_| self.is_end_known && self.harm.has_ended()) {
+            Some(period) => format!(
+                "{cause} {who} were served again at {} UTC.",
+                self.describe_moment(period.until, clock)
+            ),
+            None => cause,
+        }
+    }
+
+    /// A sentence about the time for which clients were affected, for a notification.
+    pub(super) fn describe_affected_time(&self) -> String {
+        let (harm, basis) = (&self.harm, self.find_basis_of_time());
+        let is_partial = basis != Basis::Measured || !harm.has_ended();
+        let time = format!(
+            "{}{}",
+            if is_partial { "at least " } else { "" },
+            format_exact_duration(harm.affected_seconds)
+        );
+        match (harm.find_affected_clients(), harm.affected) {
+            // The number would change in every poll.
+            (_, Some(_)) if harm.is_ongoing() => "Clients may still be affected.".to_owned(),
+            (Some(_), _) => format!("Clients were affected for {time}."),
+            (None, Some(_)) => format!("Slots had no service for {time}, and no failed requests were seen."),
+            (None, None) if basis == Basis::Unknown => {
+                "It is not known whether clients were affected.".to_owned()
+            }
+            (None, None) => "No failed requests were seen.".to_owned(),
+        }
     }
 }
 

@@ -73,9 +73,9 @@ pub(super) static METRICS: &[Metric] = &[
     ),
     Metric::gauge(
         "alert_text",
-        "1 for each of the 100 most urgent alerts that are due. The label text has the problem and the first \
+        "1 for up to 100 alerts that are due, first for those that no other alert inhibits. The label text has the problem and the first \
          repair steps, and more_steps has the next steps. Each label has at most 1000 bytes, and changes at \
-         most once a minute",
+         most once a minute while the problem lasts. After that, the text tells its end",
         ClusterBy(&["check", "redis_shard", "redis_node", "text", "more_steps"], |result, emit| {
             for alert in &result.alerts {
                 if let Some((text, more_steps)) = alert.text_labels() {

@@ -228,6 +228,11 @@ impl ClusterView {
             .find(|member| member.owns_label)
     }
 
+    /// A time of day for a summary, such as `03:14:58 UTC`. A message can arrive late, so it has no time like "2 min ago".
+    pub(crate) fn format_time(&self, at: MonotonicTime) -> String {
+        format!("{} UTC", self.wall_clock.to_wall_time(at).to_date_and_time().1)
+    }
+
     /// A member for commands that any node can run: a primary that replies if possible.
     pub fn any_replying_member(&self) -> Option<&Member> {
         let reachable = self.members.iter().filter(|member| member.target.is_some());

@@ -2,6 +2,8 @@
 
 mod evidence;
 mod fluctuation;
+mod group;
+mod placeholder;
 
 use std::fmt;
 use std::sync::Arc;
@@ -21,6 +23,10 @@ pub use super::severity::Severity;
 pub use evidence::EvidenceValue;
 #[doc(hidden)]
 pub use fluctuation::Fluctuation;
+pub(crate) use group::AWAY_TOGETHER;
+#[doc(hidden)]
+pub use group::NodeGroup;
+pub use placeholder::Placeholder;
 
 /// Result of one check in one poll. A check cannot fail, and *unknown* is never treated as *clear*.
 #[derive(Clone, Debug, PartialEq)]
@@ -115,6 +121,18 @@ pub struct Finding {
     /// When the first of the events began that it sums up. The record of its incident begins there.
     #[doc(hidden)]
     pub first_event_at: Option<MonotonicTime>,
+    /// The name of its problem, if that of its check is too general.
+    #[doc(hidden)]
+    pub title: Option<&'static str>,
+    /// The label of a node and a time, if it only reports what the failure of that node has led to then.
+    #[doc(hidden)]
+    pub after_failure: Option<(Arc<str>, MonotonicTime)>,
+    /// The larger problem that it is a part of.
+    #[doc(hidden)]
+    pub group: Option<Arc<NodeGroup>>,
+    /// Whether it has the summary and the steps of its group.
+    #[doc(hidden)]
+    pub carries_group: bool,
 }
 
 /// Whether a finding reports nothing but planned work, for which nobody needs a notification.
@@ -136,6 +154,9 @@ pub(crate) const UNSAVED: &str = "UNSAVED";
 /// The role of nodes of which the exporter has seen too little to tell whether they have such keys.
 pub(crate) const MAYBE_UNSAVED: &str = "MAYBE_UNSAVED";
 
+/// The role of those nodes with the role [`UNSAVED`] that are saved without evidence. A person decides on their restore.
+pub(crate) const SAVED_IN_DOUBT: &str = "SAVED_IN_DOUBT";
+
 /// The role of replicas that may have missed a flush, or the loss of slots. No hold prevents that they delete their keys when they return.
 pub(crate) const MISSED_DELETION: &str = "MISSED_DELETION";
 
@@ -156,18 +177,6 @@ pub(crate) const WITHOUT_COPY: &str = "WITHOUT_COPY";
 
 /// The situation of a finding from pasted text that shows too little to choose any step.
 pub(crate) const NO_SITUATION: &str = "unknown";
-
-/// What a word in capitals in the steps of a runbook stands for.
-#[derive(Clone, Debug, PartialEq)]
-pub enum Placeholder {
-    /// Nodes. `REPLICA` stands for their names in a text, `REPLICA_HOST`, `REPLICA_PORT` and `REPLICA_ID` for one of them in a
-    /// command, which is repeated for each.
-    Nodes(Vec<NodeId>),
-    /// Servers that are not in the cluster. They have a host and a port, and no id.
-    Servers(Vec<Target>),
-    /// Words of a command line, quoted for the shell where needed. With several values, the command is repeated for each.
-    Words(Vec<String>),
-}
 
 impl Finding {
     /// Creates a finding without evidence and commands.
@@ -267,6 +276,24 @@ impl Finding {
             Some((_, Placeholder::Nodes(ids))) => ids,
             _ => &[],
         }
+    }
+
+    /// Makes these findings one problem, which the first of them carries. Its own summary becomes evidence.
+    pub(crate) fn join(findings: Vec<&mut Self>, group: NodeGroup, summary: &str, view: &ClusterView) {
+        let group = Arc::new(group);
+        for (position, finding) in findings.into_iter().enumerate() {
+            (finding.group, finding.carries_group) = (Some(Arc::clone(&group)), position == 0);
+            if finding.carries_group {
+                let own = std::mem::replace(&mut finding.summary, view.add_host_names(summary));
+                let nodes = view.members.iter().filter(|node| group.nodes.contains(&node.id));
+                finding.evidence.extend([("own_summary", own.into()), ("group", EvidenceValue::list(nodes))]);
+            }
+        }
+    }
+
+    /// The members in its subject.
+    pub(crate) fn list_members<'a>(&self, view: &'a ClusterView) -> impl Iterator<Item = &'a Member> {
+        self.subject.nodes.iter().filter_map(|label| view.member_by_label(label))
     }
 
     /// States that the keys of its shard may exist in one place only.

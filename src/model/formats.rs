@@ -114,3 +114,9 @@ pub(crate) fn join_first(items: impl IntoIterator<Item: Display>, limit: usize) 
         more => format!("{first} and {more} more"),
     }
 }
+
+/// Makes a text the beginning of a sentence.
+pub(crate) fn capitalize(text: &str) -> String {
+    let mut letters = text.chars();
+    letters.next().map(|first| first.to_ascii_uppercase()).into_iter().chain(letters).collect()
+}

@@ -49,6 +49,17 @@ fn host_name<'a>(facts: &ServiceFacts, member: &'a Member) -> &'a str {
     }
 }
 
+impl ClusterView {
+    /// The address of the host of a member, also if it does not reply; `None` where addresses are not those of hosts.
+    pub(crate) fn find_host<'a>(&self, member: &'a Member) -> Option<&'a str> {
+        member
+            .announced_address
+            .as_ref()
+            .filter(|_| self.facts.addresses_are_hosts)
+            .map(|address| &*address.host)
+    }
+}
+
 impl<'a> Hosts<'a> {
     pub(crate) fn new(view: &'a ClusterView, limits: &Limits) -> Self {
         let mut hosts =

@@ -59,6 +59,11 @@ pub struct Impact {
 }
 
 impl Impact {
+    /// Whether any slots or commands have its effect.
+    pub(crate) fn is_present(&self) -> bool {
+        self.slots_ratio > 0.0 || self.commands.is_some_and(|share| share.ratio > 0.0)
+    }
+
     /// The impact on clients that connect or follow a redirect. How many commands they would send is not known.
     pub(crate) fn on_new_clients(slots: &SlotSet) -> Self {
         Self { effect: Effect::NewClientsFail, slots_ratio: slots.share(), commands: None }

@@ -1,6 +1,7 @@
 //! Arguments of the command `repair` and of its operations.
 
 mod command_line;
+mod each;
 mod keys;
 mod topology;
 mod values;
@@ -26,6 +27,9 @@ pub struct Repair {
     /// Go on although the call would lose keys, stop a shard, have no effect, or mix two clusters
     #[arg(long, global = true, display_order = 101)]
     pub accept_risk: bool,
+    /// Work on several nodes: separate them, and their files, by commas. For save, restore, hold, release, rejoin and promote
+    #[arg(long, global = true, display_order = 101)]
+    pub each: bool,
     /// Address of a further node of the cluster that replies; can be repeated
     #[arg(long = "seed", id = "further_seeds", value_name = "SEED", global = true, value_parser = parse_node, display_order = 102)]
     pub seeds: Vec<String>,

@@ -10,6 +10,7 @@ use secrecy::SecretString;
 
 use super::connection::{Connection, Consent};
 use super::error::{RepairError, Result};
+use super::terminal::Terminal;
 use crate::commands::CommandId;
 use crate::config::{self, Cluster, Config, Credentials, Poll, Secret, Sources, Web, describe_path};
 use crate::dns::Resolver;
@@ -45,6 +46,7 @@ const NEEDED_COMMANDS: [CommandId; 6] = [
 ];
 
 /// The way into a cluster.
+#[derive(Clone)]
 pub(super) struct Access {
     /// Its seeds are the configured ones, or else the first address in the arguments. Its login is that of the configuration.
     cluster: Cluster,
@@ -64,9 +66,14 @@ pub(super) struct Access {
 }
 
 impl Access {
-    /// Reads the configuration. `password` is that of the environment.
-    pub(super) fn new(command: &Repair, sources: &Sources, password: Option<SecretString>) -> Result<Self> {
-        let addresses = list_addresses(command, sources.names_clusters());
+    /// Reads the configuration. `nodes` are the arguments that name nodes, and `password` is that of the environment.
+    pub(super) fn new(
+        command: &Repair,
+        nodes: &[&String],
+        sources: &Sources,
+        password: Option<SecretString>,
+    ) -> Result<Self> {
+        let addresses = list_addresses(command, nodes, sources.names_clusters());
         let mut sources = sources.clone().without_sharding();
         let username = sources.flags.remove("--cluster.username").or(command.user.clone());
         let password_file = sources.flags.remove("--cluster.password-file");
@@ -82,8 +89,7 @@ impl Access {
             true => Self::from_configuration(sources, addresses)?,
             false => Self::from_arguments(sources, addresses)?,
         };
-        this.host_names =
-            command.operation.list_nodes().into_iter().filter(|it| is_host_name(it)).cloned().collect();
+        this.host_names = nodes.iter().copied().filter(|it| is_host_name(it)).cloned().collect();
         let username = username.or(this.cluster.service.operator.username.clone());
         match password_file.map(|file| Secret::File(file.into())).or(password.map(Secret::Value)) {
             Some(password) => this.set_login(username, password),
@@ -135,8 +141,24 @@ impl Access {
         Some(&*self.cluster.name).filter(|name| *name != UNNAMED)
     }
 
+    /// Goes on without a login after this error, or asks for another one. Returns whether the login has changed.
+    pub(super) async fn replace_login(&mut self, error: &RepairError, terminal: Terminal) -> bool {
+        if let RepairError::Denied { node, .. } = error
+            && self.drop_configured_login(node).await
+        {
+            return true;
+        }
+        if !terminal.is_interactive() {
+            return false;
+        }
+        terminal.print_error(error.to_string().lines().next().unwrap_or_default());
+        let Some((username, password)) = terminal.ask_for_login().await else { return false };
+        self.set_login(username, Secret::Value(password));
+        true
+    }
+
     /// Stops using the login of the configuration if this server needs none, as `redis-cli` would. Returns whether it has.
-    pub(super) async fn drop_configured_login(&mut self, target: &Target) -> bool {
+    async fn drop_configured_login(&mut self, target: &Target) -> bool {
         if self.operator_login.is_some() || self.cluster.credentials == Credentials::default() {
             return false;
         }
@@ -150,7 +172,7 @@ impl Access {
     }
 
     /// Uses the login of a person from now on. With the name `default`, a server without a password accepts any password.
-    pub(super) fn set_login(&mut self, username: Option<String>, password: Secret) {
+    fn set_login(&mut self, username: Option<String>, password: Secret) {
         let username = Some(Secret::Value(username.unwrap_or_else(|| "default".to_owned()).into()));
         self.operator_login =
             Some(Credentials { username, password: Some(password), password_command: None });
@@ -302,8 +324,7 @@ fn list_unneeded_commands(previous: &ClusterView) -> Vec<CommandId> {
 }
 
 /// The arguments that are addresses. A host without a port counts only if nothing else leads to the cluster.
-fn list_addresses(command: &Repair, has_configuration: bool) -> Vec<String> {
-    let nodes = command.operation.list_nodes();
+fn list_addresses(command: &Repair, nodes: &[&String], has_configuration: bool) -> Vec<String> {
     let with_port = nodes.iter().copied().filter(|name| parse_target(name).is_some() || name.contains("://"));
     let mut addresses = Vec::from_iter(command.seeds.iter().chain(with_port).cloned());
     // A person who fills in an address writes no scheme.
@@ -312,7 +333,7 @@ fn list_addresses(command: &Repair, has_configuration: bool) -> Vec<String> {
         plain.for_each(|name| name.insert_str(0, TLS_SCHEME));
     }
     if addresses.is_empty() && !has_configuration {
-        return nodes.into_iter().filter(|name| !is_id(name)).cloned().collect();
+        return nodes.iter().copied().filter(|name| !is_id(name)).cloned().collect();
     }
     addresses
 }

@@ -42,6 +42,7 @@ pub(super) async fn run(session: &mut Session, arguments: &Rejoin) -> Result<()>
     };
     if let Some(id) = node {
         wait_until_settled(session, id).await?;
+        wait_for_loading_nodes(session, id).await?;
     }
     let held = find_holders(session, arguments).await?;
     let mut nodes = BTreeSet::from_iter(node);
@@ -117,6 +118,19 @@ async fn wait_until_settled(session: &mut Session, id: NodeId) -> Result<()> {
     )))
 }
 
+/// Waits for the nodes that were started together with this one, and need the same hold when they have loaded their keys.
+async fn wait_for_loading_nodes(session: &mut Session, id: NodeId) -> Result<()> {
+    let view = std::sync::Arc::clone(&session.view);
+    let holders = view.member(id).map(|node| list_possible_holders(&view, node)).unwrap_or_default();
+    for other in view.members.iter().filter(|other| other.is_loading()) {
+        if list_possible_holders(&view, other).iter().any(|holder| holders.contains(holder)) {
+            session.wait_for_node(&other.id.to_string()).await?;
+            wait_until_settled(session, other.id).await?;
+        }
+    }
+    Ok(())
+}
+
 /// Asks, saves, restores and releases. Returns the saved nodes.
 async fn rescue(
     session: &mut Session,
@@ -136,6 +150,9 @@ async fn rescue(
     };
     let announcement =
         announce(session, arguments, held, file.as_ref().map(|(_, file)| &*file.name), is_away).await?;
+    if is_away {
+        session.ask_separately();
+    }
     if session.confirm(&announcement).await? {
         session.reach_cluster().await?;
     }

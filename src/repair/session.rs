@@ -2,6 +2,7 @@
 
 mod place;
 mod proof;
+mod shared_run;
 mod side_files;
 mod undo;
 mod waits;
@@ -13,16 +14,17 @@ use super::access::Access;
 use super::connection::{Connection, Consent};
 use super::error::{RepairError, Result};
 use super::terminal::Terminal;
-use crate::config::{Secret, Sources};
+use crate::config::Sources;
 use crate::model::address::Target;
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::ClusterView;
 use crate::operations::arguments::{Operation, Repair};
 use crate::operations::decision::{Announcement, Refusal};
 use crate::operations::nodes::{find_node, parse_target, require_target};
-use crate::run::output::print_error;
 use proof::Watched;
 pub(super) use proof::read_state;
+use shared_run::Share;
+pub(super) use shared_run::SharedRun;
 use side_files::SideFiles;
 use undo::Leftovers;
 pub(super) use waits::{NODE_WAIT, PAUSE};
@@ -52,6 +54,8 @@ pub(super) struct Session {
     way_forward: Vec<Operation>,
     /// The flags that these operations need, too.
     access_flags: Vec<String>,
+    /// Its part in a run with `--each`.
+    share: Option<Share>,
 }
 
 impl Session {
@@ -71,6 +75,7 @@ impl Session {
             command: command.clone(),
             way_forward: vec![command.operation.clone()],
             access_flags: write_access_flags(command, sources),
+            share: None,
         }
     }
 
@@ -81,7 +86,7 @@ impl Session {
 
     /// Polls the cluster, with all settings and node tables. The view has no members if no node replies.
     pub(super) async fn look(&mut self) -> Arc<ClusterView> {
-        self.view = self.access.poll(&self.view, &self.first_view).await;
+        self.view = self.poll().await;
         if self.first_view.count_reachable() == 0 {
             self.first_view = Arc::clone(&self.view);
         }
@@ -124,7 +129,7 @@ impl Session {
         }
         self.print(announcement.to_string());
         self.announced = Arc::clone(&self.view);
-        self.terminal.ask("Go on?").await?;
+        self.ask_to_go_on().await?;
         self.consent.set(true);
         Ok(self.terminal.is_interactive())
     }
@@ -139,20 +144,8 @@ impl Session {
 
     /// Finds another login after this error, if nothing has changed. Returns whether there is one.
     pub(super) async fn find_other_login(&mut self, error: &RepairError) -> bool {
-        if self.has_changed {
+        if self.has_changed || !self.change_login(error).await {
             return false;
-        }
-        let is_open = match error {
-            RepairError::Denied { node, .. } => self.access.drop_configured_login(node).await,
-            _ => false,
-        };
-        if !is_open {
-            if !self.terminal.is_interactive() {
-                return false;
-            }
-            print_error(error.to_string().lines().next().unwrap_or_default());
-            let Some((username, password)) = self.terminal.ask_for_login().await else { return false };
-            self.access.set_login(username, Secret::Value(password));
         }
         self.consent.set(false);
         self.watched.clear();

@@ -16,6 +16,9 @@ use crate::run::output::print_error;
 /// Time between two lines about the progress of long work.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(3);
 
+/// Only one question at a time may wait for an answer.
+static INPUT: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
+
 /// Prints messages and asks questions.
 #[derive(Clone, Copy)]
 pub(super) struct Terminal {
@@ -24,6 +27,8 @@ pub(super) struct Terminal {
     answers_yes: bool,
     /// Whether standard output has the saved keys, so that messages go to standard error.
     prints_keys: bool,
+    /// What begins each line, if several calls print at the same time.
+    label: &'static str,
 }
 
 impl Terminal {
@@ -34,7 +39,26 @@ impl Terminal {
             accepts_risk: command.accept_risk,
             answers_yes: command.yes,
             prints_keys,
+            label: "",
         }
+    }
+
+    /// Begins each line with this name. The name stays in memory until the process ends.
+    pub(super) fn with_label(self, name: &str) -> Self {
+        Self { label: format!("[{name}] ").leak(), ..self }
+    }
+
+    pub(super) fn without_label(self) -> Self {
+        Self { label: "", ..self }
+    }
+
+    fn add_label(self, text: &str) -> String {
+        Vec::from_iter(text.split('\n').map(|line| format!("{}{line}", self.label))).join("\n")
+    }
+
+    /// Prints a line on standard error.
+    pub(super) fn print_error(self, text: &str) {
+        print_error(&self.add_label(text));
     }
 
     /// Prints a line. The operation goes on if nobody reads it.
@@ -42,14 +66,14 @@ impl Terminal {
         if self.prints_keys {
             return print_error(text);
         }
-        writeln!(io::stdout(), "{}", replace_in_lines(text)).unwrap_or_default();
+        writeln!(io::stdout(), "{}", replace_in_lines(&self.add_label(text))).unwrap_or_default();
     }
 
     /// Prints why an operation has ended, and returns the exit code.
     pub(super) fn report(self, error: &RepairError) -> u8 {
         match error {
             RepairError::DryRun => self.print(&error.to_string()),
-            _ => print_error(&error.to_string()),
+            _ => self.print_error(&error.to_string()),
         }
         error.exit_code()
     }
@@ -81,7 +105,9 @@ impl Terminal {
                 "There is no terminal to ask on. Add --yes to go on.".to_owned(),
             ));
         }
-        match read_answer(&format!("{question} [y/N] ")).await.trim().to_lowercase().as_str() {
+        let _input = INPUT.lock().await;
+        match read_answer(&self.add_label(&format!("{question} [y/N] "))).await.trim().to_lowercase().as_str()
+        {
             "y" | "yes" => Ok(()),
             _ => Err(RepairError::Cancelled),
         }
@@ -89,6 +115,7 @@ impl Terminal {
 
     /// Asks for a user name and its password; `None` if the person enters no password.
     pub(super) async fn ask_for_login(self) -> Option<(Option<String>, SecretString)> {
+        let _input = INPUT.lock().await;
         let username = read_answer("Log in as another user. Name [default]: ").await.trim().to_owned();
         let hidden = HiddenInput::start()?;
         let password = read_answer("Password (none to give up): ").await;

@@ -68,6 +68,11 @@ pub(crate) fn find_winner<'a>(view: &'a ClusterView, primary: &Member) -> Option
     others.find(|other| other.config_epoch > primary.config_epoch && !other.slots.is_disjoint(&primary.slots))
 }
 
+/// Whether a node claims slots that another primary claims, too.
+pub(crate) fn is_claimant(view: &ClusterView, node: &Member) -> bool {
+    node.is_up() && !node.slots.is_disjoint(&view.coverage.conflicting)
+}
+
 /// Which of two copies has the later writes; `None` if they are not comparable.
 ///
 /// Only the offsets within one replication history prove that. A node that has loaded an AOF has no offset, and one that has copied

@@ -38,7 +38,7 @@ impl ClusterView {
     }
 
     /// The side of a partition with most votes, and then with most nodes; `None` without a partition.
-    pub(super) fn find_main_group(&self) -> Option<&[usize]> {
+    pub(crate) fn find_main_group(&self) -> Option<&[usize]> {
         let groups = self.partitions.iter().filter(|_| self.partitions.len() > 1);
         groups.max_by_key(|group| (self.count_votes(group), group.len())).map(Vec::as_slice)
     }

@@ -10,7 +10,10 @@
 //! - The settings that steps change for a while: a later step sets them back, and `config_drift` reports those that stay.
 //! - Which replicas have the last writes of a primary: otherwise it is rescued before it rejoins.
 //! - Whether the directions to a node could be followed. Reported by `hostname_unresolved`.
+//! - Its availability zone, which names the nodes that have failed together.
+//! - Whether its memory has grown suddenly. Reported by `memory_exhaustion`.
 
+mod memory_surge;
 mod own_address;
 mod work;
 
@@ -27,6 +30,7 @@ use crate::model::node_snapshot::NodeSnapshot;
 use crate::model::persistence::Persistence;
 use crate::model::slots::SLOT_COUNT;
 use crate::model::time::MonotonicTime;
+use memory_surge::MemorySurge;
 use own_address::{OwnAddress, update_own_address};
 use work::LastWork;
 pub(crate) use work::Work;
@@ -66,6 +70,10 @@ struct NodeState {
     own_address: Option<OwnAddress>,
     #[serde(skip)]
     has_old_address: bool,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    zone: Option<Arc<str>>,
+    #[serde(skip)]
+    memory: MemorySurge,
 }
 
 /// How the last RDB save ended.
@@ -99,6 +107,8 @@ pub(super) struct NodeStates {
     pub(super) replicated: BTreeMap<NodeId, Replicated>,
     pub(super) work_before_silence: BTreeMap<NodeId, (Work, MonotonicTime)>,
     pub(super) lost_writes: BTreeMap<NodeId, LostWrites>,
+    pub(super) last_zones: BTreeMap<NodeId, Arc<str>>,
+    pub(super) memory_before_surge: BTreeMap<NodeId, (u64, MonotonicTime)>,
     pub(super) with_old_address: BTreeSet<NodeId>,
     pub(super) changed_settings: BTreeMap<(NodeId, String), ChangedSetting>,
 }
@@ -119,6 +129,10 @@ impl NodeStateTracker {
             node.work.update(view, member, facts);
             node.lost_writes = node.writes.update(view, member).or(node.lost_writes);
             node.has_old_address = update_own_address(&mut node.own_address, member);
+            node.memory.update(member, view.polled_at);
+            if member.info().is_some() && node.zone.as_deref() != member.availability_zone() {
+                node.zone = member.availability_zone().map(Arc::from);
+            }
             if let Some(snapshot) = &member.snapshot {
                 node.update_state_failure(snapshot, view.polled_at);
                 node.update_persistence(snapshot, view.polled_at);
@@ -165,6 +179,9 @@ impl NodeStateTracker {
             states.replicated.extend(last_writes.and_then(LastWrites::judge).map(|it| (*id, it)));
             states.work_before_silence.extend(node.work.before_silence.clone().map(|work| (*id, work)));
             states.lost_writes.extend(node.lost_writes.map(|loss| (*id, loss)));
+            let zone = node.zone.as_ref().filter(|_| view.member(*id).is_some_and(|it| it.info().is_none()));
+            states.last_zones.extend(zone.map(|zone| (*id, Arc::clone(zone))));
+            states.memory_before_surge.extend(node.memory.before.map(|before| (*id, before)));
             states.with_old_address.extend(node.has_old_address.then_some(*id));
             for (name, setting) in &node.settings {
                 let change = setting.change.clone().map(|change| ((*id, name.clone()), change));

@@ -202,6 +202,10 @@ pub struct FactTimes {
     pub(crate) work_before_silence: BTreeMap<NodeId, (Work, MonotonicTime)>,
     /// The last loss of writes of each former primary.
     pub(crate) lost_writes: BTreeMap<NodeId, LostWrites>,
+    /// The availability zones of the nodes that do not reply.
+    pub(crate) last_zones: BTreeMap<NodeId, Arc<str>>,
+    /// The `used_memory` of primaries before it has grown suddenly.
+    pub(crate) memory_before_surge: BTreeMap<NodeId, (u64, MonotonicTime)>,
     /// The nodes that call themselves by the address which they had before a restart.
     pub(crate) with_old_address: BTreeSet<NodeId>,
     /// The last change of the settings that steps change for a while, by node and name.

@@ -20,6 +20,12 @@ REFUSED = (1, 3)  # exit codes of `repair`: refused or failed, and cannot tell
 HOLD_SECONDS = 600  # a sync delay of this length is a hold
 
 
+def split_line(line: str) -> list[str]:
+    """The single calls that a call with --each stands for."""
+    lists = [word.split(",") for word in shlex.split(line, comments=True) if word != "--each"]
+    return [shlex.join(values[n % len(values)] for values in lists) for n in range(max(map(len, lists)))]
+
+
 class Call:
     """A command line, with the facts from just before it runs. `operation` is empty unless it calls `repair`."""
 
@@ -36,6 +42,7 @@ class Call:
                 else:
                     self.arguments.append(word)
             self.operation = self.arguments.pop(0)
+        self.parts = [Call(single, scene, directory) for single in split_line(line)] if "--each" in self.flags else []
         self.nodes = scene.named(" ".join(self.list_targets()))
         self.markers: set[str] = set()
         self.has_no_more_keys = False
@@ -66,6 +73,8 @@ class Call:
 
     def find_limit(self) -> float:
         """The seconds after which the command hangs."""
+        if self.parts and self.operation == "promote":  # one after the other
+            return sum(part.find_limit() for part in self.parts)
         if self.operation:
             return 4 * self.scene.shape.timeout / 1000 + 15 + self.scene.shape.keys / 1000 + EXTRA_SECONDS.get(self.operation, 0)
         own_limit = re.match(r"timeout (\d+)", self.line)
@@ -86,6 +95,12 @@ class Call:
         if self.operation == "hold" and self.nodes and all(map(self.scene.replies, self.nodes)):
             return not any(map(self.scene.is_primary, self.nodes))  # another replica was elected first
         return self.needs_dead_node() or (self.operation == "promote" and self.has_no_more_keys)
+
+    def list_results(self, status: int | None, output: str) -> list[tuple["Call", int | None]]:
+        """Each single call with its status. A call that the last line does not name must have its result."""
+        if not self.parts or not (last := re.search(r"^Done for \d+ of \d+\.(.*)", output, re.M)):
+            return [(part, status) for part in self.parts or [self]]
+        return [(part, status if part.arguments[0] in last[1] else 0) for part in self.parts]
 
     def find_problem(self, status: int | None, output: str, must_succeed: bool) -> str:
         """Why the operator is stuck after this command; empty if not."""

@@ -18,7 +18,7 @@ import lab
 from disturbed import judge
 from disturbed.deck import plan_third
 from disturbed.trial import run_trial
-from exporter import start_exporter
+from exporter import findings, start_exporter
 from lab import Json
 from ledger import add_up, list_needless_revivals
 from ledger_scene import LedgerScene
@@ -28,7 +28,8 @@ from shape import Shape
 from witness import SERVERS, draw, rows
 
 ROUNDS = 3
-DECKS = dict(first="faults.txt", second="situations.txt", third="operations.txt")
+MAX_STEPS_FOR_ZONE = 6
+DECKS = dict(first="faults.txt", second="situations.txt", third="operations.txt", zones="zones.txt")
 ORDINARY = "ordinary"  # begins the name of the cards that are counted apart
 
 
@@ -53,12 +54,15 @@ def trial(binary: str, folder: Path, plan: Json) -> Json:
     time.sleep(16)
     operator = Operator(scene, binary)
     operator.also_follows = "node_failed" if is_ordinary(plan) else ""
-    outcome = Outcome(operator, is_ordinary(plan))
+    outcome = Outcome(operator, is_ordinary(plan) or plan["deck"] == "zones")
+    lengths = [len(finding["steps"]) for finding in findings() if finding["steps"] and finding["severity"] != "P3"]
     scene.audit()
     operator.work(plan["rounds"])
     scene.audit()
     scene.write_briefly()
     record = outcome.conclude()
+    if plan["deck"] == "zones" and (len(lengths) != 1 or lengths[0] > MAX_STEPS_FOR_ZONE):
+        record["defects"].append(f"the outage had lists of {lengths} steps")
     scene.audit()
     return dict(record, ledger=scene.ledger.count(len(lab.SLOTS)))
 
@@ -104,7 +108,7 @@ def plan_second(dice: random.Random, number: int, deck: list[list[str]]) -> Json
 def list_plans(name: str, args: argparse.Namespace) -> list[Json]:
     deck = [row for row in rows(DECKS[name], "|") for _ in range(1 if name == "third" else int(row[1]))]
     random.Random(args.seed).shuffle(deck)
-    plan = dict(first=plan_first, second=plan_second, third=plan_third)[name]
+    plan = dict(first=plan_first, second=plan_second, third=plan_third, zones=plan_second)[name]
     return [
         dict(plan(random.Random(f"{args.seed}/{n}"), n, deck), deck=name, id=f"{args.seed}/{n}", rounds=ROUNDS)
         for n in args.again or range(args.trials or len(deck))
@@ -185,7 +189,7 @@ def list_summaries(records: list[Json]) -> list[str]:
 def main() -> bool:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("binary", metavar="BINARY", nargs="?")
-    parser.add_argument("--deck", choices=DECKS, nargs="+", default=list(DECKS), help="default: all three")
+    parser.add_argument("--deck", choices=DECKS, nargs="+", default=list(DECKS), help="default: all")
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--trials", type=int, help="of each deck; default: once through it")
     parser.add_argument("--again", metavar="N", type=int, nargs="+", help="only these trials of the seed")

@@ -36,7 +36,7 @@ ACTIONS = {
 }
 # The same for steps with neither an action nor a command: a pattern in the text, and a method that gets its groups.
 PATTERNS = [
-    (r"^Follow (\w+)", "follow_other"),
+    (r"^Follow (?:the steps of `)?(\w+)", "follow_other"),
     (r"^Wait ", "wait"),
     (r"^(?:Read|Look|Check|Find|Confirm|Decide|Test|Leave|Keep)\b", "read"),
 ]
@@ -185,12 +185,13 @@ class Operator:
             return False
         self.scene.audit()  # a rescue hides the loss that was its reason
         status, output = self.terminal.run(call)
-        lacks_file = bool(status) and call.operation == "restore" and call.arguments[0] in self.unsaved
-        if not lacks_file and (problem := call.find_problem(status, output, step["must_succeed"])):
-            self.stuck.append(f"{problem}: {call.line[:300]} -> {output.strip()[-300:]!r}")
-        if status and call.needs_dead_node():
-            self.notice_dead_hosts(call.nodes)
-            self.unsaved.update(call.arguments[1:] if call.operation == "save" else [])
+        for part, its_status in call.list_results(status, output):
+            lacks_file = bool(its_status) and part.operation == "restore" and part.arguments[0] in self.unsaved
+            if not lacks_file and (problem := part.find_problem(its_status, output, step["must_succeed"])):
+                self.stuck.append(f"{problem}: {part.line[:300]} -> {output.strip()[-300:]!r}")
+            if its_status and part.needs_dead_node():
+                self.notice_dead_hosts(part.nodes)
+                self.unsaved.update(part.arguments[1:] if part.operation == "save" else [])
         return status == 0
 
     def is_worth_restoring(self, markers: set[str]) -> bool:

@@ -62,6 +62,7 @@ PLAYS = {
     ),
     "shard-silent": Play("at mate down HOW ; down HOW", "set", "slots_uncovered/owner_does_not_reply", hows="freeze lose"),
     "replica-down": Play("at mate down HOW", "", "node_failed"),
+    "two-replicas-down": Play("at mate down HOW ; at other at mate down HOW", "", "node_failed"),
     "replica-replaced": Play("at mate down HOW", "forget", "node_failed", gone=(3,)),
     "split": Play(
         f"{BYSTANDER} ; down bus ; mate CLUSTER FAILOVER TAKEOVER ; write ; at mate write",

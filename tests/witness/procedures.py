@@ -15,9 +15,10 @@ COLUMNS = {"kill": "killed", "freeze": "frozen", "lose": "black-holed", "fails":
 OPERATIONS = sorted({name for play in PLAYS.values() for name in play.operations.split()})
 IMPOSSIBLE = {
     ("resume-a-primary", "kill"),  # a killed primary is not silent, and is started instead
-    # JSON leaves out the calls of `repair` in these two, because a person must decide on them.
+    # JSON leaves out the calls of `repair` in these three, because a person must decide on them.
     ("resume-a-primary", "fails"),
     ("let-a-node-rejoin", "fails"),
+    ("let-several-nodes-rejoin", "fails"),
 }
 
 

@@ -20,6 +20,9 @@ from shape import Shape, make_certificates, name_tls_files
 
 NETWORK = """add set ip lab lose { type ipv4_addr; }; add set ip lab cut { type ipv4_addr; }
 add set ip lab bus { type ipv4_addr; }; add set ip lab new { type ipv4_addr; }
+add set ip lab side { type ipv4_addr; }
+add rule ip lab in ip saddr @side ip daddr != @side ip daddr 127.0.0.11-127.0.0.49 drop
+add rule ip lab in ip daddr @side ip saddr != @side ip saddr 127.0.0.11-127.0.0.49 drop
 add rule ip lab in ip saddr @lose drop; add rule ip lab in ip daddr @lose drop
 add rule ip lab in ip saddr @cut ip daddr 127.0.0.11-127.0.0.49 drop
 add rule ip lab in ip daddr @cut ip saddr 127.0.0.11-127.0.0.49 drop
@@ -72,6 +75,10 @@ class Scene(lab.Lab):
             lab.ask(node.connection(60), "SAVE")
         for node in self.primaries:
             self.do_write(node, 40)  # newer than the RDB files
+        for node in self.nodes if shape.zones and server.startswith("valkey") else []:
+            node("CONFIG", "SET", "availability-zone", self.find_zone(node))
+            with node.dir.with_suffix(".conf").open("a") as file:
+                print("availability-zone", self.find_zone(node), file=file)
         self.usual = {node: self.settings(node) for node in self.nodes}
         self.set_by_faults: set[tuple[Node, str, str]] = set()
 
@@ -92,6 +99,13 @@ class Scene(lab.Lab):
             return redis.Connection(node.ip, lab.PORT, **login)
         login |= zip(["ssl_ca_certs", "ssl_certfile", "ssl_keyfile"], name_tls_files(self.folder).values(), strict=True)
         return redis.SSLConnection(host=node.ip, port=lab.PORT, ssl_check_hostname=False, **login)
+
+    def find_zone(self, node: Node) -> str:
+        """Each replica is in the zone after that of its primary."""
+        return f"zone-{(node.shard + node.index // self.shape.shards) % 3}"
+
+    def list_zone(self, node: Node) -> list[Node]:
+        return [other for other in self.nodes if self.find_zone(other) == self.find_zone(node)]
 
     def publish_names(self) -> None:
         (self.folder / "hosts").write_text("".join(f"{node.ip} node-{node.index}.test\n" for node in self.nodes))
@@ -124,6 +138,7 @@ class Scene(lab.Lab):
     def do_at(self, node: Node, who: str, *words: str) -> None:
         replicas = [replica for replica in self.replicas if replica.shard == node.shard]
         groups = dict(mate=[self.mate(node)], other=[self.other(node)], second=replicas[1:2], replicas=replicas, all=self.nodes)
+        groups["zone"] = self.list_zone(node)
         self.apply([shlex.join(words)], [target.index for target in groups[who]])
 
     def do_down(self, node: Node, how: str) -> None:
@@ -206,9 +221,11 @@ class Scene(lab.Lab):
             self.stop(node, signal.SIGKILL)
 
     def reconnect(self, node: Node) -> None:
-        for _, how in [block for block in self.blocked if block[0] is node and node not in self.gone]:
-            lab.run("nft", f"delete element ip lab {how} {{ {node.ip} }}")
-            self.blocked.remove((node, how))
+        """The network of a zone returns for all its nodes at once."""
+        nodes = set(self.list_zone(node) if self.shape.zones else [node]) - self.gone
+        for other, how in [block for block in self.blocked if block[0] in nodes]:
+            lab.run("nft", f"delete element ip lab {how} {{ {other.ip} }}")
+            self.blocked.remove((other, how))
 
     def resume(self, node: Node) -> None:
         if node not in self.gone:

@@ -22,6 +22,7 @@ class Shape:
     cache: int = 0  # 1: allkeys-lru
     names: int = 0  # 1: the seeds are host names
     moves: int = 0  # 1: a server that the operator starts gets a new address, as a pod does
+    zones: int = 0  # 1: the nodes are in three zones, which Valkey reports
     more_config: str = ""
 
     def list_tls_settings(self, folder: Path) -> dict[str, object]:

@@ -2,7 +2,7 @@
 
 use super::Call;
 use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::finding::{Finding, LOST_KEYS, MISSED_DELETION};
+use crate::model::finding::{Finding, LOST_KEYS, MISSED_DELETION, SAVED_IN_DOUBT};
 use crate::shard::Presence::Silent;
 
 pub(super) fn save_copy(call: &Call<'_>) -> Finding {
@@ -42,10 +42,13 @@ pub(super) fn restore(call: &Call<'_>) -> Finding {
     let saved = progress.files.iter().filter_map(|id| view.member(*id)).filter(|_| target.is_some());
     let is_loss_known = |role| view.members.iter().any(|node| call.has_role(node, role));
     let options = if [LOST_KEYS, MISSED_DELETION].into_iter().any(is_loss_known) { "" } else { "--if-lost" };
+    let (doubtful, saved): (Vec<_>, Vec<_>) =
+        saved.partition(|node| !options.is_empty() && call.has_role(node, SAVED_IN_DOUBT));
     let needs_server = progress.has_copied_files || progress.files.is_empty();
     Finding::default()
         .with_nodes("TARGET", target)
         .with_nodes("SAVED", saved)
+        .with_nodes("DOUBTFUL", doubtful)
         .with_word("OPTIONS", options)
         .with_nodes("RECEIVER", target.filter(|_| needs_server))
 }

@@ -117,22 +117,41 @@ pub(super) fn give_up_shard(call: &Call<'_>) -> Finding {
     let live =
         view.members.iter().filter(|it| it.is_up() && it.is_primary() && view.find_presence(it) == Connected);
     let heir = live.min_by_key(|node| (node.slots.is_empty(), node.slots.len()));
-    let (mut abandoned, mut away, mut chosen, mut lost) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
-    for gone in call.nodes(0) {
-        let best = find_best_replica(gone, view);
+    let [mut abandoned, mut away, mut chosen, mut lost, mut uncertain] = [const { Vec::new() }; 5];
+    // The node tables of some nodes may not show a promotion yet.
+    for gone in call.nodes(0).into_iter().filter(|gone| gone.owns_slots()) {
+        let (best, promotions) = (find_best_replica(gone, view), chosen.len());
         if !call.progress.returned.contains(&gone.id) {
             abandoned.extend((gone.owns_label && gone.has_its_address()).then_some(gone));
             let missing = view.followers(gone.id).filter(|it| !it.is_up() && it.has_its_address());
-            let missing = Vec::from_iter(missing.filter(|_| best.is_none_or(|best| best.keys() == Some(0))));
+            let missing = missing.filter(|_| best.is_none_or(|best| best.keys() == Some(0)));
+            let (dead, missing): (Vec<_>, Vec<_>) =
+                missing.partition(|replica| is_in_dead_place(call, replica));
+            abandoned.extend(dead);
             away.extend(missing.iter().copied().chain(best));
             chosen.extend(missing.into_iter().chain(best));
         }
-        lost.extend((best.is_none() && heir.is_some()).then_some(gone));
+        let role = if chosen.len() > promotions { &mut uncertain } else { &mut lost };
+        role.extend((best.is_none() && heir.is_some()).then_some(gone));
     }
+    let list_slots = |owners: &[&Member]| owners.iter().map(|gone| gone.slots.to_argument()).collect();
     name_promotions(call, &chosen, GONE)
         .with_nodes("ABANDONED", abandoned)
         .with_nodes("AWAY", away)
         .with_nodes("HEIR", heir)
-        .with_words("SLOTS", lost.iter().map(|gone| gone.slots.to_argument()).collect())
+        .with_words("SLOTS", list_slots(&lost))
         .with_nodes("GONE", lost)
+        .with_words("OPEN", list_slots(&uncertain))
+        .with_nodes("UNCERTAIN", uncertain)
+}
+
+/// Whether a replica is silent on the host or in the zone that the person gives up.
+fn is_in_dead_place(call: &Call<'_>, replica: &Member) -> bool {
+    let (view, host) = (call.view, call.view.find_host(replica));
+    let is_there = |node: &Member| host.is_some() && view.find_host(node) == host;
+    let is_dead_host = call.nodes(0).into_iter().any(is_there)
+        && !view.members.iter().any(|node| node.is_up() && is_there(node));
+    let is_in_group =
+        call.finding.group.as_ref().is_some_and(|group| group.is_place && group.nodes.contains(&replica.id));
+    !view.is_stopped(replica) && (is_dead_host || is_in_group)
 }

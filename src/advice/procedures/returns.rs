@@ -1,8 +1,10 @@
 //! The roles in the procedures that bring missing nodes back, or replace them.
 
+use std::collections::BTreeSet;
+
 use itertools::Itertools;
 
-use super::Call;
+use super::{Call, promotions};
 use crate::model::cluster_view::Member;
 use crate::model::finding::{DOUBTFUL_DISK, FAILED_SAVE, Finding, MAYBE_UNSAVED, MISSED_DELETION, UNSAVED};
 use crate::shard::Presence::{CutOff, Silent, Stopped};
@@ -59,6 +61,51 @@ pub(super) fn rejoin(call: &Call<'_>) -> Finding {
         .with_nodes("UNSEEN", unseen)
         .with_nodes("SUCCESSOR", waiting)
         .with_nodes("JOINING", joining)
+}
+
+/// The arguments are the nodes without slots of their own, the silent owners, the losers of split brains, and the checks whose
+/// steps come in between.
+pub(super) fn rejoin_several(call: &Call<'_>) -> Finding {
+    let (view, single, owners) = (call.view, rejoin(call), call.nodes(1));
+    let list = |roles: &Finding, role| {
+        roles.nodes_with_role(role).iter().filter_map(|id| view.member(*id)).collect_vec()
+    };
+    let (losers, winners) = pair_with_primaries(call, call.nodes(2));
+    let pairs = losers
+        .into_iter()
+        .zip(winners)
+        .chain(list(&single, "RESCUED").into_iter().zip(list(&single, "HOLDING")));
+    // One rejoin saves all nodes that wait at its hold.
+    let mut held = BTreeSet::new();
+    let (rescued, holding): (Vec<_>, Vec<_>) = pairs.filter(|(_, primary)| held.insert(primary.id)).unzip();
+    let successors =
+        list(&single, "SUCCESSOR").into_iter().filter(|primary| held.insert(primary.id)).collect_vec();
+    let roles = promotions::resume_primary(&Call { arguments: &call.arguments[1..2], ..*call });
+    let silent_role = match (&owners[..], roles.nodes_with_role("CHOSEN")) {
+        ([], _) if successors.is_empty() => "SILENT",
+        ([], _) => "UNWATCHED",
+        (_, []) => "UNRESPONSIVE",
+        _ => "REPLACEABLE",
+    };
+    let roles = match call.words(3) {
+        checks if checks.is_empty() => roles.with_nodes("APART", []),
+        checks => roles.with_words("APART", checks),
+    };
+    let roles = ["SILENT", "UNWATCHED", "UNRESPONSIVE", "REPLACEABLE"]
+        .into_iter()
+        .fold(roles, |it, role| it.with_nodes(role, []));
+    let roles = ["UNCOPIED", "UNDECIDED"]
+        .into_iter()
+        .fold(roles, |it, role| it.with_nodes(role, list(&single, role)));
+    let running = call.nodes(0).into_iter().chain(call.nodes(2)).filter(|node| node.is_up());
+    roles
+        .with_nodes("UNSEEN", list(&single, "UNSEEN").into_iter().filter(|_| !owners.is_empty()))
+        .with_nodes(silent_role, owners.into_iter().chain(call.nodes_that_are(&[Silent])))
+        .with_nodes("STOPPED", call.nodes_that_are(&[Stopped]))
+        .with_nodes("CUTOFF", running.sorted_by_key(|node| &node.label).dedup_by(|a, b| a.id == b.id))
+        .with_nodes("SUCCESSOR", successors)
+        .with_nodes("RESCUED", rescued)
+        .with_nodes("HOLDING", holding)
 }
 
 /// Each node with each primary that it may copy, and that can hold back the sync.

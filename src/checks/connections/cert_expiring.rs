@@ -46,7 +46,7 @@ fn describe_expiry(remaining: f64, limit: f64) -> String {
     if remaining > 0.0 {
         format!("expires in {}, less than {}", format_seconds(remaining), format_seconds(limit))
     } else {
-        format!("expired {} ago", format_seconds(-remaining))
+        "has expired".to_owned()
     }
 }
 

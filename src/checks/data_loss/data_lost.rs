@@ -23,6 +23,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     summary: "Data lost: a shard has lost most of its keys, or writes that it had confirmed to clients.",
     evaluate: evaluate,
     required_replies: RequiredReplies::Nothing,
+    expires: true,
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {
@@ -184,7 +185,7 @@ fn build_move_finding(context: &Context<'_>, loss: &MovedLoss) -> Finding {
         }
     };
     let owners = context.view.owners().filter(|owner| !owner.slots.is_disjoint(slots)).collect_vec();
-    let ago = format_seconds(context.view.polled_at.seconds_since(loss.held_until));
+    let when = context.view.format_time(loss.held_until);
     let range =
         if slots.ranges().len() > 3 { format!("{} slots", slots.len()) } else { format!("slots {slots}") };
     // They may have returned since, or have no owner now.
@@ -195,7 +196,7 @@ fn build_move_finding(context: &Context<'_>, loss: &MovedLoss) -> Finding {
         format!("went from {old_label} to {others}")
     };
     let summary = format!(
-        "Data lost: {range} {moved} without their keys. There were {keys_before} keys {ago} ago, and {keys_after} after the \
+        "Data lost: {range} {moved} without their keys. There were {keys_before} keys at {when}, and {keys_after} after the \
          move; {advice}."
     );
     Finding::new(Subject { shard: Some(old_shard.clone()), ..Subject::nodes([old_label]) }, summary)

@@ -11,7 +11,8 @@ use crate::checks::framework::remembered::{
 use crate::checks::node_states::{seconds_since_last_reply, was_seen_until_failure};
 use crate::checks::prelude::*;
 use crate::model::finding::{
-    DOUBTFUL_DISK, FAILED_SAVE, LOST_KEYS, MAYBE_UNSAVED, MISSED_DELETION, Placeholder, UNSAVED,
+    DOUBTFUL_DISK, FAILED_SAVE, LOST_KEYS, MAYBE_UNSAVED, MISSED_DELETION, Placeholder, SAVED_IN_DOUBT,
+    UNSAVED,
 };
 use crate::model::persistence::Persistence;
 use crate::shard::{KeyShortage, Presence, find_key_shortage, replicas_of};
@@ -89,7 +90,7 @@ pub(in crate::checks) fn with_unsaved_nodes(context: &Context<'_>, finding: Find
     let (failing, mut doubtful): (Vec<_>, Vec<_>) =
         missing.partition(|node| has_failed_to_save(context, node));
     doubtful.retain(|node| may_have_full_disk(context, node));
-    let (mut unsaved, mut unknown, mut emptied) = (Vec::new(), Vec::new(), Vec::new());
+    let [mut unsaved, mut unknown, mut in_doubt, mut emptied] = [const { Vec::new() }; 4];
     for node in nodes {
         match judge_last_copy(context, node) {
             _ if finding.nodes_with_role(UNSAVED).contains(&node.id) => unsaved.push(node),
@@ -98,7 +99,9 @@ pub(in crate::checks) fn with_unsaved_nodes(context: &Context<'_>, finding: Find
             LastCopy::Unknown
                 if node.is_up() && !finding.nodes_with_role(MAYBE_UNSAVED).contains(&node.id) =>
             {
-                unsaved.extend(may_have_last_copy(context, node).then_some(node));
+                let saved = may_have_last_copy(context, node).then_some(node);
+                unsaved.extend(saved);
+                in_doubt.extend(saved);
             }
             LastCopy::Unknown => unknown.push(node),
             LastCopy::No => {}
@@ -117,6 +120,7 @@ pub(in crate::checks) fn with_unsaved_nodes(context: &Context<'_>, finding: Find
         (DOUBTFUL_DISK, doubtful),
         (UNSAVED, unsaved),
         (MAYBE_UNSAVED, unknown),
+        (SAVED_IN_DOUBT, in_doubt),
         (MISSED_DELETION, behind),
         (LOST_KEYS, emptied),
     ];

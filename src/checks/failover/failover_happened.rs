@@ -12,7 +12,8 @@ use crate::checks::node_states::{Restarts, list_restarts};
 use crate::checks::prelude::*;
 use crate::model::event_log::restart::Restart;
 use crate::model::event_log::stall::Stall;
-use crate::model::finding::Planning;
+use crate::model::finding::{NodeGroup, Planning};
+use crate::model::formats::join_first;
 use crate::trackers::failover::Failover;
 
 pub(in crate::checks) static CHECK: Check = check! {
@@ -23,7 +24,47 @@ pub(in crate::checks) static CHECK: Check = check! {
     evaluate: evaluate,
     shares_steps_of: Some("slots_flapping"),
     reports_planned_work: true,
+    is_explained_by: Some(is_explained_by),
+    join_findings: Some(join_failovers),
+    expires: true,
 };
+
+fn is_explained_by(finding: &Finding, away: &AwayNodes<'_>) -> bool {
+    finding
+        .after_failure
+        .as_ref()
+        .and_then(|(label, _)| away.view.member_by_label(label))
+        .is_some_and(|old| away.contains(old))
+}
+
+/// The failovers of one outage stay one problem when their old primaries are back. The steps look for the cause on the first of them.
+fn join_failovers(context: &Context<'_>, findings: &mut [Finding]) {
+    let (view, mut failovers) = (context.view, Vec::new());
+    for finding in findings.iter_mut().filter(|it| it.group.is_none()) {
+        let Some((label, at)) = finding.after_failure.clone() else { continue };
+        failovers
+            .extend(view.member_by_label(&label).filter(|old| old.is_up()).map(|old| (at, old, finding)));
+    }
+    failovers.sort_by_key(|(at, _, finding)| (finding.situation, *at));
+    let max_gap = context.node_timeout().max(context.interval.as_secs_f64() * 1.5);
+    let batches = failovers.chunk_by_mut(|(at, _, one), (next_at, _, next)| {
+        one.situation == next.situation && next_at.seconds_since(*at) <= max_gap
+    });
+    for batch in batches.filter(|batch| batch.len() > 1) {
+        let old = batch.iter().map(|(_, old, _)| *old).collect_vec();
+        let (name, when) = (format!("{} shards", old.len()), view.format_time(batch[0].0));
+        let title = format!("Failovers in {name}");
+        let summary =
+            format!("{title} at {when}: replicas took over from {}, which reply now.", join_first(&old, 4));
+        let group = NodeGroup {
+            nodes: old.iter().map(|node| node.id).collect(),
+            name,
+            title,
+            ..NodeGroup::default()
+        };
+        Finding::join(batch.iter_mut().map(|(.., finding)| &mut **finding).collect(), group, &summary, view);
+    }
+}
 
 /// Most handovers of a shard that count as planned work: one before a restart, and one back.
 const MAX_PLANNED_HANDOVERS: usize = 2;
@@ -56,6 +97,7 @@ fn build_finding(context: &Context<'_>, all: &[&Failover]) -> Option<Finding> {
         if *failover != last {
             finding.summary += &format!(" {}", describe(context, failover));
         }
+        finding.after_failure = Some((failover.old_primary.clone(), failover.seen_at));
         return Some(choose_steps(context, finding, failover));
     }
     if all.iter().any(|failover| !failover.is_handover) {
@@ -71,8 +113,7 @@ fn build_finding(context: &Context<'_>, all: &[&Failover]) -> Option<Finding> {
 
 fn describe(context: &Context<'_>, failover: &Failover) -> String {
     let Failover { seen_at, old_primary, new_primary, uncovered_seconds, .. } = failover;
-    let ago = context.view.polled_at.seconds_since(*seen_at);
-    let when = if ago < 1.0 { "just now".to_owned() } else { format!("{} ago", format_seconds(ago)) };
+    let when = format!("at {}", context.view.format_time(*seen_at));
     let change = format!("{when}: {new_primary} took over from {old_primary}");
     if failover.is_handover {
         return format!("Planned handover {change}, as requested with CLUSTER FAILOVER.");

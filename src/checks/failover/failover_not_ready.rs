@@ -18,7 +18,13 @@ pub(in crate::checks) static CHECK: Check = check! {
     evaluate: evaluate,
     required_replies: RequiredReplies::Majority,
     sources: &[Source::ReplicaInfo("master_link_status")],
+    is_explained_by: Some(is_explained_by),
 };
+
+fn is_explained_by(finding: &Finding, away: &AwayNodes<'_>) -> bool {
+    finding.situation != "failover_is_disabled"
+        && (away.has_subject(finding) || away.has_role(finding, "REPLICA"))
+}
 
 fn evaluate(context: &Context<'_>) -> CheckState {
     let owners = context.view.voting_members();

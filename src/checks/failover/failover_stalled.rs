@@ -22,6 +22,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     required_replies: RequiredReplies::Majority,
     sources: &[Source::Gossip],
     in_paste: Some((Reads::Rows, Clearing::Never)),
+    is_explained_by: Some(|finding, away| away.has_subject(finding)),
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {

@@ -19,6 +19,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     explains: &["redirect_storm"],
     extra_query: Some(ExtraQuery::RedirectedClients),
     hurts_clients: true,
+    expires: true,
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {
@@ -31,8 +32,8 @@ fn evaluate(context: &Context<'_>) -> CheckState {
 fn build_finding(context: &Context<'_>, traffic: &FailoverTraffic) -> Option<Finding> {
     let (new, ratio) = (context.view.member(traffic.new_primary)?, traffic.ratio()?);
     let mut summary = format!(
-        "{new} was promoted {} ago, and {:.0} % of the shard's commands are still missing.",
-        format_seconds(context.view.polled_at.seconds_since(traffic.promoted_at)),
+        "{new} was promoted at {}, and {:.0} % of the shard's commands are still missing.",
+        context.view.format_time(traffic.promoted_at),
         (1.0 - ratio) * 100.0
     );
     let listed = traffic.clients.clone().filter(|_| traffic.is_redirected());

@@ -18,11 +18,18 @@ pub(in crate::checks) static CHECK: Check = check! {
     hold: hours(1),
     summary: "Single point of failure: losing one host or zone would uncover slots or lose the quorum.",
     evaluate: evaluate,
+    is_explained_by: Some(is_explained_by),
     required_replies: RequiredReplies::Majority,
 };
 
 /// Nodes by host or by availability zone.
 type MembersByDomain<'a> = BTreeMap<&'a str, Vec<&'a Member>>;
+
+/// A shard whose other copy is away is left in one place. The risk is judged again when the nodes are back.
+fn is_explained_by(finding: &Finding, away: &AwayNodes<'_>) -> bool {
+    let shards = BTreeSet::from_iter(away.list().map(|node| &node.shard));
+    finding.list_members(away.view).any(|node| node.owns_slots() && shards.contains(&node.shard))
+}
 
 fn evaluate(context: &Context<'_>) -> CheckState {
     // Failed nodes can neither be lost nor take over.

@@ -20,7 +20,22 @@ pub(crate) static CHECK: Check = check! {
     explains: &["failover_not_ready"],
     required_replies: RequiredReplies::Majority,
     in_paste: Some((Reads::AllRows, Clearing::Always)),
+    is_explained_by: Some(is_explained_by),
 };
+
+/// On servers without shard ids, a replaced primary counts as a shard of its own.
+fn is_explained_by(finding: &Finding, away: &AwayNodes<'_>) -> bool {
+    let Some(primary) = finding.list_members(away.view).next() else { return false };
+    let is_predecessor = |node: &Member| {
+        node.is_primary()
+            && (!node.slots.is_disjoint(&primary.slots)
+                || (!node.owns_slots()
+                    && primary.was_promoted()
+                    && !away.view.owners().any(|owner| owner.shard == node.shard)))
+    };
+    finding.situation != "server_in_no_cluster"
+        && away.list().any(|node| node.shard == primary.shard || is_predecessor(node))
+}
 
 fn evaluate(context: &Context<'_>) -> CheckState {
     let wanted = context.expect.replicas_per_primary.unwrap_or_else(|| has_replicas(context.view).into());

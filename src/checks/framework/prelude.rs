@@ -5,6 +5,7 @@ use std::time::Duration;
 
 pub(in crate::checks) use itertools::Itertools;
 
+pub(in crate::checks) use super::away_nodes::AwayNodes;
 pub(in crate::checks) use super::denied_settings::SettingsUse;
 pub(in crate::checks) use super::remembered::Remembered::{NeverSeen, Seen};
 pub(in crate::checks) use super::row::check;

@@ -2,6 +2,7 @@
 //! never seen.
 
 use crate::checks::prelude::*;
+use crate::model::cluster_view::Member;
 use crate::model::event_log::stall::{Stall, StallCause};
 use crate::model::persistence::Persistence;
 use crate::model::time::MonotonicTime;
@@ -206,4 +207,14 @@ pub(in crate::checks) fn bytes_written(context: &Context<'_>, node: Node<'_>) ->
     let rate =
         (*context.history.settled_write_rates.get(node.index)?).filter(|_| node.member.is_primary())?;
     Some((rate * context.limits.backlog_write_seconds) as u64)
+}
+
+/// The availability zone that a node reports, or has reported last.
+pub(in crate::checks) fn last_zone<'a>(context: &Context<'a>, node: &'a Member) -> Option<&'a str> {
+    node.availability_zone().or_else(|| context.history.times.last_zones.get(&node.id).map(|zone| &**zone))
+}
+
+/// The `used_memory` of a primary before it has grown suddenly.
+pub(in crate::checks) fn memory_before_surge(context: &Context<'_>, id: NodeId) -> Remembered<u64> {
+    Remembered::new(context.history.times.memory_before_surge.get(&id).copied(), context.view.polled_at)
 }

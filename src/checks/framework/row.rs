@@ -1,13 +1,16 @@
 //! The row of a check in the table. All that is true of one check stands in its row, and no other module lists checks by their codes.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use super::away_nodes::AwayNodes;
 use super::denied_settings::SettingsUse;
 use super::paste_use::{Clearing, ClusterStateUse, Reads};
 use super::source::Source;
 use crate::checks::Context;
-use crate::model::finding::{CheckState, Severity};
+use crate::model::cluster_view::ClusterView;
+use crate::model::finding::{CheckState, Finding, Severity};
+use crate::model::formats::join_first;
 use crate::model::units;
 
 /// Which nodes must have replied before a check is evaluated; its result is unknown otherwise.
@@ -82,6 +85,21 @@ pub struct Check {
     /// Whether its steps bring back the votes for failovers. They are shown whatever other findings guard.
     #[doc(hidden)]
     pub restores_votes: bool,
+    /// Whether these nodes explain a finding, so that the steps for their group repair it.
+    #[doc(hidden)]
+    pub is_explained_by: Option<fn(&Finding, &AwayNodes<'_>) -> bool>,
+    /// Joins those of its findings that are one problem although no node is away.
+    #[doc(hidden)]
+    pub join_findings: Option<fn(&Context<'_>, &mut [Finding])>,
+    /// Whether a finding has a cause of its own, although this other check explains findings of its check.
+    #[doc(hidden)]
+    pub has_own_cause: fn(&Finding, &Check) -> bool,
+    /// Whether its alert tells that the nodes of its findings have failed.
+    #[doc(hidden)]
+    pub reports_failed_nodes: bool,
+    /// Whether its findings can close only because they are old. The problem has not ended then.
+    #[doc(hidden)]
+    pub expires: bool,
     /// What polls query only for this check.
     #[doc(hidden)]
     pub extra_query: Option<ExtraQuery>,
@@ -134,6 +152,36 @@ impl Check {
         self.code == other.code
     }
 
+    /// The name of its problem, such as `Split brain`. The summary of each check begins with one.
+    pub(crate) fn name_problem(&self) -> &'static str {
+        self.summary.split(':').next().unwrap_or(self.code)
+    }
+
+    /// The problem of a finding and its nodes, in words that stay true after its end: `Failed node (10.0.0.1:6379)`.
+    pub(crate) fn write_title(&self, finding: &Finding, view: &ClusterView) -> String {
+        let name = finding.title.unwrap_or(self.name_problem());
+        let owners = view.owners().filter(|owner| Some(&owner.shard) == finding.subject.shard.as_ref());
+        let nodes = match &finding.subject.nodes[..] {
+            [] => join_first(owners, 2),
+            labels => join_first(labels, 2),
+        };
+        match view.add_host_names(&nodes) {
+            named if named.is_empty() => name.to_owned(),
+            named if named == nodes => format!("{name} ({nodes})"),
+            named => format!("{name}: {named}"),
+        }
+    }
+
+    /// The same for the group of the finding, if it has one.
+    pub(crate) fn write_title_of_group(&self, finding: &Finding, view: &ClusterView) -> String {
+        finding.group.as_ref().map_or_else(|| self.write_title(finding, view), |group| group.title.clone())
+    }
+
+    /// Whether nodes that are away can cause its findings.
+    pub(crate) fn follows_absences(&self) -> bool {
+        self.is_explained_by.is_some()
+    }
+
     /// Its configured severity; `None` if it is disabled.
     pub(crate) fn find_severity(&self, overrides: &BTreeMap<String, CheckSettings>) -> Option<Severity> {
         let configured = overrides.get(self.code).copied().unwrap_or_default();
@@ -149,6 +197,12 @@ impl Check {
     /// shard, and those that concern no single shard.
     pub fn explains_in_every_shard(&self, effect: &Self) -> bool {
         self.is_cluster_wide && !effect.has_local_causes
+    }
+
+    /// Whether a finding of this check in any of these shards explains one of `effect`.
+    pub(crate) fn explains_from(&self, shards: &BTreeSet<&str>, effect: &Self, effect_shard: &str) -> bool {
+        let closest = shards.get(effect_shard).or(shards.first());
+        closest.is_some_and(|shard| self.explains_finding(shard, effect, effect_shard))
     }
 
     /// Whether a finding of this check explains one of `effect`. The shards are empty for findings that concern no single
@@ -196,6 +250,11 @@ macro_rules! check {
                 reports_dissolved_cluster: false,
                 ends_split_brain: false,
                 restores_votes: false,
+                is_explained_by: None,
+                join_findings: None,
+                has_own_cause: |_, _| false,
+                reports_failed_nodes: false,
+                expires: false,
                 extra_query: None,
                 without_settings: None,
                 in_paste: None,

@@ -16,6 +16,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     summary: "Stall: a node was blocked for seconds, and all its clients had to wait.",
     evaluate: evaluate,
     sources: &[Source::Command(CommandId::CommandStats)],
+    expires: true,
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {
@@ -30,15 +31,14 @@ fn build_finding(context: &Context<'_>, stalls: &[&Stall]) -> Option<Finding> {
     let last = stalls.last()?;
     let stall = find_stall_since(context, last.node, MonotonicTime::default()).unwrap_or(last);
     let member = context.view.member(stall.node)?;
-    let ago = context.view.polled_at.seconds_since(stall.before);
-    let when = if ago < 1.0 { "just now".to_owned() } else { format!("{} ago", format_seconds(ago)) };
+    let when = context.view.format_time(stall.before);
     let situation = match stall.cause {
         StallCause::Command(_) => "command_blocked",
         StallCause::Fork => "fork_blocked",
         StallCause::Expiry => "expiry_blocked",
         StallCause::Unknown => "host_blocked",
     };
-    let finding = Finding::new(Subject::node(member), format!("Stall {when}: {}.", stall.describe()))
+    let finding = Finding::new(Subject::node(member), format!("Stall at {when}: {}.", stall.describe()))
         .in_situation(situation)
         .with_optional_evidence("command", stall.command())
         .with_evidence("blocked", Seconds(stall.seconds))

@@ -119,8 +119,8 @@ fn reason_to_keep(context: &Context<'_>, member: &Member) -> Option<(&'static st
     let why = match seconds_since_last_reply(context, member.id) {
         Some(ago) if ago > expected => return None,
         Some(ago) => format!(
-            "it replied {} ago and may come back: wait for {}",
-            format_seconds(ago),
+            "it last replied at {} and may come back: wait for {}",
+            view.format_time(view.polled_at.minus(seconds(ago as u64))),
             format_seconds(expected)
         ),
         None if view.is_pasted => "the text does not show when it last replied".to_owned(),

@@ -82,7 +82,8 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     };
     let client_buffers = Some(node.measure_buffer(BufferKind::Clients));
     let client_buffers = client_buffers.filter(|size| *size as f64 > limit as f64 * LARGE_SHARE);
-    let state = match rate_of_refusals(context, node, "OOM").filter(|rate| *rate > 0.0) {
+    let refusals = rate_of_refusals(context, node, "OOM").filter(|rate| *rate > 0.0);
+    let state = match refusals {
         Some(rate) => format!("{node} is out of memory and refuses {rate:.1} writes/s: it"),
         None => format!("Memory {:.0} % full, more than {:.0} %: {node}", share * 100.0, allowed * 100.0),
     };
@@ -91,15 +92,18 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         format_bytes(used),
         format_bytes(limit)
     );
-    let finding = Finding::new(Subject::node(node.member), summary)
-        .with_fluctuation(Gauge)
-        .with_evidence("used", Bytes(used))
-        .with_evidence("maxmemory", Bytes(limit))
-        .with_evidence("share", Ratio(share))
-        .with_evidence("limit", Ratio(allowed))
-        .with_evidence("policy", policy)
-        .with_evidence("evictable", Ratio(evictable))
-        .with_optional_evidence("client_buffers", client_buffers.map(Bytes));
+    let finding = Finding {
+        title: refusals.map(|_| "Full memory"),
+        ..Finding::new(Subject::node(node.member), summary)
+    }
+    .with_fluctuation(Gauge)
+    .with_evidence("used", Bytes(used))
+    .with_evidence("maxmemory", Bytes(limit))
+    .with_evidence("share", Ratio(share))
+    .with_evidence("limit", Ratio(allowed))
+    .with_evidence("policy", policy)
+    .with_evidence("evictable", Ratio(evictable))
+    .with_optional_evidence("client_buffers", client_buffers.map(Bytes));
     with_steps_for_full_memory(context, finding, node).into()
 }
 

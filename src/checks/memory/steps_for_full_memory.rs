@@ -5,6 +5,7 @@ use super::large_buffers::{
     LARGE_SHARE, MemoryLimit, find_large_buffers, with_buffer_sizes, with_steps_for_buffer,
 };
 use super::large_keys_and_slots::{find_plan_for_data, with_large_data};
+use crate::checks::framework::remembered::memory_before_surge;
 use crate::checks::framework::setting_change::{raise_maxmemory, with_changes};
 use crate::checks::prelude::*;
 
@@ -19,6 +20,7 @@ pub(super) fn with_steps_for_full_memory(context: &Context<'_>, finding: Finding
     if let Some(largest) = buffers.first() {
         return with_steps_for_buffer(context, finding, node, largest.kind);
     }
+    let finding = with_surge(context, finding, primary);
     match raise_maxmemory(context, node) {
         changes if changes.is_empty() => with_steps_for_no_memory(context, finding, primary),
         changes => with_changes(finding, &changes).in_situation("settings"),
@@ -48,7 +50,7 @@ pub(super) fn with_steps_for_full_host(
     let finding = with_large_data(context, finding, primary);
     match buffers.first() {
         Some(largest) => with_steps_for_buffer(context, finding, largest.node, largest.kind),
-        None => with_steps_for_no_memory(context, finding, primary),
+        None => with_steps_for_no_memory(context, with_surge(context, finding, primary), primary),
     }
 }
 
@@ -64,7 +66,22 @@ pub(in crate::checks) fn find_much_data<'a>(
     context.replying_node(context.view.primary_of(node.member).unwrap_or(node.member).id)
 }
 
+/// Adds that the memory of a primary has grown suddenly, so that the first step looks for the writer.
+fn with_surge(context: &Context<'_>, mut finding: Finding, primary: Option<Node<'_>>) -> Finding {
+    let Some(node) = primary else { return finding };
+    let Seen { value, .. } = memory_before_surge(context, node.member.id) else { return finding };
+    finding.summary += &format!(" The memory has grown from {} within minutes.", format_bytes(value));
+    finding.with_nodes("GROWN", [node.member])
+}
+
 fn with_steps_for_no_memory(context: &Context<'_>, finding: Finding, primary: Option<Node<'_>>) -> Finding {
+    let finding = match finding.nodes_with_role("GROWN") {
+        [] => {
+            let node = finding.list_members(context.view).next();
+            finding.with_nodes("FILLED", node)
+        }
+        _ => finding.with_nodes("FILLED", []),
+    };
     with_plan(finding, primary.and_then(|node| Some((node, find_plan_for_data(context, node, true)?))))
         .in_situation("no_memory_left")
 }

@@ -19,8 +19,18 @@ pub(in crate::checks) fn seconds_since_last_pong(
 ) -> Option<f64> {
     // Nothing shows when a pasted table was printed.
     let viewers = context.view.peer_rows(id).filter(|(_, row)| !context.view.is_pasted && is_relevant(row));
-    let ages = viewers.filter_map(|(viewer, _)| {
-        let (_, pong) = viewer.cluster_nodes()?.last_pongs.iter().find(|(known, _)| *known == id)?;
+    seconds_since_pong_to(context, id, viewers.map(|(viewer, _)| viewer))
+}
+
+/// The same for these peers.
+pub(in crate::checks) fn seconds_since_pong_to<'a>(
+    context: &Context<'_>,
+    id: NodeId,
+    viewers: impl Iterator<Item = &'a Member>,
+) -> Option<f64> {
+    let ages = viewers.filter_map(|viewer| {
+        let pongs = &viewer.cluster_nodes()?.last_pongs;
+        let (_, pong) = &pongs[pongs.binary_search_by_key(&id, |(known, _)| *known).ok()?];
         let snapshot = viewer.snapshot.as_deref()?;
         let age = snapshot.server_time(context.view.wall_clock).seconds_since(*pong);
         // A peer that was restarted and has received no pong since reports 0, or the time of its start.

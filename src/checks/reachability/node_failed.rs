@@ -12,8 +12,9 @@ use crate::checks::framework::remembered::last_keys;
 use crate::checks::node_states::{describe_last_work, is_blocked_by_its_work};
 use crate::checks::prelude::*;
 use crate::model::finding::LOST_KEYS;
+use crate::model::node_snapshot::ClusterInfo;
 
-pub(in crate::checks) static CHECK: Check = check! {
+pub(crate) static CHECK: Check = check! {
     code: "node_failed",
     severity: Severity::P2,
     hold: minutes(1),
@@ -23,7 +24,15 @@ pub(in crate::checks) static CHECK: Check = check! {
     required_replies: RequiredReplies::Majority,
     sources: &[Source::Gossip],
     in_paste: Some((Reads::Rows, Clearing::Always)),
+    is_explained_by: Some(is_explained_by),
+    has_own_cause: |finding, cause| cause.ends_split_brain && finding.situation == "replaced_or_replica",
+    reports_failed_nodes: true,
 };
+
+fn is_explained_by(finding: &Finding, away: &AwayNodes<'_>) -> bool {
+    let is_plain = !finding.guards_last_copy && finding.situation != "forgotten_node_is_listed_again";
+    is_plain && finding.nodes_with_role("WORKING").is_empty() && away.has_subject(finding)
+}
 
 fn evaluate(context: &Context<'_>) -> CheckState {
     let failed =
@@ -69,6 +78,7 @@ fn build_finding(context: &Context<'_>, member: &Member) -> Finding {
         Finding::new(Subject::node(member), summary + &describe_bus_difference(context, member))
             .in_situation(situation)
             .with_nodes("WORKING", is_blocked_by_its_work(context, member).then_some(member))
+            .with_nodes("ABANDONED", was_replaced_by_hand(context.view, member).then_some(member))
             .with_nodes("FORGOTTEN", forgotten);
     if let Some(primary) = find_primary_with_loss(context, member) {
         finding.summary += &match (primary.keys(), member.keys()) {
@@ -93,6 +103,21 @@ fn build_finding(context: &Context<'_>, member: &Member) -> Finding {
         .with_optional_evidence("and_more", flagged_by.unnamed_count())
         .with_optional_evidence("answers", (!context.view.is_pasted).then(|| member.is_up()))
         .with_optional_evidence("error", member.query_error().map(ToString::to_string))
+}
+
+/// Whether somebody has probably declared a primary dead: its slots went to another shard, or its replica was promoted by force while
+/// the host was silent.
+fn was_replaced_by_hand(view: &ClusterView, node: &Member) -> bool {
+    if view.is_pasted || node.is_up() || !node.is_primary() || node.owns_slots() || node.config_epoch == 0 {
+        return false;
+    }
+    match view.find_successor(node) {
+        None => view.owners().any(|owner| owner.count_calls(&["cluster|bumpepoch"]) > 0),
+        Some(successor) => {
+            let handovers = successor.cluster_info().map_or(0, ClusterInfo::count_handover_requests);
+            !view.is_stopped(node) && successor.count_calls(&["cluster|failover"]) > handovers
+        }
+    }
 }
 
 /// The failed nodes without slots that are listed again after `CLUSTER FORGET`, although their servers do not reply.

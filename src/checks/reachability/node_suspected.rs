@@ -8,6 +8,10 @@
 use super::bus_links::{describe_bus_difference, find_lost_bus_links, find_unannounced_bus_port};
 use super::flagged_by::find_flagging_peers;
 use crate::checks::prelude::*;
+use crate::model::finding::NodeGroup;
+
+/// Number of nodes with several flags that one faulty node cannot explain.
+const MIN_SUSPECTS: usize = 3;
 
 pub(crate) static CHECK: Check = check! {
     code: "node_suspected",
@@ -18,7 +22,40 @@ pub(crate) static CHECK: Check = check! {
     sources: &[Source::Gossip],
     in_paste: Some((Reads::Rows, Clearing::Always)),
     needs_two_polls: true,
+    join_findings: Some(join_suspects),
+    is_explained_by: Some(is_explained_by),
 };
+
+/// Nodes that are cut off also flag all others.
+fn is_explained_by(finding: &Finding, away: &AwayNodes<'_>) -> bool {
+    let is_flagged_by_them = |node: &Member| {
+        let peers = away.list().filter(|peer| peer.row_of(node.id).is_some_and(NodeRow::is_flagged));
+        peers.count() >= node.flagged_by as usize && away.list().any(Member::is_up)
+    };
+    finding.situation == "blocked_bus_port"
+        && (away.has_subject(finding) || finding.list_members(away.view).any(is_flagged_by_them))
+}
+
+/// While a partition forms, nodes on both sides flag some of the others, and no side shows yet.
+fn join_suspects(context: &Context<'_>, findings: &mut [Finding]) {
+    let view = context.view;
+    let mut suspects = findings
+        .iter_mut()
+        .filter(|it| it.group.is_none() && it.situation == "blocked_bus_port")
+        .collect_vec();
+    let nodes = suspects.iter().flat_map(|it| it.list_members(view)).collect_vec();
+    let is_spread = nodes.iter().filter(|node| node.flagged_by > 1).count() >= MIN_SUSPECTS;
+    if !is_spread || view.partitions.len() > 1 || !view.coverage.conflicting.is_empty() {
+        return;
+    }
+    *suspects[0] = suspects[0].clone().with_nodes("FIRST", [nodes[0]]);
+    let name = format!("{} of {} nodes", nodes.len(), view.members.len());
+    let summary =
+        format!("Some peers do not reach {name}, which reply to this exporter. A partition may be forming.");
+    let (title, nodes) =
+        (format!("Broken cluster bus links ({name})"), nodes.iter().map(|node| node.id).collect());
+    Finding::join(suspects, NodeGroup { nodes, name, title, ..NodeGroup::default() }, &summary, view);
+}
 
 fn evaluate(context: &Context<'_>) -> CheckState {
     let lost_links = find_lost_bus_links(context);
@@ -59,25 +96,27 @@ fn build_finding(
     let bus_port = member.own_row().map(|row| row.bus_port);
     let port = bus_port.map_or_else(|| "(unknown)".to_owned(), |port| port.to_string());
     let all_peers = format_count(peers, "peer");
-    let summary = match (listens_on, flagged_by.count) {
+    let mut summary = match (listens_on, flagged_by.count) {
         (Some(listens_on), _) => format!(
             "No peer can connect to the cluster bus of {member}: its server listens on port {listens_on}, and peers are told \
              another one."
         ),
         (None, 0) => format!(
-            "{} of {all_peers} {} no link to {member}, but it replies to this exporter. Is its bus port {port} open to {}?",
+            "{} of {all_peers} {} no link to {member}, but it replies to this exporter.",
             without_link.len(),
             choose_form(without_link.len(), "has", "have"),
-            choose_form(without_link.len(), "that peer", "them")
         ),
         (None, count) => format!(
-            "{count} of {all_peers} {} {member} as PFAIL or FAIL, but it replies to this exporter: {}. Is its bus port {port} \
-             open to {}?",
+            "{count} of {all_peers} {} {member} as PFAIL or FAIL, but it replies to this exporter: {}.",
             choose_form(count, "flags", "flag"),
             labels.join(", "),
-            choose_form(count, "that peer", "them"),
         ),
     };
+    // During a split brain, nobody may open a port before the loser is saved.
+    if listens_on.is_none() && view.coverage.conflicting.is_empty() {
+        let count = if flagged_by.count == 0 { without_link.len() } else { flagged_by.count };
+        summary += &format!(" Is its bus port {port} open to {}?", choose_form(count, "that peer", "them"));
+    }
     let default = member.announced_address.as_ref().map(|address| u32::from(address.port) + 10_000);
     let is_default = bus_port.map(|port| default.is_none_or(|default| default == u32::from(port)));
     let finding = Finding::new(Subject::node(member), summary + &describe_bus_difference(context, member))
@@ -90,6 +129,6 @@ fn build_finding(
         .with_evidence("failed_by_quorum", member.is_failed);
     match listens_on {
         Some(port) => finding.in_situation("wrong_bus_port").with_word("LISTENING_PORT", port),
-        None => finding.in_situation("blocked_bus_port"),
+        None => finding.in_situation("blocked_bus_port").with_nodes("FIRST", []),
     }
 }

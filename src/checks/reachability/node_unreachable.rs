@@ -21,7 +21,13 @@ pub(crate) static CHECK: Check = check! {
     hold: minutes(1),
     summary: "Unreachable node: the exporter gets no reply or no new connection, but no majority flags it as FAIL.",
     evaluate: evaluate,
+    is_explained_by: Some(is_explained_by),
+    has_own_cause: |finding, cause| cause.follows_absences() && ["login_rejected", "credentials_outdated"].contains(&finding.situation),
 };
+
+fn is_explained_by(finding: &Finding, away: &AwayNodes<'_>) -> bool {
+    ["no_reply", "no_connection"].contains(&finding.situation) && away.has_subject(finding)
+}
 
 fn evaluate(context: &Context<'_>) -> CheckState {
     let internal = InternalAddresses::find(context).filter(|internal| internal.concerns_all);

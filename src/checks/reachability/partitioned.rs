@@ -19,6 +19,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     is_cluster_wide: true,
     in_paste: Some((Reads::Rows, Clearing::WithAllTables)),
     hurts_clients: true,
+    is_explained_by: Some(|_, away| away.list().any(Member::is_up)),
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {

@@ -28,7 +28,15 @@ pub(crate) static CHECK: Check = check! {
     restores_votes: true,
     in_paste: Some((Reads::AllSlots, Clearing::Always)),
     cluster_state: ClusterStateUse::ExplainsFailAndClearedByOk,
+    is_explained_by: Some(is_explained_by),
 };
+
+/// Its steps become those of the group. In a split brain they cannot, because they do not hold the losers.
+fn is_explained_by(finding: &Finding, away: &AwayNodes<'_>) -> bool {
+    let is_split = !away.view.coverage.conflicting.is_empty();
+    let needs_own_steps = ["DOWN", "WRONG"].iter().any(|role| !finding.nodes_with_role(role).is_empty());
+    !(is_split && needs_own_steps) && (away.has_role(finding, "DOWN") || away.has_role(finding, "CUTOFF"))
+}
 
 fn evaluate(context: &Context<'_>) -> CheckState {
     let view = context.view;

@@ -16,7 +16,8 @@ use crate::checks::failover::describe_incompatible_versions;
 use crate::checks::node_states::describe_last_work;
 use crate::checks::prelude::*;
 use crate::model::errors::ErrorCause;
-use crate::model::finding::{LOST_KEYS, MAYBE_UNSAVED};
+use crate::model::finding::{LOST_KEYS, MAYBE_UNSAVED, NodeGroup};
+use crate::model::formats::join_first;
 use crate::model::node_snapshot::PrimaryLink;
 use crate::shard::{find_key_shortage, rank_replicas, replicas_of};
 
@@ -29,7 +30,24 @@ pub(in crate::checks) static CHECK: Check = check! {
     explains: &["replication_lag", "replication_lag_critical", "replicas_missing", "failover_not_ready"],
     sources: &[Source::ReplicaInfo("master_link_status")],
     in_paste: Some((Reads::ReplicaInfo, Clearing::Always)),
+    is_explained_by: Some(|finding, away| finding.situation == "no_connection" && away.breaks_link(finding)),
+    join_findings: Some(join_held_replicas),
 };
+
+/// The replicas that have returned together wait at their holds together, and one command lets them all rejoin.
+fn join_held_replicas(context: &Context<'_>, findings: &mut [Finding]) {
+    let view = context.view;
+    let mut held = findings.iter_mut().filter(|it| !it.nodes_with_role("RESCUED").is_empty()).collect_vec();
+    let nodes = held.iter().flat_map(|it| it.list_members(view)).collect_vec();
+    let [first, _, ..] = &mut held[..] else { return };
+    let primaries = nodes.iter().filter_map(|node| view.primary_of(node));
+    **first = first.clone().with_nodes("RESCUED", nodes.iter().copied()).with_nodes("PRIMARY", primaries);
+    let name = format!("{} replicas", nodes.len());
+    let summary =
+        format!("{name} wait for full syncs that their primaries hold back: {}.", join_first(&nodes, 4));
+    let (title, nodes) = (format!("Held full syncs ({name})"), nodes.iter().map(|node| node.id).collect());
+    Finding::join(held, NodeGroup { nodes, name, title, ..NodeGroup::default() }, &summary, view);
+}
 
 /// Rejected logins per second that show that a replica cannot log in. It tries once per second.
 const LOGIN_ATTEMPTS: f64 = 0.5;

@@ -18,6 +18,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     explains: &["replica_link_down"],
     required_replies: RequiredReplies::Majority,
     needs_two_polls: true,
+    is_explained_by: Some(|finding, away| away.breaks_link(finding)),
 };
 
 fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {

@@ -28,6 +28,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     evaluate: evaluate,
     shares_steps_of: Some("node_saturated"),
     sources: REPLICATION_OFFSETS,
+    is_explained_by: Some(|finding, away| away.breaks_link(finding)),
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {

@@ -29,6 +29,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     explains: &["replication_lag"],
     shares_steps_of: Some("replication_lag"),
     sources: REPLICATION_OFFSETS,
+    is_explained_by: Some(|finding, away| away.breaks_link(finding)),
 };
 
 fn evaluate_replica(

@@ -33,7 +33,14 @@ pub(crate) static CHECK: Check = check! {
     // A lost quorum makes the whole cluster refuse commands, which is a finding without a shard. If a single node refuses them, it
     // has a reason of its own, such as full memory.
     has_local_causes: true,
+    is_explained_by: Some(is_explained_by),
+    has_own_cause: |finding, _| ["memory_is_full", "saving_fails", "writes_are_paused"].contains(&finding.situation),
 };
+
+fn is_explained_by(finding: &Finding, away: &AwayNodes<'_>) -> bool {
+    ["slots_have_no_live_owner", "primaries_are_cut_off"].contains(&finding.situation)
+        && away.list().any(Member::is_primary)
+}
 
 fn evaluate(context: &Context<'_>) -> CheckState {
     let mut findings = cluster_state::find_refusing_primaries(context);
@@ -64,7 +71,10 @@ fn evaluate_node<'a>(context: &Context<'a>, node: Node<'a>) -> CheckState {
         return if node.member.owns_slots() && !state.findings().is_empty() { state } else { Clear };
     }
     let rates: Vec<String> = refused.iter().map(|(kind, rate, _)| format!("{rate:.1}/s {kind}")).collect();
-    let summary = format!("Commands refused by {node}: {}.", rates.join(", "));
+    let summary = match refused[..] {
+        [("OOM", rate, _)] => describe_full_memory(node, rate),
+        _ => format!("Commands refused by {node}: {}.", rates.join(", ")),
+    };
     let rates = refused.iter().map(|(kind, rate, _)| (kind, PerSecond(*rate)));
     let subject = match refused[..] {
         [("CLUSTERDOWN", ..)] => Subject::cluster(),
@@ -73,8 +83,13 @@ fn evaluate_node<'a>(context: &Context<'a>, node: Node<'a>) -> CheckState {
     let situation = refused.first().map_or("", |(_, _, situation)| situation);
     // No setting lets it accept writes that its AOF does not take.
     let stops_writes = node.text("aof_last_write_status") != Some("err");
-    let caused_by = matches!(refused[..], [("OOM", ..)]).then_some("memory_exhaustion");
-    let finding = Finding { caused_by, ..Finding::new(subject, summary) }
+    let (title, caused_by) = match refused[..] {
+        [("OOM", ..)] => (Some("Full memory"), Some("memory_exhaustion")),
+        [("MISCONF", ..)] => (Some("Failing saves"), None),
+        [("NOREPLICAS", ..)] => (Some("Too few replicas for writes"), None),
+        _ => (None, None),
+    };
+    let finding = Finding { title, caused_by, ..Finding::new(subject, summary) }
         .in_situation(situation)
         .with_nodes("NODE", [node.member])
         .with_nodes("FAILING", find_replicas_that_cannot_save(context, node.member))
@@ -88,4 +103,9 @@ fn evaluate_node<'a>(context: &Context<'a>, node: Node<'a>) -> CheckState {
         }
         _ => finding.into(),
     }
+}
+
+fn describe_full_memory(node: Node<'_>, rate: f64) -> String {
+    let limit = node.maxmemory().map(|limit| format!(" of {}", format_bytes(limit))).unwrap_or_default();
+    format!("Memory full: {node} has reached its maxmemory{limit}, and refuses writes ({rate:.1}/s OOM).")
 }

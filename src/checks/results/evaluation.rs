@@ -29,9 +29,13 @@ impl CheckResult {
         (self.severity, !self.check.hurts_clients)
     }
 
-    /// The order in which people get the results. Within a rank, keys that may have only one copy come first.
+    /// The order in which people get the results. Within a rank, keys that may have only one copy come first, and then the
+    /// problems of several nodes.
     pub(crate) fn position(&self) -> impl Ord + use<> {
-        (self.rank(), !self.state.findings().iter().any(|finding| finding.guards_last_copy))
+        let findings = self.state.findings();
+        let is_guard =
+            findings.iter().any(|it| it.guards_last_copy && (it.group.is_none() || it.carries_group));
+        (self.rank(), !is_guard, !findings.iter().any(|finding| finding.carries_group))
     }
 }
 

@@ -21,7 +21,13 @@ pub(crate) static CHECK: Check = check! {
     in_paste: Some((Reads::AllSlots, Clearing::WithAllTables)),
     needs_two_polls: true,
     hurts_clients: true,
+    is_explained_by: Some(is_explained_by),
 };
+
+fn is_explained_by(finding: &Finding, away: &AwayNodes<'_>) -> bool {
+    finding.situation == "cut_off_from_the_owner"
+        && (away.has_subject(finding) || away.has_role(finding, "OWNER"))
+}
 
 fn evaluate(context: &Context<'_>) -> CheckState {
     let view = context.view;

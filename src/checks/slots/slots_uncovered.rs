@@ -49,7 +49,28 @@ pub(crate) static CHECK: Check = check! {
     reports_dissolved_cluster: true,
     in_paste: Some((Reads::AllSlots, Clearing::Always)),
     cluster_state: ClusterStateUse::ExplainsFailAndClearedByOk,
+    is_explained_by: Some(is_explained_by),
+    reports_failed_nodes: true,
 };
+
+/// A shard that needs a rare repair keeps its own steps.
+fn is_explained_by(finding: &Finding, away: &AwayNodes<'_>) -> bool {
+    let has_common_steps = match finding.situation {
+        "replica_has_old_keys" | "silent_replica_may_have_the_keys" => {
+            let mut replicas =
+                finding.nodes_with_role("SILENT").iter().filter_map(|id| away.view.member(*id));
+            finding.nodes_with_role("UNSEEN").is_empty()
+                && replicas.all(|replica| away.view.is_stopped(replica))
+        }
+        "replica_has_the_keys"
+        | "owner_has_the_keys"
+        | "only_a_backup_has_the_keys"
+        | "owner_is_cut_off"
+        | "owner_does_not_reply" => true,
+        _ => false,
+    };
+    has_common_steps && away.has_role(finding, "OWNER")
+}
 
 /// Why more commands fail than those on the uncovered slots.
 const ALL_REFUSED: &str = "100 % of commands fail because of cluster-require-full-coverage";
@@ -163,6 +184,10 @@ fn build_finding(context: &Context<'_>, reason: &'static str, slots: &SlotSet, o
     // The node comes first, since the steps are about it.
     let share = format_percent(slots.share());
     finding.summary = format!("{share} of the slots are uncovered, and {effect}.");
+    if context.view.is_flagged(owner) && !owner.is_up() && !owner.is_busy() {
+        let has_replica = context.view.followers(owner.id).any(Member::is_up);
+        finding.title = Some(if has_replica { "Shard without a primary" } else { "Dead shard" });
+    }
     let finding = replicas.add_evidence(finding);
     let restarts = find_failed_starts(context, owner);
     // Waiting does not help an owner that never finishes loading.

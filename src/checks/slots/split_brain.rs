@@ -32,7 +32,13 @@ pub(crate) static CHECK: Check = check! {
     ends_split_brain: true,
     in_paste: Some((Reads::Rows, Clearing::WithAllTables)),
     cluster_state: ClusterStateUse::ExplainsFail,
+    is_explained_by: Some(is_explained_by),
+    reports_failed_nodes: true,
 };
+
+fn is_explained_by(finding: &Finding, away: &AwayNodes<'_>) -> bool {
+    away.has_role(finding, "LOSER") || away.has_role(finding, "WINNER")
+}
 
 fn evaluate(context: &Context<'_>) -> CheckState {
     let members = &context.view.members;

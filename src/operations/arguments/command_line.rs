@@ -25,6 +25,9 @@ impl Repair {
     pub(crate) fn to_command_line(&self) -> String {
         let mut line = Line(vec!["repair".to_owned()]);
         self.operation.write(&mut line);
+        if self.each {
+            line.0.insert(2, "--each".to_owned());
+        }
         line.add_option("--seed", &self.seeds);
         line.0.join(" ")
     }
@@ -76,6 +79,12 @@ impl Operation {
     }
 }
 
+/// Quotes a value, unless only its commas would need that.
+fn quote_list(value: &str) -> String {
+    let is_plain = value.split(',').all(|part| quote_for_shell(part) == part);
+    if is_plain { value.to_owned() } else { quote_for_shell(value).into_owned() }
+}
+
 /// Words for a shell.
 struct Line(Vec<String>);
 
@@ -87,7 +96,7 @@ impl Line {
     }
 
     fn add_values(&mut self, values: impl IntoIterator<Item: AsRef<str>>) -> &mut Self {
-        self.add_plain(values.into_iter().map(|value| quote_for_shell(value.as_ref()).into_owned()))
+        self.add_plain(values.into_iter().map(|value| quote_list(value.as_ref())))
     }
 
     fn add(&mut self, name: &str, values: impl IntoIterator<Item: AsRef<str>>) -> &mut Self {

@@ -10,7 +10,9 @@ const WITHOUT_LOGIN: &str = "wanted an address without a login: put the password
 
 /// Accepts the name of a node, but no address with a password. Later errors repeat the name.
 pub(super) fn parse_node(text: &str) -> Result<String, String> {
-    if let Some(address) = Address::from_node_table(text) {
+    // In a node table, a host name follows the comma. A further address must not be taken for one.
+    let is_list = text.split_once(',').is_some_and(|(_, rest)| rest.contains(':') && !rest.contains('='));
+    if let Some(address) = Address::from_node_table(text).filter(|_| !is_list) {
         return Ok(address.to_string());
     }
     let is_socket = text.starts_with("unix:///") || text.starts_with('/');

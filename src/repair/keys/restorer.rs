@@ -41,6 +41,11 @@ pub(in crate::repair) struct Restorer {
 impl Restorer {
     /// Begins with the routes of the newest poll. Owners that the outage of another shard has stopped serve until the run ends.
     pub(in crate::repair) async fn start(session: &mut Session) -> Result<Self> {
+        if session.view.coverage.count_uncovered() > 0
+            || !list_owners_awaiting_coverage(&session.view).is_empty()
+        {
+            session.reserve_settings().await;
+        }
         for target in list_owners_awaiting_coverage(&session.view) {
             let mut owner = session.connect(&target).await?;
             session.set_temporarily(&mut owner, FULL_COVERAGE, "no").await?;

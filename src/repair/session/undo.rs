@@ -159,7 +159,7 @@ impl Session {
         let closed =
             self.close_files(result.is_ok()).await.inspect_err(|error| print_error(&error.to_string()));
         let Some(error) = result.and(closed).err().filter(|error| error.exit_code() != 0) else { return 0 };
-        self.leftovers.notes.values().for_each(|note| print_error(note));
+        self.leftovers.notes.values().for_each(|note| self.terminal.print_error(note));
         for target in &self.leftovers.holds {
             let name = quote_for_shell(&target.to_string()).into_owned();
             print_error(&format!(

@@ -7,8 +7,7 @@ use crate::poll_result::PollResult;
 /// The effects on clients that are present now; `None` if it is not known whether there are any.
 pub(in crate::status) fn current_impacts(result: &PollResult) -> Option<impl Iterator<Item = &Impact>> {
     let mut all = result.impact.as_ref()?.iter();
-    let present =
-        all.clone().filter(|it| it.slots_ratio > 0.0 || it.commands.is_some_and(|share| share.ratio > 0.0));
+    let present = all.clone().filter(|it| it.is_present());
     (present.clone().next().is_some() || !all.any(Impact::is_unknown)).then_some(present)
 }
 
@@ -20,5 +19,7 @@ pub(in crate::status) fn format_impact(result: &PollResult) -> Option<String> {
 
 /// The impact of a finding, unless it is that on the whole cluster, which is shown above all findings.
 pub(in crate::status) fn find_own_impact(result: &PollResult, finding: &Finding) -> Option<Impact> {
-    finding.impact.filter(|own| !result.impact.iter().flatten().any(|impact| impact == own))
+    finding
+        .impact
+        .filter(|own| !finding.carries_group && !result.impact.iter().flatten().any(|impact| impact == own))
 }

@@ -22,7 +22,7 @@ pub(super) fn incident_to_json(incident: &Incident, status: &ClusterStatus<'_>) 
     let chart = incident.to_shown_chart();
     let ratios = chart.points.iter().map(|point| point.map(|share| (f64::from(share) * 1e4).round() / 1e4));
     let follow_ups = incident.follow_ups.list_due().into_iter().map(|step| {
-        json!({ "at": time(step.at), "check": step.check, "text": step.text, "shown_commands": step.commands })
+        json!({ "at": time(step.at), "check": step.check, "text": step.text, "shown_commands": step.commands, "done": step.is_done })
     });
     json!({
         "id": incident.id.to_string(),

@@ -5,7 +5,7 @@ use maud::{Markup, html};
 use super::headline::Headline;
 use super::html::{Page, render_badge, render_name, render_time_ago, truncate, verdict_class};
 use super::{events, findings, incidents, migrations, reachability_matrix, shard_load, shards, slot_map};
-use crate::advice::{Causes, RootCause};
+use crate::advice::Causes;
 use crate::model::formats::format_seconds;
 use crate::model::plural::format_count;
 use crate::model::service::SELF_HOSTED;
@@ -44,10 +44,12 @@ fn render_content(status: &ClusterStatus<'_>, result: &PollResult) -> Markup {
     let api = format!("/api/v1/clusters/{}", encode_path_segment(status.name));
     let causes = Causes::new(&result.check_results, &result.view);
     let (roots, shards) = (causes.group(), group_by_shard(&result.view));
-    let headline = Headline::new(result, &roots);
+    let problems = causes.list_problems();
+    let headline = Headline::new(result, &problems);
     html! {
-        (render_verdict(status, result, &headline, &roots))
+        (render_verdict(status, result, &headline, problems.len()))
         (findings::render_section(&causes, &roots, &headline, result, &api, status.now))
+        (incidents::render_remaining_steps(status))
         (render_overview(result, status))
         (render_notes(result))
         (render_checks_without_result("unknown", "Checks with unknown result", check_results::unknown_checks(result)))
@@ -66,10 +68,9 @@ fn render_verdict(
     status: &ClusterStatus<'_>,
     result: &PollResult,
     headline: &Headline<'_>,
-    roots: &[RootCause<'_>],
+    problems: usize,
 ) -> Markup {
-    let findings: usize = roots.iter().map(|root| root.check_result.state.findings().len()).sum();
-    let others = findings - usize::from(matches!(headline, Headline::Finding(_)));
+    let others = problems - usize::from(matches!(headline, Headline::Finding(_)));
     let verdict = status.verdict();
     html! {
         section.verdict.(verdict_class(verdict)) #verdict {

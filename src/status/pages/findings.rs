@@ -5,10 +5,13 @@ use itertools::Itertools;
 use maud::{Markup, html};
 
 use super::headline::Headline;
-use super::html::{render_badge, render_command, render_comment, render_duration, truncate, verdict_class};
+use super::html::{
+    render_badge, render_command, render_comment, render_duration, render_tick, truncate, verdict_class,
+};
 use super::runbook_pages;
-use crate::advice::{Causes, MarkedStep, RootCause, ShellCommand, has_commands};
+use crate::advice::{Causes, EffectKind, MarkedStep, RootCause, ShellCommand, has_commands};
 use crate::checks::CheckResult;
+use crate::model::cluster_view::ClusterView;
 use crate::model::finding::{EvidenceValue, Finding, Severity};
 use crate::model::operator::Operator;
 use crate::model::plural::format_count;
@@ -33,6 +36,10 @@ const MAX_EVIDENCE_ENTRIES: usize = 16;
 
 /// Maximum number of commands shown per finding.
 const MAX_COMMANDS: usize = 12;
+
+/// Follows a list with a restore.
+const STEPS_STAY: &str =
+    "The last steps stay on this page when the finding ends. The exporter cannot see saves and restores.";
 
 /// Renders the section. `api` is the path of the cluster in the JSON API.
 pub(super) fn render_section(
@@ -105,9 +112,12 @@ impl Section<'_> {
         let check = check_result.check;
         let findings = check_result.state.findings();
         let oldest = check_result.since.iter().min().copied().unwrap_or(self.now.monotonic);
-        let hidden = findings.len().saturating_sub(MAX_FINDINGS);
-        let is_described_above = findings.first().is_some_and(|first| self.headline.is_about(first))
-            && format_impact(self.result).is_some();
+        let (own, explained) = self.causes.separate_consequences(check_result);
+        let expanded = if own.is_empty() { explained.len() } else { own.len() }.min(EXPANDED_FINDINGS);
+        let order = Vec::from_iter(own.iter().chain(&explained).copied().take(MAX_FINDINGS));
+        let hidden = findings.len() - order.len();
+        let is_described_above = findings[order[0]].carries_group
+            || (self.headline.is_about(&findings[order[0]]) && format_impact(self.result).is_some());
         html! {
             div.title {
                 (render_badge(Verdict::Firing(check_result.severity)))
@@ -116,22 +126,22 @@ impl Section<'_> {
                 a.runbook href={ "/runbooks/" (check.code) } { "Runbook" span.hidden { " of " (check.code) } }
             }
             @if !is_described_above { p.summary { (check.summary) } }
-            @for n in 0..findings.len().min(EXPANDED_FINDINGS) { (self.render_finding(check_result, n)) }
-            @if findings.len() > EXPANDED_FINDINGS {
+            @for (position, n) in order[..expanded].iter().enumerate() { (self.render_finding(check_result, *n, position)) }
+            @if findings.len() > expanded {
                 details #{ "more-" (check.code) } {
-                    summary { (format_count(findings.len() - EXPANDED_FINDINGS, "more finding")) }
-                    @for n in EXPANDED_FINDINGS..findings.len().min(MAX_FINDINGS) { (self.render_finding(check_result, n)) }
+                    summary { (format_count(findings.len() - expanded, "more finding")) }
+                    @for (position, n) in order.iter().enumerate().skip(expanded) { (self.render_finding(check_result, *n, position)) }
                     @if hidden > 0 { p { "And " (hidden) " more: " a href=(self.api) { "all as JSON" } "." } }
                 }
             }
         }
     }
 
-    /// Renders the finding with index `n` of a check.
-    fn render_finding(&self, check_result: &CheckResult, n: usize) -> Markup {
+    /// Renders the finding with index `n` of a check, which has this position on the page.
+    fn render_finding(&self, check_result: &CheckResult, n: usize, position: usize) -> Markup {
         let finding = &check_result.state.findings()[n];
         let since = check_result.since.get(n).copied().unwrap_or(self.now.monotonic);
-        let has_others = check_result.state.findings().len() > 1;
+        let has_others = check_result.state.findings().len() > 1 && !finding.carries_group;
         html! {
             div.subject {
                 @if has_others || !self.headline.is_about(finding) {
@@ -144,7 +154,7 @@ impl Section<'_> {
                 @for (_, commands) in finding.evidence.iter().filter(|(name, _)| *name == SlowCommand::EVIDENCE) {
                     div { "Slow commands: " b { (render_value(commands)) } }
                 }
-                @if n < DETAILED_FINDINGS {
+                @if position < DETAILED_FINDINGS {
                     (self.render_steps(check_result, n))
                     @if finding.shown_evidence().next().is_some() {
                         details #{ "evidence-" (check_result.check.code) "-" (n) } {
@@ -170,18 +180,21 @@ impl Section<'_> {
         let login = self.result.view.operator.describe_login().filter(|_| has_commands(&steps));
         let list = html! {
             @if let Some(login) = &login { p.quiet { (runbook_pages::render_step(login)) } }
-            ol { (render_step_items(&steps)) }
+            ol { (render_step_items(&steps, &self.result.view)) }
+            @if steps.iter().any(|it| matches!(it.effect.kind, EffectKind::Restore)) && check_result.severity != Severity::P3 { p.quiet { (STEPS_STAY) } }
             @if let Some(last_resort) = self.causes.find_last_resort(check_result, finding) {
                 details.last-resort #{ "last-resort-" (id) } {
                     summary { b { "Last resort:" } " " (runbook_pages::render_step(&last_resort.text)) }
-                    ol type="a" { (render_step_items(&last_resort.steps)) }
+                    ol type="a" { (render_step_items(&last_resort.steps, &self.result.view)) }
                 }
             }
         };
         let mut with_steps = findings[..n]
             .iter()
             .filter(|before| self.causes.find_replacement(check_result, before).is_none());
-        let is_repeated = with_steps.any(|before| before.situation == finding.situation);
+        let is_repeated = with_steps.any(|before| {
+            before.situation == finding.situation && before.carries_group == finding.carries_group
+        });
         html! {
             @if is_repeated {
                 details.steps #{ "steps-" (check_result.check.code) "-" (n) } { summary { "Steps" } (list) }
@@ -192,11 +205,12 @@ impl Section<'_> {
     }
 }
 
-/// Renders steps as the items of a list.
-fn render_step_items(steps: &[MarkedStep]) -> Markup {
+/// Renders steps as the items of a list. A hold is ticked off. Other steps leave the list when the servers show their result.
+fn render_step_items(steps: &[MarkedStep], view: &ClusterView) -> Markup {
     html! {
         @for marked in steps {
             li {
+                @if marked.effect.kind == EffectKind::Hold && marked.effect.is_shown(view) { (render_tick()) }
                 (runbook_pages::render_step(&marked.step.text))
                 @for command in &marked.step.commands { (render_shell_command(command)) }
             }

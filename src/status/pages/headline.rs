@@ -4,7 +4,7 @@
 use maud::{Markup, html};
 
 use super::html::truncate;
-use crate::advice::RootCause;
+use crate::checks::CheckResult;
 use crate::model::finding::{Finding, Severity};
 use crate::poll_result::PollResult;
 use crate::status::facts::open_migrations::format_running_reshard;
@@ -23,16 +23,16 @@ pub(super) enum Headline<'a> {
 }
 
 impl<'a> Headline<'a> {
-    /// Chooses the headline. `roots` are the root causes of the result, worst first.
-    pub(super) fn new(result: &PollResult, roots: &[RootCause<'a>]) -> Self {
+    /// Chooses the headline. `problems` are the findings that no other one explains, worst first.
+    pub(super) fn new(result: &PollResult, problems: &[(&'a CheckResult, &'a Finding)]) -> Self {
         let verdict = compute_verdict(result);
         if matches!(verdict, Verdict::Ok | Verdict::Firing(Severity::P3))
             && let Some(reshard) = format_running_reshard(result)
         {
             return Self::Reshard(reshard);
         }
-        match roots.first().and_then(|root| root.check_result.state.findings().first()) {
-            Some(finding) => Self::Finding(finding),
+        match problems.first() {
+            Some((_, finding)) => Self::Finding(finding),
             None if verdict == Verdict::Ok => Self::Healthy,
             None => Self::Unknown,
         }

@@ -29,7 +29,7 @@ const FAVICON_COLOUR: &str = "#57606a";
 const MAX_TEXT_LENGTH: usize = 400;
 
 /// Maximum length of a command, in characters; longer ones are not shown.
-const MAX_COMMAND_LENGTH: usize = 1000;
+const MAX_COMMAND_LENGTH: usize = 10_000;
 
 /// Seconds between two reloads of a page if scripts are disabled.
 const RELOAD_SECONDS: u32 = 30;
@@ -139,6 +139,11 @@ pub(super) fn render_time_ago(at: MonotonicTime, now: Now) -> Markup {
 pub(super) fn render_duration(since: MonotonicTime, now: Now) -> Markup {
     let (age, utc) = (now.monotonic.seconds_since(since).max(0.0), now.to_wall_time(since).to_rfc3339());
     html! { "for " time datetime=(utc) title=(utc) { (format_seconds(age)) } }
+}
+
+/// Begins a step whose result the servers show.
+pub(super) fn render_tick() -> Markup {
+    html! { b.tick { "✓ Done." } " " }
 }
 
 /// Renders a command line with a copy button. It is never truncated, because half a command may do something else.

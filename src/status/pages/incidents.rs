@@ -16,6 +16,7 @@ use crate::status::facts::verdict::Verdict;
 use figures::{describe_omitted, list_figures, list_timelines};
 use follow_ups::render_follow_ups;
 
+pub(super) use follow_ups::render_remaining_steps;
 pub use markdown::render_incident_markdown;
 
 /// Renders the list of all incidents. Resolved notifications link to its id.
@@ -28,7 +29,6 @@ pub(super) fn render_section(status: &ClusterStatus<'_>) -> Markup {
                 details.incident #{ "incident-" (incident.id) } {
                     summary { (render_line(incident, clock)) }
                     (render_figures(incident, clock))
-                    (render_follow_ups(incident, clock))
                     p { a href=(find_incident_path(status, incident)) { "Chart, events and Markdown of this incident" } }
                 }
             }
@@ -62,14 +62,14 @@ pub fn render_incident_page(status: &ClusterStatus<'_>, incident: &Incident) -> 
         section.verdict.(verdict_class(verdict)) #verdict {
             h1 { (render_badge(verdict)) " Incident in " (render_name(status.name)) }
             p { (incident.describe_time(clock)) @if incident.ended_at.is_none() { ", still going on" } }
-            p.headline { bdi { (incident.describe_cause()) } }
+            p.headline { bdi { (incident.describe_cause(clock)) } }
             p { (incident.describe_cost()) }
             p.quiet { a href={ "/clusters/" (encode_path_segment(status.name)) "#incidents" } { "All incidents, and the cluster now" } }
         }
         @if !incident.follow_ups.list_due().is_empty() {
             section #follow-ups aria-labelledby="follow-ups-title" {
                 h2 #follow-ups-title { (follow_ups::HEADING) }
-                (render_follow_ups(incident, clock))
+                (render_follow_ups(incident, status.now))
             }
         }
         section #failing aria-labelledby="failing-title" {
@@ -104,9 +104,9 @@ pub fn render_incident_page(status: &ClusterStatus<'_>, incident: &Incident) -> 
 fn render_line(incident: &Incident, clock: WallClock) -> Markup {
     html! {
         (render_badge(Verdict::Firing(incident.severity))) " " b { (incident.describe_time(clock)) "." } " "
-        bdi { (incident.describe_cause()) } " " (incident.describe_cost())
+        bdi { (incident.describe_cause(clock)) } " " (incident.describe_cost())
         @if incident.first_alert.is_none() { " No alert was due." }
-        @if !incident.follow_ups.list_due().is_empty() { " " b { "Work may remain." } }
+        @if incident.follow_ups.has_work() { " " b { "Work may remain." } }
     }
 }
 

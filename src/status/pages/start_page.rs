@@ -118,14 +118,15 @@ fn render_state(result: &PollResult, status: &ClusterStatus<'_>) -> Markup {
 
 /// The headline, and the number of findings by severity without those that are consequences of others.
 fn render_headline(result: &PollResult) -> Markup {
-    let causes = Causes::new(&result.check_results, &result.view).group();
+    let all = Causes::new(&result.check_results, &result.view);
+    let causes = all.group();
     let counts = Severity::ALL.into_iter().filter_map(|severity| {
         let count = causes.iter().filter(|cause| cause.check_result.severity == severity).count();
         (count > 0).then(|| format!("{count} {}", severity.as_str()))
     });
     let counts: Vec<String> = counts.collect();
     html! {
-        (Headline::new(result, &causes).render())
+        (Headline::new(result, &all.list_problems()).render())
         @if let Some(cause) = causes.first() {
             div.quiet {
                 (cause.check_result.check.code) " · " (counts.join(", "))

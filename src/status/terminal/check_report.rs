@@ -1,10 +1,13 @@
 //! The report of `check` as text: causes before their consequences, and of each what is wrong, the steps, then the evidence.
 
 use std::fmt::Write;
+use std::sync::Arc;
+
+use itertools::Itertools;
 
 use super::lines::{write_line, write_list};
 use crate::advice::{self, MarkedStep, Reader, ShellCommand};
-use crate::checks::Note;
+use crate::checks::{CheckResult, Note};
 use crate::model::cluster_view::ClusterView;
 use crate::model::control_characters::replace_control_characters;
 use crate::model::finding::{EvidenceValue, Finding, Severity};
@@ -141,6 +144,7 @@ pub(super) fn write_note(out: &mut String, note: &Note, view: &ClusterView) -> s
 /// Groups the findings that differ only in their node and in numbers. A P1 with steps of its own stays alone.
 fn group_findings(result: &PollResult) -> Vec<Vec<ReportedFinding<'_>>> {
     let mut findings = findings_by_severity(result, Reader::Person);
+    findings.retain(|reported| reported.finding.group.is_none() || reported.cause.is_none());
     findings.sort_by_key(|reported| (reported.check_result.severity, reported.cause.is_some()));
     let keyed = findings.into_iter().enumerate().map(|(index, reported)| {
         let ReportedFinding { check_result, finding, cause, .. } = reported;
@@ -148,7 +152,7 @@ fn group_findings(result: &PollResult) -> Vec<Vec<ReportedFinding<'_>>> {
         words.retain(|c| !c.is_ascii_digit());
         let is_urgent =
             cause.is_none() && (check_result.severity == Severity::P1 || finding.guards_last_copy);
-        let alone = (is_urgent || node.is_empty()).then_some(index);
+        let alone = (is_urgent || finding.carries_group || node.is_empty()).then_some(index);
         ((check_result.check.code, finding.situation, cause, words, alone), reported)
     });
     group_by_key(keyed).into_iter().map(|(_, group)| group).collect()
@@ -211,6 +215,9 @@ fn write_findings(
     if group.iter().any(|other| other.steps != *steps) {
         writeln!(out, "  These steps are for the first node; --format json has those for each.")?;
     }
+    if finding.carries_group {
+        write_parts(out, finding, result)?;
+    }
     if finding.shown_evidence().next().is_some() {
         writeln!(out, "  evidence{}:", if group.len() > 1 { " of the first node" } else { "" })?;
         write_evidence(out, finding)?;
@@ -220,6 +227,28 @@ fn write_findings(
         true => writeln!(out, "  runbook: docs/runbooks/{code}.md"),
         false => writeln!(out, "  runbook: {}/runbooks/{code}", options.exporter_url),
     }
+}
+
+/// Writes one line for each check that has further findings in the group of this one.
+fn write_parts(out: &mut String, carrier: &Finding, result: &PollResult) -> std::fmt::Result {
+    let group = carrier.group.as_ref().map(Arc::as_ptr);
+    for CheckResult { check, severity, state, .. } in &result.check_results {
+        let parts = state
+            .findings()
+            .iter()
+            .filter(|it| !it.carries_group && it.group.as_ref().map(Arc::as_ptr) == group);
+        let places = parts.map(|part| {
+            part.subject
+                .nodes
+                .first()
+                .map_or_else(|| format!("{:.14}", part.subject.to_string()), ToString::to_string)
+        });
+        let places = join_first(places.dedup(), MAX_NODES);
+        if !places.is_empty() {
+            write_line(out, &format!("  also {} {}: {places}", severity.as_str(), check.code))?;
+        }
+    }
+    Ok(())
 }
 
 fn write_steps(

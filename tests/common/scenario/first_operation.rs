@@ -27,8 +27,10 @@ pub(crate) fn find_refusal(steps: &[MarkedStep], view: &ClusterView) -> Option<S
         for call in &step.calls {
             // A step replaces characters that no real host name has.
             let is_typed = !format!("{call:?}").contains(char::REPLACEMENT_CHARACTER);
-            if is_typed && let Err(reason) = decide(&call.operation, view) {
-                return Some(format!("{:?} is refused: {reason}", call.operation));
+            for part in call.split().expect("a valid call") {
+                if is_typed && let Err(reason) = decide(&part.operation, view) {
+                    return Some(format!("{:?} is refused: {reason}", part.operation));
+                }
             }
             if !matches!(call.operation, Operation::Save(_) | Operation::Set(_)) {
                 return None;

@@ -10,6 +10,9 @@ use redis_cluster_exporter::model::cluster_nodes::NodeId;
 use redis_cluster_exporter::model::cluster_view::{ClusterView, Member};
 use redis_cluster_exporter::model::finding::{CheckState, Finding, Placeholder};
 use redis_cluster_exporter::model::time::MonotonicTime;
+use redis_cluster_exporter::operations::arguments::Operation;
+use redis_cluster_exporter::operations::nodes::find_node;
+use redis_cluster_exporter::operations::rejoin::list_possible_holders;
 use redis_cluster_exporter::poll_result::PollResult;
 
 use super::evidence;
@@ -263,9 +266,13 @@ fn find_effects(result: &PollResult) -> Effects {
                 continue;
             }
             let mut saved = BTreeSet::new();
-            for marked in causes.find_safe_steps(check_result, finding) {
+            let steps = causes.find_safe_steps(check_result, finding);
+            for marked in &steps {
+                if marked.step.text.contains("hold back full syncs") {
+                    saved.extend(list_rejoining_nodes(&steps, view));
+                }
                 saved.extend(
-                    view.members.iter().filter(|node| protects(&marked, node, view)).map(|node| node.id),
+                    view.members.iter().filter(|node| protects(marked, node, view)).map(|node| node.id),
                 );
                 let step = format!("{}: {}", check_result.check.code, marked.step.text);
                 let given_up = marked.endangered.iter().filter(|id| !saved.contains(id));
@@ -276,6 +283,25 @@ fn find_effects(result: &PollResult) -> Effects {
         }
     }
     effects
+}
+
+/// The nodes whose keys a list takes from behind a hold.
+fn list_rejoining_nodes(steps: &[MarkedStep], view: &ClusterView) -> Vec<NodeId> {
+    let mut nodes = Vec::new();
+    for call in steps.iter().flat_map(|step| &step.calls).flat_map(|call| call.split().unwrap()) {
+        if let Operation::Rejoin(rejoin) = call.operation {
+            let Ok(named) = find_node(view, &rejoin.node) else { continue };
+            // One call saves all nodes that wait at the same hold.
+            let holders = list_possible_holders(view, named);
+            let same = view.members.iter().filter(|it| {
+                !it.is_up()
+                    && (it.is_primary() || !holders.is_empty())
+                    && list_possible_holders(view, it) == holders
+            });
+            nodes.extend(same.chain([named]).map(|node| node.id));
+        }
+    }
+    nodes
 }
 
 /// The nodes of which a finding says that they may have the last copy.
@@ -289,13 +315,27 @@ fn list_silent_copies(finding: &Finding) -> Vec<NodeId> {
 /// Whether a step saves the keys of a node, makes them those of its shard, or lets the person decide about that.
 fn protects(marked: &MarkedStep, node: &Member, view: &ClusterView) -> bool {
     let text = &marked.step.text;
-    let is_named = |node: &Member| text.contains(&format!("`{node}`"));
+    // A text names only the first of many nodes.
+    let arguments = marked
+        .step
+        .commands
+        .iter()
+        .filter(|it| it.line.contains(" --each "))
+        .flat_map(|it| it.line.split([' ', ',']));
+    let is_named =
+        |node: &Member| text.contains(&format!("`{node}`")) || arguments.clone().any(|it| *it == *node.label);
     if text.contains("hold back full syncs") {
         return view.primary_of(node).is_some_and(is_named)
             || (is_named(node) && !text.starts_with(&format!("Let `{node}`")));
     }
-    let saves =
-        ["Save `", "Save the keys", "Copy the data director", "Decide whether to", "has not seen it fail"];
+    let saves = [
+        "Save `",
+        "Save the keys",
+        "Copy the data director",
+        "Decide whether to",
+        "has not seen it fail",
+        "has not seen them fail",
+    ];
     let promotes_keys = text.contains("Promote `") && node.keys() != Some(0);
     (promotes_keys || saves.iter().any(|words| text.contains(words))) && is_named(node)
 }

@@ -94,7 +94,14 @@ fn assert_finding_has_steps(
     }
     assert!(faults.is_empty(), "{code} {:?}: {}\n{faults:#?}", finding.situation, finding.summary);
     PASSED.lock().unwrap().insert(hash);
-    REACHED.lock().unwrap().insert((code, finding.situation));
+    let has_own_steps = list_group_roles(finding).is_empty();
+    let reached =
+        if has_own_steps { (code, finding.situation) } else { ("node_failed", "nodes_are_away_together") };
+    REACHED.lock().unwrap().insert(reached);
+}
+
+fn list_group_roles(finding: &Finding) -> &[(&'static str, Placeholder)] {
+    finding.group.as_ref().filter(|_| finding.carries_group).map_or(&[], |group| &group.roles)
 }
 
 fn find_placeholders(step: &Step, finding: &Finding) -> Vec<String> {
@@ -144,7 +151,7 @@ fn hash_cluster(view: &ClusterView) -> u64 {
 fn hash_finding(code: &str, finding: &Finding, cluster: u64) -> u64 {
     let mut hasher = DefaultHasher::new();
     (cluster, code, finding.situation, &finding.subject.nodes).hash(&mut hasher);
-    for (name, placeholder) in &finding.placeholders {
+    for (name, placeholder) in finding.placeholders.iter().chain(list_group_roles(finding)) {
         name.hash(&mut hasher);
         match placeholder {
             Placeholder::Nodes(ids) => ids.hash(&mut hasher),

@@ -63,12 +63,12 @@ impl Shop {
     }
 }
 
-fn to_status(checked: &CheckedPoll) -> ClusterStatus<'_> {
+pub(super) fn to_status(checked: &CheckedPoll) -> ClusterStatus<'_> {
     ClusterStatus { name: "shop", result: Some(&checked.0), now: checked.0.view.polled_at.into() }
 }
 
 /// The incidents in JSON, newest first.
-fn list_incidents(checked: &CheckedPoll) -> Vec<Json> {
+pub(super) fn list_incidents(checked: &CheckedPoll) -> Vec<Json> {
     api::render_incidents(&to_status(checked))["incidents"].as_array().unwrap().clone()
 }
 

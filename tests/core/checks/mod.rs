@@ -18,6 +18,7 @@ mod memory;
 mod migrations;
 mod move_plans;
 mod noise;
+mod outages;
 mod owners;
 mod polls;
 mod reachability;

@@ -71,7 +71,15 @@ pub(super) fn broken_cluster_on(service: Option<&'static Service>) -> Arc<PollRe
         results.push(analyzer.replies(&replies).0);
     }
     // Slot maps that differ and keys at risk hide these for now.
-    let PollResult { redundancy, alerts, .. } = results[3].clone();
+    let PollResult { redundancy, mut alerts, .. } = results[3].clone();
+    // The alert of a failover waits until its old primary is back.
+    alerts.extend(
+        results
+            .iter()
+            .flat_map(|it| &it.alerts)
+            .find(|it| it.is_due && it.check == "failover_happened")
+            .cloned(),
+    );
     let mut result =
         PollResult { redundancy, alerts, is_unreachable_together: Some(false), ..results.pop().unwrap() };
     add_long_history(&mut result);

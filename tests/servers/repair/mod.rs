@@ -3,6 +3,7 @@
 mod cut_aof;
 mod decisions;
 mod disturbances;
+mod each;
 mod files;
 mod guarantees;
 mod harness;

@@ -5,7 +5,7 @@ use super::CERTAIN_SECONDS;
 use crate::checks::framework::remembered::{absence, has_kept_keys, last_keys};
 use crate::checks::node_states::seconds_since_last_reply;
 use crate::checks::prelude::*;
-use crate::shard::{find_root, is_ahead_of, is_most_lost};
+use crate::shard::{DELETING_COMMANDS, find_root, is_ahead_of, is_most_lost};
 use crate::trackers::data_loss::MIGRATING_COMMANDS;
 
 /// Whether a node has keys that it loses when it has to copy another node.
@@ -93,13 +93,15 @@ pub(super) fn judge_running_replica(context: &Context<'_>, replica: &Member, pri
     }
 }
 
-/// A primary that starts without its files writes a new AOF. It then has far fewer keys in a slot than each other primary.
+/// A primary that starts without its files writes a new AOF. It then has far fewer keys in a slot than each other primary, and
+/// clients have not deleted them.
 fn may_have_loaded_aof(context: &Context<'_>, primary: &Member) -> bool {
     let others = context.view.owners().filter(|other| other.id != primary.id);
     let usual = others.filter_map(|other| {
         other.keys()?.saturating_mul(primary.slots.len().into()).checked_div(other.slots.len().into())
     });
-    primary.has_aof() && !usual.min().zip(primary.keys()).is_some_and(|(usual, own)| is_most_lost(usual, own))
+    let loaded = primary.keys().map(|keys| keys.saturating_add(primary.count_calls(&DELETING_COMMANDS)));
+    primary.has_aof() && !usual.min().zip(loaded).is_some_and(|(usual, own)| is_most_lost(usual, own))
 }
 
 /// Whether another primary has probably taken slots by force from the successor of a node that is away. Their former owner has

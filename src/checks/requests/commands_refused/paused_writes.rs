@@ -19,7 +19,7 @@ fn build_finding(context: &Context<'_>, owner: &Member) -> Finding {
         format_count(owner.slots.len(), "slot")
     );
     let clients = context.history.write_pauses.paused.get(&owner.id);
-    Finding::new(Subject::node(owner), summary)
+    Finding { title: Some("Paused writes"), ..Finding::new(Subject::node(owner), summary) }
         .in_situation("writes_are_paused")
         .with_optional_evidence("time_to_wait", remaining.map(Seconds))
         .with_optional_evidence("paused_clients", clients.copied().map(Count))

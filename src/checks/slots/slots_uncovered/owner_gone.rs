@@ -99,7 +99,7 @@ pub(super) fn build_finding(context: &Context<'_>, owner: &Member, slots: &SlotS
             let emptied = replicas.iter().filter_map(|replica| Some((replica, replica.loss?)));
             let most = emptied.max_by_key(|(_, loss)| loss.keys_before);
             let held = most.map(|(replica, loss)| {
-                format!(" ({} {})", replica.member.label, loss.describe(context.view.polled_at))
+                format!(" ({} had {} until {})", replica.member, loss.keys_before, context.view.format_time(loss.seen_at))
             });
             let held = held.unwrap_or_default();
             format!(

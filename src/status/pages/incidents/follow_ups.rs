@@ -3,17 +3,21 @@
 use maud::{Markup, html};
 
 use crate::incidents::{FollowUp, Incident};
-use crate::model::time::WallClock;
+use crate::model::time::{Now, WallClock};
+use crate::status::ClusterStatus;
+use crate::status::pages::html::{render_command, render_tick, render_time_ago};
 
 pub(super) const HEADING: &str = "Work that may remain";
+
+pub(super) const RESTORE_WARNING: &str = "Keys that clients have deleted since the save come back, so restore only once, and only if keys are missing.";
 
 /// Explains the list of steps.
 pub(super) fn describe_list(incident: &Incident) -> String {
     let limit =
         if incident.follow_ups.is_incomplete { " Further steps are left out: see the runbooks." } else { "" };
     format!(
-        "These steps were still to be done when their findings ended. The exporter does not know whether somebody has done them. \
-         Each applies only if the steps before it were followed, and was written for the cluster as it was then.{limit}"
+        "These steps were still to be done when their findings ended. The exporter ticks off what the servers show, but it cannot see \
+         saves and restores. Each step applies only if the steps before it were followed.{limit}"
     )
 }
 
@@ -22,21 +26,43 @@ pub(super) fn describe_origin(incident: &Incident, step: &FollowUp, clock: WallC
     format!("{}, {} UTC", step.check, incident.describe_moment(step.at, clock))
 }
 
-/// Renders the steps; nothing if there are none.
-pub(super) fn render_follow_ups(incident: &Incident, clock: WallClock) -> Markup {
+/// Renders the steps of a record; nothing if there are none.
+pub(super) fn render_follow_ups(incident: &Incident, now: Now) -> Markup {
     let steps = incident.follow_ups.list_due();
+    html! { @if !steps.is_empty() { (render_list(incident, &steps, now)) } }
+}
+
+/// Renders the steps that still help, for the place below the open findings.
+pub(in crate::status::pages) fn render_remaining_steps(status: &ClusterStatus<'_>) -> Markup {
+    let lists = status.result.iter().flat_map(|result| &result.remaining_work);
     html! {
-        @if !steps.is_empty() {
-            p { (describe_list(incident)) }
-            ol.follow-ups {
-                @for step in steps {
-                    li {
-                        bdi { (step.text) } " " span.quiet { "(" (describe_origin(incident, step, clock)) ")" }
-                        @for command in &step.commands {
-                            pre.markdown tabindex="0" { (command) }
-                            button.copy type="button" data-copy=(command) { "Copy" span.hidden { " command" } }
-                        }
+        @if lists.clone().next().is_some() {
+            section #remaining aria-labelledby="remaining-title" {
+                h2 #remaining-title { (HEADING) }
+                @for incident in lists {
+                    div.steps {
+                        h3 { bdi { (incident.name_cause()) } }
+                        (render_list(incident, &incident.follow_ups.list_helpful(status.now.monotonic), status.now))
                     }
+                }
+            }
+        }
+    }
+}
+
+fn render_list(incident: &Incident, steps: &[&FollowUp], now: Now) -> Markup {
+    html! {
+        p.quiet { (describe_list(incident)) }
+        ol.follow-ups {
+            @for step in steps {
+                li {
+                    @if step.is_done { (render_tick()) }
+                    @if step.is_restore() { b { "Your decision: " } }
+                    bdi { (step.text) } " " span.quiet { "(" (describe_origin(incident, step, now.wall_clock)) ")" }
+                    @if step.is_restore() {
+                        p.bad { "This step was last offered " (render_time_ago(step.at, now)) ". " (RESTORE_WARNING) }
+                    }
+                    @for command in step.commands.iter().filter(|_| !step.is_done) { (render_command(command)) }
                 }
             }
         }

@@ -3,7 +3,7 @@
 use std::fmt::{self, Write};
 
 use super::figures::{describe_omitted, list_figures, list_timelines};
-use super::follow_ups::{HEADING, describe_list, describe_origin};
+use super::follow_ups::{HEADING, RESTORE_WARNING, describe_list, describe_origin};
 use crate::incidents::Incident;
 use crate::model::control_characters::replace_control_characters;
 use crate::model::time::WallClock;
@@ -15,7 +15,7 @@ pub fn render_incident_markdown(status: &ClusterStatus<'_>, incident: &Incident)
     let clock = status.now.wall_clock;
     write_to_string(|out| {
         writeln!(out, "## Incident in {}\n", escape(status.name))?;
-        let (cause, cost) = (escape(incident.describe_cause()), incident.describe_cost());
+        let (cause, cost) = (escape(&incident.describe_cause(clock)), incident.describe_cost());
         writeln!(
             out,
             "**{}, {}.** {cause} {cost}\n",
@@ -53,6 +53,13 @@ fn write_follow_ups(out: &mut String, incident: &Incident, clock: WallClock) -> 
     }
     for step in steps {
         writeln!(out, "\n- **{}:** {}", escape(&describe_origin(incident, step, clock)), escape(&step.text))?;
+        if step.is_done {
+            writeln!(out, "  Nothing is left to do.")?;
+            continue;
+        }
+        if step.is_restore() {
+            writeln!(out, "  {RESTORE_WARNING}")?;
+        }
         step.commands.iter().try_for_each(|command| writeln!(out, "\n      {command}"))?;
     }
     Ok(())

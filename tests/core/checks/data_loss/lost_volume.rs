@@ -109,7 +109,7 @@ fn replica_that_copied_the_empty_node_is_not_to_be_promoted() {
     let finding = checked.finding("slots_uncovered");
     let r1 = before.address("r1");
     let advice = format!(
-        "no replica has its keys ({r1} had 1008 until 0 ms ago). Start the primary with its old volume, and promote no replica before that."
+        "no replica has its keys ({r1} had 1008 until 08:53:25 UTC). Start the primary with its old volume, and promote no replica before that."
     );
     assert!(finding.summary.ends_with(&advice), "{finding:#?}");
     assert_eq!(evidence(finding, "owner_held_keys"), "1010");

@@ -219,3 +219,10 @@ fn without_history_an_aof_with_few_keys_is_no_reason_to_give_up_a_replica() {
     let checked = play(restart(unlinked, "m1", 20), &[]);
     assert_eq!(checked.finding("replica_link_down").situation, "primary_is_empty");
 }
+
+#[test]
+fn without_history_the_restore_of_a_cut_off_replica_is_a_choice() {
+    let checked = analyze(&restart(filled(1, true).split(&["r1"]), "m1", 990));
+    checked
+        .assert_steps("partitioned", &["Save the keys", "Open the cluster bus", "Decide whether to restore"]);
+}

@@ -118,7 +118,9 @@ fn old_primary_must_reply_until_the_roles_change() {
     assert_unconfirmed(&missed, "old_primary_did_not_reply");
     missed.assert_steps(CHECK, &["Find out why `10.0.0.1:6379` did not reply."]);
     let died = requested().kill("m1").promote("r1");
-    assert_unconfirmed(&poll_all(&[healthy(), died]), "old_primary_did_not_reply");
+    // The alert waits for that of the failed node, or for its return.
+    assert_eq!(poll_all(&[healthy(), died.clone()]).is_due(CHECK), None);
+    assert_unconfirmed(&poll_all(&[healthy(), died, handed_over()]), "old_primary_did_not_reply");
     // Only its peers do not reach it.
     let flagged = healthy().seen_by_all("m1", FailureFlag::Fail);
     assert_unconfirmed(&poll_all(&[healthy(), flagged, handed_over()]), "old_primary_kept_replying");
@@ -224,7 +226,8 @@ fn alert_does_not_wait_for_long_or_without_a_request() {
 fn failure_after_a_handover_is_sent_at_once_with_its_own_text() {
     let checked = poll_all(&[healthy(), handed_over(), handed_over().kill("r1").promote("m1")]);
     assert_unconfirmed(&checked, "old_primary_did_not_reply");
-    assert!(alert_text(&checked).starts_with("Failover just now: 10.0.0.1:6379 took over"));
+    let text = alert_text(&checked);
+    assert!(text.starts_with("Failover at 08:53:35 UTC: 10.0.0.1:6379 took over"), "{text}");
 }
 
 #[test]
@@ -237,7 +240,7 @@ fn handover_does_not_hide_an_earlier_failure() {
     }
     let checked = polls.poll(&back);
     assert_unconfirmed(&checked, "old_primary_did_not_reply");
-    assert!(checked.finding(CHECK).summary.contains(" Failover 5 s ago: 10.0.0.4:6379 took over"));
+    assert!(checked.finding(CHECK).summary.contains(" Failover at 08:53:30 UTC: 10.0.0.4:6379 took over"));
     // A new label would resolve the ticket while its alert goes on.
     let checked = polls.poll_at(START.plus(POLL * 183), &back, |_, _| ());
     assert_eq!(

@@ -91,7 +91,7 @@ fn missing_share_is_reported_until_the_traffic_is_back() {
     let checked = traffic.run(90, &STUCK);
     assert_eq!(
         checked.finding(CODE).summary,
-        "10.0.0.4:6379 was promoted 90 s ago, and 60 % of the shard's commands are still missing. \
+        "10.0.0.4:6379 was promoted at 08:56:21 UTC, and 60 % of the shard's commands are still missing. \
          Clients still send commands to the old primary 10.0.0.1:6379."
     );
     assert_eq!(samples(&Arc::new(checked.0)).value("rediscluster_failover_traffic_ratio", &[]), 0.4);

@@ -58,25 +58,24 @@ fn relapse_within_five_minutes_belongs_to_the_incident() {
 }
 
 #[test]
-fn finding_that_is_older_than_an_hour_takes_in_no_later_outage() {
+fn failed_replica_takes_in_no_later_outage_of_another_shard() {
     let without_replica = failed(Cluster::healthy(3, 1), "r3");
     let outage = failed(failed(without_replica.clone(), "m1"), "r1");
-    for (minutes, incidents) in [(50, 1), (70, 2)] {
+    for minutes in [5, 70] {
         let mut timeline = Timeline::new();
         poll_minutes(&mut timeline, &Cluster::healthy(3, 1), 4);
         poll_minutes(&mut timeline, &without_replica, minutes);
         poll_minutes(&mut timeline, &outage, 3);
         let all = list_incidents(&poll_minutes(&mut timeline, &without_replica, 2));
-        assert_eq!(all.len(), incidents, "{all:#?}");
+        assert_eq!(all.len(), 2, "{all:#?}");
         assert_eq!(
             (&all[0]["severity"], &all[0]["slots_not_served"]["seconds"]),
             (&"P1".into(), &180.0.into())
         );
-        assert_eq!(all[0]["ended_at"].is_null(), incidents == 1);
-        if let Some(old) = all.get(1) {
-            assert!(old["ended_at"].is_null() && old["clients_affected"]["from"].is_null(), "{old:#}");
-            assert_eq!(old["severity"], "P2");
-        }
+        assert!(!all[0]["ended_at"].is_null());
+        let old = &all[1];
+        assert!(old["ended_at"].is_null() && old["clients_affected"]["from"].is_null(), "{old:#}");
+        assert_eq!(old["severity"], "P2");
     }
 }
 

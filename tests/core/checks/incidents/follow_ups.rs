@@ -43,9 +43,9 @@ fn restore_after_a_split_brain_stays_in_the_record() {
     for text in [
         &status::render_incident_markdown(&status, incident),
         &Page::read(&status::render_incident_page(&status, incident)).id("follow-ups").unwrap().text,
-        &cluster_page.id("incidents").unwrap().text,
+        &cluster_page.id("remaining").unwrap().text,
     ] {
-        assert!(text.contains(restore) && text.contains("does not know whether somebody has done"), "{text}");
+        assert!(text.contains(restore) && text.contains("cannot see saves and restores"), "{text}");
     }
 }
 

@@ -46,7 +46,7 @@ fn command_between_two_polls_is_reported_for_a_quarter_of_an_hour() {
     workload.poll(&KEYS, 1);
     let checked = workload.poll(&USUAL, 4);
     assert_eq!((firing(&checked), count_events(&checked)), (vec!["node_stalled"], 1));
-    let expected = ("command_blocked", "Stall 20 s ago: KEYS blocked 10.0.0.1:6379 for 4 s.");
+    let expected = ("command_blocked", "Stall at 08:53:45 UTC: KEYS blocked 10.0.0.1:6379 for 4 s.");
     assert_eq!(describe(&checked, "node_stalled"), expected);
     workload.timeline.restart(860);
     assert_eq!(firing(&workload.poll(&USUAL, 2)), ["node_stalled"]);
@@ -67,7 +67,7 @@ fn slow_call_among_fast_ones_shows_by_a_missing_reply() {
     let checked = workload.poll(&[Calls("evalsha", 20.0, 1.615), Cpu(1.7)], 1);
     assert_eq!(
         describe(&checked, "node_stalled").1,
-        "Stall just now: EVALSHA blocked 10.0.0.1:6379 for 8 s."
+        "Stall at 08:53:50 UTC: EVALSHA blocked 10.0.0.1:6379 for 8 s."
     );
 }
 

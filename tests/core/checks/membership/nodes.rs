@@ -194,7 +194,10 @@ fn ghost_node_with_a_replica_must_not_be_forgotten() {
 fn ghost_node_that_may_return_must_not_be_forgotten() {
     let taken = |time| with_last_reply(healthy().kill("m1").promote("r1"), "m1", time);
     let (minutes, enough) = (Duration::from_secs(600), Duration::from_secs(901));
-    assert_eq!(reason_to_keep(&taken(minutes)), "it replied 10 min ago and may come back: wait for 15 min");
+    assert_eq!(
+        reason_to_keep(&taken(minutes)),
+        "it last replied at 08:43:20 UTC and may come back: wait for 15 min"
+    );
     assert_eq!(reason_to_keep(&taken(enough)), "");
     // No node knows when it last replied.
     let never = taken(Duration::from_micros(START.0));

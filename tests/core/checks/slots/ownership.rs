@@ -126,7 +126,7 @@ fn each_shard_with_uncovered_slots_has_a_finding() {
     let nodes: Vec<_> =
         checked.findings("slots_uncovered").iter().map(|finding| finding.subject.nodes.clone()).collect();
     let label = |name: &str| vec![Arc::from(label(&cluster, name))];
-    assert_eq!(nodes, [vec![], label("m1"), label("m2")]);
+    assert_eq!(nodes, [label("m1"), vec![], label("m2")]);
 }
 
 #[test]

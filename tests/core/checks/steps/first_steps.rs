@@ -147,14 +147,18 @@ fn nothing_recommends_to_start_a_node_that_may_have_the_last_copy() {
 fn no_finding_heals_a_split_brain_before_its_losing_side_is_saved() {
     let partitioned = Cluster::healthy(5, 1).split(&["m1", "m2", "r2"]);
     let split = partitioned.clone().claims("r1", 0..=3276);
-    for (cluster, is_warned) in [(partitioned, false), (split, true)] {
+    for (cluster, code) in [(partitioned, "slots_uncovered"), (split, "split_brain")] {
         let checked = analyze(&cluster);
-        let result =
-            checked.0.check_results.iter().find(|result| result.check.code == "slots_uncovered").unwrap();
-        let finding = result.state.findings().iter().find(|it| it.situation == "owner_is_cut_off").unwrap();
-        let steps = find_steps(result, finding, &checked.0.view);
-        assert_eq!(steps[0].text.starts_with("Follow [split_brain]"), is_warned, "{steps:#?}");
-        assert!(steps.iter().any(|step| step.text.starts_with("Open the cluster bus port")), "{steps:#?}");
+        let result = checked.0.check_results.iter().find(|result| result.check.code == code).unwrap();
+        let steps = find_steps(result, &result.state.findings()[0], &checked.0.view);
+        let starts = [
+            "Set `cluster-require-full-coverage` to `no`",
+            "Save the keys of `10.0.0.1:6379`",
+            "Repair the network",
+        ];
+        let order = starts.map(|start| steps.iter().position(|step| step.text.starts_with(start)));
+        assert!(order[0] == Some(0) && order.is_sorted(), "{steps:#?}");
+        assert!(checked.findings("slots_uncovered").iter().all(|finding| finding.group.is_some()));
     }
 }
 

@@ -60,7 +60,8 @@ fn silent_primaries_are_resumed_when_the_quorum_is_lost() {
     assert!(!has_command(&checked, "quorum_lost", "promote"));
     checked.assert_steps("quorum_lost", &["Look at the host of `10.0.0.1:6379`, `10.0.0.2:6379`"]);
     let last_resort = find_json(&checked, "quorum_lost")["last_resort"].to_string();
-    assert_eq!(last_resort.matches("--primary-is-gone --without-election").count(), 2, "{last_resort}");
+    let call = "--each 10.0.0.4:6379,10.0.0.5:6379 --replaces 10.0.0.1:6379,10.0.0.2:6379 --primary-is-gone --without-election";
+    assert!(last_resort.contains(call), "{last_resort}");
 }
 
 #[test]
@@ -137,6 +138,7 @@ fn keys_of_a_split_brain_are_restored_only_with_a_quorum() {
     let split = healthy().split(&["m1"]).claims("r1", 0..=5460);
     let count = |cluster| {
         let steps = analyze(&cluster).shown_steps("split_brain");
+        println!("{steps:#?}");
         steps.iter().filter(|step| step.starts_with("Follow [quorum_lost]")).count()
     };
     assert_eq!(

@@ -1,0 +1,167 @@
+//! What the text of an alert tells while its problem lasts.
+
+use std::cell::{OnceCell, RefCell};
+use std::rc::Rc;
+
+use super::alert::Alert;
+use super::ending::{Problem, Record, RecordQuery, describe_open};
+use super::text_format::{Parts, split_first_sentence};
+use crate::advice::{Causes, Step};
+use crate::checks::CheckResult;
+use crate::model::cluster_view::ClusterView;
+use crate::model::finding::{EvidenceValue, Finding, Placeholder};
+use crate::model::time::WallTime;
+
+/// Ends the part before the steps if a node is missing. The last resort is in no notification: it is a decision.
+const LAST_RESORT: &str = " If a node is gone permanently, see the last resort on the status page.";
+
+/// Begins the text of a cause whose effect has been sent before, with the same steps.
+const STILL_OPEN: &str = "Still not repaired: ";
+
+/// The steps of a finding, and whether its text mentions the last resort.
+type Advice = Rc<(Vec<Step>, bool)>;
+
+/// What the texts of one poll are written from.
+pub(super) struct TextSources<'a> {
+    pub(super) results: &'a [CheckResult],
+    pub(super) view: &'a ClusterView,
+    causes: Causes<'a>,
+    find_record: &'a dyn Fn(RecordQuery<'_>) -> Option<Record>,
+    /// Hundreds of alerts can have the same steps.
+    advice: RefCell<Vec<(*const Finding, Advice)>>,
+    open: OnceCell<String>,
+}
+
+impl<'a> TextSources<'a> {
+    pub(super) fn new(
+        results: &'a [CheckResult],
+        view: &'a ClusterView,
+        find_record: &'a dyn Fn(RecordQuery<'_>) -> Option<Record>,
+    ) -> Self {
+        Self {
+            results,
+            view,
+            causes: Causes::new(results, view),
+            find_record,
+            advice: RefCell::default(),
+            open: OnceCell::new(),
+        }
+    }
+
+    /// The text for a problem that this poll no longer shows.
+    pub(super) fn describe_end(&self, problem: &mut Problem) -> String {
+        let open = self.open.get_or_init(|| describe_open(&self.causes, self.view));
+        problem.describe_end(self.results, open, self.view, self.find_record)
+    }
+
+    fn find_advice(&self, result: &CheckResult, finding: &Finding) -> Advice {
+        let mut known = self.advice.borrow_mut();
+        if let Some((_, advice)) = known.iter().find(|(other, _)| std::ptr::eq(*other, finding)) {
+            return Rc::clone(advice);
+        }
+        let steps = self.causes.find_safe_steps(result, finding).into_iter().map(|marked| marked.step);
+        let has_last_resort =
+            self.has_missing_node(finding) && self.causes.find_last_resort(result, finding).is_some();
+        let advice = Rc::new((steps.collect(), has_last_resort));
+        known.push((finding, Rc::clone(&advice)));
+        advice
+    }
+
+    fn has_missing_node(&self, finding: &Finding) -> bool {
+        let mut ids = Vec::from_iter(finding.group.iter().flat_map(|group| &group.nodes));
+        for (_, placeholder) in &finding.placeholders {
+            if let Placeholder::Nodes(nodes) = placeholder {
+                ids.extend(nodes);
+            }
+        }
+        let mut nodes =
+            ids.into_iter().filter_map(|id| self.view.member(*id)).chain(finding.list_members(self.view));
+        nodes.any(|node| !node.is_up() && !node.is_busy() && !node.is_loading())
+    }
+}
+
+/// A finding, and the one whose steps repair it: itself, or its root cause.
+pub(super) struct Description<'a> {
+    pub(super) problem: (&'a CheckResult, &'a Finding),
+    cause: (&'a CheckResult, &'a Finding),
+    pub(super) poll: &'a TextSources<'a>,
+}
+
+impl<'a> Description<'a> {
+    pub(super) fn new(result: &'a CheckResult, finding: &'a Finding, poll: &'a TextSources<'a>) -> Self {
+        Self { problem: (result, finding), cause: poll.causes.find_root(result, finding), poll }
+    }
+
+    /// Whether one of these alerts has had the same steps before: that of its group, or that of an effect in the same shard.
+    pub(super) fn is_told_by(&self, alerts: &[Alert]) -> bool {
+        let ((result, own), view) = (self.problem, self.poll.view);
+        let mut due = alerts.iter().filter(|alert| alert.is_due);
+        if own.group.is_some() {
+            return due.any(|alert| alert.check == self.cause.0.check.code);
+        }
+        let shard = own.subject.shard_in(view);
+        let in_shard = due.filter(|alert| Some(&*alert.place.shard) == shard);
+        let results =
+            in_shard.filter_map(|alert| self.poll.results.iter().find(|it| it.check.code == alert.check));
+        let mut findings = results.flat_map(|other| other.state.findings());
+        findings.any(|it| it.caused_by == Some(result.check.code) && it.subject.shard_in(view) == shard)
+    }
+
+    /// The check that guards the last copy of some keys, if the steps are its own or lack some for it; and their situation.
+    pub(super) fn find_guard(&self) -> Option<(&'static str, &'static str)> {
+        let (result, finding) = self.cause;
+        let guard = if finding.guards_last_copy {
+            result
+        } else {
+            self.poll.causes.find_withholding(result, finding)?
+        };
+        Some((guard.check.code, finding.situation))
+    }
+
+    /// Returns the text, and the same text without what changes with the time alone. `is_told`: whether another alert has had these
+    /// steps before.
+    pub(super) fn write(&self, is_told: bool) -> (Parts, Parts) {
+        let ((result, finding), (own_result, own)) = (self.cause, self.problem);
+        if let Some(group) = own.group.as_ref().filter(|_| !result.check.is(own_result.check))
+            && (is_told || result.severity < own_result.severity)
+        {
+            // Two people who get the same step would both follow it.
+            let (name, (first, _)) = (own_result.check.name_problem(), split_first_sentence(&own.summary));
+            let text = format!(
+                "Follow the steps of {} on the status page, unless somebody does so already.",
+                result.check.code
+            );
+            let summary = format!("{name}, as part of a larger problem: {}. {first}", group.title);
+            let parts = Parts::new(&summary, &[Step { text, commands: Vec::new() }]);
+            return (parts.clone(), parts);
+        }
+        let is_same = own.group.is_some()
+            || result.check.is(own_result.check)
+            || (own.title.is_some() && own.title == finding.title);
+        let mut summary = finding.summary.clone();
+        if !is_same {
+            // A short message loses its last sentences, so the cause follows the first one.
+            let (first, _) = split_first_sentence(&own.summary);
+            summary = format!("{first} The steps are those of {}: {summary}", result.check.code);
+        }
+        if is_told && own.group.is_none() {
+            summary.insert_str(0, STILL_OPEN);
+        }
+        let (steps, has_last_resort) = &*self.poll.find_advice(result, finding);
+        if *has_last_resort {
+            summary += LAST_RESORT;
+        }
+        let (first, rest) = split_first_sentence(&summary);
+        let deadline = self.describe_deadline().unwrap_or_default();
+        (Parts::new(&format!("{first}{deadline}{rest}"), steps), Parts::new(&summary, steps))
+    }
+
+    /// A sentence with the date of a forecast or an expiry. Their summaries count from now, and a message can arrive late.
+    fn describe_deadline(&self) -> Option<String> {
+        let (_, remaining) = self.problem.1.evidence.iter().find(|(name, _)| *name == "remaining")?;
+        let EvidenceValue::Seconds(seconds @ 1.0..) = remaining else { return None };
+        let (date, time) =
+            WallTime::from_seconds(self.poll.view.wall_time().as_seconds() + seconds).to_date_and_time();
+        Some(format!(" That is on {date}, at about {time:.5} UTC."))
+    }
+}

@@ -1,0 +1,42 @@
+//! Nodes that are away together. Each check decides which of its findings they explain.
+
+use std::collections::BTreeSet;
+
+use crate::model::cluster_nodes::NodeId;
+use crate::model::cluster_view::{ClusterView, Member};
+use crate::model::finding::Finding;
+
+/// Nodes that went down at the same time, or that are on one side of a partition.
+pub struct AwayNodes<'a> {
+    pub(in crate::checks) view: &'a ClusterView,
+    pub(in crate::checks) ids: BTreeSet<NodeId>,
+}
+
+impl<'a> AwayNodes<'a> {
+    /// The nodes, in the order of their labels.
+    pub(in crate::checks) fn list(&self) -> impl Iterator<Item = &'a Member> + Clone {
+        self.view.members.iter().filter(|node| self.contains(node))
+    }
+
+    pub(in crate::checks) fn contains(&self, node: &Member) -> bool {
+        self.ids.contains(&node.id)
+    }
+
+    /// Whether a finding is about one of them.
+    pub(in crate::checks) fn has_subject(&self, finding: &Finding) -> bool {
+        finding.list_members(self.view).any(|node| self.contains(node))
+    }
+
+    /// Whether one of them has this role in a finding.
+    pub(in crate::checks) fn has_role(&self, finding: &Finding, role: &str) -> bool {
+        finding.nodes_with_role(role).iter().any(|id| self.ids.contains(id))
+    }
+
+    /// Whether a finding is about a replica that they have separated from its primary.
+    pub(in crate::checks) fn breaks_link(&self, finding: &Finding) -> bool {
+        finding.list_members(self.view).any(|replica| {
+            let primary = replica.primary.is_some_and(|id| self.ids.contains(&id));
+            primary || self.contains(replica)
+        })
+    }
+}

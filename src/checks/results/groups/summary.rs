@@ -1,0 +1,128 @@
+//! The summary of a group: what is gone, what the cluster has done, and what clients suffer.
+
+use super::nodes::{measure_spread, name_places};
+use crate::checks::prelude::*;
+use crate::checks::{NODE_UNREACHABLE, SLOTS_UNCOVERED};
+use crate::model::finding::NodeGroup;
+use crate::model::formats::{capitalize, format_percent};
+use crate::model::impact::Impact;
+use crate::shard::{Votes, find_winner};
+
+/// The most nodes that a summary names.
+const MAX_NAMED: usize = 3;
+
+/// Returns the group without its roles, and its summary. The first of the `findings` carries it.
+pub(super) fn describe_group<'a>(
+    context: &Context<'a>,
+    away: &AwayNodes<'a>,
+    findings: &[(&Check, &Finding)],
+    impact: Option<&[Impact]>,
+) -> (NodeGroup, String) {
+    let (view, (carrier, own)) = (context.view, findings[0]);
+    let (places, count) =
+        (name_places(context, away), format!("{} of {} nodes", away.ids.len(), view.members.len()));
+    let (is_cut_off, is_flagged) =
+        (away.list().any(Member::is_up), away.list().any(|node| node.flagged_by > 0));
+    let nodes =
+        if away.ids.len() <= MAX_NAMED { format!(" ({})", away.list().join(", ")) } else { String::new() };
+    let gone = match &places {
+        Some((name, number)) => {
+            let state = match (is_cut_off, is_flagged) {
+                (true, _) => "cut off",
+                (false, true) => "down",
+                (false, false) => "silent",
+            };
+            format!("{name} {} {state} ({count})", choose_form(*number, "is", "are"))
+        }
+        None if is_cut_off => format!("{count} are cut off from the others{nodes}"),
+        None => {
+            let state = if is_flagged { "went down" } else { "stopped replying" };
+            format!("{count} {state} within {}{nodes}", format_seconds(measure_spread(context, away)))
+        }
+    };
+    let (is_place, name) = (places.is_some(), places.map_or(count, |(name, _)| name));
+    let splits = findings.iter().filter(|(check, _)| check.ends_split_brain).count();
+    let uncovered = findings.iter().filter(|(check, _)| check.is(&SLOTS_UNCOVERED));
+    let uncovered = SlotSet::union_of(uncovered.filter_map(|(_, finding)| finding.subject.slots.clone()));
+    let mut sentences = vec![match splits {
+        1.. => format!("Split brain in {}: {gone}", format_count(splits, "shard")),
+        0 if carrier.restores_votes => format!("Quorum lost: {gone}"),
+        0 if uncovered.is_empty() => capitalize(&gone),
+        0 => format!(
+            "{}, and {} of the slots are uncovered",
+            capitalize(&gone),
+            format_percent(uncovered.share())
+        ),
+    }];
+    if carrier.is(&NODE_UNREACHABLE) && !is_flagged {
+        sentences.push(own.summary.trim_end_matches('.').to_owned());
+    } else {
+        sentences.push(if carrier.restores_votes { describe_votes(view) } else { describe_failovers(away) });
+        sentences.extend(
+            (splits > 0)
+                .then(|| "The old primaries lose their last writes when the network heals".to_owned()),
+        );
+        sentences.extend(describe_clients(away, impact).into_iter().chain(describe_redundancy(away)));
+    }
+    let title = match (splits, is_cut_off) {
+        (1.., _) => format!("Split brain ({name})"),
+        (0, true) => format!("Network partition ({name})"),
+        (0, false) => format!("Loss of {name}"),
+    };
+    (
+        NodeGroup { nodes: away.ids.clone(), is_place, name, title, roles: Vec::new() },
+        sentences.join(". ") + ".",
+    )
+}
+
+fn describe_votes(view: &ClusterView) -> String {
+    let (votes, voters) = (Votes::from_best_side(view), view.voting_primaries().count());
+    let verb = choose_form(votes.count(), "is", "are");
+    let primaries = format_count_with(voters, "voting primary", "voting primaries");
+    format!("Only {} of {primaries} {verb} reachable, so no failover can happen", votes.count())
+}
+
+fn describe_failovers(away: &AwayNodes<'_>) -> String {
+    let (view, mut replaced, mut waiting) = (away.view, 0, 0);
+    for node in away.list() {
+        if view.find_successor(node).or_else(|| find_winner(view, node)).is_some() {
+            replaced += 1;
+        } else if node.owns_slots() {
+            waiting += 1;
+        }
+    }
+    let done = format!(
+        "{} taken over {}",
+        choose_form(replaced, "A replica has", "Replicas have"),
+        format_count(replaced, "shard")
+    );
+    let open = format!("{} no new primary", format_count_with(waiting, "shard has", "shards have"));
+    match (replaced, waiting) {
+        (0, 0) => "No failover was needed".to_owned(),
+        (_, 0) => done,
+        (0, _) => open,
+        _ => format!("{done}, and {open}"),
+    }
+}
+
+/// What clients notice; `None` if that is not known.
+fn describe_clients(away: &AwayNodes<'_>, impact: Option<&[Impact]>) -> Option<String> {
+    let effects = impact?.iter().filter(|effect| effect.is_present()).join("; ");
+    if !effects.is_empty() {
+        return Some(effects);
+    }
+    let served =
+        if impact?.iter().any(Impact::is_unknown) { "All slots are served" } else { "Clients are served" };
+    (!away.list().any(Member::owns_slots)).then(|| served.to_owned())
+}
+
+fn describe_redundancy(away: &AwayNodes<'_>) -> Option<String> {
+    let is_present = |node: &Member| node.is_up() && !away.contains(node);
+    let alone = away
+        .view
+        .owners()
+        .filter(|owner| is_present(owner) && !away.view.followers(owner.id).any(is_present))
+        .count();
+    (alone > 0)
+        .then(|| format!("{} no replica now", format_count_with(alone, "primary has", "primaries have")))
+}

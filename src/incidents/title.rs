@@ -1,0 +1,74 @@
+//! What names an incident: its cause, and its worst moment.
+
+use super::incident::{Incident, Title, WorstMoment};
+use super::timeline::shorten;
+use super::{PollFacts, UrgentFinding};
+use crate::advice::Causes;
+use crate::model::finding::Severity;
+
+/// By how much the share of failing requests must differ for one moment to be worse than another.
+const SHARE_TOLERANCE: f64 = 0.05;
+
+impl Incident {
+    /// Takes the title of a problem that weighs more than those before it. Of the problems with an alert, a P1 weighs most, then a
+    /// split brain, and then the largest group. Until an alert is due, the problem weighs most that has lasted longest.
+    pub(super) fn update_title(&mut self, own: &[UrgentFinding<'_>], poll: &PollFacts<'_>) {
+        if own.is_empty() {
+            return;
+        }
+        let causes = Causes::new(poll.check_results, poll.view);
+        for UrgentFinding { result, finding, since } in own {
+            let is_due = self.parts.get(result.check.code).is_some_and(|part| part.is_alert_listed);
+            let weight = [
+                u64::from(is_due) + u64::from(is_due && result.severity == Severity::P1),
+                u64::from(result.check.ends_split_brain),
+                finding.group.as_ref().map_or(0, |group| group.nodes.len() as u64),
+                if is_due { 0 } else { poll.view.polled_at.duration_since(*since).as_secs() },
+            ];
+            if self.title.as_ref().is_none_or(|title| weight > title.weight) {
+                let (result, finding) = causes.find_root(result, finding);
+                self.title = Some(Title {
+                    text: shorten(&result.check.write_title_of_group(finding, poll.view)),
+                    weight,
+                });
+            }
+        }
+    }
+
+    /// Takes the headline of this poll if its priority is higher, or more requests fail. Among equal moments, the first with an
+    /// alert wins, because the first polls of a fault show only a part of it.
+    pub(super) fn update_worst_moment(&mut self, own: &[UrgentFinding<'_>], poll: &PollFacts<'_>) {
+        let worst = self.worst.severity.unwrap_or(self.severity);
+        let Some((severity, _)) = self.rank.filter(|(severity, _)| *severity <= worst) else {
+            return;
+        };
+        let share = self.harm.last_share();
+        let is_alert_due = self.parts.values().any(|part| part.is_alert_listed && part.severity == severity);
+        let is_as_bad = share >= self.worst.share - SHARE_TOLERANCE;
+        let is_worse = severity < worst
+            || share > self.worst.share + SHARE_TOLERANCE
+            || (is_as_bad && is_alert_due && !self.worst.is_alert_due);
+        if !is_worse {
+            return;
+        }
+        let causes = Causes::new(poll.check_results, poll.view);
+        let first = own.iter().min_by_key(|urgent| {
+            let is_consequence = causes.find_explanation(urgent.result, urgent.finding).is_some();
+            (urgent.result.severity, is_consequence, urgent.result.rank())
+        });
+        if let Some(UrgentFinding { result, finding, .. }) = first {
+            let (check, summary) = (result.check.code.into(), shorten(&finding.summary));
+            self.worst = WorstMoment {
+                at: poll.view.polled_at,
+                check,
+                summary,
+                share,
+                is_alert_due,
+                severity: Some(severity),
+            };
+            if self.first_alert.is_none() {
+                self.severity = severity;
+            }
+        }
+    }
+}

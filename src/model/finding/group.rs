@@ -1,0 +1,24 @@
+//! Findings that are one problem for a person. One of them carries the summary and the steps of all.
+
+use std::collections::BTreeSet;
+
+use super::placeholder::Placeholder;
+use crate::model::cluster_nodes::NodeId;
+
+/// The situation of `node_failed` that has the steps for nodes which are away together.
+pub(crate) const AWAY_TOGETHER: &str = "nodes_are_away_together";
+
+/// Nodes that have the same problem.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct NodeGroup {
+    /// The nodes.
+    pub(crate) nodes: BTreeSet<NodeId>,
+    /// Whether they are all nodes of a zone or a host.
+    pub(crate) is_place: bool,
+    /// That zone or host, or else their number: `zone b`, `10 of 30 nodes`.
+    pub(crate) name: String,
+    /// What has happened, in words that stay true: `Loss of zone b`.
+    pub(crate) title: String,
+    /// The roles in the steps for nodes that are away together. Without any, the steps are those of the finding that carries it.
+    pub roles: Vec<(&'static str, Placeholder)>,
+}

@@ -1,0 +1,142 @@
+//! What the calls of one run with `--each` share: their polls, their login, and one question to the person.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Instant;
+
+use tokio::sync::{Mutex, OnceCell, OwnedMutexGuard, OwnedRwLockReadGuard, RwLock};
+
+use super::Session;
+use crate::model::cluster_view::ClusterView;
+use crate::repair::access::Access;
+use crate::repair::error::{RepairError, Result};
+
+/// The state of the whole run.
+pub(in crate::repair) struct SharedRun {
+    cluster: Mutex<SharedCluster>,
+    /// Each call holds it for reading until it has printed its announcement, or has ended.
+    announcements: Arc<RwLock<()>>,
+    has_agreed: OnceCell<bool>,
+    /// The call that holds it may change settings of the whole cluster for a while.
+    settings: Arc<Mutex<()>>,
+    is_interrupted: AtomicBool,
+}
+
+struct SharedCluster {
+    access: Access,
+    /// The newest poll, and when it began.
+    view: Arc<ClusterView>,
+    polled_at: Option<Instant>,
+    /// Number of logins that have replaced the first one, and whether there is no further one.
+    logins: usize,
+    is_last_login: bool,
+}
+
+/// The part of one call in the run.
+pub(super) struct Share {
+    run: Arc<SharedRun>,
+    announcement: Option<OwnedRwLockReadGuard<()>>,
+    asks_separately: bool,
+    settings: Option<OwnedMutexGuard<()>>,
+    /// The number of the login with which it has begun its attempt.
+    login: usize,
+}
+
+impl SharedRun {
+    pub(in crate::repair) fn new(access: Access) -> Arc<Self> {
+        let cluster =
+            SharedCluster { access, view: Arc::default(), polled_at: None, logins: 0, is_last_login: false };
+        let (announcements, has_agreed, settings, is_interrupted) = Default::default();
+        Arc::new(Self { cluster: Mutex::new(cluster), announcements, has_agreed, settings, is_interrupted })
+    }
+
+    pub(in crate::repair) fn is_interrupted(&self) -> bool {
+        self.is_interrupted.load(Ordering::Relaxed)
+    }
+}
+
+impl Session {
+    /// Makes it one of the calls of a run. Its lines then begin with its node.
+    pub(in crate::repair) fn in_shared_run(mut self, run: &Arc<SharedRun>) -> Self {
+        let announcement = Arc::clone(&run.announcements).try_read_owned().ok();
+        self.share = Some(Share {
+            run: Arc::clone(run),
+            announcement,
+            asks_separately: false,
+            settings: None,
+            login: 0,
+        });
+        self.terminal = self.terminal.with_label(&self.command.name_subject());
+        self
+    }
+
+    /// Keeps it out of the question for all calls, because the person may want to answer it differently.
+    pub(in crate::repair) fn ask_separately(&mut self) {
+        if let Some(share) = &mut self.share {
+            share.asks_separately = true;
+        }
+    }
+
+    /// Keeps further calls from beginning after a signal.
+    pub(in crate::repair) fn record_interruption(&self, result: &Result<()>) {
+        if let (Some(share), Err(RepairError::Interrupted)) = (&self.share, result) {
+            share.run.is_interrupted.store(true, Ordering::Relaxed);
+        }
+    }
+
+    /// Waits until no other call has changed settings of the whole cluster, and keeps the others waiting until its own end.
+    /// Otherwise one would set back what another still needs.
+    pub(in crate::repair) async fn reserve_settings(&mut self) {
+        let Some(share) = self.share.as_mut().filter(|share| share.settings.is_none()) else { return };
+        share.settings = Some(Arc::clone(&share.run.settings).lock_owned().await);
+        self.look().await;
+    }
+
+    /// Returns a poll that has begun after this call. All calls that wait for one get the same.
+    pub(super) async fn poll(&mut self) -> Arc<ClusterView> {
+        let Some(share) = &self.share else { return self.access.poll(&self.view, &self.first_view).await };
+        let wanted_at = Some(Instant::now());
+        let cluster = &mut *share.run.cluster.lock().await;
+        if cluster.polled_at <= wanted_at {
+            let begun_at = Instant::now();
+            cluster.view = cluster.access.poll(&cluster.view, &self.first_view).await;
+            cluster.polled_at = Some(begun_at);
+        }
+        self.access = cluster.access.clone();
+        Arc::clone(&cluster.view)
+    }
+
+    /// Asks whether to go on. In a shared run, the question comes once, when all calls have printed what they will do.
+    pub(super) async fn ask_to_go_on(&mut self) -> Result<()> {
+        let terminal = self.terminal;
+        let Some(share) = self.share.as_mut().filter(|_| terminal.is_interactive() && !terminal.is_dry_run)
+        else {
+            return terminal.ask("Go on?").await;
+        };
+        share.announcement = None;
+        drop(share.run.announcements.write().await);
+        if share.asks_separately {
+            return terminal.ask("Go on?").await;
+        }
+        let ask =
+            async || terminal.without_label().ask("One answer counts for all of them. Go on?").await.is_ok();
+        share.run.has_agreed.get_or_init(ask).await.then_some(()).ok_or(RepairError::Cancelled)
+    }
+
+    /// Takes the login that another call has found since this attempt began, or else looks for one. Returns whether there is one.
+    pub(super) async fn change_login(&mut self, error: &RepairError) -> bool {
+        let Some(share) = &mut self.share else {
+            return self.access.replace_login(error, self.terminal).await;
+        };
+        let mut cluster = share.run.cluster.lock().await;
+        if cluster.logins == share.login {
+            if cluster.is_last_login || !cluster.access.replace_login(error, self.terminal).await {
+                cluster.is_last_login = true;
+                return false;
+            }
+            cluster.logins += 1;
+        }
+        share.login = cluster.logins;
+        true
+    }
+}

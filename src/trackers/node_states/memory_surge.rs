@@ -1,0 +1,46 @@
+//! Detects that the memory of a primary has grown suddenly. More memory then helps only until the same writer has filled that, too.
+
+use std::time::Duration;
+
+use crate::model::cluster_view::Member;
+use crate::model::time::MonotonicTime;
+
+/// The memory is compared with its lowest value in this period and the one before it.
+const PERIOD: Duration = Duration::from_secs(300);
+
+/// How long a surge counts while its memory stays in use.
+const MAX_AGE: Duration = Duration::from_secs(3600);
+
+/// The share of the used memory that must be new.
+const NEW_SHARE: f64 = 0.25;
+
+/// The recent `used_memory` of a primary.
+#[derive(Clone, Debug, Default)]
+pub(super) struct MemorySurge {
+    /// The lowest bytes of the previous and of the present period, and when the present one began.
+    lowest: Option<([u64; 2], MonotonicTime)>,
+    /// The bytes before the surge, and the first poll that showed it.
+    pub(super) before: Option<(u64, MonotonicTime)>,
+}
+
+impl MemorySurge {
+    pub(super) fn update(&mut self, member: &Member, now: MonotonicTime) {
+        let Some(used) = member.info().and_then(|info| info.unsigned("used_memory")) else { return };
+        if member.is_loading() || !member.owns_slots() {
+            *self = Self::default();
+            return;
+        }
+        let (lowest, since) = match self.lowest {
+            Some(([previous, present], since)) if now < since.plus(PERIOD) => {
+                ([previous, present.min(used)], since)
+            }
+            Some(([_, present], since)) if now < since.plus(PERIOD * 2) => ([present, used], now),
+            _ => ([used; 2], now),
+        };
+        self.lowest = Some((lowest, since));
+        let candidates = self.before.into_iter().chain([(lowest[0].min(lowest[1]), now)]);
+        self.before = candidates
+            .filter(|(bytes, at)| (*bytes as f64) < used as f64 * (1.0 - NEW_SHARE) && now < at.plus(MAX_AGE))
+            .min();
+    }
+}

@@ -1,0 +1,140 @@
+//! One outage is one story: its group of nodes, its steps, and the texts of its alerts up to their end.
+
+mod endings;
+mod groups;
+mod remaining_steps;
+
+use std::time::Duration;
+
+use redis_cluster_exporter::status::check_report::render_json;
+use serde_json::Value as Json;
+
+use super::polls::on_all;
+use super::timeline::{Timeline, failed, with_keys};
+use crate::common::scenario::CheckedPoll;
+use crate::common::simulated_cluster::Cluster;
+
+/// A cluster in three zones. Each replica is in the zone after that of its primary.
+struct Zones {
+    healthy: Cluster,
+    shards: u16,
+    timeline: Timeline,
+}
+
+impl Zones {
+    fn new(shards: u16) -> Self {
+        Self::with(shards, |it, name| it.info(name, "availability_zone", ["a", "b", "c"][find_zone(name)]))
+    }
+
+    /// Changes each node, and polls the healthy cluster.
+    fn with(shards: u16, change: impl Fn(Cluster, &str) -> Cluster) -> Self {
+        let healthy =
+            on_all(Cluster::healthy(shards, 1), |it, name| change(with_keys(it, &[name], 1000), name));
+        let mut zones = Self { healthy, shards, timeline: Timeline::new() };
+        zones.poll(&zones.healthy.clone(), 4);
+        zones
+    }
+
+    fn poll(&mut self, cluster: &Cluster, polls: usize) -> CheckedPoll {
+        self.timeline.poll(cluster, polls)
+    }
+
+    /// Polls for a long time, without the replays.
+    fn wait(&mut self, cluster: &Cluster, seconds: u64) -> Vec<CheckedPoll> {
+        let polls = (0..seconds / 5).map(|_| {
+            let replies = self.timeline.advance(cluster).replies();
+            CheckedPoll(self.timeline.analyzer.analyze_without_replays(&replies))
+        });
+        polls.collect()
+    }
+
+    fn list_zone_b(&self) -> Vec<String> {
+        self.healthy.names().into_iter().filter(|name| find_zone(name) == 1).collect()
+    }
+
+    /// The replicas of the primaries in zone b have taken over.
+    fn fail_over(&self, cluster: Cluster) -> Cluster {
+        (1..=self.shards).step_by(3).fold(cluster, |it, shard| {
+            let name = format!("r{shard}");
+            it.promote(&name).info(&name, "master_replid2", &format!("{shard:040}")).info(
+                &name,
+                "second_repl_offset",
+                "1000000000",
+            )
+        })
+    }
+
+    fn stop_zone(&self, cluster: Cluster) -> Cluster {
+        self.list_zone_b().iter().fold(cluster, |it, name| failed(it, name))
+    }
+
+    fn lose_zone(&self, cluster: Cluster) -> Cluster {
+        self.fail_over(self.list_zone_b().iter().fold(cluster, |it, name| failed(it, name).hang(name)))
+    }
+
+    /// Zone b is cut off, and its primaries do not know that they were replaced.
+    fn cut_zone(&self) -> Cluster {
+        let side = self.list_zone_b();
+        let mut cluster =
+            self.fail_over(self.healthy.clone().split(&Vec::from_iter(side.iter().map(String::as_str))));
+        for shard in (1..=self.shards).step_by(3) {
+            let old = format!("m{shard}");
+            cluster = cluster.everywhere(&old, |row| row.primary = None);
+            for (viewer, name) in
+                side.iter().flat_map(|viewer| [(viewer, old.clone()), (viewer, format!("r{shard}"))])
+            {
+                let before = self.healthy.seen(viewer, &name).clone();
+                cluster = cluster.told(viewer, &name, |row| {
+                    (row.primary, row.slots, row.epoch) = (before.primary, before.slots, before.epoch)
+                });
+            }
+        }
+        cluster
+    }
+
+    fn list_addresses(&self, names: &[&str]) -> String {
+        Vec::from_iter(names.iter().map(|name| self.healthy.address(name).to_string())).join(",")
+    }
+}
+
+fn find_zone(name: &str) -> usize {
+    (name.trim_start_matches(['m', 'r']).parse::<usize>().unwrap() + usize::from(name.starts_with('r'))) % 3
+}
+
+/// A node that has failed ten minutes ago.
+fn failed_earlier(cluster: Cluster, name: &str) -> Cluster {
+    failed(cluster, name).everywhere(name, |row| row.last_pong_ago = Duration::from_secs(600))
+}
+
+/// The findings in JSON that have steps of their own.
+fn list_problems(checked: &CheckedPoll) -> Vec<Json> {
+    let mut findings =
+        render_json([&checked.0].into_iter())["clusters"][0]["findings"].as_array().unwrap().clone();
+    assert!(findings.iter().all(|it| it["cause"].is_null() || it["steps"][0].is_null()));
+    findings.retain(|finding| finding["cause"].is_null());
+    findings
+}
+
+fn find_only_problem(checked: &CheckedPoll) -> Json {
+    let mut problems = list_problems(checked);
+    problems.retain(|it| it["severity"] != "P3" || it["check"] == "failover_happened");
+    assert_eq!(
+        problems.len(),
+        1,
+        "{:#?}",
+        Vec::from_iter(problems.iter().map(|it| (&it["check"], &it["summary"])))
+    );
+    problems.remove(0)
+}
+
+/// The action of each step of a list, or else the operation of each of its commands.
+fn list_work(list: &Json) -> Vec<&str> {
+    let mut work = Vec::new();
+    for step in list["steps"].as_array().unwrap() {
+        work.extend(step["action"].as_str());
+        work.extend(
+            step["commands"].as_array().unwrap().iter().filter_map(|line| line.as_str()?.split(' ').nth(2)),
+        );
+    }
+    work
+}

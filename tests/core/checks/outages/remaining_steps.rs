@@ -1,0 +1,70 @@
+//! The last steps of a split brain stay on the status page for as long as they help.
+
+use redis_cluster_exporter::status;
+
+use super::Zones;
+use crate::checks::incidents::to_status;
+use crate::common::html_page::Page;
+use crate::common::scenario::CheckedPoll;
+use crate::common::simulated_cluster::{Cluster, Link};
+
+fn read_section(checked: &CheckedPoll, id: &str) -> String {
+    let page = Page::read(&status::render_cluster_page(&to_status(checked)));
+    page.id(id).map(|section| section.text.clone()).unwrap_or_default()
+}
+
+fn list_operations(checked: &CheckedPoll) -> Vec<String> {
+    let text = read_section(checked, "remaining");
+    text.split("exporter repair ").skip(1).map(|rest| rest.split(' ').next().unwrap().to_owned()).collect()
+}
+
+fn with_delay(cluster: Cluster, seconds: &str) -> Cluster {
+    ["r1", "r4"].iter().fold(cluster, |it, name| it.setting(name, "repl-diskless-sync-delay", seconds))
+}
+
+#[test]
+fn steps_go_one_by_one_and_the_restore_stays_as_a_decision() {
+    let mut zones = Zones::new(6);
+    let during = zones.poll(&zones.cut_zone(), 5);
+    assert!(list_operations(&during).is_empty() && !read_section(&during, "findings").contains('✓'));
+    assert!(
+        read_section(&zones.poll(&with_delay(zones.cut_zone(), "861000001"), 1), "findings").contains('✓')
+    );
+
+    let (healed, down) = (zones.fail_over(zones.healthy.clone()), Link::Down { seconds: 2 });
+    let held = with_delay(healed.clone(), "861000001");
+    let waiting = zones.wait(&held.clone().link("m1", down).link("m4", down), 5).remove(0);
+    assert_eq!(list_operations(&waiting), ["save", "rejoin", "restore"]);
+    assert_eq!(read_section(&waiting, "remaining").matches('✓').count(), 2);
+    assert_eq!(list_operations(&zones.wait(&held.link("m4", down), 5)[0]), ["rejoin", "restore"]);
+
+    zones.timeline.restart(5);
+    let synced = zones.wait(&with_delay(healed, "5"), 600).pop().unwrap();
+    assert_eq!(list_operations(&synced), ["restore"]);
+    let text = read_section(&synced, "remaining");
+    assert_eq!(text.matches(".resp").count(), 2, "{text}");
+    for words in
+        ["Your decision", "10 min ago", "deleted since the save come back", "cannot see saves and restores"]
+    {
+        assert!(text.contains(words), "{words}: {text}");
+    }
+}
+
+#[test]
+fn hold_does_not_return_when_a_synced_loser_loses_its_link() {
+    let mut zones = Zones::new(3);
+    zones.poll(&zones.cut_zone(), 5);
+    let healed = zones.fail_over(zones.healthy.clone()).setting("r1", "repl-diskless-sync-delay", "5");
+    zones.wait(&healed, 5);
+    assert_eq!(
+        list_operations(&zones.wait(&healed.link("m1", Link::Down { seconds: 2 }), 5)[0]),
+        ["restore"]
+    );
+}
+
+#[test]
+fn list_that_nobody_could_follow_leaves_no_file() {
+    let mut zones = Zones::new(6);
+    zones.poll(&zones.cut_zone(), 2);
+    assert_eq!(read_section(&zones.wait(&zones.fail_over(zones.healthy.clone()), 5)[0], "remaining"), "");
+}

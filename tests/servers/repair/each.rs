@@ -1,0 +1,64 @@
+//! One call with `--each` works on several nodes.
+
+use super::harness::{Fault, Operator, boot, count_keys, setting, write_keys};
+use crate::common::real_servers::{Cluster, await_that};
+
+const DELAY: &str = "repl-diskless-sync-delay";
+
+fn boot_filled() -> Cluster {
+    let cluster = boot(Cluster::of(3, 0));
+    for (shard, tag) in ["b", "c", "a"].into_iter().enumerate() {
+        write_keys(&cluster, cluster.primary(shard), tag, "", 500);
+    }
+    cluster
+}
+
+#[test]
+fn node_that_fails_is_named_and_the_others_do_not_wait_for_it() {
+    let (cluster, operator) = (boot_filled(), Operator::new());
+    let [dead, one, other] = [0, 1, 2].map(|shard| cluster.primary(shard));
+    let _broken = Fault::Killed.apply(&cluster, dead);
+    await_that("the cluster is down", || {
+        [one, other].iter().all(|node| cluster.cli(node, &["CLUSTER", "INFO"]).contains("state:fail"))
+    });
+    let printed = operator
+        .run(&format!("save --each {dead},{one},{other} a,b,c --yes"))
+        .expect(1, &format!("Done for 2 of 3. Failed: {dead}."));
+    assert!(
+        printed.rfind("Saved 500 keys").unwrap() < printed.find(&format!("[{dead}] Failed")).unwrap(),
+        "{printed}"
+    );
+    assert_eq!([one, other].map(|node| cluster.cli(node, &["FLUSHALL"])), ["OK"; 2]);
+    // Both restores need the same temporary setting.
+    operator.run(&format!("restore --each a,b,c {one} --yes")).expect(1, "Done for 2 of 3. Failed: a.");
+    assert_eq!([one, other].map(|node| count_keys(&cluster, node)), [500; 2]);
+    assert_eq!([one, other].map(|node| setting(&cluster, node, "cluster-require-full-coverage")), ["yes"; 2]);
+}
+
+#[test]
+fn one_answer_decides_for_all_nodes() {
+    let (cluster, operator) = (boot_filled(), Operator::new());
+    let nodes = [0, 1, 2].map(|shard| cluster.primary(shard));
+    let (list, read_delays) = (nodes.join(","), || nodes.map(|node| setting(&cluster, node, DELAY)));
+    let (call, before) = (format!("hold --each {list}"), read_delays());
+    operator.run(&format!("{call} --dry-run")).expect(0, "Would go on for 3 of 3.");
+    operator.run(&call).expect(4, "Add --yes");
+    let mut question = operator.start_until_question(&call);
+    question.answer("n");
+    question.wait().expect(1, "Done for 0 of 3.");
+    assert_eq!(read_delays(), before);
+    let printed = operator.start_until_question(&call).agree().expect(0, "Done for 3 of 3.");
+    assert!(printed.rfind("Hold back the").unwrap() < printed.find("[y/N]").unwrap(), "{printed}");
+    assert!(read_delays().iter().all(|delay| delay.len() == 9));
+    operator.run(&format!("release --each {list} --yes")).expect(0, "Done for 3 of 3.");
+    assert_eq!(read_delays(), before);
+}
+
+#[test]
+fn node_of_another_cluster_is_refused() {
+    let (cluster, other, operator) = (boot_filled(), boot_filled(), Operator::new());
+    let (own, foreign) = (cluster.primary(0), other.primary(0));
+    let before = setting(&other, foreign, DELAY);
+    operator.run(&format!("hold --each {own},{foreign} --yes")).expect(1, &format!("Failed: {foreign}."));
+    assert_eq!(setting(&other, foreign, DELAY), before);
+}
