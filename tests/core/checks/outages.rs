@@ -85,7 +85,7 @@ impl Zones {
             {
                 let before = self.healthy.seen(viewer, &name).clone();
                 cluster = cluster.told(viewer, &name, |row| {
-                    (row.primary, row.slots, row.epoch) = (before.primary, before.slots, before.epoch)
+                    (row.primary, row.slots, row.epoch) = (before.primary, before.slots, before.epoch);
                 });
             }
         }

@@ -91,7 +91,7 @@ fn does_not_use_the_state_of_another_cluster_with_the_same_name() {
     assert!(!is_data_lost(&await_count(&exporter, SAVES, 1)));
     assert_eq!(events_of_loss(&exporter), []);
     assert_eq!(count_messages(&stop(exporter), "state_read"), 1);
-    let mut saved: serde_json::Value = serde_json::from_slice(&fs::read(directory.file()).unwrap()).unwrap();
+    let mut saved: Value = serde_json::from_slice(&fs::read(directory.file()).unwrap()).unwrap();
     // The record of the loss stays, and names its shard.
     saved["state"]["incidents"].take();
     let text = saved.to_string();

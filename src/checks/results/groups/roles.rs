@@ -4,7 +4,7 @@ use crate::checks::data_loss::{offer_rescue, with_unsaved_nodes};
 use crate::checks::prelude::*;
 use crate::checks::{NODE_FAILED, SLOTS_UNCOVERED};
 use crate::model::finding::{LOST_KEYS, MAYBE_UNSAVED, MISSED_DELETION, Placeholder, UNELECTABLE, UNSAVED};
-use crate::shard::{Presence, find_winner, is_claimant};
+use crate::shard::{Presence, Votes, find_winner, is_claimant};
 
 /// The roles that the template names, or that its procedures read.
 const ROLES: [&str; 20] = [
@@ -48,6 +48,13 @@ impl Roles {
     }
 
     fn add_uncovered_shard(&mut self, view: &ClusterView, finding: &Finding) {
+        // The votes for a promotion return only when the split brain has ended. The next list then judges this shard.
+        let needs_votes =
+            ["replica_has_the_keys", "replica_has_old_keys", "silent_replica_may_have_the_keys"]
+                .contains(&finding.situation);
+        if needs_votes && !view.coverage.conflicting.is_empty() && !Votes::from_working(view).has_quorum() {
+            return;
+        }
         self.copy(finding, &[("OWNER", "OWNER"), ("RELAXED", "RELAXED"), (UNELECTABLE, UNELECTABLE)]);
         self.copy(
             finding,

@@ -41,6 +41,11 @@ fn cluster_meet_is_recommended_when_all_nodes_have_new_addresses() {
     let [meet] = &commands[..] else { panic!("{commands:#?}") };
     assert!(meet.contains(" repair meet "), "{meet}");
     assert!(after.names().iter().all(|name| meet.contains(&format!(" {} ", after.address(name)))), "{meet}");
+    let report = redis_cluster_exporter::status::check_report::render_text([&checked.0].into_iter());
+    assert!(
+        !report.contains("Repair the network") && !report.contains("are cut off from the others"),
+        "{report}"
+    );
     // A primary that is really gone counts as missing.
     let two_dead = after.clone().kill("m1").kill("m2");
     assert!(!analyze(&two_dead).findings("quorum_lost").is_empty());

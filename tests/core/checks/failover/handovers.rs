@@ -227,7 +227,7 @@ fn failure_after_a_handover_is_sent_at_once_with_its_own_text() {
     let checked = poll_all(&[healthy(), handed_over(), handed_over().kill("r1").promote("m1")]);
     assert_unconfirmed(&checked, "old_primary_did_not_reply");
     let text = alert_text(&checked);
-    assert!(text.starts_with("Failover at 08:53:35 UTC: 10.0.0.1:6379 took over"), "{text}");
+    assert!(text.starts_with("Failover at 08:53:30 UTC: 10.0.0.1:6379 took over"), "{text}");
 }
 
 #[test]

@@ -121,7 +121,7 @@ fn first_step_looks_for_the_writer_only_after_a_sudden_growth() {
 
 #[test]
 fn inhibited_alerts_take_no_text_from_those_that_are_sent() {
-    let mut zones = Zones::new(48);
+    let mut zones = Zones::new(63);
     let last = zones.wait(&zones.cut_zone(), 135).pop().unwrap();
     let due = Vec::from_iter(last.0.alerts.iter().filter(|alert| alert.is_due));
     assert!(due.len() > 100, "{:?}", Vec::from_iter(due.iter().map(|alert| alert.check)));

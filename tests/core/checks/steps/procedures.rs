@@ -138,7 +138,7 @@ fn keys_of_a_split_brain_are_restored_only_with_a_quorum() {
     let split = healthy().split(&["m1"]).claims("r1", 0..=5460);
     let count = |cluster| {
         let steps = analyze(&cluster).shown_steps("split_brain");
-        println!("{steps:#?}");
+        assert!(steps[0].starts_with("Save the keys"), "{steps:#?}");
         steps.iter().filter(|step| step.starts_with("Follow [quorum_lost]")).count()
     };
     assert_eq!(
