@@ -29,6 +29,7 @@ mod replicas;
 mod restore;
 mod save;
 mod save_on_server;
+mod saved;
 mod session;
 mod terminal;
 mod topology;
@@ -55,8 +56,12 @@ pub async fn run(command: &Repair, sources: &Sources, password: Option<SecretStr
         Ok(calls) => calls,
         Err(text) => return terminal.report(&RepairError::Invalid(text)),
     };
-    if let Operation::CutAof(arguments) = &command.operation {
-        let result = run_until_signal(cut_aof::run(terminal, arguments)).await;
+    let without_cluster = match &command.operation {
+        Operation::CutAof(arguments) => Some(run_until_signal(cut_aof::run(terminal, arguments)).await),
+        Operation::Saved(arguments) => Some(run_until_signal(saved::run(terminal, arguments)).await),
+        _ => None,
+    };
+    if let Some(result) = without_cluster {
         return result.map_or_else(|error| terminal.report(&error), |()| 0);
     }
     let nodes = Vec::from_iter(calls.iter().flat_map(|call| call.operation.list_nodes()));
@@ -102,6 +107,9 @@ async fn run_call(mut session: Session, command: &Repair) -> u8 {
     let result = run_until_signal(run_with_logins(&mut session, command)).await;
     if let Err(error) = &result {
         session.terminal.report(error);
+        if error.needs_other_login() {
+            session.terminal.print_error(session.access.advise_login());
+        }
     }
     let left = session.undo_at_the_end().await;
     if result
@@ -156,10 +164,15 @@ async fn run_with_logins(session: &mut Session, command: &Repair) -> Result<()> 
 
 async fn run_operation(session: &mut Session, command: &Repair) -> Result<()> {
     let operation = &command.operation;
-    // These also work on a server that is in no cluster.
-    let view = match operation {
-        Operation::Hold(_) | Operation::Release(_) | Operation::Save(_) => session.look().await,
-        _ => session.reach_cluster().await?,
+    let view = loop {
+        // These also work on a server that is in no cluster.
+        let view = match operation {
+            Operation::Hold(_) | Operation::Release(_) | Operation::Save(_) => session.look().await,
+            _ => session.reach_cluster().await?,
+        };
+        if !session.log_in_first().await {
+            break view;
+        }
     };
     session.check_place(command).await?;
     check_command(&view.facts, operation.name_main_command())?;
@@ -172,6 +185,7 @@ async fn run_operation(session: &mut Session, command: &Repair) -> Result<()> {
         Operation::Restore(arguments) => restore::run(session, arguments).await,
         Operation::MoveOrphans(arguments) => move_orphans::run(session, arguments).await,
         Operation::CutAof(arguments) => cut_aof::run(session.terminal, arguments).await,
+        Operation::Saved(arguments) => saved::run(session.terminal, arguments).await,
         Operation::Promote(arguments) => topology::promote::run(session, arguments).await,
         Operation::Assign(arguments) => topology::assign::run(session, arguments).await,
         Operation::CloseSlots(arguments) => topology::close_slots::run(session, arguments).await,

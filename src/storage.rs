@@ -28,6 +28,9 @@ pub use file::{FileError, StateFile};
 pub(crate) use saver::Saver;
 use worker::{Job, Loaded};
 
+/// How the name of a state file ends.
+pub(crate) const STATE_ENDING: &str = ".state.json";
+
 /// How long the start, a reload and the shutdown wait for the disk.
 const TIMEOUT: Duration = Duration::from_secs(5);
 

@@ -40,6 +40,20 @@ impl Operator {
         }
     }
 
+    /// Whether a person starts the exporter in a container, where the variables of their shell do not arrive.
+    pub(crate) fn uses_exec(&self) -> bool {
+        self.exporter
+            .as_ref()
+            .is_some_and(|words| words.split(' ').any(|word| word == "exec") && !words.contains("CLI_AUTH"))
+    }
+
+    /// The words that start the exporter with keys on its input or output, which a terminal would damage.
+    pub(crate) fn write_call_without_terminal(&self) -> String {
+        let call = self.write_call(EXPORTER);
+        let words = call.split(' ').filter(|word| !["-t", "--tty"].contains(word));
+        Vec::from_iter(words.map(|word| if ["-it", "-ti"].contains(&word) { "-i" } else { word })).join(" ")
+    }
+
     /// A finished command line as a person types it.
     pub(crate) fn adapt_line(&self, line: &str) -> String {
         match line.split_once(' ') {
@@ -65,6 +79,12 @@ impl Operator {
 
     /// The sentence that explains how printed commands log in, in Markdown; `None` if the servers need no login.
     pub(crate) fn describe_login(&self) -> Option<String> {
+        if self.uses_exec() && (self.needs_login || self.username.is_some()) {
+            return Some(
+                "`repair` asks for the login of an administrator, and `redis-cli` does with `--askpass`."
+                    .to_owned(),
+            );
+        }
         let mut text = match &self.username {
             Some(name) => format!("To log in, put the password of the user `{name}` into `REDISCLI_AUTH`"),
             None if self.needs_login => {
@@ -74,7 +94,7 @@ impl Operator {
             }
             None => return None,
         };
-        // A variable of the shell does not reach a program in a container.
+        // A variable of the shell may not reach a program that another one starts.
         if self.redis_cli.is_some() || self.exporter.is_some() {
             text +=
                 "; without that variable, `repair` asks for the login, and `redis-cli` does with `--askpass`";

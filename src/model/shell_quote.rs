@@ -8,7 +8,7 @@ use crate::model::control_characters::replace_control_characters;
 /// own names, and a name must not be able to run a command.
 pub fn quote_for_shell(text: &str) -> Cow<'_, str> {
     let is_safe = text.chars().all(|c| c.is_ascii_alphanumeric() || ".:-+_/".contains(c));
-    if !text.is_empty() && !text.starts_with('-') && is_safe {
+    if !text.is_empty() && (text == "-" || !text.starts_with('-')) && is_safe {
         return Cow::Borrowed(text);
     }
     Cow::Owned(format!("'{}'", replace_control_characters(text).replace('\'', "'\\''")))

@@ -8,7 +8,7 @@ mod values;
 
 use clap::Args;
 
-pub use keys::{CutAof, Hold, MoveOrphans, Rejoin, Release, Restore, Save};
+pub use keys::{CutAof, Hold, MoveOrphans, Rejoin, Release, Restore, Save, Saved};
 pub use topology::{Assign, CloseSlots, CopyFunctions, Forget, Meet, Promote, Resync, Set, Wait};
 use values::parse_node;
 
@@ -19,7 +19,7 @@ pub struct Repair {
     #[command(subcommand)]
     pub operation: Operation,
     /// Answer all questions with yes. Required without a terminal
-    #[arg(long, global = true, display_order = 100)]
+    #[arg(long, global = true, overrides_with = "yes", display_order = 100)]
     pub yes: bool,
     /// Print the commands, and change nothing
     #[arg(long, global = true, display_order = 101)]
@@ -45,6 +45,8 @@ pub enum Operation {
     Save(Save),
     /// Add the keys that the cluster lacks, from a file of `save` or from a temporary server. No key is overwritten
     Restore(Restore),
+    /// List the files of `save` in the working directory, print one, or remove one. For containers without a shell
+    Saved(Saved),
     /// Hold back the full syncs of a primary, so that a node that returns keeps its keys
     Hold(Hold),
     /// Allow the full syncs of a primary again
@@ -87,7 +89,7 @@ impl Operation {
             | Self::Resync(Resync { node }) => vec![node],
             Self::Restore(restore) => vec![&restore.seed],
             Self::Rejoin(rejoin) => rejoin.primary.iter().chain([&rejoin.node]).collect(),
-            Self::CutAof(_) => Vec::new(),
+            Self::CutAof(_) | Self::Saved(_) => Vec::new(),
             Self::Promote(promote) => [&promote.node].into_iter().chain(&promote.replaces).collect(),
             Self::Assign(assign) => assign.to.iter().chain(&assign.from).collect(),
             Self::CloseSlots(close) => [&close.owner].into_iter().chain(&close.target).collect(),
@@ -130,7 +132,7 @@ impl Operation {
         match self {
             Self::Save(save) if save.aof => "BGREWRITEAOF",
             Self::Save(save) if save.file.is_none() => "BGSAVE",
-            Self::Save(_) => "DUMP",
+            Self::Save(_) | Self::Saved(_) => "DUMP",
             Self::Restore(_) | Self::CutAof(_) => "RESTORE",
             Self::Hold(_) | Self::Release(_) | Self::Rejoin(_) | Self::Set(_) => "CONFIG SET",
             // A provider offers a handover as a test, which is no way out of an outage.

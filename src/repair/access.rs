@@ -1,5 +1,7 @@
 //! Decides where the search for the cluster begins and which login goes to which server, and polls the cluster.
 
+mod login;
+
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
@@ -8,9 +10,8 @@ use itertools::Itertools;
 
 use secrecy::SecretString;
 
-use super::connection::{Connection, Consent};
 use super::error::{RepairError, Result};
-use super::terminal::Terminal;
+use super::terminal::read_password_line;
 use crate::commands::CommandId;
 use crate::config::{self, Cluster, Config, Credentials, Poll, Secret, Sources, Web, describe_path};
 use crate::dns::Resolver;
@@ -30,6 +31,9 @@ use crate::run::output::print_error;
 
 /// How long a connection and its TLS handshake may take.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The flag for the password of the person. `-` is the first line of standard input.
+pub(super) const PASSWORD_FILE: &str = "--cluster.password-file";
 
 const TLS_SCHEME: &str = "rediss://";
 
@@ -55,6 +59,9 @@ pub(super) struct Access {
     further_seeds: Vec<Target>,
     /// The login that the person has given. It goes to every server.
     operator_login: Option<Credentials>,
+    /// The user of the person, and whether the password was typed or came through a pipe.
+    username: String,
+    has_password_from_input: bool,
     /// The addresses that were found from the configured seeds. Only they get the login of the configuration.
     configured_nodes: BTreeSet<Target>,
     /// The commands that the next poll leaves out.
@@ -76,7 +83,7 @@ impl Access {
         let addresses = list_addresses(command, nodes, sources.names_clusters());
         let mut sources = sources.clone().without_sharding();
         let username = sources.flags.remove("--cluster.username").or(command.user.clone());
-        let password_file = sources.flags.remove("--cluster.password-file");
+        let password_file = sources.flags.remove(PASSWORD_FILE);
         if let Some(file) = sources.config_file().filter(|file| !file.exists() && !addresses.is_empty()) {
             print_error(&format!(
                 "warning: {} does not exist here: going on without it",
@@ -90,9 +97,15 @@ impl Access {
             false => Self::from_arguments(sources, addresses)?,
         };
         this.host_names = nodes.iter().copied().filter(|it| is_host_name(it)).cloned().collect();
-        let username = username.or(this.cluster.service.operator.username.clone());
-        match password_file.map(|file| Secret::File(file.into())).or(password.map(Secret::Value)) {
-            Some(password) => this.set_login(username, password),
+        this.username = username.or(this.cluster.service.operator.username.clone()).unwrap_or(this.username);
+        this.has_password_from_input = password_file.as_deref() == Some("-");
+        let password = match password_file {
+            Some(_) if this.has_password_from_input => Some(Secret::Value(read_password_line()?)),
+            Some(file) => Some(Secret::File(file.into())),
+            None => password.map(Secret::Value),
+        };
+        match password {
+            Some(password) => this.set_password(password),
             None => this.configured_nodes.extend(this.cluster.seeds.iter().cloned()),
         }
         Ok(this)
@@ -141,43 +154,6 @@ impl Access {
         Some(&*self.cluster.name).filter(|name| *name != UNNAMED)
     }
 
-    /// Goes on without a login after this error, or asks for another one. Returns whether the login has changed.
-    pub(super) async fn replace_login(&mut self, error: &RepairError, terminal: Terminal) -> bool {
-        if let RepairError::Denied { node, .. } = error
-            && self.drop_configured_login(node).await
-        {
-            return true;
-        }
-        if !terminal.is_interactive() {
-            return false;
-        }
-        terminal.print_error(error.to_string().lines().next().unwrap_or_default());
-        let Some((username, password)) = terminal.ask_for_login().await else { return false };
-        self.set_login(username, Secret::Value(password));
-        true
-    }
-
-    /// Stops using the login of the configuration if this server needs none, as `redis-cli` would. Returns whether it has.
-    async fn drop_configured_login(&mut self, target: &Target) -> bool {
-        if self.operator_login.is_some() || self.cluster.credentials == Credentials::default() {
-            return false;
-        }
-        let configured = std::mem::take(&mut self.cluster.credentials);
-        let server = Connection::open(&self.create_connector(target, true), target, Consent::default()).await;
-        let is_open = async { server?.read_table().await }.await.is_ok();
-        if !is_open {
-            self.cluster.credentials = configured;
-        }
-        is_open
-    }
-
-    /// Uses the login of a person from now on. With the name `default`, a server without a password accepts any password.
-    fn set_login(&mut self, username: Option<String>, password: Secret) {
-        let username = Some(Secret::Value(username.unwrap_or_else(|| "default".to_owned()).into()));
-        self.operator_login =
-            Some(Credentials { username, password: Some(password), password_command: None });
-    }
-
     /// The configuration of the cluster.
     pub(super) fn cluster(&self) -> &Cluster {
         &self.cluster
@@ -210,6 +186,8 @@ impl Access {
             poll,
             further_seeds,
             operator_login,
+            username: "default".to_owned(),
+            has_password_from_input: false,
             configured_nodes,
             unneeded,
             host_names,
@@ -247,9 +225,7 @@ impl Access {
     /// Polls without any history. `previous` helps if no seed replies any longer.
     async fn poll_nodes(&mut self, previous: &ClusterView) -> Arc<ClusterView> {
         self.unneeded = list_unneeded_commands(previous);
-        let has_configured_login =
-            self.operator_login.is_none() && self.cluster.credentials != Credentials::default();
-        if has_configured_login {
+        if self.uses_configured_login() {
             let seeds = Vec::from_iter(
                 self.configured_nodes.iter().filter(|node| self.is_configured_seed(node, previous)).cloned(),
             );

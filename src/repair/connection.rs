@@ -195,6 +195,11 @@ impl Connection {
         }
     }
 
+    /// Whether the login may not even begin a transaction, as that of a monitoring user. The connection cannot be used afterwards.
+    pub(super) async fn can_only_monitor(mut self) -> bool {
+        matches!(self.call_unchecked(&["MULTI"]).await, Err(RepairError::Denied { .. }))
+    }
+
     /// Sends commands. Their replies must be taken with [`Self::read`].
     pub(super) async fn send(&mut self, pipeline: &Pipeline) -> Result<()> {
         if let Some(command) = &pipeline.first_change {

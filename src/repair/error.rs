@@ -30,16 +30,13 @@ pub(super) enum RepairError {
     #[error("Failed: {node} refuses {command}: {code} {text}")]
     ErrorReply { node: Target, command: String, code: String, text: String },
     /// The user may not run a command.
-    #[error(
-        "Failed: this login may not run {command} on {node}: {text}\nUse the login of an operator: put its password into \
-         REDISCLI_AUTH, and add --user NAME unless it is the user default."
-    )]
+    #[error("Failed: this login may not run {command} on {node}: {text}")]
     Denied { node: Target, command: String, text: String },
+    /// The login of the configuration will probably lack a permission.
+    #[error("The login of the exporter may only monitor.")]
+    MonitoringLogin { node: Target },
     /// A server has refused the login, or demands one.
-    #[error(
-        "Login failed on {node}: {text}\nPut the password into REDISCLI_AUTH, and add --user NAME unless it is that of the \
-         user default."
-    )]
+    #[error("Login failed on {node}: {text}")]
     Login { node: Target, text: String },
     /// No connection to a server, or no reply in time.
     #[error("Failed: {node} does not reply: {reason}")]

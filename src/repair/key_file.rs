@@ -3,4 +3,5 @@
 pub(super) mod batch;
 pub(super) mod file_reader;
 pub(super) mod file_writer;
+mod free_space;
 pub(super) mod resp_reader;

@@ -26,10 +26,6 @@ use crate::operations::rejoin::{
 /// How long a replica takes to call its primary. It tries once a second.
 const REQUEST_WAIT: Duration = Duration::from_secs(3);
 
-/// What to do if no file can be written.
-const WAY_OUT: &str = "Give a path that can be written with --file. Or run `repair save NODE - --yes > FILE`, `repair restore - SEED \
-                       --yes < FILE`, and `repair release PRIMARY --discard-keys`.";
-
 /// Saves the nodes that wait for a full sync with keys, restores the missing keys, and releases the holds of the shard.
 pub(super) async fn run(session: &mut Session, arguments: &Rejoin) -> Result<()> {
     // Before the wait, so that a signal finds the holds to name.
@@ -225,7 +221,14 @@ async fn create_file(session: &Session, arguments: &Rejoin, node: NodeId) -> Res
     let mut server = session.connect_to(node).await?;
     let info = server.read_info().await?;
     let origin = session.read_origin(&mut server, &info).await?;
-    KeyWriter::create(&path, WAY_OUT).map(|writer| (path, writer.with_origin(&origin)))
+    let address = session.view.member(node).and_then(|member| session.write_address(member));
+    let [save, restore] = session.write_streams(&address.unwrap_or_else(|| node.to_string()), &path);
+    let way_out = format!(
+        "Give a path that can be written with --file, or use standard output.{}\n{save}\n{restore}\nWhen each waiting node is \
+         restored, end the hold with `repair release PRIMARY --discard-keys`.",
+        session.describe_stream_login()
+    );
+    KeyWriter::create(&path, &way_out).map(|writer| (path, writer.with_origin(&origin)))
 }
 
 /// What the rescue will do. It also tests that the login may release the holds.

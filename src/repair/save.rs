@@ -15,7 +15,6 @@ use super::terminal::Progress;
 use crate::model::address::Target;
 use crate::model::formats::format_keys;
 use crate::model::info::Info;
-use crate::model::shell_quote::quote_for_shell;
 use crate::model::slots::SlotSet;
 use crate::operations::decision::Announcement;
 use crate::operations::key_access::{find_importing_slots, find_readable_slots};
@@ -25,9 +24,10 @@ use crate::operations::server_state::{Reliance, count_keys};
 const USE_BGSAVE: &str = "`repair save` without a file lets the node save all keys on its own disk.";
 
 pub(super) async fn run(session: &mut Session, node: &str, path: &Path) -> Result<()> {
+    let [save, restore] = session.write_streams(node, path);
     let way_out = format!(
-        "Choose another path, or use standard output: `repair save {} - --yes > FILE`.",
-        quote_for_shell(node)
+        "Choose another path, or use standard output.{}\n{save}\nWhen the keys are to be restored, run:\n{restore}",
+        session.describe_stream_login()
     );
     let newer = is_file_of_save(path).then(|| name_with_time(path, "newer"));
     let file = if path == Path::new("-") {

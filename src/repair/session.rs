@@ -4,6 +4,7 @@ mod place;
 mod proof;
 mod shared_run;
 mod side_files;
+mod streams;
 mod undo;
 mod waits;
 mod way_forward;
@@ -42,6 +43,8 @@ pub(super) struct Session {
     announced: Arc<ClusterView>,
     /// Once the person has agreed, an operation that is part of another one neither prints its commands nor asks.
     consent: Consent,
+    /// The announcement that the person has agreed to. It needs no second answer with another login.
+    agreed: String,
     /// Whether anything may have changed, or a stream was used. Another login is only tried before that.
     pub(super) has_changed: bool,
     leftovers: Leftovers,
@@ -67,6 +70,7 @@ impl Session {
             first_view: Arc::default(),
             announced: Arc::default(),
             consent: Consent::default(),
+            agreed: String::new(),
             has_changed: false,
             leftovers: Leftovers::default(),
             watched: Watched::new(),
@@ -124,12 +128,16 @@ impl Session {
         if self.consent.is_given() {
             return Ok(false);
         }
-        if !self.view.members.is_empty() {
-            self.print(format!("Cluster: {}.", self.describe_cluster()));
-        }
-        self.print(announcement.to_string());
         self.announced = Arc::clone(&self.view);
-        self.ask_to_go_on().await?;
+        let text = announcement.to_string();
+        if text != self.agreed {
+            if !self.view.members.is_empty() {
+                self.print(format!("Cluster: {}.", self.describe_cluster()));
+            }
+            self.print(&text);
+            self.ask_to_go_on().await?;
+            self.agreed = text;
+        }
         self.consent.set(true);
         Ok(self.terminal.is_interactive())
     }
@@ -140,6 +148,20 @@ impl Session {
             return Ok(());
         }
         Err(Refusal::Risk(risks.join(" ")).into())
+    }
+
+    /// Lets a person log in before the question, if the login of the configuration can only monitor. Returns whether the login
+    /// has changed.
+    pub(super) async fn log_in_first(&mut self) -> bool {
+        let changes_nothing =
+            self.terminal.is_dry_run || matches!(self.command.operation, Operation::Wait(_));
+        if changes_nothing || !self.terminal.is_interactive() || !self.access.uses_configured_login() {
+            return false;
+        }
+        let Some(member) = self.view.any_replying_member() else { return false };
+        let Ok(server) = self.connect_to(member.id).await else { return false };
+        let error = RepairError::MonitoringLogin { node: server.target.clone() };
+        server.can_only_monitor().await && self.change_login(&error).await
     }
 
     /// Finds another login after this error, if nothing has changed. Returns whether there is one.

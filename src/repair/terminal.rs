@@ -2,6 +2,7 @@
 
 use std::io::{self, IsTerminal, Write};
 use std::path::Path;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use rustix::termios::{LocalModes, OptionalActions, Termios, tcgetattr, tcsetattr};
@@ -9,12 +10,22 @@ use secrecy::SecretString;
 
 use super::error::{RepairError, Result};
 use crate::model::control_characters::replace_in_lines;
+use crate::model::formats::format_seconds;
 use crate::operations::arguments::{Operation, Repair};
 use crate::operations::decision::Refusal;
 use crate::run::output::print_error;
 
 /// Time between two lines about the progress of long work.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(3);
+
+/// How long a question waits. A process in a pod gets no signal when its `kubectl` is gone.
+const ANSWER_WAIT: Duration = Duration::from_secs(300);
+
+/// Long enough for the tokens of managed services.
+const MAX_PASSWORD_BYTES: usize = 16 << 10;
+
+/// Whether a question has expired. Nobody is there to answer the next one then.
+static HAS_EXPIRED: AtomicBool = AtomicBool::new(false);
 
 /// Only one question at a time may wait for an answer.
 static INPUT: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
@@ -114,22 +125,50 @@ impl Terminal {
     }
 
     /// Asks for a user name and its password; `None` if the person enters no password.
-    pub(super) async fn ask_for_login(self) -> Option<(Option<String>, SecretString)> {
+    pub(super) async fn ask_for_login(self, usual_name: &str) -> Option<(String, SecretString)> {
         let _input = INPUT.lock().await;
-        let username = read_answer("Log in as another user. Name [default]: ").await.trim().to_owned();
+        let username = read_answer(&format!("Log in as another user. Name [{usual_name}]: ")).await;
+        let username = Some(username.trim()).filter(|name| !name.is_empty()).unwrap_or(usual_name);
         let hidden = HiddenInput::start()?;
         let password = read_answer("Password (none to give up): ").await;
         drop(hidden);
         let password = password.trim_end_matches(['\r', '\n']);
-        (!password.is_empty()).then(|| (Some(username).filter(|name| !name.is_empty()), password.into()))
+        (!password.is_empty()).then(|| (username.to_owned(), password.into()))
     }
 }
 
-/// Reads a line on another thread, so that signals are still handled. It is empty if the input has ended.
+/// Reads a line on another thread, so that signals are still handled. It is empty if the input has ended, or nobody answers.
 async fn read_answer(prompt: &str) -> String {
+    if HAS_EXPIRED.load(Ordering::Relaxed) {
+        return String::new();
+    }
     write!(io::stderr(), "{}", replace_in_lines(prompt)).unwrap_or_default();
-    let line = tokio::task::spawn_blocking(|| io::stdin().lines().next()?.ok()).await;
+    let line = tokio::task::spawn_blocking(|| io::stdin().lines().next()?.ok());
+    let Ok(line) = tokio::time::timeout(ANSWER_WAIT, line).await else {
+        HAS_EXPIRED.store(true, Ordering::Relaxed);
+        print_error(&format!("\nNo answer within {}.", format_seconds(ANSWER_WAIT.as_secs_f64())));
+        return String::new();
+    };
     line.ok().flatten().unwrap_or_default()
+}
+
+/// Reads the first line of standard input. It uses no buffer, because keys can follow.
+pub(super) fn read_password_line() -> Result<SecretString> {
+    let (mut line, mut byte) = (Vec::new(), [0]);
+    let is_readable = !io::stdin().is_terminal();
+    while is_readable
+        && line.len() <= MAX_PASSWORD_BYTES
+        && rustix::io::read(io::stdin(), &mut byte) == Ok(1)
+        && byte != *b"\n"
+    {
+        line.extend(byte);
+    }
+    match String::from_utf8(line) {
+        Ok(line) if (1..=MAX_PASSWORD_BYTES).contains(&line.len()) => Ok(line.trim_end_matches('\r').into()),
+        _ => Err(RepairError::Invalid(
+            "The first line of standard input is no password. Send it through a pipe, and use kubectl exec with -i and without -t.".to_owned(),
+        )),
+    }
 }
 
 /// While it exists, the terminal does not show what is typed.

@@ -37,7 +37,7 @@ impl KnownFiles {
         let mut files = Vec::new();
         for entry in fs::read_dir(directory).into_iter().flatten().flatten() {
             let (name, path) = (entry.file_name(), entry.path());
-            let Some(stem) = name.to_str().and_then(|name| name.strip_suffix(".state.json")) else {
+            let Some(stem) = name.to_str().and_then(|name| name.strip_suffix(super::STATE_ENDING)) else {
                 continue;
             };
             let Ok(Some((bytes, _))) = read_bytes(&path) else { continue };

@@ -23,7 +23,7 @@ shardCount: 1
 
 persistence:
   # Keep the state of the exporter on a volume, so that the state survives a restart. The state has the open problems, the list of
-  # events, and the history on which forecasts are based.
+  # events, and the history on which forecasts are based. The keys that `repair` saves are on the same volume.
   enabled: false
   # The size of each PersistentVolumeClaim that the chart creates.
   size: 1Gi
@@ -38,6 +38,11 @@ persistence:
   # Use an emptyDir volume instead of a claim. The state then survives a restart of the container, but is lost when the pod is
   # replaced.
   emptyDir: false
+
+repairFiles:
+  # Without `persistence`, give the pod an emptyDir volume for the keys that `repair` saves. `kubectl drain` then needs
+  # `--delete-emptydir-data`. If you turn it off, `repair` can save keys only to its standard output.
+  emptyDir: true
 
 image:
   # Registry and name of the image.

@@ -44,6 +44,9 @@ impl Operation {
             Self::Restore(it) => {
                 line.add("restore", [&it.source, &it.seed]).add_flag("--if-lost", it.if_lost)
             }
+            Self::Saved(it) => {
+                line.add("saved", it.file.as_deref().map(show)).add_flag("--remove", it.remove)
+            }
             Self::Hold(it) => line.add("hold", [&it.node]),
             Self::Release(it) => line.add("release", [&it.node]).add_flag("--discard-keys", it.discard_keys),
             Self::Rejoin(it) => line

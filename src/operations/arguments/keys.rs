@@ -85,3 +85,14 @@ pub struct CutAof {
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     pub flushes: u32,
 }
+
+/// Arguments of `repair saved`.
+#[derive(Args, Clone, Debug, PartialEq, Eq)]
+pub struct Saved {
+    /// The file to write to standard output
+    #[arg(value_parser = parse_path)]
+    pub file: Option<PathBuf>,
+    /// Remove the file instead
+    #[arg(long, requires = "file")]
+    pub remove: bool,
+}

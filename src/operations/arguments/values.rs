@@ -6,7 +6,8 @@ use crate::model::address::Address;
 use crate::model::slots::SlotSet;
 use crate::parse::{is_slot_range, parse_slot_range};
 
-const WITHOUT_LOGIN: &str = "wanted an address without a login: put the password into REDISCLI_AUTH";
+const WITHOUT_LOGIN: &str =
+    "wanted an address without a login: let repair ask for it, or put the password into REDISCLI_AUTH";
 
 /// Accepts the name of a node, but no address with a password. Later errors repeat the name.
 pub(super) fn parse_node(text: &str) -> Result<String, String> {

@@ -10,12 +10,16 @@ use tokio::fs::File;
 use tokio::io::AsyncWriteExt;
 
 use super::batch::{Batch, FILE_HEAD, FILE_VERSION, SavedKey, format_file_end, pack_restores};
+use super::free_space::{check_space, measure_state};
 use crate::model::formats::format_keys;
 use crate::operations::origin::Origin;
 use crate::repair::error::{RepairError, Result};
 use crate::repair::pipeline::pack_command;
 use crate::run::output::print_error;
 use crate::system_clock::wall_time;
+
+/// The most bytes that are written without a look at the free space.
+const CHUNK_BYTES: usize = 512 << 10;
 
 /// Writes keys into a new file. If it is dropped before [`Self::finish`], the file does not keep its name.
 pub(in crate::repair) struct KeyWriter {
@@ -31,6 +35,10 @@ pub(in crate::repair) struct KeyWriter {
     pub(in crate::repair) keys: u64,
     /// Whether the file may end within a command.
     is_within_keys: bool,
+    /// What to do if the file cannot be written.
+    way_out: String,
+    /// The space that state files in the same directory need.
+    state_bytes: u64,
 }
 
 impl KeyWriter {
@@ -43,7 +51,7 @@ impl KeyWriter {
     pub(in crate::repair) fn create(path: &Path, way_out: &str) -> Result<Self> {
         let name = path.display().to_string();
         match std::fs::File::options().write(true).create_new(true).mode(0o600).open(path) {
-            Ok(file) => Ok(Self::new(file, Some(path.to_owned()), name)),
+            Ok(file) => Ok(Self::new(file, Some(path.to_owned()), name, way_out)),
             Err(error) if error.kind() == ErrorKind::AlreadyExists => {
                 Err(RepairError::refuse(format!("{name} exists already. Choose another name.")))
             }
@@ -53,19 +61,24 @@ impl KeyWriter {
 
     /// Writes to standard output.
     pub(in crate::repair) fn for_standard_output() -> Result<Self> {
-        if io::stdout().is_terminal() {
-            let text = "A terminal would damage the keys. Redirect the output into a file, and use kubectl exec without -t.";
-            return Err(RepairError::Invalid(text.to_owned()));
-        }
-        let output = io::stdout().as_fd().try_clone_to_owned();
-        let output = output
-            .map_err(|error| RepairError::Failed(format!("Cannot write to standard output: {error}")))?;
-        Ok(Self::new(output.into(), None, "standard output".to_owned()))
+        Ok(Self::new(open_standard_output()?, None, "standard output".to_owned(), ""))
     }
 
-    fn new(file: std::fs::File, unfinished: Option<PathBuf>, name: String) -> Self {
+    fn new(file: std::fs::File, unfinished: Option<PathBuf>, name: String, way_out: &str) -> Self {
+        let (way_out, state_bytes) = (way_out.to_owned(), unfinished.as_deref().map_or(0, measure_state));
         let (output, pending, checksum) = (File::from_std(file), Vec::new(), Crc::new());
-        Self { output, unfinished, name, pending, database: 0, checksum, keys: 0, is_within_keys: false }
+        Self {
+            output,
+            unfinished,
+            name,
+            pending,
+            database: 0,
+            checksum,
+            keys: 0,
+            is_within_keys: false,
+            way_out,
+            state_bytes,
+        }
     }
 
     /// Adds the first command, which must be done before any key is written. It reads two keys, so it changes no server that loads
@@ -152,12 +165,33 @@ impl KeyWriter {
 
     async fn write(&mut self, bytes: &[u8]) -> Result<()> {
         self.checksum.update(bytes);
-        self.output.write_all(bytes).await.map_err(|error| self.fail(&error))
+        for chunk in bytes.chunks(CHUNK_BYTES) {
+            if self.unfinished.is_some() {
+                check_space(&self.output, chunk.len(), self.state_bytes)
+                    .map_err(|error| self.fail(&error))?;
+            }
+            self.output.write_all(chunk).await.map_err(|error| self.fail(&error))?;
+        }
+        Ok(())
     }
 
     fn fail(&self, error: &io::Error) -> RepairError {
-        RepairError::Failed(format!("Cannot write to {}: {error}", self.name))
+        RepairError::Failed(
+            format!("Cannot write to {}: {error}.\n{}", self.name, self.way_out).trim_end().to_owned(),
+        )
     }
+}
+
+/// Standard output, for keys.
+pub(in crate::repair) fn open_standard_output() -> Result<std::fs::File> {
+    if io::stdout().is_terminal() {
+        let text = "A terminal would damage the keys. Redirect the output into a file, and use kubectl exec without -t.";
+        return Err(RepairError::Invalid(text.to_owned()));
+    }
+    let output = io::stdout().as_fd().try_clone_to_owned();
+    let output =
+        output.map_err(|error| RepairError::Failed(format!("Cannot write to standard output: {error}")))?;
+    Ok(output.into())
 }
 
 /// A name next to `path` that no other run uses.

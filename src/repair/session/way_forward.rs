@@ -56,6 +56,9 @@ impl Session {
             return print_error("Way forward: no command can finish this. Run `check` for the next steps.");
         }
         print_error("Way forward: when the cause is gone and each shard has a working primary, run:");
+        let operator = &self.access.cluster().service.operator;
+        let is_pasted = operator.uses_exec() && self.terminal.is_interactive();
+        let start = if is_pasted { operator.write_call(EXPORTER) } else { EXPORTER.to_owned() };
         for operation in &self.way_forward {
             let mut call = Repair { operation: operation.clone(), ..self.command.clone() };
             call.operation.list_primaries().into_iter().for_each(|name| self.name_successor(name));
@@ -67,8 +70,7 @@ impl Session {
                 let entry = self.view.any_replying_member().filter(|node| node.is_up());
                 call.seeds.extend(entry.and_then(|node| self.write_address(node)));
             }
-            let words =
-                [EXPORTER.to_owned(), call.to_command_line()].into_iter().chain(self.access_flags.clone());
+            let words = [start.clone(), call.to_command_line()].into_iter().chain(self.access_flags.clone());
             print_error(&format!("  $ {}", Vec::from_iter(words).join(" ")));
         }
     }

@@ -127,7 +127,7 @@ fn decide(operation: &Operation, view: &ClusterView) -> Result<(), String> {
         Operation::Rejoin(it) => find(&it.node).map(drop),
         Operation::MoveOrphans(it) => find(&it.node).map(drop),
         Operation::CopyFunctions(it) => find_all(&it.nodes).and(find(&it.source)).map(drop),
-        Operation::Wait(_) | Operation::CutAof(_) => Ok(()),
+        Operation::Wait(_) | Operation::CutAof(_) | Operation::Saved(_) => Ok(()),
     }
 }
 

@@ -12,6 +12,7 @@ mod key_decisions;
 mod logins;
 mod membership;
 mod orphans;
+mod pods;
 mod promote;
 mod rejoins;
 mod restarts;

@@ -1,16 +1,20 @@
 {{- /* The pod template of the Deployment and the StatefulSet. */}}
 {{- define "redis-cluster-exporter.pod" -}}
 {{- $persistence := include "redis-cluster-exporter.persistence" . | fromYaml }}
+{{- $hasRepairVolume := and (not $persistence.volume) (ne (toString (.Values.repairFiles).emptyDir) "false") }}
+{{- $annotations := deepCopy (.Values.podAnnotations | default dict) }}
+{{- $evictable := "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes" }}
+{{- if and $hasRepairVolume (not (hasKey $annotations $evictable)) }}{{ $_ := set $annotations $evictable "repair-files" }}{{ end }}
 {{- $secrets := .Values.existingSecrets }}
 {{- with .Values.web.existingSecret }}{{ $secrets = append $secrets . | uniq }}{{ end -}}
 metadata:
   annotations:
     kubectl.kubernetes.io/default-container: exporter
     {{- if not .Values.existingConfigMap }}
-    # A new configuration replaces the pods. The old ones stay until the new ones are ready.
+    # A new configuration replaces the pods.
     checksum/config: {{ toYaml .Values.config | sha256sum }}
     {{- end }}
-    {{- with .Values.podAnnotations }}
+    {{- with $annotations }}
     {{- toYaml . | nindent 4 }}
     {{- end }}
   labels:
@@ -41,13 +45,17 @@ spec:
         {{- with .Values.extraArgs }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
+      {{- if or $persistence.volume $hasRepairVolume }}
       # For the files of `repair save`.
       workingDir: /repair
+      {{- end }}
       {{- $prefix := include "redis-cluster-exporter.commandPrefix" . }}
       {{- if or $prefix .Values.extraEnv (gt (int .Values.shardCount) 1) }}
       env:
         {{- with $prefix }}
-        - name: REDIS_CLUSTER_EXPORTER_DEFAULTS__OPERATOR__EXPORTER
+        {{- /* Versions before 0.6.0 do not start with the first name, and only those from 0.7.0 on read the second. */}}
+        {{- $hasKey := regexMatch "^($|v?0\\.([6-9]|[1-9][0-9]))" (toString ($.Values.image.tag | default "")) }}
+        - name: {{ ternary "REDIS_CLUSTER_EXPORTER_DEFAULTS__OPERATOR__EXPORTER" "CHART_OPERATOR_EXPORTER" $hasKey }}
           value: {{ quote . }}
         {{- end }}
         {{- if gt (int .Values.shardCount) 1 }}
@@ -95,9 +103,12 @@ spec:
         {{- if $persistence.volume }}
         - name: state
           mountPath: /var/lib/redis-cluster-exporter
-        {{- end }}
+        - name: state
+          mountPath: /repair
+        {{- else if $hasRepairVolume }}
         - name: repair-files
           mountPath: /repair
+        {{- end }}
         {{- with .Values.extraVolumeMounts }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
@@ -119,9 +130,10 @@ spec:
     - name: state
       persistentVolumeClaim:
         claimName: {{ $persistence.existingClaim | default (include "redis-cluster-exporter.fullname" .) | quote }}
-    {{- end }}
+    {{- else if $hasRepairVolume }}
     - name: repair-files
       emptyDir: {}
+    {{- end }}
     {{- with .Values.extraVolumes }}
     {{- toYaml . | nindent 4 }}
     {{- end }}
@@ -162,12 +174,11 @@ spec:
   {{- end }}
 {{- end }}
 
-{{- /* The words before a printed call of the exporter. Empty if the values have their own, or if the image is too old for the key. */}}
+{{- /* The words before a printed call of the exporter. Empty if the values have their own. */}}
 {{- define "redis-cluster-exporter.commandPrefix" -}}
 {{- $workload := include "redis-cluster-exporter.workload" . | fromYaml }}
-{{- $isOld := regexMatch "^v?0\\.[0-5]([^0-9]|$)" (toString .Values.image.tag) }}
 {{- $isGiven := or (((.Values.config).defaults).operator).exporter (contains "DEFAULTS__OPERATOR__EXPORTER" (toJson .Values.extraEnv)) }}
-{{- if not (or $isOld $isGiven) -}}
+{{- if not $isGiven -}}
 kubectl --namespace {{ .Release.Namespace }} exec -it {{ lower $workload.kind }}/{{ $workload.name }} --
 {{- end }}
 {{- end }}

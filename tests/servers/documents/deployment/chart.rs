@@ -126,6 +126,25 @@ fn chart_sets_the_prefix_of_printed_commands_unless_the_values_have_one_or_the_i
     assert!(find_prefix("shardCount=3").unwrap().starts_with("statefulset/redis-cluster-exporter"));
     assert_eq!(find_prefix("config.defaults.operator.exporter=own"), None);
     assert_eq!(find_prefix("image.tag=0.5.0"), None);
+    assert_eq!(find_prefix("image.tag=stable"), None);
+    assert!(render(&helm, CHART, &["--set", "image.tag=stable"]).contains("name: CHART_OPERATOR_EXPORTER"));
+}
+
+#[test]
+fn pod_has_an_empty_dir_only_if_saved_keys_have_no_other_place() {
+    let Some(helm) = helm() else { return };
+    for (value, expected) in [
+        ("repairFiles=null", [true, true, true]),
+        ("persistence.enabled=true", [false, false, true]),
+        ("repairFiles.emptyDir=false", [false, false, false]),
+    ] {
+        let text = render(&helm, CHART, &["--set", value]);
+        assert_eq!(
+            ["emptyDir:", "safe-to-evict", "mountPath: /repair"].map(|part| text.contains(part)),
+            expected,
+            "{value}"
+        );
+    }
 }
 
 /// Removes what differs on purpose: labels of Helm, the hash of the configuration, values that only repeat a default, and what
@@ -140,10 +159,16 @@ fn normalize(value: &mut Value) {
                     && !["helm.sh/chart", "checksum/config", "imagePullPolicy"].contains(&&**key)
             });
             map.values_mut().for_each(normalize);
-            map.retain(|key, value| key != "workingDir" && !(key == "env" && list(value).is_empty()));
+            map.retain(|key, value| {
+                key != "workingDir" && value != "repair-files" && !(key == "env" && list(value).is_empty())
+            });
         }
         Value::Array(items) => {
-            items.retain(|item| item["name"] != "repair-files" && item["name"] != PREFIX_VARIABLE);
+            items.retain(|item| {
+                item["name"] != "repair-files"
+                    && item["mountPath"] != "/repair"
+                    && item["name"] != PREFIX_VARIABLE
+            });
             items.iter_mut().for_each(normalize);
         }
         Value::String(text) => *text = text.replace(".monitoring.svc:", ":").trim_end().to_owned(),

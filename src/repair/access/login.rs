@@ -1,0 +1,71 @@
+//! Finds the login of the person, and explains how to give one.
+
+use super::{Access, PASSWORD_FILE};
+use crate::config::{Credentials, Secret};
+use crate::model::address::Target;
+use crate::model::shell_quote::quote_for_shell;
+use crate::repair::connection::{Connection, Consent};
+use crate::repair::error::RepairError;
+use crate::repair::terminal::Terminal;
+
+impl Access {
+    /// Whether the login is that of the configuration.
+    pub(in crate::repair) fn uses_configured_login(&self) -> bool {
+        self.operator_login.is_none() && self.cluster.credentials != Credentials::default()
+    }
+
+    /// Goes on without a login after this error, or asks for another one. Returns whether the login has changed.
+    pub(in crate::repair) async fn replace_login(&mut self, error: &RepairError, terminal: Terminal) -> bool {
+        if let RepairError::Denied { node, .. } | RepairError::MonitoringLogin { node } = error
+            && self.drop_configured_login(node).await
+        {
+            return true;
+        }
+        if !terminal.is_interactive() {
+            return false;
+        }
+        terminal.print_error(&error.to_string());
+        let Some((username, password)) = terminal.ask_for_login(&self.username).await else { return false };
+        (self.username, self.has_password_from_input) = (username, true);
+        self.set_password(Secret::Value(password));
+        true
+    }
+
+    /// Stops using the login of the configuration if this server needs none, as `redis-cli` would. Returns whether it has.
+    async fn drop_configured_login(&mut self, target: &Target) -> bool {
+        if !self.uses_configured_login() {
+            return false;
+        }
+        let configured = std::mem::take(&mut self.cluster.credentials);
+        let server = Connection::open(&self.create_connector(target, true), target, Consent::default()).await;
+        let is_open = async { server?.read_table().await }.await.is_ok();
+        if !is_open {
+            self.cluster.credentials = configured;
+        }
+        is_open
+    }
+
+    /// Uses the login of a person from now on. With the name `default`, a server without a password accepts any password.
+    pub(super) fn set_password(&mut self, password: Secret) {
+        let username = Some(Secret::Value(self.username.as_str().into()));
+        self.operator_login =
+            Some(Credentials { username, password: Some(password), password_command: None });
+    }
+
+    /// The flags with which a call without a terminal gets the same login; `None` if it gets that anyway.
+    pub(in crate::repair) fn write_login_by_input(&self) -> Option<String> {
+        self.has_password_from_input
+            .then(|| format!("--user {} {PASSWORD_FILE} -", quote_for_shell(&self.username)))
+    }
+
+    /// What to do about a login that has failed.
+    pub(in crate::repair) fn advise_login(&self) -> &'static str {
+        if self.cluster.service.operator.uses_exec() || std::env::var_os("KUBERNETES_SERVICE_HOST").is_some()
+        {
+            "Use the login of an operator. With `exec -it` and without --yes, the command asks for it. Otherwise send the password as \
+             the first line through `exec -i`, and add `--cluster.password-file -` and --user NAME."
+        } else {
+            "Use the login of an operator: put its password into REDISCLI_AUTH, and add --user NAME unless it is the user default."
+        }
+    }
+}

@@ -1,0 +1,55 @@
+//! Writes the commands that keep keys on the machine of the person, for a run that cannot write its file.
+
+use std::path::Path;
+
+use super::Session;
+use crate::model::operator::EXPORTER;
+use crate::model::shell_quote::quote_for_shell;
+use crate::operations::arguments::{Operation, Repair, Restore, Save};
+use crate::repair::access::PASSWORD_FILE;
+
+impl Session {
+    /// The lines that save a node to standard output in place of `path`, and that restore its keys from there.
+    pub(in crate::repair) fn write_streams(&self, node: &str, path: &Path) -> [String; 2] {
+        let name = path.file_name().unwrap_or(path.as_os_str()).to_string_lossy();
+        let file = quote_for_shell(&name);
+        let seed = self.view.any_replying_member().and_then(|member| self.write_address(member));
+        let save = Operation::Save(Save { node: node.to_owned(), file: Some("-".into()), aof: false });
+        let restore = Operation::Restore(Restore {
+            source: "-".to_owned(),
+            seed: seed.unwrap_or_else(|| node.to_owned()),
+            if_lost: false,
+        });
+        let [save, restore] = [save, restore].map(|operation| self.write_without_terminal(operation));
+        match self.access.write_login_by_input() {
+            Some(login) => [
+                format!("  $ echo \"$PASSWORD\" | {save} {login} > {file}"),
+                format!("  $ echo \"$PASSWORD\" | cat - {file} | {restore} {login}"),
+            ],
+            None => [format!("  $ {save} > {file}"), format!("  $ {restore} < {file}")],
+        }
+    }
+
+    /// What the person must do before these lines.
+    pub(in crate::repair) fn describe_stream_login(&self) -> &'static str {
+        if self.access.write_login_by_input().is_some() {
+            " Set PASSWORD in your shell first, with `read -rs PASSWORD`."
+        } else {
+            ""
+        }
+    }
+
+    fn write_without_terminal(&self, operation: Operation) -> String {
+        let operator = &self.access.cluster().service.operator;
+        let start =
+            if operator.uses_exec() { operator.write_call_without_terminal() } else { EXPORTER.to_owned() };
+        let mut words = vec![start, Repair { operation, ..self.command.clone() }.to_command_line()];
+        let has_other_login = self.access.write_login_by_input().is_some();
+        for flag in self.access_flags.iter().filter(|flag| *flag != "--yes") {
+            let is_login =
+                [PASSWORD_FILE, "--cluster.username", "--user"].iter().any(|name| flag.starts_with(name));
+            words.extend((!is_login || !has_other_login).then(|| flag.clone()));
+        }
+        words.join(" ") + " --yes"
+    }
+}
