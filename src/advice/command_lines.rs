@@ -212,6 +212,8 @@ impl CommandWriter<'_> {
             let separator = option.map_or(" ".to_owned(), |option| format!(" {option} "));
             words.push(Vec::from_iter(nodes.into_iter().map(|(name, _)| name)).join(&separator));
         }
+        // Only the Service leads to a pod that is not in the cluster.
+        words.extend(arguments.contains(&"POD").then(|| self.write_lasting_seeds()));
         let needs_cluster = arguments.get(1) != Some(&"cut-aof");
         words.extend((needs_cluster && !has_entry).then(|| format!("--seed {}", self.write_seed())));
         (join(words), needs_cluster)

@@ -3,19 +3,24 @@
 
 use itertools::Itertools;
 
-use super::command_lines::{Command, REWRITE};
+use super::command_lines::{Command, REWRITE, Reader};
+use super::placeholders;
 use super::procedures::PROCEDURES_PAGE;
 use super::step::{HostAction, MarkedStep, ShellCommand, Step};
 use crate::model::cluster_view::ClusterView;
+use crate::model::finding::Finding;
 use crate::model::formats::join_first;
+use crate::model::shell_quote::quote_for_shell;
 
 /// The commands that write settings or users to a file, which a new pod does not have.
 const SAVING_COMMANDS: [&str; 2] = [REWRITE, "ACL SAVE"];
 
 /// Ends the step that precedes one for which a server must stay stopped, if the servers run in pods.
-const KEEP_POD_STOPPED: &str = "from starting, but only if it does not run and its pod has a volume claim. For that, pause an operator, \
-                                run `kubectl delete statefulset NAME --cascade=orphan`, and delete only this pod. Apply the StatefulSet \
-                                again when the server is to start.";
+const KEEP_POD_STOPPED: &str = "from starting, but only if it does not run. For that, [give its pod an image that does not \
+                                exist](procedures.md#work-on-pods). Delete the pod when the server is to start.";
+
+/// The argument of `kubectl set image` for that. The pod keeps its address and its name in DNS, on which other pods may wait.
+const NO_IMAGE: &str = "'*=stopped.invalid/none'";
 
 /// Stands in place of `CONFIG REWRITE` and `ACL SAVE`, if the servers run in pods.
 const CHANGE_MANIFEST: &str = "Write the change into the manifest, the Helm values or the resource of the operator. Otherwise it ends \
@@ -39,12 +44,19 @@ pub(super) fn change_manifest(steps: &mut Vec<MarkedStep>, operation: usize) {
     steps.push(MarkedStep { action, ..MarkedStep::new(step, operation) });
 }
 
-/// The step that keeps Kubernetes from starting a server.
-pub(super) fn keep_stopped(server: &str, operation: usize) -> MarkedStep {
-    MarkedStep::new(
-        Step { text: format!("Keep {server} {KEEP_POD_STOPPED}"), commands: Vec::new() },
-        operation,
-    )
+/// The step that keeps Kubernetes from starting the servers of a role. A person decides whether to run its commands.
+pub(super) fn keep_stopped(role: &str, finding: &Finding, view: &ClusterView, reader: Reader) -> Step {
+    let mut commands = Vec::new();
+    for node in placeholders::find_nodes(role, finding, view) {
+        let Some(pod) = view.pod_of(node).filter(|_| reader == Reader::Person) else { continue };
+        let (name, namespace) = (quote_for_shell(pod.name), quote_for_shell(pod.namespace));
+        let line = format!("kubectl set image pod {name} --namespace {namespace} {NO_IMAGE}");
+        commands.push(ShellCommand { line, comment: String::new() });
+    }
+    Step {
+        text: format!("Keep {} {KEEP_POD_STOPPED}", placeholders::fill_in_text(role, finding, view)),
+        commands,
+    }
 }
 
 /// Replaces the host of a step by its pods, and by the way in which its action is done there.
@@ -68,7 +80,8 @@ fn describe_place(action: &HostAction, view: &ClusterView) -> String {
                 join_first(pods.iter().map(|pod| pod.name), MAX_PODS)
             )
         }
-        Err(_) => "in Kubernetes".to_owned(),
+        Err(_) if action.nodes.is_empty() => "in Kubernetes".to_owned(),
+        Err(_) => "in Kubernetes, where kubectl get pods -o wide shows the addresses".to_owned(),
     }
 }
 

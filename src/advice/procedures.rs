@@ -5,6 +5,7 @@
 //! placeholders and the code in the rest of that sentence are the arguments. Nothing is done if the first role has no node.
 
 mod copies;
+mod pods;
 mod promotions;
 mod returns;
 mod settings;
@@ -33,6 +34,7 @@ pub(super) const ALLOW_SYNCS: &str = "allow-full-syncs";
 pub(super) const CHANGE_SETTING: &str = "change-a-setting";
 pub(super) const REPAIR_DISK: &str = "repair-a-disk";
 pub(super) const REPLACE: &str = "replace-a-node";
+pub(super) const FIND_MISSING_PODS: &str = "find-missing-pods";
 pub(super) const PROMOTE: &str = "promote-a-replica";
 pub(super) const TAKE_OVER: &str = "promote-without-an-election";
 pub(super) const RESTORE_KEYS: &str = "restore-keys";
@@ -60,6 +62,8 @@ static PROCEDURES: &[Procedure] = &[
     Procedure { name: "let-a-node-rejoin", assign_roles: returns::rejoin },
     Procedure { name: "let-several-nodes-rejoin", assign_roles: returns::rejoin_several },
     Procedure { name: REPLACE, assign_roles: returns::replace },
+    Procedure { name: FIND_MISSING_PODS, assign_roles: pods::find_missing_pods },
+    Procedure { name: "attach-a-new-pod", assign_roles: pods::attach },
     Procedure { name: PROMOTE, assign_roles: promotions::promote },
     Procedure { name: TAKE_OVER, assign_roles: promotions::take_over },
     Procedure { name: "hand-over", assign_roles: promotions::hand_over },
@@ -204,6 +208,13 @@ impl<'a> Call<'a> {
             Some(code) => vec![code.to_owned()],
             None => placeholders::find_values(argument, self.caller, self.view),
         }
+    }
+
+    /// The primaries that a node may copy, and that run after the earlier steps.
+    fn find_running_primaries(&self, node: &'a Member) -> Vec<&'a Member> {
+        let mut primaries = self.progress.find_next_primaries(node, self.view);
+        primaries.retain(|it| it.id != node.id && self.progress.is_running(it, self.view));
+        primaries
     }
 
     /// Whether the finding gives a node this role.

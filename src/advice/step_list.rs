@@ -3,8 +3,8 @@
 use super::command_lines::{Command, CommandWriter, Reader};
 use super::effects::{EffectKind, StepEffect};
 use super::procedures::{
-    CHANGE_SETTING, Call, HOLD_BACK_SYNCS, PROMOTE, Procedure, Progress, REPAIR_DISK, RESTORE_KEYS,
-    SAVE_A_COPY, TAKE_OVER,
+    CHANGE_SETTING, Call, FIND_MISSING_PODS, HOLD_BACK_SYNCS, PROMOTE, Procedure, Progress, REPAIR_DISK,
+    RESTORE_KEYS, SAVE_A_COPY, TAKE_OVER,
 };
 use super::step::{ActionEffect, HostAction, MarkedStep, ShellCommand, Step};
 use super::templates::{Endangered, StepTemplate};
@@ -85,8 +85,8 @@ impl<'a> StepList<'a> {
             if let Some(server) =
                 template.keeps_stopped.filter(|_| self.steps.len() > first && self.view.has_pods())
             {
-                let server = placeholders::fill_in_text(server, self.finding, self.view);
-                self.steps.insert(first, pods::keep_stopped(&server, position));
+                let step = pods::keep_stopped(server, self.finding, self.view, self.reader);
+                self.steps.insert(first, MarkedStep::new(step, position));
             }
         }
     }
@@ -106,7 +106,8 @@ impl<'a> StepList<'a> {
 
     /// Adds a step, or those of the procedure that it calls. `reason` are the sentences that the caller of its own procedure adds.
     fn add(&mut self, template: &StepTemplate<'static>, roles: &Finding, reason: &str) {
-        let is_skipped = self.skips_settings && template.calls(CHANGE_SETTING);
+        let is_skipped = (self.skips_settings && template.calls(CHANGE_SETTING))
+            || (template.is_for_pods && !self.view.has_pods());
         if self.has_ended || is_skipped || placeholders::lacks_a_node(template.text, roles) {
             return;
         }
@@ -276,6 +277,9 @@ impl<'a> StepList<'a> {
         if matches!(effect, ActionEffect::BringsBack | ActionEffect::MayStart) {
             let returning = Finding::default().with_nodes("RETURNING", nodes.iter().copied());
             self.call(REPAIR_DISK, &["RETURNING"], &returning, "");
+            if effect == ActionEffect::BringsBack && self.view.has_pods() {
+                self.call(FIND_MISSING_PODS, &["RETURNING"], &returning, "");
+            }
         }
         if effect == ActionEffect::BringsBack {
             self.progress.returned.extend(nodes.iter().map(|node| node.id));

@@ -17,6 +17,7 @@
 //! | `*[outlasts the finding]*` | must still be done when the finding has closed |
 //! | `*[needs a quorum]*` | fails while too few voting primaries reach each other |
 //! | `*[keeps ROLE stopped]*` | relies on nothing starting this server; words can stand for the role |
+//! | `*[only for pods]*` | is left out unless the nodes run in Kubernetes |
 //! | `*[ends the list]*` | is the last one, because the later steps cannot work yet |
 //!
 //! A paragraph that begins with `**Last resort:**` ends the steps of a situation. A second list follows it. The steps after
@@ -58,6 +59,7 @@ pub(super) struct StepTemplate<'a> {
     pub(super) needs_quorum: bool,
     pub(super) keeps_stopped: Option<&'a str>,
     pub(super) ends_list: bool,
+    pub(super) is_for_pods: bool,
 }
 
 /// The first sentence of a step that begins with a link to a procedure.
@@ -126,6 +128,8 @@ impl<'a> StepTemplate<'a> {
                 mark.strip_prefix("keeps ").and_then(|rest| rest.strip_suffix(" stopped"))
             {
                 step.keeps_stopped = Some(server);
+            } else if mark == "only for pods" {
+                step.is_for_pods = true;
             } else if mark == "ends the list" {
                 step.ends_list = true;
             } else {

@@ -75,9 +75,8 @@ fn has_host_name(view: &ClusterView, member: &Member, name: &str) -> bool {
     let is_meant = own.full.split_at_checked(name.len()).is_some_and(|(start, rest)| {
         start.eq_ignore_ascii_case(name) && (rest.is_empty() || rest.starts_with('.'))
     });
-    let is_successor = |other: &Member| other.is_up() && view.pod_of(other) == view.pod_of(member);
     match view.pod_of(member) {
-        Some(_) => is_meant && (member.is_up() || !view.members.iter().any(is_successor)),
+        Some(_) => is_meant && view.find_successor_in_pod(member).and_then(|id| view.member(id)).is_none(),
         None => is_meant && member.owns_label,
     }
 }

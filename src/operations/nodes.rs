@@ -63,11 +63,17 @@ pub fn find_node<'a>(view: &'a ClusterView, name: &str) -> Result<&'a Member, Re
     }
 }
 
-/// Where to connect to the server with this name. For an address that need not be a member.
+/// Where to connect to the server with this name. For an address or a pod, that need not be a member.
 ///
 /// # Errors
 /// The name is no address and belongs to no member, or the member has no address.
 pub fn find_target(view: &ClusterView, name: &str) -> Result<Target, Refusal> {
+    let mut outside = view.list_empty_servers();
+    if let Some(server) =
+        outside.find(|server| view.pod_of_server(server.id).is_some_and(|pod| pod.name == name))
+    {
+        return Ok(server.target.clone());
+    }
     match (find_node(view, name), parse_target(name)) {
         (Ok(member), None) => require_target(member),
         (Ok(member), Some(target)) => Ok(member.replies_at().cloned().unwrap_or(target)),

@@ -1,7 +1,7 @@
 //! Looks up the names of the nodes that announce none, in the background between polls: by their address, and else in the SRV records of
 //! the seeds, which a headless Service of Kubernetes has.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,7 +15,7 @@ use crate::dns::Resolver;
 use crate::history::History;
 use crate::model::address::Address;
 use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::ClusterView;
+use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::time::MonotonicTime;
 
 /// Lookups of one cluster at the same time.
@@ -83,28 +83,28 @@ impl HostNameReader {
         if !self.task.is_empty() || self.cluster.service.skips_name_lookups {
             return;
         }
-        self.next.retain(|id, _| view.member(*id).is_some());
+        self.next.retain(|id, _| view.can_have_name(*id));
         let (mut due, now) = (Vec::new(), view.polled_at);
-        for member in &view.members {
+        let members = view.members.iter().filter(|member| view.hostname_of(member).is_none());
+        let outside = view.list_empty_servers().map(|server| (server.id, server.target.ip()));
+        for (id, ip) in members.map(|member| (member.id, member.ip())).chain(outside) {
             // These addresses are those of this machine, or of forwarded ports.
-            let Some(ip) = member.ip().filter(|ip| *ip != Ipv4Addr::LOCALHOST && *ip != Ipv6Addr::LOCALHOST)
-            else {
+            let Some(ip) = ip.filter(|ip| *ip != Ipv4Addr::LOCALHOST && *ip != Ipv6Addr::LOCALHOST) else {
                 continue;
             };
-            let known = self.next.get(&member.id).filter(|next| next.ip == ip).copied();
+            let known = self.next.get(&id).filter(|next| next.ip == ip).copied();
             let NextLookup { at, pause, .. } =
                 known.unwrap_or(NextLookup { ip, at: now, pause: FIRST_PAUSE });
-            if at <= now && view.hostname_of(member).is_none() {
-                self.next.insert(
-                    member.id,
-                    NextLookup { ip, at: now.plus(pause), pause: LAST_PAUSE.min(pause * 2) },
-                );
-                due.push((member.id, ip));
+            if at <= now {
+                self.next
+                    .insert(id, NextLookup { ip, at: now.plus(pause), pause: LAST_PAUSE.min(pause * 2) });
+                due.push((id, ip));
             }
         }
         if !due.is_empty() {
             let (resolver, cluster) = (Arc::clone(&self.resolver), Arc::clone(&self.cluster));
-            let addresses = due.iter().map(|(_, ip)| *ip).collect();
+            let addresses =
+                due.iter().map(|(id, ip)| (*ip, view.member(*id).is_none_or(Member::is_up))).collect();
             self.task.spawn(async move {
                 (due, find_names(&resolver, addresses, &cluster.service.seed_hosts).await)
             });
@@ -120,16 +120,24 @@ fn add_names((nodes, names): Found, history: &mut History) {
     }
 }
 
-async fn find_names(resolver: &Resolver, addresses: BTreeSet<IpAddr>, seeds: &[String]) -> NamesByAddress {
+/// Each address comes with whether a server replies there. If DNS has names for all of those, the SRV records know no more.
+async fn find_names(
+    resolver: &Resolver,
+    mut addresses: BTreeMap<IpAddr, bool>,
+    seeds: &[String],
+) -> NamesByAddress {
     let mut names = NamesByAddress::new();
-    let mut lookups = stream::iter(addresses.clone())
+    let mut lookups = stream::iter(addresses.clone().into_keys())
         .map(|ip| async move { (ip, resolver.find_names(ip).await) })
         .buffer_unordered(MAX_LOOKUPS);
     while let Some((ip, found)) = lookups.next().await {
         names.extend(found.map(|found| (ip, found)));
     }
+    if addresses.values().any(|is_up| *is_up) {
+        addresses.retain(|_, is_up| *is_up);
+    }
     for seed in seeds {
-        if addresses.iter().all(|ip| names.get(ip).is_some_and(|found| !found.is_empty())) {
+        if addresses.keys().all(|ip| names.get(ip).is_some_and(|found| !found.is_empty())) {
             break;
         }
         let mut lookups = stream::iter(resolver.find_service_hosts(seed).await)

@@ -98,7 +98,9 @@ impl Seeds {
     ) -> (BTreeSet<Target>, Vec<ClassifiedReplies>) {
         let uses_all = slow || last.is_none_or(|view| view.count_reachable() == 0);
         self.collect_results();
-        if uses_all {
+        let awaits_pod =
+            last.is_some_and(|view| view.count_reachable() < view.members.len() && view.has_pods());
+        if uses_all || (awaits_pod && self.resolving.is_empty()) {
             self.resolve_names();
         }
         if last.is_none() {
@@ -163,6 +165,10 @@ impl Seeds {
         let seed = &mut self.seeds[index];
         seed.failure = None;
         match found {
+            // The name of a headless Service leads to only one of its pods, and no node lists a pod that has come back empty.
+            Ok(found) if self.connects_by_name && seed.seed.is_service() && found.len() > 1 => {
+                seed.targets = found.into_iter().map(tcp_target).chain([seed.seed.clone()]).collect();
+            }
             Ok(_) if self.connects_by_name => seed.targets = vec![seed.seed.clone()],
             Ok(found) => seed.targets = found.into_iter().map(tcp_target).collect(),
             Err(failure) => seed.failure = Some(failure),

@@ -20,6 +20,7 @@ use crate::poll::{Poller, PollerContext};
 use crate::poll_result::{
     AnalysisSettings, PollResult, Snapshots, analyze_snapshots, parse_all_nodes_with_causes,
 };
+use crate::run::known_names::fetch_names;
 use crate::run::output::print_error;
 use crate::status::check_report::TextOptions;
 
@@ -46,7 +47,14 @@ pub async fn check_live_nodes(config: &Config) -> Vec<PollResult> {
         results.push(poller.poll_and_name_clients().await);
     }
     let watches = itertools::izip!(&mut pollers, results, first_polls);
-    join_all(watches.map(|(poller, result, first)| watch_open_slots(poller, result, first))).await
+    let mut results =
+        join_all(watches.map(|(poller, result, first)| watch_open_slots(poller, result, first))).await;
+    for PollResult { cluster, view, .. } in &mut results {
+        if view.has_pods() && view.members.iter().any(|node| !node.is_up() && view.pod_of(node).is_none()) {
+            Arc::make_mut(view).add_known_names(&fetch_names(&config.web, cluster).await);
+        }
+    }
+    results
 }
 
 /// A single run cannot wait for the limits of a migration that suit a running exporter.

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use itertools::Itertools;
 
-use super::{Call, promotions};
+use super::{Call, pods, promotions};
 use crate::model::cluster_view::Member;
 use crate::model::finding::{DOUBTFUL_DISK, FAILED_SAVE, Finding, MAYBE_UNSAVED, MISSED_DELETION, UNSAVED};
 use crate::shard::Presence::{CutOff, Silent, Stopped};
@@ -36,7 +36,8 @@ pub(super) fn bring_back(call: &Call<'_>) -> Finding {
 
 /// A node is rescued if there is evidence of keys that no other node has. If the exporter cannot tell, the person decides.
 pub(super) fn rejoin(call: &Call<'_>) -> Finding {
-    let mut joining = call.nodes(0);
+    let (renewed, mut joining): (Vec<_>, Vec<_>) =
+        call.nodes(0).into_iter().partition(|node| pods::can_replace(call, node));
     joining.retain(|node| node.has_its_address());
     let with_role = |role| {
         let nodes = joining.iter().copied().filter(|node| !call.progress.saved.contains(&node.id));
@@ -61,6 +62,7 @@ pub(super) fn rejoin(call: &Call<'_>) -> Finding {
         .with_nodes("UNSEEN", unseen)
         .with_nodes("SUCCESSOR", waiting)
         .with_nodes("JOINING", joining)
+        .with_nodes("RENEWED", renewed)
 }
 
 /// The arguments are the nodes without slots of their own, the silent owners, the losers of split brains, and the checks whose
@@ -94,14 +96,16 @@ pub(super) fn rejoin_several(call: &Call<'_>) -> Finding {
     let roles = ["SILENT", "UNWATCHED", "UNRESPONSIVE", "REPLACEABLE"]
         .into_iter()
         .fold(roles, |it, role| it.with_nodes(role, []));
-    let roles = ["UNCOPIED", "UNDECIDED"]
+    let roles = ["UNCOPIED", "UNDECIDED", "RENEWED"]
         .into_iter()
         .fold(roles, |it, role| it.with_nodes(role, list(&single, role)));
+    let [silent, stopped] = [Silent, Stopped]
+        .map(|it| call.nodes_that_are(&[it]).into_iter().filter(|node| !pods::can_replace(call, node)));
     let running = call.nodes(0).into_iter().chain(call.nodes(2)).filter(|node| node.is_up());
     roles
         .with_nodes("UNSEEN", list(&single, "UNSEEN").into_iter().filter(|_| !owners.is_empty()))
-        .with_nodes(silent_role, owners.into_iter().chain(call.nodes_that_are(&[Silent])))
-        .with_nodes("STOPPED", call.nodes_that_are(&[Stopped]))
+        .with_nodes(silent_role, owners.into_iter().chain(silent))
+        .with_nodes("STOPPED", stopped)
         .with_nodes("CUTOFF", running.sorted_by_key(|node| &node.label).dedup_by(|a, b| a.id == b.id))
         .with_nodes("SUCCESSOR", successors)
         .with_nodes("RESCUED", rescued)
@@ -112,9 +116,7 @@ pub(super) fn rejoin_several(call: &Call<'_>) -> Finding {
 fn pair_with_primaries<'a>(call: &Call<'a>, nodes: Vec<&'a Member>) -> (Vec<&'a Member>, Vec<&'a Member>) {
     let mut pairs = Vec::new();
     for node in nodes.into_iter().filter(|_| !call.view.facts.refuses("CONFIG SET")) {
-        let primaries = call.progress.find_next_primaries(node, call.view).into_iter();
-        let running = primaries.filter(|it| it.id != node.id && call.progress.is_running(it, call.view));
-        pairs.extend(running.map(|primary| (node, primary)));
+        pairs.extend(call.find_running_primaries(node).into_iter().map(|primary| (node, primary)));
     }
     pairs.into_iter().unzip()
 }
@@ -124,8 +126,7 @@ pub(super) fn replace(call: &Call<'_>) -> Finding {
     let view = call.view;
     let mut primaries = Vec::new();
     for node in call.nodes(0) {
-        let candidates = call.progress.find_next_primaries(node, view).into_iter();
-        let running = candidates.filter(|primary| call.progress.is_running(primary, view));
+        let running = call.find_running_primaries(node).into_iter();
         primaries
             .extend(running.min_by_key(|it| view.followers(it.id).filter(|replica| replica.is_up()).count()));
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::sync::Arc;
 
-use super::{ClusterView, Member};
+use super::{ClusterView, Member, NonMember};
 use crate::model::address::Target;
 use crate::model::cluster_nodes::NodeId;
 
@@ -26,6 +26,14 @@ pub(crate) struct Pod<'a> {
     pub(crate) service: &'a str,
 }
 
+impl<'a> Pod<'a> {
+    /// The name of its StatefulSet, and its number in that; `None` if its name has another form.
+    pub(crate) fn split_name(&self) -> Option<(&'a str, usize)> {
+        let (set, number) = self.name.rsplit_once('-')?;
+        Some((set, number.parse::<u16>().ok()?.into()))
+    }
+}
+
 /// Reads a name of the form `POD.SERVICE.NAMESPACE.svc`, which the domain of the cluster may follow.
 pub(crate) fn find_pod(host_name: &str) -> Option<Pod<'_>> {
     let (name, service) = host_name.split_once('.')?;
@@ -34,11 +42,22 @@ pub(crate) fn find_pod(host_name: &str) -> Option<Pod<'_>> {
     (parts.next() == Some("svc")).then_some(Pod { name, namespace, service })
 }
 
+impl Target {
+    /// Whether its host is a name in the DNS of Kubernetes.
+    pub(crate) fn is_service(&self) -> bool {
+        self.host().is_some_and(|host| host.split('.').skip(2).any(|part| part == "svc"))
+    }
+
+    /// Its IP address; `None` for a host name or a socket.
+    pub(crate) fn ip(&self) -> Option<IpAddr> {
+        self.host()?.parse().ok()
+    }
+}
+
 impl Member {
     /// The IP address at which the exporter connects; `None` for a host name or a socket.
     pub(crate) fn ip(&self) -> Option<IpAddr> {
-        let Target::Tcp(address) = self.replies_at()? else { return None };
-        address.host.parse().ok()
+        self.replies_at()?.ip()
     }
 
     /// Where it replies, if that is not the address in its label. After a restart, a node can list its former address.
@@ -55,14 +74,51 @@ impl ClusterView {
 
     /// The pod of a node, if its name shows one.
     pub(crate) fn pod_of(&self, member: &Member) -> Option<Pod<'_>> {
-        find_pod(&self.host_names.get(&member.id)?.full)
+        self.pod_of_server(member.id)
+    }
+
+    /// The same for any server.
+    pub(crate) fn pod_of_server(&self, id: NodeId) -> Option<Pod<'_>> {
+        find_pod(&self.host_names.get(&id)?.full)
+    }
+
+    /// The servers that are in no cluster and claim no slots, at their own addresses. The name of a Service can lead to any pod.
+    pub(crate) fn list_empty_servers(&self) -> impl Iterator<Item = &NonMember> {
+        self.non_members.iter().filter(|server| server.is_alone && server.target.ip().is_some())
+    }
+
+    /// Whether the name of this server is looked up and remembered.
+    pub(crate) fn can_have_name(&self, id: NodeId) -> bool {
+        self.member(id).is_some() || self.list_empty_servers().any(|server| server.id == id)
+    }
+
+    /// The server that runs in the pod of a missing node now. That pod has lost its volume, so the node does not return by itself. A
+    /// pod in which several servers run proves nothing, so the port must be the same.
+    pub(crate) fn find_successor_in_pod(&self, member: &Member) -> Option<NodeId> {
+        let pod = self.pod_of(member).filter(|_| !self.is_running(member))?;
+        let port = |target: &Target| match target {
+            Target::Tcp(address) => Some(address.port),
+            Target::Unix(_) => None,
+        };
+        let running = self
+            .members
+            .iter()
+            .filter(|other| other.is_up())
+            .filter_map(|other| Some((other.id, other.replies_at()?)));
+        let mut servers = running.chain(self.list_empty_servers().map(|server| (server.id, &server.target)));
+        let (id, _) = servers.find(|(id, target)| {
+            self.pod_of_server(*id)
+                .is_some_and(|other| (other.name, other.namespace) == (pod.name, pod.namespace))
+                && member.last_target().is_none_or(|own| port(own) == port(target))
+        })?;
+        Some(id)
     }
 
     /// Whether the nodes run in Kubernetes, by their names or by the seed.
     pub(crate) fn has_pods(&self) -> bool {
-        let seed = self.operator.named_seed.as_ref().and_then(Target::host);
+        let seed = self.operator.named_seed.as_ref();
         !self.facts.has_provider()
-            && (seed.is_some_and(|host| host.split('.').skip(2).any(|part| part == "svc"))
+            && (seed.is_some_and(Target::is_service)
                 || self.host_names.values().any(|name| find_pod(&name.full).is_some()))
     }
 
@@ -76,10 +132,21 @@ impl ClusterView {
     /// Adds names from elsewhere for the members that have none. DNS has no name for a pod that is gone.
     pub(crate) fn add_known_names(&mut self, names: &BTreeMap<NodeId, HostName>) {
         for member in &self.members {
-            if let Some(name) = names.get(&member.id) {
-                self.host_names.entry(member.id).or_insert_with(|| name.clone());
-            }
+            let Some(name) = names.get(&member.id).filter(|_| !self.host_names.contains_key(&member.id))
+            else {
+                continue;
+            };
+            let full = self.complete_pod_name(&name.full).map_or_else(|| Arc::clone(&name.full), Arc::from);
+            self.host_names.insert(member.id, HostName { full, shown: name.shown.clone() });
         }
+    }
+
+    /// Adds the Service to the short name of a pod, if another pod of its StatefulSet is known.
+    fn complete_pod_name(&self, name: &str) -> Option<String> {
+        let (set, _) = name.rsplit_once('-')?;
+        let mut pods = self.host_names.values().filter_map(|other| find_pod(&other.full));
+        let sibling = pods.find(|pod| pod.split_name().is_some_and(|(other, _)| other == set))?;
+        Some(format!("{name}.{}", sibling.service))
     }
 
     /// Adds the name to the first mention of each node in a text. It joins a remark that follows: `10.0.0.1:6379 (redis-0, epoch 7)`.

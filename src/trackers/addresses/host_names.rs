@@ -28,23 +28,28 @@ impl HostNameTracker {
         self.found.insert(node, names);
     }
 
-    /// Adds a view, and returns the names of its members.
+    /// Adds a view, and returns the names of its members and of the empty servers outside the cluster.
     pub(crate) fn update(&mut self, view: &ClusterView) -> BTreeMap<NodeId, HostName> {
-        self.names.retain(|id, _| view.members.is_empty() || view.member(*id).is_some());
+        self.names.retain(|id, _| view.members.is_empty() || view.can_have_name(*id));
         let mut found = std::mem::take(&mut self.found);
         // The nodes that reply come first: their names tell which others are credible.
         for member in view.members.iter().sorted_by_key(|member| !member.is_up()) {
-            if let Some(announced) = view.hostname_of(member).filter(|name| is_useful(name, member)) {
+            if let Some(announced) = view.hostname_of(member).filter(|name| is_useful(name, member.ip())) {
                 self.names.insert(member.id, Arc::clone(announced));
             } else if let Some(names) = found.remove(&member.id) {
                 self.add_names(member, names);
             }
         }
+        for server in view.list_empty_servers() {
+            let names = found.remove(&server.id).into_iter().flatten();
+            let best = names.filter(|name| is_pod(name) && is_useful(name, server.target.ip())).min();
+            self.names.extend(best.map(|name| (server.id, name.into())));
+        }
         self.shorten_names(view)
     }
 
     fn add_names(&mut self, member: &Member, names: Vec<String>) {
-        let best = names.into_iter().filter(|name| is_useful(name, member)).min();
+        let best = names.into_iter().filter(|name| is_useful(name, member.ip())).min();
         let known = self.names.get(&member.id);
         match best {
             Some(name)
@@ -74,10 +79,10 @@ impl HostNameTracker {
             by_start.entry(first_part(name)).or_default().insert(name);
         }
         let mut names = BTreeMap::new();
-        for (id, name) in &self.names {
-            let Some(member) = view.member(*id) else { continue };
+        for (id, name) in self.names.iter().filter(|(id, _)| view.can_have_name(**id)) {
             let short = if by_start[first_part(name)].len() == 1 { first_part(name) } else { name };
-            let shown = (!has_name_as_label(member, name)).then(|| short.into());
+            let shown =
+                view.member(*id).is_none_or(|member| !has_name_as_label(member, name)).then(|| short.into());
             names.insert(*id, HostName { full: Arc::clone(name), shown });
         }
         names
@@ -98,13 +103,10 @@ fn is_pod(name: &str) -> bool {
 }
 
 /// Whether a text is a valid host name that does not just repeat the address of the node, as `ip-10-0-0-1.ec2.internal` does.
-fn is_useful(name: &str, member: &Member) -> bool {
+fn is_useful(name: &str, ip: Option<IpAddr>) -> bool {
     let is_name = name.len() <= MAX_LENGTH
         && name.starts_with(|c: char| c.is_ascii_alphanumeric())
         && name.bytes().all(|c| c.is_ascii_alphanumeric() || b".-_".contains(&c));
     let spells = |ip: IpAddr| first_part(name).ends_with(&ip.to_string().replace(['.', ':'], "-"));
-    is_name
-        && name.parse::<IpAddr>().is_err()
-        && first_part(name) != "localhost"
-        && !member.ip().is_some_and(spells)
+    is_name && name.parse::<IpAddr>().is_err() && first_part(name) != "localhost" && !ip.is_some_and(spells)
 }

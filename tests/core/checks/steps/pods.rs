@@ -1,9 +1,11 @@
 //! Steps for nodes that run in pods.
 
 use redis_cluster_exporter::advice::{PROCEDURES_PAGE, ShellCommand};
+use redis_cluster_exporter::model::cluster_nodes::FailureFlag::Fail;
+use redis_cluster_exporter::status::check_report::render_text;
 
-use crate::checks::timeline::failed;
-use crate::common::scenario::{analyze, commands, steps};
+use crate::checks::timeline::{Timeline, failed};
+use crate::common::scenario::{CheckedPoll, analyze, commands, steps};
 use crate::common::simulated_cluster::Cluster;
 
 fn in_pods(mut cluster: Cluster) -> Cluster {
@@ -62,4 +64,79 @@ fn step_that_keeps_a_pod_stopped_says_how() {
     };
     assert!(how < demand);
     assert_eq!(find(Cluster::healthy(3, 1))[0], None);
+}
+
+fn print_report(checked: &CheckedPoll) -> String {
+    let text = render_text([&checked.0].into_iter());
+    println!("{text}");
+    Vec::from_iter(text.split_whitespace()).join(" ")
+}
+
+fn remove_pods(cluster: Cluster, names: &[&str]) -> Cluster {
+    names.iter().fold(cluster, |it, name| it.hang(name).seen_by_all(name, Fail))
+}
+
+#[test]
+fn stateful_set_is_scaled_up_only_if_its_last_pods_are_silent() {
+    let scale = "kubectl scale statefulset redis --namespace shop --current-replicas";
+    for (names, sizes) in
+        [(&["r3"][..], Some("5 --replicas 6")), (&["r2", "r3"], Some("4 --replicas 6")), (&["r2"], None)]
+    {
+        let text = print_report(&analyze(&remove_pods(in_pods(Cluster::healthy(3, 1)), names)));
+        assert_eq!(
+            text.matches(&format!("{scale} {}", sizes.unwrap_or_default())).count(),
+            usize::from(sizes.is_some())
+        );
+    }
+    assert!(!print_report(&analyze(&failed(in_pods(Cluster::healthy(3, 1)), "r3"))).contains(scale));
+}
+
+#[test]
+fn shard_that_was_scaled_away_comes_back_although_its_pods_have_no_names() {
+    let named = ["m1", "m2", "r1", "r2"].iter().enumerate();
+    let cluster = named.fold(Cluster::healthy(3, 1), |it, (index, name)| {
+        it.hostname(name, &format!("redis-{index}.redis.shop.svc"))
+    });
+    let text = print_report(&analyze(&remove_pods(cluster, &["m3", "r3"])));
+    let (regular, last_resort) = text.split_once("Last resort").unwrap();
+    assert!(
+        regular.contains("--current-replicas 4 --replicas 6")
+            && last_resort.contains("keep its volume claims")
+    );
+}
+
+#[test]
+fn empty_server_replaces_a_failed_node_only_if_it_runs_in_its_pod() {
+    for (gone, pod, command) in [
+        ("r1", "redis-3", Some("repair meet 10.0.0.1:6379 redis-3 --as-replica")),
+        ("m1", "redis-0", Some("repair meet 10.0.0.4:6379 redis-0 --as-replica")),
+        ("r1", "redis-6", None),
+    ] {
+        let (mut timeline, healthy) = (Timeline::new(), in_pods(Cluster::healthy(3, 1)));
+        timeline.poll(&healthy, 2);
+        let lost = remove_pods(healthy, &[gone]);
+        let cluster = if gone == "m1" { lost.promote("r1") } else { lost }.join("new").strangers(&["new"]);
+        let replies = timeline.advance(&cluster).replies();
+        timeline
+            .analyzer
+            .history
+            .add_host_names(cluster.id("new"), vec![format!("{pod}.redis.shop.svc.cluster.local")]);
+        let text = print_report(&CheckedPoll(timeline.analyzer.analyze_without_replays(&replies)));
+        assert_eq!(text.contains("Bring back"), command.is_none());
+        assert!(command.is_none_or(
+            |line| text.contains(line) && text.contains(&format!("repair forget {}", cluster.id(gone)))
+        ));
+    }
+}
+
+#[test]
+fn pods_that_are_all_gone_get_time_to_come_back() {
+    let (mut timeline, healthy) = (Timeline::new(), in_pods(Cluster::healthy(3, 1)));
+    timeline.poll(&healthy, 2);
+    let gone = healthy.names().iter().fold(healthy, |it, name| it.hang(name));
+    let texts = timeline.poll(&gone, 2).shown_steps("cluster_unreachable");
+    assert!(
+        texts[1].starts_with("Wait for the pods") && !texts.concat().contains("kubectl delete"),
+        "{texts:#?}"
+    );
 }

@@ -1,0 +1,112 @@
+//! The roles in the procedures for pods. They follow from what the names of the pods prove.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use itertools::Itertools;
+
+use super::Call;
+use crate::model::cluster_view::{ClusterView, Member};
+use crate::model::finding::{Finding, UNSAVED};
+use crate::model::shell_quote::quote_for_shell;
+use crate::shard::Presence;
+
+/// The namespace and the name of a StatefulSet.
+type StatefulSet<'a> = (&'a str, &'a str);
+
+/// The argument are the nodes that the next step brings back.
+pub(super) fn find_missing_pods(call: &Call<'_>) -> Finding {
+    let view = call.view;
+    let mut nodes = call.nodes(0);
+    nodes.retain(|node| !call.progress.returned.contains(&node.id));
+    let (mut removed, mut sets) = (Vec::new(), Vec::new());
+    for (set, numbers, pods) in find_removed_pods(view) {
+        let is_new = pods.iter().all(|pod| !call.progress.returned.contains(&pod.id));
+        if is_new && pods.iter().any(|pod| nodes.iter().any(|node| node.id == pod.id)) {
+            removed.extend(pods);
+            sets.push((set, numbers));
+        }
+    }
+    // All pods of a StatefulSet have the same settings. Without an AOF, a primary returns with fewer keys than its replica has.
+    let owners = removed.iter().filter(|node| node.owns_slots());
+    let owners =
+        owners.filter(|owner| view.followers(owner.id).all(|it| !call.progress.promoted.contains(&it.id)));
+    let copying = owners.flat_map(|owner| view.followers(owner.id));
+    let copying =
+        copying.filter(|it| it.keys() > Some(0) && !it.has_aof() && !call.progress.saved.contains(&it.id));
+    let arguments = sets.iter().map(|((namespace, name), Range { start, end })| {
+        let (name, namespace) = (quote_for_shell(name), quote_for_shell(namespace));
+        format!("{name} --namespace {namespace} --current-replicas {start} --replicas {end}")
+    });
+    Finding::default()
+        .with_nodes("RENEWED", nodes.into_iter().filter(|node| view.find_successor_in_pod(node).is_some()))
+        .with_nodes("COPYING", copying)
+        .with_words("OPTIONS", arguments.collect_vec())
+        .with_nodes("REMOVED", removed)
+}
+
+/// The silent nodes that a smaller StatefulSet would lack, with the numbers of their pods: those after the last pod that exists.
+fn find_removed_pods(view: &ClusterView) -> Vec<(StatefulSet<'_>, Range<usize>, Vec<&Member>)> {
+    let is_missing = |node: &Member| {
+        view.find_presence(node) == Presence::Silent && view.find_successor_in_pod(node).is_none()
+    };
+    let (mut sets, mut unnamed) = (BTreeMap::<StatefulSet<'_>, Vec<_>>::new(), Vec::new());
+    for node in &view.members {
+        match view.pod_of(node).and_then(|pod| Some((pod.namespace, pod.split_name()?))) {
+            Some((namespace, (name, number))) => {
+                sets.entry((namespace, name)).or_default().push((number, node));
+            }
+            None => unnamed.push(node),
+        }
+    }
+    // DNS has no names for pods that are gone. If the others leave no gap, those without a name must be the last ones.
+    if let Ok(pods) = sets.values_mut().exactly_one()
+        && pods.iter().map(|(number, _)| *number).sorted().eq(0..pods.len())
+        && unnamed.iter().all(|node| is_missing(node))
+        && view.non_members.is_empty()
+    {
+        pods.extend((pods.len()..).zip(unnamed));
+    }
+    let mut removed = Vec::new();
+    for (set, mut pods) in sets {
+        let size = pods
+            .iter()
+            .filter(|(_, node)| !is_missing(node))
+            .map(|(number, _)| number + 1)
+            .max()
+            .unwrap_or(0);
+        pods.retain(|(number, _)| *number >= size);
+        if let Some(last) = pods.iter().map(|(number, _)| *number).max() {
+            removed.push((set, size..last + 1, pods.into_iter().map(|(_, node)| node).collect()));
+        }
+    }
+    removed
+}
+
+/// Whether the pod of a node has a new server, and a primary runs that this server can copy.
+pub(super) fn can_replace(call: &Call<'_>, node: &Member) -> bool {
+    call.view.find_successor_in_pod(node).is_some() && !call.find_running_primaries(node).is_empty()
+}
+
+/// If the shard of a node is not known, its pod goes to the primary with the fewest replicas.
+pub(super) fn attach(call: &Call<'_>) -> Finding {
+    let view = call.view;
+    let (mut primaries, mut pods) = (Vec::<&Member>::new(), Vec::new());
+    for node in call.nodes(0) {
+        let outside = view.find_successor_in_pod(node).filter(|id| view.member(*id).is_none());
+        let Some(pod) = outside.and_then(|id| view.pod_of_server(id)) else { continue };
+        let (pod, candidates) = (quote_for_shell(pod.name).into_owned(), call.find_running_primaries(node));
+        let primary = candidates.into_iter().min_by_key(|primary| {
+            let added = primaries.iter().filter(|other| other.id == primary.id).count();
+            added + view.followers(primary.id).filter(|replica| replica.is_up()).count()
+        });
+        if let Some(primary) = primary.filter(|_| !pods.contains(&pod)) {
+            primaries.push(primary);
+            pods.push(pod);
+        }
+    }
+    call.name_nodes("RENEWED")
+        .with_nodes("UNIQUE", call.nodes(0).into_iter().filter(|node| call.has_role(node, UNSAVED)))
+        .with_nodes("PRIMARY", primaries)
+        .with_words("POD", pods)
+}
