@@ -10,7 +10,7 @@ permissions:
   contents: read
 
 env:
-  # On GitHub Enterprise Server, set this variable of the repository.
+  # Another registry must accept the token of the workflow.
   REGISTRY: ${{ vars.CONTAINER_REGISTRY || 'ghcr.io' }}
 
 jobs:
@@ -29,6 +29,11 @@ jobs:
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - name: Compare the tag with the version
         run: grep -qxF "version = \"${GITHUB_REF_NAME#v}\"" Cargo.toml
+      - name: Install the tools
+        run: scripts/setup release
+      # `make release` only warns if it cannot fetch the advisories.
+      - name: Check for vulnerabilities
+        run: target/tools/bin/cargo-deny --locked check advisories
       - name: Build
         run: IMAGE_REPOSITORY="$REGISTRY/$(echo "$GITHUB_REPOSITORY" | tr '[:upper:]' '[:lower:]')" make release
       - uses: actions/upload-artifact@v4
