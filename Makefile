@@ -32,7 +32,7 @@ program = $(or $(PROGRAM),$(or $(CARGO_TARGET_DIR),target)/release/redis-cluster
 test-image: $(if $(PROGRAM),,build) ## run the image and the Compose file with podman, from a fault to a page; needs root or sudo
 	@tests/installed/run image $(program)
 
-test-chart: $(if $(PROGRAM),,build) ## run the pod of the chart with podman, and paste its commands; needs root or sudo
+test-chart: $(if $(PROGRAM),,build) ## run the chart under a real kubelet, and paste its commands; needs root or sudo
 	@tests/installed/run chart $(program)
 
 test-package: $(if $(PROGRAM),,build) ## upgrade, run and purge the Debian package under systemd; needs root or sudo

@@ -1,108 +1,66 @@
 # shellcheck shell=bash
-# The pod of the Helm chart, next to a cluster with TLS, a password and changing addresses. A person pastes the printed commands for a
-# split brain and a rolling restart. `podman exec` stands in for `kubectl exec`, and `podman restart` for deleting a pod.
-source tests/installed/containers.sh
+# The Helm chart under a real kubelet, next to a cluster with a password and changing addresses.
+source tests/installed/pods.sh
 
-readonly SERVICE=orders.redis.svc.cluster.local EXPORTER=redis-cluster-exporter-pod-0-exporter
-readonly PODS=(orders-{0..5})
+readonly CHART=deploy/helm/redis-cluster-exporter
 
-# Publishes the addresses of the pods as a headless Service does.
-publish_pods() {
-  local pod
-  for pod in "${PODS[@]}"; do echo "$(find_address "$pod") $pod.$SERVICE $SERVICE"; done >"$WORK/hosts"
-  kill -HUP "$dns"
+test_upgrade() {
+  install_exporter "$PREVIOUS/chart"
+  await 'the previous release names the pods' prints orders-5 print_page
+  install_exporter "$CHART" --set image.tag=stable
+  install_exporter "$CHART"
+  await 'the new pod has read the state of the old one' prints state_read monitoring logs deployment/redis-cluster-exporter
+  check 'a plain drain accepts the pod' kubectl drain node --dry-run=server --pod-selector app.kubernetes.io/name=redis-cluster-exporter
+  await 'the cluster is whole' is_whole
 }
 
-# client POD ARGUMENT...
-client() {
-  REDISCLI_AUTH=$PASSWORD redis-cli --tls --cacert "$WORK/secrets/ca.crt" --cert "$WORK/secrets/tls.crt" --key "$WORK/secrets/tls.key" \
-    -h "$1.$SERVICE" "${@:2}"
+test_saved_keys() {
+  local examples line
+  examples=$(print_block reference/repair.md 'saved keys.resp')
+  await 'a key is written' prints OK client orders-0 SET '{b}before' kept
+  run_pasted "$(head -n 2 <<<"$examples")"
+  check 'the login comes before the only question' test "$(grep -oE 'Password|Go on' "$WORK/output" | paste -sd ,)" = 'Password,Go on'
+  monitoring delete pod --all
+  check 'the pod is replaced' monitoring rollout status deployment redis-cluster-exporter --timeout 100s
+  run_pasted "$(sed 2d <<<"$examples"; print_block reference/repair.md 'cat - keys.resp')"
+
+  mount -o remount,size=8m "/var/lib/$(monitoring get pvc redis-cluster-exporter -o 'jsonpath={.spec.volumeName}')"
+  head -c 7M /dev/urandom | client orders-0 -x SET '{b}large' >/dev/null
+  run_pasted "$(head -n 2 <<<"$examples") || true"
+  cp "$WORK/output" "$WORK/refusal"
+  check 'a file leaves room for the state' grep 'must stay free' "$WORK/refusal"
+  grep -oP '(?<=\$ )echo [^\r]*' "$WORK/refusal" >"$WORK/lines"
+  while read -r -u 3 line; do
+    run_pasted "$line"
+    check 'the cluster has the large key' prints '^1' client orders-0 DEL '{b}large'
+  done 3<"$WORK/lines"
 }
 
-start_cluster() {
+test_changed_secret() {
   local pod
-  ip address add 192.0.2.53 dev lo
-  dnsmasq --keep-in-foreground --conf-file=/dev/null --user=root --listen-address=192.0.2.53 --bind-interfaces --no-resolv --no-hosts \
-    --local=/cluster.local/ --bogus-priv --addn-hosts="$WORK/hosts" &
-  dns=$!
-  podman network create --disable-dns --subnet 10.244.0.0/24 pods >/dev/null
-  create_certificates "$WORK/secrets" "DNS:$SERVICE,DNS:*.$SERVICE"
-  printf %s "$MONITOR_PASSWORD" >"$WORK/secrets/password"
-  print_server_configuration /secrets >"$WORK/secrets/redis.conf"
   for pod in "${PODS[@]}"; do
-    # As in the common charts, a node announces the address of its pod.
-    # shellcheck disable=SC2016 # for the shell in the container
-    podman run --detach --name "$pod" --hostname "$pod" --network pods -v "$WORK/secrets:/secrets:ro" -v "$pod:/data" server bash -c \
-      'read -r ip _ < <(grep "$HOSTNAME" /etc/hosts); exec valkey-server /secrets/redis.conf --tls-port 6379 --cluster-announce-ip "$ip"' >/dev/null
+    printf '%s\n' 'ACL SETUSER monitor resetpass >changed' 'CLIENT KILL USER monitor' | client "$pod" >/dev/null
   done
-  # A bridge otherwise takes the MAC address of one of its pods, and the other pods lose their gateway when that one restarts.
-  ip link set "$(podman network inspect --format '{{.NetworkInterface}}' pods)" address 02:00:00:00:00:01
-  publish_pods
-  for pod in "${PODS[@]}"; do await "$pod replies" prints PONG client "$pod" PING; done
-  # shellcheck disable=SC2046 # one argument for each pod
-  check 'the cluster is formed' client orders-0 --cluster create $(sed 's/ .*/:6379/' "$WORK/hosts") --cluster-replicas 1 --cluster-yes
-}
-
-start_exporter() {
-  # podman cannot mount the volume of a Secret, and has no memory controller here.
-  cat >"$WORK/values.yaml" <<END
-config:
-  clusters:
-    - name: orders
-      seeds: [$SERVICE:6379]
-      username: monitor
-      password_file: /run/secrets/redis/password
-      tls: { ca_file: /run/secrets/redis/ca.crt, cert_file: /run/secrets/redis/tls.crt, key_file: /run/secrets/redis/tls.key }
-persistence: { enabled: true }
-extraVolumes: [{ name: redis, hostPath: { path: $WORK/secrets } }]
-extraVolumeMounts: [{ name: redis, mountPath: /run/secrets/redis, readOnly: true }]
-resources: { limits: null, requests: { memory: null } }
-END
-  helm template redis-cluster-exporter deploy/helm/redis-cluster-exporter --namespace monitoring --values "$WORK/values.yaml" \
-    2>/dev/null | grep -v '^level=' >"$WORK/objects.yaml"
-  check 'podman runs the objects of the chart' podman kube play --network pods "$WORK/objects.yaml"
-  url=$(find_address "$EXPORTER"):19121
-  await 'the exporter is ready' curl -sf "$url/-/ready"
-  check 'it is healthy' curl -sf "$url/-/healthy"
-  check 'it runs as user 65532' grep -P '^Uid:\t65532' "/proc/$(podman inspect --format '{{.State.Pid}}' "$EXPORTER")/status"
-  await 'its page names the pods' prints orders-5 curl -s "$url/clusters/orders"
-  await 'it has written its state to the claim' prints orders ls "$(podman volume inspect --format '{{.Mountpoint}}' redis-cluster-exporter)"
-  install -D /dev/stdin "$WORK/bin/kubectl" <<END
-#!/bin/sh
-[ "\$1 \$2 \$3 \$4 \$5 \$6" = '--namespace monitoring exec -it deployment/redis-cluster-exporter --' ] || exit 2
-shift 6
-exec podman exec -it $EXPORTER "\$@"
-END
-  PATH=$WORK/bin:$PATH
-}
-
-exporter() {
-  podman exec "$EXPORTER" redis-cluster-exporter "$@" --config.file=/etc/redis-cluster-exporter/config.yaml
-}
-
-# run_pasted LINE: as a person who knows the password of the user `default`
-run_pasted() {
-  check "pasted: ${1#* -- }" timeout 200 python3 tests/installed/person.py "$PASSWORD" "$1"
+  await 'the old password fails' prints WRONGPASS print_page
+  monitoring patch secret redis-cluster-exporter --patch '{ "stringData": { "redis": "changed" } }'
+  for pod in "${PODS[@]}"; do await "the exporter logs in to $pod again" prints user=monitor client "$pod" CLIENT LIST; done
 }
 
 # firewall POD ARGUMENT...: stands in for a NetworkPolicy
 firewall() {
-  nsenter --target "$(podman inspect --format '{{.State.Pid}}' "$1")" --net iptables "${@:2}"
-}
-
-is_whole() {
-  [[ $(curl -s "$url/api/v1/clusters/orders" | jq '[.. | objects | select(has("sync_in_progress") and .up)] | length') == 3 ]] &&
-    not prints '^P[12] ' exporter check
+  local process
+  for process in $(pgrep -x redis-server); do
+    [[ $(nsenter --target "$process" --uts hostname) != "$1" ]] || nsenter --target "$process" --net iptables "${@:2}"
+  done
 }
 
 test_split_brain() {
-  local pod line
-  # orders-0 owns the slot of this tag.
-  client orders-0 SET '{b}before' kept >/dev/null
+  local pod line peers
   await 'the cluster is whole' is_whole
-  for pod in "${PODS[@]:1}"; do find_address "$pod"; done | paste -sd , >"$WORK/peers"
-  firewall orders-0 --append INPUT --source "$(<"$WORK/peers")" --jump DROP
-  firewall orders-0 --append OUTPUT --destination "$(<"$WORK/peers")" --jump DROP
+  check 'a key is written' prints OK client orders-0 SET '{b}before' kept
+  peers=$(for pod in "${PODS[@]:1}"; do find_address "$pod"; done | paste -sd ,)
+  firewall orders-0 --append OUTPUT --destination "$peers" --jump DROP
+  firewall orders-0 --append INPUT --source "$peers" --jump DROP
   check 'the cut-off primary takes a write' prints OK client orders-0 SET '{b}during' rescued
   await 'check reports a split brain' prints '^P1 +split_brain' exporter check
   awk '/^P[123] / { is_shown = /split_brain/ } /^ *Last resort/ { is_shown = 0 } is_shown' "$WORK/output" | tee "$WORK/steps"
@@ -116,42 +74,105 @@ test_split_brain() {
   check 'the write to the losing primary is back' prints rescued client orders-1 -c GET '{b}during'
 }
 
-test_rolling_restart() {
+# follow_page PATTERN: waits until the regular steps on the status page have this command, and pastes all their commands
+follow_page() {
+  local line
+  await "the steps have: $1" prints "$1" list_regular_commands
+  cp "$WORK/output" "$WORK/steps"
+  while read -r -u 3 line; do run_pasted "${line#$ }"; done 3<"$WORK/steps"
+  await 'the cluster is whole again' is_whole
+}
+
+list_regular_commands() {
+  print_page | sed '/Last resort/,$d' | grep -E '^\$ kubectl (scale|--namespace monitoring exec)'
+}
+
+find_volume() {
+  redis get pvc "data-$1" -o 'jsonpath={.spec.volumeName}'
+}
+
+lose_volume() {
+  redis delete pvc "data-$1" --wait=false
+  remove_pods "$1"
+  await "$1 is an empty server" prints 'cluster_known_nodes:1\b' client "$1" CLUSTER INFO
+}
+
+test_lost_volume() {
+  local old
+  old=$(find_volume orders-3)
+  lose_volume orders-3
+  run_pasted "$(print_block runbooks/procedures.md claimRef |
+    sed "s/OLD_VOLUME/$old/; s/NEW_VOLUME/$(find_volume orders-3)/; s/CLAIM/data-orders-3/g; s/POD/orders-3/; s/NAMESPACE/redis/")"
+  await 'the pod is back with its old volume' prints master_link_status:up client orders-3 INFO replication
+  await 'the cluster is whole again' is_whole
+  lose_volume orders-3
+  await 'check has the step, too' prints 'repair meet .* orders-3 --as-replica' exporter check
+  follow_page 'repair meet .* orders-3 --as-replica'
+}
+
+test_stopped_pod() {
+  run_pasted "$(print_block runbooks/procedures.md 'set image' | sed 's/POD/orders-3/; s/NAMESPACE/redis/')"
+  await 'the server stays stopped' prints 'ErrImagePull|ImagePullBackOff' redis get pod orders-3
+  remove_pods orders-5
+  await 'another pod starts meanwhile' prints master_link_status:up client orders-5 INFO replication
+  check 'the server is still stopped' not client orders-3 PING
+  redis delete pod orders-3
+  await 'it starts when its pod is deleted' is_whole
+}
+
+test_scale_down() {
+  await 'the last shard has a key' prints OK client orders-2 -c SET '{a}scaled' kept
+  redis scale statefulset orders --replicas 4
+  remove_pods orders-4 orders-5
+  await 'check has the step, too' prints 'kubectl scale .* --replicas 6' exporter check
+  check 'ok-to-stop knows the name of a missing pod' prints 'stop 10\.244.*orders-5' exporter ok-to-stop orders-5
+  follow_page 'kubectl scale'
+  check 'the shard has its key' prints kept client orders-2 -c GET '{a}scaled'
+}
+
+test_planned_restart() {
   local pod line
-  cp "$WORK/hosts" "$WORK/old-hosts"
-  check 'plan restart has a plan' exporter plan restart
+  await 'plan restart has a plan' exporter plan restart
   tee "$WORK/plan" <"$WORK/output"
+  redis get pods -o 'custom-columns=:status.podIP' --no-headers >"$WORK/old-addresses"
   while read -r -u 3 line; do
-    case $line in
-      '$ '*) run_pasted "${line#$ }" ;;
-      [0-9]*'. Restart '*)
-        for pod in "${PODS[@]}"; do
-          [[ $line == *"($pod)"* ]] || continue
-          check "$pod may be stopped" exporter ok-to-stop "$pod"
-          podman restart "$pod" >/dev/null
-          publish_pods
-        done
-        ;;
-    esac
+    [[ $line != '$ '* ]] || run_pasted "${line#$ }"
+    for pod in "${PODS[@]}"; do [[ $line != [0-9]*'. Restart '*"($pod)"* ]] || redis delete pod "$pod"; done
   done 3<"$WORK/plan"
-  check 'all pods have new addresses' not grep -Fxf "$WORK/old-hosts" "$WORK/hosts"
+  check 'all pods have new addresses' not grep -Fwf "$WORK/old-addresses" <(redis get pods -o wide)
   await 'the cluster is whole after the restart' is_whole
   check 'it has its keys' prints kept client orders-1 -c GET '{b}before'
 }
 
-test_name_of_missing_pod() {
-  podman kill orders-3 >/dev/null
-  sed -i /orders-3/d "$WORK/hosts"
-  kill -HUP "$dns"
-  await 'the page names the missing pod' prints '\(orders-3' curl -s "$url/api/v1/clusters/orders"
-  check 'ok-to-stop knows that name without DNS' prints 'stop 10\.244.*orders-3' exporter ok-to-stop orders-3
-  await 'repair knows it, too' prints 'CLUSTER FORGET' exporter repair forget orders-3 --dry-run
+# test_rollout WHAT
+test_rollout() {
+  local writer
+  await 'the cluster is whole' is_whole
+  python3 tests/installed/writer.py "$SERVICE" "$PASSWORD" ${tls[0]:+"$WORK/secrets"} >"$WORK/writes" 2>&1 &
+  writer=$!
+  await 'a client writes' grep started "$WORK/writes"
+  redis rollout restart statefulset orders
+  check 'all pods are replaced' redis rollout status statefulset orders --timeout 600s
+  kill "$writer" || true
+  wait "$writer" || fail "a rolling update $1"$'\n'"$(<"$WORK/writes")"
+  echo "ok: a rolling update $1: $(tail -n 1 "$WORK/writes")"
 }
 
-build_exporter_image "redis-cluster-exporter:$(sed -n 's/^version: //p' deploy/helm/redis-cluster-exporter/Chart.yaml)"
-build_server_image server
-start_cluster
-start_exporter
+prepare
+start_cluster tls
+test_upgrade
 test_split_brain
-test_rolling_restart
-test_name_of_missing_pod
+test_lost_volume
+test_stopped_pod
+test_scale_down
+test_planned_restart
+test_rollout 'with TLS and one exporter'
+install_exporter "$CHART" --set shardCount=3
+run_pasted "$(grep -oP 'kubectl .* check [^\r]*' "$WORK/output") | grep orders"
+test_rollout 'with TLS and three exporters'
+remove_cluster
+start_cluster plain
+install_exporter "$CHART"
+test_saved_keys
+test_rollout 'without TLS'
+test_changed_secret

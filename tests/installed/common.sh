@@ -10,6 +10,7 @@ readonly PASSWORD=operator-secret MONITOR_PASSWORD=monitor-secret
 mount_own_system() {
   local mounts path type options
   mounts=$(awk '$3 ~ /^cgroup2?$/ && $4 !~ /(^|,)(memory|cpuset)(,|$)/ { print $2, $3, $4 }' /proc/mounts)
+  awk '$3 == "cgroup" && $4 ~ /(^|,)(memory|cpuset)(,|$)/ { print $2, $4 }' /proc/mounts >"$WORK/hidden-hierarchies"
   umount --recursive /sys/fs/cgroup
   mount -t sysfs sysfs /sys
   [[ $mounts == "/sys/fs/cgroup "* ]] || mount -t tmpfs -o mode=755 tmpfs /sys/fs/cgroup
@@ -24,6 +25,7 @@ mount_own_system() {
 
 fail() {
   echo "FAILED: $*" >&2
+  ! declare -F describe_failure >/dev/null || describe_failure >&2
   exit 1
 }
 
@@ -53,6 +55,15 @@ prints() {
 
 not() {
   ! "$@"
+}
+
+# add_programs ROOT PROGRAM...: copies programs of this machine with their libraries
+add_programs() {
+  local program library
+  for program in "${@:2}"; do
+    install -D "$(command -v "$program")" "$1/bin/$program"
+    for library in $(ldd "$1/bin/$program" | grep -o '/[^ ]*'); do install -D "$library" "$1$library"; done
+  done
 }
 
 # create_certificates DIRECTORY NAMES: ca.crt, and tls.crt with tls.key for servers and clients with these alternative names

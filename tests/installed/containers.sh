@@ -8,8 +8,7 @@ configure_podman() {
     mkdir -p "$WORK/root$directory" "$directory"
     mount --bind "$WORK/root$directory" "$directory"
   done
-  # The chart test answers at this address.
-  printf '%s\n' 'nameserver 192.0.2.53' 'search monitoring.svc.cluster.local svc.cluster.local cluster.local' >"$WORK/resolv.conf"
+  echo 'nameserver 127.0.0.1' >"$WORK/resolv.conf"
   mount --bind "$WORK/resolv.conf" /etc/resolv.conf
   echo '{ "default": [{ "type": "insecureAcceptAnything" }] }' >/etc/containers/policy.json
   cat >/etc/containers/containers.conf <<END
@@ -33,15 +32,6 @@ build_exporter_image() {
   check 'the image is built' buildah bud --format docker --tag "$1" "$WORK/exporter"
 }
 
-# add_programs ROOT PROGRAM...: copies programs of this machine with their libraries
-add_programs() {
-  local program library
-  for program in "${@:2}"; do
-    install -D "$(command -v "$program")" "$1/bin/$program"
-    for library in $(ldd "$1/bin/$program" | grep -o '/[^ ]*'); do install -D "$library" "$1$library"; done
-  done
-}
-
 # import_image ROOT TAG INSTRUCTION...
 import_image() {
   local changes=("${@:3}")
@@ -56,11 +46,6 @@ build_server_image() {
   install /dev/stdin "$root/bin/valkey-server" <<<$'#!/bin/bash\nexec redis-server "$@" --protected-mode no'
   mkdir "$root/data"
   import_image "$root" "$1" 'WORKDIR /data'
-}
-
-# find_address CONTAINER: its first IP address
-find_address() {
-  podman inspect --format '{{range .NetworkSettings.Networks}}{{println .IPAddress}}{{end}}' "$1" | sed -n 1p
 }
 
 # Without systemd, podman runs no health check by itself.

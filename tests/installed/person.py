@@ -15,4 +15,4 @@ def answer(terminal: int) -> bytes:
     return text
 
 
-sys.exit(os.waitstatus_to_exitcode(pty.spawn(["sh", "-c", sys.argv[2]], answer)))
+sys.exit(os.waitstatus_to_exitcode(pty.spawn(["bash", "-c", sys.argv[2]], answer)))
