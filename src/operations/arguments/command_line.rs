@@ -129,6 +129,7 @@ mod tests {
             "save a:1 'my keys'",
             "save a:1 --aof",
             "restore keys.resp '[::1]:6379' --if-lost --seed b:1 --seed c:1",
+            "saved keys.resp --remove",
             "hold a:1",
             "release a:1 --discard-keys",
             "rejoin a:1 --primary b:1 --file keys.resp",

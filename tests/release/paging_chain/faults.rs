@@ -107,7 +107,7 @@ pub(crate) fn network_partition(cluster: &Cluster, watched: WatchedCluster<'_>, 
     let (cut, candidate) = (cluster.primary(0), cluster.replica(0));
     watched.play(&Fault {
         what: "split brain: a primary isolated on the bus, its replica promoted",
-        pages: &["split_brain", "failover_happened"],
+        pages: &["split_brain"],
         begin: &|| {
             // The isolated primary does not notice: the majority has flagged it FAIL and promoted its replica by then.
             set(cluster, cut, "cluster-node-timeout", "600000");
@@ -160,7 +160,7 @@ pub(crate) fn with_replicas(cluster: &Cluster, watched: WatchedCluster<'_>, full
     let voter = cluster.primary(2);
     watched.play(&Fault {
         what: "primary killed, its replica promoted",
-        pages: &["node_failed", "failover_happened"],
+        pages: &["node_failed"],
         begin: &|| cluster.kill(&owner),
         is_visible: &|| flags(cluster, voter, &owner),
         end: &|| cluster.start(&owner),

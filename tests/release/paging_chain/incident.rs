@@ -115,7 +115,9 @@ impl WatchedCluster<'_> {
         let mut notifications = BTreeMap::new();
         for page in pages {
             let code = page.label("check");
-            assert!(fault.pages.contains(&code), "{}: unexpected alert {page:#?}", fault.what);
+            // A poll can show the failover before the split brain that would cover it.
+            let is_early = code == "failover_happened" && fault.pages.contains(&"split_brain");
+            assert!(is_early || fault.pages.contains(&code), "{}: unexpected alert {page:#?}", fault.what);
             let check = check(code);
             assert_eq!(page.label("alertname"), alert_name(check), "{page:#?}");
             assert_eq!(page.label("priority"), check.severity.as_str(), "{page:#?}");

@@ -60,6 +60,14 @@ pub(super) static SCENES: &[Scene] = &[
         );
         stage.finish()
     }),
+    Scene("node_failed nodes_are_away_together", |_| {
+        // The finding that has the steps of a group keeps its own situation.
+        let stage = Stage::new("node_failed replaced_or_replica", in_memory());
+        stage.cluster.kill(&stage.primary);
+        stage.cluster.kill(stage.cluster.replica(1));
+        stage.wait_for("one problem", || stage.has_summary("2 of 6 nodes went down"));
+        stage.finish_with_takeover()
+    }),
     Scene("node_failed cut_off_from_its_peers", |name| {
         let mut stage = Stage::new(name, in_memory());
         let bus = BusRelays::start(&stage.cluster);
