@@ -13,6 +13,8 @@ from witness import HERE, SERVERS
 DOCUMENT = HERE.parents[1] / "src" / "advice" / "procedures.steps.md"
 COLUMNS = {"kill": "killed", "freeze": "frozen", "lose": "black-holed", "fails": "fails", "interrupted": "interrupted"}
 OPERATIONS = sorted({name for play in PLAYS.values() for name in play.operations.split()})
+# `make test-chart` plays these.
+FOR_PODS = {"Find missing pods", "Attach a new pod"}
 IMPOSSIBLE = {
     ("resume-a-primary", "kill"),  # a killed primary is not silent, and is started instead
     # JSON leaves out the calls of `repair` in these three, because a person must decide on them.
@@ -35,7 +37,7 @@ def read_procedures() -> dict[str, bool]:
     return {
         re.sub(r"[^\w -]", "", title.lower()).replace(" ", "-"): bool(re.search(r"^ *\$ \S+ repair ", text, re.M))
         for title, text in sections
-        if re.search(r"^1\. ", text, re.M)
+        if re.search(r"^1\. ", text, re.M) and title not in FOR_PODS
     }
 
 

@@ -270,7 +270,7 @@ def takeover_guard_matches_nofailover(run: Run) -> None:
     scene, terminal = run.scene, run.operator.terminal
     run.watch()
     run.cause("down kill ; at other down kill")
-    _, line = run.find_step(run.find("quorum_lost"), f"repair promote {run.nodes[3].ip}.*--without-election")
+    _, line = run.find_step(run.find("quorum_lost"), f"repair promote .*{run.nodes[3].ip}.*--without-election")
     for node in run.nodes[:2]:
         with node.dir.with_suffix(".conf").open("a") as file:
             file.write("repl-diskless-sync-delay 120\n")

@@ -113,8 +113,8 @@ fn crash_of_the_emptied_primary_during_the_election_is_a_failure_that_keeps_the_
     await_that("the hold is set", || setting(&cluster, new, DELAY) != "0");
     signal(running.id(), "STOP");
     cluster.kill(old);
-    voters.into_iter().for_each(super::harness::Broken::bring_back);
     assert_eq!(cluster.cli(new, &["CLUSTER", "FAILOVER", "TAKEOVER"]), "OK");
+    voters.into_iter().for_each(super::harness::Broken::bring_back);
     signal(running.id(), "CONT");
     let printed = running.wait().expect(1, &format!("{new} still holds back"));
     assert!(printed.contains("$ redis-cluster-exporter repair rejoin"), "{printed}");
