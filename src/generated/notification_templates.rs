@@ -33,9 +33,9 @@ const READ_ALERT: &str = r#"{{- $cluster := "" }}{{ with .Labels.redis_cluster }
 /// and among them those that have a text of their own and whose problem lasts.
 const SELECT_ALERT: &str = r#"{{- $alerts := or .Alerts.Firing .Alerts.Resolved }}
 {{- $first := index $alerts 0 }}{{ $is_found := false }}
-{{- range $wanted := stringSlice "both" "news" "clients" }}{{ range $alerts }}
-{{- $is_news := not (or (match "NO_TEXT" .Annotations.description) (and (eq .Status "firing") (match ": END_MARK" .Annotations.description))) }}
-{{- if and (not $is_found) (or $is_news (eq $wanted "clients")) (or (eq $wanted "news") HURTS_CLIENTS) }}{{ $first = . }}{{ $is_found = true }}{{ end }}
+{{- range $wanted := stringSlice "both" "current" "clients" }}{{ range $alerts }}
+{{- $is_current := not (or (match "NO_TEXT" .Annotations.description) (and (eq .Status "firing") (match ": END_MARK" .Annotations.description))) }}
+{{- if and (not $is_found) (or $is_current (eq $wanted "clients")) (or (eq $wanted "current") HURTS_CLIENTS) }}{{ $first = . }}{{ $is_found = true }}{{ end }}
 {{- end }}{{ end }}
 {{- $number := "" }}{{ if gt (len $alerts) 1 }}{{ $number = printf " (%d alerts)" (len $alerts) }}{{ end }}"#;
 
@@ -44,12 +44,12 @@ const IS_TOGETHER: &str = "(and $.CommonLabels.together (gt (len $.Alerts) 1))";
 
 /// Describes the other alerts of the group in three lengths. `$others` has up to nine titles. In `$fewer`, the alerts with the name
 /// of the first one have only their places. `$fewest` is one short line. Clusters that are unreachable together have only their names.
-const LIST_OTHERS: &str = r#"{{- $others := "" }}{{ $fewer := "" }}{{ $places := "" }}{{ $names := "" }}{{ $count := "" }}{{ $told := "" }}{{ $same := reReplaceAll "(?s)[.] .*" "" $first.Annotations.description }}
+const LIST_OTHERS: &str = r#"{{- $others := "" }}{{ $fewer := "" }}{{ $places := "" }}{{ $names := "" }}{{ $count := "" }}{{ $previous_title := "" }}{{ $same := reReplaceAll "(?s)[.] .*" "" $first.Annotations.description }}
 {{- range $status := stringSlice "firing" "resolved" }}{{ range $.Alerts }}
 {{- if and (eq .Status $status) (ne (print .Labels) (print $first.Labels)) (lt (len $count) 9) }}{{ $count = print $count "." }}
 READ_ALERT
 {{- $is_same := and (eq .Status $first.Status) (eq .Labels.alertname $first.Labels.alertname) .Labels.check (not (match "NO_TEXT" .Annotations.description)) (eq $same (reReplaceAll "(?s)[.] .*" "" .Annotations.description)) }}
-{{- if not (or $is_same (eq $title $told)) }}{{ $others = print $others "\n" $title }}{{ end }}{{ $told = $title }}
+{{- if not (or $is_same (eq $title $previous_title)) }}{{ $others = print $others "\n" $title }}{{ end }}{{ $previous_title = $title }}
 {{- $address := reReplaceAll "(?s)^(?:.*?([^ (]+:[0-9]{2,5})\\b)?.*" "$1" $finding }}
 {{- $place := or .Labels.redis_node $address (and .Labels.redis_shard (printf "shard %.8s" .Labels.redis_shard)) .Labels.instance "the cluster" }}
 {{- if ne .Labels.redis_cluster $first.Labels.redis_cluster }}{{ $place = .Labels.redis_cluster }}{{ end }}

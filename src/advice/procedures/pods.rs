@@ -14,7 +14,7 @@ use crate::shard::Presence;
 /// The namespace and the name of a StatefulSet.
 type StatefulSet<'a> = (&'a str, &'a str);
 
-/// The argument are the nodes that the next step brings back.
+/// The argument has the nodes that the next step brings back.
 pub(super) fn find_missing_pods(call: &Call<'_>) -> Finding {
     let view = call.view;
     let mut nodes = call.nodes(0);

@@ -141,7 +141,7 @@ pub(super) fn give_up_shard(call: &Call<'_>) -> Finding {
         .with_nodes("HEIR", heir)
         .with_words("SLOTS", list_slots(&lost))
         .with_nodes("GONE", lost)
-        .with_words("OPEN", list_slots(&uncertain))
+        .with_words("OWNED", list_slots(&uncertain))
         .with_nodes("UNCERTAIN", uncertain)
 }
 

@@ -75,8 +75,7 @@ pub(in crate::checks) fn find_silent_copies<'a>(context: &Context<'a>, primary: 
 /// could not save before they went down, and [`DOUBTFUL_DISK`] to those that may be unable to.
 pub(in crate::checks) fn with_unsaved_nodes(context: &Context<'_>, finding: Finding) -> Finding {
     let view = context.view;
-    let mut nodes =
-        finding.subject.nodes.iter().filter_map(|label| view.member_by_label(label)).collect_vec();
+    let mut nodes = finding.list_members(view).collect_vec();
     for (_, placeholder) in &finding.placeholders {
         if let Placeholder::Nodes(ids) = placeholder {
             nodes.extend(ids.iter().filter_map(|id| view.member(*id)));

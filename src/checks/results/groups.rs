@@ -88,7 +88,7 @@ fn join_group<'a>(
 /// Whether the steps for a group must leave the shard of this finding alone, or the whole cluster if it has none.
 fn needs_own_steps(check: &Check, finding: &Finding) -> bool {
     let is_other_cause = check.explains.contains(&NODE_FAILED.code)
-        && (check.is_explained_by.is_none() || !finding.subject.nodes.is_empty());
+        && (!check.follows_absences() || !finding.subject.nodes.is_empty());
     let is_unreachable = check.explains.contains(&QUORUM_LOST.code);
     let has_rare_repair =
         finding.situation == "wrong_bus_port" || !finding.nodes_with_role("WORKING").is_empty();

@@ -85,14 +85,19 @@ fn working_primary_only_hands_over() {
     assert_eq!(count_keys(&cluster, new), 150);
 }
 
+/// Lets the first replica wait with its keys at the hold of its emptied primary.
+fn empty_and_hold_primary(cluster: &Cluster, operator: &Operator) {
+    empty_primary(cluster);
+    operator.run(&format!("hold {} --yes", cluster.primary(0))).expect(0, "holds back");
+    cluster.resume(cluster.replica(0));
+    await_info(cluster, cluster.replica(0), "master_link_status", "down");
+}
+
 #[test]
 fn emptied_primary_is_replaced_and_keeps_its_new_keys() {
     let cluster = boot_filled(Cluster::of(3, 1));
     let (old, new, operator) = (cluster.primary(0), cluster.replica(0), Operator::new());
-    empty_primary(&cluster);
-    operator.run(&format!("hold {old} --yes")).expect(0, "holds back");
-    cluster.resume(new);
-    await_info(&cluster, new, "master_link_status", "down");
+    empty_and_hold_primary(&cluster, &operator);
     operator.run(&format!("promote {new} --yes")).expect(1, "still holds back");
     operator.run(&format!("promote {new} --primary-is-emptied --yes")).expect(0, "is the primary");
     assert_eq!(count_keys(&cluster, new), 110);
@@ -104,10 +109,7 @@ fn emptied_primary_is_replaced_and_keeps_its_new_keys() {
 fn crash_of_the_emptied_primary_during_the_election_is_a_failure_that_keeps_the_hold() {
     let cluster = boot_filled(Cluster::of(3, 1));
     let (old, new, operator) = (cluster.primary(0), cluster.replica(0), Operator::new());
-    empty_primary(&cluster);
-    operator.run(&format!("hold {old} --yes")).expect(0, "holds back");
-    cluster.resume(new);
-    await_info(&cluster, new, "master_link_status", "down");
+    empty_and_hold_primary(&cluster, &operator);
     let voters = [1, 2].map(|shard| Fault::Frozen.apply(&cluster, cluster.primary(shard)));
     let running = operator.start(&format!("promote {new} --primary-is-emptied --yes"));
     await_that("the hold is set", || setting(&cluster, new, DELAY) != "0");

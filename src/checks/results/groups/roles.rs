@@ -48,27 +48,23 @@ impl Roles {
     }
 
     fn add_uncovered_shard(&mut self, view: &ClusterView, finding: &Finding) {
+        let roles: &[_] = match finding.situation {
+            "replica_has_the_keys" | "replica_has_old_keys" => &[("READY", "REPLICA")],
+            "silent_replica_may_have_the_keys" => {
+                &[("KEEPER", "SILENT"), ("WAITING", "OWNER"), ("CHOSEN", "REPLICA")]
+            }
+            "owner_has_the_keys" => &[("STARTING", "OWNER")],
+            "only_a_backup_has_the_keys" => &[("STARTING", "OWNER"), ("EMPTY", "OWNER")],
+            "owner_is_cut_off" => &[("ISOLATED", "OWNER")],
+            _ => &[],
+        };
         // The votes for a promotion return only when the split brain has ended. The next list then judges this shard.
-        let needs_votes =
-            ["replica_has_the_keys", "replica_has_old_keys", "silent_replica_may_have_the_keys"]
-                .contains(&finding.situation);
+        let needs_votes = roles.iter().any(|(_, source)| *source == "REPLICA");
         if needs_votes && !view.coverage.conflicting.is_empty() && !Votes::from_working(view).has_quorum() {
             return;
         }
         self.copy(finding, &[("OWNER", "OWNER"), ("RELAXED", "RELAXED"), (UNELECTABLE, UNELECTABLE)]);
-        self.copy(
-            finding,
-            match finding.situation {
-                "replica_has_the_keys" | "replica_has_old_keys" => &[("READY", "REPLICA")],
-                "silent_replica_may_have_the_keys" => {
-                    &[("KEEPER", "SILENT"), ("WAITING", "OWNER"), ("CHOSEN", "REPLICA")]
-                }
-                "owner_has_the_keys" => &[("STARTING", "OWNER")],
-                "only_a_backup_has_the_keys" => &[("STARTING", "OWNER"), ("EMPTY", "OWNER")],
-                "owner_is_cut_off" => &[("ISOLATED", "OWNER")],
-                _ => &[],
-            },
-        );
+        self.copy(finding, roles);
         // No failover ends this outage, so the other shards must not wait for it.
         let mut replicas = finding.nodes_with_role("OWNER").iter().flat_map(|id| view.followers(*id));
         if !replicas

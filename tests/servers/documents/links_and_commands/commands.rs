@@ -35,7 +35,7 @@ fn exporter_problem(arguments: &[String]) -> Option<String> {
     let fill_in = |word: &String| match word.as_str() {
         "LOAD" => "memory".to_owned(),
         "VERSION" => "8.0".to_owned(),
-        "FLUSHES" | "OPEN" | "OWNED" | "SLOTS" | "TAKEN_SLOTS" => "1".to_owned(),
+        "FLUSHES" | "OWNED" | "SLOTS" | "TAKEN_SLOTS" => "1".to_owned(),
         "OPTIONS" => "--dry-run".to_owned(),
         _ => word.clone(),
     };
