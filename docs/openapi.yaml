@@ -179,13 +179,14 @@ components:
         views: { anyOf: [{ $ref: "#/components/schemas/Views" }, { type: "null" }], description: Null before the first poll. }
     Finding:
       type: object
-      required: [check, severity, since, subject, summary, impact, evidence, situation, cause, steps, commands, last_resort, runbook]
+      required: [check, severity, since, subject, summary, changes, impact, evidence, situation, cause, steps, commands, last_resort, runbook]
       properties:
         check: { $ref: "#/components/schemas/Code" }
         severity: { $ref: "#/components/schemas/Severity" }
         since: { type: number, description: Time of the first of the consecutive polls that show it. }
         subject: { $ref: "#/components/schemas/Subject" }
         summary: { type: string, description: One sentence with the values. }
+        changes: { $ref: "#/components/schemas/Changes" }
         impact: { anyOf: [{ $ref: "#/components/schemas/Impact" }, { type: "null" }], description: Trouble that it causes for clients; only findings about slots have it. }
         evidence: { type: object, description: Observed values by name. }
         situation: { type: [string, "null"], description: "The section of the runbook with the steps; null if the runbook has the same steps for all findings." }
@@ -194,6 +195,20 @@ components:
         commands: { type: array, items: { type: string }, description: The commands of all steps. }
         last_resort: { anyOf: [{ $ref: "#/components/schemas/LastResort" }, { type: "null" }], description: "The way out if a node or volume is gone permanently. It is no part of steps and commands." }
         runbook: { type: string, pattern: "^/runbooks/[a-z_]+$" }
+    Changes:
+      type: array
+      maxItems: 3
+      description: Numbers of the servers that rose at the same time, the largest rise first. They need not be the cause.
+      items:
+        type: object
+        required: [text, node, field, unit, before, now]
+        properties:
+          text: { type: string, description: One sentence with both values. }
+          node: { $ref: "#/components/schemas/Label" }
+          field: { type: string, description: "The field of INFO or CLUSTER INFO, such as evicted_keys or cmdstat_get." }
+          unit: { enum: [per_second, bytes_per_second, time_ratio, bytes, count] }
+          before: { type: number, description: The highest value five to ten minutes earlier. }
+          now: { type: number }
     LastResort:
       type: object
       required: [text, steps]
@@ -455,7 +470,7 @@ components:
     Incident:
       type: object
       description: A period with P1 or P2 findings.
-      required: [id, severity, summary, page, started_at, start_known, ended_at, end_known, first_alert, worst_moment, clients_affected,
+      required: [id, severity, summary, page, started_at, start_known, ended_at, end_known, first_alert, worst_moment, changes, clients_affected,
         failed_requests, peak, slots_not_served, lost_keys, exporter_away, not_observed, changes_before, events, omitted_events, chart, follow_ups]
       properties:
         id: { type: string, description: "It is unique within the cluster, and never changes." }
@@ -471,6 +486,7 @@ components:
           description: Null only in `incidents_without_alert`.
           required: [at, check, severity]
           properties: { at: { type: number }, check: { type: string }, severity: { enum: [P1, P2] } }
+        changes: { $ref: "#/components/schemas/Changes" }
         worst_moment:
           type: object
           description: The most urgent finding of the poll with the highest priority and the most failing requests.

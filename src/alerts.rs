@@ -3,6 +3,7 @@
 
 mod alert;
 mod carried_findings;
+mod changes;
 mod description;
 mod due_alerts;
 mod ending;
@@ -37,6 +38,8 @@ pub(crate) struct Alerts {
     #[serde(skip)]
     pub(crate) fluctuating: fluctuating_findings::FluctuatingFindings,
     pub(crate) open: open_findings::FindingTracker,
+    #[serde(default)]
+    pub(crate) changes: changes::FindingChanges,
     due: due_alerts::AlertTracker,
     #[serde(default)]
     labels: former_labels::FormerLabels,

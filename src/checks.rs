@@ -33,7 +33,7 @@ pub(crate) use framework::paste_use::{Clearing, ClusterStateUse, Reads};
 pub(crate) use framework::prelude;
 pub(crate) use framework::redis_cli::{format_redis_cli, format_redis_cli_cluster};
 pub use framework::row::{Check, CheckSettings, RequiredReplies};
-pub(crate) use framework::row::{ExtraQuery, POLL_JITTER};
+pub(crate) use framework::row::{ExtraQuery, POLL_JITTER, Symptom};
 pub use framework::source::Source;
 pub(crate) use results::client_failures::measure_failures;
 pub use results::evaluation::{CheckResult, evaluate_all};
@@ -43,6 +43,7 @@ pub use results::notes::notes;
 // The checks for which `paste`, or a group of findings, has code of its own.
 pub(crate) use data_loss::orphaned_keys::CHECK as ORPHANED_KEYS;
 pub(crate) use failover::replicas_missing::CHECK as REPLICAS_MISSING;
+pub(crate) use failover::too_few_primaries::CHECK as TOO_FEW_PRIMARIES;
 pub(crate) use membership::cluster_not_formed::CHECK as CLUSTER_NOT_FORMED;
 pub(crate) use memory::memory_exhaustion::CHECK as MEMORY_EXHAUSTION;
 pub(crate) use migrations::migration_stalled::CHECK as MIGRATION_STALLED;
@@ -52,7 +53,7 @@ pub(crate) use reachability::node_unreachable::CHECK as NODE_UNREACHABLE;
 pub(crate) use reachability::quorum_lost::CHECK as QUORUM_LOST;
 pub(crate) use requests::commands_refused::CHECK as COMMANDS_REFUSED;
 pub(crate) use slots::slot_maps_disagree::CHECK as SLOT_MAPS_DISAGREE;
-pub(crate) use slots::slots_uncovered::CHECK as SLOTS_UNCOVERED;
+pub(crate) use slots::slots_uncovered::{CHECK as SLOTS_UNCOVERED, KNOWS_NO_OTHER};
 pub(crate) use slots::split_brain::CHECK as SPLIT_BRAIN;
 
 /// All checks, by severity.

@@ -112,6 +112,11 @@ impl History {
         self.alerts.carried.complete(check_results, view, self.trackers.reset_nodes());
     }
 
+    /// Adds to each finding what has changed at the same time.
+    pub(crate) fn add_changes(&mut self, check_results: &mut [CheckResult], view: &ClusterView) {
+        self.alerts.changes.add_to_findings(check_results, view, &self.trackers.rises);
+    }
+
     /// Stores the clients that a previous primary redirects, for the next polls.
     pub fn add_redirected_clients(&mut self, old_primary: NodeId, clients: ClientListResult) {
         self.trackers.add_redirected_clients(old_primary, clients);

@@ -5,7 +5,7 @@
 //! 2. `items` recognises rows, fields and prompts; `reader` joins them to `parts`, which are replies.
 //! 3. `nodes` decides which node sent each reply, and passes the replies to the parsers.
 //! 4. The checks run as for a poll. `decidable` keeps the results that such a text supports, by its `completeness`.
-//! 5. `cluster_info` and `cluster_check` add the findings of texts that the checks cannot read.
+//! 5. `cluster_info`, `cluster_check` and `voters` add the findings of texts that the checks cannot read.
 //!
 //! The text may contain passwords, so results name its lines by number and never repeat them.
 
@@ -20,6 +20,7 @@ mod nodes;
 mod other_texts;
 mod parts;
 mod reader;
+mod voters;
 mod words;
 
 use std::sync::Arc;
@@ -177,6 +178,7 @@ fn judge_nodes(
         check_result.state = decidable::restrict(check_result, &all_tables, whole_tables, nodes);
     }
     cluster_info::add_results(&mut result.check_results, nodes);
+    voters::add_result(&mut result.check_results, nodes, report, &settings.limits);
     if let Some(report) = report {
         let wanted_replicas = settings.expect.replicas_per_primary.map(|wanted| wanted as usize);
         cluster_check::add_results(&mut result.check_results, report, wanted_replicas);

@@ -24,6 +24,7 @@ mod problem_log;
 mod redirected_clients;
 mod seeds;
 mod settings;
+mod single_runs;
 mod slot_move_log;
 mod slot_statistics;
 mod slow_logs;
@@ -33,7 +34,7 @@ mod worker;
 use std::collections::BTreeSet;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use tokio::time::{MissedTickBehavior, interval_at};
 
@@ -67,7 +68,7 @@ use redirected_clients::ClientListReader;
 use seeds::Seeds;
 pub use settings::analysis_settings;
 use slot_move_log::SlotMoveLog;
-use slot_statistics::{HotSlotReader, StatisticsByNode};
+use slot_statistics::HotSlotReader;
 use slow_logs::SlowLogReader;
 use start_offset::time_to_second_poll;
 
@@ -365,36 +366,5 @@ impl Poller {
             .worker
             .run(poll.nodes.len(), move || (poll.join(&settings, previous.as_deref()), poll))
             .await
-    }
-
-    /// Sends CLUSTER SLOT-STATS for all slots to every primary of `view`. Nodes that do not have the command, or may not run it,
-    /// are missing in the result.
-    ///
-    /// # Errors
-    /// The first node that did not reply, with the reason.
-    pub async fn query_slot_statistics(&self, view: &ClusterView) -> Result<StatisticsByNode, String> {
-        slot_statistics::read_primaries(view, &self.nodes.connector).await
-    }
-
-    /// Polls a last time, and adds notes that name the clients which replicas redirect. For callers that run too briefly to observe
-    /// a failover. If the clients of a node then show a pause of writes, or its slow log has entries, one more poll reports that.
-    pub async fn poll_and_name_clients(&mut self) -> PollResult {
-        let mut result = self.poll().await;
-        let is_paused = self.blocked_client_reader.await_new_pause(&result, &mut self.history).await;
-        if self.slow_log_reader.await_entries(&mut self.history).await || is_paused {
-            tokio::time::sleep(self.poll_settings.interval).await;
-            result = self.poll().await;
-        }
-        let notes = redirected_clients::note_clients(&result, &self.nodes.connector).await;
-        result.notes.extend(notes);
-        result
-    }
-
-    /// Counts all keys of every primary that is due, for callers that poll only once more. The next poll reports which
-    /// primaries could not be counted within `limit`.
-    pub async fn count_all_keys(&mut self, limit: Duration) {
-        if let Some(view) = &self.history.last_view {
-            self.key_counter.count_all(view, &mut self.schedule, limit).await;
-        }
     }
 }

@@ -210,6 +210,7 @@ pub fn analyze_snapshots(
     let redundancy = count_survived_failures(&context);
     let (impact, notes) = (context.cluster_impact(), checks::notes(&context));
     checks::group_findings(&context, &mut check_results, impact.as_ref().map(|all| &all[..]));
+    history.add_changes(&mut check_results, &view);
     let (failures, is_resuming) = (checks::measure_failures(&context), history.is_resuming());
     let labels = settings.service.labels.clone();
     let (alerts, former_alerts) = history.decide_labelled_alerts(&check_results, &view, &labels);

@@ -27,7 +27,8 @@ pub(crate) use copies::{
 };
 pub(crate) use election::{
     Promotion, PromotionBlocker, check_promotion, describe_missing_votes, describe_outdated_epoch,
-    failover_candidates, find_promotion_blocker, link_down_reason, replicas_in_sync, replicas_of,
+    failover_candidates, find_promotion_blocker, is_missed_by_primary, link_down_reason, replicas_in_sync,
+    replicas_of,
 };
 pub(crate) use handover::{HandoverObstacle, find_handover_obstacle, measure_lag};
 pub(crate) use liveness::{Liveness, find_liveness, is_serving};

@@ -19,6 +19,7 @@ pub(crate) mod previous_poll;
 pub(crate) mod replication;
 pub(crate) mod requests;
 mod restarts;
+pub(crate) mod rises;
 mod service_signs;
 pub(crate) mod settings;
 pub(crate) mod slots;
@@ -33,7 +34,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::model::check_limits::Limits;
 use crate::model::cluster_nodes::NodeId;
-use crate::model::cluster_view::{ClusterView, ServiceSigns};
+use crate::model::cluster_view::ClusterView;
 use crate::model::event_log::Event;
 use crate::model::migration::MigrationStatus;
 use crate::model::time::MonotonicTime;
@@ -41,14 +42,14 @@ use crate::parse::blocked_clients::{BlockedClients, ListFailure};
 use crate::parse::slow_log::SlowLog;
 use addresses::HostNameTracker;
 use connections::NewConnectionTracker;
-use counter_rates::{CounterRateTracker, CounterRates};
+use counter_rates::CounterRateTracker;
 use data_loss::{
     AbsenceTracker, DataLossTracker, FlushTracker, KeptKeyTracker, KeyHistory, LossFacts, MoveTracker,
     OrphanedKeys, update_key_histories, update_orphaned_keys,
 };
-use failover::{ClientListResult, TopologyTracker, TrafficTracker};
+use failover::{ClientListResult, FailedHandoverTracker, TopologyTracker, TrafficTracker};
 use forecasts::ForecastTracker;
-use load::{LoadTracker, NodeLoad, SeriesTracker};
+use load::{LoadTracker, SeriesTracker};
 use membership::{ForgottenNodes, SeparateClusters};
 use memory::{DefragmentationTracker, FullestSlotTracker, HitRateTracker};
 use migrations::{MigrateTracker, MigrationTracker, SlotTransferTracker, update_statuses};
@@ -57,6 +58,7 @@ use previous_poll::{LastReplies, PreviousPoll};
 use replication::{FullSyncTracker, ReplicationTracker};
 use requests::{Conditions, HealthyRates, PauseTracker, RequestTracker, list_idle_ends};
 use restarts::RestartTracker;
+use rises::RiseTracker;
 use settings::{Outages, SettingTracker};
 use slots::{GapTracker, MemberFacts, SlotConflicts, update_conflicts};
 use summary::FactTimes;
@@ -113,6 +115,8 @@ pub(crate) struct Trackers {
     hit_rates: HitRateTracker,
     #[serde(default)]
     pub(crate) host_names: HostNameTracker,
+    #[serde(default)]
+    failed_handovers: FailedHandoverTracker,
     pub(crate) separate_clusters: SeparateClusters,
     #[serde(skip)]
     pub(crate) last_replies: LastReplies,
@@ -142,6 +146,8 @@ pub(crate) struct Trackers {
     slot_transfers: SlotTransferTracker,
     #[serde(skip)]
     write_pauses: PauseTracker,
+    #[serde(skip)]
+    pub(crate) rises: RiseTracker,
 }
 
 impl Trackers {
@@ -211,7 +217,18 @@ impl Trackers {
         let loads = self.load.update(view, &clock_offsets, &blocked.unwrap_or_default(), limits);
         let conditions = Conditions {
             signs: &signs,
-            impaired: self.find_impaired_owners(view, &signs, &loads, &counter_rates),
+            losing: service_signs::find_losing_owners(
+                view,
+                &signs,
+                &counter_rates,
+                self.gaps.find_interrupted_owners(view),
+            ),
+            slow: view
+                .members
+                .iter()
+                .zip(&loads)
+                .filter_map(|(node, load)| load.slow_replies.map(|_| node.id))
+                .collect(),
             pauses: &write_pauses,
             idle_migration_ends: list_idle_ends(&migrations, view),
             awaiting_clients: self.traffic.list_possibly_unfound_primaries(view.polled_at, limits),
@@ -222,6 +239,7 @@ impl Trackers {
         let forecasts = self.forecasts.update(view, limits, &loads, &write_rates);
         let shard_series = self.shard_series.update(view, last, &requests, &loads, interval);
 
+        self.rises.update(view, &signs);
         let outages = Outages::new(view, &flushes, !data_losses.is_empty());
         let facts =
             WorkFacts { previous, migrations: &migrations, loads: &loads, stalls: &self.load.stalls.all };
@@ -296,6 +314,7 @@ impl Trackers {
             shard_series,
             times: FactTimes {
                 observed_since: self.observed_since,
+                failed_handovers: self.failed_handovers.update(view),
                 slots_served: topology.slots_served_at,
                 owned_slots: topology.owned_slots,
                 persistence: states.persistence_seen_at,
@@ -318,25 +337,6 @@ impl Trackers {
             event_log: Arc::default(),
             hot_slots: BTreeMap::new(),
         }
-    }
-
-    /// The owners of slots whose requests hang or do not arrive, by this poll or by the earlier ones.
-    fn find_impaired_owners(
-        &self,
-        view: &ClusterView,
-        signs: &[ServiceSigns],
-        loads: &[NodeLoad],
-        rates: &[CounterRates],
-    ) -> BTreeSet<NodeId> {
-        let mut impaired = BTreeSet::from_iter(self.gaps.find_interrupted_owners(view));
-        for (member, signs, load, rates) in itertools::izip!(&view.members, signs, loads, rates) {
-            let has_sign =
-                signs.is_uncovered || signs.is_refusing || signs.is_paused || signs.turns_clients_away;
-            if member.owns_slots() && (has_sign || load.slow_replies.is_some() || rates.closes_clients()) {
-                impaired.insert(member.id);
-            }
-        }
-        impaired
     }
 
     /// Prepares stored trackers for the first poll after an absence of the exporter: forgets what is too old to judge by.

@@ -12,5 +12,5 @@ pub(super) mod persistence_failing;
 pub(super) use former_owner::slots_to_give_back;
 pub(super) use last_copies::{
     find_primary_with_loss, find_replicas_that_cannot_save, find_silent_copies, may_have_last_copy,
-    offer_rescue, persistence_at_failure, was_empty_at_failure, with_unsaved_nodes,
+    needs_protection, offer_rescue, persistence_at_failure, was_empty_at_failure, with_unsaved_nodes,
 };

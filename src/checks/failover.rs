@@ -20,3 +20,4 @@ pub(super) use promotion::{
 };
 pub use redundancy::Redundancy;
 pub(crate) use redundancy::{DOMAINS, count_survived_failures};
+pub(crate) use too_few_primaries::find_too_few_voters;

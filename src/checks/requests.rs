@@ -6,6 +6,7 @@ pub(super) mod client_errors;
 pub(super) mod commands_refused;
 mod failing_request_sentences;
 mod failure_causes;
+mod lasting_refusals;
 pub(super) mod redirect_storm;
 mod refusal_rates;
 pub(super) mod requests_failing;

@@ -3,6 +3,7 @@
 //! Other subjects call nothing here.
 
 pub(super) mod epoch_collision;
+mod failed_handovers;
 pub(super) mod slot_maps_disagree;
 pub(super) mod slots_flapping;
 pub(super) mod slots_imbalanced;

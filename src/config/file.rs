@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use config::{Map, Value, ValueKind};
 use serde::Deserialize;
 
-use super::errors::{ConfigErrors, Origin, position};
+use super::errors::{ConfigErrors, MAX_SHOWN, Origin, position};
 use super::stray_characters::find_stray_characters;
 use super::yaml::parse_yaml;
 use crate::bounded_read::{MIB, read_file};
@@ -47,11 +47,13 @@ impl ConfigFile {
         if let Some(offset) = self.find_legacy_character(root.as_ref().ok()) {
             return Err(ConfigErrors::new(&self.line(offset), NO_UTF8));
         }
-        root.map_err(|errors| match find_stray_characters(&self.text).first() {
-            Some((offset, message)) => {
-                ConfigErrors([ConfigErrors::new(&self.line(*offset), message).0, errors.0].concat())
-            }
-            None => errors,
+        root.map_err(|errors| {
+            // The parser fails at such characters with advice that does not help, often in another line.
+            let stray = find_stray_characters(&self.text).into_iter().take(MAX_SHOWN);
+            let causes = Vec::from_iter(
+                stray.flat_map(|(offset, message)| ConfigErrors::new(&self.line(offset), message).0),
+            );
+            if causes.is_empty() { errors } else { ConfigErrors(causes) }
         })
     }
 

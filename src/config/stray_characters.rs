@@ -15,7 +15,7 @@ pub(super) fn find_stray_characters(text: &str) -> Vec<(usize, &'static str)> {
 
 /// Comments and quoted text may contain anything.
 fn find_in_line(line: &str) -> Option<(usize, &'static str)> {
-    if line.starts_with("```") {
+    if ["```", "~~~"].iter().any(|fence| line.trim_start().starts_with(fence)) {
         return Some((0, "a code fence of Markdown: remove this line"));
     }
     let (mut quote, mut previous) = (None, ' ');

@@ -95,6 +95,13 @@ impl History {
         history
     }
 
+    /// A history that has only the addresses and the ids of the members in a state.
+    pub(crate) fn from_saved_addresses(state: SavedState, seeds: &[Target], now: MonotonicTime) -> Self {
+        let mut history = Self::from_state_of_other_name(state, seeds, now);
+        history.restore.waiting = None;
+        history
+    }
+
     /// The view of the last poll of this process.
     pub(crate) fn last_poll(&self) -> Option<&Arc<ClusterView>> {
         self.last_view.as_ref().filter(|_| !self.restore.is_view_stored)

@@ -13,7 +13,7 @@ use super::samples::{LOOKBACK, Sample, Samples};
 use super::timeline::{Entry, Timeline, shorten};
 use super::{PollFacts, UrgentFinding};
 use crate::model::client_failures::ClientFailures;
-use crate::model::finding::Severity;
+use crate::model::finding::{Change, Severity};
 use crate::model::time::MonotonicTime;
 use crate::trackers::MAX_POLL_INTERVALS;
 
@@ -82,6 +82,9 @@ pub struct Incident {
     pub(crate) worst: WorstMoment,
     #[serde(default)]
     pub(super) title: Option<Title>,
+    /// What has changed together with the finding of the worst moment, or else with another one.
+    #[serde(default)]
+    pub(crate) changes: Vec<Change>,
     pub(crate) harm: Harm,
     pub(crate) chart: Chart,
     /// The keys that shards have lost, and whether the exporter would have seen a loss.
@@ -136,6 +139,7 @@ impl Incident {
                 severity: Some(first.result.severity),
             },
             title: None,
+            changes: Vec::new(),
             harm: Harm::default(),
             chart: Chart::new(first.since.minus(LOOKBACK.max(poll.interval * 2)), poll.interval),
             lost_keys: 0,
@@ -314,6 +318,7 @@ impl Incident {
         let (now, own) = (poll.view.polled_at, self.select_own(findings));
         self.update_worst_moment(&own, poll);
         self.update_title(&own, poll);
+        self.update_changes(&own);
         self.follow_ups.update(&own, poll);
         let has_just_ended = self.ended_at.is_some_and(|end| now.duration_since(end) <= TIME_AFTER);
         if self.is_current(now) || self.harm.is_ongoing() || has_just_ended {

@@ -35,6 +35,19 @@ impl Incident {
         }
     }
 
+    /// Takes the changes of the finding of the worst moment. Until that has any, those of the most urgent other one count.
+    pub(super) fn update_changes(&mut self, own: &[UrgentFinding<'_>]) {
+        let with_changes = own.iter().filter(|urgent| !urgent.finding.changes.is_empty());
+        let worst = with_changes
+            .clone()
+            .find(|it| *it.result.check.code == *self.worst.check && it.since <= self.worst.at);
+        let other =
+            with_changes.min_by_key(|urgent| urgent.result.rank()).filter(|_| self.changes.is_empty());
+        if let Some(urgent) = worst.or(other) {
+            self.changes.clone_from(&urgent.finding.changes);
+        }
+    }
+
     /// Takes the headline of this poll if its priority is higher, or more requests fail. Among equal moments, the first with an
     /// alert wins, because the first polls of a fault show only a part of it.
     pub(super) fn update_worst_moment(&mut self, own: &[UrgentFinding<'_>], poll: &PollFacts<'_>) {

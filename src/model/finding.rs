@@ -1,5 +1,6 @@
 //! Results of checks. They are typed: text, JSON and metrics are generated from them and never parsed again.
 
+mod change;
 mod evidence;
 mod fluctuation;
 mod group;
@@ -20,6 +21,9 @@ use super::time::MonotonicTime;
 
 pub use super::formats::{format_bytes, format_seconds};
 pub use super::severity::Severity;
+#[doc(hidden)]
+pub use change::Change;
+pub(crate) use change::{CHANGED_AT_SAME_TIME, ChangeUnit};
 pub use evidence::EvidenceValue;
 #[doc(hidden)]
 pub use fluctuation::Fluctuation;
@@ -133,6 +137,12 @@ pub struct Finding {
     /// Whether it has the summary and the steps of its group.
     #[doc(hidden)]
     pub carries_group: bool,
+    /// The numbers of its nodes that rose when it opened, the largest rise first.
+    #[doc(hidden)]
+    pub changes: Vec<Change>,
+    /// Whether its summary admits that no cause is known. It then gets the first of the changes.
+    #[doc(hidden)]
+    pub lacks_cause: bool,
 }
 
 /// Whether a finding reports nothing but planned work, for which nobody needs a notification.

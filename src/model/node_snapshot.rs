@@ -298,6 +298,11 @@ impl ClusterInfo {
         self.sum_lines(&["cluster_stats_messages_mfstart_sent"])
     }
 
+    /// Handovers that its replicas have requested.
+    pub(crate) fn count_received_handover_requests(&self) -> u64 {
+        self.sum_lines(&["cluster_stats_messages_mfstart_received"])
+    }
+
     /// Bus messages sent since the server started, without those published by applications.
     pub fn gossip_messages_sent(&self) -> Option<u64> {
         Some(

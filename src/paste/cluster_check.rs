@@ -12,7 +12,7 @@ use super::items::Statement;
 use super::parts::{Lines, ReplyKind, SkipReason, Skipped};
 use crate::model::address::Address;
 use crate::model::slots::SlotSet;
-pub(super) use findings::add_results;
+pub(super) use findings::{add_results, count_owners_of_all_slots};
 
 /// A node that redis-cli has reached.
 pub(super) struct CheckedNode {

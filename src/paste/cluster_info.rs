@@ -2,8 +2,8 @@
 
 use super::nodes::PastedNode;
 use crate::checks::{
-    CLUSTER_NOT_FORMED, COMMANDS_REFUSED, Check, CheckResult, ClusterStateUse, NODE_SUSPECTED, QUORUM_LOST,
-    SLOTS_UNCOVERED,
+    CLUSTER_NOT_FORMED, COMMANDS_REFUSED, Check, CheckResult, ClusterStateUse, KNOWS_NO_OTHER,
+    NODE_SUSPECTED, QUORUM_LOST, SLOTS_UNCOVERED,
 };
 use crate::model::finding::EvidenceValue::Count;
 use crate::model::finding::{CheckState, Finding, NO_SITUATION, Subject};
@@ -49,7 +49,10 @@ fn find_problem(node: &PastedNode) -> Option<(&'static Check, Finding)> {
         let count = format_count(unassigned.saturating_add(failed), "slot");
         let causes =
             format!("{unassigned} without an owner, and {failed} with an owner that is flagged as FAIL");
-        (&SLOTS_UNCOVERED, format!("{count} uncovered, as {label} reports: {causes}.{refusal}"))
+        let is_alone = node.cluster_number("cluster_known_nodes") == Some(1)
+            && node.cluster_field("cluster_size").is_some();
+        let alone = if is_alone { KNOWS_NO_OTHER } else { "" };
+        (&SLOTS_UNCOVERED, format!("{count} uncovered, as {label} reports: {causes}.{refusal}{alone}"))
     } else if suspected > 0 {
         let owners = format!(
             "the {} of {}",

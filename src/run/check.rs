@@ -10,7 +10,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 
 use crate::capture::{self, CaptureError};
-use crate::checks::{CheckResult, MIGRATION_STALLED};
+use crate::checks::{CheckResult, MIGRATION_STALLED, ORPHANED_KEYS};
 use crate::config::{Cluster, Config, Web, web_config};
 use crate::history::History;
 use crate::model::finding::CheckState;
@@ -23,22 +23,25 @@ use crate::poll_result::{
 use crate::run::known_names::fetch_names;
 use crate::run::output::print_error;
 use crate::status::check_report::TextOptions;
+use crate::storage::StateFile;
 
 /// Time limit for counting all keys of a cluster. If it is exceeded, the result of `orphaned_keys` is unknown.
 const KEY_COUNT_TIMEOUT: Duration = Duration::from_secs(10);
 
+/// Number of counts that must find orphaned keys.
+const MAX_KEY_COUNTS: u32 = 2;
 /// Seconds for which no key of an open slot must move.
 const MIGRATION_WATCH_SECONDS: f64 = 30.0;
 
 /// Runs all checks on every configured cluster. Polls twice, one interval apart, because rates and some findings need two
-/// polls. All keys are counted in between. A slot that is open in both polls is watched until a key moves, for 30 seconds at most.
+/// polls. All keys are counted in between, and once more if some are orphaned.
+/// A slot that is open in both polls is watched until a key moves, for 30 seconds at most.
 pub async fn check_live_nodes(config: &Config) -> Vec<PollResult> {
-    let clusters =
-        config.clusters.iter().map(|cluster| Arc::new(shorten_migration_limits(cluster))).collect();
-    let mut pollers = create_pollers(&Config { clusters, ..config.clone() });
-    let mut first_polls = Vec::with_capacity(pollers.len());
-    for poller in &mut pollers {
-        first_polls.push(poller.poll().await.view.polled_at);
+    let (context, mut pollers, mut first_polls) = (PollerContext::default(), Vec::new(), Vec::new());
+    for cluster in &config.clusters {
+        let (poller, first) = poll_first(config, &Arc::new(shorten_limits(cluster)), &context).await;
+        pollers.push(poller);
+        first_polls.push(first.view.polled_at);
     }
     let key_counts = join_all(pollers.iter_mut().map(|poller| poller.count_all_keys(KEY_COUNT_TIMEOUT)));
     tokio::join!(key_counts, tokio::time::sleep(config.poll.interval));
@@ -47,8 +50,12 @@ pub async fn check_live_nodes(config: &Config) -> Vec<PollResult> {
         results.push(poller.poll_and_name_clients().await);
     }
     let watches = itertools::izip!(&mut pollers, results, first_polls);
-    let mut results =
-        join_all(watches.map(|(poller, result, first)| watch_open_slots(poller, result, first))).await;
+    let mut results = join_all(watches.map(async |(poller, result, first)| {
+        let notes = result.notes.clone();
+        let result = confirm_orphaned_keys(poller, result).await;
+        PollResult { notes, ..watch_open_slots(poller, result, first).await }
+    }))
+    .await;
     for PollResult { cluster, view, .. } in &mut results {
         if view.has_pods() && view.members.iter().any(|node| !node.is_up() && view.pod_of(node).is_none()) {
             Arc::make_mut(view).add_known_names(&fetch_names(&config.web, cluster).await);
@@ -57,9 +64,59 @@ pub async fn check_live_nodes(config: &Config) -> Vec<PollResult> {
     results
 }
 
-/// A single run cannot wait for the limits of a migration that suit a running exporter.
-fn shorten_migration_limits(cluster: &Cluster) -> Cluster {
+/// Polls the seeds. If none replies, tries the addresses in the state file, where only the saved node ids count.
+async fn poll_first(
+    config: &Config,
+    cluster: &Arc<Cluster>,
+    context: &PollerContext,
+) -> (Poller, PollResult) {
+    let mut poller = create_poller(config, cluster, History::default(), context);
+    let result = poller.poll().await;
+    if !result.view.has_reply()
+        && let Some(state) =
+            config.storage_path.as_ref().and_then(|path| StateFile::new(path, &cluster.name).peek())
+    {
+        let history = History::from_saved_addresses(state, &cluster.seeds, result.view.polled_at);
+        let mut poller = create_poller(config, cluster, history, context);
+        let result = poller.poll().await;
+        if result.view.count_reachable() > 0 {
+            print_error(&format!(
+                "{}: no seed replies. Using the addresses in the state file.",
+                cluster.name
+            ));
+            return (poller, result);
+        }
+    }
+    (poller, result)
+}
+
+/// Counts again where one count has found orphaned keys, and on replicas that may have kept some.
+async fn confirm_orphaned_keys(poller: &mut Poller, result: PollResult) -> PollResult {
+    let found = result
+        .history
+        .orphaned_keys
+        .iter()
+        .filter(|(_, orphans)| orphans.keys > 0 && orphans.confirmations < MAX_KEY_COUNTS);
+    let replicas = result
+        .history
+        .nodes_to_count
+        .iter()
+        .filter_map(|id| result.view.member(*id))
+        .filter(|node| !node.is_primary());
+    let nodes = Vec::from_iter(found.filter_map(|(id, _)| result.view.member(*id)).chain(replicas));
+    if nodes.is_empty() || !result.check_results.iter().any(|it| it.check.is(&ORPHANED_KEYS)) {
+        return result;
+    }
+    nodes.iter().filter_map(|node| node.replies_at()).for_each(|node| poller.request_key_count(node));
+    tokio::join!(poller.count_all_keys(KEY_COUNT_TIMEOUT), tokio::time::sleep(result.interval));
+    poller.poll().await
+}
+
+/// A single run cannot wait for the limits that suit a running exporter.
+fn shorten_limits(cluster: &Cluster) -> Cluster {
     let mut cluster = cluster.clone();
+    cluster.limits.orphaned_keys_confirmations =
+        cluster.limits.orphaned_keys_confirmations.min(MAX_KEY_COUNTS);
     for limit in [&mut cluster.limits.migration_stalled_seconds, &mut cluster.limits.migration_idle_seconds] {
         *limit = limit.min(MIGRATION_WATCH_SECONDS);
     }
@@ -68,7 +125,7 @@ fn shorten_migration_limits(cluster: &Cluster) -> Cluster {
 
 /// Polls on while a slot has been open since the `first` poll without progress. A migration that works can pause for some seconds.
 async fn watch_open_slots(poller: &mut Poller, mut result: PollResult, first: MonotonicTime) -> PollResult {
-    let (notes, mut is_announced) = (result.notes.clone(), false);
+    let mut is_announced = false;
     while has_motionless_slot(&result, first) {
         if !std::mem::replace(&mut is_announced, true) {
             let cluster = &result.cluster;
@@ -80,7 +137,7 @@ async fn watch_open_slots(poller: &mut Poller, mut result: PollResult, first: Mo
         tokio::time::sleep(result.interval.min(Duration::from_secs_f64(left.max(0.0)))).await;
         result = poller.poll().await;
     }
-    PollResult { notes, ..result }
+    result
 }
 
 /// Whether only more time can show that a migration has stalled.
@@ -100,11 +157,24 @@ fn has_motionless_slot(result: &PollResult, first: MonotonicTime) -> bool {
 
 /// Creates a poller for every configured cluster that queries as much as possible in its first poll.
 pub(super) fn create_pollers(config: &Config) -> Vec<Poller> {
-    let (context, clusters) = (PollerContext::default(), config.clusters.iter());
-    let pollers = clusters.map(|cluster| {
-        Poller::new(cluster, config.poll, History::default(), context.clone()).with_local_commands(cluster)
-    });
-    pollers.map(|poller| poller.with_complete_first_poll().with_host_names()).collect()
+    let context = PollerContext::default();
+    config
+        .clusters
+        .iter()
+        .map(|cluster| create_poller(config, cluster, History::default(), &context))
+        .collect()
+}
+
+fn create_poller(
+    config: &Config,
+    cluster: &Arc<Cluster>,
+    history: History,
+    context: &PollerContext,
+) -> Poller {
+    Poller::new(cluster, config.poll, history, context.clone())
+        .with_local_commands(cluster)
+        .with_complete_first_poll()
+        .with_host_names()
 }
 
 /// Runs all checks on recorded polls of one cluster, oldest first, and returns the last result.

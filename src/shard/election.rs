@@ -53,6 +53,28 @@ pub(crate) fn replicas_in_sync<'a>(
         .filter(|replica| !view.has_never_acknowledged(replica))
 }
 
+/// Whether a replica does not report its link, and its primary reports too few replicas online for it to be one of them. The numbers
+/// decide, because a primary can know a replica by another address.
+pub(crate) fn is_missed_by_primary(view: &ClusterView, replica: &Member) -> bool {
+    let primary = view.primary_of(replica).filter(|_| replica.link().is_none() && !replica.is_up());
+    let Some((primary, replication)) = primary.zip(primary.and_then(Member::replication)) else {
+        return false;
+    };
+    // Some services hide the lines of the replicas.
+    let connected = primary.info().and_then(|info| info.unsigned("connected_slaves"));
+    if !view.facts.shows_replicas || connected != Some(replication.replicas.len() as u64) {
+        return false;
+    }
+    let online = replication.replicas.iter().filter(|line| line.state == "online").count();
+    let mut likely =
+        Vec::from_iter(replicas_of(view, primary).filter(|node| node.link().is_none_or(|link| link.up)));
+    likely.sort_by_key(|node| {
+        let is_listed = view.connection_at_primary(node).is_some_and(|line| line.state == "online");
+        (!node.is_link_up(), !is_listed, node.flagged_by)
+    });
+    likely.iter().take(online).all(|node| node.id != replica.id)
+}
+
 /// Whether a replica could be promoted if its primary failed. A link that is down prevents that only once the data is
 /// older than the validity factor allows, which is the rule of the servers.
 pub(crate) fn check_promotion(view: &ClusterView, replica: &Member) -> Promotion {

@@ -91,6 +91,11 @@ impl StateFile {
         read
     }
 
+    /// Reads the state of another process. It takes no lock, and changes no file. `None` if there is no usable state.
+    pub(crate) fn peek(&self) -> Option<SavedState> {
+        Some(self.read().ok()??.0)
+    }
+
     /// Replaces the file at once. Returns its size in bytes.
     ///
     /// # Errors

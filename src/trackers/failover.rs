@@ -2,11 +2,14 @@
 //!
 //! Other modules may read the failovers and the traffic after them.
 
+mod failed_handovers;
 mod handovers;
 mod slot_owners;
 mod topology;
 mod traffic;
 
+pub(super) use failed_handovers::FailedHandoverTracker;
+pub(crate) use failed_handovers::FailedHandovers;
 pub use topology::{ChangeTotals, Failover};
 pub(super) use topology::{MAX_FAILOVERS, TopologyTracker};
 pub(super) use traffic::TrafficTracker;

@@ -2,8 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use super::counter_rates::CounterRates;
 use super::requests::WritePauses;
 use crate::model::clock_offset::ClockOffset;
+use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member, ServiceSigns};
 
 /// Returns the signs of each member, by its index, which is also that of `clocks`. A PING may take `max_response` seconds.
@@ -28,6 +30,23 @@ pub(super) fn complete_signs(
             || member.snapshot.as_ref().is_some_and(|snapshot| snapshot.has_failed_probe());
     }
     all
+}
+
+/// The owners of slots whose requests hang or do not arrive: by this poll, or because they were `interrupted` in earlier ones.
+pub(super) fn find_losing_owners(
+    view: &ClusterView,
+    signs: &[ServiceSigns],
+    rates: &[CounterRates],
+    interrupted: Vec<NodeId>,
+) -> BTreeSet<NodeId> {
+    let mut losing = BTreeSet::from_iter(interrupted);
+    for (member, signs, rates) in itertools::izip!(&view.members, signs, rates) {
+        let has_sign = signs.is_uncovered || signs.is_refusing || signs.is_paused || signs.turns_clients_away;
+        if member.owns_slots() && (has_sign || rates.closes_clients()) {
+            losing.insert(member.id);
+        }
+    }
+    losing
 }
 
 /// Whether the reply of a member has taken too long, on the server or on the way.

@@ -8,7 +8,7 @@ use super::counter_rates::CounterRates;
 use super::data_loss::{
     Absence, DataLoss, Flushes, KeptKeys, KeyHistory, LostWrites, MovedLoss, OrphanedKeys, Replicated,
 };
-use super::failover::{ChangeTotals, Failover, FailoverTraffic};
+use super::failover::{ChangeTotals, FailedHandovers, Failover, FailoverTraffic};
 use super::forecasts::{Forecast, NodeBuffer};
 use super::load::{HotSlot, NodeLoad, ShardSeries};
 use super::memory::{Defragmentation, FullestSlot, HitRate};
@@ -178,6 +178,8 @@ impl HistorySummary {
 pub struct FactTimes {
     /// The first poll of this process in which a node replied.
     pub(crate) observed_since: Option<MonotonicTime>,
+    /// The requests for a handover in the last ten minutes that have changed no role, by primary.
+    pub(crate) failed_handovers: BTreeMap<NodeId, FailedHandovers>,
     /// The last poll in which a node served slots.
     pub(crate) slots_served: Option<MonotonicTime>,
     /// The last known owners with their slots and the last poll in which they served, while some slots are unassigned.

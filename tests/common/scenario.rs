@@ -5,6 +5,7 @@
 mod first_operation;
 pub(crate) mod hostile_names;
 mod missed_poll;
+mod named_impact;
 pub(crate) mod replay;
 pub(crate) mod shifted_polls;
 pub(crate) mod step_rules;
@@ -51,6 +52,7 @@ pub(crate) struct Analyzer {
     replay: replay::Replay,
     missed_polls: missed_poll::MissedPolls,
     shifted_polls: shifted_polls::ShiftedPolls,
+    unnamed_impact: named_impact::UnnamedImpact,
     /// The history of the same cluster with hostile names, and its number of polls.
     hostile: (History, usize),
 }
@@ -79,6 +81,7 @@ impl Analyzer {
             replay: Default::default(),
             missed_polls: Default::default(),
             shifted_polls: Default::default(),
+            unnamed_impact: Default::default(),
             hostile: Default::default(),
         }
     }
@@ -117,19 +120,21 @@ impl Analyzer {
         (self.history, self.replay, self.missed_polls) = (history, replay, missed_polls);
         assert_no_plural_after_one(&result);
         assert_causes_exist(&result);
+        self.unnamed_impact.add_poll(&result);
         CheckedPoll(result)
     }
 
     /// Continues as an exporter that starts at this time with the state file of this one.
     pub(crate) fn restart(&mut self, now: MonotonicTime) {
         self.history = replay::restart(&self.history, now).expect("a state");
-        (self.replay, self.missed_polls, self.shifted_polls) = Default::default();
+        (self.replay, self.missed_polls, self.shifted_polls, self.unnamed_impact) = Default::default();
     }
 
     pub(crate) fn analyze_without_replays(&mut self, replies: &[Replies]) -> PollResult {
         let mut history = std::mem::take(&mut self.history);
         let result = self.analyze(replies, &|_| (), &mut history);
         self.history = history;
+        self.unnamed_impact.add_poll(&result);
         result
     }
 

@@ -176,6 +176,15 @@ pub(in crate::checks) fn may_have_last_copy(context: &Context<'_>, node: &Member
     }
 }
 
+/// Whether a node must not simply rejoin: there is evidence that it has such keys, or it is a former primary that may have some.
+pub(in crate::checks) fn needs_protection(context: &Context<'_>, node: &Member) -> bool {
+    match judge_last_copy(context, node) {
+        LastCopy::No => false,
+        LastCopy::Unknown => node.is_primary(),
+        LastCopy::Probable => true,
+    }
+}
+
 /// Gives a node the role [`MAYBE_UNSAVED`] if the exporter cannot tell whether it has such keys. The steps must then offer the choice.
 pub(in crate::checks) fn offer_rescue(context: &Context<'_>, node: &Member, finding: Finding) -> Finding {
     match judge_last_copy(context, node) {
@@ -202,7 +211,7 @@ fn judge_last_copy(context: &Context<'_>, node: &Member) -> LastCopy {
     if view.is_pasted {
         return LastCopy::No;
     }
-    if node.is_up() {
+    if node.is_up() && !(node.is_loading() && node.is_failed) {
         return judge_running_node(context, node);
     }
     if has_no_keys_left(context, node) || view.count_connected_peers(node.id) > 0 {

@@ -4,7 +4,7 @@
 //!
 //! Other checks report a primary without any living replica (`replicas_missing`) and a failed primary (`failover_stalled`).
 //! A link that is down because the primary does not reply does not prevent a promotion. If a replica does not reply to this
-//! exporter and no peer flags it, the result is unknown.
+//! exporter and no peer flags it, the result is unknown, unless its primary misses it.
 
 use super::redundancy::check_takeover;
 use crate::checks::prelude::*;
@@ -19,6 +19,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     required_replies: RequiredReplies::Majority,
     sources: &[Source::ReplicaInfo("master_link_status")],
     is_explained_by: Some(is_explained_by),
+    symptom: Symptom::Replication,
 };
 
 fn is_explained_by(finding: &Finding, away: &AwayNodes<'_>) -> bool {

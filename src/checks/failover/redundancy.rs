@@ -9,7 +9,8 @@ use std::sync::Arc;
 use crate::checks::prelude::*;
 use crate::shard::Votes;
 use crate::shard::{
-    Promotion, PromotionBlocker, check_promotion, link_down_reason, replicas_in_sync, replicas_of,
+    Promotion, PromotionBlocker, check_promotion, is_missed_by_primary, link_down_reason, replicas_in_sync,
+    replicas_of,
 };
 
 /// The kinds of places that fail as a whole: values of the label `domain`.
@@ -35,6 +36,10 @@ pub(super) fn check_takeover(context: &Context<'_>, replica: &Member, primary: &
         (Promotion::Possible, _) if !reports_link => Promotion::Unknown,
         (Promotion::Possible, Some(why)) => {
             Promotion::Blocked(PromotionBlocker { situation: "link_is_down", why })
+        }
+        (Promotion::Unknown, _) if is_missed_by_primary(context.view, replica) => {
+            let why = "it cannot be queried, and its primary does not report it as online".to_owned();
+            Promotion::Blocked(PromotionBlocker { situation: "replica_does_not_reply", why })
         }
         (promotion, _) => promotion,
     }

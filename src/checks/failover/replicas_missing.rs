@@ -3,13 +3,16 @@
 //! an address can be years old: such entries alone show that replicas are wanted only if most primaries have one.
 //!
 //! Counted are the nodes that follow the primary by id: if they reply, those with their link up; otherwise those that no
-//! peer flags. `connected_slaves` would count a replica twice that syncs on two channels, and replicas that no node table
-//! contains. If the primary has failed or does not reply, the lost links are only a consequence: `slots_uncovered`,
+//! peer flags, if the primary reports enough replicas online. `connected_slaves` alone would count a replica twice that syncs on two
+//! channels, and replicas that no node table contains.
+//!
+//! If the primary has failed or does not reply, the lost links are only a consequence: `slots_uncovered`,
 //! `node_failed` and `node_unreachable` report the primary.
 
 use crate::checks::prelude::*;
 use crate::model::address::Target;
-use crate::shard::replicas_in_sync;
+use crate::model::errors::ErrorCause;
+use crate::shard::{is_missed_by_primary, replicas_in_sync};
 
 pub(crate) static CHECK: Check = check! {
     code: "replicas_missing",
@@ -21,6 +24,7 @@ pub(crate) static CHECK: Check = check! {
     required_replies: RequiredReplies::Majority,
     in_paste: Some((Reads::AllRows, Clearing::Always)),
     is_explained_by: Some(is_explained_by),
+    symptom: Symptom::Replication,
 };
 
 /// On servers without shard ids, a replaced primary counts as a shard of its own.
@@ -97,8 +101,16 @@ fn add_steps(
     if let Some(server @ Target::Tcp(_)) = server {
         return finding.with_servers("SERVER", vec![server.clone()]).in_situation("server_in_no_cluster");
     }
-    if let Some(replica) = lost.iter().find(|member| member.is_up()) {
+    if let Some(replica) = lost.iter().find(|member| member.is_up() || member.is_loading()) {
         return finding.with_nodes("REPLICA", [*replica]).in_situation("replica_has_no_link");
+    }
+    let is_unflagged = |node: &&&Member| node.flagged_by == 0 && node.announced_address.is_some();
+    if let Some(replica) = lost.iter().find(is_unflagged).filter(|_| context.view.facts.has_gossip) {
+        // Until peers flag a replica that has stopped, the steps for its missing reply come first.
+        let caused_by = (!has_refused_login(replica)).then_some("node_unreachable");
+        return Finding { caused_by, ..finding }
+            .with_nodes("REPLICA", [*replica])
+            .in_situation("replica_is_not_online");
     }
     // The primary that was replaced follows nobody until it returns.
     let replaced = context.view.members.iter().filter(|member| {
@@ -125,15 +137,27 @@ fn is_connected(context: &Context<'_>, member: &Member) -> bool {
     let is_alive = member.is_up() || (context.view.facts.has_gossip && member.flagged_by == 0);
     match member.link() {
         Some(link) => link.up,
-        None => member.announced_address.is_some() && !member.is_failed && is_alive,
+        None => {
+            member.announced_address.is_some()
+                && !member.is_failed
+                && is_alive
+                && !member.is_loading()
+                && !is_missed_by_primary(context.view, member)
+        }
     }
+}
+
+fn has_refused_login(member: &Member) -> bool {
+    member.error_cause().is_some_and(ErrorCause::is_login_failure)
 }
 
 fn describe_state(member: &Member) -> &'static str {
     match member.link() {
+        _ if member.is_loading() => "is loading its keys",
         Some(_) => "has no link to it",
         None if member.is_failed => "is failed",
         None if member.announced_address.is_none() => "has no address",
+        None if has_refused_login(member) => "is not online there, and refuses the login of the exporter",
         None if member.flagged_by == 0 => "does not answer",
         None => "does not answer and is suspected",
     }

@@ -2,9 +2,9 @@
 //! happen. Every primary that owns slots is a voter, alive or not.
 
 use crate::checks::prelude::*;
-use crate::shard::Votes;
+use crate::model::check_limits::Limits;
 
-pub(in crate::checks) static CHECK: Check = check! {
+pub(crate) static CHECK: Check = check! {
     code: "too_few_primaries",
     severity: Severity::P3,
     hold: hours(1),
@@ -16,26 +16,28 @@ pub(in crate::checks) static CHECK: Check = check! {
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {
-    let (least, view) = (context.limits.voting_primaries, context.view);
+    let view = context.view;
     let mut voters: Vec<_> = view.voting_primaries().map(|row| context.label(row.id)).collect();
     voters.sort();
-    if voters.len() >= least as usize {
-        return Clear;
-    }
-    let may_be_lost = Votes::from_all(view).count_spare();
-    let summary = format!(
-        "{} voting {}, fewer than {least}: a failover takes a majority of {}, so {} may be lost.",
-        voters.len(),
-        if voters.len() == 1 { "primary" } else { "primaries" },
-        view.quorum(),
-        if may_be_lost == 0 { "none".to_owned() } else { may_be_lost.to_string() }
-    );
+    let Some(finding) = find_too_few_voters(voters.len(), context.limits) else { return Clear };
     let has_spare = view.primaries().any(|member| member.is_up() && member.slots.is_empty());
     let owners = view.members.iter().filter(|member| !has_spare && view.is_voting_primary(member.id));
-    let finding = Finding::new(Subject::cluster(), summary)
-        .with_list("voters", voters)
-        .with_evidence("limit", Count(least.into()))
-        .with_evidence("may_be_lost", Count(may_be_lost as u64))
-        .with_nodes("VOTERS", owners);
-    finding.into()
+    let evidence = [vec![("voters", EvidenceValue::list(voters))], finding.evidence].concat();
+    Finding { evidence, ..finding }.with_nodes("VOTERS", owners).into()
+}
+
+/// The finding for a cluster with so many voting primaries. Some pasted texts show only their number.
+pub(crate) fn find_too_few_voters(voters: usize, limits: &Limits) -> Option<Finding> {
+    let (least, quorum) = (limits.voting_primaries, voters / 2 + 1);
+    if voters >= least as usize {
+        return None;
+    }
+    let may_be_lost = voters.saturating_sub(quorum);
+    let summary = format!(
+        "{}, fewer than {least}: a failover takes a majority of {quorum}, so {} may be lost.",
+        format_count_with(voters, "voting primary", "voting primaries"),
+        if may_be_lost == 0 { "none".to_owned() } else { may_be_lost.to_string() }
+    );
+    let finding = Finding::new(Subject::cluster(), summary).with_evidence("limit", Count(least.into()));
+    Some(finding.with_evidence("may_be_lost", Count(may_be_lost as u64)))
 }

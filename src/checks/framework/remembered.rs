@@ -8,6 +8,7 @@ use crate::model::persistence::Persistence;
 use crate::model::time::MonotonicTime;
 use crate::trackers::counter_rates::Counter;
 use crate::trackers::data_loss::{Absence, KeptKeys, KeyLoss, LostWrites, Replicated};
+use crate::trackers::failover::FailedHandovers;
 use crate::trackers::node_states::Work;
 use crate::trackers::requests::{NodeRequests, OwnerRate};
 
@@ -217,4 +218,12 @@ pub(in crate::checks) fn last_zone<'a>(context: &Context<'a>, node: &'a Member) 
 /// The `used_memory` of a primary before it has grown suddenly.
 pub(in crate::checks) fn memory_before_surge(context: &Context<'_>, id: NodeId) -> Remembered<u64> {
     Remembered::new(context.history.times.memory_before_surge.get(&id).copied(), context.view.polled_at)
+}
+
+/// The requests for a handover that a primary has received in the last ten minutes, and that have changed no role.
+pub(in crate::checks) fn find_failed_handovers(
+    context: &Context<'_>,
+    primary: NodeId,
+) -> Option<FailedHandovers> {
+    context.history.times.failed_handovers.get(&primary).copied()
 }

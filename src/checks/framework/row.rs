@@ -100,6 +100,9 @@ pub struct Check {
     /// Whether its findings can close only because they are old. The problem has not ended then.
     #[doc(hidden)]
     pub expires: bool,
+    /// What its findings are about, as far as that limits the changes which are shown with them.
+    #[doc(hidden)]
+    pub symptom: Symptom,
     /// What polls query only for this check.
     #[doc(hidden)]
     pub extra_query: Option<ExtraQuery>,
@@ -112,6 +115,16 @@ pub struct Check {
     /// What a pasted `cluster_state` shows about it.
     #[doc(hidden)]
     pub cluster_state: ClusterStateUse,
+}
+
+/// What the findings of a check are about.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Symptom {
+    /// Clients wait. Work that takes little time is a coincidence then.
+    Slowness,
+    /// A replica lacks data. Forks and syncs follow from that.
+    Replication,
+    Other,
 }
 
 /// A query that polls send only for some checks.
@@ -255,6 +268,7 @@ macro_rules! check {
                 has_own_cause: |_, _| false,
                 reports_failed_nodes: false,
                 expires: false,
+                symptom: Symptom::Other,
                 extra_query: None,
                 without_settings: None,
                 in_paste: None,

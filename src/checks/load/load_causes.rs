@@ -26,6 +26,12 @@ pub(in crate::checks) struct LoadCause {
     pub(in crate::checks) activity: Activity,
 }
 
+impl LoadCause {
+    pub(super) fn is_known(&self) -> bool {
+        self.situation != "cause_is_unknown"
+    }
+}
+
 /// The load of a node.
 pub(in crate::checks) fn find_load<'a>(context: &Context<'a>, node: Node<'_>) -> Option<&'a NodeLoad> {
     context.history.loads.get(node.index)
@@ -47,7 +53,7 @@ pub(in crate::checks) fn find_load_cause(context: &Context<'_>, node: Node<'_>) 
     let (time, usual) = (load.time_use.as_deref()?, load.usual_time_use.as_deref());
     let command = time.commands.first();
     let activity = find_main_activity(time, usual);
-    let share = format_percent((time.share_of(activity) / time.total().max(f64::EPSILON)).min(1.0));
+    let share = format_percent(time.share_of(activity).min(1.0));
     let rate = |get: fn(&TimeUse) -> f64| compare_rates(get(time), usual.map(get), format_rate);
     let (text, situation) = match (activity, command) {
         (Activity::Commands, Some(command)) => describe_command(context, node, command, time, usual),
@@ -94,7 +100,7 @@ fn describe_command(
     time: &TimeUse,
     usual: Option<&TimeUse>,
 ) -> (String, &'static str) {
-    let share = format_percent((command.share / time.total()).min(1.0));
+    let share = format_percent(command.share.min(1.0));
     let calls_before = usual.and_then(|usual| usual.count_calls(&command.name));
     let call_before =
         usual.and_then(|usual| usual.find_command(&command.name)).map(CommandTime::seconds_per_call);

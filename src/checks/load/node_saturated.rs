@@ -1,7 +1,7 @@
 //! The main thread of a node is busy for `busy_ratio` of the time: see `trackers::load`. A thread that only waits for its disk is
 //! not saturated, unless replies are slow, too. `shard_overloaded` pages for a saturated primary with slow replies.
 
-use super::load_causes::{find_load, find_load_cause, list_busy_peers, with_roles_for_load};
+use super::load_causes::{LoadCause, find_load, find_load_cause, list_busy_peers, with_roles_for_load};
 use super::load_evidence::{RECENT_ENTRIES, with_load_evidence, with_slow_clients};
 use super::slow_reply_sentence::describe_slow_replies;
 use crate::checks::prelude::*;
@@ -16,6 +16,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     evaluate: |context| evaluate_saturation(context, |_, _| true),
     sources: SOURCES,
     extra_query: Some(ExtraQuery::HotSlots),
+    symptom: Symptom::Slowness,
 };
 
 pub(super) const SOURCES: &[Source] = &[Source::Info("used_cpu_user_main_thread")];
@@ -44,7 +45,8 @@ fn build_finding(context: &Context<'_>, node: Node<'_>, load: &NodeLoad, busy: f
     summary.push('.');
     summary.extend(describe_peers(context, node));
     summary.extend(load.slow_replies.map(|slow| format!(" {}", describe_slow_replies(&slow))));
-    let finding = Finding::new(Subject::node(node.member), summary)
+    let lacks_cause = !cause.as_ref().is_some_and(LoadCause::is_known);
+    let finding = Finding { lacks_cause, ..Finding::new(Subject::node(node.member), summary) }
         .with_fluctuation(load.slow_replies.is_none().then_some(Gauge))
         .in_situation(cause.map_or("cause_is_unknown", |cause| cause.situation))
         .with_evidence("limit", Ratio(context.limits.busy_ratio));

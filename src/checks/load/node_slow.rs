@@ -5,9 +5,9 @@
 //! If the main thread is not the cause, its host or the network is. If most nodes are slow at once, the exporter's own path may be.
 //!
 //! A node is also slow if its disk cannot keep up with the AOF: it then writes while the disk is still busy, and all clients
-//! wait for that. PING rarely meets such a pause. While a child process writes a file, a busy disk is normal.
+//! wait for that. PING rarely meets such a pause. While a child process writes a file, a busy disk is normal, unless replies are slow.
 
-use super::load_causes::{LoadCause, compare_rates, find_load, find_load_cause, with_roles_for_load};
+use super::load_causes::{LoadCause, find_load, find_load_cause, with_roles_for_load};
 use super::load_evidence::{RECENT_ENTRIES, with_load_evidence, with_slow_clients};
 use super::shard_overloaded;
 use super::slow_reply_sentence::describe_slow_replies;
@@ -15,7 +15,8 @@ use crate::checks::failover::replicas_for_handover;
 use crate::checks::framework::remembered::find_stall_since;
 use crate::checks::memory::is_loading_or_forking;
 use crate::checks::prelude::*;
-use crate::model::formats::{format_busy, format_byte_rate, format_rate};
+use crate::model::event_log::stall::StallCause;
+use crate::model::formats::format_busy;
 use crate::trackers::load::{NodeLoad, SlowReplies, TimeUse};
 
 pub(in crate::checks) static CHECK: Check = check! {
@@ -28,6 +29,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     min_clear_time: minutes(5),
     extra_query: Some(ExtraQuery::HotSlots),
     hurts_clients: true,
+    symptom: Symptom::Slowness,
 };
 
 /// Counts the writes to the AOF that did not wait for the disk any longer, after 2 s.
@@ -35,10 +37,6 @@ const DELAYED_FSYNCS: &str = "aof_delayed_fsync";
 
 /// Share of the time from which the work of a thread explains slow replies, whatever it was before.
 const BUSY: f64 = 0.8;
-
-/// Bytes and new connections per second that are too few to slow down a host or a network.
-const MIN_BYTES: f64 = 1e6;
-const MIN_CONNECTIONS: f64 = 50.0;
 
 /// How long a stall explains a late reply.
 const RECENT_STALL: std::time::Duration = minutes(1);
@@ -89,6 +87,8 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>, slow: usize) -> CheckSta
     let stall = find_stall_since(context, node.member.id, context.view.polled_at.minus(RECENT_STALL));
     summary.extend(stall.map(|stall| format!(" {}.", stall.describe())));
     let replying = context.replying_nodes().count();
+    let lacks_cause = !cause.as_ref().is_some_and(LoadCause::is_known)
+        && stall.is_none_or(|it| it.cause == StallCause::Unknown);
     let situation = match cause {
         Some(cause) => cause.situation,
         None if stall.is_some_and(|stall| stall.command().is_some()) => "calls_are_slow",
@@ -96,7 +96,8 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>, slow: usize) -> CheckSta
         None if slow_replies.is_some() && find_time_use(context, node).is_some() => "thread_is_idle",
         None => "node_is_slow",
     };
-    let finding = with_roles_for_load(context, Finding::new(Subject::node(node.member), summary), node)
+    let finding = Finding { lacks_cause, ..Finding::new(Subject::node(node.member), summary) };
+    let finding = with_roles_for_load(context, finding, node)
         .in_situation(situation)
         .with_evidence("response", Seconds(took))
         .with_evidence("limit", Seconds(limit))
@@ -150,32 +151,12 @@ fn describe_slow_node(
     let reason = match (cause, find_time_use(context, node)) {
         (Some(cause), _) => format!(": {}", cause.text),
         (None, Some(time)) => {
-            let usual = find_load(context, node).and_then(|load| load.usual_time_use.as_deref());
-            let unusual = describe_unusual_traffic(time, usual).unwrap_or_default();
             let busy = format_busy(time.total());
-            format!(", probably because of its host or the network: its thread is only {busy} busy{unusual}")
+            format!(", probably because of its host or the network: its thread is only {busy} busy")
         }
         (None, None) => String::new(),
     };
     format!("{node} replies slowly{reason}. {}", describe_slow_replies(slow))
-}
-
-/// The traffic that has doubled, as the end of a sentence.
-fn describe_unusual_traffic(time: &TimeUse, usual: Option<&TimeUse>) -> Option<String> {
-    type Kind = (&'static str, fn(&TimeUse) -> f64, f64, fn(f64) -> String);
-    let kinds: [Kind; 3] = [
-        ("sends more data", |it| it.traffic.bytes_sent, MIN_BYTES, format_byte_rate),
-        ("receives more data", |it| it.traffic.bytes_received, MIN_BYTES, format_byte_rate),
-        ("gets more new connections", |it| it.traffic.connections, MIN_CONNECTIONS, format_rate),
-    ];
-    let mut parts = Vec::new();
-    for (what, measure, floor, format) in kinds {
-        let (now, before) = (measure(time), measure(usual?));
-        if now >= floor && now >= 2.0 * before {
-            parts.push(format!("{what} ({})", compare_rates(now, Some(before), format)));
-        }
-    }
-    (!parts.is_empty()).then(|| format!(", but it {}", parts.join(" and ")))
 }
 
 fn find_slow_disk(context: &Context<'_>, node: Node<'_>) -> Option<Finding> {
@@ -186,5 +167,6 @@ fn find_slow_disk(context: &Context<'_>, node: Node<'_>) -> Option<Finding> {
         .with_evidence("delayed_fsyncs", PerSecond(delayed))
         .with_nodes("REPLICA", replicas_for_handover(context, node.member).next())
         .in_situation("disk_is_slow");
-    (!is_loading_or_forking(node)).then_some(finding)
+    let do_clients_wait = is_late(context, node) || find_slow_replies(context, node).is_some();
+    (do_clients_wait || !is_loading_or_forking(node)).then_some(finding)
 }

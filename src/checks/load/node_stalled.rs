@@ -17,6 +17,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     evaluate: evaluate,
     sources: &[Source::Command(CommandId::CommandStats)],
     expires: true,
+    symptom: Symptom::Slowness,
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {
@@ -43,7 +44,8 @@ fn build_finding(context: &Context<'_>, stalls: &[&Stall]) -> Option<Finding> {
         .with_optional_evidence("command", stall.command())
         .with_evidence("blocked", Seconds(stall.seconds))
         .with_evidence("at", context.time(stall.before));
-    let finding = with_expiry_roles(finding, member);
+    let finding =
+        with_expiry_roles(Finding { lacks_cause: stall.cause == StallCause::Unknown, ..finding }, member);
     Some(match context.replying_node(stall.node) {
         Some(node) => with_slow_clients(context, finding, node, context.limits.stall_recent_seconds),
         None => finding,

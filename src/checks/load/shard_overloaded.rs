@@ -14,6 +14,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     explains: &["node_saturated", "node_slow", "node_stalled", "node_unreachable", "slots_flapping", "slots_interrupted"],
     shares_steps_of: Some("node_saturated"),
     extra_query: Some(ExtraQuery::HotSlots),
+    symptom: Symptom::Slowness,
 };
 
 /// Share of the replies that must be slow.

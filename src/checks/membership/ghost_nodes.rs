@@ -36,7 +36,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
 /// Why a member is a ghost; `None` if it is not.
 fn ghost_reason(context: &Context<'_>, member: &Member) -> Option<&'static str> {
     let has_replied = member.snapshot.as_ref().is_some_and(|snapshot| snapshot.id() == Some(member.id));
-    if has_replied {
+    if has_replied || member.is_loading() {
         return None;
     }
     if member.announced_address.is_none() {

@@ -7,7 +7,7 @@
 
 use super::bus_links::describe_bus_difference;
 use super::flagged_by::find_flagging_peers;
-use crate::checks::data_loss::{find_primary_with_loss, offer_rescue};
+use crate::checks::data_loss::{find_primary_with_loss, needs_protection, offer_rescue};
 use crate::checks::framework::remembered::last_keys;
 use crate::checks::node_states::{describe_last_work, is_blocked_by_its_work};
 use crate::checks::prelude::*;
@@ -49,6 +49,7 @@ fn build_finding(context: &Context<'_>, member: &Member) -> Finding {
         format_count_with(flagged_by.count, "peer flags", "peers flag"),
         match member.is_up() {
             _ if context.view.is_pasted => "",
+            _ if member.is_loading() => " while it is loading its keys",
             true => ", but it replies to this exporter",
             false => ", and it does not reply",
         }
@@ -69,10 +70,11 @@ fn build_finding(context: &Context<'_>, member: &Member) -> Finding {
     };
     // If it owned slots that nobody has taken over, slots_uncovered explains this finding.
     let situation = match (member.is_up(), member.slots.is_empty()) {
-        (true, _) => "cut_off_from_its_peers",
+        (_, true) if member.is_loading() && !needs_protection(context, member) => "node_is_loading",
+        (true, _) if !member.is_loading() => "cut_off_from_its_peers",
         (false, true) if is_forgotten => "forgotten_node_is_listed_again",
-        (false, true) => "replaced_or_replica",
-        (false, false) => "owns_slots",
+        (_, true) => "replaced_or_replica",
+        (_, false) => "owns_slots",
     };
     let mut finding =
         Finding::new(Subject::node(member), summary + &describe_bus_difference(context, member))

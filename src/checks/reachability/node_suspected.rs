@@ -59,15 +59,18 @@ fn join_suspects(context: &Context<'_>, findings: &mut [Finding]) {
 
 fn evaluate(context: &Context<'_>) -> CheckState {
     let lost_links = find_lost_bus_links(context);
-    let findings = context.view.members.iter().filter(|member| member.is_up()).filter_map(|member| {
-        // A peer that is cut off has no link to anybody, which is a finding about that peer.
-        let peers = lost_links.get(&member.id).into_iter().flatten().copied();
-        let without_link = peers.filter(|peer| !peer.is_failed).collect_vec();
-        let is_cut_off = context.view.is_flagged(member) || !without_link.is_empty();
-        let listens_on = find_unannounced_bus_port(context, member, is_cut_off);
-        (is_cut_off || listens_on.is_some())
-            .then(|| build_finding(context, member, &without_link, listens_on))
-    });
+    let findings =
+        context.view.members.iter().filter(|member| member.is_up() && !member.is_loading()).filter_map(
+            |member| {
+                // A peer that is cut off or loading has no link to anybody, which is a finding about that peer.
+                let peers = lost_links.get(&member.id).into_iter().flatten().copied();
+                let without_link = peers.filter(|peer| !peer.is_failed && !peer.is_loading()).collect_vec();
+                let is_cut_off = context.view.is_flagged(member) || !without_link.is_empty();
+                let listens_on = find_unannounced_bus_port(context, member, is_cut_off);
+                (is_cut_off || listens_on.is_some())
+                    .then(|| build_finding(context, member, &without_link, listens_on))
+            },
+        );
     let mut tables = context.view.members.iter().filter_map(Member::cluster_nodes);
     let lacks_link = |id: &NodeId| context.view.member(*id).is_some_and(Member::is_up);
     let is_unconfirmed =

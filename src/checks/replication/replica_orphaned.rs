@@ -19,6 +19,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     required_replies: RequiredReplies::Majority,
     needs_two_polls: true,
     is_explained_by: Some(|finding, away| away.breaks_link(finding)),
+    symptom: Symptom::Replication,
 };
 
 fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {

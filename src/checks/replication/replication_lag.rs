@@ -29,6 +29,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     shares_steps_of: Some("node_saturated"),
     sources: REPLICATION_OFFSETS,
     is_explained_by: Some(|finding, away| away.breaks_link(finding)),
+    symptom: Symptom::Replication,
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {

@@ -32,6 +32,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     explains: &["replication_lag", "replication_lag_critical", "replica_link_down"],
     shares_steps_of: Some("slots_flapping"),
     sources: &[Source::Info("sync_full")],
+    symptom: Symptom::Replication,
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {

@@ -6,7 +6,8 @@
 //!
 //! Or primaries refuse all commands, whether clients try or not: see the module `cluster_state`. Or they have paused writes.
 //!
-//! CLUSTERDOWN is the state of the whole cluster, which any node may report: such a finding concerns no single node.
+//! CLUSTERDOWN is the state of the whole cluster, which any node may report: such a finding concerns no single node. If only
+//! a replica replies so, `requests_failing` reports that.
 //!
 //! OOM, MISCONF and NOREPLICAS refuse writes, which only primaries with slots accept. MISCONF also refuses PINGs, which are no
 //! commands of clients, whoever sends them: exporters, liveness probes and connection pools do. They are subtracted.
@@ -15,7 +16,7 @@ mod cluster_state;
 pub(super) mod paused_writes;
 
 use super::failure_causes::{evaluate_requests, find_uncounted_errors};
-use super::refusal_rates::{REFUSALS, rate_of_refusals};
+use super::refusal_rates::{list_paged_refusals, rate_of_refusals};
 use crate::checks::data_loss::find_replicas_that_cannot_save;
 use crate::checks::migrations::explain_by_import;
 use crate::checks::prelude::*;
@@ -57,8 +58,11 @@ fn evaluate(context: &Context<'_>) -> CheckState {
 }
 
 fn evaluate_node<'a>(context: &Context<'a>, node: Node<'a>) -> CheckState {
-    let mut refused = Vec::new();
-    for (kind, situation, _) in REFUSALS.into_iter().filter(|row| node.member.owns_slots() || !row.2) {
+    let (mut paged, mut refused) = (list_paged_refusals(context, node).peekable(), Vec::new());
+    if paged.peek().is_none() && context.new_errors(node, "CLUSTERDOWN").is_none() {
+        return Unknown(format!("error counts of {node} cannot be compared with an earlier poll"));
+    }
+    for (kind, situation) in paged {
         let Some(rate) = rate_of_refusals(context, node, kind) else {
             return Unknown(format!("error counts of {node} cannot be compared with an earlier poll"));
         };

@@ -4,12 +4,26 @@ use super::failure_causes::find_requests;
 use crate::checks::prelude::*;
 
 /// Code of the error, the situation in the runbook, and whether only writes get the error.
-pub(super) const REFUSALS: [(&str, &str, bool); 4] = [
+const REFUSALS: [(&str, &str, bool); 4] = [
     ("CLUSTERDOWN", "slots_have_no_live_owner", false),
     ("OOM", "memory_is_full", true),
     ("MISCONF", "saving_fails", true),
     ("NOREPLICAS", "replicas_are_missing", true),
 ];
+
+/// The codes for which a node pages, each with its situation. A replica pages only while its primary does not serve either.
+pub(super) fn list_paged_refusals(
+    context: &Context<'_>,
+    node: Node<'_>,
+) -> impl Iterator<Item = (&'static str, &'static str)> + use<> {
+    let is_served = context.view.primary_of(node.member).is_some_and(|primary| {
+        let signs = context.view.find_signs(primary);
+        primary.owns_slots() && !signs.is_uncovered && !signs.is_refusing
+    });
+    let is_owner = node.member.owns_slots();
+    let rows = REFUSALS.into_iter().filter(move |(.., only_writes)| is_owner || !(*only_writes || is_served));
+    rows.map(|(code, situation, _)| (code, situation))
+}
 
 /// Commands of clients per second that got an error with this code. PINGs get MISCONF, too, so that rate
 /// is known only in a poll with the counts by command.

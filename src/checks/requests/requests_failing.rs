@@ -4,13 +4,15 @@
 //! Or fewer requests succeed than `expect` demands. Without that key, traffic that stops is only a note, because an application
 //! may be quiet.
 //!
-//! Or clients do not follow redirects: see `trackers::requests::failing_redirects`.
+//! Or clients do not follow redirects: see `trackers::requests::failing_redirects`. Or a node keeps refusing requests
+//! because of its state: see `lasting_refusals`.
 //!
 //! The note appears when the requests to a primary fall to a tenth of their lowest usual rate in the last hour, if that rate was
 //! at least 10 per second. So the end of a batch job causes no note. In the exporter's first hour, almost no requests must be
 //! left.
 
 use super::failure_causes::{evaluate_requests, find_request_rates, find_requests, find_unjudged_errors};
+use super::lasting_refusals::{find_lasting_refusals, find_refusals_of_unknown_age};
 use crate::checks::Note;
 use crate::checks::framework::remembered::may_be_older;
 use crate::checks::prelude::*;
@@ -31,7 +33,9 @@ pub(in crate::checks) static CHECK: Check = check! {
 
 fn evaluate(context: &Context<'_>) -> CheckState {
     let state = context.evaluate_counters(evaluate_node).or_unknown(find_unjudged_errors(context));
-    let state = state.or_unknown(find_redirects_of_unknown_age(context));
+    let state = state
+        .or_unknown(find_redirects_of_unknown_age(context))
+        .or_unknown(find_refusals_of_unknown_age(context));
     match evaluate_minimum_of_cluster(context) {
         Some(missing) if state.findings().is_empty() && missing != Clear => missing,
         _ => state,
@@ -40,7 +44,8 @@ fn evaluate(context: &Context<'_>) -> CheckState {
 
 fn evaluate_node<'a>(context: &Context<'a>, node: Node<'a>) -> CheckState {
     let state = evaluate_requests(context, node, |level| level >= ErrorLevel::Notable);
-    if let Some(finding) = find_ignored_redirects(context, node).filter(|_| state == Clear) {
+    let other = find_ignored_redirects(context, node).or_else(|| find_lasting_refusals(context, node));
+    if let Some(finding) = other.filter(|_| state == Clear) {
         return finding.into();
     }
     let minimum =

@@ -131,7 +131,7 @@ fn add_replying_owner(
     {
         let has_fallen = successful < before.likely * context.limits.fallen_requests_ratio;
         let may_wait =
-            (is_any_stuck || requests.is_impaired) && before.likely * seconds >= MIN_COMPARED_REQUESTS;
+            (is_any_stuck || requests.loses_requests) && before.likely * seconds >= MIN_COMPARED_REQUESTS;
         if *service == Service::Paused || (has_fallen && (is_proven || is_suspected || may_wait)) {
             let missing = assume(all, Some(before), successful);
             all.failed.add_missing(missing, seconds);

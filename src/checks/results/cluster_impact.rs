@@ -78,7 +78,7 @@ fn impact_with_failed_requests(
 }
 
 /// The requests per second that fail on an owner of slots; `None` if that is not known. Requests that hang or do not arrive
-/// get no error, so on an impaired owner those count that are missing.
+/// get no error, so next to a sign of that, those count that are missing.
 fn measure_failed_requests(
     context: &Context<'_>,
     owner: &ServingNode<'_>,
@@ -86,7 +86,8 @@ fn measure_failed_requests(
 ) -> Option<f64> {
     owner.member.info()?;
     let requests = owner.requests;
-    let is_impaired = requests.is_impaired || find_wrong_address(context, owner.member).is_some();
+    let loses_requests = requests.loses_requests || find_wrong_address(context, owner.member).is_some();
+    let is_impaired = requests.is_impaired || loses_requests;
     let Some(rates) = &requests.recent else { return (!is_impaired).then_some(0.0) };
     let counted = requests.measure_counted_failures(rates);
     let before = find_rate_before_fault(context, requests).map(|before| before.likely);
@@ -97,7 +98,7 @@ fn measure_failed_requests(
         // Requests that have stopped may fail before they reach the server.
         return (requests.stop.is_none() || counted > 0.0).then_some(counted);
     }
-    match before {
+    match before.filter(|_| loses_requests || is_locked_out) {
         Some(before) => Some(counted.max(before - rates.successful)),
         None if requests.is_locked_out() => Some(counted + rates.wrong_logins),
         None => (counted > 0.0).then_some(counted),

@@ -6,10 +6,12 @@
 
 use std::time::Duration;
 
+use super::failed_handovers::find_repeated_handovers;
 use super::slots_uncovered;
 use crate::checks::framework::remembered::find_stall_since;
 use crate::checks::node_states::{Restarts, list_restarts};
 use crate::checks::prelude::*;
+use crate::model::event_log::stall::StallCause;
 use crate::trackers::slots::{Gap, GapReason};
 
 pub(in crate::checks) static CHECK: Check = check! {
@@ -19,6 +21,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     summary: "Flapping slots: commands on the same slots fail again and again, each time for seconds.",
     evaluate: |context| find_repeated_gaps(context, 3, minutes(10), |gap| gap.is_confirmed),
     explains: &["slots_interrupted"],
+    symptom: Symptom::Slowness,
 };
 
 /// One finding for each shard with slots that had `limit` gaps within the window, of those that `counts`.
@@ -112,7 +115,14 @@ fn add_reason(
     let alike = gaps.iter().filter(|gap| gap.reason == last.reason && gap.owner == last.owner).count();
     let share = if alike == count { "each".to_owned() } else { alike.to_string() };
     finding.summary += &format!(": in {share} of them, {label} {cause}.");
+    if let Some(handovers) =
+        find_repeated_handovers(context, owner).filter(|_| last.reason == GapReason::WritesPaused)
+    {
+        return Some(Finding { evidence: finding.evidence, ..handovers });
+    }
     let stall = find_stall_since(context, node.id, gaps.first()?.began_at);
     finding.summary.extend(stall.map(|stall| format!(" {}.", stall.describe())));
+    finding.lacks_cause =
+        last.reason == GapReason::SlowOwner && stall.is_none_or(|it| it.cause == StallCause::Unknown);
     Some(finding.in_situation(situation).with_nodes("NODE", [node]))
 }

@@ -1,6 +1,9 @@
 //! The same slots have been without service five times in an hour: as `slots_flapping`, but more rarely. Late
 //! replies count without evidence from the server, too, unless its clock shows that it ran the commands at once.
+//!
+//! Or three handovers in ten minutes have paused the writes, and changed no role.
 
+use super::failed_handovers::find_repeated_handovers;
 use super::slots_flapping::find_repeated_gaps;
 use crate::checks::prelude::*;
 use crate::trackers::slots::MAX_GAP_AGE;
@@ -9,8 +12,20 @@ pub(in crate::checks) static CHECK: Check = check! {
     code: "slots_interrupted",
     severity: Severity::P2,
     hold: seconds(0),
-    summary: "Interrupted slots: commands on the same slots have failed for some seconds, five times in an hour.",
-    evaluate: |context| find_repeated_gaps(context, 5, MAX_GAP_AGE, |_| true),
+    summary: "Interrupted slots: commands on the same slots have failed for some seconds, several times in an hour.",
+    evaluate: evaluate,
     hurts_clients: true,
     shares_steps_of: Some("slots_flapping"),
+    symptom: Symptom::Slowness,
 };
+
+fn evaluate(context: &Context<'_>) -> CheckState {
+    let gaps = find_repeated_gaps(context, 5, MAX_GAP_AGE, |_| true);
+    let handovers =
+        context.view.owners().filter_map(|owner| find_repeated_handovers(context, owner)).collect_vec();
+    if handovers.is_empty() {
+        return gaps;
+    }
+    let others = gaps.findings().iter().filter(|gap| handovers.iter().all(|it| it.subject != gap.subject));
+    CheckState::from_findings(handovers.iter().chain(others).cloned())
+}

@@ -75,6 +75,10 @@ fn is_explained_by(finding: &Finding, away: &AwayNodes<'_>) -> bool {
 /// Why more commands fail than those on the uncovered slots.
 const ALL_REFUSED: &str = "100 % of commands fail because of cluster-require-full-coverage";
 
+/// Follows the missing slots of a node that is alone.
+pub(crate) const KNOWS_NO_OTHER: &str =
+    " The node knows no other node: the cluster was never formed, or the node has forgotten its peers.";
+
 fn evaluate(context: &Context<'_>) -> CheckState {
     if has_dissolved(context) {
         return cluster_dissolved::build_finding(context).into();
@@ -129,7 +133,9 @@ fn build_findings(context: &Context<'_>, reason: &'static str, mut slots: SlotSe
         slots = slots.difference(&owned);
     }
     if !slots.is_empty() {
-        findings.push(unassigned::build_finding(context, &slots));
+        let mut finding = unassigned::build_finding(context, &slots);
+        finding.summary.extend((context.view.members.len() == 1).then_some(KNOWS_NO_OTHER));
+        findings.push(finding);
     }
     findings
 }

@@ -272,8 +272,11 @@ fn assign_snapshots(members: &mut [Member], snapshots: &[Arc<NodeSnapshot>]) {
             member.announced_address_error = at_target.and_then(|failed| failed.query_result.clone().err());
             member.announced_address_cause = at_target.and_then(|failed| failed.error_cause);
         }
-        // A node without a node table (loading, or lacking permission) still reports its role in INFO.
-        if let (Err(_), Ok(replication)) = (&snapshot.cluster_nodes, &snapshot.replication) {
+        // A node without a node table (loading, or lacking permission) still reports its role in INFO. But every server reports
+        // the role of a primary while it loads its file after a start.
+        if let (Err(_), Ok(replication)) = (&snapshot.cluster_nodes, &snapshot.replication)
+            && !(snapshot.is_loading() && member.role == Some(Role::Replica))
+        {
             member.role = Some(replication.role);
         }
         member.snapshot = Some(Arc::clone(snapshot));

@@ -123,6 +123,11 @@ impl ClusterView {
             && (member.error_cause() == Some(ErrorCause::ConnectionRefused) || !member.has_its_address())
     }
 
+    /// Whether no node replies. Such a poll does not show whether a node is blocked.
+    pub(crate) fn are_all_silent(&self) -> bool {
+        self.signs.iter().all(|signs| signs.is_silent) && !self.members.iter().any(Member::is_busy)
+    }
+
     /// Whether the poll shows nothing about the service: no node replies, and no host shows that its server has ended.
     pub(crate) fn is_blind(&self) -> bool {
         self.signs.iter().all(|signs| signs.is_silent && !signs.has_ended) && !self.signs.is_empty()
@@ -146,6 +151,7 @@ fn is_blocked(member: &Member) -> bool {
 fn is_unresponsive(view: &ClusterView, previous: &ClusterView, member: &Member) -> bool {
     previous.polled_at < view.polled_at
         && has_no_reply(member)
+        && !previous.are_all_silent()
         && previous.member(member.id).is_some_and(has_no_reply)
         && view.members.iter().filter(|member| has_no_reply(member)).count() * 2 < view.members.len()
 }

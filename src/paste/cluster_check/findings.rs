@@ -57,6 +57,13 @@ fn list_owners(report: &Report) -> impl Iterator<Item = (&CheckedNode, &SlotSet)
     primaries.filter_map(|node| Some((node, node.slots.as_ref().filter(|slots| !slots.is_empty())?)))
 }
 
+/// The number of primaries with slots; `None` unless they have all slots.
+pub(in crate::paste) fn count_owners_of_all_slots(report: &Report) -> Option<usize> {
+    let is_complete = SlotSet::union_of(list_owners(report).map(|(_, slots)| slots)) == SlotSet::all();
+    is_complete
+        .then(|| list_owners(report).map(|(node, _)| (&node.id, &node.address)).sorted().dedup().count())
+}
+
 fn find_empty_cluster(report: &Report) -> Decision {
     let has_lost_nodes = !report.unreachable.is_empty() || report.nodes.iter().any(|node| !node.is_primary);
     let summary = format!(
@@ -99,6 +106,7 @@ fn find_uncovered_slots(report: &Report) -> Decision {
         );
     }
     summary += match report.unreachable.is_empty() {
+        true if report.has_all_nodes() && report.nodes.len() == 1 => " The node knows no other working node.",
         true => " There is no owner, or the owner is flagged as FAIL.",
         false => {
             " The owner may be a node that redis-cli did not reach. If only redis-cli is cut off from it, clients are not affected."

@@ -5,7 +5,7 @@ use serde_json::{Map, Value as Json, json};
 use crate::advice::{self, LastResort, MarkedStep, Reader, ShellCommand, Step};
 use crate::checks::Note;
 use crate::model::cluster_labels::ClusterLabels;
-use crate::model::finding::{EvidenceValue, Finding, Subject};
+use crate::model::finding::{Change, EvidenceValue, Finding, Subject};
 use crate::model::impact::Impact;
 use crate::model::time::WallClock;
 use crate::poll_result::PollResult;
@@ -78,6 +78,7 @@ fn finding_to_json(reported: &ReportedFinding<'_>, wall: WallClock) -> Json {
         "since": wall.to_wall_time(*since).as_seconds(),
         "subject": subject_to_json(&finding.subject),
         "summary": finding.summary,
+        "changes": changes_to_json(&finding.changes),
         "impact": finding.impact.as_ref().map(impact_to_json),
         "evidence": evidence_to_json(finding),
         "situation": Some(finding.situation).filter(|situation| !situation.is_empty()),
@@ -87,6 +88,13 @@ fn finding_to_json(reported: &ReportedFinding<'_>, wall: WallClock) -> Json {
         "last_resort": last_resort.as_ref().map(last_resort_to_json),
         "runbook": format!("/runbooks/{}", check_result.check.code),
     })
+}
+
+pub(super) fn changes_to_json(changes: &[Change]) -> Json {
+    let changes = changes.iter().map(|it| {
+        json!({ "text": it.describe(), "node": it.node, "field": it.field, "unit": it.unit, "before": it.before, "now": it.now })
+    });
+    changes.collect()
 }
 
 fn last_resort_to_json(last_resort: &LastResort) -> Json {

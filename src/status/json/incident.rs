@@ -2,6 +2,7 @@
 
 use serde_json::{Value as Json, json};
 
+use super::check_report::changes_to_json;
 use crate::incidents::{Basis, Incident, Period, Timeline};
 use crate::model::time::{MonotonicTime, Now};
 use crate::status::ClusterStatus;
@@ -35,6 +36,7 @@ pub(super) fn incident_to_json(incident: &Incident, status: &ClusterStatus<'_>) 
         "end_known": incident.ended_at.map(|_| incident.is_end_known),
         "first_alert": first_alert.map(|it| json!({ "at": time(it.at), "check": it.check, "severity": it.severity.as_str() })),
         "worst_moment": { "at": time(worst.at), "check": worst.check, "summary": worst.summary },
+        "changes": changes_to_json(&incident.changes),
         "clients_affected": {
             "from": affected.map(|period| time(period.from)),
             "until": affected.map(|period| time(period.until)),

@@ -2,7 +2,7 @@
 
 use maud::{Markup, html};
 
-use super::headline::Headline;
+use super::headline::{Headline, render_changes};
 use super::html::{Page, render_badge, render_name, render_time_ago, truncate, verdict_class};
 use super::{events, findings, incidents, migrations, reachability_matrix, shard_load, shards, slot_map};
 use crate::advice::Causes;
@@ -82,6 +82,7 @@ fn render_verdict(
             @if let Some(impact) = impact::format_impact(result).filter(|_| !status.is_stale()) {
                 p.bad { (impact) "." }
             }
+            @if let Headline::Finding(finding) = headline { (render_changes(&finding.changes)) }
             @if let Headline::Reshard(_) = headline {
                 p { "It needs no action." }
             } @else if let Some(reshard) = open_migrations::format_running_reshard(result) {

@@ -4,7 +4,7 @@
 use itertools::Itertools;
 use maud::{Markup, html};
 
-use super::headline::Headline;
+use super::headline::{Headline, render_changes};
 use super::html::{
     render_badge, render_command, render_comment, render_duration, render_tick, truncate, verdict_class,
 };
@@ -148,6 +148,7 @@ impl Section<'_> {
                     p { b { bdi { (truncate(&finding.summary)) } } @if has_others { " " span.quiet { (render_duration(since, self.now)) } } }
                 }
                 @if let Some(impact) = find_own_impact(self.result, finding) { p { (impact) "." } }
+                @if !self.headline.is_about(finding) { (render_changes(&finding.changes)) }
                 @for (_, clients) in finding.evidence.iter().filter(|(name, _)| *name == RedirectedClients::EVIDENCE) {
                     p { "Clients: " b { (render_value(clients)) } }
                 }

@@ -5,7 +5,7 @@ use maud::{Markup, html};
 
 use super::html::truncate;
 use crate::checks::CheckResult;
-use crate::model::finding::{Finding, Severity};
+use crate::model::finding::{CHANGED_AT_SAME_TIME, Change, Finding, Severity};
 use crate::poll_result::PollResult;
 use crate::status::facts::open_migrations::format_running_reshard;
 use crate::status::facts::verdict::{Verdict, compute_verdict};
@@ -71,4 +71,16 @@ impl<'a> Headline<'a> {
 fn is_quantity(number: &str, unit: &str) -> bool {
     let is_digit = |c: char| c.is_ascii_digit();
     number.len() <= 6 && number.ends_with(is_digit) && unit.len() <= 5 && !unit.contains(is_digit)
+}
+
+/// Renders what has changed at the same time as a finding; nothing without changes.
+pub(super) fn render_changes(changes: &[Change]) -> Markup {
+    html! {
+        @if !changes.is_empty() {
+            div.changes {
+                span.quiet { (CHANGED_AT_SAME_TIME) }
+                ul { @for change in changes { li { bdi { (change.describe()) } } } }
+            }
+        }
+    }
 }

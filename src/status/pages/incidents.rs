@@ -7,6 +7,7 @@ mod markdown;
 
 use maud::{Markup, html};
 
+use super::headline::render_changes;
 use super::html::{Page, render_badge, render_name, render_time_ago, verdict_class};
 use crate::incidents::{Incident, MAX_AGE, Timeline};
 use crate::model::time::WallClock;
@@ -64,6 +65,7 @@ pub fn render_incident_page(status: &ClusterStatus<'_>, incident: &Incident) -> 
             p { (incident.describe_time(clock)) @if incident.ended_at.is_none() { ", still going on" } }
             p.headline { bdi { (incident.describe_cause(clock)) } }
             p { (incident.describe_cost()) }
+            (render_changes(&incident.changes))
             p.quiet { a href={ "/clusters/" (encode_path_segment(status.name)) "#incidents" } { "All incidents, and the cluster now" } }
         }
         @if !incident.follow_ups.list_due().is_empty() {

@@ -38,10 +38,18 @@ pub(super) struct Wait {
 }
 
 impl Wait {
-    pub(super) fn add_query(&mut self, snapshot: &NodeSnapshot, is_confirmed: bool, limits: &Limits) {
+    pub(super) fn add_query(
+        &mut self,
+        view: &ClusterView,
+        snapshot: &NodeSnapshot,
+        is_confirmed: bool,
+        limits: &Limits,
+    ) {
         self.is_confirmed |= is_confirmed;
         let since = *self.since.get_or_insert(snapshot.queried_at);
-        let Some(response) = snapshot.response_time.filter(|_| snapshot.info.is_ok()) else { return };
+        let Some(response) = view.measure_response(snapshot).filter(|_| snapshot.info.is_ok()) else {
+            return;
+        };
         self.since = None;
         let end = snapshot.queried_at.plus(response);
         let seconds = end.seconds_since(since);

@@ -68,15 +68,18 @@ impl LoadTracker {
         self.stalls.forget_old(view, limits);
         let usual_times = view.members.iter().map(|member| self.processes.get(&member.id)?.replies.usual());
         let surroundings = Surroundings::new(view, usual_times, limits);
+        // If no node replies, the exporter may have waited only for its own network.
+        let is_blind = view.are_all_silent();
         let mut loads = Vec::with_capacity(view.members.len());
         for (member, clock) in view.members.iter().zip(clocks) {
             let process = self.processes.entry(member.id).or_default();
-            let Some(snapshot) = member.snapshot.as_deref() else {
+            let Some(snapshot) = member.snapshot.as_deref().filter(|_| !is_blind) else {
+                process.wait = Wait::default();
                 loads.push(NodeLoad::default());
                 continue;
             };
             process.follow_restart(snapshot);
-            process.wait.add_query(snapshot, blocked.contains(&member.id), limits);
+            process.wait.add_query(view, snapshot, blocked.contains(&member.id), limits);
             let mut stalls = process.add_counters(member, snapshot, limits);
             let busy = process.load.busy.map(|busy| busy.share);
             process.load.slow_replies = process.replies.add_query(member, *clock, busy, &surroundings);

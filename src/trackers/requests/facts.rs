@@ -242,8 +242,12 @@ pub struct NodeRequests {
     pub(crate) redirects: Option<FailingRedirects>,
     /// The last poll before redirects that have not lasted long enough to be failures.
     pub(crate) doubtful_redirects_since: Option<MonotonicTime>,
-    /// Whether some clients wait for it or do not reach it, so that requests fail which it does not count.
+    /// Whether some clients wait for it or do not reach it, so that its requests do not show what applications want.
     pub(crate) is_impaired: bool,
+    /// Whether there is a sign that requests hang or do not arrive, so that missing ones count as failed. Slow replies are none.
+    pub(crate) loses_requests: bool,
+    /// Since when the recent rates have requests that it refused because of its state.
+    pub(crate) refusing_since: Option<MonotonicTime>,
     /// Requests since the exporter started. Between two replies with counts by command, their growth is estimated.
     pub(crate) successful_total: f64,
     pub(crate) failed_total: f64,

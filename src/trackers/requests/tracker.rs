@@ -31,8 +31,9 @@ const MAX_WAITING_SECONDS: f64 = 600.0;
 pub(in crate::trackers) struct Conditions<'a> {
     /// By index of the member.
     pub(in crate::trackers) signs: &'a [ServiceSigns],
-    /// The owners that do not serve all their clients.
-    pub(in crate::trackers) impaired: BTreeSet<NodeId>,
+    /// The owners whose requests hang or do not arrive, and the nodes that reply slowly.
+    pub(in crate::trackers) losing: BTreeSet<NodeId>,
+    pub(in crate::trackers) slow: BTreeSet<NodeId>,
     pub(in crate::trackers) pauses: &'a WritePauses,
     /// The sources and targets of migrations that make no progress.
     pub(in crate::trackers) idle_migration_ends: Vec<NodeId>,
@@ -73,10 +74,12 @@ impl RequestTracker {
         let (load, failed_scripts) = owners.fold((0.0, 0.0), |sum, counters| {
             (sum.0 + counters.estimate_load(), sum.1 + counters.sum_failed_scripts())
         });
-        for member in &view.members {
+        for (member, signs) in view.members.iter().zip(conditions.signs) {
             let (counters, role) =
                 (self.counters.entry(member.id).or_default(), self.roles.entry(member.id).or_default());
-            let (usual, is_impaired) = (role.baseline.usual(), conditions.impaired.contains(&member.id));
+            let is_slow = member.owns_slots() && conditions.slow.contains(&member.id);
+            let loses_requests = conditions.losing.contains(&member.id) || (is_slow && signs.is_slow);
+            let (usual, is_impaired) = (role.baseline.usual(), loses_requests || is_slow);
             if let Some(rates) =
                 counters.requests.recent.clone().filter(|_| counters.requests.latest.is_some())
             {
@@ -95,7 +98,10 @@ impl RequestTracker {
             let requests = &mut counters.requests;
             requests.usual = usual.map(|usual| usual.successful).zip(role.baseline.learned_at);
             requests.usual_errors = usual.map_or(0.0, |usual| usual.errors);
-            (requests.stop, requests.is_impaired) = (role.stop, is_impaired);
+            (requests.stop, requests.is_impaired, requests.loses_requests) =
+                (role.stop, is_impaired, loses_requests);
+            let is_refusing = requests.recent.as_ref().is_some_and(|rates| rates.refused_by_state() > 0.0);
+            requests.refusing_since = is_refusing.then(|| requests.refusing_since.unwrap_or(view.polled_at));
         }
         self.find_failing_redirects(view, conditions, limits);
         self.measure_rates_before_faults(view, conditions);

@@ -66,7 +66,7 @@ impl Reading {
             at,
             blocked: snapshot.unsigned("blocked_clients")?.saturating_sub(with_timeout),
             changes: snapshot.count_changes()?,
-            handovers: cluster.sum_lines(&["cluster_stats_messages_mfstart_received"]),
+            handovers: cluster.count_received_handover_requests(),
             is_migrating: cluster.active_migrations.is_some_and(|count| count > 0),
             pause_calls: snapshot.count_pause_calls().unwrap_or(0),
         })

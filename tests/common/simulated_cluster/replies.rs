@@ -59,7 +59,15 @@ impl Cluster {
     fn shared(&self) -> Shared {
         let mut replicas: BTreeMap<String, Vec<String>> = BTreeMap::new();
         for (name, node) in &self.nodes {
-            let answers = !matches!(node.process, Process::Silent(_) | Process::Gone);
+            // A replica that only the exporter does not reach stays connected.
+            let answers = match node.process {
+                Process::Silent(_) => self
+                    .rows
+                    .get(name)
+                    .is_some_and(|row| row.link_up && row.health == FailureFlag::NotFlagged),
+                Process::Gone => false,
+                _ => true,
+            };
             if let Some(primary) = self
                 .seen(name, name)
                 .primary

@@ -2,6 +2,7 @@
 
 mod balance;
 mod causes;
+mod changes;
 mod replies;
 mod saturation;
 mod slow_nodes;

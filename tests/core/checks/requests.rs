@@ -3,6 +3,7 @@
 mod charts;
 mod cluster_state;
 mod errors;
+mod excuses;
 mod expected_errors;
 mod explained_falls;
 pub(super) mod figures;

@@ -120,3 +120,23 @@ fn node_that_is_being_added_or_replies_later_is_not_missing() {
         judge(&(before + HEALTHY)).assert_outline("ok");
     }
 }
+
+#[test]
+fn voters_are_counted_only_if_the_text_has_all_slots() {
+    let owner = |slots: &str| format!("M: {} 127.0.0.1:7000\n   slots:[{slots}] master\n", "a".repeat(40));
+    judge(&owner("0-16383").replace(" master", " (16384 slots) master"))
+        .assert_outline("P3 too_few_primaries");
+    assert!(
+        !judge(&owner("0-99").replace(" master", " (100 slots) master"))
+            .outline()
+            .contains("too_few_primaries")
+    );
+    let info = |slots: u32| {
+        format!(
+            "cluster_state:ok\ncluster_slots_assigned:{slots}\ncluster_slots_ok:{slots}\ncluster_slots_pfail:0\ncluster_slots_fail:0\n\
+             cluster_known_nodes:1\ncluster_size:1\ncluster_current_epoch:0\n"
+        )
+    };
+    judge(&info(16384)).assert_outline("P3 too_few_primaries");
+    judge(&info(14000)).assert_outline("P1 slots_uncovered").assert_says("never formed");
+}

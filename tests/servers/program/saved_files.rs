@@ -72,6 +72,8 @@ fn damaged_line_is_named_with_its_cause() {
         (b"    HOT_KEYS: true", "did you mean `hot_keys`"),
         (b"    limits: { clients_ratio: '0,8' }", "decimal comma"),
         (b"```", "Markdown"),
+        (b"  ```", "Markdown"),
+        (b"~~~", "Markdown"),
         ("    hot_keys:\u{a0}true".as_bytes(), "no-break space"),
     ] {
         let errors = load_yaml([YAML.as_bytes(), line, b"\n"].concat()).unwrap_err();

@@ -6,6 +6,7 @@ use super::figures::{describe_omitted, list_figures, list_timelines};
 use super::follow_ups::{HEADING, RESTORE_WARNING, describe_list, describe_origin};
 use crate::incidents::Incident;
 use crate::model::control_characters::replace_control_characters;
+use crate::model::finding::{CHANGED_AT_SAME_TIME, Change};
 use crate::model::time::WallClock;
 use crate::status::ClusterStatus;
 use crate::status::facts::text::write_to_string;
@@ -22,6 +23,10 @@ pub fn render_incident_markdown(status: &ClusterStatus<'_>, incident: &Incident)
             incident.severity.as_str(),
             incident.describe_time(clock)
         )?;
+        if !incident.changes.is_empty() {
+            let changes = Vec::from_iter(incident.changes.iter().map(Change::describe));
+            writeln!(out, "- **{CHANGED_AT_SAME_TIME}:** {}", escape(&changes.join(" ")))?;
+        }
         for (name, value) in list_figures(incident, clock) {
             writeln!(out, "- **{name}:** {}", escape(&value))?;
         }

@@ -55,8 +55,8 @@ struct OwnerActivity {
     readings: Readings<(Activity, u64)>,
     /// When it wrote its last reply.
     replied_at: Option<MonotonicTime>,
-    /// Whether a reply has been missing since then.
-    has_missed_reply: bool,
+    /// The first and the last query without a reply since then.
+    missed: Option<(MonotonicTime, MonotonicTime)>,
     usual: VecDeque<Activity>,
     slow_log_length: Option<u64>,
 }
@@ -80,6 +80,12 @@ impl StallTracker {
         max_response: f64,
     ) -> (BlockedOwners, BlockedOwners) {
         self.owners.retain(|id, _| view.member(*id).is_some_and(Member::owns_slots));
+        if view.are_all_silent() {
+            for known in self.owners.values_mut() {
+                known.readings.clear();
+                known.slow_log_length = None;
+            }
+        }
         let (mut by_counters, mut by_slow_log) = (Vec::new(), Vec::new());
         for (owner, clock) in view.members.iter().zip(clocks).filter(|(member, _)| member.owns_slots()) {
             let Some(snapshot) = &owner.snapshot else { continue };
@@ -104,10 +110,12 @@ impl OwnerActivity {
         max_response: f64,
     ) -> Option<MonotonicTime> {
         let Some(now) = Activity::from_snapshot(snapshot) else {
-            self.has_missed_reply = true;
+            self.missed =
+                Some((self.missed.map_or(snapshot.queried_at, |(first, _)| first), snapshot.queried_at));
             return None;
         };
-        let is_late = std::mem::take(&mut self.has_missed_reply) || waited.as_secs_f64() > max_response;
+        let silence = self.missed.take().map(|(first, last)| last.seconds_since(first));
+        let is_late = silence.is_some() || waited.as_secs_f64() > max_response;
         let replied_at = snapshot.queried_at.plus(waited);
         let is_restarted = self.readings.follow(snapshot) == Continuity::Restarted;
         let step =
@@ -121,7 +129,8 @@ impl OwnerActivity {
             span.growth(now.busy, before.busy).zip(span.growth(now.wake_ups, before.wake_ups))?;
         let (growth, seconds) = (Activity { busy, wake_ups }, span.seconds);
         if is_late {
-            let delay = waited.as_secs_f64().max(max_response);
+            // The queries that never arrived are missing wake-ups, too. So the counters must explain the whole silence.
+            let delay = waited.as_secs_f64().max(max_response).max(silence.unwrap_or(0.0));
             return self.is_stall(growth, seconds, delay).then_some(before_at);
         }
         if seconds > 0.0 {

@@ -99,3 +99,14 @@ fn pauses_of_the_exporter_do_not_make_a_node_slow() {
     };
     assert_eq!((poll(280), poll(100)), (vec![], vec!["node_slow"]));
 }
+
+#[test]
+fn slow_replies_with_less_traffic_are_no_failed_requests() {
+    let job = with(&USUAL, &[Calls("set", 3000.0, 0.01)]);
+    let mut workload = Workload::unobserved();
+    workload.poll(&job, 10);
+    workload.poll(&with(&job, &[Queued(150)]), 8);
+    let checked = workload.poll(&with(&USUAL, &[Queued(150)]), 6);
+    assert_eq!(firing(&checked), ["node_slow"]);
+    assert_eq!(checked.0.impact.unwrap()[0].commands, None);
+}

@@ -188,3 +188,29 @@ fn flush_is_a_stall_only_with_its_time_in_the_main_thread() {
     assert_eq!(flush(0.6), [["node_stalled"]; 2]);
     assert_eq!(flush(0.001), [[""; 0]; 2]);
 }
+
+#[test]
+fn time_in_which_no_node_replied_is_no_stall() {
+    let usual = with(&USUAL, &[Counter("eventloop_cycles", 100.0)]);
+    let mut workload = Workload::unobserved();
+    workload.poll(&usual, 6);
+    let healthy = workload.cluster.clone();
+    workload.cluster = healthy.names().iter().fold(healthy.clone(), |cluster, name| cluster.hang(name));
+    // The applications were behind the same broken network.
+    workload.poll(&[], 6);
+    workload.cluster = healthy;
+    let checked = workload.poll(&usual, 2);
+    assert_eq!((firing(&checked), count_events(&checked)), (vec![], 0));
+}
+
+#[test]
+fn node_that_kept_serving_while_only_the_exporter_missed_it_had_no_stall() {
+    let usual = with(&USUAL, &[Counter("eventloop_cycles", 100.0)]);
+    let mut workload = Workload::unobserved();
+    workload.poll(&usual, 6);
+    let healthy = workload.cluster.clone();
+    workload.cluster = healthy.clone().hang("m1");
+    workload.poll(&with(&USUAL, &[Counter("eventloop_cycles", 90.0)]), 6);
+    workload.cluster = healthy;
+    assert_eq!(count_events(&workload.poll(&usual, 2)), 0);
+}

@@ -1,0 +1,156 @@
+//! Gives each finding the numbers that rose in its shards from a minute before it opened until a minute after. They stay as long
+//! as the finding, and change neither its priority nor its steps.
+
+use std::borrow::Cow;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use crate::checks::{CheckResult, Symptom};
+use crate::model::cluster_view::{ClusterView, Member};
+use crate::model::finding::{Change, ChangeUnit, CheckState, EvidenceValue, Finding};
+use crate::model::grouping::group_by;
+use crate::model::time::MonotonicTime;
+use crate::trackers::rises::{Family, Rise, RiseTracker, SAME_TIME, Signal};
+
+const MAX_CHANGES: usize = 3;
+/// The share of the time that a command must take, and the bytes per second that a node must transfer, to slow anything down.
+const MIN_SLOWING_TIME: f32 = 0.05;
+const MIN_SLOWING_BYTES: f32 = 1e6;
+/// Seconds between two events of a finding, such as stalls, from which the later one gets its own changes.
+const OTHER_EVENT: f64 = 120.0;
+
+/// The changes of the open findings, by check and subject.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct FindingChanges {
+    #[serde(with = "crate::model::stored::pairs")]
+    open: BTreeMap<(Cow<'static, str>, String), Observation>,
+}
+
+/// What was observed around the opening of one finding.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+struct Observation {
+    opened_at: MonotonicTime,
+    last_seen: MonotonicTime,
+    /// The Unix time of the event that the finding reports.
+    event_at: Option<f64>,
+    changes: Vec<Change>,
+    /// The two highest rises of each number, by the label of its node, until the minute is over.
+    #[serde(skip)]
+    highest: BTreeMap<(Signal, Arc<str>), Vec<Rise>>,
+}
+
+impl FindingChanges {
+    /// Adds the changes to the findings of a poll.
+    pub(crate) fn add_to_findings(
+        &mut self,
+        results: &mut [CheckResult],
+        view: &ClusterView,
+        rises: &RiseTracker,
+    ) {
+        let now = view.polled_at;
+        let nodes = rises.list().filter_map(|(id, rises)| Some((view.member(id)?, rises)));
+        let by_shard = group_by(nodes, |(node, _)| &*node.shard);
+        for CheckResult { check, state, .. } in results {
+            let CheckState::Firing(findings) = state else { continue };
+            for finding in findings {
+                let key = (check.code.into(), finding.subject.key());
+                let observation = self.open.entry(key).or_insert_with(|| Observation::new(now));
+                if observation.follow(finding, now) && !by_shard.is_empty() {
+                    for (node, rises) in
+                        list_shards(finding, view).iter().filter_map(|it| by_shard.get(it)).flatten()
+                    {
+                        rises
+                            .iter()
+                            .filter(|it| is_shown(it, check.symptom))
+                            .for_each(|it| observation.add(node, it));
+                    }
+                    observation.choose_changes(finding);
+                }
+                finding.changes.clone_from(&observation.changes);
+                if let Some(first) = finding.changes.first().filter(|_| finding.lacks_cause) {
+                    finding.summary += &format!(" At the same time, {}", first.describe_as_clause());
+                }
+            }
+        }
+        // A finding that returns within a minute is the same one.
+        self.open.retain(|_, observation| now.duration_since(observation.last_seen) <= SAME_TIME);
+    }
+}
+
+impl Observation {
+    fn new(now: MonotonicTime) -> Self {
+        Self { opened_at: now, last_seen: now, event_at: None, changes: Vec::new(), highest: BTreeMap::new() }
+    }
+
+    /// Adds a poll with the finding, and returns whether the rises of this poll belong to it.
+    fn follow(&mut self, finding: &Finding, now: MonotonicTime) -> bool {
+        let event_at = finding.evidence.iter().find_map(|evidence| match evidence {
+            ("at", EvidenceValue::Time(at)) => Some(*at),
+            _ => None,
+        });
+        if event_at.zip(self.event_at).is_some_and(|(new, old)| (new - old).abs() > OTHER_EVENT) {
+            *self = Self::new(now);
+        }
+        (self.last_seen, self.event_at) = (now, event_at);
+        let is_recent = now.duration_since(self.opened_at) <= SAME_TIME;
+        if !is_recent {
+            self.highest.clear();
+        }
+        is_recent
+    }
+
+    fn add(&mut self, node: &Member, rise: &Rise) {
+        if rise.compared_since > self.opened_at {
+            return;
+        }
+        let highest = self.highest.entry((rise.signal.clone(), Arc::clone(&node.label))).or_default();
+        if highest.iter().all(|known| known.at != rise.at) {
+            highest.push(rise.clone());
+            highest.sort_by(|one, other| other.now.total_cmp(&one.now));
+            highest.truncate(2);
+        }
+    }
+
+    /// Takes one number from each of the families with the highest scores, if possible on a node of the finding itself.
+    fn choose_changes(&mut self, finding: &Finding) {
+        // One long call can block a node. Of all other numbers, one high value may be chance.
+        let candidates = self.highest.iter().filter_map(|((signal, node), highest)| {
+            Some((node, highest.get(usize::from(signal.scale().unit != ChangeUnit::TimeRatio))?))
+        });
+        let mut lines = Vec::new();
+        for mut family in group_by(candidates, |(_, rise)| rise.signal.family()).into_values() {
+            family.sort_by(|(_, one), (_, other)| other.score().total_cmp(&one.score()));
+            let shown = family
+                .iter()
+                .min_by_key(|(node, rise)| (!finding.subject.nodes.contains(node), &rise.signal));
+            lines.extend(shown.map(|(node, rise)| (family[0].1.score(), to_change(node, rise))));
+        }
+        lines.sort_by(|(one, _), (other, _)| other.total_cmp(one));
+        if !lines.is_empty() {
+            self.changes = lines.into_iter().take(MAX_CHANGES).map(|(_, change)| change).collect();
+        }
+    }
+}
+
+fn to_change(node: &Arc<str>, rise: &Rise) -> Change {
+    let (field, words) = rise.signal.describe();
+    let [before, now] = [rise.before, rise.now].map(|value| (f64::from(value) * 1e4).round() / 1e4);
+    Change { node: Arc::clone(node), field, words, unit: rise.signal.scale().unit, before, now }
+}
+
+fn list_shards<'a>(finding: &'a Finding, view: &'a ClusterView) -> BTreeSet<&'a str> {
+    finding.list_members(view).map(|node| &*node.shard).chain(finding.subject.shard.as_deref()).collect()
+}
+
+/// Whether a rise can have to do with a symptom, and does not merely repeat it.
+fn is_shown(rise: &Rise, symptom: Symptom) -> bool {
+    match (symptom, rise.signal.family()) {
+        (Symptom::Replication, Family::Forks | Family::Syncs)
+        | (Symptom::Slowness, Family::Dataset | Family::Misses | Family::Error(_)) => false,
+        (Symptom::Slowness, Family::Network) => rise.now >= MIN_SLOWING_BYTES,
+        (Symptom::Slowness, _) => rise.time_ratio.is_none_or(|ratio| ratio >= MIN_SLOWING_TIME),
+        (Symptom::Replication | Symptom::Other, _) => true,
+    }
+}

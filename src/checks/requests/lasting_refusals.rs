@@ -1,0 +1,64 @@
+//! Requests that a node keeps refusing because of its state, and for which `commands_refused` does not page. Loading and syncing
+//! are normal work only while applications do not notice them.
+
+use super::failure_causes::find_requests;
+use super::refusal_rates::list_paged_refusals;
+use crate::checks::framework::remembered::may_be_older;
+use crate::checks::prelude::*;
+use crate::model::error_codes::REPORTED_ELSEWHERE;
+use crate::model::formats::format_number;
+use crate::model::time::MonotonicTime;
+
+/// Seconds for which the recent rates must show refusals. A single one stays in them for 15 to 20 seconds.
+const MIN_SECONDS: f64 = 24.0;
+
+/// The most frequent code of such refusals, its rate, and since when the node refuses. Other checks report a shard without a
+/// working primary.
+fn find_refusals(context: &Context<'_>, node: Node<'_>) -> Option<(&'static str, f64, MonotonicTime)> {
+    let (view, requests) = (context.view, find_requests(context, node)?);
+    let (since, rates) = requests.refusing_since.zip(requests.recent.as_ref())?;
+    let owner = view.primary_of(node.member).unwrap_or(node.member);
+    let &(code, rate) = rates.errors.iter().find(|(code, _)| {
+        REPORTED_ELSEWHERE.contains(code)
+            && list_paged_refusals(context, node).all(|(paged, _)| paged != *code)
+    })?;
+    // After an outage, the rates still have its refusals for a moment.
+    let has_ended = match code {
+        "CLUSTERDOWN" => !view.find_signs(node.member).is_refusing,
+        _ => node.member.is_primary() && code != "BUSY",
+    };
+    (owner.owns_slots() && !view.find_signs(owner).is_uncovered && !has_ended).then_some((code, rate, since))
+}
+
+/// Why the check cannot be clear: a node has refused requests since the exporter first measured them.
+pub(super) fn find_refusals_of_unknown_age(context: &Context<'_>) -> Option<String> {
+    let node = context.replying_nodes().find(|node| {
+        find_refusals(context, *node)
+            .is_some_and(|(.., since)| may_be_older(context, since.minus(context.interval * 2)))
+    })?;
+    Some(format!("{node} refuses requests, and it is not known since when"))
+}
+
+pub(super) fn find_lasting_refusals(context: &Context<'_>, node: Node<'_>) -> Option<Finding> {
+    let (code, rate, since) = find_refusals(context, node)?;
+    if context.view.polled_at.seconds_since(since) < MIN_SECONDS {
+        return None;
+    }
+    let (why, situation, caused_by) = match code {
+        "BUSY" => (", because long scripts block it", "scripts_block_the_node", None),
+        "LOADING" => (", because it is loading its keys", "replica_refuses_reads", None),
+        "MASTERDOWN" => (", because it is not in sync with its primary", "replica_refuses_reads", None),
+        "CLUSTERDOWN" => {
+            (", because it reports cluster_state:fail", "replica_refuses_reads", Some("node_failed"))
+        }
+        _ => ("", "replica_refuses_reads", None),
+    };
+    let role = if node.member.is_primary() { "Primary" } else { "Replica" };
+    let summary = format!("{role} {node} refuses {} requests/s with {code}{why}.", format_number(rate));
+    let finding = Finding { caused_by, ..Finding::new(Subject::node(node.member), summary) }
+        .with_fluctuation(Fluctuation::Errors)
+        .in_situation(situation)
+        .with_nodes("PRIMARY", context.view.primary_of(node.member))
+        .with_map("errors", [(code, PerSecond(rate))]);
+    Some(finding)
+}

@@ -1,0 +1,34 @@
+//! A handover pauses writes for a moment, which is no finding. That ends when three handovers in ten minutes change no role.
+
+use crate::checks::framework::remembered::find_failed_handovers;
+use crate::checks::prelude::*;
+use crate::shard::{link_down_reason, replicas_of};
+
+const MIN_FAILED: u64 = 3;
+
+/// The finding for an owner of slots whose handovers keep failing.
+pub(super) fn find_repeated_handovers(context: &Context<'_>, owner: &Member) -> Option<Finding> {
+    let failed = find_failed_handovers(context, owner.id).filter(|failed| failed.count >= MIN_FAILED)?;
+    let requests = replicas_of(context.view, owner)
+        .filter_map(|it| Some((it.cluster_info()?.count_handover_requests(), it)));
+    let replica =
+        requests.filter(|(count, _)| *count > 0).max_by_key(|(count, _)| *count).map(|(_, replica)| replica);
+    let mut summary = format!(
+        "{} manual failovers have timed out since {}, and each has paused the writes of {owner} for seconds.",
+        failed.count,
+        context.view.format_time(failed.first_at)
+    );
+    if let Some(replica) = replica {
+        let why = link_down_reason(replica).map(|why| format!(", and {why}")).unwrap_or_default();
+        summary += &format!(" {replica} gets CLUSTER FAILOVER{why}.");
+    }
+    let finding = Finding::new(Subject::shard(&owner.shard), summary)
+        .in_situation("handovers_time_out")
+        .with_nodes("NODE", [owner])
+        .with_nodes("REPLICA", replica)
+        .with_evidence("slots", owner.slots.clone())
+        .with_evidence("gaps", Count(failed.count))
+        .with_list("owners", [owner])
+        .with_evidence("last_at", context.time(failed.last_at));
+    Some(Finding { title: Some("Failed handovers"), first_event_at: Some(failed.first_at), ..finding })
+}

@@ -1,0 +1,34 @@
+//! Counts the voting primaries in texts without a node table. The number is complete if their owners have all slots.
+
+use super::cluster_check::{Report, count_owners_of_all_slots};
+use super::nodes::PastedNode;
+use crate::checks::failover::find_too_few_voters;
+use crate::checks::{CheckResult, TOO_FEW_PRIMARIES};
+use crate::model::check_limits::Limits;
+use crate::model::finding::{CheckState, NO_SITUATION};
+use crate::model::slots::SLOT_COUNT;
+
+/// Decides whether there are too few, unless a node table has.
+pub(super) fn add_result(
+    results: &mut [CheckResult],
+    nodes: &[PastedNode],
+    report: Option<&Report>,
+    limits: &Limits,
+) {
+    let voters =
+        report.and_then(count_owners_of_all_slots).or_else(|| nodes.iter().find_map(read_cluster_size));
+    let undecided = results
+        .iter_mut()
+        .find(|it| it.check.is(&TOO_FEW_PRIMARIES) && matches!(it.state, CheckState::Unknown(_)));
+    if let Some((result, voters)) = undecided.zip(voters) {
+        let finding = find_too_few_voters(voters, limits);
+        result.state = CheckState::from_findings(finding.map(|it| it.in_situation(NO_SITUATION)));
+    }
+}
+
+fn read_cluster_size(node: &PastedNode) -> Option<usize> {
+    // A text that ends within the number lacks the next line.
+    node.cluster_field("cluster_current_epoch")?;
+    node.cluster_number("cluster_slots_assigned").filter(|slots| *slots == u32::from(SLOT_COUNT))?;
+    Some(node.cluster_number("cluster_size")? as usize)
+}

@@ -1,0 +1,82 @@
+//! Finds requests for a handover that change no role. Each one pauses the writes of the primary until it times out. Reported by
+//! `slots_interrupted`.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use crate::model::cluster_nodes::NodeId;
+use crate::model::cluster_view::{ClusterView, Member};
+use crate::model::time::MonotonicTime;
+use crate::trackers::counters::{Readings, Window};
+
+const MAX_AGE: Duration = Duration::from_secs(600);
+/// Time after which the servers give up a handover by default.
+const TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The failed handovers of one primary.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct FailedHandovers {
+    pub(crate) count: u64,
+    pub(crate) first_at: MonotonicTime,
+    pub(crate) last_at: MonotonicTime,
+}
+
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+struct Requests {
+    /// A handover and a handover back between two polls show only in the epoch.
+    epoch: u64,
+    /// The polls that showed new requests, each with their number.
+    polls: Vec<(MonotonicTime, u32)>,
+}
+
+/// The requests that the owners of slots have received.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(in crate::trackers) struct FailedHandoverTracker {
+    requests: BTreeMap<NodeId, Requests>,
+    #[serde(skip)]
+    readings: BTreeMap<NodeId, Readings<(u64, u64)>>,
+}
+
+impl FailedHandoverTracker {
+    /// Adds a view, and returns the failed handovers of the last ten minutes.
+    pub(in crate::trackers) fn update(&mut self, view: &ClusterView) -> BTreeMap<NodeId, FailedHandovers> {
+        let now = view.polled_at;
+        self.readings.retain(|id, _| view.member(*id).is_some_and(Member::owns_slots));
+        for owner in view.owners() {
+            let Some((snapshot, cluster)) = owner.snapshot_with_info().zip(owner.cluster_info()) else {
+                continue;
+            };
+            let (received, epoch) = (cluster.count_received_handover_requests(), owner.config_epoch);
+            let step = self.readings.entry(owner.id).or_default().add(
+                snapshot,
+                now,
+                (received, epoch),
+                Window::PREVIOUS,
+            );
+            if let Some((span, (before, old_epoch))) = step
+                && old_epoch == epoch
+                && let Some(new @ 1..) = span.growth(received, before)
+            {
+                let requests = self.requests.entry(owner.id).or_insert(Requests { epoch, polls: Vec::new() });
+                requests.polls.push((now, new.try_into().unwrap_or(u32::MAX)));
+            }
+        }
+        self.requests.retain(|id, requests| {
+            requests.polls.retain(|(at, _)| now.duration_since(*at) <= MAX_AGE);
+            let has_kept_role =
+                view.member(*id).is_some_and(|it| it.owns_slots() && it.config_epoch == requests.epoch);
+            has_kept_role && !requests.polls.is_empty()
+        });
+        self.requests.iter().filter_map(|(id, requests)| Some((*id, requests.sum_failed(now)?))).collect()
+    }
+}
+
+impl Requests {
+    fn sum_failed(&self, now: MonotonicTime) -> Option<FailedHandovers> {
+        let failed = &self.polls[..self.polls.partition_point(|(at, _)| now.duration_since(*at) >= TIMEOUT)];
+        let count = failed.iter().map(|(_, count)| u64::from(*count)).sum();
+        Some(FailedHandovers { count, first_at: failed.first()?.0, last_at: failed.last()?.0 })
+    }
+}

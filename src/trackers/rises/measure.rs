@@ -1,0 +1,126 @@
+//! The values of the compared numbers between two replies, without what the exporter and replication cause.
+
+use std::collections::BTreeMap;
+
+use super::signals::{FIELDS, ITEMS, Signal, TIME};
+use crate::commands::{COMMANDS, CommandId};
+use crate::model::command_kinds::CommandKind;
+use crate::model::error_codes::to_public_code;
+use crate::model::finding::ChangeUnit;
+use crate::model::node_snapshot::NodeSnapshot;
+use crate::model::node_snapshot::command_counts::{CallField, CommandCounts};
+use crate::model::node_snapshot::error_counts::ErrorCounts;
+use crate::trackers::counters::{Span, count_growth};
+
+/// Errors that follow from every failover or migration.
+const LEFT_OUT_CODES: [&str; 3] = ["ASK", "CLUSTERDOWN", "MOVED"];
+/// Share of its floor below which a value counts as 0. That saves the memory for most commands.
+const NEGLIGIBLE: f32 = 0.01;
+
+/// One value.
+pub(super) struct Sample {
+    pub(super) signal: Signal,
+    pub(super) value: f32,
+    /// The share of the time that a command takes; `None` for other numbers.
+    pub(super) time_ratio: Option<f32>,
+}
+
+/// The fields and the errors in one reply.
+#[derive(Clone, Debug)]
+pub(super) struct Reading {
+    fields: [u64; FIELDS.len()],
+    errors: ErrorCounts,
+    /// The exporter's refused logins and denied commands so far, and its failed commands in this poll.
+    own_refusals: u64,
+    own_failures: u64,
+}
+
+impl Reading {
+    /// `None` unless the node has replied to INFO and CLUSTER INFO.
+    pub(super) fn from_snapshot(snapshot: &NodeSnapshot) -> Option<Self> {
+        let (info, cluster) = (&**snapshot.info.as_ref().ok()?, &snapshot.cluster_info.as_ref().ok()?.lines);
+        let fields = FIELDS.each_ref().map(|field| {
+            let lines = if field.name.starts_with("cluster_") { cluster } else { info };
+            let part = field.without.and_then(|name| lines.unsigned(name));
+            lines.unsigned(field.name).unwrap_or(0).saturating_sub(part.unwrap_or(0))
+        });
+        Some(Self {
+            fields,
+            errors: snapshot.error_counts.clone(),
+            own_refusals: snapshot.exporter_failed_logins + snapshot.exporter_denials,
+            own_failures: snapshot.executed_commands.iter().filter(|it| it.succeeded != Some(true)).count()
+                as u64,
+        })
+    }
+
+    /// Adds the values since an earlier reply.
+    pub(super) fn measure_since(&self, earlier: &Self, span: Span, samples: &mut Vec<Sample>) {
+        for (index, field) in FIELDS.iter().enumerate().filter(|(index, _)| self.fields[*index] > 0) {
+            let rate = span.rate(self.fields[index], earlier.fields[index]).unwrap_or(0.0) as f32;
+            let value = match field.scale.unit {
+                ChangeUnit::Bytes | ChangeUnit::Count => self.fields[index] as f32,
+                ChangeUnit::PerSecond | ChangeUnit::BytesPerSecond => rate,
+                ChangeUnit::TimeRatio => rate / 1e3,
+            };
+            if value > 0.0 {
+                samples.push(Sample { signal: Signal::Field(index), value, time_ratio: None });
+            }
+        }
+        let own =
+            count_growth(self.own_refusals, earlier.own_refusals) + self.own_failures + earlier.own_failures;
+        let mut errors = BTreeMap::<_, f64>::new();
+        for (code, count) in self.errors.iter().filter(|(code, _)| !LEFT_OUT_CODES.contains(code)) {
+            let growth = earlier.errors.get(code).and_then(|before| span.growth(count, before));
+            if let Some(growth) = growth.filter(|growth| *growth > own) {
+                *errors.entry(to_public_code(code)).or_default() += growth as f64 / span.seconds;
+            }
+        }
+        for (code, rate) in errors {
+            samples.push(Sample { signal: Signal::Error(code), value: rate as f32, time_ratio: None });
+        }
+    }
+}
+
+/// Adds the time and the calls of each command between two replies to INFO commandstats.
+pub(super) fn measure_commands(
+    now: &CommandCounts,
+    earlier: &CommandCounts,
+    span: Span,
+    is_primary: bool,
+    samples: &mut Vec<Sample>,
+) {
+    for (name, now, before) in now.iter_with(earlier) {
+        let is_applied = !is_primary && name.is_request() && !name.is_sent_to_replicas_by_clients();
+        if now == before || is_applied {
+            continue;
+        }
+        let [calls, micros] = [CallField::Calls, CallField::Micros]
+            .map(|field| span.rate(now.count(field), before.count(field)).unwrap_or(0.0) as f32);
+        let time = micros / 1e6;
+        let is_notable = calls >= ITEMS.floor || time >= TIME.floor;
+        if is_notable && name.kind() == CommandKind::Overhead && may_be_own(name, calls) {
+            continue;
+        }
+        if time >= NEGLIGIBLE * TIME.floor {
+            samples.push(Sample {
+                signal: Signal::CommandTime(name.clone()),
+                value: time,
+                time_ratio: Some(time),
+            });
+        }
+        if calls >= NEGLIGIBLE * ITEMS.floor {
+            samples.push(Sample {
+                signal: Signal::CommandCalls(name.clone()),
+                value: calls,
+                time_ratio: Some(time),
+            });
+        }
+    }
+}
+
+/// Whether exporters can have sent a command so often per second. Only their key counts send many.
+fn may_be_own(name: &str, calls: f32) -> bool {
+    let is_same = |args: &[&str]| name.split('|').zip(args).all(|(word, arg)| word.eq_ignore_ascii_case(arg));
+    [CommandId::CountKeysInSlot, CommandId::DbSize].iter().any(|id| is_same(id.definition().args))
+        || (calls < ITEMS.floor && COMMANDS.iter().any(|command| is_same(command.args)))
+}

@@ -1,0 +1,158 @@
+//! Compares the numbers in each reply with their earlier peaks, and keeps the rises of the last minute.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::measure::{Reading, Sample, measure_commands};
+use super::peaks::Peaks;
+use super::signals::Signal;
+use crate::model::cluster_nodes::NodeId;
+use crate::model::cluster_view::{ClusterView, Member, ServiceSigns};
+use crate::model::node_snapshot::command_counts::CommandCounts;
+use crate::model::time::MonotonicTime;
+use crate::trackers::counters::{Continuity, Readings, Span, Window};
+
+/// How long before and after the opening of a finding a rise belongs to it.
+pub(crate) const SAME_TIME: Duration = Duration::from_secs(60);
+/// The score from which a value is a rise.
+const MIN_SCORE: f32 = 2.5;
+/// How long a node that goes or returns disturbs its shard. By then, the earlier values include the consequences.
+const DISTURBANCE: Duration = Duration::from_secs(360);
+
+/// A value far above its earlier peak, in one poll.
+#[derive(Clone, Debug)]
+pub(crate) struct Rise {
+    pub(crate) signal: Signal,
+    pub(crate) before: f32,
+    pub(crate) now: f32,
+    /// The share of the time that a command takes; `None` for other numbers.
+    pub(crate) time_ratio: Option<f32>,
+    pub(crate) at: MonotonicTime,
+    /// Since when there is an earlier peak. A finding that is older has nothing to be compared with.
+    pub(crate) compared_since: MonotonicTime,
+}
+
+impl Rise {
+    pub(crate) fn score(&self) -> f32 {
+        self.now / (self.before + self.signal.scale().floor)
+    }
+}
+
+/// The numbers of one node in its present role.
+#[derive(Clone, Debug, Default)]
+struct NodeNumbers {
+    is_primary: Option<bool>,
+    readings: Readings<Reading>,
+    /// Not every poll reads the commands, so they have their own periods.
+    command_readings: Readings<Arc<CommandCounts>>,
+    peaks: Peaks,
+    command_peaks: Peaks,
+    is_away: bool,
+    disturbed_until: MonotonicTime,
+    rises: Vec<Rise>,
+}
+
+/// The numbers of all nodes.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct RiseTracker {
+    /// Shared, because each save copies all trackers.
+    nodes: BTreeMap<NodeId, Arc<NodeNumbers>>,
+}
+
+impl RiseTracker {
+    /// Adds a view. `signs` is by index of the member.
+    pub(in crate::trackers) fn update(&mut self, view: &ClusterView, signs: &[ServiceSigns]) {
+        let (now, mut disturbed, mut samples) = (view.polled_at, BTreeSet::new(), Vec::new());
+        self.nodes.retain(|id, _| view.member(*id).is_some());
+        for (member, signs) in view.members.iter().zip(signs) {
+            let node = Arc::make_mut(self.nodes.entry(member.id).or_default());
+            node.follow_presence(member, signs, now);
+            disturbed.extend((now < node.disturbed_until).then_some(&member.shard));
+        }
+        for member in &view.members {
+            let node = Arc::make_mut(self.nodes.entry(member.id).or_default());
+            node.rises.retain(|rise| now.duration_since(rise.at) <= SAME_TIME);
+            let is_disturbed = disturbed.contains(&member.shard);
+            for rise in node.add_reply(member, now, &mut samples) {
+                let is_consequence = is_disturbed && rise.signal.follows_outages(now < node.disturbed_until);
+                if !is_consequence || node.rises.iter().any(|earlier| earlier.signal == rise.signal) {
+                    node.rises.push(rise);
+                }
+            }
+            node.rises.shrink_to_fit();
+        }
+    }
+
+    /// The nodes with rises in the last minute.
+    pub(crate) fn list(&self) -> impl Iterator<Item = (NodeId, &[Rise])> {
+        self.nodes.iter().map(|(id, node)| (*id, &node.rises[..])).filter(|(_, rises)| !rises.is_empty())
+    }
+}
+
+impl NodeNumbers {
+    /// Notices that the node goes, returns, restarts or changes its role.
+    fn follow_presence(&mut self, member: &Member, signs: &ServiceSigns, now: MonotonicTime) {
+        let has_new_role = self.is_primary == Some(!member.is_primary());
+        if has_new_role {
+            *self = Self { rises: std::mem::take(&mut self.rises), ..Self::default() };
+        }
+        let has_restarted = self.readings.last().is_some()
+            && member
+                .snapshot_with_info()
+                .is_some_and(|it| self.readings.follow(it) == Continuity::Restarted);
+        let is_away = member.snapshot.is_some() && signs.may_block_clients();
+        if has_new_role || has_restarted || (is_away && !self.is_away) {
+            self.disturbed_until = now.plus(DISTURBANCE);
+        } else if self.is_away && !is_away {
+            self.disturbed_until = now.plus(SAME_TIME);
+        }
+        (self.is_primary, self.is_away) = (Some(member.is_primary()), is_away);
+    }
+
+    /// Returns the rises in the reply of this poll. `samples` is an empty buffer.
+    fn add_reply(&mut self, member: &Member, now: MonotonicTime, samples: &mut Vec<Sample>) -> Vec<Rise> {
+        let mut rises = Vec::new();
+        let snapshot = member.snapshot_with_info().filter(|_| !member.is_loading());
+        let Some((snapshot, reading)) = snapshot.zip(snapshot.and_then(Reading::from_snapshot)) else {
+            return rises;
+        };
+        // A blocked server writes its reply long after the query.
+        let at = snapshot.queried_at.plus(snapshot.response_time.unwrap_or_default());
+        if let Some((span, earlier)) = self.readings.add(snapshot, at, reading.clone(), Window::PREVIOUS)
+            && has_rates(span)
+        {
+            reading.measure_since(&earlier, span, samples);
+            compare(&mut self.peaks, samples, now, &mut rises);
+        }
+        if let Some(counts) = snapshot
+            .command_counts
+            .as_ref()
+            .filter(|_| snapshot.command_stats_at == Some(snapshot.queried_at))
+            && let Some((span, earlier)) =
+                self.command_readings.add(snapshot, at, Arc::clone(counts), Window::PREVIOUS)
+            && has_rates(span)
+        {
+            measure_commands(counts, &earlier, span, member.is_primary(), samples);
+            compare(&mut self.command_peaks, samples, now, &mut rises);
+        }
+        rises
+    }
+}
+
+fn has_rates(span: Span) -> bool {
+    !span.was_reset && span.seconds > 0.0
+}
+
+/// Takes the samples of one reply, and adds those that have risen.
+fn compare(peaks: &mut Peaks, samples: &mut Vec<Sample>, at: MonotonicTime, rises: &mut Vec<Rise>) {
+    peaks.start_reply(at);
+    let compared_since = peaks.compared_since().unwrap_or(at);
+    for Sample { signal, value, time_ratio } in samples.drain(..) {
+        let Some(before) = peaks.add(&signal, value) else { continue };
+        let rise = Rise { signal, before, now: value, time_ratio, at, compared_since };
+        if rise.score() >= MIN_SCORE {
+            rises.push(rise);
+        }
+    }
+}

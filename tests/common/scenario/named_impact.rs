@@ -1,0 +1,28 @@
+//! Every scenario tests that an impact which lasts for 30 seconds is named by a finding.
+
+use redis_cluster_exporter::model::time::MonotonicTime;
+use redis_cluster_exporter::poll_result::PollResult;
+
+const MAX_SECONDS: f64 = 30.0;
+
+/// Since when polls in a row have had an impact, and no finding about clients.
+#[derive(Default)]
+pub(super) struct UnnamedImpact(Option<MonotonicTime>);
+
+impl UnnamedImpact {
+    pub(super) fn add_poll(&mut self, result: &PollResult) {
+        let mut impacts = result.impact.iter().flatten();
+        let impact =
+            impacts.find(|it| it.slots_ratio > 0.0 || it.commands.is_some_and(|share| share.ratio > 0.0));
+        let is_named = result.check_results.iter().any(|it| {
+            let is_about_clients = it.check.hurts_clients || it.check.code == "client_errors";
+            it.state.findings().iter().any(|finding| is_about_clients || finding.impact.is_some())
+        });
+        let now = result.view.polled_at;
+        self.0 = (impact.is_some() && !is_named).then(|| self.0.unwrap_or(now));
+        assert!(
+            self.0.is_none_or(|since| now.seconds_since(since) < MAX_SECONDS),
+            "no finding names {impact:?}"
+        );
+    }
+}
