@@ -1,6 +1,7 @@
 //! Defines the command line: commands, flags and their help texts.
 
 mod completions;
+mod examples;
 mod export;
 mod maintenance;
 mod mistaken_commands;
@@ -237,10 +238,11 @@ impl Cli {
         let program = Self::command();
         let general: Vec<Arg> =
             program.get_arguments().filter(|flag| flag.is_global_set()).cloned().collect();
-        program.mut_subcommands(|command| match command.get_name() {
+        let program = program.mut_subcommands(|command| match command.get_name() {
             "serve" => command,
             _ => hide_general_flags(command, &general),
-        })
+        });
+        examples::add_examples(program, PROGRAM, "")
     }
 
     /// The sources of the configuration: this command line and the environment.
@@ -310,6 +312,18 @@ impl Flags {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn help_of_each_command_has_a_valid_example() {
+        let mut commands = vec![Cli::definition()];
+        while let Some(command) = commands.pop() {
+            let footer = command.get_after_help().unwrap().to_string();
+            let example = footer.strip_prefix("Example:\n").and_then(|rest| rest.lines().next()).unwrap();
+            assert!(example.len() <= 100 && example.contains(command.get_name()), "{example}");
+            Cli::definition().try_get_matches_from(example.split_whitespace()).expect(example);
+            commands.extend(command.get_subcommands().cloned());
+        }
+    }
 
     #[test]
     fn command_line_definition_is_valid() {

@@ -37,6 +37,7 @@ mod pages;
 mod rate_limit;
 mod routes;
 mod server;
+mod shared_body;
 mod unchanged_metrics;
 
 use std::sync::{Arc, Mutex, PoisonError};
@@ -53,6 +54,7 @@ pub use connections::ConnectionLimits;
 pub use listen::{ListenError, listen};
 use metrics_endpoint::MetricsCache;
 pub use server::serve;
+use shared_body::SharedBody;
 
 /// A cluster that the server shows, with the newest result of its poll loop.
 #[derive(Clone, Debug)]
@@ -64,6 +66,8 @@ pub struct ServedCluster {
     started: Instant,
     last_poll_end: Arc<Mutex<Option<Instant>>>,
     metrics: Arc<MetricsCache>,
+    page: SharedBody,
+    json: SharedBody,
 }
 
 impl ServedCluster {
@@ -73,8 +77,8 @@ impl ServedCluster {
         interval: Duration,
         results: watch::Receiver<Option<Arc<PollResult>>>,
     ) -> Self {
-        let (labels, last_poll_end, metrics) = Default::default();
-        Self { name, labels, interval, results, started: Instant::now(), last_poll_end, metrics }
+        let (labels, last_poll_end, metrics, page, json) = Default::default();
+        Self { name, labels, interval, results, started: Instant::now(), last_poll_end, metrics, page, json }
     }
 
     /// Sets its owner and its environment.
@@ -118,6 +122,7 @@ pub struct AppState {
     exporter: Arc<ExporterMetrics>,
     reload: Option<mpsc::Sender<ReloadRequest>>,
     metrics: MetricsCache,
+    json: SharedBody,
     access_control: Option<AccessControl>,
 }
 
@@ -128,7 +133,14 @@ impl AppState {
         exporter: Arc<ExporterMetrics>,
         reload: Option<mpsc::Sender<ReloadRequest>>,
     ) -> Self {
-        Self { clusters, exporter, reload, metrics: MetricsCache::default(), access_control: None }
+        Self {
+            clusters,
+            exporter,
+            reload,
+            metrics: MetricsCache::default(),
+            json: SharedBody::default(),
+            access_control: None,
+        }
     }
 
     /// Sets the access control, if there is any.

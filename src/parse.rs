@@ -126,6 +126,7 @@ pub(crate) fn parse_replies_with_cause(
         exporter_denials: 0,
         connection_probe: ConnectionProbe::NotRecorded,
         is_excerpt: false,
+        is_table_outdated: false,
         executed_commands: parser.list_executed_commands(),
         denied_commands: list_denied_commands(replies),
         info,

@@ -4,6 +4,7 @@
 //! Slow commands go to all nodes in the same poll, because checks compare their replies. The two whose replies grow with the
 //! cluster are spread over the polls, node by node: see `cluster_links` and `node_tables`.
 
+mod claimants;
 mod cluster_links;
 mod command_stats;
 mod node_tables;
@@ -20,10 +21,12 @@ use crate::model::cluster_view::ClusterView;
 use crate::model::errors::QueryError;
 use crate::model::node_snapshot::NodeSnapshot;
 use crate::model::reply::Reply;
+use crate::model::slots::SlotSet;
 use crate::model::time::MonotonicTime;
 use cluster_links::LastQuery;
 use command_stats::CommandStatsSchedule;
-use node_tables::is_large_cluster;
+pub(crate) use node_tables::TableChanges;
+use node_tables::{TableDue, is_large_cluster};
 
 /// Time until an optional command is sent again that the ACL denies. It is long because the server logs every refusal.
 pub(crate) const RETRY_AFTER_REFUSAL: Duration = Duration::from_secs(3600);
@@ -113,6 +116,8 @@ pub(crate) struct Schedule {
     sampled: Option<Target>,
     /// Whether there are too many nodes to query all node tables with every poll.
     pub(crate) is_large_cluster: bool,
+    /// The slots for which enough readings have shown two primaries.
+    pub(crate) confirmed_conflicts: SlotSet,
     /// See [`Self::follow_holds`].
     possible_holders: BTreeSet<Target>,
     /// Migrating slots whose keys the next poll counts, by node.
@@ -124,7 +129,7 @@ pub(crate) struct Schedule {
 #[derive(Debug, Default)]
 pub(crate) struct NodeSchedule {
     /// Whether CLUSTER NODES is due, in a large cluster. It stays so until it was sent.
-    pub(crate) table: bool,
+    table: TableDue,
     /// Whether CLUSTER LINKS is due in this poll.
     links: bool,
     last_links_query: LastQuery,
@@ -227,25 +232,66 @@ impl Schedule {
 
     /// Chooses the nodes of a large cluster that are queried for their tables, by their other replies in this poll.
     pub(crate) fn choose_tables(&mut self, snapshots: &[Arc<NodeSnapshot>], last: Option<&ClusterView>) {
-        let oldest = node_tables::find_oldest(snapshots, self.settings.interval);
-        for target in node_tables::find_outdated(snapshots, last).into_iter().chain(oldest) {
-            self.node(target).table = true;
+        let oldest = node_tables::find_oldest(snapshots, self.settings.interval)
+            .into_iter()
+            .map(|it| (it, TableDue::InTurn));
+        for (target, due) in node_tables::find_outdated(snapshots, last).into_iter().chain(oldest) {
+            self.make_table_due(target, due);
         }
     }
 
+    /// Makes the old tables due that have probably changed like the new ones.
+    pub(crate) fn spread_changes(&mut self, snapshots: &[Arc<NodeSnapshot>], changes: &TableChanges) {
+        for snapshot in snapshots.iter().filter(|snapshot| snapshot.has_old_table()) {
+            if snapshot.cluster_nodes.as_ref().is_ok_and(|table| changes.concern(table)) {
+                self.make_table_due(&snapshot.target, TableDue::Outdated);
+            }
+        }
+    }
+
+    fn make_table_due(&mut self, target: &Target, due: TableDue) {
+        let node = self.node(target);
+        node.table = node.table.max(due);
+    }
+
+    /// The positions of the nodes whose tables or links are due, in the order in which they are queried.
+    pub(crate) fn list_due_tables(&self, snapshots: &[Arc<NodeSnapshot>]) -> Vec<usize> {
+        let mut due = Vec::new();
+        for (index, snapshot) in snapshots.iter().enumerate() {
+            if let Some(node) =
+                self.nodes.get(&snapshot.target).filter(|node| node.links || node.table > TableDue::No)
+            {
+                let read_at = snapshot.cluster_nodes.as_ref().ok().map(|reply| reply.queried_at);
+                due.push((node.table != TableDue::Urgent, read_at, index));
+            }
+        }
+        due.sort_unstable();
+        due.into_iter().map(|(.., index)| index).collect()
+    }
+
+    /// The positions of the nodes whose tables contradict each other about slots.
+    pub(crate) fn list_claimants(&self, snapshots: &[Arc<NodeSnapshot>]) -> Vec<usize> {
+        claimants::find_claimants(snapshots, &self.confirmed_conflicts)
+    }
+
+    /// Whether the table of a node has probably changed since it was read.
+    pub(crate) fn is_table_outdated(&self, target: &Target) -> bool {
+        self.nodes.get(target).is_some_and(|node| node.table >= TableDue::Outdated)
+    }
+
     /// The commands that a node of a large cluster gets in a request of their own.
-    pub(crate) fn large_commands(&self, target: &Target) -> Option<&'static [CommandId]> {
-        match self.nodes.get(target)? {
-            node if node.links => Some(&CommandId::GROWING_REPLIES),
-            node if node.table => Some(&[CommandId::ClusterNodes]),
-            _ => None,
+    pub(crate) fn large_commands(&self, target: &Target) -> &'static [CommandId] {
+        if self.nodes.get(target).is_some_and(|node| node.links) {
+            &CommandId::GROWING_REPLIES
+        } else {
+            &[CommandId::ClusterNodes]
         }
     }
 
     /// Records that a node was queried for all that was due, whether or not it replied.
     pub(crate) fn record_query(&mut self, snapshot: &NodeSnapshot) {
         let Some(node) = self.nodes.get_mut(&snapshot.target) else { return };
-        node.table = false;
+        node.table = TableDue::No;
         if std::mem::take(&mut node.links) {
             node.last_links_query = LastQuery { poll: self.poll, memory: snapshot.bus_links_memory() };
         }

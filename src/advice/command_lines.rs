@@ -249,7 +249,11 @@ impl CommandWriter<'_> {
             if word == "ADDRESS" { "NODE" } else { list.or(awaited).or(word.strip_suffix("_ADDRESS"))? };
         let servers = placeholders::find_servers(role, self.roles).iter();
         let mut nodes = Vec::from_iter(servers.map(|target| (self.write_address(target), true)));
-        for member in placeholders::find_nodes(role, self.roles, self.view) {
+        let mut members = placeholders::find_nodes(role, self.roles, self.view);
+        if list.is_none() && nodes.is_empty() {
+            members = Vec::from_iter(members.get(index).or(members.last()).copied());
+        }
+        for member in members {
             let name = match awaited.is_some() && !member.is_up() {
                 true => format!("{:.8}", member.id.to_string()),
                 false => self.write_node(member),

@@ -9,6 +9,8 @@
 
 use std::sync::Arc;
 
+use itertools::Itertools;
+
 use crate::advice::{self, Step};
 use crate::model::control_characters::replace_control_characters;
 
@@ -41,7 +43,8 @@ impl Parts {
     /// Keeps as many whole steps as fit: half a command, or half of the commands of a step, can do harm.
     pub(super) fn new(summary: &str, steps: &[Step]) -> Self {
         let first = steps.first();
-        let steps = Vec::from_iter(steps.iter().zip(1..).map(|(step, number)| format_step(number, step)));
+        let steps = steps.iter().zip(1..).map(|(step, number)| format_step(number, step));
+        let steps = steps.take_while_inclusive(|step| step.len() <= MAX_LENGTH).collect_vec();
         let summary = hide_step_marks(&summary.replace('`', "'"));
         let room =
             MAX_LENGTH.saturating_sub(steps.first().map_or(0, |first| measure(first)) + MORE_STEPS.len());
@@ -131,7 +134,7 @@ fn take_steps(steps: &[String], room: usize) -> (String, usize) {
 
 /// The length of a text as a label value, where a backslash precedes quotes and backslashes.
 fn measure(text: &str) -> usize {
-    text.len() + text.matches(['"', '\\']).count()
+    text.len() + memchr::memchr2_iter(b'"', b'\\', text.as_bytes()).count()
 }
 
 /// Cuts a summary to so many bytes, after a sentence. A longer first sentence is cut after a word, so that no address turns into another one.

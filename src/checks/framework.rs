@@ -1,6 +1,7 @@
 //! What every check is built from: its row, the data of a poll, remembered facts, and parts of findings. It uses no subject.
 
 pub(super) mod away_nodes;
+pub(super) mod cache;
 pub(super) mod context;
 pub(super) mod denied_settings;
 pub(crate) mod note;

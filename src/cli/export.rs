@@ -31,6 +31,11 @@ pub struct Export {
     #[arg(long, value_name = "CHOICE")]
     #[doc(hidden)]
     pub scrape: Option<Scrape>,
+    /// Address of the status page as browsers reach it, for the links in alerts and dashboards, such as http://monitor1:19121
+    #[arg(long, value_name = "URL", value_parser = parse_exporter_url)]
+    #[doc(hidden)]
+    #[allow(rustdoc::bare_urls, reason = "the text of the help")]
+    pub exporter_url: Option<String>,
     /// Where notifications go.
     #[command(flatten)]
     #[doc(hidden)]
@@ -81,6 +86,15 @@ pub struct ReceiverArguments {
 fn parse_email_address(text: &str) -> Result<String, &'static str> {
     let is_valid = text.split(',').all(|one| one.contains('@')) && !text.contains(['{', '\r', '\n']);
     is_valid.then(|| text.to_owned()).ok_or("wanted an address such as oncall@example.com")
+}
+
+/// Links append their paths, and end up in chats, so the address has no query and no login.
+fn parse_exporter_url(text: &str) -> Result<String, &'static str> {
+    let is_plain = text.chars().all(|c| c.is_ascii_alphanumeric() || "-._~:/[]%".contains(c));
+    let is_web = text.starts_with("http://") || text.starts_with("https://");
+    (is_plain && is_web && url::Url::parse(text).is_ok())
+        .then(|| text.trim_end_matches('/').to_owned())
+        .ok_or("wanted an address without a login or a query, such as http://monitor1:19121")
 }
 
 fn parse_smtp_server(text: &str) -> Result<String, &'static str> {

@@ -154,16 +154,26 @@ impl SavedState {
         if shift == 0 {
             return Ok(state);
         }
-        let mut json: Json = serde_json::from_str(file.state.get())?;
-        shift_times(&mut json, shift);
-        Ok(Self { wall_clock_ahead: wall_clock.micros_ahead(), ..serde_json::from_value(json)? })
+        Ok(Self {
+            wall_clock_ahead: wall_clock.micros_ahead(),
+            ..Self::from_shifted_text(file.state, shift)?
+        })
     }
 
     /// The same state with all times earlier by this duration.
     pub(super) fn move_back(&self, by: Duration) -> serde_json::Result<Self> {
-        let mut json = serde_json::to_value(self)?;
-        shift_times(&mut json, -i64::try_from(by.as_micros()).unwrap_or(i64::MAX));
-        serde_json::from_value(json)
+        let bytes = self.to_bytes()?;
+        let file: File<'_> = serde_json::from_slice(&bytes)?;
+        Self::from_shifted_text(file.state, -i64::try_from(by.as_micros()).unwrap_or(i64::MAX))
+    }
+
+    /// Reads a state with so many microseconds added to its times. It goes through text again, because serde would compile all its types
+    /// a second time for a `Json` value.
+    fn from_shifted_text(state: &RawValue, micros: i64) -> serde_json::Result<Self> {
+        let mut json: Json = serde_json::from_str(state.get())?;
+        shift_times(&mut json, micros);
+        let text = std::mem::take(&mut json).to_string();
+        serde_json::from_str(&text)
     }
 }
 

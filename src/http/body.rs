@@ -12,7 +12,7 @@ use super::gzip::GzipWriter;
 
 /// A body about more nodes than this takes milliseconds, and gets a thread of its own. For fewer that would save no time,
 /// and each thread takes memory.
-const MANY_NODES: usize = 50;
+pub(super) const MANY_NODES: usize = 50;
 
 /// A response body.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

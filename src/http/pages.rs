@@ -12,6 +12,7 @@ use serde_json::Value as Json;
 
 use super::body::{Body, make_body};
 use super::content_negotiation::{accepts_gzip, prefers_html, prefers_text};
+use super::shared_body::{SharedBody, Wanted};
 use super::{AppState, ServedCluster};
 use crate::advice::PROCEDURES_PAGE;
 use crate::checks::CHECKS;
@@ -27,6 +28,8 @@ use crate::system_clock;
 const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; \
                       img-src 'self' data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
+const HTML: &str = "text/html; charset=utf-8";
+const JSON: &str = "application/json";
 const MARKDOWN: &str = "text/markdown; charset=utf-8";
 
 /// The newest result of a cluster at the time of a request.
@@ -35,6 +38,8 @@ pub(super) struct LatestResult {
     labels: ClusterLabels,
     result: Option<Arc<PollResult>>,
     now: Now,
+    page: SharedBody,
+    json: SharedBody,
 }
 
 impl LatestResult {
@@ -44,6 +49,8 @@ impl LatestResult {
             labels: cluster.labels.clone(),
             result: cluster.result(),
             now: system_clock::read_clocks(),
+            page: cluster.page.clone(),
+            json: cluster.json.clone(),
         }
     }
 
@@ -95,7 +102,35 @@ async fn send(
 }
 
 async fn page(headers: &HeaderMap, nodes: usize, make: impl FnOnce() -> String + Send + 'static) -> Response {
-    let mut response = send(headers, "text/html; charset=utf-8", nodes, make).await;
+    protect_page(send(headers, HTML, nodes, make).await)
+}
+
+/// Like [`send`], for a text about these clusters that all clients share.
+async fn send_shared(
+    headers: &HeaderMap,
+    content_type: &'static str,
+    shared: SharedBody,
+    clusters: Vec<LatestResult>,
+    make: fn(&[LatestResult]) -> String,
+) -> Response {
+    let polls = clusters.iter().map(|it| {
+        (Arc::clone(&it.name), it.result.as_ref().map(|result| result.view.polled_at), it.polled().is_stale())
+    });
+    let nodes = clusters.iter().map(LatestResult::nodes).sum();
+    let wanted = Wanted {
+        polls: polls.collect(),
+        nodes,
+        now: system_clock::read_clocks(),
+        gzip: accepts_gzip(headers),
+    };
+    shared
+        .get(wanted, move || make(&clusters))
+        .await
+        .map(|body| body.into_response(content_type))
+        .into_response()
+}
+
+fn protect_page(mut response: Response) -> Response {
     let headers = response.headers_mut();
     headers.insert(header::CONTENT_SECURITY_POLICY, HeaderValue::from_static(POLICY));
     headers.insert(header::REFERRER_POLICY, HeaderValue::from_static("no-referrer"));
@@ -103,7 +138,7 @@ async fn page(headers: &HeaderMap, nodes: usize, make: impl FnOnce() -> String +
 }
 
 async fn json(headers: &HeaderMap, nodes: usize, make: impl FnOnce() -> Json + Send + 'static) -> Response {
-    send(headers, "application/json", nodes, || make().to_string() + "\n").await
+    send(headers, JSON, nodes, || make().to_string() + "\n").await
 }
 
 pub(super) async fn fleet(
@@ -121,7 +156,13 @@ pub(super) async fn fleet(
 }
 
 pub(super) async fn cluster(cluster: LatestResult, headers: HeaderMap) -> Response {
-    page(&headers, cluster.nodes(), move || status::render_cluster_page(&cluster.polled())).await
+    let shared = cluster.page.clone();
+    protect_page(
+        send_shared(&headers, HTML, shared, vec![cluster], |one| {
+            status::render_cluster_page(&one[0].polled())
+        })
+        .await,
+    )
 }
 
 /// The page of an incident, or its Markdown if `.md` follows the id.
@@ -168,18 +209,16 @@ pub(super) fn asset(content_type: &'static str, text: &'static str) -> MethodRou
 }
 
 pub(super) async fn clusters_json(State(app): State<Arc<AppState>>, headers: HeaderMap) -> Response {
-    let clusters = all_results(&app);
-    let nodes = clusters.iter().map(LatestResult::nodes).sum();
-    json(&headers, nodes, move || {
+    send_shared(&headers, JSON, app.json.clone(), all_results(&app), |clusters| {
         let report = status::api::render_clusters(&Vec::from_iter(clusters.iter().map(LatestResult::polled)));
-        add_labels(report, &clusters)
+        add_labels(report, clusters).to_string() + "\n"
     })
     .await
 }
 
 pub(super) async fn cluster_json(cluster: LatestResult, headers: HeaderMap) -> Response {
-    json(&headers, cluster.nodes(), move || {
-        add_labels(status::api::render_cluster(&cluster.polled()), &[cluster])
+    send_shared(&headers, JSON, cluster.json.clone(), vec![cluster], |one| {
+        add_labels(status::api::render_cluster(&one[0].polled()), one).to_string() + "\n"
     })
     .await
 }
@@ -201,8 +240,7 @@ pub(super) async fn incidents_json(cluster: LatestResult, headers: HeaderMap) ->
 }
 
 pub(super) async fn load_json(cluster: LatestResult, headers: HeaderMap) -> Response {
-    send(&headers, "application/json", cluster.nodes(), move || status::api::render_load(&cluster.polled()))
-        .await
+    send(&headers, JSON, cluster.nodes(), move || status::api::render_load(&cluster.polled())).await
 }
 
 /// Answers whether nodes may be stopped, by the newest poll.

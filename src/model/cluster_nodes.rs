@@ -35,15 +35,13 @@ impl PartialOrd for NodeId {
 impl NodeId {
     /// Parses 40 lower- or upper-case hexadecimal digits.
     pub fn parse(text: &[u8]) -> Option<Self> {
-        let digit = |c: u8| (c as char).to_digit(16).map(|d| d as u8);
-        if text.len() != 40 {
-            return None;
-        }
-        let mut id = [0; 20];
-        for (byte, pair) in id.iter_mut().zip(text.chunks_exact(2)) {
-            *byte = digit(pair[0])? << 4 | digit(pair[1])?;
-        }
-        Some(Self(id))
+        // A table has a thousand random ids, in which the processor cannot predict a branch for letters.
+        let digit = |c: u8| (c & 15) + 9 * (c >> 6);
+        let text: &[u8; 40] = text.try_into().ok()?;
+        let is_valid = text.iter().fold(true, |is_valid, c| is_valid & c.is_ascii_hexdigit());
+        is_valid.then(|| {
+            Self(std::array::from_fn(|index| digit(text[2 * index]) << 4 | digit(text[2 * index + 1])))
+        })
     }
 
     /// The id as 40 lower-case hexadecimal digits.

@@ -2,6 +2,7 @@
 //! what its peers report about it. All lists have a fixed order, so that the same replies always give the same view.
 
 mod build;
+mod cache;
 mod endpoints;
 mod failed_seeds;
 mod former_addresses;
@@ -11,6 +12,7 @@ mod membership;
 mod migrations;
 mod partitions;
 mod pasted;
+mod peer_rows;
 mod response_times;
 mod service_facts;
 mod service_signs;
@@ -99,6 +101,8 @@ pub struct ClusterView {
     by_id: Vec<(NodeId, usize)>,
     /// Indices into `members` of nodes that have a primary, ascending by its id.
     by_primary: Vec<usize>,
+    rows: peer_rows::RowIndex,
+    pub(crate) cache: cache::ViewCache,
 }
 
 /// A seed that could not be queried, while no member is known yet.
@@ -178,11 +182,25 @@ impl ClusterView {
         if !failed.is_primary() || failed.owns_slots() {
             return None;
         }
-        let serving = || self.owners().filter(|owner| self.is_running(owner) && !owner.is_failed);
-        let promoted =
-            serving().filter(|owner| owner.was_promoted() && owner.config_epoch > failed.config_epoch);
-        let latest = promoted.max_by_key(|owner| owner.config_epoch).filter(|_| failed.config_epoch > 0);
-        serving().find(|owner| owner.shard == failed.shard).or(latest)
+        let successors = self.cache.successors.get_or_init(|| self.list_successors());
+        self.members.get((*successors.get(self.index_of(failed.id)?)?)?)
+    }
+
+    fn list_successors(&self) -> Vec<Option<usize>> {
+        let serving = self
+            .members
+            .iter()
+            .enumerate()
+            .filter(|(_, it)| it.owns_slots() && self.is_running(it) && !it.is_failed);
+        let latest =
+            serving.clone().filter(|(_, it)| it.was_promoted()).max_by_key(|(_, it)| it.config_epoch);
+        let by_shard = BTreeMap::from_iter(serving.rev().map(|(index, owner)| (&owner.shard, index)));
+        let mut successors = Vec::with_capacity(self.members.len());
+        for failed in &self.members {
+            let guess = latest.filter(|(_, owner)| (1..owner.config_epoch).contains(&failed.config_epoch));
+            successors.push(by_shard.get(&failed.shard).copied().or(guess.map(|(index, _)| index)));
+        }
+        successors
     }
 
     /// Whether a replica has the new address of its primary in its node table, but still calls another one.
@@ -257,55 +275,6 @@ impl ClusterView {
         from_first.take_while(move |member| member.primary == Some(id))
     }
 
-    /// Whether a peer flags a member. A peer that is FAIL itself does not count: while it is cut off, it flags all others.
-    pub fn is_flagged(&self, member: &Member) -> bool {
-        member.flagged_by > 0
-            && self.peer_rows(member.id).any(|(peer, row)| row.is_flagged() && !peer.is_failed)
-    }
-
-    /// Whether a peer lists a member, and none flags it. If it does not reply, perhaps only the exporter cannot reach it.
-    pub fn is_reported_healthy(&self, member: &Member) -> bool {
-        member.flagged_by == 0 && self.peer_rows(member.id).any(|(_, row)| !row.is_flagged())
-    }
-
-    /// Number of peers that have a bus link to a node and do not flag it.
-    pub fn count_connected_peers(&self, id: NodeId) -> usize {
-        self.peer_rows(id).filter(|(peer, row)| !row.is_flagged() && !peer.is_disconnected_from(id)).count()
-    }
-
-    /// Addresses at which peers are connected to a live member, although it announces another one. The node has several
-    /// addresses, or another server has the same id.
-    pub fn other_addresses(&self) -> impl Iterator<Item = &NodeRow> {
-        let live = self.members.iter().filter(|member| member.is_up());
-        live.flat_map(|member| {
-            let rows = self.matching_peer_rows(member.id, |row| {
-                !row.is_flagged() && row.address.is_some() && row.address != member.announced_address
-            });
-            rows.map(|(_, row)| row)
-        })
-    }
-
-    /// What the node table of each peer that replied contains about a node.
-    pub fn peer_rows(&self, id: NodeId) -> impl Iterator<Item = (&Member, &NodeRow)> {
-        self.matching_peer_rows(id, |_| true)
-    }
-
-    /// Those of [`Self::peer_rows`] that match. Each distinct table is tested once, so that a search of all healthy members takes
-    /// linear time.
-    pub fn matching_peer_rows(
-        &self,
-        id: NodeId,
-        matches: impl Fn(&NodeRow) -> bool,
-    ) -> impl Iterator<Item = (&Member, &NodeRow)> {
-        let tables = self.node_tables.iter();
-        let rows = tables
-            .filter_map(move |reported| Some((reported, reported.table.row(id).filter(|row| matches(row))?)));
-        rows.flat_map(move |(reported, row)| {
-            let peers = reported.reported_by.iter().map(|index| &self.members[*index]);
-            peers.filter(move |peer| peer.id != id).map(move |peer| (peer, row))
-        })
-    }
-
     /// Whether no cluster was found, only single nodes without slots.
     pub fn has_only_single_nodes(&self) -> bool {
         self.members.is_empty() && self.non_members.iter().any(|node| node.is_alone)
@@ -374,7 +343,7 @@ impl ClusterView {
 
     /// Votes that a failover needs: a majority of the voting primaries.
     pub fn quorum(&self) -> usize {
-        self.voting_primaries().count() / 2 + 1
+        *self.cache.quorum.get_or_init(|| self.voting_primaries().count() / 2 + 1)
     }
 
     /// Shortest `cluster-node-timeout` of all nodes, in seconds; the default of Redis if it is not known.

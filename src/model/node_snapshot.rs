@@ -54,6 +54,9 @@ pub struct NodeSnapshot {
     pub cluster_info: CommandResult<ClusterInfo>,
     /// `CLUSTER NODES`
     pub cluster_nodes: CommandResult<ClusterNodes>,
+    /// Whether that table has probably changed, and the poll had no time to read it again.
+    #[doc(hidden)]
+    pub is_table_outdated: bool,
     /// `CLUSTER MYSHARDID` (Redis 7.2, Valkey 7.2 and later)
     pub shard_id: CommandResult<Arc<str>>,
     /// `CLUSTER LINKS` (7.0 and later)

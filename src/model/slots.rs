@@ -16,17 +16,43 @@ const WORDS: usize = SLOT_COUNT as usize / 64;
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub struct SlotSet(Arc<Bits>);
 
+// The order of the fields keeps the first two in one cache line.
 #[derive(Clone, PartialEq, Eq, Hash)]
+#[repr(C)]
 struct Bits {
     /// Number of slots in the set. Stored, because it is read far more often than it changes.
     count: u32,
+    /// One bit for each word that is not 0. In a large cluster, the slots of a node are in one or two words.
+    used: WordMask,
     words: [u64; WORDS],
 }
 
+type WordMask = [u64; WORDS / 64];
+
+impl Bits {
+    const NONE: Self = Self { count: 0, used: [0; WORDS / 64], words: [0; WORDS] };
+
+    fn set_word(&mut self, index: usize, word: u64) {
+        self.count = self.count - self.words[index].count_ones() + word.count_ones();
+        self.words[index] = word;
+        let mask = &mut self.used[index / 64];
+        *mask = *mask & !(1 << (index % 64)) | u64::from(word != 0) << (index % 64);
+    }
+}
+
+/// The positions of the bits that are set, ascending.
+fn list_bits<const N: usize>(mut words: [u64; N]) -> impl Iterator<Item = usize> {
+    std::iter::from_fn(move || {
+        let index = words.iter().position(|word| *word != 0)?;
+        let bit = words[index].trailing_zeros() as usize;
+        words[index] &= words[index] - 1;
+        Some(index * 64 + bit)
+    })
+}
+
 /// Shared by all replicas, which are at least half of all nodes.
-static EMPTY: LazyLock<Arc<Bits>> = LazyLock::new(|| Arc::new(Bits { count: 0, words: [0; WORDS] }));
-static ALL: LazyLock<Arc<Bits>> =
-    LazyLock::new(|| Arc::new(Bits { count: SLOT_COUNT.into(), words: [u64::MAX; WORDS] }));
+static EMPTY: LazyLock<Arc<Bits>> = LazyLock::new(|| Arc::new(Bits::NONE));
+static ALL: LazyLock<Arc<Bits>> = LazyLock::new(|| SlotSet::from_iter([(0, SLOT_COUNT - 1)]).0);
 
 impl Default for SlotSet {
     fn default() -> Self {
@@ -57,7 +83,9 @@ impl SlotSet {
 
     /// The slots that are in at least one of these sets.
     pub fn union_of(sets: impl IntoIterator<Item: Borrow<Self>>) -> Self {
-        sets.into_iter().fold(Self::new(), |all, set| all.union(set.borrow()))
+        let mut all = Self::new();
+        sets.into_iter().for_each(|set| all.insert_all(set.borrow()));
+        all
     }
 
     /// The same set; `None` if it is empty.
@@ -78,12 +106,10 @@ impl SlotSet {
         }
         let (low, high) = (first as usize / 64, last as usize / 64);
         let bits = Arc::make_mut(&mut self.0);
-        for (index, word) in bits.words.iter_mut().enumerate().take(high + 1).skip(low) {
+        for index in low..=high {
             let from = if index == low { first % 64 } else { 0 };
             let to = if index == high { last % 64 } else { 63 };
-            let before = word.count_ones();
-            *word |= (u64::MAX << from) & (u64::MAX >> (63 - to));
-            bits.count += word.count_ones() - before;
+            bits.set_word(index, bits.words[index] | (u64::MAX << from) & (u64::MAX >> (63 - to)));
         }
     }
 
@@ -115,54 +141,76 @@ impl SlotSet {
 
     /// Whether the sets have no slot in common.
     pub fn is_disjoint(&self, other: &Self) -> bool {
-        let mut words = self.0.words.iter().zip(&other.0.words);
-        self.is_empty() || other.is_empty() || words.all(|(a, b)| a & b == 0)
+        self.list_common_words(other).all(|index| self.0.words[index] & other.0.words[index] == 0)
     }
 
-    fn combine_words(&self, other: &Self, f: impl Fn(u64, u64) -> u64) -> Self {
-        let words: [u64; WORDS] = std::array::from_fn(|index| f(self.0.words[index], other.0.words[index]));
-        match words.iter().map(|word| word.count_ones()).sum() {
-            0 => Self::new(),
-            count => Self(Arc::new(Bits { count, words })),
+    /// Whether all its slots are in another set.
+    pub(crate) fn is_subset(&self, other: &Self) -> bool {
+        self.len() <= other.len()
+            && list_bits(self.0.used).all(|index| self.0.words[index] & !other.0.words[index] == 0)
+    }
+
+    /// The indices of the words that both sets use.
+    fn list_common_words(&self, other: &Self) -> impl Iterator<Item = usize> + use<> {
+        let common: WordMask = std::array::from_fn(|index| self.0.used[index] & other.0.used[index]);
+        list_bits(common)
+    }
+
+    /// The words that are not 0, each with its first slot.
+    pub(crate) fn list_words(&self) -> impl Iterator<Item = (u64, u16)> {
+        list_bits(self.0.used).map(|index| (self.0.words[index], index as u16 * 64))
+    }
+
+    /// Adds the slots of another set.
+    pub(crate) fn insert_all(&mut self, other: &Self) {
+        if self.is_empty() {
+            self.clone_from(other);
+        } else if !other.is_subset(self) {
+            let bits = Arc::make_mut(&mut self.0);
+            list_bits(other.0.used)
+                .for_each(|index| bits.set_word(index, bits.words[index] | other.0.words[index]));
         }
     }
 
     /// The slots that are in at least one of the sets.
     #[must_use]
     pub fn union(&self, other: &Self) -> Self {
-        match (self.is_empty(), other.is_empty()) {
-            (true, _) => other.clone(),
-            (_, true) => self.clone(),
-            _ => self.combine_words(other, |a, b| a | b),
-        }
+        Self::union_of(if self.len() < other.len() { [other, self] } else { [self, other] })
     }
 
     /// The slots that are in both sets.
     #[must_use]
     pub fn intersection(&self, other: &Self) -> Self {
-        if self.is_empty() || other.is_empty() {
-            Self::new()
-        } else {
-            self.combine_words(other, |a, b| a & b)
+        if self.is_disjoint(other) {
+            return Self::new();
         }
+        if self.is_subset(other) {
+            return self.clone();
+        }
+        let mut bits = Bits::NONE;
+        self.list_common_words(other)
+            .for_each(|index| bits.set_word(index, self.0.words[index] & other.0.words[index]));
+        Self(Arc::new(bits))
     }
 
     /// The slots that are in `self` and not in `other`. If no slot is removed, the result shares the memory of `self`.
     #[must_use]
     pub fn difference(&self, other: &Self) -> Self {
-        if self.is_disjoint(other) { self.clone() } else { self.combine_words(other, |a, b| a & !b) }
+        if self.is_subset(other) {
+            return Self::new();
+        }
+        let mut rest = self.clone();
+        if !self.is_disjoint(other) {
+            let bits = Arc::make_mut(&mut rest.0);
+            self.list_common_words(other)
+                .for_each(|index| bits.set_word(index, bits.words[index] & !other.0.words[index]));
+        }
+        rest
     }
 
     /// The slots in ascending order.
     pub fn iter(&self) -> impl Iterator<Item = u16> {
-        let words = if self.is_empty() { &[][..] } else { &self.0.words[..] };
-        words.iter().enumerate().filter(|(_, word)| **word != 0).flat_map(|(index, word)| {
-            std::iter::successors(Some(*word), |w| {
-                let rest = w & (w - 1);
-                (rest != 0).then_some(rest)
-            })
-            .map(move |w| (index * 64) as u16 + w.trailing_zeros() as u16)
-        })
+        self.list_words().flat_map(|(word, base)| list_bits([word]).map(move |bit| base + bit as u16))
     }
 
     /// The slots as one argument of `repair`: `0-5460,7000`.
@@ -186,7 +234,7 @@ impl SlotSet {
     /// The set as inclusive ranges, ascending.
     pub fn ranges(&self) -> Vec<(u16, u16)> {
         let mut ranges: Vec<(u16, u16)> = Vec::new();
-        for (word, base) in self.0.words.iter().zip((0..SLOT_COUNT).step_by(64)) {
+        for (word, base) in self.list_words() {
             let mut bit = word.trailing_zeros();
             while bit < 64 {
                 let end = bit + (word >> bit).trailing_ones();

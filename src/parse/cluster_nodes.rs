@@ -174,6 +174,8 @@ pub(super) fn parse_cluster_nodes(
     };
     disconnected_peers.sort_unstable();
     last_pongs.sort_unstable();
+    disconnected_peers.shrink_to_fit();
+    last_pongs.shrink_to_fit();
     Ok(ClusterNodes { queried_at, myself, table, open_slots, disconnected_peers, last_pongs, receives_pongs })
 }
 
@@ -210,7 +212,7 @@ fn parse_id(number: usize, text: &[u8]) -> Result<NodeId, ParseError> {
 }
 
 fn parse_table(text: &[u8], fingerprint: u64, other: Option<&NodeTable>) -> Result<NodeTable, ParseError> {
-    let mut rows = Vec::new();
+    let mut rows = Vec::with_capacity(other.map_or(0, |other| other.rows.len()));
     for (number, line) in split_lines(text) {
         let row = parse_row(number, &split_columns(number, line)?)?;
         rows.push(match other.and_then(|other| other.row(row.id)) {
@@ -218,12 +220,15 @@ fn parse_table(text: &[u8], fingerprint: u64, other: Option<&NodeTable>) -> Resu
             None => row,
         });
     }
-    rows.sort_by_key(|row: &NodeRow| row.id);
+    rows.sort_by_cached_key(|row: &NodeRow| row.id);
     rows.dedup_by_key(|row| row.id);
     let mut hash = fixed_hasher();
     for row in rows.iter().filter(|row| !row.slots.is_empty()) {
         hash.write(row.id.bytes());
-        row.slots.words().iter().for_each(|word| hash.write_u64(*word));
+        for (word, first) in row.slots.list_words() {
+            hash.write_u16(first);
+            hash.write_u64(word);
+        }
     }
     Ok(NodeTable { slot_map_hash: hash.finish(), rows, fingerprint })
 }

@@ -15,12 +15,12 @@ use crate::commands::{ClassifiedReplies, CommandId};
 use crate::config::Poll;
 use crate::history::History;
 use crate::model::address::Target;
-use crate::model::cluster_view::ClusterView;
+use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::node_snapshot::NodeSnapshot;
 use crate::parse::{ParseCache, add_growing_replies};
 use crate::poll_result;
 use crate::query::{Connector, NodeClient};
-use crate::schedule::Schedule;
+use crate::schedule::{Schedule, TableChanges};
 
 /// Nodes that are queried for large replies at the same time.
 const LARGE_REPLIES_AT_ONCE: usize = 8;
@@ -167,16 +167,7 @@ impl Nodes {
         polled.append(self.parse_replies(history, unparsed).await);
         polled.sort(polled.snapshots.len() - unresolved);
         if schedule.is_large_cluster {
-            schedule.choose_tables(&polled.snapshots, history.last_view.as_deref());
-            let mut others = polled.snapshots.clone();
-            others
-                .retain(|node| node.cluster_info.is_ok() && schedule.large_commands(&node.target).is_none());
-            let others: Vec<Target> = others.into_iter().map(|node| node.target.clone()).collect();
-            let latest_start = Instant::now() + self.settings.timeout / 2;
-            if self.query_tables(&mut polled, schedule, history, latest_start).await {
-                others.iter().for_each(|target| schedule.node(target).table = true);
-                self.query_tables(&mut polled, schedule, history, latest_start).await;
-            }
+            self.renew_tables(&mut polled, schedule, history).await;
         } else {
             polled.snapshots.iter().for_each(|snapshot| schedule.record_query(snapshot));
         }
@@ -195,23 +186,48 @@ impl Nodes {
         polled
     }
 
-    /// Queries the nodes whose tables are due, if they replied to CLUSTER INFO, and returns whether a table has changed. Queries
-    /// that could not start by `latest_start` are left to the next poll.
-    async fn query_tables(
+    /// Queries the tables that are due for half of the timeout. Then the claimants of disputed slots get as much time again.
+    async fn renew_tables(
         &mut self,
         polled: &mut PolledNodes,
         schedule: &mut Schedule,
         history: &mut History,
+    ) {
+        let (latest_start, half) = (Instant::now() + self.settings.timeout / 2, self.settings.timeout / 2);
+        schedule.choose_tables(&polled.snapshots, history.last_view.as_deref());
+        let due = schedule.list_due_tables(&polled.snapshots);
+        let changes = self.query_tables(due, polled, schedule, history, latest_start).await;
+        schedule.spread_changes(&polled.snapshots, &changes);
+        let due = schedule.list_due_tables(&polled.snapshots);
+        self.query_tables(due, polled, schedule, history, latest_start).await;
+        let claimants = schedule.list_claimants(&polled.snapshots);
+        let changes = self.query_tables(claimants, polled, schedule, history, Instant::now() + half).await;
+        schedule.spread_changes(&polled.snapshots, &changes);
+        for snapshot in polled.snapshots.iter_mut().filter(|it| schedule.is_table_outdated(&it.target)) {
+            Arc::make_mut(snapshot).is_table_outdated = true;
+        }
+    }
+
+    /// Queries the nodes at these positions for their tables, if they replied to CLUSTER INFO. Queries that could not start by
+    /// `latest_start` are left to the next poll.
+    async fn query_tables(
+        &mut self,
+        positions: Vec<usize>,
+        polled: &mut PolledNodes,
+        schedule: &mut Schedule,
+        history: &mut History,
         latest_start: Instant,
-    ) -> bool {
+    ) -> TableChanges {
         let mut clients: BTreeMap<_, _> = self.clients.iter_mut().collect();
         let mut queries = Vec::new();
-        for (index, snapshot) in polled.snapshots.iter().enumerate() {
+        for index in positions {
+            let snapshot = &polled.snapshots[index];
             if snapshot.cluster_info.is_ok()
-                && let Some(commands) = schedule.large_commands(&snapshot.target)
                 && let Some(client) = clients.remove(&snapshot.target)
             {
-                let replies = polled.replies[index].clone();
+                let commands = schedule.large_commands(&snapshot.target);
+                let mut replies = polled.replies[index].clone();
+                replies.replies.command_replies.retain(|reply| !commands.contains(&reply.command));
                 queries.push(async move {
                     if Instant::now() > latest_start {
                         return None;
@@ -223,7 +239,7 @@ impl Nodes {
         let limit = ConcurrencyLimit::new(LARGE_REPLIES_AT_ONCE, self.settings.timeout);
         // Parsed as they arrive: a thousand unparsed tables would take a hundred megabytes.
         let mut arrived = pin!(limit.run_all(queries));
-        let mut has_changed = false;
+        let mut changes = TableChanges::default();
         while let Some(queried) = arrived.next().await {
             let Some((index, node)) = queried else { continue };
             let first = &polled.snapshots[index];
@@ -231,13 +247,21 @@ impl Nodes {
                 add_growing_replies(first, &node.replies, node.error_cause, &mut history.parse_cache);
             schedule.record_query(&snapshot);
             if let (Ok(then), Ok(now)) = (&first.cluster_nodes, &snapshot.cluster_nodes) {
-                has_changed |= then.table.fingerprint != now.table.fingerprint;
+                // A table that was known to be outdated shows nothing about those that were read since.
+                if !history
+                    .last_view
+                    .as_ref()
+                    .and_then(|view| view.member(now.myself))
+                    .is_some_and(Member::has_outdated_table)
+                {
+                    changes.add(then, now, history.last_view.as_deref());
+                }
             }
             polled.snapshots[index] = Arc::new(snapshot);
             if self.kept == Kept::Replies {
                 polled.replies[index] = node;
             }
         }
-        has_changed
+        changes
     }
 }

@@ -60,7 +60,11 @@ pub fn export(
     ];
     for &(name, text) in shipped {
         let text = match name {
-            PROMETHEUS => adapt_jobs(&adapt_prometheus(text, target), scrape, target),
+            PROMETHEUS => add_exporter_url(
+                adapt_jobs(&adapt_prometheus(text, target), scrape, target),
+                target,
+                &options,
+            ),
             MIGRATION => {
                 let rules = adapt_recording_intervals(&set_slow_interval(text, &options), scrape);
                 add_labels(&rules, &options)
@@ -127,6 +131,15 @@ fn render_acl() -> String {
 fn adapt_prometheus(example: &str, target: &str) -> String {
     let text = example.replace("deploy/prometheus/one.yml", PROMETHEUS).replace("../../alerts/", "rules/");
     text.replace(DEFAULT_TARGET, target)
+}
+
+/// Gives the target of each job the label from which alerts take their links.
+fn add_exporter_url(prometheus: String, target: &str, options: &Options) -> String {
+    let Some(url) = &options.exporter_url else { return prometheus };
+    let line = format!("- targets: [\"{target}\"]\n");
+    let is_hint = |it: &&str| it.contains("# Links in alerts") || it.contains("# labels: { exporter_url");
+    let without_hint: String = prometheus.split_inclusive('\n').filter(|it| !is_hint(it)).collect();
+    without_hint.replace(&line, &format!("{line}        labels: {{ exporter_url: {} }}\n", json!(url)))
 }
 
 /// Records the statistics of commands as often as they are read.

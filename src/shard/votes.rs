@@ -1,5 +1,7 @@
 //! Counts the votes of primaries. A failover needs those of a majority of the primaries that own slots.
 
+use itertools::{EitherOrBoth, merge_join_by};
+
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
 
@@ -26,10 +28,13 @@ impl Votes {
 
     /// The votes of the primaries that work and reach each other, whether the exporter reaches them or not.
     pub(crate) fn from_working(view: &ClusterView) -> Self {
-        let group = view.find_main_group();
-        let working =
-            view.voting_members().filter(|voter| is_working(voter) && !view.is_outside(voter, group));
-        Self { voters: working.map(|voter| voter.id).collect(), needed: view.quorum() }
+        let voters = view.cache.working_voters.get_or_init(|| {
+            let group = view.find_main_group();
+            let working =
+                view.voting_members().filter(|voter| is_working(voter) && !view.is_outside(voter, group));
+            working.map(|voter| voter.id).collect()
+        });
+        Self { voters: voters.clone(), needed: view.quorum() }
     }
 
     /// The most votes that meet on one side of a partition, by the node tables of that side.
@@ -55,14 +60,19 @@ impl Votes {
                 && !replica.is_disconnected_from(voter.id)
         };
         let mut votes = Self::from_working(view);
-        votes.add(view, view.voting_members().filter(has_returned).map(|voter| voter.id));
+        let others = merge_join_by(view.voting_primaries(), &votes.voters, |row, id| row.id.cmp(id))
+            .filter_map(EitherOrBoth::just_left);
+        let returned = Vec::from_iter(
+            others.filter_map(|row| view.member(row.id)).filter(has_returned).map(|voter| voter.id),
+        );
+        votes.add(view, returned);
         votes
     }
 
     /// Adds the votes of those of these nodes that have one.
     pub(crate) fn add(&mut self, view: &ClusterView, nodes: impl IntoIterator<Item = NodeId>) {
         self.voters.extend(nodes.into_iter().filter(|id| view.is_voting_primary(*id)));
-        self.voters.sort_unstable();
+        self.voters.sort();
         self.voters.dedup();
     }
 
@@ -75,6 +85,11 @@ impl Votes {
 
     pub(crate) fn contains(&self, id: NodeId) -> bool {
         self.voters.binary_search(&id).is_ok()
+    }
+
+    /// The number of votes that these nodes have. Their ids must be ascending.
+    pub(crate) fn count_among(&self, nodes: &[NodeId]) -> usize {
+        merge_join_by(&self.voters, nodes, Ord::cmp).filter(EitherOrBoth::is_both).count()
     }
 
     pub(crate) fn count(&self) -> usize {

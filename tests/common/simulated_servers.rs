@@ -57,6 +57,8 @@ pub(crate) enum Deviation {
     Silent,
     /// All replies are delayed.
     Delayed(Duration),
+    /// Flags that node PFAIL, and all replies are delayed.
+    SuspectsSlowly(usize, Duration),
 }
 
 /// Counts of the requests to a node, and the bytes of its replies.

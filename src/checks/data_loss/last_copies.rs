@@ -5,6 +5,7 @@
 mod replicas;
 
 use crate::checks::failover::group_candidates;
+use crate::checks::framework::cache::LastCopy;
 use crate::checks::framework::remembered::{
     failed_save, last_key_loss, last_keys, last_persistence, replicated_writes,
 };
@@ -17,8 +18,8 @@ use crate::model::finding::{
 use crate::model::persistence::Persistence;
 use crate::shard::{KeyShortage, Presence, find_key_shortage, replicas_of};
 use replicas::{
-    LastCopy, find_successor, has_missed_loss_of_slots, has_seen_evidence, has_started_since,
-    judge_failed_replica, judge_running_replica,
+    find_successor, has_missed_loss_of_slots, has_seen_evidence, has_started_since, judge_failed_replica,
+    judge_running_replica,
 };
 
 /// Seconds by which one event must precede another, for their order to be certain.
@@ -81,9 +82,13 @@ pub(in crate::checks) fn with_unsaved_nodes(context: &Context<'_>, finding: Find
             nodes.extend(ids.iter().filter_map(|id| view.member(*id)));
         }
     }
+    // All are in one list, which is sorted by label.
+    let position = |node: &&Member| std::ptr::from_ref(*node);
+    nodes.sort_by_key(position);
+    nodes.dedup_by_key(|node| node.id);
     let replicas = nodes.iter().flat_map(|node| view.followers(node.id)).filter(|node| node.is_up());
     nodes.extend(replicas.collect_vec());
-    nodes.sort_by_key(|node| (&node.label, node.id));
+    nodes.sort_by_key(position);
     nodes.dedup_by_key(|node| node.id);
     let missing = nodes.iter().copied().filter(|node| !node.is_up());
     let (failing, mut doubtful): (Vec<_>, Vec<_>) =
@@ -207,6 +212,10 @@ pub(in crate::checks) fn find_primary_with_loss<'a>(
 }
 
 fn judge_last_copy(context: &Context<'_>, node: &Member) -> LastCopy {
+    context.cache.last_copies.get_or_init(node.id, || judge_node(context, node))
+}
+
+fn judge_node(context: &Context<'_>, node: &Member) -> LastCopy {
     let view = context.view;
     if view.is_pasted {
         return LastCopy::No;

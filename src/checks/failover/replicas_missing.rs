@@ -35,10 +35,11 @@ fn is_explained_by(finding: &Finding, away: &AwayNodes<'_>) -> bool {
             && (!node.slots.is_disjoint(&primary.slots)
                 || (!node.owns_slots()
                     && primary.was_promoted()
+                    && away.view.find_successor(node).is_none_or(|owner| owner.shard != node.shard)
                     && !away.view.owners().any(|owner| owner.shard == node.shard)))
     };
     finding.situation != "server_in_no_cluster"
-        && away.list().any(|node| node.shard == primary.shard || is_predecessor(node))
+        && (away.list().any(|node| node.shard == primary.shard) || away.list().any(is_predecessor))
 }
 
 fn evaluate(context: &Context<'_>) -> CheckState {

@@ -10,12 +10,18 @@ use crate::model::finding::Finding;
 pub struct AwayNodes<'a> {
     pub(in crate::checks) view: &'a ClusterView,
     pub(in crate::checks) ids: BTreeSet<NodeId>,
+    /// By index of the member.
+    pub(in crate::checks) is_away: Vec<bool>,
 }
 
 impl<'a> AwayNodes<'a> {
+    pub(in crate::checks) fn new(view: &'a ClusterView, ids: BTreeSet<NodeId>) -> Self {
+        Self { view, is_away: view.members.iter().map(|node| ids.contains(&node.id)).collect(), ids }
+    }
+
     /// The nodes, in the order of their labels.
     pub(in crate::checks) fn list(&self) -> impl Iterator<Item = &'a Member> + Clone {
-        self.view.members.iter().filter(|node| self.contains(node))
+        self.view.members.iter().zip(&self.is_away).filter_map(|(node, is_away)| is_away.then_some(node))
     }
 
     pub(in crate::checks) fn contains(&self, node: &Member) -> bool {

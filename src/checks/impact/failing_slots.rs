@@ -29,7 +29,7 @@ fn share_of_commands(context: &Context<'_>, slots: &SlotSet) -> Option<CommandSh
     };
     let all: f64 = rates.iter().map(|owner| owner.commands_per_second).sum();
     let affected = rates.iter().filter(|owner| !owner.slots.is_disjoint(slots));
-    let is_measured = affected.clone().all(|owner| owner.slots.difference(slots).is_empty());
+    let is_measured = affected.clone().all(|owner| owner.slots.is_subset(slots));
     let per_second = affected.map(|owner| owner.commands_per_second).sum::<f64>();
     (is_measured && all >= MIN_COMMANDS_PER_SECOND)
         .then(|| CommandShare { ratio: per_second / all, per_second })
@@ -48,10 +48,11 @@ pub(in crate::checks) fn confirmed_uncovered_slots(context: &Context<'_>) -> [(&
 /// The slots whose commands fail because these slots are uncovered. With `cluster-require-full-coverage`, the default,
 /// the nodes then refuse all commands.
 pub(in crate::checks) fn slots_failing_with(context: &Context<'_>, uncovered: &SlotSet) -> SlotSet {
-    match context.replying_nodes().any(|node| node.setting("cluster-require-full-coverage") == Some("no")) {
-        true => uncovered.clone(),
-        false => uncovered.union(&refused_slots(context, true)),
-    }
+    uncovered.union(context.cache.refused_slots.get_or_init(|| {
+        let is_relaxed =
+            context.replying_nodes().any(|node| node.setting("cluster-require-full-coverage") == Some("no"));
+        if is_relaxed { SlotSet::new() } else { refused_slots(context, true) }
+    }))
 }
 
 /// What applications sent to a node before a fault, unless that was never seen or is too long ago.

@@ -18,8 +18,12 @@ pub(in crate::checks) fn seconds_since_last_pong(
     is_relevant: impl Fn(&NodeRow) -> bool,
 ) -> Option<f64> {
     // Nothing shows when a pasted table was printed.
-    let viewers = context.view.peer_rows(id).filter(|(_, row)| !context.view.is_pasted && is_relevant(row));
+    let viewers = context.view.matching_peer_rows(id, |row| !context.view.is_pasted && is_relevant(row));
     seconds_since_pong_to(context, id, viewers.map(|(viewer, _)| viewer))
+}
+
+fn seconds_since_any_pong(context: &Context<'_>, id: NodeId) -> Option<f64> {
+    context.cache.pong_ages.get_or_init(id, || seconds_since_last_pong(context, id, |_| true))
 }
 
 /// The same for these peers.
@@ -28,9 +32,14 @@ pub(in crate::checks) fn seconds_since_pong_to<'a>(
     id: NodeId,
     viewers: impl Iterator<Item = &'a Member>,
 ) -> Option<f64> {
+    let mut position = 0;
     let ages = viewers.filter_map(|viewer| {
         let pongs = &viewer.cluster_nodes()?.last_pongs;
-        let (_, pong) = &pongs[pongs.binary_search_by_key(&id, |(known, _)| *known).ok()?];
+        // Most peers miss the same nodes.
+        if pongs.get(position).is_none_or(|(known, _)| *known != id) {
+            position = pongs.binary_search_by_key(&id, |(known, _)| *known).ok()?;
+        }
+        let (_, pong) = &pongs[position];
         let snapshot = viewer.snapshot.as_deref()?;
         let age = snapshot.server_time(context.view.wall_clock).seconds_since(*pong);
         // A peer that was restarted and has received no pong since reports 0, or the time of its start.
@@ -44,13 +53,13 @@ pub(in crate::checks) fn seconds_since_pong_to<'a>(
 /// Whether a fact of this age about a node that is down shows how the node was when it failed. It does not if the node ran
 /// on for long afterwards, or may have, because the exporter was away.
 pub(in crate::checks) fn was_seen_until_failure(context: &Context<'_>, member: &Member, age: f64) -> bool {
-    let silent = seconds_since_last_pong(context, member.id, |_| true).unwrap_or(observed_seconds(context));
+    let silent = seconds_since_any_pong(context, member.id).unwrap_or(observed_seconds(context));
     age - silent <= MAX_UNSEEN_SECONDS + 2.0 * context.interval.as_secs_f64()
 }
 
 /// Seconds since a node that does not reply now last replied to this exporter or to a peer; `None` if neither is known.
 pub(in crate::checks) fn seconds_since_last_reply(context: &Context<'_>, id: NodeId) -> Option<f64> {
-    let to_peers = seconds_since_last_pong(context, id, |_| true);
+    let to_peers = seconds_since_any_pong(context, id);
     match last_keys(context, id) {
         Seen { age, .. } => Some(to_peers.map_or(age, |since| since.min(age))),
         NeverSeen => to_peers,

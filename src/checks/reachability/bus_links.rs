@@ -1,6 +1,9 @@
 //! Links of the cluster bus that live nodes have lost.
 
+use itertools::EitherOrBoth;
+
 use crate::checks::prelude::*;
+use crate::model::cluster_nodes::ClusterNodes;
 
 /// By how much the port of the cluster bus is higher than the client port, unless `cluster-port` is set.
 const BUS_PORT_OFFSET: u16 = 10_000;
@@ -8,41 +11,59 @@ const BUS_PORT_OFFSET: u16 = 10_000;
 /// The peers that had no link to a live node in this poll and the one before, by the id of the node. A link that breaks is
 /// usually back within a second. If the node still connects to these peers itself, they do not flag it.
 pub(super) fn find_lost_bus_links<'a>(context: &Context<'a>) -> BTreeMap<NodeId, Vec<&'a Member>> {
-    let mut lost: BTreeMap<NodeId, Vec<&Member>> = BTreeMap::new();
-    for peer in &context.view.members {
-        let Some(reply) = peer.cluster_nodes() else { continue };
-        let before = context.previous.view.as_ref().and_then(|view| view.member(peer.id));
-        for id in &reply.disconnected_peers {
-            let has_address = reply.table.row(*id).is_some_and(|row| row.address.is_some());
-            let is_lasting = before
-                .is_some_and(|before| before.is_disconnected_from(*id) && !has_new_pong(before, peer, *id));
-            // Peers are connected to one of two servers with the same id.
-            let is_live =
-                context.view.member(*id).is_some_and(|node| node.is_up() && node.duplicate.is_none());
-            if has_address && is_lasting && is_live {
-                lost.entry(*id).or_default().push(peer);
+    // Peers are connected to one of two servers with the same id.
+    let live = context
+        .view
+        .ids()
+        .filter_map(|id| context.view.member(id))
+        .filter(|node| node.is_up() && node.duplicate.is_none());
+    let mut lost = live.map(|node| (node.id, Vec::new())).collect_vec();
+    // A peer that is cut off or loading has no link to anybody, which is a finding about that peer.
+    for peer in context.view.members.iter().filter(|peer| !peer.is_failed) {
+        let Some(reply) =
+            peer.cluster_nodes().filter(|it| !it.disconnected_peers.is_empty() && !peer.is_loading())
+        else {
+            continue;
+        };
+        let Some(before) =
+            context.previous.view.as_ref().and_then(|view| view.member(peer.id)?.cluster_nodes())
+        else {
+            continue;
+        };
+        let is_unchanged = (&before.disconnected_peers, &before.last_pongs)
+            == (&reply.disconnected_peers, &reply.last_pongs);
+        let pairs =
+            lost.iter_mut().merge_join_by(&reply.disconnected_peers, |(live, _), id| NodeId::cmp(live, id));
+        for ((id, peers), _) in pairs.filter_map(EitherOrBoth::both) {
+            if (is_unchanged || has_stayed_down(before, reply, *id))
+                && reply.table.row(*id).is_some_and(|row| row.address.is_some())
+            {
+                peers.push(peer);
             }
         }
     }
-    lost
+    lost.into_iter().filter(|(_, peers)| !peers.is_empty()).collect()
 }
 
-/// Whether the link of a peer to a node has worked between two polls. Each `CLUSTER MEET` of a known node closes that link for a
-/// moment. A time in whole seconds proves nothing, because gossip passes it on from other nodes.
-fn has_new_pong(before: &Member, now: &Member, id: NodeId) -> bool {
-    let [before, now] = [before, now].map(|peer| {
-        let (_, pong) = peer.cluster_nodes()?.last_pongs.iter().find(|(known, _)| *known == id)?;
-        Some(pong.0)
+/// Whether a link that is down has not worked since the previous poll. Each `CLUSTER MEET` of a known node closes that link for a
+/// moment. A new pong in whole seconds proves nothing, because gossip passes it on from other nodes.
+fn has_stayed_down(before: &ClusterNodes, now: &ClusterNodes, id: NodeId) -> bool {
+    let [earlier, pong] = [before, now].map(|reply| {
+        Some(reply.last_pongs[reply.last_pongs.binary_search_by_key(&id, |(known, _)| *known).ok()?].1.0)
     });
-    now > before && now.is_some_and(|micros| micros % 1_000_000 != 0)
+    let has_new_pong = pong > earlier && pong.is_some_and(|micros| micros % 1_000_000 != 0);
+    before.disconnected_peers.binary_search(&id).is_ok() && !has_new_pong
 }
 
 /// A sentence about a setting of a live node that keeps most peers from its cluster bus; empty without one.
 pub(super) fn describe_bus_difference(context: &Context<'_>, member: &Member) -> String {
     let Some(own) = member.setting("tls-cluster") else { return String::new() };
-    let all = context.view.members.iter().filter_map(|peer| peer.setting("tls-cluster"));
-    let different = all.clone().filter(|value| *value != own).count();
-    match different * 2 >= all.count() {
+    let (with_tls, all) = *context.cache.tls_buses.get_or_init(|| {
+        let values = context.view.members.iter().filter_map(|peer| peer.setting("tls-cluster"));
+        (values.clone().filter(|value| *value == "yes").count(), values.count())
+    });
+    let different = if own == "yes" { all - with_tls } else { with_tls };
+    match different * 2 >= all {
         true => format!(
             " It has tls-cluster {own}, unlike {}: set the same value on all nodes.",
             format_count(different, "peer")
@@ -71,11 +92,14 @@ pub(super) fn find_unannounced_bus_port(
         return None;
     }
     let mut is_wrong = false;
-    for (peer, row) in context.view.peer_rows(member.id) {
+    for (peer, row) in context
+        .view
+        .matching_peer_rows(member.id, |row| row.bus_port != listens_on || own_row.bus_port != listens_on)
+    {
         if row.bus_port != listens_on && !peer.is_disconnected_from(member.id) {
             return None;
         }
-        is_wrong |= row.bus_port != listens_on || own_row.bus_port != listens_on;
+        is_wrong = true;
     }
     is_wrong.then_some(listens_on)
 }

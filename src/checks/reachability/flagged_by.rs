@@ -3,7 +3,7 @@
 use crate::checks::prelude::*;
 
 /// Maximum number of peers listed by name. A cluster of 1000 nodes, split in halves, would otherwise list half a million.
-const MAX_NAMED: usize = 20;
+pub(super) const MAX_NAMED: usize = 20;
 
 /// The peers that flag a node.
 pub(in crate::checks) struct FlaggedBy<'a> {
@@ -34,11 +34,12 @@ pub(super) fn find_flagging_peers<'a>(
 ) -> FlaggedBy<'a> {
     let view = context.view;
     let mut all: Vec<(usize, &NodeRow)> = Vec::new();
-    for entry in &view.node_tables {
-        let Some(row) = entry.table.row(id).filter(|row| row.failure_flag >= at_least) else { continue };
+    for (entry, row) in view.list_rows(id) {
+        let Some(row) = row.filter(|row| row.failure_flag >= at_least) else { continue };
         all.extend(entry.reported_by.iter().map(|index| (*index, row)));
     }
-    all.retain(|(index, _)| view.members[*index].id != id);
+    let own = view.index_of(id);
+    all.retain(|(index, _)| Some(*index) != own);
     let count = all.len();
     // Members are sorted by label.
     if count > MAX_NAMED {

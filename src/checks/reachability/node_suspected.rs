@@ -6,7 +6,7 @@
 //! The hold covers both.
 
 use super::bus_links::{describe_bus_difference, find_lost_bus_links, find_unannounced_bus_port};
-use super::flagged_by::find_flagging_peers;
+use super::flagged_by::{MAX_NAMED, find_flagging_peers};
 use crate::checks::prelude::*;
 use crate::model::finding::NodeGroup;
 
@@ -29,8 +29,9 @@ pub(crate) static CHECK: Check = check! {
 /// Nodes that are cut off also flag all others.
 fn is_explained_by(finding: &Finding, away: &AwayNodes<'_>) -> bool {
     let is_flagged_by_them = |node: &Member| {
-        let peers = away.list().filter(|peer| peer.row_of(node.id).is_some_and(NodeRow::is_flagged));
-        peers.count() >= node.flagged_by as usize && away.list().any(Member::is_up)
+        let tables = away.view.list_rows(node.id).filter(|(_, row)| row.is_some_and(NodeRow::is_flagged));
+        tables.flat_map(|(table, _)| &table.reported_by).all(|peer| away.is_away[*peer])
+            && away.list().any(Member::is_up)
     };
     finding.situation == "blocked_bus_port"
         && (away.has_subject(finding) || finding.list_members(away.view).any(is_flagged_by_them))
@@ -62,13 +63,11 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     let findings =
         context.view.members.iter().filter(|member| member.is_up() && !member.is_loading()).filter_map(
             |member| {
-                // A peer that is cut off or loading has no link to anybody, which is a finding about that peer.
-                let peers = lost_links.get(&member.id).into_iter().flatten().copied();
-                let without_link = peers.filter(|peer| !peer.is_failed && !peer.is_loading()).collect_vec();
+                let without_link = lost_links.get(&member.id).map_or(&[][..], Vec::as_slice);
                 let is_cut_off = context.view.is_flagged(member) || !without_link.is_empty();
                 let listens_on = find_unannounced_bus_port(context, member, is_cut_off);
                 (is_cut_off || listens_on.is_some())
-                    .then(|| build_finding(context, member, &without_link, listens_on))
+                    .then(|| build_finding(context, member, without_link, listens_on))
             },
         );
     let mut tables = context.view.members.iter().filter_map(Member::cluster_nodes);
@@ -125,7 +124,11 @@ fn build_finding(
     let finding = Finding::new(Subject::node(member), summary + &describe_bus_difference(context, member))
         .with_map("suspected_by", flags)
         .with_optional_evidence("and_more", flagged_by.unnamed_count())
-        .with_list("without_link", without_link)
+        .with_list("without_link", without_link.iter().take(MAX_NAMED))
+        .with_optional_evidence(
+            "peers_without_link",
+            (without_link.len() > MAX_NAMED).then_some(Count(without_link.len() as u64)),
+        )
         .with_evidence("answering_peers", Count(peers as u64))
         .with_optional_evidence("bus_port", bus_port.map(|port| Count(port.into())))
         .with_optional_evidence("bus_port_is_port_plus_10000", is_default)

@@ -163,6 +163,9 @@ fn build_lockout_finding(context: &Context<'_>) -> Option<Finding> {
                 "Give the exporter a client certificate that they accept",
             ),
         ),
+        0 if *cause == ErrorCause::PasswordRequired => {
+            ("login_required", "The exporter has no password: give it a user and a password")
+        }
         0 => (
             "login_rejected",
             "Correct the user and password of this cluster in the exporter's configuration",

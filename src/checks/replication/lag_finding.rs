@@ -23,7 +23,8 @@ pub(super) fn start_finding(context: &Context<'_>, replica: &LaggingReplica<'_>,
         Some(ending.to_owned()),
     ];
     let rate = |bytes: f64| Bytes(bytes as u64);
-    let mut finding = Finding::new(Subject::node(member), sentences.into_iter().flatten().join(" "))
+    let finding = Finding::new(Subject::node(member), sentences.into_iter().flatten().join(" "));
+    let mut finding = Finding { lacks_cause: matches!(cause, LagCause::Undecided), ..finding }
         .with_fluctuation(replica.is_exact().then_some(Gauge))
         .in_situation(cause.situation())
         .with_nodes("PRIMARY", [primary.member])

@@ -101,7 +101,7 @@ fn evaluate_node<'a>(context: &Context<'a>, node: Node<'a>) -> CheckState {
         .with_word("MIN_REPLICAS", node.snapshot.required_replicas().unwrap_or(1))
         .with_map("refused", rates);
     match refused[..] {
-        [("CLUSTERDOWN", ..), ..] => {
+        [("CLUSTERDOWN", ..), ..] if !context.view.find_hidden_owners(node.member).is_empty() => {
             explain_by_import(context, &[node.member], &node.member.find_slots_without_live_owner(), finding)
                 .into()
         }

@@ -5,7 +5,6 @@ use super::failure_causes::find_requests;
 use super::refusal_rates::list_paged_refusals;
 use crate::checks::framework::remembered::may_be_older;
 use crate::checks::prelude::*;
-use crate::model::error_codes::REPORTED_ELSEWHERE;
 use crate::model::formats::format_number;
 use crate::model::time::MonotonicTime;
 
@@ -16,12 +15,11 @@ const MIN_SECONDS: f64 = 24.0;
 /// working primary.
 fn find_refusals(context: &Context<'_>, node: Node<'_>) -> Option<(&'static str, f64, MonotonicTime)> {
     let (view, requests) = (context.view, find_requests(context, node)?);
-    let (since, rates) = requests.refusing_since.zip(requests.recent.as_ref())?;
+    let refusals = requests.refusing_since.iter();
+    let unpaged = refusals.filter(|(code, _)| list_paged_refusals(context, node).all(|(paged, _)| paged != *code));
+    let (&(code, _), since) = unpaged.clone().next().zip(unpaged.map(|(_, since)| *since).min())?;
+    let rate = requests.recent.as_ref()?.failed_with(code);
     let owner = view.primary_of(node.member).unwrap_or(node.member);
-    let &(code, rate) = rates.errors.iter().find(|(code, _)| {
-        REPORTED_ELSEWHERE.contains(code)
-            && list_paged_refusals(context, node).all(|(paged, _)| paged != *code)
-    })?;
     // After an outage, the rates still have its refusals for a moment.
     let has_ended = match code {
         "CLUSTERDOWN" => !view.find_signs(node.member).is_refusing,

@@ -23,14 +23,17 @@ impl Context<'_> {
         }
         let mut uncovered = SlotSet::union_of(confirmed_uncovered_slots(self).map(|(_, slots)| slots));
         let (owners, replicas) = list_nodes(self);
-        for owner in owners.iter().filter(|owner| owner.signs.is_silent && owner.service == Service::Running)
-        {
-            uncovered = uncovered.difference(&owner.member.slots);
+        let lacks_majority = self.find_no_majority().is_some();
+        for owner in owners.iter().filter(|owner| owner.signs.is_silent) {
+            // If so many are silent and no peer misses them, only the exporter may be cut off.
+            if owner.service == Service::Running || (lacks_majority && self.view.facts.has_gossip && owner.member.flagged_by == 0) {
+                uncovered = uncovered.difference(&owner.member.slots);
+            }
         }
         let failing = uncovered.union(&refused_slots(self, !uncovered.is_empty()));
         let conflicts = self.history.slot_conflicts.lasting_for(self.limits.split_brain_polls as usize);
         let conflicting = SlotSet::union_of(conflicts.map(|(_, slots, _)| slots));
-        if failing.is_empty() && self.find_no_majority().is_some() {
+        if failing.is_empty() && lacks_majority {
             return None;
         }
         Some(Effect::EXPORTED.map(|effect| match effect {

@@ -34,10 +34,14 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     let Some(reference) = &view.reference_table else { return context.clear_only_with_majority([]) };
     let mut maps: BTreeMap<u64, BTreeMap<usize, &NodeTable>> = BTreeMap::new();
     for entry in &view.node_tables {
-        let viewers = entry.reported_by.iter().map(|index| (*index, &*entry.table));
+        let current = entry.reported_by.iter().filter(|index| !view.members[**index].has_outdated_table());
+        let viewers = current.map(|index| (*index, &*entry.table));
         maps.entry(entry.table.slot_map_hash).or_default().extend(viewers);
     }
     let agreeing = maps.remove(&reference.slot_map_hash).map_or(0, |viewers| viewers.len());
+    if agreeing == 0 && view.members.iter().any(Member::has_outdated_table) {
+        return Unknown("most node tables have changed, and are not read again yet".to_owned());
+    }
     let before = previous_differences(context);
     let mut findings = Vec::new();
     for viewers in maps.values().sorted_by_key(|viewers| viewers.keys().next()) {
@@ -65,7 +69,9 @@ fn previous_differences(context: &Context<'_>) -> Option<BTreeMap<NodeId, SlotSe
         let other = reference.filter(|table| table.slot_map_hash != reported.table.slot_map_hash);
         let Some(slots) = other.map(|table| differing_slots(table, &reported.table)) else { continue };
         let viewers = reported.reported_by.iter().filter_map(|index| previous.members.get(*index));
-        differences.extend(viewers.map(|member| (member.id, slots.clone())));
+        differences.extend(
+            viewers.filter(|member| !member.has_outdated_table()).map(|member| (member.id, slots.clone())),
+        );
     }
     Some(differences)
 }

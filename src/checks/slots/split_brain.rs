@@ -140,8 +140,16 @@ fn describe_claimant(context: &Context<'_>, member: &Member) -> EvidenceValue {
 fn is_on_quorum_side(context: &Context<'_>, member: &Member) -> bool {
     let view = context.view;
     let Some(index) = view.index_of(member.id) else { return false };
-    let side = view.partitions.iter().find(|group| group.contains(&index));
-    side.is_some_and(|group| Votes::from_nodes(view, view.members_at(group)).has_quorum())
+    let has_quorum = context.cache.sides_with_quorum.get_or_init(|| {
+        view.partitions
+            .iter()
+            .map(|side| Votes::from_nodes(view, view.members_at(side)).has_quorum())
+            .collect()
+    });
+    view.partitions
+        .iter()
+        .zip(has_quorum)
+        .any(|(side, has_quorum)| *has_quorum && side.binary_search(&index).is_ok())
 }
 
 /// Bytes of writes that the loser will lose. The winner's replication history forked from the loser's at

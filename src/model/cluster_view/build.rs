@@ -11,6 +11,7 @@ use super::former_addresses::keep_former_addresses;
 use super::membership::decide_membership;
 use super::partitions::find_partitions;
 use super::pasted::add_unlisted_members;
+use super::peer_rows::RowIndex;
 use super::service_facts::determine_facts;
 use super::service_signs::ServiceSigns;
 use super::shard_names::assign_shards;
@@ -96,6 +97,7 @@ fn fill_view(
         view.node_tables.push(ReportedTable { table: Arc::clone(&replies[0].1.table), reported_by });
     }
     view.node_tables.retain(|reported| !reported.reported_by.is_empty());
+    view.rows = RowIndex::from_view(&view);
     view.reference_table = tables.into_iter().next().or_else(|| previous?.reference_table.clone());
     assign_labels(&mut view.members);
     count_flags(&mut view);
@@ -106,7 +108,7 @@ fn fill_view(
     for (member, signs) in view.members.iter().zip(&mut view.signs) {
         signs.is_uncovered = member.owns_slots() && member.slots.is_disjoint(&view.coverage.covered);
     }
-    view.partitions = find_partitions(&view.members, &view.node_tables);
+    view.partitions = find_partitions(&view);
     view.query_errors = snapshots.iter().filter_map(|snapshot| snapshot.query_result.clone().err()).collect();
     view.current_epoch = highest_epoch(&snapshots).or_else(|| previous?.current_epoch);
     if view.members.is_empty() {
@@ -168,7 +170,15 @@ fn list_members(
             rows.entry(own.id).or_insert((own, Some(&snapshot.target)));
         }
     }
-    for row in tables.iter().flat_map(|table| &table.rows).filter(|row| !row.handshake) {
+    // Most rows repeat a node with an address from the table before.
+    let first = tables.iter().take(1).flat_map(|table| &table.rows);
+    let others = tables.iter().tuple_windows().flat_map(|(before, table)| {
+        let pairs = table.rows.iter().zip(before.rows.iter().map(Some).chain(std::iter::repeat(None)));
+        pairs.filter(|(row, old)| {
+            old.is_none_or(|old| old.id != row.id || old.handshake || old.address.is_none())
+        })
+    });
+    for row in first.chain(others.map(|(row, _)| row)).filter(|row| !row.handshake) {
         let known = rows.entry(row.id).or_insert((row, None));
         // One table may have lost an address that others still have: without it the node would never be queried again.
         if known.0.address.is_none() && known.1.is_none() {
@@ -345,19 +355,19 @@ fn count_flags(view: &mut ClusterView) {
     // In a paste, the table of a replica counts, too: it sets the flag FAIL only after a majority has agreed.
     let is_voting: Vec<bool> =
         view.members.iter().map(|member| view.is_pasted || view.is_voting_primary(member.id)).collect();
-    let mut replying_voters = 0;
+    let voters = view
+        .node_tables
+        .iter()
+        .map(|it| it.reported_by.iter().filter(|index| is_voting[**index]).count())
+        .collect_vec();
+    let replying_voters: usize = voters.iter().sum();
     let mut counts = vec![(0u32, 0usize); view.members.len()];
-    for reported in &view.node_tables {
-        let voters = reported.reported_by.iter().filter(|index| is_voting[**index]).count();
-        replying_voters += voters;
-        for (index, member) in view.members.iter().enumerate() {
-            let flag = reported.table.row(member.id).map(|row| row.failure_flag);
-            if matches!(flag, None | Some(FailureFlag::NotFlagged)) {
-                continue;
-            }
+    for (index, member) in view.members.iter().enumerate() {
+        for ((reported, row), voters) in view.list_rows(member.id).zip(&voters) {
+            let Some(row) = row.filter(|row| row.is_flagged()) else { continue };
             let is_own_table = usize::from(reported.reported_by.binary_search(&index).is_ok());
             counts[index].0 += (reported.reported_by.len() - is_own_table) as u32;
-            if flag == Some(FailureFlag::Fail) {
+            if row.failure_flag == FailureFlag::Fail {
                 counts[index].1 += voters - is_own_table.min(usize::from(is_voting[index]));
             }
         }

@@ -116,6 +116,11 @@ impl Member {
         self.snapshot.as_ref()?.cluster_nodes.as_ref().ok()
     }
 
+    /// Whether its node table has probably changed since it was read.
+    pub(crate) fn has_outdated_table(&self) -> bool {
+        self.snapshot.as_ref().is_some_and(|snapshot| snapshot.is_table_outdated)
+    }
+
     /// Its row in its own node table.
     pub fn own_row(&self) -> Option<&NodeRow> {
         self.cluster_nodes().and_then(ClusterNodes::own_row)
@@ -235,7 +240,7 @@ impl Member {
         let Some(own) = self.cluster_nodes() else { return SlotSet::new() };
         let live = own.table.rows.iter().filter(|row| row.failure_flag != FailureFlag::Fail);
         let owners = live.filter(|row| row.is_voting_primary());
-        owners.fold(SlotSet::all(), |missing, row| missing.difference(&row.slots))
+        SlotSet::all().difference(&SlotSet::union_of(owners.map(|row| &row.slots)))
     }
 
     /// Whether it can be started at its address. It cannot if the address is lost, or if another server has it.

@@ -4,21 +4,20 @@ use std::collections::BTreeMap;
 
 use itertools::Itertools;
 
-use super::{Member, ReportedTable};
-use crate::model::cluster_nodes::NodeTable;
+use super::ClusterView;
 
 /// Groups the members that replied with a node table: members that report each other as healthy are in one group.
 /// Largest group first, each ascending. A member that is missing in the tables of all others is a group of its own.
-pub(super) fn find_partitions(members: &[Member], tables: &[ReportedTable]) -> Vec<Vec<usize>> {
-    let healthy: Vec<Vec<bool>> =
-        tables.iter().map(|reported| find_healthy(&reported.table, members)).collect();
+pub(super) fn find_partitions(view: &ClusterView) -> Vec<Vec<usize>> {
+    let (members, tables) = (&view.members, &view.node_tables);
+    let is_healthy = |table, member| view.find_row(table, member).is_some_and(|row| !row.is_flagged());
     let mut sets = DisjointSets((0..members.len()).collect());
     for (one, table) in tables.iter().enumerate() {
         for (other, other_table) in tables.iter().enumerate().skip(one) {
             // Members with the same table agree on who is healthy. So those of one table that the other one shows as
             // healthy, and those of the other that this one shows as healthy, all report each other as healthy.
-            let first = table.reported_by.iter().filter(|index| healthy[other][**index]);
-            let second = other_table.reported_by.iter().filter(|index| healthy[one][**index]);
+            let first = table.reported_by.iter().filter(|index| is_healthy(other, **index));
+            let second = other_table.reported_by.iter().filter(|index| is_healthy(one, **index));
             sets.join_all(first, second);
         }
     }
@@ -29,11 +28,6 @@ pub(super) fn find_partitions(members: &[Member], tables: &[ReportedTable]) -> V
     let mut groups: Vec<Vec<usize>> = groups.into_values().collect();
     groups.sort_by_key(|group| (std::cmp::Reverse(group.len()), group[0]));
     groups
-}
-
-/// Which members a node table shows as healthy.
-fn find_healthy(table: &NodeTable, members: &[Member]) -> Vec<bool> {
-    members.iter().map(|member| table.row(member.id).is_some_and(|row| !row.is_flagged())).collect()
 }
 
 /// Disjoint sets of members (union-find). Each member points to one of its set with a lower index, or to itself if it

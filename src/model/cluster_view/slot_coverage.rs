@@ -66,12 +66,11 @@ impl Coverage {
             if !claimed.is_disjoint(claim) {
                 coverage.conflicting = coverage.conflicting.union(&claimed.intersection(claim));
             }
-            claimed = claimed.union(claim);
+            claimed.insert_all(claim);
         }
         let unassigned_by_most = find_unassigned_by_most(view);
         for (owner, signs) in view.members.iter().zip(&view.signs).filter(|(member, _)| member.owns_slots()) {
-            let same_state = coverage.select_set(signs.outage);
-            *same_state = same_state.union(&owner.slots.difference(&unassigned_by_most));
+            coverage.select_set(signs.outage).insert_all(&owner.slots.difference(&unassigned_by_most));
         }
         // A slot with several owners counts for the first of their states.
         let mut known = coverage.covered.clone();

@@ -24,6 +24,11 @@ impl NodeSnapshot {
         self.cluster_nodes.as_ref().ok().map(|reply| reply.myself)
     }
 
+    /// Whether its node table is from an earlier poll, as most are in a large cluster.
+    pub(crate) fn has_old_table(&self) -> bool {
+        self.cluster_nodes.as_ref().is_ok_and(|reply| reply.queried_at < self.queried_at)
+    }
+
     /// The row of the node in its own node table.
     pub fn own_row(&self) -> Option<&NodeRow> {
         self.cluster_nodes.as_ref().ok()?.own_row()

@@ -20,6 +20,9 @@ pub(super) struct Options {
     pub(super) receivers: Receivers,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) scrape: Option<Scrape>,
+    /// Where people reach the status page.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) exporter_url: Option<String>,
 }
 
 impl Options {
@@ -44,6 +47,7 @@ impl Options {
         options.target = configured.target.or(options.target);
         options.slow_interval_seconds = configured.slow_interval_seconds.or(options.slow_interval_seconds);
         options.scrape = command.scrape.or(options.scrape);
+        options.exporter_url = command.exporter_url.clone().or(options.exporter_url);
         if command.job.is_some() || !command.label.is_empty() || !command.node_label.is_empty() {
             let job = command.job.clone().map(|job| ("job".to_owned(), job));
             options.labels = command.label.iter().cloned().chain(job).collect();

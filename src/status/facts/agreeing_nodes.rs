@@ -18,8 +18,8 @@ pub(in crate::status) struct AgreeingNodes {
 /// Groups the members that returned a table, the table of most voting primaries first. Differences in epochs are ignored.
 pub(in crate::status) fn group_agreeing_nodes(view: &ClusterView) -> Vec<AgreeingNodes> {
     let maps = distinct_slot_maps(view);
-    let tables = view.node_tables.iter().map(|held| {
-        let health = view.members.iter().map(|member| Some(held.table.row(member.id)?.failure_flag));
+    let tables = view.node_tables.iter().enumerate().map(|(table, held)| {
+        let health = (0..view.members.len()).map(|member| Some(view.find_row(table, member)?.failure_flag));
         let slot_map = maps.iter().position(|(hash, _)| *hash == held.table.slot_map_hash).unwrap_or(0);
         ((slot_map, health.collect::<Vec<_>>()), &held.reported_by[..])
     });

@@ -1,5 +1,7 @@
 //! The results of the checks as reports list them: findings with their steps, and the checks without a result.
 
+use itertools::Itertools;
+
 use crate::advice::{Causes, LastResort, MarkedStep, Reader};
 use crate::checks::CheckResult;
 use crate::model::finding::{CheckState, Finding};
@@ -24,7 +26,7 @@ pub(in crate::status) fn findings_by_severity(
 ) -> Vec<ReportedFinding<'_>> {
     let causes = Causes::new(&result.check_results, &result.view);
     let mut findings = Vec::new();
-    for check_result in &result.check_results {
+    for check_result in result.check_results.iter().sorted_by_cached_key(|it| it.position()) {
         for (index, finding) in check_result.state.findings().iter().enumerate() {
             let since = check_result.since.get(index).copied().unwrap_or(result.view.polled_at);
             let cause = causes.find_replacement(check_result, finding).map(|cause| cause.check.code);
@@ -38,7 +40,6 @@ pub(in crate::status) fn findings_by_severity(
             findings.push(ReportedFinding { check_result, finding, since, cause, steps, last_resort });
         }
     }
-    findings.sort_by_key(|reported| reported.check_result.position());
     findings
 }
 

@@ -25,8 +25,12 @@ const VERSION: u32 = 1;
 
 /// Returns all clusters, each in the format of `check --format json`.
 pub fn render_clusters(clusters: &[ClusterStatus<'_>]) -> Json {
-    let clusters: Vec<Json> = clusters.iter().map(summary_to_json).collect();
-    json!({ "version": VERSION, "clusters": clusters })
+    wrap_clusters(clusters.iter().map(summary_to_json).collect())
+}
+
+/// The macro `json!` would copy the clusters, which take tens of megabytes in a large outage.
+fn wrap_clusters(clusters: Vec<Json>) -> Json {
+    Json::from_iter([("version", Json::from(VERSION)), ("clusters", clusters.into())])
 }
 
 /// Returns one cluster with its topology and the node tables of its nodes.
@@ -34,7 +38,7 @@ pub fn render_cluster(status: &ClusterStatus<'_>) -> Json {
     let mut cluster = summary_to_json(status);
     cluster["topology"] = status.result.map_or(Json::Null, |result| topology_to_json(result, status.now));
     cluster["views"] = status.result.map_or(Json::Null, |result| node_tables_to_json(&result.view));
-    json!({ "version": VERSION, "clusters": [cluster] })
+    wrap_clusters(vec![cluster])
 }
 
 /// Returns the events of one cluster, newest first.

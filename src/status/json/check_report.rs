@@ -30,12 +30,13 @@ pub(super) fn cluster_to_json(result: &PollResult, wall: WallClock) -> Json {
         "verdict": compute_verdict(result).as_str(),
         "judged_at": wall.to_wall_time(result.view.polled_at).as_seconds(),
         "impact": cluster_impact_to_json(result),
-        "findings": findings,
         "migrations": transfers_to_json(result),
         "unknown": reasons_to_json(unknown_checks(result)),
         "not_applicable": reasons_to_json(not_applicable_checks(result)),
         "notes": result.notes.iter().map(note_to_json).collect::<Vec<_>>(),
     });
+    // The macro would copy them.
+    cluster["findings"] = findings;
     add_labels(&mut cluster, &result.labels);
     cluster
 }

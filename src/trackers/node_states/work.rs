@@ -95,8 +95,8 @@ impl LastWork {
 }
 
 fn is_listed_by_voters(view: &ClusterView, member: &Member) -> bool {
-    let mut lacking = view.node_tables.iter().filter(|reported| reported.table.row(member.id).is_none());
-    lacking.all(|reported| view.count_votes(&reported.reported_by) == 0)
+    let mut lacking = view.list_rows(member.id).filter(|(_, row)| row.is_none());
+    lacking.all(|(reported, _)| view.count_votes(&reported.reported_by) == 0)
 }
 
 fn takes_unreplicated_writes(view: &ClusterView, node: Node<'_>, previous: &PreviousPoll) -> bool {

@@ -246,8 +246,8 @@ pub struct NodeRequests {
     pub(crate) is_impaired: bool,
     /// Whether there is a sign that requests hang or do not arrive, so that missing ones count as failed. Slow replies are none.
     pub(crate) loses_requests: bool,
-    /// Since when the recent rates have requests that it refused because of its state.
-    pub(crate) refusing_since: Option<MonotonicTime>,
+    /// Since when the recent rates have requests that it refused because of its state, by the code of the error.
+    pub(crate) refusing_since: Vec<(&'static str, MonotonicTime)>,
     /// Requests since the exporter started. Between two replies with counts by command, their growth is estimated.
     pub(crate) successful_total: f64,
     pub(crate) failed_total: f64,
@@ -256,6 +256,16 @@ pub struct NodeRequests {
 }
 
 impl NodeRequests {
+    /// Adds the codes that are new in the recent rates to `refusing_since`, and removes those that have left them.
+    pub(super) fn follow_refusals(&mut self, now: MonotonicTime) {
+        let earlier = std::mem::take(&mut self.refusing_since);
+        for &(code, _) in self.recent.iter().flat_map(|rates| &rates.errors) {
+            if REPORTED_ELSEWHERE.contains(&code) {
+                self.refusing_since.push(earlier.iter().copied().find(|it| it.0 == code).unwrap_or((code, now)));
+            }
+        }
+    }
+
     /// All requests per second; `None` until they were measured for some seconds.
     pub(crate) fn load(&self) -> Option<f64> {
         self.recent.as_ref().filter(|rates| rates.seconds >= MIN_LOAD_SECONDS).map(|rates| rates.total())

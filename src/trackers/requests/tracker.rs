@@ -100,8 +100,7 @@ impl RequestTracker {
             requests.usual_errors = usual.map_or(0.0, |usual| usual.errors);
             (requests.stop, requests.is_impaired, requests.loses_requests) =
                 (role.stop, is_impaired, loses_requests);
-            let is_refusing = requests.recent.as_ref().is_some_and(|rates| rates.refused_by_state() > 0.0);
-            requests.refusing_since = is_refusing.then(|| requests.refusing_since.unwrap_or(view.polled_at));
+            requests.follow_refusals(view.polled_at);
         }
         self.find_failing_redirects(view, conditions, limits);
         self.measure_rates_before_faults(view, conditions);

@@ -20,10 +20,22 @@ pub(in crate::trackers) fn update_conflicts(conflicts: &mut SlotConflicts, view:
     let claims = view.members.iter().filter_map(|member| Some((member.id, member.claimed_slots()?)));
     let claims = claims.filter(|(_, slots)| !slots.is_disjoint(&view.coverage.conflicting));
     for [(first, first_slots), (second, second_slots)] in claims.array_combinations() {
-        let Some(common) = first_slots.intersection(second_slots).non_empty() else { continue };
+        if first_slots.is_disjoint(second_slots) {
+            continue;
+        }
+        let common = first_slots.intersection(second_slots);
         let mut sets = previous.remove(&(first, second)).unwrap_or_default();
-        sets.truncate(MAX_POLLS - 1);
-        sets.insert(0, common);
+        // A table of an earlier poll can keep a conflict, and confirms none.
+        if [first, second]
+            .iter()
+            .filter_map(|id| view.member(*id)?.snapshot.as_ref())
+            .any(|it| it.has_old_table())
+        {
+            sets.iter_mut().take(1).for_each(|last| *last = last.intersection(&common));
+        } else {
+            sets.truncate(MAX_POLLS - 1);
+            sets.insert(0, common);
+        }
         conflicts.pairs.insert((first, second), sets);
     }
 }
@@ -39,6 +51,12 @@ pub struct SlotConflicts {
 }
 
 impl SlotConflicts {
+    /// The slots for which so many polls have shown two primaries.
+    pub(crate) fn find_confirmed(&self, polls: usize) -> SlotSet {
+        let confirmed = self.lasting_for(polls).filter(|(.., seen)| *seen >= polls.min(MAX_POLLS));
+        SlotSet::union_of(confirmed.map(|(_, slots, _)| slots))
+    }
+
     /// Returns the slots that were in conflict in each of the last `polls` polls (or in all, if there were fewer), and
     /// the number of consecutive polls that showed the conflict.
     pub fn lasting_for(&self, polls: usize) -> impl Iterator<Item = ((NodeId, NodeId), SlotSet, usize)> {

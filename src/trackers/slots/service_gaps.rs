@@ -171,12 +171,12 @@ impl GapTracker {
         let serving = view.owners().filter(|owner| !unknown.contains(&owner.id));
         let served = SlotSet::union_of(serving.map(|owner| &owner.slots)).difference(&unassigned);
         self.close_gaps(&served);
-        let mut counted = served;
+        let (mut counted, known) = (served, SlotSet::union_of(self.open.iter().map(|open| &open.gap.slots)));
         for (owner, reason, slots) in failing {
             let slots = slots.difference(&counted);
-            counted = counted.union(&slots);
+            counted.insert_all(&slots);
             self.record.unserved[reason as usize] += f64::from(slots.len()) * elapsed.as_secs_f64();
-            let slots = self.open.iter().fold(slots, |new, open| new.difference(&open.gap.slots));
+            let slots = slots.difference(&known);
             let is_consequence = reason == GapReason::ClusterDown && owner.is_some_and(lacks_slots_of_others);
             if !slots.is_empty() && !is_consequence {
                 let gap = Gap {

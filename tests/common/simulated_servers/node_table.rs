@@ -126,7 +126,7 @@ impl Table {
         let mut rows: Vec<Row> = (0..layout.shape.nodes()).map(|node| row(layout, node)).collect();
         match act {
             Deviation::None | Deviation::Silent | Deviation::Delayed(_) => {}
-            Deviation::Suspects(node) => rows[node].suspected = true,
+            Deviation::Suspects(node) | Deviation::SuspectsSlowly(node, _) => rows[node].suspected = true,
             Deviation::Forgets(node) => rows.retain(|row| row.node != node),
             Deviation::Outdated(node) => rows[node].epoch -= 1,
             Deviation::Promoted => promote(&mut rows, viewer, layout.shard(viewer)),

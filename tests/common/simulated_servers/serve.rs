@@ -48,7 +48,7 @@ async fn converse(mut stream: TcpStream, node: &Node) -> io::Result<()> {
     while stream.read_buf(&mut requests).await? > 0 {
         let (taken, answers) = answers(node, &requests);
         requests.drain(..taken);
-        if let (Deviation::Delayed(latency), _) = node.shown() {
+        if let (Deviation::Delayed(latency) | Deviation::SuspectsSlowly(_, latency), _) = node.shown() {
             sleep(latency).await;
         }
         stream.write_all(&answers).await?;

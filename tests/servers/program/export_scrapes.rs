@@ -77,3 +77,19 @@ fn documented_jobs_are_those_of_export() {
     export(dir.path(), ". --scrape split");
     assert_eq!(example["scrape_configs"], read_yaml(dir.path(), "prometheus.yml")["scrape_configs"]);
 }
+
+#[test]
+fn address_for_links_reaches_every_job_and_is_remembered() {
+    let dir = tempdir().unwrap();
+    for flags in [". --exporter-url https://redis.example.com/", ". --scrape split"] {
+        let (code, output) = export(dir.path(), flags);
+        assert!(code == 0 && !output.contains(".new"), "{output}");
+        for job in read_yaml(dir.path(), "prometheus.yml")["scrape_configs"].as_array().unwrap() {
+            assert_eq!(job["static_configs"][0]["labels"]["exporter_url"], "https://redis.example.com");
+        }
+    }
+    for wrong in ["monitor1:19121", "http://user:s3cret@monitor1", "http://monitor1/?a"] {
+        let (code, output) = export(dir.path(), &format!(". --exporter-url {wrong}"));
+        assert!(code == 4 && output.contains("wanted an address") && !output.contains("s3cret"), "{output}");
+    }
+}

@@ -301,3 +301,13 @@ fn web_configuration_that_sets_nothing_has_a_warning() {
         );
     }
 }
+
+#[test]
+fn no_break_space_in_toml_is_the_only_error() {
+    let directory = tempdir().unwrap();
+    let file = directory.path().join("c.toml");
+    fs::write(&file, "[[clusters]]\nname\u{a0}= 'a'\nseeds = ['10.0.0.1']\n").unwrap();
+    let errors = load(&Sources { file: Some(file), ..Sources::default() }).unwrap_err().to_string();
+    assert!(errors.contains("c.toml:2") && errors.contains("no-break space"), "{errors}");
+    assert_eq!(errors.lines().count(), 1, "{errors}");
+}

@@ -228,6 +228,17 @@ fn change_of_a_single_node_table_is_detected_within_the_time_limit() {
 }
 
 #[test]
+fn failed_node_makes_all_tables_due_only_once() {
+    let mut watched = PolledCluster::start_polled();
+    watched.cluster.change(|cluster| cluster.kill("r9").seen_by_all("r9", FailureFlag::Fail));
+    watched.poll();
+    assert!(watched.take_table_queries() >= NODES - 1);
+    let result = watched.poll();
+    assert!(watched.member(&result, "r9").is_failed);
+    assert!(watched.take_table_queries() <= TABLES_PER_POLL + LINKS_PER_POLL + 1);
+}
+
+#[test]
 fn open_slot_is_detected_within_the_time_limit_on_both_ends() {
     let mut watched = PolledCluster::start_polled();
     watched.cluster.change(|cluster| cluster.open_slot(0, "m1", "m2"));

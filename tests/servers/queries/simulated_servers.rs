@@ -14,12 +14,16 @@ use redis_cluster_exporter::poll_result::PollResult;
 const CLUSTERS: Shape = Shape { clusters: 2, primaries: 5, replicas: 1 };
 
 fn poller(fleet: &Fleet, cluster: usize) -> Poller {
+    poller_with_timeout(fleet, cluster, Duration::from_secs(1))
+}
+
+fn poller_with_timeout(fleet: &Fleet, cluster: usize, timeout: Duration) -> Poller {
     let seed = fleet.address(cluster * CLUSTERS.nodes());
     let seeds = vec![Target::Tcp(Address::new(&seed.ip().to_string(), seed.port()))];
     let cluster = Arc::new(Cluster { name: "fleet".into(), seeds, ..crate::common::node_client::cluster() });
     let poll = Poll {
         interval: Duration::from_secs(2),
-        timeout: Duration::from_secs(1),
+        timeout,
         slow_interval: Duration::from_secs(2),
         sweep_interval: Duration::from_secs(300),
         concurrency: 64,
@@ -122,4 +126,34 @@ async fn deviation_shows_on_one_node_only() {
     assert_eq!(poller.poll().await.view.count_reachable(), CLUSTERS.nodes());
     let RequestCounts { tables, bytes, .. } = fleet.heard(7);
     assert!(tables > before.tables && bytes > before.bytes);
+}
+
+#[tokio::test]
+async fn split_brain_in_a_large_cluster_is_confirmed_by_new_tables_and_then_kept() {
+    let fleet = Fleet::start(Shape { clusters: 1, primaries: 101, replicas: 1 }, 0).unwrap();
+    let mut poller = poller_with_timeout(&fleet, 0, Duration::from_secs(600));
+    poller.poll().await;
+    fleet.deviate(150, Deviation::Promoted);
+    let mut polls = Vec::new();
+    for _ in 0..5 {
+        let before = fleet.heard(49).tables;
+        let is_open = findings(&poller.poll().await).iter().any(|it| it.starts_with("split_brain"));
+        polls.push((is_open, fleet.heard(49).tables > before));
+    }
+    assert_eq!(polls[..2], [(false, true), (true, true)]);
+    assert!(polls[2..].iter().all(|(is_open, _)| *is_open) && polls.contains(&(true, false)), "{polls:?}");
+}
+
+#[tokio::test]
+async fn all_tables_are_read_again_although_no_poll_has_time_for_all() {
+    let fleet = Fleet::start(Shape { clusters: 1, primaries: 101, replicas: 1 }, 0).unwrap();
+    let mut poller = poller_with_timeout(&fleet, 0, Duration::from_secs(6));
+    poller.poll().await;
+    (1..202).for_each(|node| fleet.deviate(node, Deviation::SuspectsSlowly(0, Duration::from_millis(300))));
+    let mut flags = Vec::new();
+    while flags.last() != Some(&201) {
+        assert!(flags.len() < 20, "{flags:?}");
+        flags.extend(poller.poll().await.view.members.iter().map(|node| node.flagged_by).max());
+    }
+    assert!(flags.len() > 1);
 }

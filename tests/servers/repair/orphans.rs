@@ -75,3 +75,14 @@ fn orphans_behind_the_mark_of_a_killed_run_are_moved() {
     Operator::new().run(&format!("move-orphans {node} --yes")).expect(0, "40 keys restored");
     assert_eq!((count_keys(&cluster, node), has_open_slot(&cluster)), (5, false));
 }
+
+#[test]
+fn check_confirms_orphaned_keys_with_a_second_count() {
+    let cluster = boot_with_orphans();
+    let output = std::process::Command::new(env!("CARGO_BIN_EXE_redis-cluster-exporter"))
+        .args(["check", "--poll.interval", "1s", "--poll.timeout", "900ms", cluster.primary(1)])
+        .output()
+        .unwrap();
+    let report = String::from_utf8_lossy(&output.stdout);
+    assert!(report.contains("P2 orphaned_keys") && report.contains("50 keys"), "{report}");
+}

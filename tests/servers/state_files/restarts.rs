@@ -135,3 +135,32 @@ fn stores_no_password_and_no_name_of_a_key_or_client() {
         assert!(!text.contains(secret), "{secret} in {text}");
     }
 }
+
+#[test]
+fn check_accepts_only_the_saved_nodes_at_the_saved_addresses() {
+    let (Some(cluster), directory) = (boot(), StateDirectory::new()) else { return };
+    let seed = cluster.primary(1);
+    stop(directory.start(seed));
+    let saved = fs::read(directory.file()).unwrap();
+    let config = serde_json::json!({
+        "clusters": [{"name": CLUSTER, "seeds": [seed]}],
+        "storage": {"path": directory.path()},
+        "poll": {"interval": "1s", "timeout": "900ms"},
+    });
+    fs::write(directory.join("c.yaml"), config.to_string()).unwrap();
+    let check = || {
+        let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_redis-cluster-exporter"));
+        command.args(["check", "--config.file"]).arg(directory.join("c.yaml"));
+        String::from_utf8(command.output().unwrap().stdout).unwrap()
+    };
+    cluster.kill(seed);
+    let report = check();
+    assert!(report.contains("2 of 3 nodes reachable"), "{report}");
+
+    for node in [0, 2] {
+        assert_eq!(cluster.cli(cluster.primary(node), &["CLUSTER", "RESET", "HARD"]), "OK");
+    }
+    let report = check();
+    assert!(report.contains("P1 cluster_unreachable"), "{report}");
+    assert_eq!(fs::read(directory.file()).unwrap(), saved);
+}

@@ -2,27 +2,12 @@
 //! keys, and none of its own. If the exporter has not seen the absence begin, the replies of this poll must show the evidence.
 
 use super::CERTAIN_SECONDS;
+use crate::checks::framework::cache::LastCopy;
 use crate::checks::framework::remembered::{absence, has_kept_keys, last_keys};
 use crate::checks::node_states::seconds_since_last_reply;
 use crate::checks::prelude::*;
 use crate::shard::{DELETING_COMMANDS, find_root, is_ahead_of, is_most_lost};
 use crate::trackers::data_loss::MIGRATING_COMMANDS;
-
-/// Whether a node has keys that it loses when it has to copy another node.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum LastCopy {
-    No,
-    /// The exporter has not seen the node before it failed, or lost its link.
-    Unknown,
-    /// There is evidence for it.
-    Probable,
-}
-
-impl From<bool> for LastCopy {
-    fn from(has_evidence: bool) -> Self {
-        if has_evidence { Self::Probable } else { Self::No }
-    }
-}
 
 /// Whether earlier polls have shown that a node has writes which its successor never got, or that this successor has lost something.
 pub(super) fn has_seen_evidence(context: &Context<'_>, node: &Member) -> bool {

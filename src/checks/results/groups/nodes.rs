@@ -52,7 +52,7 @@ pub(super) fn find_groups<'a>(context: &Context<'a>) -> Vec<AwayNodes<'a>> {
             false => groups.push(nodes.map(|node| node.id).collect()),
         }
     }
-    groups.into_iter().filter(|ids| ids.len() > 1).map(|ids| AwayNodes { view, ids }).collect()
+    groups.into_iter().filter(|ids| ids.len() > 1).map(|ids| AwayNodes::new(view, ids)).collect()
 }
 
 fn is_down(context: &Context<'_>, node: &Member) -> bool {

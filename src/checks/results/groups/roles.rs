@@ -35,7 +35,11 @@ struct Roles(BTreeMap<&'static str, Vec<NodeId>>);
 
 impl Roles {
     fn add(&mut self, role: &'static str, ids: &[NodeId]) {
-        self.0.entry(role).or_default().extend(ids);
+        let known = self.0.entry(role).or_default();
+        // Each uncovered shard names the same nodes for a setting.
+        if !known.ends_with(ids) {
+            known.extend(ids);
+        }
     }
 
     fn get(&self, role: &str) -> &[NodeId] {

@@ -17,24 +17,36 @@ pub(super) fn add_roles(
         Some(Seen { age, .. }) => age,
         Some(NeverSeen) | None => f64::INFINITY,
     };
+    let is_flagged = owner.is_some_and(|owner| {
+        context
+            .view
+            .matching_peer_rows(owner.id, |row| row.failure_flag == FailureFlag::Fail)
+            .next()
+            .is_some()
+    });
     let (mut refusing, mut relaxed) = (Vec::new(), Vec::new());
     for node in context.view.members.iter().filter(|node| node.is_up()) {
         let is_on = node.setting(SETTING) != Some("no");
-        let was_on = matches!(setting_before_change(context, node.id, SETTING), Seen { value: "yes", age } if age <= silent)
-            || was_changed_in_outage(context, node.id, SETTING);
+        let was_on = !is_on
+            && (matches!(setting_before_change(context, node.id, SETTING), Seen { value: "yes", age } if age <= silent)
+                || was_changed_in_outage(context, node.id, SETTING));
         refusing.extend((is_refusing && is_on).then_some(node));
         // Settings are read less often than the state, which shows the change at once.
-        let has_changed = owner.is_some_and(|owner| {
-            node.row_of(owner.id).is_some_and(|row| row.failure_flag == FailureFlag::Fail)
-        }) && node.setting(SETTING).is_some()
+        let has_changed = is_flagged
+            && !is_refusing
+            && owner.is_some_and(|owner| {
+                node.row_of(owner.id).is_some_and(|row| row.failure_flag == FailureFlag::Fail)
+            })
+            && node.setting(SETTING).is_some()
             && node.cluster_info().is_some_and(|info| info.state_ok);
-        relaxed.extend(if is_on { has_changed && !is_refusing } else { was_on }.then_some(node));
+        relaxed.extend(if is_on { has_changed } else { was_on }.then_some(node));
     }
     finding.with_nodes("REFUSING", refusing).with_nodes("RELAXED", relaxed)
 }
 
 /// For a list that turns the setting off on the nodes with the role `REFUSING`: gives these nodes the role `RELAXED`, too.
 pub(super) fn turn_off(context: &Context<'_>, finding: Finding) -> Finding {
-    let ids = [finding.nodes_with_role("REFUSING"), finding.nodes_with_role("RELAXED")].concat();
-    finding.with_nodes("RELAXED", context.view.members.iter().filter(|node| ids.contains(&node.id)))
+    let ids = finding.nodes_with_role("REFUSING").iter().chain(finding.nodes_with_role("RELAXED"));
+    let indices = ids.filter_map(|id| context.view.index_of(*id)).sorted().dedup().collect_vec();
+    finding.with_nodes("RELAXED", context.view.members_at(&indices))
 }

@@ -15,11 +15,11 @@ fn assert_cause(work: &[Work], situation: &str, words: &str) {
 
 #[test]
 fn slower_calls_are_told_from_more_calls() {
-    let slower = "GET takes 93 % of its time (each call 9.0 ms, before 0.1 ms; 100/s)";
+    let slower = "GET takes 90 % of its time (each call 9.0 ms, before 0.1 ms; 100/s)";
     assert_cause(&[Calls("get", 100.0, 0.9)], "calls_are_slow", slower);
-    let more = "GET takes 93 % of its time (9000/s, before 100/s)";
+    let more = "GET takes 90 % of its time (9000/s, before 100/s)";
     assert_cause(&[Calls("get", 9000.0, 0.9)], "shard_is_hot", more);
-    let new = "KEYS takes 93 % of its time (each call 90 ms; 10/s, before none)";
+    let new = "KEYS takes 90 % of its time (each call 90 ms; 10/s, before none)";
     assert_cause(&[Calls("keys", 10.0, 0.9)], "calls_are_slow", new);
 }
 
@@ -27,19 +27,19 @@ fn slower_calls_are_told_from_more_calls() {
 fn commands_inside_scripts_and_transactions_are_not_counted_twice() {
     let script =
         [Calls("fcall", 10.0, 0.95), Calls("smembers", 10.0, 0.8), Counter("total_reads_processed", 10.0)];
-    let words = "FCALL takes 98 % of its time (each call 95 ms; 10/s, before none), mostly in SMEMBERS";
+    let words = "FCALL takes 95 % of its time (each call 95 ms; 10/s, before none), mostly in SMEMBERS";
     assert_cause(&script, "calls_are_slow", words);
     let transaction = [Calls("exec", 10.0, 0.91), Calls("sort", 10.0, 0.9)];
     assert_cause(
         &transaction,
         "calls_are_slow",
-        "SORT takes 93 % of its time (each call 90 ms; 10/s, before none)",
+        "SORT takes 90 % of its time (each call 90 ms; 10/s, before none)",
     );
 }
 
 #[test]
 fn storm_of_a_monitoring_command_is_named() {
-    let words = "CLUSTER NODES takes 82 % of its time (4000/s, before none)";
+    let words = "CLUSTER NODES takes 80 % of its time (4000/s, before none)";
     assert_cause(&[Calls("cluster|nodes", 4000.0, 0.8)], "shard_is_hot", words);
 }
 
@@ -49,13 +49,13 @@ fn expiry_and_eviction_are_named() {
     assert_cause(
         &expiry,
         "keys_expire",
-        "removing expired keys takes 62 % of its time (300000/s, before none)",
+        "removing expired keys takes 60 % of its time (300000/s, before none)",
     );
     let eviction = [Calls("set", 200_000.0, 0.15), Counter("evicted_keys", 200_000.0)];
     assert_cause(
         &eviction,
         "keys_are_evicted",
-        "evicting keys takes about 70 % of its time (200000/s, before none)",
+        "evicting keys takes about 68 % of its time (200000/s, before none)",
     );
 }
 
@@ -67,7 +67,7 @@ fn connections_requests_and_bytes_explain_the_rest() {
     assert_cause(
         &storm,
         "connection_storm",
-        "new connections take about 74 % of its time (12000/s, before none)",
+        "new connections take about 71 % of its time (12000/s, before none)",
     );
 
     let small = with(&io(90_000.0), &[Calls("get", 90_000.0, 0.07)]);

@@ -35,7 +35,7 @@ fn unusual_traffic_of_an_idle_thread_is_shown() {
     let checked = change(&with(&USUAL, &[Counter("total_net_output_bytes", 120e6), Delayed(150)]));
     let summary = describe(&checked, "node_slow").1;
     assert!(
-        summary.contains("8 % busy, but it sends more data (120.0 MB/s, before none). Replies take"),
+        summary.contains("At the same time, data sent to clients rose from 0 B/s to 120.0 MB/s"),
         "{summary}"
     );
 }
@@ -47,7 +47,7 @@ fn long_calls_are_the_cause_and_no_failover_is_advised() {
     let (situation, summary) = describe(&checked, "node_slow");
     assert!(
         summary
-            .starts_with("10.0.0.1:6379 replies slowly: HGETALL takes 90 % of its time (each call 360 ms;"),
+            .starts_with("10.0.0.1:6379 replies slowly: HGETALL takes 36 % of its time (each call 360 ms;"),
         "{summary}"
     );
     assert_eq!(situation, "calls_are_slow");

@@ -29,7 +29,7 @@ fn overloaded_shard_pages_with_command_slot_and_reply_time() {
         describe(&checked, "shard_overloaded"),
         (
             "shard_is_hot",
-            "10.0.0.1:6379 is 97 % busy: EVALSHA takes 74 % of its time (950/s, before 20/s), nearly all in slot 3300. \
+            "10.0.0.1:6379 is 97 % busy: EVALSHA takes 72 % of its time (950/s, before 20/s), nearly all in slot 3300. \
              The other primaries are 8 % busy. Replies take 280 ms instead of 1.0 ms."
         )
     );

@@ -76,3 +76,9 @@ fn unreachable_cluster_names_the_connection_limit_as_its_cause() {
     assert!(summary.ends_with("(connection rejected: ERR max number of clients reached)."), "{summary}");
     assert_eq!(checked.findings("clients_near_limit").len(), 6);
 }
+
+#[test]
+fn exporter_without_a_password_gets_the_steps_for_a_first_login() {
+    analyze(&locked_out(Cluster::healthy(3, 0), "NOAUTH Authentication required."))
+        .assert_steps("view_incomplete", &["Create a user", "Write the password"]);
+}

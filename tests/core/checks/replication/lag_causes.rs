@@ -120,7 +120,7 @@ fn stalled_link_is_named_with_its_timeout() {
 #[test]
 fn busy_replica_is_named_with_its_work() {
     let keys = fall_behind(&[Calls("keys", 4.0, 0.95), Cpu(0.99)]);
-    assert_cause(&keys, "calls_are_slow", "it is busy, and KEYS takes 96 % of its time");
+    assert_cause(&keys, "calls_are_slow", "it is busy, and KEYS takes 95 % of its time");
     keys.assert_steps("replication_lag_critical", &["Find the client", "Change the application"]);
     let reads = fall_behind(&[Calls("hgetall", 5000.0, 0.8), Cpu(0.99)]);
     assert_cause(&reads, "replica_is_busy", "it is busy, and HGETALL takes");

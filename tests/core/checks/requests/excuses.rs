@@ -84,7 +84,7 @@ fn replica_that_loads_its_file_is_no_failed_primary() {
         timeline.poll(&cluster, 2);
         let checked =
             timeline.poll(&loading.info("r1", "role", "master").seen_by_all("r1", FailureFlag::Fail), 3);
-        assert_eq!(checked.firing(), ["node_failed", "replicas_missing"]);
+        assert_eq!(checked.firing(), ["replicas_missing", "node_failed"]);
         let summary = &checked.finding("node_failed").summary;
         assert!(summary.starts_with("Failed replica") && summary.contains("is loading"), "{summary}");
         checked.assert_steps("node_failed", &["Wait until"]);
@@ -97,6 +97,6 @@ fn replica_that_cannot_be_queried_counts_only_if_its_primary_has_it_online() {
         healthy().silent("r1", QueryError::Auth("WRONGPASS invalid username-password pair".to_owned()));
     assert_eq!(Timeline::new().poll(&locked, 2).firing(), ["node_unreachable"]);
     let checked = Timeline::new().poll(&locked.link("r1", Link::Syncing), 2);
-    assert_eq!(checked.firing(), ["replicas_missing", "node_unreachable", "failover_not_ready"]);
+    assert_eq!(checked.firing(), ["replica_link_down", "replicas_missing", "failover_not_ready", "node_unreachable"]);
     checked.assert_steps("replicas_missing", &["Stop any rolling restart", "Read in the log", "Go on"]);
 }

@@ -97,7 +97,7 @@ fn refused_pings_of_a_replica_are_no_refused_clients() {
         assert!(errors("r1", kind).is_clear("commands_refused"), "{kind}: clients do not write to replicas");
         assert_eq!(errors("m1", kind).findings("commands_refused").len(), 1, "{kind}");
     }
-    assert_eq!(errors("r1", "CLUSTERDOWN").findings("commands_refused").len(), 1, "clients can read there");
+    assert!(errors("r1", "CLUSTERDOWN").is_clear("commands_refused"), "a replica alone is at most a P2");
     let empty = |count: &str| healthy().join("m4").info("m4", "errorstat_MISCONF", count);
     let checked = analyze_second(&empty("count=5"), &empty("count=9").later(POLL));
     assert!(checked.is_clear("commands_refused"), "a primary without slots has no writes to refuse");

@@ -149,3 +149,17 @@ fn epoch_collision() {
     let apart = healthy().strangers(&["m1", "r1"]).epoch("m1", 3);
     assert!(analyze(&apart).findings("epoch_collision").is_empty());
 }
+
+#[test]
+fn table_from_before_a_migration_confirms_no_split_brain() {
+    let (cluster, mut timeline) = (Cluster::healthy(3, 1), crate::checks::timeline::Timeline::new());
+    let old =
+        timeline.poll(&cluster, 2).0.view.member(cluster.id("m1")).unwrap().cluster_nodes().unwrap().clone();
+    timeline.analyzer.add_to_snapshot = Some(Box::new(move |node| {
+        if node.id() == Some(old.myself) {
+            (node.cluster_nodes, node.is_table_outdated) = (Ok(old.clone()), true);
+        }
+    }));
+    let checked = timeline.poll(&cluster.assign("m2", 0..=9), 4);
+    assert_eq!((checked.0.view.coverage.conflicting.len(), checked.firing()), (10, vec![]));
+}

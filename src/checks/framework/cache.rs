@@ -1,0 +1,57 @@
+//! Answers that are constant within a poll, and that many findings of a large outage ask for.
+
+use std::cell::{OnceCell, RefCell};
+use std::collections::BTreeMap;
+
+use crate::model::cluster_nodes::NodeId;
+use crate::model::slots::SlotSet;
+
+/// Each value is computed on first use, by the function that answers the question.
+#[derive(Default)]
+pub(in crate::checks) struct PollCache {
+    /// The slots that working primaries refuse while others are uncovered.
+    pub(in crate::checks) refused_slots: OnceCell<SlotSet>,
+    /// By index of the partition.
+    pub(in crate::checks) sides_with_quorum: OnceCell<Vec<bool>>,
+    /// The number of nodes with `tls-cluster yes`, and of all that report the setting.
+    pub(in crate::checks) tls_buses: OnceCell<(usize, usize)>,
+    pub(in crate::checks) last_copies: ByNode<LastCopy>,
+    /// Seconds since any peer has received a pong.
+    pub(in crate::checks) pong_ages: ByNode<Option<f64>>,
+}
+
+/// One answer for each node.
+pub(in crate::checks) struct ByNode<T>(RefCell<BTreeMap<NodeId, T>>);
+
+impl<T> Default for ByNode<T> {
+    fn default() -> Self {
+        Self(RefCell::default())
+    }
+}
+
+impl<T: Copy> ByNode<T> {
+    pub(in crate::checks) fn get_or_init(&self, id: NodeId, compute: impl FnOnce() -> T) -> T {
+        if let Some(known) = self.0.borrow().get(&id) {
+            return *known;
+        }
+        let value = compute();
+        self.0.borrow_mut().insert(id, value);
+        value
+    }
+}
+
+/// Whether a node has keys that it loses when it has to copy another node.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(in crate::checks) enum LastCopy {
+    No,
+    /// The exporter has not seen the node before it failed, or lost its link.
+    Unknown,
+    /// There is evidence for it.
+    Probable,
+}
+
+impl From<bool> for LastCopy {
+    fn from(has_evidence: bool) -> Self {
+        if has_evidence { Self::Probable } else { Self::No }
+    }
+}

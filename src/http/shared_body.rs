@@ -1,0 +1,88 @@
+//! A page or a JSON reply about many nodes is made once for each poll, however many people read it.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::sync::Mutex;
+
+use super::body::{Body, BodyError, MANY_NODES, make_body};
+use crate::model::time::{MonotonicTime, Now, WallClock};
+
+/// Longest time for which a body is served again. Pages state how long ago something was.
+const MAX_AGE: Duration = Duration::from_secs(10);
+
+/// What a body shows of a cluster: its name, the time of its poll, and whether that is stale.
+pub(super) type ShownPoll = (Arc<str>, Option<MonotonicTime>, bool);
+
+/// The newest body of one route, plain and compressed. Clones share it.
+#[derive(Clone, Debug, Default)]
+pub(super) struct SharedBody([Arc<Mutex<Option<MadeBody>>>; 2]);
+
+#[derive(Debug)]
+struct MadeBody {
+    polls: Vec<ShownPoll>,
+    wall_clock: WallClock,
+    made_at: MonotonicTime,
+    body: Body,
+}
+
+/// What a client has asked for.
+pub(super) struct Wanted {
+    pub(super) polls: Vec<ShownPoll>,
+    pub(super) nodes: usize,
+    pub(super) now: Now,
+    pub(super) gzip: bool,
+}
+
+impl SharedBody {
+    /// Returns the body, and calls `make` unless it is there already. Other clients wait for it meanwhile.
+    pub(super) async fn get(
+        &self,
+        wanted: Wanted,
+        make: impl FnOnce() -> String + Send + 'static,
+    ) -> Result<Body, BodyError> {
+        let Wanted { polls, nodes, now, gzip } = wanted;
+        let mut last = Arc::clone(&self.0[usize::from(gzip)]).lock_owned().await;
+        last.take_if(|it| {
+            it.polls != polls
+                || it.wall_clock != now.wall_clock
+                || now.monotonic.duration_since(it.made_at) > MAX_AGE
+        });
+        if let Some(made) = &*last {
+            return Ok(made.body.clone());
+        }
+        // The thread has the lock, so its work is kept if this client gives up.
+        make_body(nodes, move || {
+            let body = Body::new(make(), gzip)?;
+            *last = (nodes > MANY_NODES).then(|| MadeBody {
+                polls,
+                wall_clock: now.wall_clock,
+                made_at: now.monotonic,
+                body: body.clone(),
+            });
+            Ok(body)
+        })
+        .await
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn body_is_made_again_only_for_a_new_poll_or_when_it_is_old() {
+        let (shared, at) =
+            (SharedBody::default(), |seconds| MonotonicTime::default().plus(Duration::from_secs(seconds)));
+        for (poll, now, wanted) in [(0, 1, "1"), (0, 4, "1"), (5, 6, "6"), (5, 16, "6"), (5, 17, "17")] {
+            let clocks = Now { monotonic: at(now), wall_clock: WallClock::default() };
+            let request = Wanted {
+                polls: vec![("c".into(), Some(at(poll)), false)],
+                nodes: 1000,
+                now: clocks,
+                gzip: false,
+            };
+            assert_eq!(shared.get(request, move || now.to_string()).await.unwrap().bytes, wanted);
+        }
+    }
+}

@@ -1,0 +1,26 @@
+//! Answers that are constant for a view. In a large outage, thousands of findings and steps ask for them.
+
+use std::sync::OnceLock;
+
+use crate::model::cluster_nodes::NodeId;
+
+/// Each value is computed on first use, by the function that answers the question.
+#[derive(Debug, Default)]
+pub(crate) struct ViewCache {
+    pub(super) quorum: OnceLock<usize>,
+    /// The index of the successor of each member, by its index.
+    pub(super) successors: OnceLock<Vec<Option<usize>>>,
+    /// The index of the side of a partition with most votes.
+    pub(crate) main_group: OnceLock<Option<usize>>,
+    /// The voting primaries that work, ascending.
+    pub(crate) working_voters: OnceLock<Vec<NodeId>>,
+    /// Whether each member is cut off, by its index.
+    pub(crate) cut_off: OnceLock<Vec<bool>>,
+}
+
+/// A copy of a view may be changed, so its cache is empty.
+impl Clone for ViewCache {
+    fn clone(&self) -> Self {
+        Self::default()
+    }
+}
