@@ -504,7 +504,7 @@ groups:
             and on (redis_cluster, redis_owner, redis_environment) (max_over_time(rediscluster_alert{check="slots_interrupted"}[90s]) == 1
               or on (redis_cluster) last_over_time(rediscluster_alert{check="slots_interrupted"}[10m]))) == 1
         labels: { check: slots_interrupted }
-        annotations: { summary: "Interrupted slots: commands on the same slots have failed for some seconds, five times in an hour.", <<: *shared }
+        annotations: { summary: "Interrupted slots: commands on the same slots have failed for some seconds, several times in an hour.", <<: *shared }
       - alert: RedisClusterHostnameUnresolved
         expr: |
           max by (redis_cluster, redis_owner, redis_environment, redis_shard, redis_node, check, priority, severity) (

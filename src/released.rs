@@ -35,3 +35,11 @@ impl NodeSnapshot {
         }
     }
 }
+
+impl crate::model::cluster_nodes::ClusterNodes {
+    /// Whether the reply shows something that only this node can report, or that will not last: open slots, peers that
+    /// are disconnected or flagged.
+    pub fn is_unstable(&self) -> bool {
+        !(self.open_slots.is_empty() && self.disconnected_peers.is_empty() && self.last_pongs.is_empty())
+    }
+}

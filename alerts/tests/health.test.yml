@@ -365,7 +365,7 @@ tests:
       - { eval_time: 1m, alertname: RedisClusterSlotsInterrupted, exp_alerts: [] }
       - { eval_time: 0m, alertname: RedisClusterSlotsInterrupted, exp_alerts: [{
           exp_labels: { redis_cluster: orders, check: slots_interrupted, priority: P2, severity: warning },
-          exp_annotations: { summary: "Interrupted slots: commands on the same slots have failed for some seconds, five times in an hour.", description: "orders: About slots_interrupted.",
+          exp_annotations: { summary: "Interrupted slots: commands on the same slots have failed for some seconds, several times in an hour.", description: "orders: About slots_interrupted.",
             runbook_url: "http://rce:19121/runbooks/slots_interrupted", status_url: "http://rce:19121/clusters/orders" } }] }
       - { eval_time: 1m, alertname: RedisClusterHostnameUnresolved, exp_alerts: [] }
       - { eval_time: 0m, alertname: RedisClusterHostnameUnresolved, exp_alerts: [{

@@ -2,7 +2,7 @@
 //!
 //! A runbook has only the arguments that depend on the finding. The login, TLS and the configuration are added here.
 
-use super::placeholders::{self, SOCKET};
+use super::placeholders::{self, KnownValues, SOCKET};
 use super::step::{ShellCommand, is_caution};
 use crate::model::address::{Address, Target};
 use crate::model::cluster_view::{ClusterView, Member};
@@ -60,6 +60,7 @@ pub(super) struct CommandWriter<'a> {
     pub(super) reader: Reader,
     /// The Redis command that the operations of `repair` in this step send, with placeholders.
     pub(super) sends: Option<&'a str>,
+    pub(super) known: KnownValues<'a>,
 }
 
 impl CommandWriter<'_> {
@@ -138,7 +139,7 @@ impl CommandWriter<'_> {
     }
 
     fn fill_in(&self, words: &[&str], index: usize) -> String {
-        join(words.iter().map(|word| placeholders::fill_in_word(word, index, self.roles, self.view)))
+        join(words.iter().map(|word| self.known.fill_in_word(word, index, self.roles, self.view)))
     }
 
     fn start(&self, program: &'static str) -> String {
@@ -249,10 +250,10 @@ impl CommandWriter<'_> {
             if word == "ADDRESS" { "NODE" } else { list.or(awaited).or(word.strip_suffix("_ADDRESS"))? };
         let servers = placeholders::find_servers(role, self.roles).iter();
         let mut nodes = Vec::from_iter(servers.map(|target| (self.write_address(target), true)));
-        let mut members = placeholders::find_nodes(role, self.roles, self.view);
-        if list.is_none() && nodes.is_empty() {
-            members = Vec::from_iter(members.get(index).or(members.last()).copied());
-        }
+        let members = match list {
+            Some(_) => placeholders::find_nodes(role, self.roles, self.view),
+            None => Vec::from_iter(self.known.find_node(role, index, self.roles, self.view)),
+        };
         for member in members {
             let name = match awaited.is_some() && !member.is_up() {
                 true => format!("{:.8}", member.id.to_string()),
@@ -298,7 +299,13 @@ impl CommandWriter<'_> {
 
 /// A call of `repair` in a plan. It is run when the nodes may have other addresses, so `arguments` name them otherwise.
 pub(crate) fn write_planned_repair(view: &ClusterView, reader: Reader, arguments: &str) -> String {
-    let writer = CommandWriter { roles: &Finding::default(), view, reader, sends: None };
+    let writer = CommandWriter {
+        roles: &Finding::default(),
+        view,
+        reader,
+        sends: None,
+        known: KnownValues::default(),
+    };
     let consent = if reader == Reader::Program { "--yes" } else { "" };
     let call = format!("{} repair {arguments}", writer.start(EXPORTER));
     join([call, writer.write_lasting_seeds(), writer.write_access(), consent.to_owned()])

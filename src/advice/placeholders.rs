@@ -12,6 +12,9 @@
 //!
 //! Each value is one quoted word of the shell. So in a command no placeholder may stand between quotes, except for an id.
 
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+
 use crate::model::address::Target;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::control_characters::replace_control_characters;
@@ -115,12 +118,41 @@ pub(super) fn count_repetitions(words: &[&str], finding: &Finding, view: &Cluste
     repetitions
 }
 
-/// Fills in a word of a command, for the repetition with this index.
-pub(super) fn fill_in_word(word: &str, index: usize, finding: &Finding, view: &ClusterView) -> String {
-    replace_words(word, |word| {
-        let values = find_values(word, finding, view);
-        values.get(index).or(values.last()).cloned()
-    })
+/// What the placeholders of one step stand for. A command can be repeated for hundreds of nodes, so each is looked up once.
+#[derive(Default)]
+pub(super) struct KnownValues<'a> {
+    words: RefCell<BTreeMap<String, Vec<String>>>,
+    roles: RefCell<BTreeMap<String, Vec<&'a Member>>>,
+}
+
+impl<'a> KnownValues<'a> {
+    /// Fills in a word of a command, for the repetition with this index.
+    pub(super) fn fill_in_word(
+        &self,
+        word: &str,
+        index: usize,
+        finding: &Finding,
+        view: &ClusterView,
+    ) -> String {
+        let mut words = self.words.borrow_mut();
+        replace_words(word, |word| {
+            let values = words.entry(word.to_owned()).or_insert_with(|| find_values(word, finding, view));
+            values.get(index).or(values.last()).cloned()
+        })
+    }
+
+    /// The node that has a role in the repetition with this index.
+    pub(super) fn find_node(
+        &self,
+        role: &str,
+        index: usize,
+        finding: &Finding,
+        view: &'a ClusterView,
+    ) -> Option<&'a Member> {
+        let mut roles = self.roles.borrow_mut();
+        let nodes = roles.entry(role.to_owned()).or_insert_with(|| find_nodes(role, finding, view));
+        nodes.get(index).or(nodes.last()).copied()
+    }
 }
 
 /// Marks the path of a socket in place of a host, and the missing port.

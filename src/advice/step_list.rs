@@ -248,7 +248,13 @@ impl<'a> StepList<'a> {
 
     /// The commands of a step, followed by its host. `None` if the step has commands, and none of them is needed.
     fn write_commands(&self, template: &StepTemplate<'_>, roles: &Finding) -> Option<Vec<Command>> {
-        let writer = CommandWriter { roles, view: self.view, reader: self.reader, sends: template.sends };
+        let writer = CommandWriter {
+            roles,
+            view: self.view,
+            reader: self.reader,
+            sends: template.sends,
+            known: Default::default(),
+        };
         let mut commands = Vec::from_iter(template.commands.iter().flat_map(|line| writer.write(line)));
         if commands.is_empty() && !template.commands.is_empty() {
             return None;

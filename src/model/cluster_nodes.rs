@@ -201,12 +201,6 @@ pub struct ClusterNodes {
 }
 
 impl ClusterNodes {
-    /// Whether the reply shows something that only this node can report, or that will not last: open slots, peers that
-    /// are disconnected or flagged.
-    pub fn is_unstable(&self) -> bool {
-        !(self.open_slots.is_empty() && self.disconnected_peers.is_empty() && self.last_pongs.is_empty())
-    }
-
     /// The row of the node itself.
     pub fn own_row(&self) -> Option<&NodeRow> {
         self.table.row(self.myself)

@@ -100,7 +100,7 @@ pub struct ClusterView {
     /// The ids, ascending, with their indices in `members`.
     by_id: Vec<(NodeId, usize)>,
     /// Indices into `members` of nodes that have a primary, ascending by its id.
-    by_primary: Vec<usize>,
+    by_primary: Vec<(NodeId, usize)>,
     rows: peer_rows::RowIndex,
     pub(crate) cache: cache::ViewCache,
 }
@@ -270,9 +270,9 @@ impl ClusterView {
 
     /// The members that replicate this one, whatever role they have.
     pub fn followers(&self, id: NodeId) -> impl Iterator<Item = &Member> + Clone {
-        let first = self.by_primary.partition_point(|index| self.members[*index].primary < Some(id));
-        let from_first = self.by_primary[first..].iter().map(|index| &self.members[*index]);
-        from_first.take_while(move |member| member.primary == Some(id))
+        let first = self.by_primary.partition_point(|(primary, _)| *primary < id);
+        let from_first = self.by_primary[first..].iter().take_while(move |(primary, _)| *primary == id);
+        from_first.map(|(_, index)| &self.members[*index])
     }
 
     /// Whether no cluster was found, only single nodes without slots.

@@ -70,6 +70,7 @@ pub(crate) struct CommandName(Arc<Properties>);
 struct Properties {
     name: Box<str>,
     kind: CommandKind,
+    is_write: bool,
     is_replicated: bool,
     is_allowed_in_scripts: bool,
 }
@@ -89,6 +90,7 @@ impl CommandName {
         Self(Arc::new(Properties {
             name: name.into(),
             kind,
+            is_write: is_write(name),
             is_replicated: !is_listed(NOT_REPLICATED, command),
             is_allowed_in_scripts: !is_listed(NOT_IN_SCRIPTS, command),
         }))
@@ -100,6 +102,10 @@ impl CommandName {
 
     pub(crate) fn is_request(&self) -> bool {
         matches!(self.0.kind, CommandKind::Script | CommandKind::Request)
+    }
+
+    pub(crate) fn is_write(&self) -> bool {
+        self.0.is_write
     }
 
     pub(crate) fn is_script(&self) -> bool {

@@ -147,15 +147,14 @@ fn stale_data_reason(view: &ClusterView, replica: &Member, link: &PrimaryLink) -
 
 /// Why a replica would not get the votes of a majority, if its bus links show that.
 pub(crate) fn describe_missing_votes(view: &ClusterView, replica: &Member) -> Option<String> {
+    let lost = Some(&replica.cluster_nodes()?.disconnected_peers).filter(|lost| !lost.is_empty())?;
     // Its own primary has no vote when it has failed.
-    let is_voter = |peer: &Member| Some(peer.id) != replica.primary && view.is_voting_primary(peer.id);
+    let votes = Votes::from_all(view).without(|id| Some(id) == replica.primary);
+    let linked = votes.count() - votes.count_among(lost);
     // A voter that is down is a finding of its own.
-    let mut lost = replica.cluster_nodes()?.disconnected_peers.iter().filter_map(|id| view.member(*id));
-    lost.find(|peer| is_voter(peer) && peer.is_up() && !peer.is_failed)?;
-    let votes =
-        Votes::from_all(view).without(|id| Some(id) == replica.primary || replica.is_disconnected_from(id));
-    (!votes.has_quorum()).then(|| {
-        let voters = format_count_with(votes.count(), "voting primary", "voting primaries");
+    let mut lost_voters = lost.iter().filter(|id| votes.contains(**id)).filter_map(|id| view.member(*id));
+    (linked < votes.count_needed() && lost_voters.any(|peer| peer.is_up() && !peer.is_failed)).then(|| {
+        let voters = format_count_with(linked, "voting primary", "voting primaries");
         format!(
             "it has cluster bus links to {voters}, and needs {}",
             format_count(votes.count_needed(), "vote")
@@ -170,6 +169,7 @@ pub(crate) fn describe_missing_votes(view: &ClusterView, replica: &Member) -> Op
 pub(crate) fn describe_outdated_epoch(view: &ClusterView, replica: &Member) -> Option<String> {
     let primary = view.primary_of(replica).filter(|primary| !primary.is_up())?;
     let own = replica.row_of(primary.id)?.config_epoch;
+    view.matching_peer_rows(primary.id, |row| row.config_epoch > own).next()?;
     let read_epoch = |voter: &Member| Some(voter.row_of(primary.id)?.config_epoch);
     let newest = view.voting_members().filter_map(read_epoch).max().filter(|newest| *newest > own)?;
     let willing =

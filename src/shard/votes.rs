@@ -23,7 +23,8 @@ impl Votes {
 
     /// The votes of all voting primaries, whether they work or not.
     pub(crate) fn from_all(view: &ClusterView) -> Self {
-        Self { voters: view.voting_primaries().map(|row| row.id).collect(), needed: view.quorum() }
+        let voters = view.cache.voters.get_or_init(|| view.voting_primaries().map(|row| row.id).collect());
+        Self { voters: voters.clone(), needed: view.quorum() }
     }
 
     /// The votes of the primaries that work and reach each other, whether the exporter reaches them or not.

@@ -124,8 +124,10 @@ fn evaluate_domain(context: &Context<'_>, kind: &str, place: &str, members: &[&M
     // So many primaries have to leave this place.
     let excess = if quorum_lost { left.count_missing() } else { 0 };
     let (mut replicas, mut lacking) = (Vec::new(), Vec::new());
+    let full = list_full_places(view, kind);
     for primary in lost.iter().copied() {
-        match find_replica_elsewhere(context, kind, primary) {
+        let is_free = |place| place != find_place(primary, kind) && !full.contains(&place);
+        match replicas_for_handover(context, primary).find(|replica| is_free(find_place(replica, kind))) {
             Some(replica) => replicas.push(replica),
             None => lacking.push(primary),
         }
@@ -147,21 +149,17 @@ fn evaluate_domain(context: &Context<'_>, kind: &str, place: &str, members: &[&M
     Some(finding)
 }
 
-/// A replica to which a primary can hand over without moving the problem to the place of the replica.
-fn find_replica_elsewhere<'a>(context: &Context<'a>, kind: &str, primary: &Member) -> Option<&'a Member> {
-    fn find_place<'b>(member: &'b Member, kind: &str) -> Option<&'b str> {
-        match kind {
-            "host" => member.announced_address.as_ref().map(|address| &*address.host),
-            _ => member.availability_zone(),
-        }
+fn find_place<'a>(member: &'a Member, kind: &str) -> Option<&'a str> {
+    match kind {
+        "host" => member.announced_address.as_ref().map(|address| &*address.host),
+        _ => member.availability_zone(),
     }
-    let view = context.view;
+}
+
+/// The places to which a further voter would only move the problem.
+fn list_full_places<'a>(view: &'a ClusterView, kind: &str) -> Vec<Option<&'a str>> {
     // A place with a single voter is never reported.
     let allowed = Votes::from_all(view).count_spare().max(1);
-    replicas_for_handover(context, primary).find(|replica| {
-        let place = find_place(replica, kind);
-        let neighbours = view.members.iter().filter(|member| find_place(member, kind) == place);
-        let voters = neighbours.filter(|member| view.is_voting_primary(member.id)).count();
-        place != find_place(primary, kind) && voters < allowed
-    })
+    let counts = view.voting_members().map(|voter| find_place(voter, kind)).sorted().dedup_with_count();
+    counts.filter(|(voters, _)| *voters >= allowed).map(|(_, place)| place).collect()
 }

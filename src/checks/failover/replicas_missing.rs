@@ -131,7 +131,11 @@ fn add_steps(
 
 /// A connected replica of a primary that has more than it needs.
 fn find_spare_replica<'a>(context: &Context<'a>, wanted: usize) -> Option<&'a Member> {
-    context.view.primaries().find_map(|primary| replicas_in_sync(context.view, primary).nth(wanted))
+    let view = context.view;
+    let spare = context.cache.spare_replica.get_or_init(|| {
+        view.primaries().find_map(|primary| Some(replicas_in_sync(view, primary).nth(wanted)?.id))
+    });
+    view.member((*spare)?)
 }
 
 fn is_connected(context: &Context<'_>, member: &Member) -> bool {

@@ -16,8 +16,10 @@ pub(in crate::checks) struct PollCache {
     /// The number of nodes with `tls-cluster yes`, and of all that report the setting.
     pub(in crate::checks) tls_buses: OnceCell<(usize, usize)>,
     pub(in crate::checks) last_copies: ByNode<LastCopy>,
-    /// Seconds since any peer has received a pong.
-    pub(in crate::checks) pong_ages: ByNode<Option<f64>>,
+    /// A connected replica that its primary does not need.
+    pub(in crate::checks) spare_replica: OnceCell<Option<NodeId>>,
+    /// Seconds since any peer has received a pong, ascending by id.
+    pub(in crate::checks) pong_ages: OnceCell<Vec<(NodeId, Option<f64>)>>,
 }
 
 /// One answer for each node.

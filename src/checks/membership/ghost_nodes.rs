@@ -66,8 +66,10 @@ fn has_masked_address(view: &ClusterView, member: &Member) -> bool {
 
 fn build_ghost_finding(context: &Context<'_>, member: &Member, why: &'static str) -> Finding {
     let id = member.id;
-    let peers = context.view.members.iter().filter(|peer| peer.is_up() && peer.id != id);
-    let viewers = peers.filter(|peer| peer.row_of(id).is_some()).collect_vec();
+    let tables = context.view.list_rows(id).filter(|(_, row)| row.is_some());
+    let peers =
+        tables.flat_map(|(table, _)| &table.reported_by).sorted().map(|index| &context.view.members[*index]);
+    let viewers = peers.filter(|peer| peer.is_up() && peer.id != id).collect_vec();
     // Two ids may share a label. The node that replies has it, and the ghost is named by its id.
     let name = if member.owns_label { member.label.to_string() } else { id.to_string() };
     let summary =

@@ -43,10 +43,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>, limit: f64) -> CheckStat
         return Unknown(format!("{node} is loading or has a child process"));
     }
     let ratio = node.number("mem_fragmentation_ratio");
-    let scripts = node.script_engine_memory().1;
-    // Their heap has gaps of its own: it takes up to twice what they use.
-    let scripts = if scripts > context.limits.lua_memory_bytes { scripts.saturating_mul(2) } else { 0 };
-    let lost = node.number("mem_fragmentation_bytes").map(|lost| lost - scripts as f64);
+    let lost = node.number("mem_fragmentation_bytes");
     let used = node.number("used_memory");
     let (Some(ratio), Some(lost), Some(used)) = (ratio, lost, used) else {
         return Unknown(format!("{node} does not report its fragmentation"));
@@ -54,6 +51,13 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>, limit: f64) -> CheckStat
     let least =
         (context.limits.fragmentation_bytes as f64).max(context.limits.fragmentation_used_ratio * used);
     if ratio <= limit || lost <= least {
+        return Clear;
+    }
+    let scripts = node.script_engine_memory().1;
+    // Their heap has gaps of its own: it takes up to twice what they use.
+    let scripts = if scripts > context.limits.lua_memory_bytes { scripts.saturating_mul(2) } else { 0 };
+    let lost = lost - scripts as f64;
+    if lost <= least {
         return Clear;
     }
     let (lost, least, used) = (lost as u64, least as u64, used as u64);

@@ -70,7 +70,9 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     if policy.starts_with("volatile-") && node.member.keys().is_none() {
         return Unknown(format!("{node} does not report how many of its keys can be evicted"));
     }
-    let eviction = if evictable <= 0.0 {
+    let eviction = if evictable <= 0.0 && policy.starts_with("volatile-") {
+        format!("None of its keys has a TTL, so it evicts nothing ({policy}) and refuses writes when full")
+    } else if evictable <= 0.0 {
         format!("It evicts nothing ({policy}) and refuses writes when full")
     } else if buffers as f64 > keys_to_keep {
         "It evicts keys to make room, and refuses writes when none is left".to_owned()

@@ -2,6 +2,7 @@
 
 use crate::checks::framework::remembered::{last_keys, observed_seconds};
 use crate::checks::prelude::*;
+use crate::model::time::WallTime;
 
 /// Time that a server takes from its start until it has read `nodes.conf`, at most: it counts its uptime in whole seconds.
 const START_SECONDS: f64 = 2.0;
@@ -23,7 +24,32 @@ pub(in crate::checks) fn seconds_since_last_pong(
 }
 
 fn seconds_since_any_pong(context: &Context<'_>, id: NodeId) -> Option<f64> {
-    context.cache.pong_ages.get_or_init(id, || seconds_since_last_pong(context, id, |_| true))
+    let ages = context.cache.pong_ages.get_or_init(|| list_pong_ages(context));
+    ages[ages.binary_search_by_key(&id, |(id, _)| *id).ok()?].1
+}
+
+/// The same for all members, in one pass over the tables.
+fn list_pong_ages(context: &Context<'_>) -> Vec<(NodeId, Option<f64>)> {
+    let mut ages = context.view.ids().map(|id| (id, None)).collect_vec();
+    for viewer in context.view.members.iter().filter(|_| !context.view.is_pasted) {
+        let pongs = viewer.cluster_nodes().map_or(&[][..], |reply| &reply.last_pongs);
+        let mut position = 0;
+        for (id, pong) in pongs.iter().filter(|(id, _)| *id != viewer.id) {
+            position += ages[position..].iter().take_while(|(known, _)| known < id).count();
+            if let Some((_, age)) = ages.get_mut(position).filter(|(known, _)| known == id) {
+                *age = measure_pong_age(context, viewer, *pong).into_iter().chain(*age).reduce(f64::min);
+            }
+        }
+    }
+    ages
+}
+
+fn measure_pong_age(context: &Context<'_>, viewer: &Member, pong: WallTime) -> Option<f64> {
+    let snapshot = viewer.snapshot.as_deref()?;
+    let age = snapshot.server_time(context.view.wall_clock).seconds_since(pong);
+    // A peer that was restarted and has received no pong since reports 0, or the time of its start.
+    let is_own_start = snapshot.uptime_seconds().is_some_and(|uptime| age + START_SECONDS > uptime as f64);
+    (pong.0 > 0 && !is_own_start).then_some(age)
 }
 
 /// The same for these peers.
@@ -39,13 +65,7 @@ pub(in crate::checks) fn seconds_since_pong_to<'a>(
         if pongs.get(position).is_none_or(|(known, _)| *known != id) {
             position = pongs.binary_search_by_key(&id, |(known, _)| *known).ok()?;
         }
-        let (_, pong) = &pongs[position];
-        let snapshot = viewer.snapshot.as_deref()?;
-        let age = snapshot.server_time(context.view.wall_clock).seconds_since(*pong);
-        // A peer that was restarted and has received no pong since reports 0, or the time of its start.
-        let is_own_start =
-            snapshot.uptime_seconds().is_some_and(|uptime| age + START_SECONDS > uptime as f64);
-        (pong.0 > 0 && !is_own_start).then_some(age)
+        measure_pong_age(context, viewer, pongs[position].1)
     });
     ages.reduce(f64::min)
 }

@@ -16,7 +16,8 @@ const MIN_SECONDS: f64 = 24.0;
 fn find_refusals(context: &Context<'_>, node: Node<'_>) -> Option<(&'static str, f64, MonotonicTime)> {
     let (view, requests) = (context.view, find_requests(context, node)?);
     let refusals = requests.refusing_since.iter();
-    let unpaged = refusals.filter(|(code, _)| list_paged_refusals(context, node).all(|(paged, _)| paged != *code));
+    let unpaged =
+        refusals.filter(|(code, _)| list_paged_refusals(context, node).all(|(paged, _)| paged != *code));
     let (&(code, _), since) = unpaged.clone().next().zip(unpaged.map(|(_, since)| *since).min())?;
     let rate = requests.recent.as_ref()?.failed_with(code);
     let owner = view.primary_of(node.member).unwrap_or(node.member);

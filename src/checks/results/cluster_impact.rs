@@ -26,7 +26,9 @@ impl Context<'_> {
         let lacks_majority = self.find_no_majority().is_some();
         for owner in owners.iter().filter(|owner| owner.signs.is_silent) {
             // If so many are silent and no peer misses them, only the exporter may be cut off.
-            if owner.service == Service::Running || (lacks_majority && self.view.facts.has_gossip && owner.member.flagged_by == 0) {
+            if owner.service == Service::Running
+                || (lacks_majority && self.view.facts.has_gossip && owner.member.flagged_by == 0)
+            {
                 uncovered = uncovered.difference(&owner.member.slots);
             }
         }

@@ -166,12 +166,13 @@ impl StopSimulation<'_> {
         if lost.is_empty() {
             return;
         }
-        let is_lost = |voter| view.member(voter).is_some_and(|voter| !voter.slots.is_disjoint(&lost));
-        let votes = self.votes.clone().without(is_lost);
-        let (left, quorum, all) = (votes.count(), votes.count_needed(), view.voting_primaries().count());
-        if left == self.votes.count() || votes.has_quorum() {
+        let stopped =
+            view.members.iter().filter(|node| !node.slots.is_disjoint(&lost) && self.votes.contains(node.id));
+        let (left, quorum) = (self.votes.count() - stopped.count(), self.votes.count_needed());
+        if left == self.votes.count() || left >= quorum {
             return;
         }
+        let all = view.voting_primaries().count();
         let summary = format!(
             "Quorum lost: {left} of {} would remain, and a failover needs the {} of {quorum}.",
             format_count_with(all, "voting primary", "voting primaries"),

@@ -127,8 +127,13 @@ impl ClusterView {
 
     fn index_members(&mut self) {
         self.by_id = self.members.iter().map(|member| member.id).zip(0..).sorted().collect();
-        self.by_primary = self.members.iter().positions(|member| member.primary.is_some()).collect();
-        self.by_primary.sort_by_key(|index| self.members[*index].primary);
+        self.by_primary = self
+            .members
+            .iter()
+            .zip(0..)
+            .filter_map(|(member, index)| Some((member.primary?, index)))
+            .sorted()
+            .collect();
     }
 }
 

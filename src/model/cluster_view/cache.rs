@@ -12,6 +12,8 @@ pub(crate) struct ViewCache {
     pub(super) successors: OnceLock<Vec<Option<usize>>>,
     /// The index of the side of a partition with most votes.
     pub(crate) main_group: OnceLock<Option<usize>>,
+    /// All voting primaries, ascending.
+    pub(crate) voters: OnceLock<Vec<NodeId>>,
     /// The voting primaries that work, ascending.
     pub(crate) working_voters: OnceLock<Vec<NodeId>>,
     /// Whether each member is cut off, by its index.

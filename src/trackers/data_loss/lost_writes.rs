@@ -11,7 +11,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::model::cluster_nodes::{NodeId, Role};
 use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::command_kinds::is_write;
 use crate::model::node_snapshot::{NodeSnapshot, Replication};
 use crate::model::time::MonotonicTime;
 use crate::trackers::counters::{Readings, Window};
@@ -119,7 +118,7 @@ impl WriteHistory {
         let Some(counts) = snapshot.command_counts.as_ref().filter(|_| is_new) else { return false };
         let (mut now, changes) = (Calls::default(), snapshot.unsigned("rdb_changes_since_last_save"));
         for (name, counts) in counts.iter() {
-            if name.is_request() && is_write(name) {
+            if name.is_request() && name.is_write() {
                 now.writes = now.writes.saturating_add(counts.count_successes());
             } else if SAVING_COMMANDS.contains(&&**name) {
                 now.saves = now.saves.saturating_add(counts.count_successes());

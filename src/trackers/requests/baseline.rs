@@ -160,24 +160,33 @@ impl Baseline {
 
     /// The usual load; `None` if none was measured. Logins come in bursts when applications start, so their lowest rate counts.
     pub(super) fn usual(&self) -> Option<Level> {
-        let learned_at = self.learned_at?;
-        let certain = self
-            .levels
-            .iter()
-            .take_while(|(at, _)| learned_at.seconds_since(*at) >= DOUBTFUL_SECONDS)
-            .count();
-        let levels = self.levels.iter().take(certain.max(1)).map(|(_, level)| level);
+        let levels = self.list_certain_levels()?;
         let median = |value: fn(&Level) -> f64| lower_median(levels.clone().map(value).collect());
         Some(Level {
             successful: median(|level| level.successful)?,
             logins: levels.clone().map(|level| level.logins).reduce(f64::min)?,
-            refused_logins: levels.clone().map(|level| level.refused_logins).reduce(f64::max)?,
+            refused_logins: self.usual_refused_logins()?,
             clients: median(|level| level.clients)?,
             errors: median(|level| level.errors)?,
             reads: median(|level| level.reads)?,
             elsewhere: median(|level| level.elsewhere)?,
             slot_lookups: None,
         })
+    }
+
+    pub(super) fn usual_refused_logins(&self) -> Option<f64> {
+        self.list_certain_levels()?.map(|level| level.refused_logins).reduce(f64::max)
+    }
+
+    /// All but the newest levels, in which a fault may have begun.
+    fn list_certain_levels(&self) -> Option<impl Iterator<Item = &Level> + Clone> {
+        let learned_at = self.learned_at?;
+        let certain = self
+            .levels
+            .iter()
+            .take_while(|(at, _)| learned_at.seconds_since(*at) >= DOUBTFUL_SECONDS)
+            .count();
+        Some(self.levels.iter().take(certain.max(1)).map(|(_, level)| level))
     }
 
     fn add_lowest(&mut self, successful: f64, now: MonotonicTime) {

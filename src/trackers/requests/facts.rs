@@ -261,7 +261,8 @@ impl NodeRequests {
         let earlier = std::mem::take(&mut self.refusing_since);
         for &(code, _) in self.recent.iter().flat_map(|rates| &rates.errors) {
             if REPORTED_ELSEWHERE.contains(&code) {
-                self.refusing_since.push(earlier.iter().copied().find(|it| it.0 == code).unwrap_or((code, now)));
+                self.refusing_since
+                    .push(earlier.iter().copied().find(|it| it.0 == code).unwrap_or((code, now)));
             }
         }
     }

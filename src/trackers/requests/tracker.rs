@@ -66,8 +66,8 @@ impl RequestTracker {
         self.follow_failovers(changes);
         self.roles.retain(|id, _| view.member(*id).is_some());
         self.counters.retain(|id, _| view.member(*id).is_some());
-        let usual_levels = self.roles.values().filter_map(|role| role.baseline.usual());
-        let refused_logins = usual_levels.map(|usual| usual.refused_logins).fold(0.0, f64::max);
+        let usual_refusals = self.roles.values().filter_map(|role| role.baseline.usual_refused_logins());
+        let refused_logins = usual_refusals.fold(0.0, f64::max);
         let is_any_locked_out = self.counters.values().any(|counters| counters.requests.is_locked_out());
         let replied = self.add_replies(view, limits);
         let owners = view.owners().filter_map(|owner| self.counters.get(&owner.id));

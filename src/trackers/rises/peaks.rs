@@ -62,8 +62,8 @@ impl Peaks {
         self.starts.iter().nth_back(1).copied()
     }
 
-    /// Adds a value, and returns the highest earlier one; `None` if there is nothing to compare with.
-    pub(super) fn add(&mut self, signal: &Signal, value: f32) -> Option<f32> {
+    /// Adds a value, and returns the earlier peaks; `None` if there is nothing to compare with.
+    pub(super) fn add(&mut self, signal: &Signal, value: f32) -> Option<&[f32]> {
         let mut positions = (self.next..self.series.len()).chain(0..self.next);
         let position = match positions.find(|position| self.series[*position].signal == *signal) {
             Some(position) => position,
@@ -76,6 +76,6 @@ impl Peaks {
         self.next = position + 1;
         let peaks = &mut self.series[position].peaks;
         peaks[0] = peaks[0].max(value);
-        peaks[self.earlier?..].iter().copied().reduce(f32::max)
+        peaks.get(self.earlier?..)
     }
 }

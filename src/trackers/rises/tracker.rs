@@ -149,10 +149,11 @@ fn compare(peaks: &mut Peaks, samples: &mut Vec<Sample>, at: MonotonicTime, rise
     peaks.start_reply(at);
     let compared_since = peaks.compared_since().unwrap_or(at);
     for Sample { signal, value, time_ratio } in samples.drain(..) {
-        let Some(before) = peaks.add(&signal, value) else { continue };
-        let rise = Rise { signal, before, now: value, time_ratio, at, compared_since };
-        if rise.score() >= MIN_SCORE {
-            rises.push(rise);
+        let Some(earlier) = peaks.add(&signal, value) else { continue };
+        let allowed = value / MIN_SCORE - signal.scale().floor;
+        if earlier.iter().all(|peak| *peak <= allowed) {
+            let before = earlier.iter().copied().fold(0.0, f32::max);
+            rises.push(Rise { signal, before, now: value, time_ratio, at, compared_since });
         }
     }
 }

@@ -165,7 +165,9 @@ fn is_shown(code: &str, finding: &Finding, full: &PollResult, late: &PollResult)
         return false;
     }
     // These cover the last 15 seconds, and errors whose beginning was not seen have a lower priority.
-    if finding.evidence.iter().any(|(name, _)| *name == "successful") || finding.situation == "replica_refuses_reads" {
+    if finding.evidence.iter().any(|(name, _)| *name == "successful")
+        || finding.situation == "replica_refuses_reads"
+    {
         return false;
     }
     // A load is measured over 15 seconds, and slow replies are compared with earlier ones.

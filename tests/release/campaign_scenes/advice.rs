@@ -33,7 +33,6 @@ use redis_cluster_exporter::checks::CHECKS;
 use super::planned_operations::is_full_run;
 use crate::common::real_servers::{available, server};
 use crate::common::recommended_commands::CHANGING;
-use crate::results_page::Table;
 use fresh_check::{HAD_NODE_DOWN, IS_FRESH};
 
 /// Number of scenes that are played at the same time. They mostly wait.
@@ -138,9 +137,4 @@ fn steps_of_findings_make_the_cluster_well_again() {
     let table = format!("{HEAD}{}", rows.concat());
     println!("{table}");
     assert!(failed.is_empty(), "failed: {failed:#?}");
-    if only.is_empty() {
-        let left_out = rows.iter().filter(|row| row.contains("| needs ")).count();
-        let (passed, failed) = (rows.len() - left_out, failed.len());
-        Table::Repairs.update(&format!("| {} | {passed} | {failed} | {left_out} |", super::version()));
-    }
 }

@@ -10,7 +10,6 @@ static PAGE: Mutex<&str> = Mutex::new(concat!(env!("CARGO_MANIFEST_DIR"), "/docs
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Table {
     Detection,
-    Repairs,
     Notifications,
     Soak,
     Chaos,
@@ -33,7 +32,7 @@ impl Table {
             heading + 1 + lines[heading..].iter().position(|line| line.starts_with("|-")).expect("a table");
         let end = start + lines[start..].iter().take_while(|line| line.starts_with('|')).count();
         let mut new: Vec<&str> = rows.lines().collect();
-        if matches!(self, Self::Detection | Self::Repairs) {
+        if matches!(self, Self::Detection) {
             let server = rows.split('|').nth(1);
             new.extend(lines[start..end].iter().filter(|row| row.split('|').nth(1) != server));
             new.sort_unstable();
@@ -45,16 +44,16 @@ impl Table {
 
 #[test]
 fn run_replaces_only_its_own_rows() {
-    let page = "## Repairs\n|-|\n| a | 1 |\n| b | 2 |\n\n## Soak\n|-|\n| c | 3 |\n";
-    assert_eq!(Table::Repairs.replace_rows(page, "| b | 9 |"), page.replace('2', "9"));
+    let page = "## Detection\n|-|\n| a | 1 |\n| b | 2 |\n\n## Soak\n|-|\n| c | 3 |\n";
+    assert_eq!(Table::Detection.replace_rows(page, "| b | 9 |"), page.replace('2', "9"));
     assert_eq!(Table::Soak.replace_rows(page, "| d | 3 |\n"), page.replace('c', "d"));
 }
 
 #[test]
 fn page_has_every_table() {
     let mut page = fs::read_to_string(*PAGE.lock().unwrap()).unwrap();
-    for table in [Table::Detection, Table::Repairs, Table::Notifications, Table::Soak, Table::Chaos] {
+    for table in [Table::Detection, Table::Notifications, Table::Soak, Table::Chaos] {
         page = table.replace_rows(&page, "| new |");
     }
-    assert_eq!(page.matches("| new |").count(), 5);
+    assert_eq!(page.matches("| new |").count(), 4);
 }

@@ -91,6 +91,7 @@ fn assert_documented_form(report: &Json, what: &str) {
         for finding in cluster["findings"].as_array().unwrap() {
             let wanted = [
                 "cause",
+                "changes",
                 "check",
                 "commands",
                 "evidence",

@@ -230,7 +230,8 @@ fn change_of_a_single_node_table_is_detected_within_the_time_limit() {
 #[test]
 fn failed_node_makes_all_tables_due_only_once() {
     let mut watched = PolledCluster::start_polled();
-    watched.cluster.change(|cluster| cluster.kill("r9").seen_by_all("r9", FailureFlag::Fail));
+    watched.cluster.change(|cluster| cluster.seen_by_all("r9", FailureFlag::Fail));
+    watched.cluster.node("r9").set_fault(Fault::Loading);
     watched.poll();
     assert!(watched.take_table_queries() >= NODES - 1);
     let result = watched.poll();

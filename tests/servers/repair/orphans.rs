@@ -84,5 +84,5 @@ fn check_confirms_orphaned_keys_with_a_second_count() {
         .output()
         .unwrap();
     let report = String::from_utf8_lossy(&output.stdout);
-    assert!(report.contains("P2 orphaned_keys") && report.contains("50 keys"), "{report}");
+    assert!(report.contains("P2 orphaned_keys") && report.contains("50 orphaned keys"), "{report}");
 }

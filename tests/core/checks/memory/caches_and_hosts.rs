@@ -50,6 +50,11 @@ fn few_keys_with_a_ttl_do_not_prevent_full_memory() {
     let checked = analyze(&full("keys=40000000,expires=1"));
     assert_eq!(checked.findings("memory_exhaustion").len(), 3, "one for each primary");
     assert!(checked.findings("memory_exhaustion")[0].summary.contains("volatile-lru"));
+    assert!(
+        analyze(&full("keys=400,expires=0")).findings("memory_exhaustion")[0]
+            .summary
+            .contains("None of its keys has a TTL")
+    );
     let half = analyze(&full("keys=40000000,expires=20000000"));
     assert!(half.is_clear("memory_exhaustion"), "half of the keys can be evicted");
     let elsewhere = info_on_all(full("keys=10,expires=0"), &[("db3", "keys=40000000,expires=30000000")]);

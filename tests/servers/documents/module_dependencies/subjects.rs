@@ -81,7 +81,7 @@ fn table_has_the_folders_of_checks_and_trackers_and_each_check_is_in_one() {
         list_folders("checks"),
         "a loose file"
     );
-    assert!(list_folders("trackers").difference(&listed).eq(&["counters", "restarts"]));
+    assert!(list_folders("trackers").difference(&listed).eq(&["counters", "restarts", "rises"]));
     for check in CHECKS {
         let has_file = |file: &SourceFile| matches!(&file.module[..], [layer, _, name] if layer == "checks" && name == check.code);
         assert!(files.iter().any(has_file), "{}", check.code);
