@@ -127,6 +127,7 @@ pub(crate) fn parse_replies_with_cause(
         connection_probe: ConnectionProbe::NotRecorded,
         is_excerpt: false,
         is_table_outdated: false,
+        shared_pongs: None,
         executed_commands: parser.list_executed_commands(),
         denied_commands: list_denied_commands(replies),
         info,
@@ -155,10 +156,7 @@ pub(crate) fn add_growing_replies(
         bus_links: parser.parse(CommandId::ClusterLinks, cluster_links::parse_bus_links),
         ..first.clone()
     };
-    let are_reused = [
-        reuse(&mut snapshot.cluster_nodes, &first.cluster_nodes),
-        reuse(&mut snapshot.bus_links, &first.bus_links),
-    ];
+    let are_reused = [reuse_table(&mut snapshot, first), reuse(&mut snapshot.bus_links, &first.bus_links)];
     let (executed, denied) = (parser.list_executed_commands(), list_denied_commands(replies));
     for (command, _) in
         CommandId::GROWING_REPLIES.into_iter().zip(are_reused).filter(|(_, is_reused)| !is_reused)
@@ -201,7 +199,7 @@ fn parse_command_stats(
 
 /// Takes the results of commands that were not sent in this poll from the `previous` snapshot.
 fn add_previous_results(snapshot: &mut NodeSnapshot, previous: &NodeSnapshot) {
-    let table = reuse(&mut snapshot.cluster_nodes, &previous.cluster_nodes);
+    let table = reuse_table(snapshot, previous);
     let links = are_links_valid(previous, snapshot) && reuse(&mut snapshot.bus_links, &previous.bus_links);
     let settings = reuse(&mut snapshot.settings, &previous.settings);
     if settings {
@@ -240,6 +238,12 @@ fn reuse<T: Clone>(result: &mut CommandResult<T>, previous: &CommandResult<T>) -
         result.clone_from(previous);
     }
     is_missing
+}
+
+fn reuse_table(snapshot: &mut NodeSnapshot, previous: &NodeSnapshot) -> bool {
+    let is_reused = reuse(&mut snapshot.cluster_nodes, &previous.cluster_nodes);
+    snapshot.shared_pongs = previous.shared_pongs.clone().filter(|_| is_reused);
+    is_reused
 }
 
 /// Finds the replies of one node, and remembers those that could not be parsed.

@@ -29,7 +29,7 @@ mod slot_move_log;
 mod slot_statistics;
 mod slow_logs;
 mod start_offset;
-mod worker;
+pub(crate) mod worker;
 
 use std::collections::BTreeSet;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};

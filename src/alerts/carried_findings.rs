@@ -7,6 +7,7 @@
 
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use super::lasting::MAX_GAP;
 use crate::checks::{CheckResult, RequiredReplies};
@@ -30,7 +31,8 @@ pub(crate) struct CarriedFindings {
 struct LastFinding {
     check: &'static str,
     node: NodeId,
-    finding: Finding,
+    /// Shared, because each save copies all alerts.
+    finding: Arc<Finding>,
     seen_at: MonotonicTime,
     /// Whether it was added to the results of this poll.
     is_carried: bool,
@@ -105,7 +107,7 @@ impl CarriedFindings {
             last.is_carried = result.state.findings().iter().all(|finding| finding.subject.nodes != *nodes);
             if last.is_carried {
                 let summary = format!("{} It has not replied since.", last.finding.summary);
-                missing.push(Finding { summary, ..last.finding.clone() });
+                missing.push(Finding { summary, ..Finding::clone(&last.finding) });
             }
         }
         missing
@@ -119,7 +121,7 @@ impl CarriedFindings {
                 self.findings.push(LastFinding {
                     check: result.check.code,
                     node: node.id,
-                    finding: finding.clone(),
+                    finding: Arc::new(finding.clone()),
                     seen_at: view.polled_at,
                     is_carried: false,
                 });

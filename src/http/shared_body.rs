@@ -1,12 +1,15 @@
 //! A page or a JSON reply about many nodes is made once for each poll, however many people read it.
 
+use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::FutureExt;
 use tokio::sync::Mutex;
 
-use super::body::{Body, BodyError, MANY_NODES, make_body};
+use super::body::{Body, BodyError, MANY_NODES};
 use crate::model::time::{MonotonicTime, Now, WallClock};
+use crate::poll::worker::Worker;
 
 /// Longest time for which a body is served again. Pages state how long ago something was.
 const MAX_AGE: Duration = Duration::from_secs(10);
@@ -42,6 +45,9 @@ impl SharedBody {
         make: impl FnOnce() -> String + Send + 'static,
     ) -> Result<Body, BodyError> {
         let Wanted { polls, nodes, now, gzip } = wanted;
+        if nodes <= MANY_NODES {
+            return Body::new(make(), gzip).map_err(|_| BodyError);
+        }
         let mut last = Arc::clone(&self.0[usize::from(gzip)]).lock_owned().await;
         last.take_if(|it| {
             it.polls != polls
@@ -52,17 +58,17 @@ impl SharedBody {
             return Ok(made.body.clone());
         }
         // The thread has the lock, so its work is kept if this client gives up.
-        make_body(nodes, move || {
-            let body = Body::new(make(), gzip)?;
-            *last = (nodes > MANY_NODES).then(|| MadeBody {
+        let work = move || {
+            let body = Body::new(make(), gzip).map_err(|_| BodyError)?;
+            *last = Some(MadeBody {
                 polls,
                 wall_clock: now.wall_clock,
                 made_at: now.monotonic,
                 body: body.clone(),
             });
             Ok(body)
-        })
-        .await
+        };
+        AssertUnwindSafe(Worker::for_pages().run(nodes, work)).catch_unwind().await.map_err(|_| BodyError)?
     }
 }
 

@@ -57,6 +57,9 @@ pub struct NodeSnapshot {
     /// Whether that table has probably changed, and the poll had no time to read it again.
     #[doc(hidden)]
     pub is_table_outdated: bool,
+    /// The last pongs of its node table, after the daemon has taken them out of that.
+    #[doc(hidden)]
+    pub shared_pongs: Option<Arc<[(NodeId, WallTime)]>>,
     /// `CLUSTER MYSHARDID` (Redis 7.2, Valkey 7.2 and later)
     pub shard_id: CommandResult<Arc<str>>,
     /// `CLUSTER LINKS` (7.0 and later)

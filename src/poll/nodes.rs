@@ -243,7 +243,7 @@ impl Nodes {
         while let Some(queried) = arrived.next().await {
             let Some((index, node)) = queried else { continue };
             let first = &polled.snapshots[index];
-            let snapshot =
+            let mut snapshot =
                 add_growing_replies(first, &node.replies, node.error_cause, &mut history.parse_cache);
             schedule.record_query(&snapshot);
             if let (Ok(then), Ok(now)) = (&first.cluster_nodes, &snapshot.cluster_nodes) {
@@ -256,6 +256,9 @@ impl Nodes {
                 {
                     changes.add(then, now, history.last_view.as_deref());
                 }
+            }
+            if self.kept == Kept::UsedValues {
+                snapshot.share_pongs();
             }
             polled.snapshots[index] = Arc::new(snapshot);
             if self.kept == Kept::Replies {

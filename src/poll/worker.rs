@@ -21,11 +21,17 @@ static THREADS: [OnceLock<Sender<Job>>; 4] = [const { OnceLock::new() }; 4];
 
 /// The thread of one cluster, chosen with its first large work.
 #[derive(Default)]
-pub(super) struct Worker(OnceLock<&'static Sender<Job>>);
+pub(crate) struct Worker(OnceLock<&'static Sender<Job>>);
 
 impl Worker {
+    /// The one thread for all pages and JSON replies, so that readers delay no poll and no scrape.
+    pub(crate) fn for_pages() -> Self {
+        static THREAD: OnceLock<Sender<Job>> = OnceLock::new();
+        Self(THREAD.get_or_init(start_thread).into())
+    }
+
     /// Runs `work` about so many nodes. A panic in it continues in the caller.
-    pub(super) async fn run<T: Send + 'static>(
+    pub(crate) async fn run<T: Send + 'static>(
         &self,
         nodes: usize,
         work: impl FnOnce() -> T + Send + 'static,

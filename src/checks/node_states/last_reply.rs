@@ -32,7 +32,7 @@ fn seconds_since_any_pong(context: &Context<'_>, id: NodeId) -> Option<f64> {
 fn list_pong_ages(context: &Context<'_>) -> Vec<(NodeId, Option<f64>)> {
     let mut ages = context.view.ids().map(|id| (id, None)).collect_vec();
     for viewer in context.view.members.iter().filter(|_| !context.view.is_pasted) {
-        let pongs = viewer.cluster_nodes().map_or(&[][..], |reply| &reply.last_pongs);
+        let pongs = viewer.last_pongs();
         let mut position = 0;
         for (id, pong) in pongs.iter().filter(|(id, _)| *id != viewer.id) {
             position += ages[position..].iter().take_while(|(known, _)| known < id).count();
@@ -60,7 +60,7 @@ pub(in crate::checks) fn seconds_since_pong_to<'a>(
 ) -> Option<f64> {
     let mut position = 0;
     let ages = viewers.filter_map(|viewer| {
-        let pongs = &viewer.cluster_nodes()?.last_pongs;
+        let pongs = viewer.last_pongs();
         // Most peers miss the same nodes.
         if pongs.get(position).is_none_or(|(known, _)| *known != id) {
             position = pongs.binary_search_by_key(&id, |(known, _)| *known).ok()?;

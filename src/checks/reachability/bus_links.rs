@@ -3,7 +3,6 @@
 use itertools::EitherOrBoth;
 
 use crate::checks::prelude::*;
-use crate::model::cluster_nodes::ClusterNodes;
 
 /// By how much the port of the cluster bus is higher than the client port, unless `cluster-port` is set.
 const BUS_PORT_OFFSET: u16 = 10_000;
@@ -25,17 +24,16 @@ pub(super) fn find_lost_bus_links<'a>(context: &Context<'a>) -> BTreeMap<NodeId,
         else {
             continue;
         };
-        let Some(before) =
-            context.previous.view.as_ref().and_then(|view| view.member(peer.id)?.cluster_nodes())
-        else {
+        let Some(before) = context.previous.view.as_ref().and_then(|view| view.member(peer.id)) else {
             continue;
         };
-        let is_unchanged = (&before.disconnected_peers, &before.last_pongs)
-            == (&reply.disconnected_peers, &reply.last_pongs);
+        let is_unchanged =
+            before.cluster_nodes().is_some_and(|it| it.disconnected_peers == reply.disconnected_peers)
+                && before.last_pongs() == peer.last_pongs();
         let pairs =
             lost.iter_mut().merge_join_by(&reply.disconnected_peers, |(live, _), id| NodeId::cmp(live, id));
         for ((id, peers), _) in pairs.filter_map(EitherOrBoth::both) {
-            if (is_unchanged || has_stayed_down(before, reply, *id))
+            if (is_unchanged || has_stayed_down(before, peer, *id))
                 && reply.table.row(*id).is_some_and(|row| row.address.is_some())
             {
                 peers.push(peer);
@@ -47,12 +45,12 @@ pub(super) fn find_lost_bus_links<'a>(context: &Context<'a>) -> BTreeMap<NodeId,
 
 /// Whether a link that is down has not worked since the previous poll. Each `CLUSTER MEET` of a known node closes that link for a
 /// moment. A new pong in whole seconds proves nothing, because gossip passes it on from other nodes.
-fn has_stayed_down(before: &ClusterNodes, now: &ClusterNodes, id: NodeId) -> bool {
-    let [earlier, pong] = [before, now].map(|reply| {
-        Some(reply.last_pongs[reply.last_pongs.binary_search_by_key(&id, |(known, _)| *known).ok()?].1.0)
-    });
+fn has_stayed_down(before: &Member, now: &Member, id: NodeId) -> bool {
+    let [earlier, pong] = [before, now]
+        .map(Member::last_pongs)
+        .map(|pongs| Some(pongs[pongs.binary_search_by_key(&id, |(known, _)| *known).ok()?].1.0));
     let has_new_pong = pong > earlier && pong.is_some_and(|micros| micros % 1_000_000 != 0);
-    before.disconnected_peers.binary_search(&id).is_ok() && !has_new_pong
+    before.is_disconnected_from(id) && !has_new_pong
 }
 
 /// A sentence about a setting of a live node that keeps most peers from its cluster bus; empty without one.

@@ -12,7 +12,7 @@ use crate::model::info::Info;
 use crate::model::node_snapshot::{ClusterInfo, NodeSnapshot, PrimaryLink, Replication};
 use crate::model::server_version::{Feature, ServerVersion};
 use crate::model::slots::SlotSet;
-use crate::model::time::MonotonicTime;
+use crate::model::time::{MonotonicTime, WallTime};
 
 /// A node of the cluster.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -119,6 +119,12 @@ impl Member {
     /// Whether its node table has probably changed since it was read.
     pub(crate) fn has_outdated_table(&self) -> bool {
         self.snapshot.as_ref().is_some_and(|snapshot| snapshot.is_table_outdated)
+    }
+
+    /// The last pong of each peer that it flags or has no link to, ascending by id.
+    pub(crate) fn last_pongs(&self) -> &[(NodeId, WallTime)] {
+        let shared = self.snapshot.as_ref().and_then(|snapshot| snapshot.shared_pongs.as_deref());
+        self.cluster_nodes().map_or(&[], |reply| shared.unwrap_or(&reply.last_pongs))
     }
 
     /// Its row in its own node table.

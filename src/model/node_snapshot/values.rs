@@ -81,6 +81,13 @@ impl NodeSnapshot {
         }
     }
 
+    /// Lets the polls that reuse its node table share the pongs. In a partition of 1000 nodes, each copy of them takes 16 MB.
+    pub(crate) fn share_pongs(&mut self) {
+        if let Some(reply) = self.cluster_nodes.as_mut().ok().filter(|reply| !reply.last_pongs.is_empty()) {
+            self.shared_pongs = Some(std::mem::take(&mut reply.last_pongs).into());
+        }
+    }
+
     /// Availability zone of the server (INFO `availability_zone`, Valkey 8.0 and later); `None` if none is configured.
     pub fn availability_zone(&self) -> Option<&str> {
         self.text("availability_zone").filter(|zone| !zone.is_empty())

@@ -231,7 +231,7 @@ fn change_of_a_single_node_table_is_detected_within_the_time_limit() {
 fn failed_node_makes_all_tables_due_only_once() {
     let mut watched = PolledCluster::start_polled();
     watched.cluster.change(|cluster| cluster.seen_by_all("r9", FailureFlag::Fail));
-    watched.cluster.node("r9").set_fault(Fault::Loading);
+    watched.cluster.node("r9").set_fault(Fault::Refuse);
     watched.poll();
     assert!(watched.take_table_queries() >= NODES - 1);
     let result = watched.poll();

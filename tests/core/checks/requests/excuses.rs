@@ -96,10 +96,7 @@ fn replica_that_cannot_be_queried_counts_only_if_its_primary_has_it_online() {
     let locked =
         healthy().silent("r1", QueryError::Auth("WRONGPASS invalid username-password pair".to_owned()));
     assert_eq!(Timeline::new().poll(&locked, 2).firing(), ["node_unreachable"]);
-    let checked = Timeline::new().poll(&locked.link("r1", Link::Syncing), 2);
-    assert_eq!(
-        checked.firing(),
-        ["replica_link_down", "replicas_missing", "failover_not_ready", "node_unreachable"]
-    );
+    let checked = Timeline::new().poll(&locked.link("r1", Link::NeverUp), 2);
+    assert_eq!(checked.firing(), ["replicas_missing", "failover_not_ready", "node_unreachable"]);
     checked.assert_steps("replicas_missing", &["Stop any rolling restart", "Read in the log", "Go on"]);
 }
