@@ -126,8 +126,8 @@ fn split_brain_shows_its_slots_unless_requests_fail() {
     let panel = "cluster: Commands failing A";
     let slots = |share| series("impact_slots_ratio", r#"effect="two_primaries""#, share);
     let failing = |share| series("impact_commands_ratio", r#"effect="commands_fail""#, share);
-    assert_rows(panel, &[slots(0.25)], &[("Slots with two primaries", 0.25)]);
-    assert_rows(panel, &[slots(0.25), failing(0.0)], &[("Slots with two primaries", 0.25)]);
+    assert_rows(panel, &[slots(0.25)], &[("Split-brain slots", 0.25)]);
+    assert_rows(panel, &[slots(0.25), failing(0.0)], &[("Split-brain slots", 0.25)]);
     assert_rows(panel, &[slots(0.25), failing(0.5)], &[("Requests", 0.5)]);
     assert_rows(panel, &[slots(0.0), failing(0.0)], &[("Requests", 0.0)]);
     assert_rows(panel, &[slots(0.0)], &[]);
