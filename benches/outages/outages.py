@@ -24,7 +24,7 @@ DOCUMENT = Path(__file__).resolve().parents[2] / "docs/development/benchmarks.md
 # The targets, in healthy polls.
 MAX_POLL = {"healthy": 1.1, "zone-dark": 3, "zone-cut": 3, "halves": 3, "zone-suspected": 6}
 MAX_RESPONSE = 2
-MAX_MEMORY = 180 * MIB
+MAX_MIB, MAX_MIB_WITH_HISTORY = 180, 256
 VIEWERS = 5
 HEAD = """\
 | scenario | CPU of a poll, ms | poll | page | JSON | peak RSS, MiB | failed health checks |
@@ -54,13 +54,13 @@ def format_row(scenario: str, result: Result, unit: float) -> str:
     return f"| {' | '.join(cells)} |\n"
 
 
-def list_missed_targets(scenario: str, result: Result, unit: float) -> Iterator[str]:
+def list_missed_targets(scenario: str, result: Result, unit: float, max_mib: int) -> Iterator[str]:
     limits = {"a poll": MAX_POLL.get(scenario), "the page": MAX_RESPONSE, "the JSON": MAX_RESPONSE}
     for (name, limit), cost in zip(limits.items(), list_costs(result), strict=True):
         if limit and cost > limit * unit:
             yield f"{name} costs more than {limit} healthy polls"
-    if (result.peak_rss or 0) > MAX_MEMORY and scenario != "zone-suspected":
-        yield f"the peak is above {MAX_MEMORY // MIB} MiB"
+    if (result.peak_rss or 0) > max_mib * MIB and scenario != "zone-suspected":
+        yield f"the peak is above {max_mib} MiB"
     if result.unhealthy_share:
         yield "/-/healthy has failed"
     if (result.neighbour_gap or 0) > 1.9 * INTERVAL:
@@ -77,8 +77,10 @@ def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("program", help="a release build of the exporter")
     parser.add_argument("--unit", metavar="PROGRAM", help="another build, whose healthy poll is the unit")
-    parser.add_argument("--outages", nargs="+", default=list(MAX_POLL)[1:], help=f"faults joined by +: {', '.join(FAULTS)}")
+    parser.add_argument("--outages", nargs="*", default=list(MAX_POLL)[1:], help=f"faults joined by +: {', '.join(FAULTS)}")
     parser.add_argument("--nodes", type=int, default=1000)
+    parser.add_argument("--clusters", type=int, default=1)
+    parser.add_argument("--history", action="store_true", help="start with ten days of history")
     parser.add_argument("--polls", type=int, default=80, help="most alerts are due after 24")
     parser.add_argument("--jobs", type=int, default=2, help="rows that run at the same time")
     parser.add_argument("--keep", metavar="DIR", help="save the page, the JSON, the metrics and the log of each row")
@@ -95,7 +97,8 @@ def main() -> None:
     options = parse_options()
     if options.keep:
         os.makedirs(options.keep, exist_ok=True)
-    size = {"nodes": options.nodes, "polls": options.polls, "seconds": 3 * options.polls * INTERVAL + 120}
+    size = {"nodes": options.nodes, "polls": options.polls, "seconds": 3 * options.polls * INTERVAL + 300}
+    size |= {"clusters": options.clusters, "has_history": options.history}
     jobs = [Job(options.program, "healthy", keep=options.keep, **size)]
     jobs += [Job(options.program, outage, viewers=VIEWERS, keep=options.keep, **size) for outage in options.outages]
     units = [Job(options.unit, "healthy", **size)] if options.unit else []
@@ -106,7 +109,7 @@ def main() -> None:
     table = HEAD + "".join(format_row(*row, unit) for row in rows)
     print(f"{options.nodes} nodes; the unit is {unit * 1e3:.0f} ms\n\n{table}")
     for scenario, result in rows:
-        for missed in list_missed_targets(scenario, result, unit):
+        for missed in list_missed_targets(scenario, result, unit, MAX_MIB_WITH_HISTORY if options.history else MAX_MIB):
             print(f"missed in {scenario}: {missed}")
     if os.environ.get("UPDATE") == "1":
         publish(table)
