@@ -40,7 +40,9 @@ impl Operator {
 
     /// The command `repair` with these arguments, which are separated by spaces.
     pub(super) fn command(&self, arguments: &str) -> Command {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_redis-cluster-exporter"));
+        // If the tests run under `nohup`, it would ignore their hangups.
+        let mut command = Command::new("/usr/bin/env");
+        command.args(["--default-signal=HUP", env!("CARGO_BIN_EXE_redis-cluster-exporter")]);
         command.arg("repair").args(arguments.split_whitespace()).current_dir(&self.dir).stdin(Stdio::null());
         command.env_clear().envs(self.environment.iter().cloned());
         command
