@@ -104,8 +104,8 @@ pub(crate) fn scene(table: &Results) {
     let both = compare_with_redis_cli(table, "slot open at both ends", first);
     assert_eq!(
         (both.exit, &*both.verdict),
-        (Some(0), "ok"),
-        "a migration that has only just begun: {:?}",
+        (Some(1), "P2"),
+        "no key moves while `check` watches the slot: {:?}",
         both.reported
     );
     slot(first, &["STABLE"]);

@@ -70,7 +70,7 @@ const MAX_CLUSTERS: usize = 4;
 type Scenario = fn(&Results);
 
 /// All scenarios, longest first.
-const SCENARIOS: [(&str, Scenario); 15] = [
+const SCENARIOS: [(&str, Scenario); 16] = [
     ("quiet", planned_operations::under_load),
     ("never written", planned_operations::never_written),
     ("deaths", node_failures::with_replicas),
@@ -85,6 +85,7 @@ const SCENARIOS: [(&str, Scenario); 15] = [
     ("stuck clients", stuck_clients::scene),
     ("merged", merged_clusters::scene),
     ("command", check_command::scene),
+    ("bare, without full coverage", node_failures::without_full_coverage),
     ("forecasts", forecasts::scene),
 ];
 

@@ -199,6 +199,14 @@ pub(crate) fn without_replicas(table: &Results) {
     act.mark_repaired();
     assert_eq!(cluster.cli(first, &["CLUSTER", "ADDSLOTS", "100"]), "OK");
     act.expect_clear(|| truth.is_healthy());
+}
+
+/// It has a cluster of its own, because a setting that changes at the end of an outage counts as left behind.
+pub(crate) fn without_full_coverage(table: &Results) {
+    let cluster = Cluster::of(3, 0).node_timeout_ms(2000).boot();
+    let truth = ServerState::of(&[&cluster]);
+    let stage = WatchedClusters::watch_healthy(&cluster, table);
+    let (first, third) = (cluster.primary(0), cluster.primary(2));
 
     let mut act = stage.measure("full coverage turned off on one node after the other");
     for node in cluster.nodes() {

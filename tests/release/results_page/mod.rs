@@ -11,7 +11,6 @@ static PAGE: Mutex<&str> = Mutex::new(concat!(env!("CARGO_MANIFEST_DIR"), "/docs
 pub(crate) enum Table {
     Detection,
     Notifications,
-    Soak,
     Chaos,
 }
 
@@ -44,16 +43,16 @@ impl Table {
 
 #[test]
 fn run_replaces_only_its_own_rows() {
-    let page = "## Detection\n|-|\n| a | 1 |\n| b | 2 |\n\n## Soak\n|-|\n| c | 3 |\n";
+    let page = "## Detection\n|-|\n| a | 1 |\n| b | 2 |\n\n## Chaos\n|-|\n| c | 3 |\n";
     assert_eq!(Table::Detection.replace_rows(page, "| b | 9 |"), page.replace('2', "9"));
-    assert_eq!(Table::Soak.replace_rows(page, "| d | 3 |\n"), page.replace('c', "d"));
+    assert_eq!(Table::Chaos.replace_rows(page, "| d | 3 |\n"), page.replace('c', "d"));
 }
 
 #[test]
 fn page_has_every_table() {
     let mut page = fs::read_to_string(*PAGE.lock().unwrap()).unwrap();
-    for table in [Table::Detection, Table::Notifications, Table::Soak, Table::Chaos] {
+    for table in [Table::Detection, Table::Notifications, Table::Chaos] {
         page = table.replace_rows(&page, "| new |");
     }
-    assert_eq!(page.matches("| new |").count(), 4);
+    assert_eq!(page.matches("| new |").count(), 3);
 }

@@ -2,9 +2,13 @@
 //! second, and five hundred clients open connections without a complete request. Resource usage must not grow, no scrape
 //! may fail, and no poll may miss a node without a fault as the reason.
 //!
-//! `make soak` runs for an hour, or for `SOAK_MINUTES`, with a cluster of thirty nodes; `UPDATE=1` then writes
-//! docs/development/results.md. Without `SOAK_MINUTES` the test takes half a minute with ten nodes. `RCE_SERVER` and `RCE_CLI`
+//! `make soak` runs for an hour, or for `SOAK_MINUTES`, with a cluster of thirty nodes.
+//! Without `SOAK_MINUTES` the test takes half a minute with ten nodes. `RCE_SERVER` and `RCE_CLI`
 //! choose another server than the installed one.
+//!
+//! Resident memory includes the pages of the program file, which the kernel drops and loads as it likes. So the test looks for a leak in
+//! the memory that the exporter has allocated. The slow clients make the memory in use vary by 3 MB, and the allocator keeps its highest
+//! level. So the allocated memory of a short run can still rise by half a megabyte without a leak.
 
 mod end_flag;
 mod faults;
@@ -30,7 +34,6 @@ use crate::common::client::Client;
 use crate::common::exporter::Exporter;
 use crate::common::real_servers::{Cluster, available, await_that, server};
 use crate::common::samples::Samples;
-use crate::results_page::Table;
 
 /// From this number of minutes on, half of the run is longer than the allocator needs to settle.
 const LONG_RUN_MINUTES: f64 = 25.0;
@@ -118,15 +121,10 @@ fn resource_usage_is_constant_and_only_faults_cause_missed_nodes() {
     exporter.until("all nodes reply", answers);
     seen.quiet[1] = idle_usage(&exporter);
 
-    let text = report::text(&seen);
+    let text = format!("{} nodes, {}\n{}", seen.nodes, version(), report::text(&seen));
     std::io::stderr().write_all(format!("\n{text}\n").as_bytes()).expect("stderr");
     let broken: Vec<_> = seen.bars().into_iter().filter(|bar| !bar.holds).map(|bar| bar.what).collect();
     assert!(broken.is_empty(), "{broken:#?}\n{}", exporter.log());
-    if let Some(minutes) = form.minutes {
-        let mut rows = format!("| run | {minutes} minutes, {} nodes, {} |\n", seen.nodes, version());
-        rows.extend(seen.bars().iter().map(|bar| format!("| {} | {} |\n", bar.what, bar.found)));
-        Table::Soak.update(&rows);
-    }
 }
 
 /// Runs everything at the same time, until the time is over and the last fault has ended.
