@@ -45,7 +45,7 @@ impl Table {
 fn run_replaces_only_its_own_rows() {
     let page = "## Detection\n|-|\n| a | 1 |\n| b | 2 |\n\n## Chaos\n|-|\n| c | 3 |\n";
     assert_eq!(Table::Detection.replace_rows(page, "| b | 9 |"), page.replace('2', "9"));
-    assert_eq!(Table::Chaos.replace_rows(page, "| d | 3 |\n"), page.replace('c', "d"));
+    assert_eq!(Table::Chaos.replace_rows(page, "| d | 3 |\n"), page.replace("| c", "| d"));
 }
 
 #[test]
