@@ -18,7 +18,7 @@ from dataclasses import asdict
 from pathlib import Path
 
 from faults import FAULTS
-from measurement import INTERVAL, MIB, Job, Response, Result
+from measurement import INTERVAL, MIB, Job, Result
 
 DOCUMENT = Path(__file__).resolve().parents[2] / "docs/development/benchmarks.md"
 # The targets, in healthy polls.
@@ -38,13 +38,13 @@ def run_job(job: Job) -> Result:
     values = json.loads(subprocess.check_output([*unshare, *program, json.dumps(asdict(job))]))
     if values["error"]:
         sys.exit(f"{job.scenario}: {values['error']}")
-    return Result(**values | {name: Response(**values[name]) for name in ("metrics", "page", "api")})
+    return Result(**values)
 
 
 def list_costs(result: Result) -> list[float]:
     """The CPU time of a poll, of the page and of the JSON."""
-    assert result.poll_cpu and result.page and result.api
-    return [result.poll_cpu, result.page.cpu, result.api.cpu]
+    assert result.poll_cpu and result.page_cpu and result.api_cpu
+    return [result.poll_cpu, result.page_cpu, result.api_cpu]
 
 
 def format_row(scenario: str, result: Result, unit: float) -> str:
