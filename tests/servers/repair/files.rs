@@ -167,3 +167,11 @@ fn file_of_version_0_6_0_is_restored_into_any_cluster() {
     assert_eq!(cluster.cli(cluster.primary(1), &["PEXPIRETIME", "{c}expiring"]), "4102444800000");
     assert_eq!(cluster.cli(cluster.primary(2), &["LRANGE", "{a}list", "0", "-1"]), "one\ntwo");
 }
+
+#[test]
+fn file_of_version_0_7_0_is_restored_into_an_empty_cluster() {
+    let cluster = boot(Cluster::of(3, 0));
+    let file = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/0.7.0/keys.resp");
+    let restored = Operator::new().run(&format!("restore {file} {} --yes", cluster.primary(0)));
+    restored.expect(0, "4 keys restored, 1 function library loaded.");
+}

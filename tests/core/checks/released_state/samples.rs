@@ -51,7 +51,7 @@ fn serve(polls: u64) -> Cluster {
     cluster
 }
 
-/// A flush, a rewritten AOF, a stall, a changed setting and the name of a pod.
+/// A flush, a rewritten AOF, a stall, a changed setting, a failed handover and the name of a pod.
 fn watch_flush_and_stall() -> Timeline {
     let mut timeline = Timeline::new();
     timeline
@@ -61,6 +61,7 @@ fn watch_flush_and_stall() -> Timeline {
     for poll in 0..9 {
         let mut cluster = serve(poll).setting("m3", "repl-timeout", if poll < 5 { "60" } else { "90" });
         if poll >= 4 {
+            cluster = cluster.cluster_info("m3", "cluster_stats_messages_mfstart_received", "1");
             cluster = cluster.info("m3", "aof_base_size", "100").info("m3", "aof_current_size", "200");
             cluster = cluster.info("m3", "aof_rewrite_in_progress", "1");
         }
