@@ -34,28 +34,23 @@ const OVERHEAD: &str = "acl asking bgrewriteaof bgsave client cluster command co
 const REQUEST_SUBCOMMANDS: &str = "cluster|shards cluster|slots";
 const OVERHEAD_SUBCOMMANDS: &str = "function|dump function|kill function|list function|stats script|kill";
 
-/// Requests that a primary never sends to its replicas.
-const NOT_REPLICATED: &str = "bitcount bitfield_ro bitpos dump exists expiretime geodist geohash geopos georadius_ro \
-    georadiusbymember_ro geosearch get getbit getrange hexists hexpiretime hget hgetall hkeys hlen hmget hpexpiretime hpttl \
-    hrandfield hscan hstrlen httl hvals keys lcs lindex llen lpos lrange mget object pexpiretime pfcount psubscribe pttl publish \
-    pubsub punsubscribe randomkey scan scard sdiff sinter sintercard sismember smembers smismember sort_ro srandmember sscan \
-    ssubscribe strlen subscribe substr sunion sunsubscribe ttl type unsubscribe xinfo xlen xpending xrange xread xrevrange zcard \
-    zcount zdiff zinter zintercard zlexcount zmscore zrandmember zrange zrangebylex zrangebyscore zrank zrevrange \
-    zrevrangebylex zrevrangebyscore zrevrank zscan zscore zunion cluster";
+/// What a primary sends to its replicas besides the writes to keys.
+const ALSO_REPLICATED: &str = "exec flushall flushdb function multi script spublish swapdb";
 
 /// Requests that write to keys.
-const WRITES: &str = "append bitfield bitop blmove blmpop blpop brpop brpoplpush bzmpop bzpopmax bzpopmin copy decr decrby del delex \
-    delifeq expire expireat geoadd georadius georadiusbymember geosearchstore getdel getex getset hdel hexpire \
-    hexpireat hgetdel hgetex hincrby hincrbyfloat hmset hpersist hpexpire hpexpireat hset hsetex hsetnx incr incrby \
-    incrbyfloat linsert lmove lmpop lpop lpush lpushx lrem lset ltrim move mset msetex msetnx persist pexpire \
-    pexpireat pfadd pfmerge psetex rename renamenx restore rpop rpoplpush rpush rpushx sadd sdiffstore set setbit \
-    setex setnx setrange sinterstore smove sort spop srem sunionstore unlink vadd vrem vsetattr xack xackdel xadd \
-    xautoclaim xcfgset xclaim xdel xdelex xgroup xidmprecord xreadgroup xsetid xtrim zadd zdiffstore zincrby \
-    zinterstore zmpop zpopmax zpopmin zrangestore zrem zremrangebylex zremrangebyrank zremrangebyscore zunionstore";
+const WRITES: &str = "append ardel ardelrange arinsert armset arring arseek arset bitfield bitop blmove blmpop blpop brpop \
+    brpoplpush bzmpop bzpopmax bzpopmin copy decr decrby del delex delifeq expire expireat geoadd georadius \
+    georadiusbymember geosearchstore getdel getex getset hdel hexpire hexpireat hgetdel hgetex hincrby hincrbyfloat hmset \
+    hpersist hpexpire hpexpireat hset hsetex hsetnx incr incrby incrbyfloat increx linsert lmove lmpop lpop lpush lpushx \
+    lrem lset ltrim move mset msetex msetnx persist pexpire pexpireat pfadd pfmerge psetex rename renamenx restore rpop \
+    rpoplpush rpush rpushx sadd sdiffstore set setbit setex setnx setrange sinterstore smove sort spop srem sunionstore \
+    unlink vadd vrem vsetattr xack xackdel xadd xautoclaim xcfgset xclaim xdel xdelex xgroup xidmprecord xnack xreadgroup \
+    xsetid xtrim zadd zdiffstore zincrby zinterstore zmpop zpopmax zpopmin zrangestore zrem zremrangebylex zremrangebyrank \
+    zremrangebyscore zunionstore";
 
 /// Endings of the writes of modules, as in `json.set` or `bf.madd`.
-const MODULE_WRITES: &str =
-    "add append clear create decrby del incrby insert merge pop reserve set toggle trim";
+const MODULE_WRITES: &str = "add addnx alter append clear create decrby del forget incrby insert insertnx loadchunk merge \
+    multby pop reserve set toggle trim";
 
 /// Requests that no script can call.
 const NOT_IN_SCRIPTS: &str = "discard exec function multi psubscribe punsubscribe script ssubscribe subscribe sunsubscribe \
@@ -91,7 +86,7 @@ impl CommandName {
             name: name.into(),
             kind,
             is_write: is_write(name),
-            is_replicated: !is_listed(NOT_REPLICATED, command),
+            is_replicated: is_write(name) || is_listed(ALSO_REPLICATED, command),
             is_allowed_in_scripts: !is_listed(NOT_IN_SCRIPTS, command),
         }))
     }
@@ -112,9 +107,10 @@ impl CommandName {
         self.0.kind == CommandKind::Script
     }
 
-    /// Whether the calls of this request on a replica come from clients. The others may be the writes of its primary.
-    pub(crate) fn is_sent_to_replicas_by_clients(&self) -> bool {
-        !self.0.is_replicated || self.is_script()
+    /// Whether it is a request that a primary sends to its replicas, and to the target of an atomic migration. They count it like
+    /// that of a client. A command that is not known to write counts as a read.
+    pub(crate) fn is_replicated(&self) -> bool {
+        self.0.is_replicated && self.is_request()
     }
 
     /// Whether it is a request that a script can call.

@@ -168,10 +168,7 @@ fn explain_busy(context: &Context<'_>, replica: &LaggingReplica<'_>, node: Node<
 
 /// Whether the work of a replica comes from its primary, and not from its clients. The primary gets no replies.
 fn is_applying_writes(time: &TimeUse, activity: Activity) -> bool {
-    let is_from_primary = time
-        .commands
-        .first()
-        .is_some_and(|command| command.name.is_request() && !command.name.is_sent_to_replicas_by_clients());
+    let is_from_primary = time.commands.first().is_some_and(|command| command.name.is_replicated());
     is_from_primary
         && (activity == Activity::Commands || time.traffic.bytes_received > time.traffic.bytes_sent)
 }

@@ -177,8 +177,6 @@ impl Attribution<'_> {
         let requests = self.commands.iter().filter(|calls| calls.name.is_request());
         let mut commands = Vec::with_capacity(requests.clone().count());
         for calls in requests {
-            let is_from_clients = self.growth.is_primary || calls.name.is_sent_to_replicas_by_clients();
-            let successful = if is_from_clients { (calls.executed - calls.failed).max(0.0) } else { 0.0 };
             let failed = self.count_certain_failures(calls, &explained).min(own_errors);
             let missing = match &**calls.name {
                 "evalsha" | "evalsha_ro" => missing_scripts,
@@ -187,7 +185,7 @@ impl Attribution<'_> {
             };
             commands.push(CommandRates {
                 name: calls.name.clone(),
-                successful: successful / seconds,
+                successful: self.count_successes(calls, failed) / seconds,
                 failed: failed / seconds,
                 failed_calls: (calls.failed - missing).max(0.0) / seconds,
                 has_ever_succeeded: calls.has_ever_succeeded,
@@ -202,6 +200,25 @@ impl Attribution<'_> {
             logins: self.sum(CommandKind::Login, |calls| (calls.executed - calls.failed).max(0.0)) / seconds,
             ..RequestRates::default()
         }
+    }
+
+    /// The successful calls that clients have sent. What another node sends does not fail, so the successes of a command count
+    /// whenever its failures do. During an import, clients are taken to write no more than before.
+    fn count_successes(&self, calls: &Calls<'_>, failed: f64) -> f64 {
+        let all = (calls.executed - calls.failed).max(0.0);
+        if !calls.name.is_replicated() || calls.failed > 0.0 {
+            all
+        } else if !self.growth.is_primary {
+            0.0
+        } else if self.growth.has_imported && failed <= 0.0 {
+            all.min(self.count_usual(calls))
+        } else {
+            all
+        }
+    }
+
+    fn count_usual(&self, calls: &Calls<'_>) -> f64 {
+        self.usual.get(&**calls.name).map_or(0.0, |rate| f64::from(*rate) * self.growth.seconds)
     }
 
     fn sum(&self, kind: CommandKind, count: fn(&Calls<'_>) -> f64) -> f64 {
@@ -258,8 +275,7 @@ impl Attribution<'_> {
         if self.scripts.is_empty() || errors == 0.0 || !calls.name.is_callable_in_scripts() {
             return false;
         }
-        let usual = self.usual.get(&**calls.name).map_or(0.0, |rate| f64::from(*rate) * self.growth.seconds);
-        let has_broken = calls.executed - calls.failed < usual / 2.0;
+        let has_broken = calls.executed - calls.failed < self.count_usual(calls) / 2.0;
         !has_broken || errors <= self.sum_scripts(|calls| calls.executed) * (1.0 + TOLERANCE)
     }
 

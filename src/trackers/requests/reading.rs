@@ -58,6 +58,7 @@ pub(super) struct Reading {
     connections: u64,
     reads: u64,
     bytes_read: u64,
+    imported_bytes: u64,
 }
 
 /// The calls of one command between two replies.
@@ -77,6 +78,8 @@ pub(super) struct Calls<'a> {
 pub(super) struct Growth<'a> {
     pub(super) seconds: f64,
     pub(super) is_primary: bool,
+    /// Whether a primary has received keys by an atomic migration.
+    pub(super) has_imported: bool,
     pub(super) commands: Option<Vec<Calls<'a>>>,
     pub(super) errors: Option<BTreeMap<&'static str, f64>>,
     /// The requests that ran, as far as INFO alone shows.
@@ -170,6 +173,7 @@ impl Reading {
             connections: count("total_connections_received"),
             reads: count("total_reads_processed"),
             bytes_read: count("total_net_input_bytes"),
+            imported_bytes: snapshot.count_imported_bytes().unwrap_or(0),
         })
     }
 
@@ -205,6 +209,7 @@ impl Reading {
         Growth {
             seconds: span.seconds,
             is_primary: self.processed.is_primary,
+            has_imported: self.imported_bytes > earlier.imported_bytes,
             commands: commands.map(|(now, before)| list_calls(now, before, span)),
             errors: count_errors(&self.errors, &earlier.errors, span, ignored),
             estimated_requests: self.processed.estimate_requests_since(earlier.processed, span),

@@ -41,8 +41,8 @@ impl Reading {
         let (info, cluster) = (&**snapshot.info.as_ref().ok()?, &snapshot.cluster_info.as_ref().ok()?.lines);
         let fields = FIELDS.each_ref().map(|field| {
             let lines = if field.name.starts_with("cluster_") { cluster } else { info };
-            let part = field.without.and_then(|name| lines.unsigned(name));
-            lines.unsigned(field.name).unwrap_or(0).saturating_sub(part.unwrap_or(0))
+            let parts = field.without.iter().filter_map(|name| lines.unsigned(name));
+            parts.fold(lines.unsigned(field.name).unwrap_or(0), u64::saturating_sub)
         });
         Some(Self {
             fields,
@@ -81,17 +81,17 @@ impl Reading {
     }
 }
 
-/// Adds the time and the calls of each command between two replies to INFO commandstats.
+/// Adds the time and the calls of each command between two replies to INFO commandstats. `has_applied_writes` is whether
+/// another node has sent writes in that time.
 pub(super) fn measure_commands(
     now: &CommandCounts,
     earlier: &CommandCounts,
     span: Span,
-    is_primary: bool,
+    has_applied_writes: bool,
     samples: &mut Vec<Sample>,
 ) {
     for (name, now, before) in now.iter_with(earlier) {
-        let is_applied = !is_primary && name.is_request() && !name.is_sent_to_replicas_by_clients();
-        if now == before || is_applied {
+        if now == before || (has_applied_writes && name.is_replicated()) {
             continue;
         }
         let [calls, micros] = [CallField::Calls, CallField::Micros]

@@ -49,21 +49,21 @@ pub(crate) enum Family<'a> {
 /// A field of INFO or CLUSTER INFO. Times are in milliseconds.
 pub(super) struct Field {
     pub(super) name: &'static str,
-    /// A field that is subtracted, where the server has it.
-    pub(super) without: Option<&'static str>,
+    /// The fields that are subtracted, where the server has them.
+    pub(super) without: &'static [&'static str],
     words: &'static str,
     pub(super) scale: Scale,
     family: Family<'static>,
 }
 
 impl Field {
-    const fn without(self, part: &'static str) -> Self {
-        Self { without: Some(part), ..self }
+    const fn without(self, parts: &'static [&'static str]) -> Self {
+        Self { without: parts, ..self }
     }
 }
 
 const fn row(name: &'static str, words: &'static str, scale: Scale, family: Family<'static>) -> Field {
-    Field { name, without: None, words, scale, family }
+    Field { name, without: &[], words, scale, family }
 }
 
 /// If several rows of a family have risen, the first one is shown.
@@ -89,8 +89,10 @@ pub(super) static FIELDS: [Field; 31] = [
     row("mem_clients_normal", "the memory of client buffers", MEMORY, Family::ClientBuffers),
     row("client_output_buffer_limit_disconnections", "disconnects for full output buffers", EVENTS, Family::ClientBuffers),
     row("evicted_clients", "disconnects for maxmemory-clients", EVENTS, Family::ClientBuffers),
-    row("total_net_output_bytes", "data sent to clients", NETWORK, Family::Network).without("total_net_repl_output_bytes"),
-    row("total_net_input_bytes", "data received from clients", NETWORK, Family::Network).without("total_net_repl_input_bytes"),
+    row("total_net_output_bytes", "data sent to clients", NETWORK, Family::Network)
+        .without(&["total_net_repl_output_bytes", "total_net_cluster_slot_export_bytes"]),
+    row("total_net_input_bytes", "data received from clients", NETWORK, Family::Network)
+        .without(&["total_net_repl_input_bytes", "total_net_cluster_slot_import_bytes"]),
     row("sync_full", "full syncs", EVENTS, Family::Syncs),
     row("mem_clients_slaves", "the memory of replica buffers", MEMORY, Family::Syncs),
     row("total_forks", "forks for snapshots", EVENTS, Family::Forks),

@@ -44,8 +44,8 @@ impl Rise {
 struct NodeNumbers {
     is_primary: Option<bool>,
     readings: Readings<Reading>,
-    /// Not every poll reads the commands, so they have their own periods.
-    command_readings: Readings<Arc<CommandCounts>>,
+    /// Not every poll reads the commands, so they have their own periods. Each reading has the imported bytes, too.
+    command_readings: Readings<(Arc<CommandCounts>, Option<u64>)>,
     peaks: Peaks,
     command_peaks: Peaks,
     is_away: bool,
@@ -129,11 +129,18 @@ impl NodeNumbers {
             .command_counts
             .as_ref()
             .filter(|_| snapshot.command_stats_at == Some(snapshot.queried_at))
-            && let Some((span, earlier)) =
-                self.command_readings.add(snapshot, at, Arc::clone(counts), Window::PREVIOUS)
+            && let imported = snapshot.count_imported_bytes()
+            && let Some((span, (earlier, imported_before))) =
+                self.command_readings.add(snapshot, at, (Arc::clone(counts), imported), Window::PREVIOUS)
             && has_rates(span)
         {
-            measure_commands(counts, &earlier, span, member.is_primary(), samples);
+            measure_commands(
+                counts,
+                &earlier,
+                span,
+                !member.is_primary() || imported > imported_before,
+                samples,
+            );
             compare(&mut self.command_peaks, samples, now, &mut rises);
         }
         rises

@@ -151,3 +151,13 @@ fn finding_that_is_older_than_the_exporter_has_no_changes() {
         [""; 0]
     );
 }
+
+#[test]
+fn atomic_import_is_no_change_of_clients() {
+    let writes = [Calls("set", 9000.0, 0.3), Counter("total_net_input_bytes", 9e6)];
+    assert_eq!(slow_down_with(&writes).len(), 2);
+    assert_eq!(
+        slow_down_with(&with(&writes, &[Counter("total_net_cluster_slot_import_bytes", 9e6)])),
+        [""; 0]
+    );
+}

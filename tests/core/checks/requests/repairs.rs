@@ -1,4 +1,4 @@
-//! The commands with which a repair copies keys are no requests of applications.
+//! The commands with which a repair or a migration copies keys are no requests of applications.
 
 use super::traffic::Each::{self, Failed, Ok, Rejected};
 use super::{Traffic, USUAL, priority, usual_and};
@@ -51,5 +51,13 @@ fn restore_hides_no_errors_of_applications() {
     for broken in [Failed("set", "ERR", 30.0), Rejected("set", "NOPERM", 30.0)] {
         let load = [&REFUSED[..], &[USUAL[0], broken]].concat();
         assert_eq!(priority(&Traffic::after(&USUAL, 5).poll(&load, 6)), "P2");
+    }
+}
+
+#[test]
+fn atomic_import_adds_no_requests_and_hides_none() {
+    for field in ["total_net_cluster_slot_import_bytes", "total_net_repl_input_bytes"] {
+        let import = [Ok("set", 5000.0), Ok("hmset", 900.0), Each::Counter(field, 1e8)];
+        assert_eq!(count_requests_around(&import, 6), count_requests_around(&[], 6), "{field}");
     }
 }
