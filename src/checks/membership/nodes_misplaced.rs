@@ -37,7 +37,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     }
     // Nodes without slots may have the keys of uncovered ones.
     if view.coverage.count_uncovered() > 0 {
-        return Unknown("slots are uncovered".to_owned());
+        return Unknown(context.find_no_majority().unwrap_or_else(|| "slots are uncovered".to_owned()));
     }
     context.clear_only_with_majority(findings)
 }

@@ -109,7 +109,10 @@ pub(in crate::checks) fn with_steps_for_buffer(
         BufferKind::Clients => finding.in_situation("client_buffers"),
         BufferKind::Backlog => match lower_backlog(context, node) {
             changes if changes.is_empty() => finding.in_situation("replica_buffers"),
-            changes => with_changes(finding, &changes).in_situation("settings"),
+            changes => with_changes(finding, &changes)
+                .with_nodes("RAISED", [])
+                .with_nodes("BACKLOGGED", [node.member])
+                .in_situation("settings"),
         },
         BufferKind::ClusterBus => {
             let peer = find_slow_peer(context, node);

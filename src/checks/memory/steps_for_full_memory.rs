@@ -8,6 +8,7 @@ use super::large_keys_and_slots::{find_plan_for_data, with_large_data};
 use crate::checks::framework::remembered::memory_before_surge;
 use crate::checks::framework::setting_change::{raise_maxmemory, with_changes};
 use crate::checks::prelude::*;
+use crate::model::replying_node::buffer_kinds::BufferKind;
 
 /// Adds what fills a node whose `maxmemory` is reached, and the steps that make room. The runbook has a section for each
 /// situation.
@@ -18,12 +19,17 @@ pub(super) fn with_steps_for_full_memory(context: &Context<'_>, finding: Finding
     let primary = find_much_data(context, node, limit);
     let finding = with_large_data(context, finding, primary);
     if let Some(largest) = buffers.first() {
+        // The same writes fill the keys and the backlog.
+        let finding = with_surge(context, finding, primary.filter(|_| largest.kind == BufferKind::Backlog));
         return with_steps_for_buffer(context, finding, node, largest.kind);
     }
     let finding = with_surge(context, finding, primary);
     match raise_maxmemory(context, node) {
         changes if changes.is_empty() => with_steps_for_no_memory(context, finding, primary),
-        changes => with_changes(finding, &changes).in_situation("settings"),
+        changes => with_changes(finding, &changes)
+            .with_nodes("RAISED", [node.member])
+            .with_nodes("BACKLOGGED", [])
+            .in_situation("settings"),
     }
 }
 

@@ -62,21 +62,19 @@ fn find_critical_lag(context: &Context<'_>, replica: &LaggingReplica<'_>) -> Opt
     let buffer = buffer.map(|size| (size, (size as f64 * limits.replication_lag_output_buffer_ratio) as u64));
     let absolute = limits.replication_lag_critical_bytes;
     let written_per_second = context.history.write_rates.get(primary.index).copied().flatten().unwrap_or(0.0);
-    let mut exceeded = Vec::from_iter((lag.bytes > absolute).then(|| format_bytes(absolute)));
+    let mut exceeded = Vec::from_iter((lag.bytes > absolute).then(|| (absolute, format_bytes(absolute))));
     // The lag of a frozen replica is an upper bound, which is too vague for a share of a small buffer.
     if replica.is_exact() && lag.bytes as f64 >= written_per_second {
         for (name, share) in [("backlog", backlog), ("output buffer", buffer)] {
             let Some((size, limit)) = share.filter(|(_, limit)| lag.bytes > *limit) else { continue };
-            exceeded.push(format!("{} (of {} {name})", format_bytes(limit), format_bytes(size)));
+            exceeded.push((
+                limit,
+                format!("{}, because the {name} has {}", format_bytes(limit), format_bytes(size)),
+            ));
         }
     }
-    if exceeded.is_empty() {
-        return None;
-    }
-    let ending = format!(
-        "The lag is more than {}: if the link breaks, the replica needs a full sync.",
-        exceeded.join(", ")
-    );
+    let (_, lowest) = exceeded.into_iter().min()?;
+    let ending = format!("The limit is {lowest}. If the link breaks, the replica needs a full sync.");
     let finding = start_finding(context, replica, &ending)
         .with_evidence("behind", Seconds(lag.seconds))
         .with_evidence("limit", Bytes(absolute))

@@ -71,7 +71,8 @@ fn describe(context: &Context<'_>, node: Node<'_>, kind: Kind) -> (String, &'sta
         Kind::Modules => ("a module sends its own messages over the bus", "module_messages"),
         Kind::SentMeets => ("it runs CLUSTER MEET in a loop", "meet_in_a_loop"),
         Kind::ReceivedMeets => {
-            ("another node runs CLUSTER MEET with its address in a loop", "meet_in_a_loop")
+            let sender = find_meeting_node(context).map_or("another node", |sender| &*sender.label);
+            return (format!("{sender} runs CLUSTER MEET with its address in a loop"), "meet_in_a_loop");
         }
         Kind::Fails => ("nodes fail and return again and again (FAIL messages)", "topology_keeps_changing"),
         Kind::Elections => ("failover elections are repeated", "elections_repeat"),
@@ -126,10 +127,12 @@ fn describe_unanswered_pings(context: &Context<'_>, node: Node<'_>) -> String {
 
 /// Gives the role `MEETING` to the node that sends most MEET messages. If no node sends any, this node gets the role `MET`.
 pub(super) fn with_meeting_node(context: &Context<'_>, node: Node<'_>, finding: Finding) -> Finding {
+    let sender = find_meeting_node(context);
+    finding.with_nodes("MEETING", sender).with_nodes("MET", sender.is_none().then_some(node.member))
+}
+
+fn find_meeting_node<'a>(context: &Context<'a>) -> Option<&'a Member> {
     let rates = context.view.members.iter().zip(&context.history.counter_rates);
     let senders = rates.map(|(member, rates)| (member, rates.bus.get(BusCounter::Meets)));
-    let sender = senders.filter(|(_, rate)| *rate > 0.0).max_by(|(_, a), (_, b)| a.total_cmp(b));
-    finding
-        .with_nodes("MEETING", sender.map(|(member, _)| member))
-        .with_nodes("MET", sender.is_none().then_some(node.member))
+    senders.filter(|(_, rate)| *rate > 0.0).max_by(|(_, a), (_, b)| a.total_cmp(b)).map(|(member, _)| member)
 }

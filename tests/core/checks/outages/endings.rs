@@ -109,9 +109,10 @@ fn finding_that_harms_no_client_joins_no_others() {
 
 #[test]
 fn first_step_looks_for_the_writer_only_after_a_sudden_growth() {
-    for (before, is_sudden) in [(20, true), (85, false)] {
+    for (before, backlog, is_sudden) in [(20, "0", true), (20, "30000000", true), (85, "0", false)] {
         let mut zones = Zones::with(3, |it, _| with_memory(it, before));
-        let full = zones.wait(&with_memory(zones.healthy.clone(), 99), 900).pop().unwrap();
+        let grown = with_memory(zones.healthy.clone(), 99).info("m1", "mem_replication_backlog", backlog);
+        let full = zones.wait(&grown.info("m1", "repl_backlog_size", "30000000"), 900).pop().unwrap();
         assert_eq!(
             full.shown_steps("memory_exhaustion")[0].starts_with("Find and stop the client"),
             is_sudden
