@@ -36,6 +36,7 @@ pub use framework::row::{Check, CheckSettings, RequiredReplies};
 pub(crate) use framework::row::{ExtraQuery, POLL_JITTER, Symptom};
 pub use framework::source::Source;
 pub(crate) use results::client_failures::measure_failures;
+pub(crate) use results::coverage::find_uncovered_slots;
 pub use results::evaluation::{CheckResult, evaluate_all};
 pub(crate) use results::groups::group_findings;
 pub use results::notes::notes;

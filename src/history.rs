@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use crate::alerts::{Alert, Alerts, FormerAlert, RecordQuery};
 use crate::checks::CheckResult;
-use crate::incidents::{Incident, Incidents, PollFacts};
+use crate::incidents::{Incident, Incidents, PollFacts, SlotSeconds};
 use crate::model::address::Target;
 use crate::model::check_limits::Limits;
 use crate::model::cluster_labels::ClusterLabels;
@@ -207,8 +207,8 @@ impl History {
         self.incidents.list_possible_holders()
     }
 
-    /// Adds a poll to the incidents, and returns them, newest first.
-    pub(crate) fn record_incidents(&mut self, poll: &PollFacts<'_>) -> Vec<Arc<Incident>> {
-        self.incidents.update(poll)
+    /// Adds a poll to the incidents. Returns them, newest first, and the time with and without service since the exporter started.
+    pub(crate) fn record_incidents(&mut self, poll: &PollFacts<'_>) -> (Vec<Arc<Incident>>, SlotSeconds) {
+        (self.incidents.update(poll), self.incidents.service_totals())
     }
 }

@@ -13,6 +13,7 @@ mod incident;
 mod joining;
 mod request_sum;
 mod samples;
+mod service_totals;
 mod timeline;
 mod title;
 mod words;
@@ -31,12 +32,14 @@ use crate::model::cluster_view::ClusterView;
 use crate::model::finding::Finding;
 use crate::model::time::MonotonicTime;
 use crate::trackers::{HistorySummary, MAX_POLL_INTERVALS};
-use samples::Samples;
+use samples::{LOOKBACK, Samples};
+use service_totals::ServiceTotals;
 
 pub(crate) use follow_up::FollowUp;
 pub(crate) use harm::Period;
 pub(crate) use incident::Incident;
 pub(crate) use request_sum::Basis;
+pub(crate) use service_totals::SlotSeconds;
 pub(crate) use timeline::Timeline;
 
 /// How long an incident is kept after its end.
@@ -70,6 +73,12 @@ struct UrgentFinding<'a> {
     since: MonotonicTime,
 }
 
+impl UrgentFinding<'_> {
+    fn shares_group(&self, other: &UrgentFinding<'_>) -> bool {
+        matches!((&self.finding.group, &other.finding.group), (Some(own), Some(other)) if Arc::ptr_eq(own, other))
+    }
+}
+
 /// The incidents of one cluster.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Incidents {
@@ -80,23 +89,29 @@ pub(crate) struct Incidents {
     /// The first poll since the start of the exporter, or since its last pause.
     #[serde(skip)]
     watching_since: Option<MonotonicTime>,
+    #[serde(skip)]
+    totals: ServiceTotals,
 }
 
 impl Incidents {
     /// Adds a poll, and returns the incidents, newest first.
     pub(crate) fn update(&mut self, poll: &PollFacts<'_>) -> Vec<Arc<Incident>> {
         let now = poll.view.polled_at;
+        let elapsed = self.last_poll.map_or(0.0, |last| now.seconds_since(last).max(0.0));
         let absence = self.find_absence(now, poll.interval);
         let findings = list_urgent_findings(poll.check_results);
         // Peers flag a silent node after one and a half node timeouts at most.
         let max_silence = Duration::try_from_secs_f64(1.5 * poll.view.node_timeout()).unwrap_or_default();
-        self.samples.add(now, poll.failures, max_silence.saturating_add(poll.interval * 2));
+        let max_silence = max_silence.saturating_add(poll.interval * 2).min(LOOKBACK);
+        self.samples.add(now, poll.failures, max_silence);
+        self.totals.add_poll(poll, if absence.is_some() { 0.0 } else { elapsed }, max_silence);
         for urgent in &findings {
             if !self.all.iter().any(|incident| incident.has(urgent)) {
-                self.assign(urgent, poll);
+                self.assign(urgent, &findings, poll);
                 self.include_first_event(urgent, poll.interval);
             }
         }
+        joining::gather_groups(&mut self.all, &findings, poll);
         for incident in self.all.iter_mut().filter(|incident| !incident.is_final) {
             Arc::make_mut(incident).follow_findings(&findings, absence, poll);
         }
@@ -109,6 +124,11 @@ impl Incidents {
         }
         self.remove_old(now);
         self.all.iter().rev().filter(|incident| incident.is_recorded()).cloned().collect()
+    }
+
+    /// The time with and without service since the exporter started.
+    pub(crate) fn service_totals(&self) -> SlotSeconds {
+        self.totals.proven
     }
 
     /// What the text of an alert takes from its record, as of the previous poll.
@@ -134,6 +154,7 @@ impl Incidents {
         if earlier.last_poll.is_some() {
             let later = std::mem::replace(self, earlier);
             self.all.extend(later.all);
+            self.totals = later.totals;
         }
     }
 
@@ -148,13 +169,13 @@ impl Incidents {
         last.map(|from| Period { from, until: now })
     }
 
-    /// Gives a finding to an incident.
-    fn assign(&mut self, urgent: &UrgentFinding<'_>, poll: &PollFacts<'_>) {
+    /// Gives one of `all` findings to an incident.
+    fn assign(&mut self, urgent: &UrgentFinding<'_>, all: &[UrgentFinding<'_>], poll: &PollFacts<'_>) {
         let open = self.all.iter().filter(|incident| !incident.is_final);
         let is_full = open.count() >= MAX_OPEN;
         let open = self.all.iter_mut().filter(|incident| !incident.is_final);
         let closest =
-            open.map(|incident| (incident.find_relation(urgent, poll), incident)).max_by_key(|it| it.0);
+            open.map(|incident| (incident.find_relation(urgent, all, poll), incident)).max_by_key(|it| it.0);
         if let Some((_, incident)) = closest.filter(|(relation, _)| is_full || relation.is_some()) {
             return Arc::make_mut(incident).add_finding(urgent, poll);
         }
@@ -181,10 +202,16 @@ impl Incidents {
         }
     }
 
-    /// Gives each failure to one incident: to the most urgent, or else to the one that had the failures before.
+    /// Gives each failure to one incident: to the most urgent, or else to the one that had the failures before. Within a priority,
+    /// slots without service belong to the incident whose nodes have just gone.
     fn distribute_samples(&mut self, poll: &PollFacts<'_>) {
         let mut open = Vec::from_iter(self.all.iter_mut().rev().filter(|incident| !incident.is_final));
-        open.sort_by_key(|incident| (Reverse(incident.rank.map(Reverse)), !incident.harm.is_ongoing()));
+        let lacks_service = poll.failures.is_some_and(|all| all.down.slots + all.silent.slots > 0);
+        open.sort_by_key(|incident| {
+            let is_cause = lacks_service && incident.has_new_absence(poll);
+            let rank = incident.rank.map(|(severity, is_harmless)| (severity, !is_cause, is_harmless));
+            (rank.is_none(), rank, !incident.harm.is_ongoing())
+        });
         for incident in open {
             Arc::make_mut(incident).take_samples(&mut self.samples, poll);
         }

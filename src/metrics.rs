@@ -1,7 +1,7 @@
 //! Defines the exported cluster metrics, one table row each: name, type, unit, help text and source. `docs/reference/metrics.md` is
 //! generated from these rows.
 //!
-//! Series of a node disappear when the node does not reply or the result is stale; series of the cluster are always present.
+//! A value that the exporter does not know has no series.
 
 mod availability;
 mod bus;

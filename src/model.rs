@@ -17,6 +17,7 @@ pub mod errors;
 pub mod event_log;
 pub mod finding;
 pub(crate) mod formats;
+pub(crate) mod gap_reason;
 pub mod grouping;
 pub(crate) mod hosts;
 pub mod impact;

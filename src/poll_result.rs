@@ -24,6 +24,7 @@ use crate::model::finding::CheckState;
 use crate::model::impact::{Effect, Impact};
 use crate::model::node_snapshot::NodeSnapshot;
 use crate::model::service::ServiceSettings;
+use crate::model::slots::{SLOT_COUNT, SlotSet};
 use crate::model::time::{MonotonicTime, OwnPause, WallClock};
 use crate::parse::{self, ParseCache};
 #[doc(hidden)]
@@ -69,6 +70,12 @@ pub struct PollResult {
     pub alerts: Vec<Alert>,
     /// What clients notice now, by effect; `None` if too few nodes replied to tell.
     pub impact: Option<[Impact; Effect::EXPORTED.len()]>,
+    /// The slots without a live owner, by reason; `None` if the replies do not show whether there are any.
+    #[doc(hidden)]
+    pub uncovered: Option<[(&'static str, SlotSet); 6]>,
+    /// Whether enough voting primaries replied to state that a fault is absent from the whole cluster.
+    #[doc(hidden)]
+    pub has_majority: bool,
     /// How many failures each shard survives.
     pub redundancy: Vec<checks::Redundancy>,
     /// Remarks about this poll that are no findings and affect no check.
@@ -101,6 +108,12 @@ impl PollResult {
     /// Whether the result is older than three poll intervals, so that the nodes may have changed a lot since.
     pub fn is_stale(&self, now: MonotonicTime) -> bool {
         now.duration_since(self.view.polled_at) > self.interval * STALE_AFTER_INTERVALS
+    }
+
+    /// The number of slots with a live owner, if it is known.
+    pub(crate) fn count_covered_slots(&self) -> Option<u32> {
+        let uncovered: u32 = self.uncovered.as_ref()?.iter().map(|(_, slots)| slots.len()).sum();
+        Some(u32::from(SLOT_COUNT).saturating_sub(uncovered))
     }
 
     /// Returns the result as it counts at this time: once it is stale, all its checks are unknown. Otherwise an exporter
@@ -209,6 +222,8 @@ pub fn analyze_snapshots(
     history.add_last_findings(&mut check_results, &view);
     let redundancy = count_survived_failures(&context);
     let (impact, notes) = (context.cluster_impact(), checks::notes(&context));
+    let (uncovered, has_majority) =
+        (checks::find_uncovered_slots(&context), context.find_no_majority().is_none());
     checks::group_findings(&context, &mut check_results, impact.as_ref().map(|all| &all[..]));
     history.add_changes(&mut check_results, &view);
     let (failures, is_resuming) = (checks::measure_failures(&context), history.is_resuming());
@@ -216,7 +231,7 @@ pub fn analyze_snapshots(
     let (alerts, former_alerts) = history.decide_labelled_alerts(&check_results, &view, &labels);
     history.smooth_findings(&mut check_results, &alerts, &view);
     summary.event_log = history.record_findings(&mut check_results, &summary, view.polled_at);
-    let incidents = history.record_incidents(&PollFacts {
+    let (incidents, totals) = history.record_incidents(&PollFacts {
         view: &view,
         summary: &summary,
         check_results: &check_results,
@@ -226,6 +241,7 @@ pub fn analyze_snapshots(
         split_brain_polls: limits.split_brain_polls as usize,
         is_resuming,
     });
+    (summary.service.observed, summary.service.unserved) = (totals.observed, totals.unserved);
     PollResult {
         cluster: cluster.clone(),
         interval: *interval,
@@ -235,6 +251,8 @@ pub fn analyze_snapshots(
         check_results,
         alerts,
         impact,
+        uncovered,
+        has_majority,
         redundancy,
         notes,
         incidents,

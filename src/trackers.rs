@@ -301,7 +301,7 @@ impl Trackers {
             hit_rates,
             write_pauses,
             signs,
-            service: self.gaps.record.clone(),
+            service: self.gaps.finish_poll(),
             loads,
             stalls: self.load.stalls.all.clone(),
             requests,

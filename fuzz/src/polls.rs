@@ -183,7 +183,8 @@ pub fn sound(result: &Arc<PollResult>) {
             _ => {}
         }
     }
-    assert_eq!(slots, f64::from(SLOT_COUNT), "slots that are neither covered nor uncovered");
+    let known = if result.uncovered.is_some() { SLOT_COUNT } else { 0 };
+    assert_eq!(slots, f64::from(known), "slots that are neither covered nor uncovered");
     assert_eq!(checks.len(), CHECKS.len(), "a check is missing");
     for (code, series) in checks {
         assert!(series.firing + series.unknown <= 1.0, "{code} is both firing and unknown");

@@ -2,6 +2,7 @@
 
 pub(super) mod client_failures;
 mod cluster_impact;
+pub(super) mod coverage;
 pub(super) mod evaluation;
 pub(super) mod groups;
 mod node_service;

@@ -192,7 +192,7 @@ impl Harm {
             self.requests.add_change(earlier, later, uncovered);
         }
         let unserved_ends = [before, now].iter().filter(|failures| failures.down.slots > 0).count();
-        self.unserved_seconds += seconds * unserved_ends as f64 / 2.0;
+        self.unserved_seconds += (seconds * unserved_ends as f64 / 2.0).max(now.brief.seconds);
         let earlier_seconds = self.affected_seconds;
         self.add_time(last_at, &before, at, &now, interval);
         if before.is_passing() && now.is_passing() {

@@ -289,8 +289,7 @@ impl Incident {
         self.first_alert.is_some() || self.harm.count_serious_seconds() >= MIN_HARM_SECONDS
     }
 
-    /// Takes back the harm of a time in which all hosts refused the exporter's connections, if a node has kept running. Then a
-    /// firewall or a proxy has refused them, and clients may have been served.
+    /// Takes back the harm of a time in which all hosts refused the exporter's connections, if a node has kept running.
     fn verify_outage(&mut self, poll: &PollFacts<'_>) {
         let PollFacts { view, interval, .. } = *poll;
         if view.is_blind() {
@@ -301,9 +300,7 @@ impl Incident {
             return;
         }
         let Some((since, before)) = self.unreachable.take() else { return };
-        let mut uptimes =
-            view.members.iter().filter_map(|member| member.snapshot_with_info()?.uptime_seconds());
-        if uptimes.any(|uptime| uptime as f64 > view.polled_at.seconds_since(since) + 1.0) {
+        if view.has_kept_running(since) {
             self.harm = *before;
             if self.harm.last_at().is_none() {
                 self.harm.skip_to(since.minus(interval));

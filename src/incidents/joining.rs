@@ -1,13 +1,15 @@
-//! Decides which incident a new finding belongs to. Problems share a record if one follows from the other, or if they make requests
-//! fail at the same time. A problem that harms no client joins no others.
+//! Decides which incident a finding belongs to. Problems share a record if they are in one group, if one follows from the other, or
+//! if they make requests fail at the same time. A problem that harms no client joins no others.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use super::check_part::CheckPart;
-use super::incident::Incident;
+use super::incident::{Incident, MAX_EVENTS};
+use super::timeline::Entry;
 use super::{PollFacts, UrgentFinding};
 use crate::alerts::RecordQuery;
-use crate::checks::{Check, find_check};
+use crate::checks::{Check, CheckResult, find_check};
 use crate::model::finding::Severity;
 use crate::model::time::MonotonicTime;
 
@@ -19,62 +21,79 @@ const SAME_TIME: Duration = Duration::from_secs(45);
 pub(super) enum Relation {
     /// Both are about nodes that have gone or returned at the same time.
     Moment,
-    /// One follows from the other in the same shard, or it is a relapse.
-    Problem,
     /// Both make requests fail now.
     Harm,
+    /// One follows from the other in the same shard, or it is a relapse.
+    Problem,
+    /// They are in the same group.
+    Group,
 }
 
 impl Incident {
-    /// How a new finding is related to it, if at all.
-    pub(super) fn find_relation(&self, new: &UrgentFinding<'_>, poll: &PollFacts<'_>) -> Option<Relation> {
+    /// How a new finding is related to it, if at all. `all` are the findings of the poll.
+    pub(super) fn find_relation(
+        &self,
+        new: &UrgentFinding<'_>,
+        all: &[UrgentFinding<'_>],
+        poll: &PollFacts<'_>,
+    ) -> Option<Relation> {
         let now = poll.view.polled_at;
+        if all.iter().any(|other| new.shares_group(other) && self.has_young(other, now)) {
+            return Some(Relation::Group);
+        }
         let parts = self
             .list_parts()
             .filter(|(_, part)| now.duration_since(part.seen.until) <= self.relapse_time(poll));
-        parts.filter_map(|(check, part)| self.relate_to_part(new, check, part, poll)).max()
+        parts
+            .filter_map(|(check, part)| {
+                self.relate_by_harm(new, check, part, poll).max(relate_by_cause(new, check, part, poll))
+            })
+            .max()
     }
 
-    fn relate_to_part(
+    fn has_young(&self, urgent: &UrgentFinding<'_>, now: MonotonicTime) -> bool {
+        self.has(urgent) && self.parts.get(urgent.result.check.code).is_some_and(|part| part.is_young(now))
+    }
+
+    fn relate_by_harm(
         &self,
         new: &UrgentFinding<'_>,
         check: &Check,
         part: &CheckPart,
         poll: &PollFacts<'_>,
     ) -> Option<Relation> {
-        let (now, own) = (poll.view.polled_at, new.result.check);
         let has_failures = self.harm.affected.is_some_and(|period| is_now(period.until, poll));
         let is_harmful = has_failures || (check.hurts_clients && is_now(part.find_last_change(), poll));
-        if own.hurts_clients && is_harmful && may_cause_failures(check, part, poll) {
-            return Some(Relation::Harm);
+        (new.result.check.hurts_clients && is_harmful && may_cause_failures(check, part, poll))
+            .then_some(Relation::Harm)
+    }
+
+    /// Gives a finding to another incident, with the others that its check has opened in the same poll.
+    fn move_finding(&mut self, urgent: &UrgentFinding<'_>, home: &mut Self, poll: &PollFacts<'_>) {
+        let CheckResult { check, severity, .. } = urgent.result;
+        let Some(part) = self.parts.get_mut(check.code) else { return };
+        part.open.retain(|since| *since != urgent.since);
+        if part.open.is_empty() {
+            self.parts.remove(check.code);
         }
-        let is_in_shard = part.concerns(new.finding.subject.shard_in(poll.view).unwrap_or_default());
-        if own.is(check) && is_in_shard && !new.result.since.iter().any(|since| part.open.contains(since)) {
-            return Some(Relation::Problem);
-        }
-        // An old finding keeps its incident open only for its own relapse.
-        if !part.is_young(now) {
-            return None;
-        }
-        let is_outage = |check: &Check, severity| check.follows_absences() || severity == Severity::P1;
-        let are_outages = is_outage(own, new.result.severity) && is_outage(check, part.severity);
-        let has_missing_node = check.reports_failed_nodes || own.reports_failed_nodes;
-        let is_linked = own.is(check)
-            || own.explains.contains(&check.code)
-            || check.explains.contains(&own.code)
-            || new.finding.caused_by == Some(check.code)
-            || (are_outages && has_missing_node);
-        if is_linked && is_in_shard {
-            return Some(Relation::Problem);
-        }
-        let is_alike = own.is(check)
-            || (are_outages && (is_in_shard || has_missing_node || new.finding.group.is_some()));
-        (is_alike && is_now(part.find_last_change(), poll)).then_some(Relation::Moment)
+        home.add_finding(urgent, poll);
+        home.started_at = home.started_at.min(urgent.since);
+        let text =
+            format!("The finding goes on in the incident of {}.", poll.view.format_time(home.started_at));
+        let (at, check) = (poll.view.polled_at, Some((check.code.into(), *severity)));
+        self.events.add(Entry { at, kind: "finding_closed".into(), check, text: text.into() }, MAX_EVENTS);
     }
 
     /// Whether requests can fail because of its problems.
     pub(super) fn may_cause_failures(&self, poll: &PollFacts<'_>) -> bool {
         self.list_parts().any(|(check, part)| may_cause_failures(check, part, poll))
+    }
+
+    /// Whether it has a new finding about nodes that are away, which does not report harm yet.
+    pub(super) fn has_new_absence(&self, poll: &PollFacts<'_>) -> bool {
+        let mut parts =
+            self.list_parts().filter(|(check, _)| check.follows_absences() && !check.hurts_clients);
+        parts.any(|(_, part)| is_now(part.find_last_change(), poll))
     }
 
     /// Whether it had the finding of an alert when that was last seen.
@@ -85,6 +104,61 @@ impl Incident {
 
     fn list_parts(&self) -> impl Iterator<Item = (&'static Check, &CheckPart)> {
         self.parts.iter().filter_map(|(code, part)| Some((find_check(code)?, part)))
+    }
+}
+
+fn relate_by_cause(
+    new: &UrgentFinding<'_>,
+    check: &Check,
+    part: &CheckPart,
+    poll: &PollFacts<'_>,
+) -> Option<Relation> {
+    let (now, own) = (poll.view.polled_at, new.result.check);
+    let is_in_shard = part.concerns(new.finding.subject.shard_in(poll.view).unwrap_or_default());
+    if own.is(check) && is_in_shard && !new.result.since.iter().any(|since| part.open.contains(since)) {
+        return Some(Relation::Problem);
+    }
+    // An old finding keeps its incident open only for its own relapse.
+    if !part.is_young(now) {
+        return None;
+    }
+    let is_outage = |check: &Check, severity| check.follows_absences() || severity == Severity::P1;
+    let are_outages = is_outage(own, new.result.severity) && is_outage(check, part.severity);
+    let has_missing_node = check.reports_failed_nodes || own.reports_failed_nodes;
+    let is_linked = own.is(check)
+        || own.explains.contains(&check.code)
+        || check.explains.contains(&own.code)
+        || new.finding.caused_by == Some(check.code)
+        || (are_outages && has_missing_node);
+    if is_linked && is_in_shard {
+        return Some(Relation::Problem);
+    }
+    let is_alike =
+        own.is(check) || (are_outages && (is_in_shard || has_missing_node || new.finding.group.is_some()));
+    (is_alike && is_now(part.find_last_change(), poll)).then_some(Relation::Moment)
+}
+
+/// Moves the findings of each group into one incident. They can have opened before their group was known.
+pub(super) fn gather_groups(
+    incidents: &mut [Arc<Incident>],
+    all: &[UrgentFinding<'_>],
+    poll: &PollFacts<'_>,
+) {
+    let now = poll.view.polled_at;
+    let mut open = Vec::from_iter(incidents.iter_mut().filter(|incident| !incident.is_final));
+    // The record that people know, or that counts the harm, takes the findings of the others.
+    open.sort_by_key(|incident| (incident.first_alert.is_none(), !incident.harm.is_ongoing()));
+    for carrier in all.iter().filter(|urgent| urgent.finding.carries_group) {
+        let group = Vec::from_iter(all.iter().filter(|urgent| carrier.shares_group(urgent)));
+        let mut holders = open.iter_mut().filter(|it| group.iter().any(|urgent| it.has_young(urgent, now)));
+        let Some(home) = holders.next() else { continue };
+        for other in holders {
+            for urgent in &group {
+                if other.has_young(urgent, now) {
+                    Arc::make_mut(other).move_finding(urgent, Arc::make_mut(home), poll);
+                }
+            }
+        }
     }
 }
 

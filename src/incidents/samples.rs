@@ -46,7 +46,7 @@ impl Sample {
             (Some(own), Some(later)) if own.was_working(later) => {
                 self.failures = Some(ClientFailures::default());
             }
-            (Some(own), Some(later)) if own.was_blocked(later) && age <= max_silence.min(LOOKBACK) => {
+            (Some(own), Some(later)) if own.was_blocked(later) && age <= max_silence => {
                 own.confirm_silence();
             }
             (Some(own), Some(later)) if later.is_confirmed && own.silent.slots == 0 && age < LOOKBACK => {
@@ -88,7 +88,11 @@ impl Samples {
         let mut older = self.0.partition_point(|sample| now.duration_since(sample.at) >= LOOKBACK);
         for index in (0..older).rev() {
             let neighbours = index.saturating_sub(1)..self.0.len().min(index + 2);
-            if self.0.range(neighbours).any(Sample::is_harmful) {
+            if self
+                .0
+                .range(neighbours)
+                .any(|it| it.is_harmful() || it.failures.is_some_and(|all| all.brief.slots > 0))
+            {
                 continue;
             }
             let is_quiet = self.0.remove(index).is_some_and(|sample| sample.failures.is_some());

@@ -3,12 +3,13 @@
 use std::collections::BTreeMap;
 
 use super::SampleSource::{Cluster, ClusterBy, KnownNode, KnownNodeBy};
+use super::stats::emit_by_error_code;
 use super::{EmitSample, Metric, SampleValue};
 use crate::checks::failover::DOMAINS;
 use crate::model::cluster_view::Member;
+use crate::model::gap_reason::GapReason;
 use crate::poll_result::PollResult;
 use crate::trackers::requests::NodeRequests;
-use crate::trackers::slots::GapReason;
 
 pub(super) static METRICS: &[Metric] = &[
     Metric::counter(
@@ -20,24 +21,27 @@ pub(super) static METRICS: &[Metric] = &[
     Metric::counter(
         "node_requests_failed_total",
         "Requests of applications that got an error since the exporter started, without errors that are part of normal operation",
-        KnownNode(|result, index| count_requests(result, index, |it| it.failed_total)),
+        KnownNode(|result, index| {
+            count_requests(result, index, |it| it.failed_total)
+                .filter(|_| counts_errors(&result.view.members[index]))
+        }),
     ),
     Metric::counter(
         "node_request_errors_total",
         "Failed requests and refused logins of applications since the exporter started, by error code. The \
-         exporter's own errors and errors of normal operation do not count. Only the last 4 error codes of a \
-         node have a series",
+         exporter's own errors and errors of normal operation do not count. Each code that a request can get begins at 0",
         KnownNodeBy(&["error"], emit_errors),
     ),
     Metric::counter(
         "slots_observed_seconds_total",
-        "Slots times seconds that the exporter has observed. Time does not count if the exporter was paused, \
-         or if most nodes did not reply",
+        "Slots times seconds of which the exporter knows whether they were served. Time does not count while the \
+         exporter is paused, cut off or locked out",
         Cluster(|result| Some(result.history.service.observed.into())),
     ),
     Metric::counter(
         "slots_unserved_seconds_total",
-        "Slots times seconds without service, by reason: no_owner, slow_owner, cluster_down, writes_paused",
+        "Slots times seconds without service, by reason: no_owner, slow_owner, cluster_down, writes_paused. \
+         Time that is proven only later is added then",
         ClusterBy(&["reason"], |result, emit| {
             for (reason, seconds) in GapReason::ALL.iter().zip(result.history.service.unserved) {
                 emit(&[("reason", reason.as_str())], seconds.into());
@@ -50,7 +54,10 @@ pub(super) static METRICS: &[Metric] = &[
          the shard had too few commands",
         ClusterBy(&["redis_shard"], |result, emit| {
             let shards = result.history.failover_traffic.iter().filter_map(|traffic| {
-                Some((&result.view.member(traffic.new_primary)?.shard, traffic.ratio()?))
+                Some((
+                    &result.view.member(traffic.new_primary).filter(|it| it.is_up())?.shard,
+                    traffic.ratio()?,
+                ))
             });
             for (shard, ratio) in BTreeMap::from_iter(shards) {
                 emit(&[("redis_shard", shard)], ratio.into());
@@ -92,11 +99,14 @@ pub(super) static METRICS: &[Metric] = &[
 ];
 
 fn emit_errors(result: &PollResult, member: &Member, emit: &mut EmitSample<'_>) {
-    let index = member.info().and_then(|_| result.view.index_of(member.id));
+    let index = result.view.index_of(member.id).filter(|_| counts_errors(member));
     let Some(requests) = index.and_then(|index| result.history.requests.get(index)) else { return };
-    for (code, total) in &requests.error_totals {
-        emit(&[("error", code)], (*total as u64).into());
-    }
+    emit_by_error_code(requests.error_totals.iter().map(|(code, total)| (*code, *total as u64)), emit);
+}
+
+/// Whether a node has replied with its errors by code. Without them, failed requests are not known.
+fn counts_errors(member: &Member) -> bool {
+    member.snapshot_with_info().is_some_and(|snapshot| snapshot.error_counts.is_complete())
 }
 
 /// A total of a node that replies.

@@ -7,6 +7,7 @@ use crate::model::cluster_nodes::Role;
 use crate::model::event_log::TopologyChange;
 use crate::model::migration::MigrationMechanism;
 use crate::poll_result::PollResult;
+use crate::shard::Votes;
 use crate::trackers::migrations::SlotTransfer;
 
 pub(super) static METRICS: &[Metric] = &[
@@ -39,7 +40,7 @@ pub(super) static METRICS: &[Metric] = &[
         "nodes_known",
         "Nodes in the node table of any node, including failed ones, without those in handshake (CLUSTER \
          NODES of all nodes)",
-        Cluster(|result| Some(result.view.members.len().into())),
+        Cluster(|result| if_ever_seen(result, result.view.members.len())),
     ),
     Metric::gauge(
         "nodes_reachable",
@@ -50,28 +51,29 @@ pub(super) static METRICS: &[Metric] = &[
         "primaries",
         "Known nodes that are primaries, as reported by the node itself, or by its peers if it does not \
          reply",
-        Cluster(|result| Some(result.view.count_by_role(Role::Primary).into())),
+        Cluster(|result| if_ever_seen(result, result.view.count_by_role(Role::Primary))),
     ),
     Metric::gauge(
         "replicas",
         "Known nodes that are replicas, as reported by the node itself, or by its peers if it does not reply",
-        Cluster(|result| Some(result.view.count_by_role(Role::Replica).into())),
+        Cluster(|result| if_ever_seen(result, result.view.count_by_role(Role::Replica))),
     ),
     Metric::gauge(
         "shards",
         "Shards that own slots",
-        Cluster(|result| Some(result.view.count_shards().into())),
+        Cluster(|result| if_ever_seen(result, result.view.count_shards())),
     ),
     Metric::gauge(
         "slots_covered",
-        "Slots with a live owner, 0 to 16384, independent of the cluster_state that nodes report",
-        Cluster(|result| Some(result.view.coverage.covered.len().into())),
+        "Slots with a live owner, 0 to 16384, independent of the cluster_state that nodes report; absent if too few \
+         nodes reply to tell",
+        Cluster(|result| result.count_covered_slots().map(SampleValue::from)),
     ),
     Metric::gauge(
         "slots_uncovered",
-        "Slots without a live owner, by reason",
+        "Slots without a live owner, by reason; absent if too few nodes reply to tell",
         ClusterBy(&["reason"], |result, emit| {
-            for (reason, slots) in result.view.coverage.uncovered_by_reason() {
+            for (reason, slots) in result.uncovered.iter().flatten() {
                 emit(&[("reason", reason)], slots.len().into());
             }
         }),
@@ -102,7 +104,10 @@ pub(super) static METRICS: &[Metric] = &[
         "slots_contested",
         "Slots that two or more primaries claim in their own node tables: split brain if it lasts for two \
          polls",
-        Cluster(|result| Some(result.view.coverage.conflicting.len().into())),
+        Cluster(|result| {
+            let slots = result.view.coverage.conflicting.union(&result.view.find_duplicated_slots());
+            if_proven(result, slots.len().into())
+        }),
     ),
     Metric::gauge(
         "slots_open",
@@ -110,42 +115,48 @@ pub(super) static METRICS: &[Metric] = &[
          Redis if the exporter's user may not run CLUSTER MIGRATION STATUS",
         ClusterBy(&["mechanism"], |result, emit| {
             for mechanism in MigrationMechanism::ALL {
-                emit(&[("mechanism", mechanism.as_str())], count_open_slots(result, mechanism).into());
+                if let Some(slots) = if_proven(result, count_open_slots(result, mechanism)) {
+                    emit(&[("mechanism", mechanism.as_str())], slots);
+                }
             }
         }),
     ),
     Metric::gauge(
         "slot_maps",
-        "Distinct slot maps among the reachable nodes: 1 if all agree, 0 if no node replies",
-        Cluster(|result| Some(result.view.count_slot_maps().into())),
+        "Distinct slot maps among the reachable nodes: 1 if all agree",
+        Cluster(|result| if_seen_now(result, result.view.count_slot_maps())),
     ),
     Metric::gauge(
         "view_age_seconds",
         "Age of the oldest CLUSTER NODES reply that the exporter uses. It is 0 with up to 200 nodes. In a \
          larger cluster, each node gets this command at least every 5 minutes, and at once if its other \
          replies show a change",
-        Cluster(|result| Some(result.view.max_table_age().as_secs_f64().into())),
+        Cluster(|result| if_seen_now(result, result.view.max_table_age().as_secs_f64())),
     ),
     Metric::gauge(
         "partitions",
-        "Groups of reachable nodes that see each other as alive: 1 without a network partition, 0 if no \
-         node replies",
-        Cluster(|result| Some(result.view.partitions.len().into())),
+        "Groups of reachable nodes that see each other as alive: 1 without a network partition",
+        Cluster(|result| if_seen_now(result, result.view.partitions.len())),
     ),
     Metric::gauge(
         "voting_primaries",
         "Primaries that own slots and therefore vote on failovers",
-        Cluster(|result| Some(result.view.voting_primaries().count().into())),
+        Cluster(|result| if_ever_seen(result, result.view.voting_primaries().count())),
     ),
     Metric::gauge(
         "voting_primaries_reachable",
-        "Voting primaries in the largest group of reachable nodes that see each other as alive",
-        Cluster(|result| Some(result.view.count_reachable_voting_primaries().into())),
+        "Voting primaries in the largest group of reachable nodes that see each other as alive; absent if \
+         only the exporter misses a quorum",
+        Cluster(|result| {
+            let (view, votes) = (&result.view, result.view.count_reachable_voting_primaries());
+            if_seen_now(result, votes)
+                .filter(|_| votes >= view.quorum() || !Votes::from_best_side(view).has_quorum())
+        }),
     ),
     Metric::gauge(
         "quorum_size",
         "Votes needed for a failover: a majority of the voting primaries",
-        Cluster(|result| Some(result.view.quorum().into())),
+        Cluster(|result| if_ever_seen(result, result.view.quorum())),
     ),
     Metric::gauge(
         "current_epoch",
@@ -177,10 +188,12 @@ pub(super) static METRICS: &[Metric] = &[
     ),
     Metric::gauge(
         "migration_keys_remaining",
-        "Keys still at the source in open slots (CLUSTER COUNTKEYSINSLOT, at most 1024 slots per node)",
+        "Keys still at the source in open slots; absent until they are counted (CLUSTER COUNTKEYSINSLOT, \
+         at most 1024 slots per node)",
         Cluster(|result| {
             let keys = result.history.migrations.iter().filter_map(|migration| migration.keys_remaining);
-            Some(keys.fold(0, u64::saturating_add).into())
+            let sum = keys.reduce(u64::saturating_add);
+            if_proven(result, sum.or(result.history.migrations.is_empty().then_some(0))?)
         }),
     ),
     Metric::counter(
@@ -239,15 +252,32 @@ pub(super) static METRICS: &[Metric] = &[
         "bus_messages_expected_per_second",
         "Most cluster bus messages per second that a healthy node sends: 2 * (1 + 2 * (N - 1) / T), for N \
          nodes and a cluster-node-timeout of T seconds",
-        Cluster(|result| Some(result.view.max_bus_message_rate(result.view.node_timeout()).into())),
+        Cluster(|result| if_seen_now(result, result.view.max_bus_message_rate(result.view.node_timeout()))),
     ),
 ];
+
+/// A value of the topology, which stays as it was last seen while no node replies.
+fn if_ever_seen(result: &PollResult, value: usize) -> Option<SampleValue> {
+    (result.view.reference_table.is_some() || result.view.has_reply()).then(|| value.into())
+}
+
+/// A value that needs a node table of this poll.
+fn if_seen_now(result: &PollResult, value: impl Into<SampleValue>) -> Option<SampleValue> {
+    (!result.view.node_tables.is_empty()).then(|| value.into())
+}
+
+/// A count of what any node can report. Like a clear check, a 0 needs the replies of a majority.
+fn if_proven(result: &PollResult, count: u64) -> Option<SampleValue> {
+    if_seen_now(result, count).filter(|_| count > 0 || result.has_majority)
+}
 
 /// Emits a value of each pair of nodes between which slots move.
 fn emit_transfers(result: &PollResult, read: fn(&SlotTransfer) -> Option<f64>, emit: &mut EmitSample<'_>) {
     for transfer in &result.history.transfers {
         let [source, target] = [transfer.source, transfer.target].map(|id| result.view.member(id));
-        if let (Some(source), Some(target), Some(value)) = (source, target, read(transfer)) {
+        if let (Some(source), Some(target), Some(value)) = (source, target, read(transfer))
+            && (source.is_up() || target.is_up())
+        {
             emit(&[("source", &source.label), ("target", &target.label)], value.into());
         }
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::labels::{CommonLabels, SampleLabels, hash_label_values};
-use super::{EmitSample, Metric, SampleSource, SampleValue, apply_scale};
+use super::{EmitSample, Metric, MetricKind, SampleSource, SampleValue, SeriesSet, apply_scale};
 use crate::model::cluster_view::Member;
 use crate::model::info::{InfoLayout, parse_number};
 use crate::model::time::Now;
@@ -28,6 +28,7 @@ pub(super) enum Duplicates {
 pub(super) struct ClusterSamples {
     result: Arc<PollResult>,
     now: Now,
+    is_stale: bool,
     cluster_labels: CommonLabels,
     /// The members that have series, by their index. Empty if the result is stale.
     nodes: Vec<(usize, CommonLabels)>,
@@ -42,7 +43,8 @@ impl ClusterSamples {
     pub(super) fn new(result: &Arc<PollResult>, now: Now, sources: &[(usize, SampleSource)]) -> Self {
         let result = result.with_stale_checks_unknown(now.monotonic);
         let cluster_labels = CommonLabels::from_cluster(&result.cluster);
-        let members = if result.is_stale(now.monotonic) { &[][..] } else { &result.view.members };
+        let is_stale = result.is_stale(now.monotonic);
+        let members = if is_stale { &[][..] } else { &result.view.members };
         let members = members.iter().enumerate().filter(|(_, member)| member.owns_label);
         let nodes: Vec<_> =
             members.map(|(index, member)| (index, cluster_labels.with_node(&member.label))).collect();
@@ -61,10 +63,11 @@ impl ClusterSamples {
                 values[position] = Some(value);
             }
         }
-        Self { result, now, cluster_labels, nodes, node_values }
+        Self { result, now, is_stale, cluster_labels, nodes, node_values }
     }
 
-    /// Emits the samples of the metric in this row of the table. Nodes of a stale result have no samples.
+    /// Emits the samples of the metric in this row of the table. A stale result keeps only the counters of its cluster, and the gauges
+    /// by which the alert rules recognise it.
     pub(super) fn emit_metric(
         &self,
         row: usize,
@@ -72,6 +75,12 @@ impl ClusterSamples {
         duplicates: Duplicates,
         emit: &mut impl FnMut(&SampleLabels<'_>, SampleValue),
     ) {
+        if self.is_stale
+            && metric.kind == MetricKind::Gauge
+            && !SeriesSet::Rules.contains(&metric.full_name())
+        {
+            return;
+        }
         let labels = SampleLabels { common: &self.cluster_labels, extra: &[] };
         let value = match metric.source {
             SampleSource::Cluster(read) => read(&self.result),
@@ -125,8 +134,7 @@ impl ClusterSamples {
 
     /// Until a node is known, the configured seeds are exported in its place.
     fn emit_seeds(&self, metric: &Metric, emit: &mut impl FnMut(&SampleLabels<'_>, SampleValue)) {
-        for seed in self.result.view.failed_seeds.iter().filter(|_| !self.result.is_stale(self.now.monotonic))
-        {
+        for seed in &self.result.view.failed_seeds {
             super::node::emit_seed(metric.name, seed, &mut |extra, value| {
                 let common = &self.cluster_labels.with_node(&seed.target.to_string());
                 emit(&SampleLabels { common, extra }, value);

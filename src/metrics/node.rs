@@ -43,8 +43,10 @@ pub(super) static METRICS: &[Metric] = &[
     ),
     Metric::gauge(
         "node_suspected_by",
-        "Peers that flag the node as PFAIL or FAIL (CLUSTER NODES of all nodes)",
-        KnownNode(|result, index| Some(result.view.members[index].flagged_by.into())),
+        "Peers that flag the node as PFAIL or FAIL; absent if no node replies (CLUSTER NODES of all nodes)",
+        KnownNode(|result, index| {
+            (!result.view.node_tables.is_empty()).then(|| result.view.members[index].flagged_by.into())
+        }),
     ),
     Metric::gauge(
         "node_response_seconds",

@@ -34,8 +34,9 @@ pub(super) static METRICS: &[Metric] = &[
     Metric::gauge(
         "node_replication_lag_seconds",
         "Age of the replica's data: the time since the primary was at the offset that the replica has now. \
-         The exporter looks back at most 120 polls, so the real age can be higher",
-        KnownNode(|result, index| Some(lag(result, index)?.seconds.into())),
+         The exporter looks back at most 120 polls, so the real age can be higher. Absent in the first \
+         poll of a replica that lags",
+        KnownNode(|result, index| Some(lag(result, index)?.known_seconds()?.into())),
     ),
     Metric::gauge(
         "node_replication_lag_estimated",

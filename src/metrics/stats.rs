@@ -3,7 +3,7 @@
 
 use super::SampleSource::{Node, NodeBy};
 use super::{EmitSample, Metric, SampleValue, from_info, from_info_micro, from_info_milli};
-use crate::model::error_codes::is_server_error_code;
+use crate::model::error_codes::{CODES_OF_REQUESTS, to_public_code};
 use crate::model::node_snapshot::{Database, NodeSnapshot};
 
 pub(super) static METRICS: &[Metric] = &[
@@ -183,31 +183,28 @@ pub(super) static METRICS: &[Metric] = &[
     ),
 ];
 
-/// Error codes that are always exported, starting at 0: otherwise `rate()` would miss the first error.
-const ALWAYS_EXPORTED: [&str; 8] =
-    ["ASK", "CLUSTERDOWN", "LOADING", "MISCONF", "MOVED", "NOREPLICAS", "OOM", "TRYAGAIN"];
-
-/// Emits the error replies by error code.
+/// Emits the error replies by error code, if the server counts them.
 fn emit_errors(snapshot: &NodeSnapshot, emit: &mut EmitSample<'_>) {
-    if snapshot.info.is_err() {
-        return;
+    let errors = &snapshot.error_counts;
+    if !snapshot.has_stopped_counting_errors() && (errors.is_complete() || errors.iter().next().is_some()) {
+        emit_by_error_code(errors.iter().map(|(code, count)| (to_public_code(code), count)), emit);
     }
-    let mut other = 0_u64;
-    let mut always = [0u64; ALWAYS_EXPORTED.len()];
-    for (error, count) in snapshot.error_counts.iter() {
-        if let Ok(index) = ALWAYS_EXPORTED.binary_search(&error) {
-            always[index] = count;
-        } else if is_server_error_code(error) {
-            emit(&[("error", error)], count.into());
-        } else {
-            other = u64::saturating_add(other, count);
+}
+
+/// Emits counts by error code. Those that requests can get begin at 0, because `rate()` misses the first value of a series.
+pub(super) fn emit_by_error_code(
+    counts: impl Iterator<Item = (&'static str, u64)>,
+    emit: &mut EmitSample<'_>,
+) {
+    let mut sums = [0_u64; CODES_OF_REQUESTS.len()];
+    for (code, count) in counts {
+        match CODES_OF_REQUESTS.binary_search(&code) {
+            Ok(index) => sums[index] = sums[index].saturating_add(count),
+            Err(_) => emit(&[("error", code)], count.into()),
         }
     }
-    for (error, count) in ALWAYS_EXPORTED.iter().zip(always) {
-        emit(&[("error", error)], count.into());
-    }
-    if other > 0 {
-        emit(&[("error", "other")], other.into());
+    for (code, sum) in CODES_OF_REQUESTS.iter().zip(sums) {
+        emit(&[("error", code)], sum.into());
     }
 }
 
@@ -219,13 +216,5 @@ fn emit_databases(snapshot: &NodeSnapshot, count: fn(&Database) -> u64, emit: &m
     // INFO omits databases without keys.
     if snapshot.databases.is_empty() && snapshot.info.is_ok() {
         emit(&[("db", "0")], SampleValue::Uint(0));
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    #[test]
-    fn error_codes_are_sorted_for_binary_search() {
-        assert!(super::ALWAYS_EXPORTED.is_sorted());
     }
 }

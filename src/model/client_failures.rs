@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::gap_reason::{ByReason, GapReason};
 use super::slots::{SLOT_COUNT, SlotSet};
 
 /// An estimate with its limits.
@@ -18,6 +19,8 @@ pub(crate) struct Limited {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Outage {
     pub(crate) slots: u32,
+    #[serde(skip)]
+    pub(crate) slots_by_reason: ByReason<u32>,
     /// The requests per second that their nodes got before the fault. No server counts them now.
     pub(crate) rate: f64,
     /// By how much that rate may be too high, and too low.
@@ -28,8 +31,12 @@ pub(crate) struct Outage {
 }
 
 impl Outage {
-    pub(crate) fn add(&mut self, slots: u32, rate: Limited) {
+    pub(crate) fn add_slots(&mut self, reason: GapReason, slots: u32) {
         self.slots += slots;
+        self.slots_by_reason[reason as usize] += slots;
+    }
+
+    pub(crate) fn add_rate(&mut self, rate: Limited) {
         self.rate += rate.likely;
         self.below += rate.likely - rate.least;
         self.above += rate.most - rate.likely;
@@ -38,6 +45,16 @@ impl Outage {
     pub(crate) fn to_limited(self) -> Limited {
         Limited { least: self.rate - self.below, likely: self.rate, most: self.rate + self.above }
     }
+}
+
+/// The gaps that were over when their owners replied: stalls, short pauses and quick restarts.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub(crate) struct BriefGaps {
+    pub(crate) slots: u32,
+    /// The length of the longest.
+    pub(crate) seconds: f64,
+    /// Slots times seconds.
+    pub(crate) unserved: ByReason<f64>,
 }
 
 /// Some shards, each as the sixty-fourth of all slots in which its first slot lies. A failover does not change that.
@@ -136,6 +153,9 @@ pub(crate) struct ClientFailures {
     /// The shards whose silent owner has taken writes since the previous poll.
     #[serde(skip)]
     pub(crate) working: Shards,
+    /// The earlier gaps that this poll proves.
+    #[serde(skip)]
+    pub(crate) brief: BriefGaps,
 }
 
 impl ClientFailures {
@@ -172,13 +192,14 @@ impl ClientFailures {
     /// Counts the silent owners as down.
     pub(crate) fn confirm_silence(&mut self) {
         let silent = std::mem::take(&mut self.silent);
-        self.down.add(silent.slots, silent.to_limited());
+        self.down.slots += silent.slots;
+        self.down.add_rate(silent.to_limited());
         self.is_confirmed = true;
     }
 
     /// The share of the slots that are not served.
     pub(crate) fn share_of_slots(&self) -> f64 {
-        (f64::from(self.down.slots) / f64::from(SLOT_COUNT)).min(1.0)
+        (f64::from(self.down.slots.max(self.brief.slots)) / f64::from(SLOT_COUNT)).min(1.0)
     }
 
     /// The share of all requests that fail; `None` if requests fail and none of them is counted.

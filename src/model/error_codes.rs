@@ -33,6 +33,13 @@ const SERVER_ERROR_CODES: [&str; 29] = [
     "WRONGTYPE",
 ];
 
+/// The codes with which a request can fail or be redirected, sorted. The others answer administration, or are expected.
+#[rustfmt::skip]
+pub(crate) const CODES_OF_REQUESTS: [&str; 20] = [
+    "ASK", "BUSY", "CLUSTERDOWN", "CROSSSLOT", "ERR", "LOADING", "MASTERDOWN", "MISCONF", MOVED, NOAUTH, "NOGROUP", NOPERM,
+    "NOREPLICAS", NOSCRIPT, "OOM", "READONLY", TRYAGAIN, WRONGPASS, "WRONGTYPE", OTHER,
+];
+
 /// The codes that send a client to another node, or make it try again during a migration or a failover.
 pub(crate) const REDIRECTS: [&str; 4] = [MOVED, "ASK", TRYAGAIN, "UNBLOCKED"];
 
@@ -78,6 +85,6 @@ pub fn is_server_error_code(code: &str) -> bool {
 mod tests {
     #[test]
     fn codes_are_sorted_for_binary_search() {
-        assert!(super::SERVER_ERROR_CODES.is_sorted());
+        assert!(super::SERVER_ERROR_CODES.is_sorted() && super::CODES_OF_REQUESTS.is_sorted());
     }
 }

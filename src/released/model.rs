@@ -57,7 +57,8 @@ pub mod previous_poll {
 
 /// The times in which slots were not served.
 pub mod service_gaps {
-    pub use crate::trackers::slots::{Gap, GapReason, MAX_GAP_AGE, ServiceRecord};
+    pub use crate::model::gap_reason::GapReason;
+    pub use crate::trackers::slots::{Gap, MAX_GAP_AGE, ServiceRecord};
 }
 
 /// The speed and the progress of slots that move.

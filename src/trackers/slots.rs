@@ -7,5 +7,5 @@ mod service_gaps;
 
 pub use conflicts::SlotConflicts;
 pub(super) use conflicts::update_conflicts;
-pub use service_gaps::facts::{Gap, GapReason, MAX_GAP_AGE, ServiceRecord};
+pub use service_gaps::facts::{Gap, MAX_GAP_AGE, ServiceRecord};
 pub(super) use service_gaps::{GapTracker, MemberFacts};

@@ -10,6 +10,7 @@ pub(crate) mod replay;
 pub(crate) mod shifted_polls;
 pub(crate) mod step_rules;
 pub(crate) mod steps;
+pub(crate) mod true_metrics;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -53,6 +54,7 @@ pub(crate) struct Analyzer {
     missed_polls: missed_poll::MissedPolls,
     shifted_polls: shifted_polls::ShiftedPolls,
     unnamed_impact: named_impact::UnnamedImpact,
+    metrics: true_metrics::MetricJudge,
     /// The history of the same cluster with hostile names, and its number of polls.
     hostile: (History, usize),
 }
@@ -82,6 +84,7 @@ impl Analyzer {
             missed_polls: Default::default(),
             shifted_polls: Default::default(),
             unnamed_impact: Default::default(),
+            metrics: Default::default(),
             hostile: Default::default(),
         }
     }
@@ -121,13 +124,15 @@ impl Analyzer {
         assert_no_plural_after_one(&result);
         assert_causes_exist(&result);
         self.unnamed_impact.add_poll(&result);
+        self.metrics.add_poll(&result);
         CheckedPoll(result)
     }
 
     /// Continues as an exporter that starts at this time with the state file of this one.
     pub(crate) fn restart(&mut self, now: MonotonicTime) {
         self.history = replay::restart(&self.history, now).expect("a state");
-        (self.replay, self.missed_polls, self.shifted_polls, self.unnamed_impact) = Default::default();
+        (self.replay, self.missed_polls, self.shifted_polls, self.unnamed_impact, self.metrics) =
+            Default::default();
     }
 
     pub(crate) fn analyze_without_replays(&mut self, replies: &[Replies]) -> PollResult {
@@ -135,6 +140,7 @@ impl Analyzer {
         let result = self.analyze(replies, &|_| (), &mut history);
         self.history = history;
         self.unnamed_impact.add_poll(&result);
+        self.metrics.add_poll(&result);
         result
     }
 

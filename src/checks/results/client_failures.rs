@@ -1,5 +1,6 @@
-//! Measures the requests that have failed since the previous poll, for the record of an incident. The impact of a finding waits
-//! until a fault is certain, and averages over a window. A record needs the poll in which the failures began and ended.
+//! Measures the slots without service, and the requests that have failed since the previous poll. The records of incidents and the
+//! totals of unserved time add them up. The impact of a finding waits until a fault is certain, and averages over a window. A record
+//! needs the poll in which the failures began and ended.
 
 mod counted;
 
@@ -10,6 +11,7 @@ use crate::checks::framework::remembered::last_owners;
 use crate::checks::impact::{confirmed_uncovered_slots, find_rate_before_fault};
 use crate::checks::prelude::*;
 use crate::model::client_failures::{ClientFailures, Limited, Shards};
+use crate::model::gap_reason::GapReason;
 use crate::trackers::requests::RateBeforeFault;
 
 /// Usual requests between two polls below which chance explains that many of them are missing.
@@ -37,14 +39,36 @@ pub(crate) fn measure_failures(context: &Context<'_>) -> Option<ClientFailures> 
     let [(_, unassigned), ..] = confirmed_uncovered_slots(context);
     let is_formed = matches!(last_owners(context), Seen { .. }) && context.view.count_reachable() > 0;
     all.is_total = down.len() == owners.len() && (is_formed || !owners.is_empty());
-    if is_formed && !unassigned.is_empty() {
-        all.down.slots += unassigned.len();
+    let unassigned = if is_formed { unassigned } else { SlotSet::new() };
+    add_slots(&mut all, &owners, &unassigned);
+    if !unassigned.is_empty() {
         // Clients that find no owner for a slot send nothing.
         all.is_uncounted |= owners.is_empty() || (!all.is_total && all.wanted > 0.0);
     }
-    all.is_confirmed |= all.is_ongoing();
+    all.is_confirmed |= all.is_ongoing() || (!down.is_empty() && all.is_harmful());
     let shows_nothing = owners.is_empty() || context.is_first_poll();
     (all.is_confirmed || !shows_nothing).then_some(all)
+}
+
+/// Counts each slot without service once. A slot with two owners is served if one of them runs.
+fn add_slots(all: &mut ClientFailures, owners: &[ServingNode<'_>], unassigned: &SlotSet) {
+    all.down.add_slots(GapReason::NoOwner, unassigned.len());
+    if owners.iter().all(|owner| owner.service == Service::Running) {
+        return;
+    }
+    let mut counted = unassigned.clone();
+    for owner in
+        owners.iter().sorted_by_key(|it| (it.service != Service::Running, it.service != Service::Silent))
+    {
+        let slots = owner.member.slots.difference(&counted).len();
+        counted.insert_all(&owner.member.slots);
+        let reason = owner.signs.find_gap_reason().unwrap_or(GapReason::NoOwner);
+        match owner.service {
+            Service::Running => {}
+            Service::Silent => all.silent.add_slots(reason, slots),
+            Service::Down | Service::Paused => all.down.add_slots(reason, slots),
+        }
+    }
 }
 
 fn add_owner(context: &Context<'_>, all: &mut ClientFailures, owner: &ServingNode<'_>, is_any_stuck: bool) {
@@ -54,21 +78,17 @@ fn add_owner(context: &Context<'_>, all: &mut ClientFailures, owner: &ServingNod
     match owner.service {
         Service::Down => {
             let lost = assume(all, before, 0.0);
-            all.down.add(slots.len(), lost);
+            all.down.add_rate(lost);
             all.blocked.add_if(owner.signs.is_silent, slots);
             counted::add_unexpected_refusals(all, owner.requests, lost);
         }
         Service::Silent => {
             let doubtful = assume(all, before, 0.0);
-            all.silent.add(slots.len(), doubtful);
+            all.silent.add_rate(doubtful);
             all.silent_shards.add_if(true, slots);
             all.working.add_if(owner.signs.feeds_replica, slots);
         }
-        Service::Paused => {
-            all.down.slots += slots.len();
-            add_replying_owner(context, all, owner, is_any_stuck);
-        }
-        Service::Running => add_replying_owner(context, all, owner, is_any_stuck),
+        Service::Paused | Service::Running => add_replying_owner(context, all, owner, is_any_stuck),
     }
 }
 
@@ -87,8 +107,8 @@ fn add_replica(
     }
     let lost = assume(all, before, 0.0);
     match is_primary_down {
-        true => all.down.add(0, lost),
-        false => all.silent.add(0, lost),
+        true => all.down.add_rate(lost),
+        false => all.silent.add_rate(lost),
     }
 }
 
@@ -159,6 +179,12 @@ fn add_past_gaps(context: &Context<'_>, all: &mut ClientFailures, owners: &[Serv
         let new = context.view.member_by_label(&failover.new_primary);
         all.blocked.add_if(true, new.map_or(&SlotSet::new(), |new| &new.slots));
     }
+    for gap in &history.service.brief_gaps {
+        all.brief.seconds = all.brief.seconds.max(gap.brief_seconds);
+        all.brief.unserved[gap.reason as usize] += f64::from(gap.slots.len()) * gap.brief_seconds;
+        all.is_confirmed = true;
+    }
+    all.brief.slots = SlotSet::union_of(history.service.brief_gaps.iter().map(|gap| &gap.slots)).len();
     let mut ended = Shards::default();
     for gap in history.service.gaps.iter().rev().filter(|gap| gap.is_confirmed) {
         ended.add_if(gap.began_at.plus(gap.duration()) > previous, &gap.slots);

@@ -5,11 +5,10 @@
 //! usual in that state, or if they have stopped for no visible reason, unless such shards usually get at most a tenth of all
 //! requests. If the nodes serve no slot at all, the share is 1, also for an idle cluster and right after a start of the exporter.
 
-use super::node_service::{Service, ServingNode, list_nodes};
+use super::coverage::find_uncovered_slots;
+use super::node_service::{ServingNode, list_nodes};
 use crate::checks::addresses::find_wrong_address;
-use crate::checks::impact::{
-    confirmed_uncovered_slots, find_rate_before_fault, measure_impact, refused_slots,
-};
+use crate::checks::impact::{find_rate_before_fault, measure_impact, refused_slots};
 use crate::checks::prelude::*;
 use crate::model::impact::{Effect, Impact};
 use crate::trackers::requests::divide;
@@ -21,21 +20,14 @@ impl Context<'_> {
         if self.view.count_reachable() == 0 {
             return None;
         }
-        let mut uncovered = SlotSet::union_of(confirmed_uncovered_slots(self).map(|(_, slots)| slots));
+        let uncovered =
+            SlotSet::union_of(find_uncovered_slots(self).into_iter().flatten().map(|(_, slots)| slots));
         let (owners, replicas) = list_nodes(self);
-        let lacks_majority = self.find_no_majority().is_some();
-        for owner in owners.iter().filter(|owner| owner.signs.is_silent) {
-            // If so many are silent and no peer misses them, only the exporter may be cut off.
-            if owner.service == Service::Running
-                || (lacks_majority && self.view.facts.has_gossip && owner.member.flagged_by == 0)
-            {
-                uncovered = uncovered.difference(&owner.member.slots);
-            }
-        }
         let failing = uncovered.union(&refused_slots(self, !uncovered.is_empty()));
         let conflicts = self.history.slot_conflicts.lasting_for(self.limits.split_brain_polls as usize);
-        let conflicting = SlotSet::union_of(conflicts.map(|(_, slots, _)| slots));
-        if failing.is_empty() && lacks_majority {
+        let conflicting =
+            SlotSet::union_of(conflicts.map(|(_, slots, _)| slots)).union(&self.view.find_duplicated_slots());
+        if failing.is_empty() && self.find_no_majority().is_some() {
             return None;
         }
         Some(Effect::EXPORTED.map(|effect| match effect {

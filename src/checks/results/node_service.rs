@@ -61,6 +61,10 @@ fn find_service(context: &Context<'_>, member: &Member, signs: &ServiceSigns) ->
     if find_refusal(context, member).is_some() {
         return Service::Running;
     }
-    let is_confirmed = signs.has_ended || (signs.is_uncovered && context.view.count_reachable() > 0);
+    // If so many are silent and no peer misses them, only the exporter may be cut off.
+    let is_unnoticed = context.view.facts.has_gossip && member.flagged_by == 0 && !member.is_busy();
+    let is_seen =
+        context.view.count_reachable() > 0 && !(is_unnoticed && context.find_no_majority().is_some());
+    let is_confirmed = signs.has_ended || (signs.is_uncovered && is_seen);
     if is_confirmed { Service::Down } else { Service::Silent }
 }

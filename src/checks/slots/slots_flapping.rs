@@ -12,7 +12,8 @@ use crate::checks::framework::remembered::find_stall_since;
 use crate::checks::node_states::{Restarts, list_restarts};
 use crate::checks::prelude::*;
 use crate::model::event_log::stall::StallCause;
-use crate::trackers::slots::{Gap, GapReason};
+use crate::model::gap_reason::GapReason;
+use crate::trackers::slots::Gap;
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "slots_flapping",

@@ -5,6 +5,8 @@
 
 use super::{ClusterView, Member};
 use crate::model::errors::{ErrorCause, QueryError};
+use crate::model::gap_reason::GapReason;
+use crate::model::time::MonotonicTime;
 
 /// Bytes that an idle primary may send to its replicas between two polls: pings.
 const MAX_IDLE_STREAM: u64 = 500;
@@ -79,6 +81,19 @@ impl ServiceSigns {
         self.is_uncovered || self.is_silent || self.is_loading || self.is_refusing || self.is_paused
     }
 
+    /// Why an owner does not serve its slots; `None` if it does, or if only the exporter seems not to reach it.
+    pub(crate) fn find_gap_reason(&self) -> Option<GapReason> {
+        if self.is_slow {
+            Some(GapReason::SlowOwner)
+        } else if self.has_ended || self.is_uncovered {
+            Some(GapReason::NoOwner)
+        } else if self.is_refusing {
+            Some(GapReason::ClusterDown)
+        } else {
+            self.is_paused.then_some(GapReason::WritesPaused)
+        }
+    }
+
     fn find_outage(
         &self,
         view: &ClusterView,
@@ -131,6 +146,14 @@ impl ClusterView {
     /// Whether the poll shows nothing about the service: no node replies, and no host shows that its server has ended.
     pub(crate) fn is_blind(&self) -> bool {
         self.signs.iter().all(|signs| signs.is_silent && !signs.has_ended) && !self.signs.is_empty()
+    }
+
+    /// Whether a node has run since before a time. If all hosts refused the exporter then, a firewall or a proxy did, and clients
+    /// may have been served.
+    pub(crate) fn has_kept_running(&self, since: MonotonicTime) -> bool {
+        let mut uptimes =
+            self.members.iter().filter_map(|member| member.snapshot_with_info()?.uptime_seconds());
+        uptimes.any(|uptime| uptime as f64 > self.polled_at.seconds_since(since) + 1.0)
     }
 }
 

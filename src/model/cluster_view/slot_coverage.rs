@@ -126,6 +126,11 @@ fn find_unassigned_by_most(view: &ClusterView) -> SlotSet {
 }
 
 impl ClusterView {
+    /// The slots of the node ids under which two servers reply.
+    pub(crate) fn find_duplicated_slots(&self) -> SlotSet {
+        SlotSet::union_of(self.owners().filter(|owner| owner.duplicate.is_some()).map(|owner| &owner.slots))
+    }
+
     /// The owner whose share these unassigned slots complete: it owns a slot next to each of their ranges, and with them it has
     /// no more slots than another owner. The slots of a node that was removed would give its neighbour twice as many.
     pub(crate) fn find_owner_that_lacks(&self, slots: &SlotSet) -> Option<&Member> {

@@ -2,8 +2,8 @@
 
 use std::fmt::Result;
 
-use crate::model::cluster_view::ClusterView;
 use crate::model::slots::SLOT_COUNT;
+use crate::poll_result::PollResult;
 
 /// Returns what `write` writes.
 pub(in crate::status) fn write_to_string(write: impl FnOnce(&mut String) -> Result) -> String {
@@ -13,7 +13,7 @@ pub(in crate::status) fn write_to_string(write: impl FnOnce(&mut String) -> Resu
     text
 }
 
-/// How many slots are covered, as in `10923 of 16384`; `None` if no node replies: the slots may then be served or not.
-pub(in crate::status) fn format_covered_slots(view: &ClusterView) -> Option<String> {
-    (view.count_reachable() > 0).then(|| format!("{} of {SLOT_COUNT}", view.coverage.covered.len()))
+/// How many slots are covered, as in `10923 of 16384`; `None` if too few nodes reply: the slots may then be served or not.
+pub(in crate::status) fn format_covered_slots(result: &PollResult) -> Option<String> {
+    result.count_covered_slots().map(|covered| format!("{covered} of {SLOT_COUNT}"))
 }

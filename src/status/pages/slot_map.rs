@@ -51,11 +51,11 @@ pub(super) fn render_section(result: &PollResult, shards: &[Shard]) -> Markup {
         section #slots aria-labelledby="slots-title" {
             h2 #slots-title { "Slots" }
             p.bad[result.view.coverage.count_uncovered() > 0] {
-                @match format_covered_slots(&result.view) {
+                @match format_covered_slots(result) {
                     Some(covered) => { (covered) " slots covered." }
-                    None => "No node replies, so it is unknown which slots are covered.",
+                    None => "Too few nodes reply, so it is unknown which slots are covered.",
                 }
-                @if marks.is_empty() { " No slot conflicts, no open migrations." }
+                @if marks.is_empty() && result.has_majority { " No slot conflicts, no open migrations." }
             }
             ul.marks {
                 @for (mark, slots) in marks.iter().rev() {
@@ -148,7 +148,7 @@ fn find_highlights(result: &PollResult) -> BTreeMap<Highlight, SlotSet> {
     for (slots, claimants) in find_conflicts(view) {
         add_slots(&mut marks, Highlight::Conflict(format!("claimed by {}", claimants.join(" and "))), &slots);
     }
-    for (reason, slots) in view.coverage.uncovered_by_reason() {
+    for (reason, slots) in result.uncovered.iter().flatten() {
         let reason = reason.replace('_', " ");
         let mut rest = slots.clone();
         for member in view.members.iter().filter(|member| member.is_primary()) {

@@ -111,7 +111,7 @@ fn render_state(result: &PollResult, status: &ClusterStatus<'_>) -> Markup {
     html! {
         td { @if status.is_stale() { b { "Stale data, as of the last poll: " } } (render_headline(result)) (incidents::render_last(status)) }
         td.bad[reachable < known || known == 0] { (reachable) " of " (known) }
-        td.bad[view.coverage.count_uncovered() > 0] { (format_covered_slots(view).as_deref().unwrap_or("unknown")) }
+        td.bad[view.coverage.count_uncovered() > 0] { (format_covered_slots(result).as_deref().unwrap_or("unknown")) }
         td.bad[status.is_stale()] { (render_time_ago(view.polled_at, status.now)) @if status.is_stale() { ", stale" } }
     }
 }

@@ -83,7 +83,7 @@ fn write_cluster(out: &mut String, result: &PollResult, options: &TextOptions) -
             .map_or_else(String::new, |it| format!("{}.   ", replace_control_characters(&it))),
         view.count_reachable(),
         format_count(view.members.len().max(view.failed_seeds.len()), "node"),
-        format_covered_slots(view)
+        format_covered_slots(result)
             .map_or("slot coverage unknown".to_owned(), |slots| slots + " slots covered")
     )?;
     if let Some(reshard) = open_migrations::format_running_reshard(result) {
@@ -93,7 +93,15 @@ fn write_cluster(out: &mut String, result: &PollResult, options: &TextOptions) -
     write_list(out, "open migrations", open_migrations::format_migrations(result))?;
     write_list(out, "speed of migrations", open_migrations::format_transfers(result))?;
     result.notes.iter().try_for_each(|note| write_note(out, note, view))?;
-    write_list(out, "checks with unknown result", list_by_reason(unknown_checks(result)))?;
+    if view.has_reply() {
+        write_list(out, "checks with unknown result", list_by_reason(unknown_checks(result)))?;
+    } else {
+        let checks = format_count(unknown_checks(result).count(), "check");
+        writeln!(
+            out,
+            "\nchecks with unknown result:\n  {checks}, because no node could be queried (--format json lists them)"
+        )?;
+    }
     write_list(
         out,
         "checks that do not apply to these servers",

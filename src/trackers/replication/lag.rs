@@ -175,13 +175,15 @@ pub struct ReplicationLag {
 }
 
 impl ReplicationLag {
-    /// The age for people: `12 s`, `more than 10 min`; `None` if the polls show nothing about it yet.
+    /// The age; `None` if the polls show nothing about it yet.
+    pub(crate) fn known_seconds(&self) -> Option<f64> {
+        (!self.is_older || self.seconds >= 1.0).then_some(self.seconds)
+    }
+
+    /// The age for people: `12 s`, `more than 10 min`.
     fn format_age(&self) -> Option<String> {
-        match self.is_older {
-            true if self.seconds < 1.0 => None,
-            true => Some(format!("more than {}", format_seconds(self.seconds))),
-            false => Some(format_seconds(self.seconds)),
-        }
+        let age = format_seconds(self.known_seconds()?);
+        Some(if self.is_older { format!("more than {age}") } else { age })
     }
 }
 

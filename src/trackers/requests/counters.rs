@@ -148,7 +148,7 @@ impl Counters {
     pub(super) fn count_failures(&mut self, errors: Option<RequestErrors>) {
         self.requests.errors = errors;
         let Some(latest) = self.requests.latest.clone() else { return };
-        for (code, rate) in latest.errors.iter().rev().copied().chain([(WRONGPASS, latest.wrong_logins)]) {
+        for (code, rate) in latest.errors.iter().copied().chain([(WRONGPASS, latest.wrong_logins)]) {
             self.requests.count_errors(code, rate * latest.seconds);
         }
         let failed = latest.failed() + self.requests.count_failed_logins(&latest);

@@ -17,9 +17,6 @@ pub(super) const COLLAPSED: f64 = 0.1;
 /// Usual requests per second of a shard whose stop is worth a note.
 pub(super) const MIN_STOPPED_REQUESTS: f64 = 10.0;
 
-/// Number of error codes of a node that have a series.
-const MAX_COUNTED_CODES: usize = 4;
-
 /// What a node did per second within some time.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct RequestRates {
@@ -251,7 +248,7 @@ pub struct NodeRequests {
     /// Requests since the exporter started. Between two replies with counts by command, their growth is estimated.
     pub(crate) successful_total: f64,
     pub(crate) failed_total: f64,
-    /// Failed requests and refused logins since the exporter started, by the code of their error. The latest code comes last.
+    /// Failed requests and refused logins since the exporter started, by the code of their error.
     pub(crate) error_totals: Vec<(&'static str, f64)>,
 }
 
@@ -294,14 +291,12 @@ impl NodeRequests {
         if self.is_locked_out() { rates.wrong_logins } else { 0.0 }
     }
 
-    /// Adds errors to the total of their code. Beyond [`MAX_COUNTED_CODES`], the code that has not occurred for longest is dropped.
+    /// Adds errors to the total of their code.
     pub(super) fn count_errors(&mut self, code: &'static str, count: f64) {
-        if count <= 0.0 {
-            return;
+        match self.error_totals.iter_mut().find(|(known, _)| *known == code) {
+            _ if count <= 0.0 => {}
+            Some((_, total)) => *total += count.round(),
+            None => self.error_totals.push((code, count.round())),
         }
-        let known = self.error_totals.iter().position(|(known, _)| *known == code);
-        let before = known.map_or(0.0, |index| self.error_totals.remove(index).1);
-        self.error_totals.push((code, before + count.round()));
-        self.error_totals.drain(..self.error_totals.len().saturating_sub(MAX_COUNTED_CODES));
     }
 }

@@ -1,11 +1,9 @@
-//! Gaps in service add up. For each slot, the time without service is counted from poll to poll, and gaps are kept for an
-//! hour. Reported by `slots_flapping` and `slots_interrupted`.
+//! Gaps in service add up. They are kept for an hour, and reported by `slots_flapping` and `slots_interrupted`.
 //!
 //! A restart of an owner is a gap, also if no poll falls into it.
 //!
-//! Nothing is observed during a pause of the exporter, or while most nodes are silent or slow to it. With
-//! `cluster-require-full-coverage` the failure of one shard stops all others: that time counts, but the gap is only that of
-//! the failed shard.
+//! No gap begins during a pause of the exporter, or while most nodes are silent or slow to it. With
+//! `cluster-require-full-coverage` the failure of one shard stops all others, but the gap is only that of the failed shard.
 
 pub(super) mod facts;
 mod stalls;
@@ -21,12 +19,13 @@ use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member, ServiceSigns};
 use crate::model::errors::QueryError;
 use crate::model::event_log::restart::Restart;
+use crate::model::gap_reason::GapReason;
 use crate::model::slots::{SLOT_COUNT, SlotSet};
 use crate::model::time::MonotonicTime;
 use crate::trackers::requests::WritePauses;
 use crate::trackers::service_signs::is_late;
 use crate::trackers::{MAX_POLL_INTERVALS, RATE_WINDOW};
-use facts::{Gap, GapReason, MAX_GAP_AGE, ServiceRecord};
+use facts::{Gap, MAX_GAP_AGE, ServiceRecord};
 use stalls::StallTracker;
 
 /// Seconds for which a primary refuses commands after its start (`CLUSTER_WRITABLE_DELAY`).
@@ -39,10 +38,10 @@ pub(in crate::trackers) struct MemberFacts<'a> {
     pub(in crate::trackers) pauses: &'a WritePauses,
 }
 
-/// The time with and without service.
+/// The gaps in service.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(in crate::trackers) struct GapTracker {
-    pub(in crate::trackers) record: ServiceRecord,
+    record: ServiceRecord,
     /// The gaps that have not ended.
     open: Vec<OpenGap>,
     #[serde(skip)]
@@ -75,13 +74,17 @@ impl GapTracker {
         }
         let (by_counters, by_slow_log) = self.stalls.update(view, facts.clocks, max_response);
         for (id, after) in by_counters.iter().chain(&by_slow_log) {
-            self.confirm_gaps(view.member(*id).map(|owner| &owner.label), *after);
+            let owner = view.member(*id).map(|owner| &owner.label);
+            for gap in self
+                .select_gaps(|gap| !gap.is_confirmed && gap.owner.as_ref() == owner && gap.began_at >= *after)
+            {
+                gap.is_confirmed = true;
+            }
         }
         by_counters.into_iter().map(|(id, _)| id).collect()
     }
 
-    /// Adds a gap for each of the `new` restarts that has interrupted an owner between two polls. Its time is not counted: the
-    /// gaps that polls do show are rounded up for it.
+    /// Adds a gap for each of the `new` restarts that has interrupted an owner between two polls.
     pub(in crate::trackers) fn add_restarts(
         &mut self,
         view: &ClusterView,
@@ -111,19 +114,17 @@ impl GapTracker {
                     seconds: MIN_RESTART_GAP,
                     uncovered: Duration::ZERO,
                     is_confirmed: true,
+                    brief_seconds: MIN_RESTART_GAP,
                 });
             }
         }
     }
 
-    /// Confirms the gaps of an owner that began after a time.
-    fn confirm_gaps(&mut self, owner: Option<&Arc<str>>, after: MonotonicTime) {
-        let is_meant = |gap: &Gap| !gap.is_confirmed && gap.owner.as_ref() == owner && gap.began_at >= after;
-        let has_ended = self.record.gaps.iter().any(is_meant);
+    /// Selects open and ended gaps for a change. The ended ones are shared with earlier results, so they are copied only if necessary.
+    fn select_gaps(&mut self, is_meant: impl Fn(&Gap) -> bool) -> impl Iterator<Item = &mut Gap> {
+        let has_ended = self.record.gaps.iter().any(&is_meant);
         let ended = if has_ended { &mut Arc::make_mut(&mut self.record.gaps)[..] } else { &mut [] };
-        for gap in self.open.iter_mut().map(|open| &mut open.gap).chain(ended) {
-            gap.is_confirmed |= is_meant(gap);
-        }
+        self.open.iter_mut().map(|open| &mut open.gap).chain(ended).filter(move |gap| is_meant(gap))
     }
 
     fn add_time(
@@ -144,7 +145,7 @@ impl GapTracker {
         let unassigned = view.coverage.unassigned.intersection(&last.coverage.unassigned);
         let (mut failing, mut unknown) = (vec![(None, GapReason::NoOwner, &unassigned)], Vec::new());
         for (owner, signs) in view.members.iter().zip(facts.signs).filter(|(member, _)| member.owns_slots()) {
-            match find_reason(signs).or(facts
+            match signs.find_gap_reason().or(facts
                 .pauses
                 .ended
                 .contains(&owner.id)
@@ -155,7 +156,6 @@ impl GapTracker {
                 None => {}
             }
         }
-        self.record.observed += f64::from(SLOT_COUNT) * elapsed.as_secs_f64();
         if self
             .record
             .gaps
@@ -175,7 +175,6 @@ impl GapTracker {
         for (owner, reason, slots) in failing {
             let slots = slots.difference(&counted);
             counted.insert_all(&slots);
-            self.record.unserved[reason as usize] += f64::from(slots.len()) * elapsed.as_secs_f64();
             let slots = slots.difference(&known);
             let is_consequence = reason == GapReason::ClusterDown && owner.is_some_and(lacks_slots_of_others);
             if !slots.is_empty() && !is_consequence {
@@ -187,10 +186,29 @@ impl GapTracker {
                     seconds: 0.0,
                     uncovered: Duration::ZERO,
                     is_confirmed: reason != GapReason::SlowOwner,
+                    brief_seconds: 0.0,
                 };
                 self.open.push(OpenGap { gap, uncovered_since: None });
             }
         }
+        for OpenGap { gap, .. } in &mut self.open {
+            let owner = gap.owner.as_ref().and_then(|label| view.member_by_label(label));
+            let owner = owner.filter(|owner| owner.is_up() && gap.slots.is_subset(&owner.slots));
+            let signs = owner.and_then(|owner| facts.signs.get(view.index_of(owner.id)?));
+            if signs.is_some_and(|signs| !signs.may_block_clients()) && gap.slots.is_disjoint(&unassigned) {
+                gap.brief_seconds += elapsed.as_secs_f64();
+            }
+        }
+    }
+
+    /// Returns the gaps for the result of this poll.
+    pub(in crate::trackers) fn finish_poll(&mut self) -> ServiceRecord {
+        let mut brief_gaps = Vec::new();
+        for gap in self.select_gaps(|gap| gap.is_confirmed && gap.brief_seconds > 0.0) {
+            brief_gaps.push(gap.clone());
+            gap.brief_seconds = 0.0;
+        }
+        ServiceRecord { brief_gaps, ..self.record.clone() }
     }
 
     /// The owners whose slots have had more than one gap in the last minute.
@@ -239,19 +257,6 @@ fn are_most_silent(view: &ClusterView, max_response: f64) -> bool {
     let queried = view.members.iter().filter(|member| member.snapshot.is_some() && !member.is_failed);
     let replying = queried.clone().filter(|member| member.info().is_some() && !is_late(member, max_response));
     replying.count() * 2 < queried.count().max(1)
-}
-
-/// Why an owner does not serve its slots; `None` if it does, or if only the exporter seems not to reach it.
-fn find_reason(signs: &ServiceSigns) -> Option<GapReason> {
-    if signs.is_slow {
-        Some(GapReason::SlowOwner)
-    } else if signs.has_ended || signs.is_uncovered {
-        Some(GapReason::NoOwner)
-    } else if signs.is_refusing {
-        Some(GapReason::ClusterDown)
-    } else {
-        signs.is_paused.then_some(GapReason::WritesPaused)
-    }
 }
 
 /// Whether slots have no owner or a failed one in the table of a node.

@@ -33,6 +33,16 @@ impl Cluster {
         self.silent(name, QueryError::Timeout { during: "reading the replies", after_ms: 2000 })
     }
 
+    /// Drops the packets of the exporter.
+    pub(crate) fn black_hole(self, name: &str) -> Self {
+        self.silent(name, QueryError::Timeout { during: "connecting", after_ms: 2000 })
+    }
+
+    /// Rejects the login of the exporter.
+    pub(crate) fn lock_out(self, name: &str) -> Self {
+        self.silent(name, QueryError::Auth("WRONGPASS invalid username-password pair".into()))
+    }
+
     /// Makes queries of the node fail with this error.
     pub(crate) fn silent(self, name: &str, why: QueryError) -> Self {
         self.with(name, |node| {

@@ -12,3 +12,4 @@ mod remembered_facts;
 mod restarts;
 mod restored_state;
 mod service_facts;
+mod unknown_metrics;

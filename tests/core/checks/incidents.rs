@@ -6,6 +6,7 @@ mod figures;
 mod follow_ups;
 mod rendering;
 pub(super) mod storage;
+mod unserved_time;
 
 use redis_cluster_exporter::status::{ClusterStatus, api};
 use serde_json::Value as Json;

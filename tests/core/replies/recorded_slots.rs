@@ -56,27 +56,34 @@ fn slot_metrics_are_those_of_the_recording() {
     for state in captures::states() {
         let samples = samples(&state);
         let value = |series: &str| *samples.get(series).unwrap_or_else(|| panic!("{state}: no {series}"));
+        // Without the replies of a majority, 0 is not proven.
+        let is_unknown = value("rediscluster_check_unknown{check=\"slots_uncovered\"}") == 1.0;
+        let count =
+            |series: &str| if is_unknown && !samples.contains_key(series) { 0.0 } else { value(series) };
         let observed = &state.truth["observed"];
 
         let claims = observed["slots_claimed_by_two_masters_in_their_own_view"].as_object();
         let claims = claims.into_iter().flatten().map(|(_, text)| slots(text.as_str().unwrap()));
         let claims = claims.fold(SlotSet::new(), |all, slots| all.union(&slots)).len();
-        assert_eq!(value("rediscluster_slots_contested"), f64::from(claims), "{state}");
+        assert_eq!(count("rediscluster_slots_contested"), f64::from(claims), "{state}");
         contested += usize::from(claims > 0);
 
         let lines = observed["open_slots"].as_array().into_iter().flatten();
         let slot = |line: &serde_json::Value| line.as_str().unwrap().split(' ').nth(2).unwrap().to_owned();
         let slots_open = lines.map(slot).collect::<BTreeSet<_>>().len();
-        assert_eq!(value("rediscluster_slots_open{mechanism=\"setslot\"}"), slots_open as f64, "{state}");
+        assert_eq!(count("rediscluster_slots_open{mechanism=\"setslot\"}"), slots_open as f64, "{state}");
         open += usize::from(slots_open > 0);
 
         let unclaimed =
             observed["slots_no_answering_master_claims"].as_str().map_or(0, |text| slots(text).len());
-        let covered = value("rediscluster_slots_covered");
+        uncovered += usize::from(unclaimed > 0);
+        let Some(covered) = samples.get("rediscluster_slots_covered").copied() else {
+            assert!(is_unknown, "{state}");
+            continue;
+        };
         if covered != f64::from(16384 - unclaimed) {
             differing.insert(state.name.clone());
         }
-        uncovered += usize::from(unclaimed > 0);
         let reasons =
             samples.iter().filter(|(series, _)| series.starts_with("rediscluster_slots_uncovered{"));
         let reasons: Vec<f64> = reasons.map(|(_, slots)| *slots).collect();

@@ -58,7 +58,8 @@ async fn cache_keeps_the_sets_apart_in_every_format() {
                 let answer = ask(&server, "GET", &format!("/metrics?{set}{cluster}"), headers).await;
                 let is_gzip = answer.header("content-encoding").is_some();
                 let text = if is_gzip { answer.unzipped() } else { answer.text().to_owned() };
-                let found = ["rediscluster_up{", "rediscluster_nodes_known{"].map(|name| text.contains(name));
+                let found =
+                    ["rediscluster_up{", "rediscluster_nodes_reachable{"].map(|name| text.contains(name));
                 assert_eq!(found, wanted, "{set}{cluster} {headers}");
                 assert_eq!(text.ends_with("# EOF\n"), headers == open_metrics);
             }

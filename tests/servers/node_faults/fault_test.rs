@@ -163,11 +163,15 @@ impl FaultTest {
     }
 
     /// Asserts that all series of the cluster as a whole still exist, except the impact on clients and survived failures: they
-    /// are absent while they are not known.
+    /// are absent while they are not known. Without a majority, only the counters and the results of checks must exist.
     pub(super) fn assert_cluster_series_exist(&self, samples: &Samples) {
         let now = self.series(samples);
-        let is_expected =
-            |name: &str| !name.starts_with("rediscluster_impact_") && !name.ends_with("_survived");
+        let has_majority =
+            samples.value("rediscluster_check_unknown", &[("check", "slots_uncovered")]) == 0.0;
+        let is_expected = |name: &str| match has_majority {
+            true => !name.starts_with("rediscluster_impact_") && !name.ends_with("_survived"),
+            false => name.ends_with("_total") || name.starts_with("rediscluster_check_"),
+        };
         let gone =
             self.whole.difference(&now).filter(|(name, labels)| !is_of_node(labels) && is_expected(name));
         let gone: Vec<_> = gone.collect();
@@ -182,7 +186,7 @@ impl FaultTest {
             LEFT.contains(&name) || MAY_BE_LEFT.contains(&name) || refuses && REFUSALS.contains(&name)
         };
         self.is_down(samples, name, kinds)
-            && LEFT.iter().all(|left| names.contains(*left))
+            && names.contains("rediscluster_node_suspected_by") == (reachable(samples) > 0.0)
             && names.iter().all(|name| may_be(name))
     }
 

@@ -104,7 +104,7 @@ fn all_hang_and_come_back() {
         assert_eq!(samples.value("rediscluster_up", &[]), 0.0);
         assert_eq!(reachable(&samples), 0.0);
         assert_eq!(samples.value("rediscluster_nodes_known", &[]), 6.0);
-        assert_eq!(samples.value("rediscluster_slots_covered", &[]), 0.0);
+        assert_eq!(samples.find("rediscluster_slots_covered", &[]), None);
     }
     test.report("all_hang", &["timeout"], &healthy, &during);
     test.clear_fault(&names, FaultBegins::OnOpenConnection);
@@ -122,8 +122,8 @@ fn cluster_that_hangs_at_the_start_is_found_later() {
         s.find("rediscluster_node_ask_error", &error) == Some(1.0)
     });
     assert_eq!(samples.value("rediscluster_up", &[]), 0.0);
-    assert_eq!(samples.value("rediscluster_slots_covered", &[]), 0.0);
-    assert_eq!(samples.value("rediscluster_nodes_known", &[]), 0.0);
+    assert_eq!(samples.find("rediscluster_slots_covered", &[]), None);
+    assert_eq!(samples.find("rediscluster_nodes_known", &[]), None);
     names.iter().for_each(|name| test.served.node(name).clear_fault());
     let samples = test.update_data(&names, &mut Timing::default(), |s| reachable(s) == 6.0);
     assert_eq!(samples.value("rediscluster_slots_covered", &[]), 16384.0);

@@ -193,7 +193,7 @@ fn clusters_with_unresolved_names_do_not_delay_others() {
             assert_eq!(results.borrow_and_update().as_ref().unwrap().view.count_reachable(), 6);
             let one = timeout(TIMEOUT, tokio::task::spawn_blocking(|| 1)).await.expect("a free thread");
             assert_eq!(one.unwrap(), 1);
-            assert!(web::get(&http, "/metrics").await.text().contains("rediscluster_slots_covered"));
+            assert!(web::get(&http, "/metrics").await.text().contains("rediscluster_up{"));
         }
         for mut results in publishers {
             let first = timeout(TIMEOUT, results.wait_for(Option::is_some)).await;

@@ -32,7 +32,7 @@ fn cluster_is_found_when_its_seeds_start_later() {
     let mut exporter = Exporter::start(&[cluster.primary(0), cluster.primary(1)]);
     let samples = exporter.fresh();
     assert_eq!(samples.value("rediscluster_up", &[]), 0.0);
-    assert_eq!(samples.value("rediscluster_slots_covered", &[]), 0.0);
+    assert_eq!(samples.find("rediscluster_slots_covered", &[]), None);
     for seed in [cluster.primary(0), cluster.primary(1)] {
         let labels = [("redis_node", seed), ("error", "connect")];
         assert_eq!(samples.value("rediscluster_node_ask_error", &labels), 1.0);

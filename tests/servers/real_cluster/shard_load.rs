@@ -31,9 +31,10 @@ fn load_errors_and_settings_are_those_of_the_application_alone() {
         assert!(command["command"] == "set" || command["command"] == "lpop", "{command}");
     }
     let text = exporter.text();
-    let errors = Vec::from_iter(
-        text.lines().filter(|line| line.starts_with("rediscluster_node_request_errors_total")),
-    );
+    let errors =
+        Vec::from_iter(text.lines().filter(|line| {
+            line.starts_with("rediscluster_node_request_errors_total") && !line.ends_with(" 0")
+        }));
     assert!(errors.len() == 1 && errors[0].contains("WRONGTYPE"), "{errors:?}");
 
     for node in cluster.nodes() {

@@ -101,8 +101,9 @@ fn different_slot_maps_are_reported() {
 
     // Only the owner removes the slot. The other two still show it as the owner, and `cluster_state` is ok on all nodes.
     assert_eq!(cluster.cli(cluster.primary(0), &["CLUSTER", "DELSLOTS", "100"]), "OK");
-    let samples = exporter.until("two maps", |s| s.find("rediscluster_slot_maps", &[]) == Some(2.0));
-    assert_eq!(samples.value("rediscluster_slots_covered", &[]), 16383.0);
+    let samples =
+        exporter.until("a slot is missing", |s| s.find("rediscluster_slots_covered", &[]) == Some(16383.0));
+    assert_eq!(samples.value("rediscluster_slot_maps", &[]), 2.0);
     assert_eq!(samples.value("rediscluster_slots_uncovered", &[("reason", "unassigned")]), 1.0);
     assert_eq!(samples.value("rediscluster_slots_contested", &[]), 0.0);
 

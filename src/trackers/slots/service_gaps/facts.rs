@@ -6,6 +6,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::model::event_log::restart::Restart;
+use crate::model::gap_reason::GapReason;
 use crate::model::slots::SlotSet;
 use crate::model::time::MonotonicTime;
 
@@ -14,35 +15,6 @@ pub const MAX_GAP_AGE: Duration = Duration::from_secs(3600);
 
 /// Number of gaps that are kept.
 const MAX_GAPS: usize = 500;
-
-/// Why slots are not served.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum GapReason {
-    /// They have no owner that runs and has loaded its data.
-    NoOwner,
-    /// Their owner replies to PING too late or not at all.
-    SlowOwner,
-    /// Their owner reports `cluster_state:fail`.
-    ClusterDown,
-    /// Their owner has paused writes.
-    WritesPaused,
-}
-
-impl GapReason {
-    /// All reasons, in order.
-    pub const ALL: [Self; 4] = [Self::NoOwner, Self::SlowOwner, Self::ClusterDown, Self::WritesPaused];
-
-    /// Value of the label `reason`.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::NoOwner => "no_owner",
-            Self::SlowOwner => "slow_owner",
-            Self::ClusterDown => "cluster_down",
-            Self::WritesPaused => "writes_paused",
-        }
-    }
-}
 
 /// A time in which some slots were not served.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -63,6 +35,11 @@ pub struct Gap {
     /// Whether more than a late reply to the exporter shows it.
     #[doc(hidden)]
     pub is_confirmed: bool,
+    /// The seconds for which no poll has found the owner out of service, because it had recovered by the time of its reply. They
+    /// are passed on once, in [`ServiceRecord::brief_gaps`].
+    #[doc(hidden)]
+    #[serde(skip)]
+    pub brief_seconds: f64,
 }
 
 impl Gap {
@@ -79,7 +56,7 @@ impl Gap {
 /// How well the slots have been served.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct ServiceRecord {
-    /// Slots times seconds that were observed since the exporter started.
+    /// Slots times seconds that were observed since the exporter started. Only a `PollResult` has this total and the next one.
     #[serde(skip)]
     pub observed: f64,
     /// Those without service, in the order of [`GapReason::ALL`].
@@ -87,6 +64,10 @@ pub struct ServiceRecord {
     pub unserved: [f64; GapReason::ALL.len()],
     /// The gaps of the last hour that have ended, oldest first.
     pub gaps: Arc<Vec<Gap>>,
+    /// The confirmed gaps whose `brief_seconds` are new in this poll.
+    #[doc(hidden)]
+    #[serde(skip)]
+    pub brief_gaps: Vec<Gap>,
 }
 
 impl ServiceRecord {

@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use redis_cluster_exporter::model::errors::QueryError;
 use serde_json::Value as Json;
 
 use super::{
@@ -129,9 +128,7 @@ fn harm_of_fifteen_seconds_has_a_record_under_its_own_key_without_an_alert() {
 #[test]
 fn black_holed_primary_has_a_record_although_no_poll_has_seen_it_flagged() {
     let mut shop = Shop::open();
-    let silent =
-        shop.healthy.clone().silent("m1", QueryError::Timeout { during: "connecting", after_ms: 2000 });
-    shop.poll(silent, &[], &USUAL, 4);
+    shop.poll(shop.healthy.clone().black_hole("m1"), &[], &USUAL, 4);
     shop.traffic.node = "r1";
     let checked = shop.poll(failed(shop.healthy.clone(), "m1").promote("r1"), &USUAL, &USUAL, 3);
     assert_eq!(list_records_without_alert(&checked)[0]["clients_affected"]["seconds"], 20.0);
@@ -200,4 +197,32 @@ fn split_brain_counts_from_the_configured_number_of_polls() {
         let incident = find_only_incident(&shop.serve(2));
         assert_eq!(incident["summary"].as_str().unwrap().contains("two primaries are lost"), has_lost_writes);
     }
+}
+
+#[test]
+fn outage_is_in_one_record_although_requests_of_another_shard_fail_already() {
+    let failing = [USUAL[0], USUAL[1], Each::Failed("eval", "ERR", 50.0)];
+    for nodes in [["r3", "m2"], ["m2", "r3"], ["r2", "m2"]] {
+        let mut shop = Shop::open();
+        shop.poll(shop.healthy.clone(), &failing, &USUAL, 16).finding("requests_failing");
+        shop.poll(shop.healthy.clone().kill(nodes[0]), &failing, &USUAL, 1);
+        shop.poll(shop.healthy.clone().kill(nodes[0]).kill(nodes[1]), &failing, &USUAL, 1);
+        let checked = shop.poll(nodes.into_iter().fold(shop.healthy.clone(), failed), &failing, &USUAL, 16);
+        let mut records = [list_incidents(&checked), list_records_without_alert(&checked)].concat();
+        records.retain(|it| {
+            ["slots_uncovered", "node_failed"].iter().any(|code| it["events"].to_string().contains(code))
+        });
+        assert_eq!(records.len(), 1, "{nodes:?}: {records:#?}");
+        assert!(records[0]["slots_not_served"]["seconds"].as_f64() > Some(82.0), "{nodes:?}: {records:#?}");
+    }
+}
+
+#[test]
+fn findings_that_become_a_group_later_move_into_one_record() {
+    let mut shop = Shop::open();
+    shop.poll(failed(shop.healthy.clone(), "r1"), &USUAL, &USUAL, 16);
+    let apart = shop.poll(failed(failed(shop.healthy.clone(), "r1"), "r2"), &USUAL, &USUAL, 16);
+    let together = shop.poll(shop.healthy.clone().split(&["r1", "r2"]), &USUAL, &USUAL, 16);
+    let count_open = |checked| list_incidents(checked).iter().filter(|it| it["ended_at"].is_null()).count();
+    assert_eq!([&apart, &together].map(count_open), [2, 1]);
 }

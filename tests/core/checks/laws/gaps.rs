@@ -75,7 +75,8 @@ fn only_observed_time_counts() {
     timeline.poll(&healthy.clone().hang("m1").hang("m2").hang("m3"), 3);
     timeline.seconds += 3600;
     let record = timeline.poll(&healthy.kill("m1"), 1).0.history.service;
-    assert_eq!((record.observed, record.unserved), (15.0 * 16384.0, [10.0 * 4096.0, 0.0, 0.0, 0.0]));
+    let observed = 10.0 * 16384.0 + 5.0 * 12288.0 + 15.0 * 4096.0;
+    assert_eq!((record.observed, record.unserved), (observed, [10.0 * 4096.0, 0.0, 0.0, 0.0]));
 }
 
 #[test]

@@ -234,8 +234,8 @@ fn denied_command_of_the_exporter_is_no_error_of_the_failing_application() {
     // The denial follows INFO, and precedes INFO commandstats. So the next reply has it only by code.
     let checked = traffic.poll(&[&load[..], &[Rejected("", "NOPERM", 1.0)]].concat(), 1);
     let denials =
-        samples(&Arc::new(checked.0)).find("rediscluster_node_request_errors_total", &[("error", "NOPERM")]);
-    assert_eq!(denials, None);
+        samples(&Arc::new(checked.0)).sum("rediscluster_node_request_errors_total", &[("error", "NOPERM")]);
+    assert_eq!(denials, 0.0);
 }
 
 #[test]

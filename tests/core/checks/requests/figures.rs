@@ -38,8 +38,10 @@ fn counters_have_only_requests_and_go_on_after_a_reset() {
 #[test]
 fn errors_are_counted_by_code_without_those_of_normal_operation() {
     let count = |checked: &CheckedPoll, code| {
-        samples(&Arc::new(checked.0.clone()))
-            .find("rediscluster_node_request_errors_total", &[("error", code)])
+        samples(&Arc::new(checked.0.clone())).find(
+            "rediscluster_node_request_errors_total",
+            &[("redis_node", "10.0.0.1:6379"), ("error", code)],
+        )
     };
     let errors =
         [Rejected("set", "OOM", 2.0), Failed("auth", "WRONGPASS", 1.0), Rejected("get", "MOVED", 9.0)];
@@ -47,14 +49,17 @@ fn errors_are_counted_by_code_without_those_of_normal_operation() {
     let checked = traffic.poll(&usual_and(&errors), 4);
     assert_eq!(
         ["OOM", "WRONGPASS", "MOVED"].map(|code| count(&checked, code)),
-        [Some(40.0), Some(20.0), None]
+        [Some(40.0), Some(20.0), Some(0.0)]
     );
 
     for code in ["BUSY", "LOADING", "NOPERM"] {
         traffic.poll(&usual_and(&[Rejected("set", code, 1.0), Rejected("set", "OOM", 2.0)]), 1);
     }
     let checked = traffic.poll(&USUAL, 1);
-    assert_eq!(["OOM", "WRONGPASS", "BUSY"].map(|code| count(&checked, code)), [Some(70.0), None, Some(5.0)]);
+    assert_eq!(
+        ["OOM", "WRONGPASS", "BUSY"].map(|code| count(&checked, code)),
+        [Some(70.0), Some(20.0), Some(5.0)]
+    );
 }
 
 #[test]
@@ -106,4 +111,35 @@ fn share_is_unknown_if_a_busy_primary_is_not_measured() {
     traffic.poll_shards(&USUAL, &USUAL, 20);
     let refused = [Ok("get", 70.0), Rejected("set", "NOPERM", 30.0)];
     assert_eq!(find_impact(&traffic.poll(&refused, 6)).commands, None, "the other requests have stopped");
+}
+
+#[test]
+fn series_of_an_error_code_exists_before_its_first_error() {
+    for (code, label) in [("OOM", "OOM"), ("WRONGTYPE", "WRONGTYPE"), ("NOPERM", "NOPERM"), ("OWN", "other")]
+    {
+        let mut traffic = Traffic::after(&USUAL, 2);
+        let polls = [traffic.poll(&USUAL, 1), traffic.poll(&usual_and(&[Rejected("set", code, 100.0)]), 1)];
+        let scrapes = polls.map(|checked| samples(&Arc::new(checked.0)));
+        for name in ["rediscluster_node_request_errors_total", "rediscluster_node_errors_total"] {
+            let values = scrapes
+                .each_ref()
+                .map(|it| it.value(name, &[("redis_node", "10.0.0.1:6379"), ("error", label)]));
+            assert_eq!(values, [0.0, 500.0], "{name} {code}");
+        }
+    }
+}
+
+#[test]
+fn replica_counts_the_successes_of_each_command_whose_failures_it_counts() {
+    // The last name ends like a write.
+    for command in ["get", "VSIM", "touch", "json.get", "unheard", "log.offset"] {
+        let mut traffic = Traffic::with_past(&[]);
+        traffic.node = "r1";
+        let of_primary =
+            [Ok("set", 500.0), Ok("multi", 5.0), Ok("exec", 5.0), Ok("json.set", 9.0), Ok("arset", 9.0)];
+        let load = [&of_primary[..], &[Ok(command, 98.0), Failed(command, "WRONGTYPE", 2.0)]].concat();
+        let all = samples(&Arc::new(traffic.poll(&load, 5).0));
+        let totals = ["rediscluster_node_requests_total", "rediscluster_node_requests_failed_total"];
+        assert_eq!(totals.map(|name| all.sum(name, &[])), [2000.0, 40.0], "{command}");
+    }
 }

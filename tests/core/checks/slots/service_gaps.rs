@@ -123,9 +123,11 @@ fn late_replies_page_only_if_the_server_shows_that_it_was_blocked() {
             "{delay:?}"
         );
         assert!(checked.finding("slots_flapping").summary.ends_with("was blocked."));
+        assert_eq!(checked.0.history.service.unserved, [0.0, 15.0 * 5461.0, 0.0, 0.0], "{delay:?}");
     }
     let unproven = poll_with_delays(Delay::OnTheWayThere, 5);
     assert!(unproven.is_clear("slots_flapping"));
+    assert_eq!(unproven.0.history.service.unserved, [0.0; 4]);
     assert!(unproven.finding("slots_interrupted").summary.ends_with("replied late to the exporter."));
     assert!(poll_with_delays(Delay::WithProbes, 5).is_clear("slots_flapping"));
     let disproven = poll_with_delays(Delay::OnTheWayBack, 5);

@@ -270,8 +270,9 @@ proptest! {
         }
         prop_assert!(!replying.contains(&names[hidden]));
         let samples = samples(&result);
-        let contested = samples.value("rediscluster_slots_contested", &[]) as u32;
-        prop_assert_eq!(contested, conflicting_slots(&cluster, &replying));
+        let contested = samples.find("rediscluster_slots_contested", &[]).map(|slots| slots as u32);
+        let conflicting = conflicting_slots(&cluster, &replying);
+        prop_assert_eq!(contested, (conflicting > 0 || result.has_majority).then_some(conflicting));
         let label = cluster.address(&names[hidden]).to_string();
         let up = samples.find("rediscluster_node_up", &[("redis_node", &label)]);
         prop_assert!(up.is_none_or(|up| up == 0.0), "the hidden node must be down or unknown");
@@ -294,9 +295,11 @@ proptest! {
     fn covered_and_uncovered_slots_add_up_in_every_scenario(cluster in scenario()) {
         let samples = samples(&analyze_replies(&cluster.replies(), AddressTranslator::default(), 2));
         let value = |name: &str| samples.value(&format!("rediscluster_{name}"), &[]);
-        let uncovered = samples.sum("rediscluster_slots_uncovered", &[]);
-        prop_assert_eq!(value("slots_covered") + uncovered, 16384.0);
-        prop_assert!(value("voting_primaries_reachable") <= value("voting_primaries"));
+        let find = |name: &str| samples.find(&format!("rediscluster_{name}"), &[]);
+        let uncovered = samples.all("rediscluster_slots_uncovered", &[]).map(|(_, slots)| slots).reduce(|a, b| a + b);
+        prop_assert_eq!(find("slots_covered"), uncovered.map(|slots| 16384.0 - slots));
+        prop_assume!(find("nodes_known").is_some());
+        prop_assert!(find("voting_primaries_reachable") <= find("voting_primaries"));
         prop_assert!(value("nodes_reachable") <= value("nodes_known"));
         prop_assert!(value("primaries") + value("replicas") <= value("nodes_known"));
         prop_assert!(value("quorum_size") * 2.0 > value("voting_primaries"));

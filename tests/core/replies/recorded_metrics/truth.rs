@@ -35,8 +35,11 @@ impl ExportedState {
         self.samples.value(&format!("rediscluster_{name}"), &[("redis_cluster", CLUSTER)]) as u64
     }
 
-    fn value_with_label(&self, name: &str, label: &str, value: &str) -> u64 {
-        self.samples.value(&format!("rediscluster_{name}"), &[(label, value)]) as u64
+    /// A number of slots. Without the replies of a majority, it is absent in place of 0.
+    fn count_slots(&self, name: &str, labels: &[(&str, &str)]) -> u64 {
+        let count = self.samples.find(&format!("rediscluster_{name}"), labels);
+        assert!(count.is_some() || !self.result.has_majority, "{}: no {name}", self.state);
+        count.unwrap_or(0.0) as u64
     }
 
     /// The value of a node metric, if it exists.
@@ -145,7 +148,12 @@ fn compare_slots(case: &ExportedState) -> Vec<String> {
         .into_iter()
         .flat_map(|(_, text)| slots(text.as_str().unwrap()))
         .collect();
-    compare(&mut differences, "contested", case.value("slots_contested"), claimed_twice.len() as u64);
+    compare(
+        &mut differences,
+        "contested",
+        case.count_slots("slots_contested", &[]),
+        claimed_twice.len() as u64,
+    );
     let reasons = [
         "unassigned",
         "owner_failed",
@@ -154,9 +162,10 @@ fn compare_slots(case: &ExportedState) -> Vec<String> {
         "owner_loading",
         "owner_gone",
     ];
-    let by_reason = reasons.map(|reason| case.value_with_label("slots_uncovered", "reason", reason));
-    let covered = case.value("slots_covered");
-    compare(&mut differences, "covered and uncovered", covered + by_reason.iter().sum::<u64>(), 16384);
+    let by_reason = reasons.map(|reason| case.count_slots("slots_uncovered", &[("reason", reason)]));
+    let covered = case.count_slots("slots_covered", &[]);
+    let known = if case.result.uncovered.is_some() { 16384 } else { 0 };
+    compare(&mut differences, "covered and uncovered", covered + by_reason.iter().sum::<u64>(), known);
     let coverage = &case.result.view.coverage;
     let unclaimed = slots(case.observed("slots_no_answering_master_claims").as_str().unwrap_or(""));
     // An unclaimed slot is uncovered, unless its owner does not reply and its peers have not flagged it.
@@ -170,7 +179,7 @@ fn compare_slots(case: &ExportedState) -> Vec<String> {
     }
     let healthy = case.observed_entries("flags_seen").is_empty() && unclaimed.is_empty();
     if healthy && case.state.truth["truth"]["findings"].as_array().unwrap().is_empty() {
-        compare(&mut differences, "covered", covered, 16384);
+        compare(&mut differences, "covered", covered, known);
     }
     // All slots of a failed primary without a replacement are uncovered, also if it still replies behind a partition.
     let failed = case.state.truth["truth"]["findings"].to_string();
@@ -189,12 +198,12 @@ fn compare_open_slots(case: &ExportedState) -> Vec<String> {
         .flatten()
         .map(|text| text.as_str().unwrap().split(' ').nth(2).unwrap().to_owned())
         .collect();
-    let exported = case.value_with_label("slots_open", "mechanism", "setslot");
+    let exported = case.count_slots("slots_open", &[("mechanism", "setslot")]);
     compare(&mut differences, "open", exported, open.len() as u64);
     let findings = case.state.truth["truth"]["findings"].to_string();
     let running = ["slot migration running 0-199", "job 300-310"].map(|job| findings.contains(job));
     let atomic = u64::from(running[0]) * 200 + u64::from(running[1]) * 11;
-    compare(&mut differences, "atomic", case.value_with_label("slots_open", "mechanism", "atomic"), atomic);
+    compare(&mut differences, "atomic", case.count_slots("slots_open", &[("mechanism", "atomic")]), atomic);
     // Keys were counted where the recording has the counts of an open slot.
     let source = |migration: &&OpenMigration| {
         let id = migration.source.map(|id| id.to_string());

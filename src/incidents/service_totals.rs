@@ -1,0 +1,86 @@
+//! Adds up the time with and without service, from the failures that the records of incidents get. It needs no record.
+//!
+//! A record can take a figure back, and a counter cannot. So time counts only when it is proven, which can be some polls later.
+
+use std::time::Duration;
+
+use super::PollFacts;
+use crate::model::client_failures::{ClientFailures, Outage};
+use crate::model::gap_reason::ByReason;
+use crate::model::slots::SLOT_COUNT;
+use crate::model::time::MonotonicTime;
+
+/// Slots times seconds.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct SlotSeconds {
+    /// Those of which it is known whether they were served.
+    pub(crate) observed: f64,
+    pub(crate) unserved: ByReason<f64>,
+}
+
+impl SlotSeconds {
+    fn add(&mut self, other: Self) {
+        self.observed += other.observed;
+        self.unserved.iter_mut().zip(other.unserved).for_each(|(sum, more)| *sum += more);
+    }
+
+    fn add_served(&mut self, slots: u32, seconds: f64) {
+        self.observed += f64::from(slots) * seconds;
+    }
+
+    fn add_outage(&mut self, outage: &Outage, seconds: f64) {
+        let unserved = outage.slots_by_reason.map(|slots| f64::from(slots) * seconds);
+        self.add(Self { observed: f64::from(outage.slots) * seconds, unserved });
+    }
+}
+
+/// A poll in which owners did not reply, and nothing showed whether they served their clients.
+#[derive(Clone, Debug)]
+struct SilentPoll {
+    at: MonotonicTime,
+    seconds: f64,
+    failures: ClientFailures,
+}
+
+/// The totals since the exporter started, and the time that waits for its proof.
+#[derive(Clone, Debug, Default)]
+pub(super) struct ServiceTotals {
+    pub(super) proven: SlotSeconds,
+    silent: Vec<SilentPoll>,
+    /// The first poll in which hosts refused the exporter and no node replied, and the time since then.
+    refused: Option<(MonotonicTime, SlotSeconds)>,
+}
+
+impl ServiceTotals {
+    /// Adds a poll, which stands for the `seconds` before it. Peers notice within `max_silence` that an owner serves nobody.
+    pub(super) fn add_poll(&mut self, poll: &PollFacts<'_>, seconds: f64, max_silence: Duration) {
+        let (view, at) = (poll.view, poll.view.polled_at);
+        let Some(failures) = poll.failures.filter(|_| poll.summary.had_slots) else {
+            return self.silent.clear();
+        };
+        let mut new = SlotSeconds { observed: 0.0, unserved: failures.brief.unserved };
+        new.add_outage(&failures.down, seconds);
+        new.add_served(
+            u32::from(SLOT_COUNT).saturating_sub(failures.down.slots + failures.silent.slots),
+            seconds,
+        );
+        self.silent.retain(|earlier| at.duration_since(earlier.at) <= max_silence);
+        for earlier in std::mem::take(&mut self.silent) {
+            if earlier.failures.was_working(&failures) {
+                new.add_served(earlier.failures.silent.slots, earlier.seconds);
+            } else if earlier.failures.was_blocked(&failures) {
+                new.add_outage(&earlier.failures.silent, earlier.seconds);
+            } else if failures.silent.slots > 0 || failures.is_in_doubt() {
+                self.silent.push(earlier);
+            }
+        }
+        self.silent.extend((failures.silent.slots > 0).then_some(SilentPoll { at, seconds, failures }));
+        if view.count_reachable() == 0 {
+            return self.refused.get_or_insert((at, SlotSeconds::default())).1.add(new);
+        }
+        if let Some((_, earlier)) = self.refused.take().filter(|(since, _)| !view.has_kept_running(*since)) {
+            new.add(earlier);
+        }
+        self.proven.add(new);
+    }
+}

@@ -1,0 +1,89 @@
+//! What the exporter does not know has no series.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use redis_cluster_exporter::metrics::{ExpositionFormat, encode};
+
+use crate::checks::polls::{healthy, on_all};
+use crate::checks::timeline::Timeline;
+use crate::common::analyzed_replies::samples;
+use crate::common::samples::Samples;
+use crate::common::simulated_cluster::Cluster;
+
+const FAULTS: [fn(Cluster, &str) -> Cluster; 3] = [Cluster::hang, Cluster::black_hole, Cluster::lock_out];
+
+/// The metrics that state what the exporter itself has done or decided.
+const ABOUT_EXPORTER: &str = "up poll_timestamp_seconds poll_duration_seconds nodes_reachable node_up node_ask_error check_firing \
+    check_unknown check_not_applicable finding findings_dropped alert alert_planned alert_text slots_observed_seconds_total";
+
+/// The totals of what it has seen.
+const TOTALS: &str = "failovers_total topology_changes_total migration_moved_keys_total migration_moved_bytes_total slots_unserved_seconds_total";
+
+const LAST_KNOWN: &str = "current_epoch nodes_known primaries quorum_size replicas shards voting_primaries";
+
+fn list_other_metrics(samples: &Samples) -> BTreeSet<&str> {
+    let names = samples.iter().map(|(name, ..)| name.strip_prefix("rediscluster_").unwrap());
+    names
+        .filter(|name| !ABOUT_EXPORTER.split(' ').chain(TOTALS.split(' ')).any(|known| known == *name))
+        .collect()
+}
+
+fn poll_after_healthy_time(cluster: &Cluster) -> Samples {
+    let mut timeline = Timeline::new();
+    timeline.poll(&healthy(), 4);
+    samples(&Arc::new(timeline.poll(cluster, 3).0))
+}
+
+#[test]
+fn blind_exporter_has_only_the_last_known_topology() {
+    for fault in FAULTS {
+        let blind = on_all(healthy(), fault);
+        let from_the_start = samples(&Arc::new(Timeline::new().poll(&blind, 2).0));
+        assert_eq!(list_other_metrics(&from_the_start), BTreeSet::new());
+        // A stopped node shows nothing about the others.
+        for cluster in [blind.clone(), blind.kill("m1")] {
+            assert_eq!(
+                list_other_metrics(&poll_after_healthy_time(&cluster)),
+                LAST_KNOWN.split(' ').collect()
+            );
+        }
+    }
+}
+
+#[test]
+fn each_series_of_a_half_blind_exporter_is_that_of_one_that_sees() {
+    let truth = poll_after_healthy_time(&healthy());
+    for fault in FAULTS.into_iter().chain([Cluster::hide as fn(Cluster, &str) -> Cluster]) {
+        for missed in [&["r1"][..], &["m1", "m2"], &["m1", "m2", "m3"], &["m1", "r1", "r2", "r3"]] {
+            let seen = poll_after_healthy_time(&missed.iter().copied().fold(healthy(), fault));
+            let mut compared = list_other_metrics(&seen);
+            compared.extend(TOTALS.split(' '));
+            compared.retain(|name| {
+                !["node_replication_lag_estimated", "voting_primaries_reachable"].contains(name)
+            });
+            for (name, labels, value) in
+                seen.iter().filter(|it| compared.contains(it.0.trim_start_matches("rediscluster_")))
+            {
+                let labels = Vec::from_iter(labels.iter().map(|(key, text)| (&**key, &**text)));
+                assert_eq!(Some(value), truth.find(name, &labels), "{name} {labels:?} without {missed:?}");
+            }
+            assert!(
+                seen.find("rediscluster_voting_primaries_reachable", &[]).is_none_or(|votes| votes >= 2.0)
+            );
+        }
+    }
+}
+
+#[test]
+fn stale_result_states_nothing_about_the_cluster() {
+    let result = Arc::new(Timeline::new().poll(&healthy(), 2).0);
+    let later = result.view.polled_at.plus(Duration::from_secs(16));
+    let stale = Samples::parse(&encode(&[result], later, ExpositionFormat::PrometheusText)).unwrap();
+    assert_eq!(list_other_metrics(&stale), BTreeSet::new());
+    assert_eq!(
+        ["rediscluster_up", "rediscluster_nodes_reachable"].map(|name| stale.find(name, &[])),
+        [Some(1.0), None]
+    );
+}

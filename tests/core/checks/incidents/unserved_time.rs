@@ -1,0 +1,78 @@
+//! The totals of the time with and without service.
+
+use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
+
+use crate::checks::polls::on_all;
+use crate::checks::timeline::{Timeline, failed, restarted};
+use crate::common::scenario::CheckedPoll;
+use crate::common::scenario::true_metrics::read_metric;
+use crate::common::simulated_cluster::Cluster;
+
+type Fault = fn(Cluster, &str) -> Cluster;
+
+/// A cluster of four shards that was observed for 10 seconds.
+fn start() -> (Cluster, Timeline) {
+    let (healthy, mut timeline) = (Cluster::healthy(4, 1), Timeline::new());
+    timeline.poll(&healthy, 3);
+    (healthy, timeline)
+}
+
+/// The unserved and the observed time, in seconds of the whole cluster.
+fn read_seconds(checked: &CheckedPoll) -> [f64; 2] {
+    ["slots_unserved_seconds_total", "slots_observed_seconds_total"]
+        .map(|name| read_metric(&checked.0, name, None).unwrap() / 16384.0)
+}
+
+#[test]
+fn outage_of_most_nodes_counts_from_their_first_missing_reply() {
+    const LOST: [&str; 6] = ["m2", "m3", "m4", "r2", "r3", "r4"];
+    for (fault, at_once) in [(Cluster::kill as Fault, 7.5), (Cluster::black_hole, 0.0), (Cluster::hang, 0.0)]
+    {
+        let (healthy, mut timeline) = start();
+        let silent = LOST.into_iter().fold(healthy.clone(), fault);
+        assert_eq!(read_seconds(&timeline.poll(&silent, 2))[0], at_once);
+        let flagged = LOST.iter().fold(silent, |it, name| it.seen_by_all(name, FailureFlag::Pfail));
+        let during = timeline.poll(&flagged.cluster_info("m1", "cluster_state", "fail"), 8);
+        assert_eq!(read_metric(&during.0, "slots_covered", None), Some(4096.0));
+        assert_eq!(read_seconds(&timeline.poll(&healthy, 2)), [47.5, 70.0]);
+    }
+}
+
+#[test]
+fn healthy_cluster_spends_no_budget_whatever_the_exporter_misses() {
+    for fault in [Cluster::hide as Fault, Cluster::hang, Cluster::black_hole, Cluster::lock_out] {
+        let (healthy, mut timeline) = start();
+        timeline.poll(&on_all(healthy.clone(), fault), 4);
+        assert_eq!(read_seconds(&timeline.poll(&healthy, 2)), [0.0, 20.0]);
+        let half_blind = timeline.poll(&["m1", "m2", "m3"].into_iter().fold(healthy.clone(), fault), 4);
+        assert_eq!(read_seconds(&half_blind), [0.0, 25.0]);
+        assert_eq!(read_seconds(&timeline.poll(&healthy, 2)), [0.0, 35.0]);
+    }
+}
+
+#[test]
+fn time_in_which_all_hosts_refused_counts_when_the_nodes_return_as_new_processes() {
+    let (healthy, mut timeline) = start();
+    let down = timeline.poll(&on_all(healthy.clone(), Cluster::kill), 8);
+    assert_eq!((read_seconds(&down), read_metric(&down.0, "slots_covered", None)), ([0.0, 10.0], Some(0.0)));
+    let back = on_all(healthy, |it, name| restarted(it, name, 16_727));
+    assert_eq!(read_seconds(&timeline.poll(&back, 2)), [40.0, 60.0]);
+}
+
+#[test]
+fn gaps_count_without_a_record_and_also_between_two_polls() {
+    let (healthy, mut timeline) = start();
+    timeline.poll(&healthy.clone().kill("m1"), 1);
+    let checked = timeline.poll(&healthy, 2);
+    assert_eq!((read_seconds(&checked)[0], checked.0.incidents.len()), (1.25, 0));
+    assert_eq!(read_seconds(&timeline.poll(&restarted(healthy, "m2", 16_727), 3))[0], 1.75);
+}
+
+#[test]
+fn slots_of_a_former_primary_that_refuses_commands_are_served_by_its_successor() {
+    let (healthy, mut timeline) = start();
+    let split = failed(healthy, "m1").promote("r1").started("m1").claims("m1", 0..=4095);
+    let checked = timeline.poll(&split.cluster_info("m1", "cluster_state", "fail"), 6);
+    assert_eq!(read_metric(&checked.0, "slots_contested", None), Some(4096.0));
+    assert_eq!(read_seconds(&checked), [0.0, 40.0]);
+}
