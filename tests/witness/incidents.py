@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Does the record of an incident agree with what a client saw? See docs/development/witness.md."""
+"""Do the record of an incident and the unserved time agree with what a client saw? See docs/development/witness.md."""
 
 import argparse
 import concurrent.futures
@@ -19,6 +19,7 @@ from typing import Any, NamedTuple
 import lab
 from application import APPLICATIONS, Application, Traffic
 from day.monitoring import EXPORTER, fetch_incidents
+from exporter import fetch
 from lab import Json
 from witness import SERVERS, TRAFFIC_DECK
 
@@ -27,6 +28,8 @@ HEALTHY, AFTERWARDS = 70, 45  # seconds before and after the fault
 CHANGE_SECONDS = 20  # in which the traffic rises or falls
 MAX_POLLS = 2  # by which the stated beginning and end may be wrong
 MIN_WITHIN_LIMITS, MIN_WITH_NUMBER = 0.95, 2 / 3
+MAX_UNSERVED_ERROR = 0.1  # by which the unserved time may be wrong, if that is more than those polls
+MAX_LULL = 3  # seconds between two failed requests of one outage
 # A request of "mixed" can be several round trips, so the truth would be no number that a server could know.
 NAMES = [name for name in APPLICATIONS if name != "mixed"]
 WITH_SCRIPTS = ["scripts", "several-keys"]  # Servers count the commands in a transaction like those in a script.
@@ -40,13 +43,17 @@ class Fault(NamedTuple):
     setting: str = "wait 0"  # a step for all nodes, before the exporter starts
     exporter_signal: signal.Signals | None = None  # It ends the exporter in the middle of the fault.
     applications: list[str] = NAMES  # those that it hurts
+    is_harmless: bool = False  # Only the exporter is cut off or locked out.
 
     def stops_slots(self) -> bool:
         """Whether it does harm without any request."""
-        return self.steps[0].startswith(("signal", "nft", "CLUSTER DELSLOTS"))
+        return self.steps[0].startswith(("signal", "nft", "CLUSTER DELSLOTS")) and not self.is_harmless
+
+    def spends_budget(self) -> bool:
+        return self.stops_slots() or self.steps[0].startswith("CLIENT PAUSE")
 
 
-SHARD, ALL = [0, 3], list(range(6))
+SHARD, TWO_HOSTS, ALL = [0, 3], [1, 2, 4, 5], list(range(6))
 PARTIAL = "CONFIG SET cluster-require-full-coverage no"
 OPEN_SLOTS = ["slots other IMPORTING $id", "slots self MIGRATING $other_id"]
 FAULTS = {
@@ -74,6 +81,16 @@ FAULTS = {
     "memory-full-exporter-killed": Fault(
         [0], ["CONFIG SET maxmemory 1"], ["CONFIG SET maxmemory 256mb"], seconds=150, exporter_signal=signal.SIGKILL
     ),
+    "two-hosts-killed": Fault(TWO_HOSTS, ["signal KILL"], ["start"]),
+    "two-hosts-cut-off": Fault(TWO_HOSTS, ["nft ip daddr $ip drop"], ["reconnect"]),
+    "exporter-cut-off": Fault(ALL, ["nft $exporter ip daddr $ip drop"], ["reconnect"], is_harmless=True),
+    "exporter-half-blind": Fault([0, 1], ["nft $exporter ip daddr $ip drop"], ["reconnect"], is_harmless=True),
+    "exporter-refused": Fault(
+        ALL, ["nft $exporter ip daddr $ip tcp dport 6379 reject with tcp reset"], ["reconnect"], is_harmless=True
+    ),
+    "exporter-locked-out": Fault(
+        ALL, ["ACL SETUSER monitor off", "CLIENT KILL USER monitor"], ["ACL SETUSER monitor on"], is_harmless=True
+    ),
 }
 
 
@@ -83,7 +100,7 @@ class Client:
     def __init__(self, ips: list[str], plan: Json) -> None:
         self.applications = [Application(shard, ips, plan["application"]) for shard in range(3)]
         self.traffic = Traffic(plan["traffic"], time.monotonic() + HEALTHY - plan["settled"], CHANGE_SECONDS)
-        self.failures: list[float] = []  # when each failed request was due
+        self.failures: list[list[float]] = [[], [], []]  # for each shard, when its failed requests were due
         lab.background(self.run, APPLICATIONS[plan["application"]], random.Random(plan["id"]))
 
     def run(self, rates: dict[str, float], dice: random.Random) -> None:
@@ -94,13 +111,26 @@ class Client:
             due += 1 / (3 * sum(rates.values()) * max(0.01, self.traffic.level()))
             time.sleep(max(0, due - time.time()))
             request = getattr(self.applications[number % 3], dice.choices(list(rates), list(rates.values()))[0])
-            pool.submit(self.send, request, dice.choice(lab.TAGS[number % 3]), due)
+            pool.submit(self.send, request, number % 3, dice.choice(lab.TAGS[number % 3]), due)
 
-    def send(self, request: Callable[[str], None], tag: str, due: float) -> None:
+    def send(self, request: Callable[[str], None], shard: int, tag: str, due: float) -> None:
         try:
             request(tag)
         except Exception:  # whatever the library raises is a failed request for its user
-            self.failures.append(due)
+            self.failures[shard].append(due)
+
+    def measure_unserved(self, since: float, until: float) -> float:
+        """The seconds in which requests have failed, as the mean of the shards."""
+        times = [sorted(due for due in shard if since <= due <= until) for shard in self.failures]
+        lulls = [later - due for shard in times for due, later in itertools.pairwise(shard)]
+        return sum(lull for lull in lulls if lull <= MAX_LULL) / len(times)
+
+
+def fetch_unserved() -> float:
+    """The unserved time that the exporter has counted, in seconds of the whole cluster."""
+    lines = [line for line in fetch("/metrics").splitlines() if line.startswith("rediscluster_slots_unserved_seconds_total")]
+    assert lines
+    return sum(float(line.split()[-1]) for line in lines) / 16384
 
 
 def run_fault(binary: str, folder: pathlib.Path, plan: Json) -> Json:
@@ -113,22 +143,30 @@ def run_fault(binary: str, folder: pathlib.Path, plan: Json) -> Json:
     watched = dict(name="shop", seeds=ips[:2], username="monitor", password_file=str(folder / "password"))
     (folder / "config.yaml").write_text(json.dumps(dict(clusters=[watched], storage=dict(path=str(folder / "state")))))
     command = [binary, "--config.file", str(folder / "config.yaml"), "--web.listen-address", EXPORTER]
-    exporter = subprocess.Popen(command, stdout=sys.stderr)
+    exporter = subprocess.Popen(command, stdout=sys.stderr, group=lab.EXPORTER_GROUP)
     time.sleep(HEALTHY)
     began = time.time()
     cluster.apply(fault.steps, fault.targets)
     time.sleep(fault.seconds / 2)
+    counted, seen, watched_since = 0.0, 0.0, began - 1
     if fault.exporter_signal:
+        counted, stopped = fetch_unserved(), time.time()
         exporter.send_signal(fault.exporter_signal)
         exporter.wait()
         time.sleep(10)
-        subprocess.Popen(command, stdout=sys.stderr)
+        seen, watched_since = client.measure_unserved(watched_since, stopped), time.time()
+        subprocess.Popen(command, stdout=sys.stderr, group=lab.EXPORTER_GROUP)
     time.sleep(max(0, began + fault.seconds - time.time()))
     cluster.apply(fault.repair, fault.targets)
     time.sleep(AFTERWARDS)
-    failures = sorted(due for due in client.failures if due >= began - 1)
-    incidents = fetch_incidents()
-    return dict(failed=len(failures), times=failures[:1] + failures[-1:], incidents=incidents, refusals=cluster.refusals)
+    failures = sorted(due for shard in client.failures for due in shard if due >= began - 1)
+    return dict(
+        failed=len(failures),
+        times=failures[:1] + failures[-1:],
+        incidents=fetch_incidents(),
+        unserved=dict(counted=counted + fetch_unserved(), seen=seen + client.measure_unserved(watched_since, time.time())),
+        refusals=cluster.refusals,
+    )
 
 
 class Verdict(NamedTuple):
@@ -159,6 +197,25 @@ def judge(record: Json) -> Verdict:
     )
 
 
+def judge_unserved(record: Json) -> bool | None:
+    """Whether the unserved time is right; None if the application has sent nothing to compare it with."""
+    if "broken" in record or record["refusals"]:
+        return False
+    counted, seen = record["unserved"]["counted"], record["unserved"]["seen"]
+    if not FAULTS[record["name"]].spends_budget():
+        return bool(counted == 0)
+    if record["traffic"] == "absent":
+        return None
+    return bool(counted > 0 and abs(counted - seen) <= max(MAX_POLLS * INTERVAL, MAX_UNSERVED_ERROR * seen))
+
+
+def describe(record: Json) -> str:
+    verdict, names = judge(record), " ".join(record[key] for key in ("id", "name", "server", "application", "traffic"))
+    name = "WRONG" if judge_unserved(record) is False else "RIGHT" if FAULTS[record["name"]].is_harmless else verdict.name()
+    unserved = "".join(f", {key} {seconds:.1f} s" for key, seconds in record.get("unserved", {}).items())
+    return f"{name:5} {names}: {verdict.figures}; unserved time{unserved}"
+
+
 def is_plain(record: Json) -> bool:
     """Whether an outage has lasted for a minute, with steady traffic and without scripts."""
     is_long = bool(record.get("times")) and record["times"][1] - record["times"][0] >= 60
@@ -167,6 +224,9 @@ def is_plain(record: Json) -> bool:
 
 def summarize(records: list[Json]) -> bool:
     """Prints the totals, and returns whether they are good enough."""
+    unserved = [verdict for verdict in map(judge_unserved, records) if verdict is not None]
+    print(f"unserved times {len(unserved)}, right {sum(unserved)}")
+    records = [record for record in records if not FAULTS[record["name"]].is_harmless]
     verdicts, plain = [judge(record) for record in records], [judge(record) for record in records if is_plain(record)]
     one, within = sum(it.has_one_record for it in verdicts), sum(it.is_within_limits for it in verdicts)
     numbers = sum(it.has_number for it in plain)
@@ -174,7 +234,8 @@ def summarize(records: list[Json]) -> bool:
     print(
         f"{sum(it.is_on_time for it in verdicts)}\nlong and steady outages without scripts {len(plain)}, with a number {numbers}"
     )
-    return one == len(verdicts) and within >= MIN_WITHIN_LIMITS * len(verdicts) and numbers >= MIN_WITH_NUMBER * len(plain)
+    are_close = within >= MIN_WITHIN_LIMITS * len(verdicts) and numbers >= MIN_WITH_NUMBER * len(plain)
+    return all(unserved) and one == len(verdicts) and are_close
 
 
 def draw(number: int, name: str, args: argparse.Namespace) -> Json:
@@ -219,8 +280,7 @@ def main() -> bool:
         futures = [pool.submit(run, args.binary, plan, 3.7 * n if n < args.jobs else 0) for n, plan in enumerate(plans)]
         for record in (future.result() for future in futures):
             print(json.dumps(record), file=out, flush=True)
-            verdict, names = judge(record), " ".join(record[key] for key in ("id", "name", "server", "application", "traffic"))
-            print(f"{verdict.name():5} {names}: {verdict.figures}", flush=True)
+            print(describe(record), flush=True)
             records.append(record)
     return not summarize(records)
 
