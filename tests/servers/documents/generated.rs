@@ -89,6 +89,6 @@ fn manual_stays_short() {
     let mut pages = file_names(&root.join("docs"));
     pages.retain(|name| name.ends_with(".md") && !["README.md", "how-it-decides.md"].contains(&&**name));
     let words: usize = pages.iter().map(|name| count_words(&root.join("docs").join(name))).sum();
-    assert!(pages.len() <= 10 && words <= 11_000, "{words} words in {pages:?}");
+    assert!(pages.len() <= 11 && words <= 11_000, "{words} words in {pages:?}");
     assert!(count_words(&root.join("README.md")) <= 550);
 }

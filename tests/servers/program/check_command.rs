@@ -198,9 +198,9 @@ fn text_reports_match_their_golden_files() {
     }
 }
 
-/// What the README and the first page of the manual show below a command, up to an ellipsis; line breaks become spaces.
+/// What the manual shows below a command, up to an ellipsis; line breaks become spaces.
 fn shown_below(command: &str) -> Vec<String> {
-    let pages = [include_str!("../../../README.md"), include_str!("../../../docs/get-started.md")];
+    let pages = [include_str!("../../../docs/on-call.md"), include_str!("../../../docs/get-started.md")];
     let blocks = pages.into_iter().flat_map(|page| page.split("```console\n").skip(1));
     let blocks = blocks.map(|block| block.split("```").next().unwrap());
     let outputs = blocks.filter_map(|block| Some(block.split_once(&format!("$ {command}\n"))?.1));
@@ -215,7 +215,7 @@ fn words(text: &str) -> String {
 fn documents_show_the_output_of_check() {
     let printed = |name| {
         let text = check_from(&[&captures::state("redis-7.0.15", name).dir], &[]).out;
-        // The README uses other addresses than the recorded nodes.
+        // The manual uses other addresses than the recorded nodes.
         words(&text.replace("10.99.0.11:22400", "10.0.0.1:6379").replace("10.99.0.14:22400", "10.0.0.4:6379"))
     };
     let shown = shown_below("redis-cluster-exporter check 10.0.0.1:6379");

@@ -1,4 +1,4 @@
-//! Prometheus scrapes the exporter in both formats, and promtool accepts the metrics.
+//! Prometheus scrapes the exporter in both formats, promtool accepts the metrics, and the documented queries work.
 
 use std::io::{BufRead, BufReader, Write};
 use std::net::TcpListener;
@@ -6,7 +6,7 @@ use std::process::{Command, Stdio};
 
 use crate::common::exporter::Exporter;
 use crate::common::prometheus::{Prometheus, get};
-use crate::common::real_servers::{Cluster, available, await_that, server};
+use crate::common::real_servers::{Cluster, available, await_that, free_port, server};
 
 /// Forwards every request to `target` as one for text format 0.0.4, because Prometheus always prefers OpenMetrics.
 fn start_text_proxy(target: String) -> String {
@@ -79,4 +79,48 @@ fn promtool_accepts_the_metrics() {
     let output = promtool.wait_with_output().expect("promtool");
     let text = String::from_utf8_lossy(&output.stdout) + String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success() && text.is_empty(), "{}\n{text}", output.status);
+}
+
+fn list_queries(page: &str) -> Vec<&str> {
+    let blocks = page.split("```promql\n").skip(1).filter_map(|rest| rest.split("```").next());
+    blocks.flat_map(|block| block.split("\n\n")).collect()
+}
+
+#[test]
+fn queries_of_the_four_signals_work_with_a_pair_and_a_blind_exporter() {
+    if !available(&server()) || !available("prometheus") {
+        return;
+    }
+    let [fragmentation, lag, coverage, gossip, availability] =
+        list_queries(include_str!("../../../docs/signals.md"))[..]
+    else {
+        panic!("each query of the page needs a test");
+    };
+    let cluster = Cluster::of(3, 1).node_timeout_ms(3000).boot();
+    let seeds = [cluster.primary(0), cluster.primary(1), &format!("127.0.0.1:{}", free_port())];
+    let exporters = seeds.map(|seed| Exporter::start(&[seed]));
+    let prometheus =
+        Prometheus::start(&exporters.each_ref().map(|exporter| ("redis-cluster", &*exporter.address)));
+    let expect = |query: &str, condition: &str, series: usize| {
+        let test = format!("count(({query}) {condition}) == bool {series}");
+        await_that(&test, || prometheus.is_one(&test));
+    };
+    expect("rediscluster_up", ">= 0", 3);
+    expect(fragmentation, "> 0 < 3e7", 5);
+    expect(lag, "< 1e5", 3);
+    expect(coverage, "== 1", 1);
+    expect(gossip, "> 0 < 1", 6);
+    expect(availability, "== 1", 1);
+
+    assert_eq!(cluster.cli(cluster.replica(0), &["CLIENT", "PAUSE", "600000", "WRITE"]), "OK");
+    let leave_gaps = "for i = 1, 50000 do redis.call('SETRANGE', '{b}' .. i, 1200, 'x') end \
+        for i = 1, 50000 do if i % 8 > 0 then redis.call('DEL', '{b}' .. i) end end";
+    cluster.cli(cluster.primary(0), &["EVAL", leave_gaps, "1", "{b}"]);
+    expect(fragmentation, "> 3e7", 1);
+    expect(lag, "> 1e6", 1);
+
+    cluster.kill(cluster.replica(2));
+    cluster.kill(cluster.primary(2));
+    expect(coverage, "< 0.67", 1);
+    expect(availability, "> 0 < 0.9", 1);
 }
