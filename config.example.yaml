@@ -122,13 +122,15 @@ defaults:
   # Look up the name of the pod or host of each node in DNS, to show it next to the address. A node that announces a host name
   # needs no lookup.
   name_lookups: true
-  # Turns single checks off or changes their priority; the keys below it are names of checks.
+  # Turns single checks off or changes their priority or hold; the keys below it are names of checks.
   #checks:
     #config_risky:
       # `false` turns the check off.
       #enabled: true
-      # Priority of the check and its alert: P1, P2 or P3.
+      # Priority of the check and its alert: P1, P2 or P3, or the same as critical, warning or info.
       #severity: P2
+      # How long a finding must last before its alert fires, from 0s to 30d.
+      #hold: 30m
   # Thresholds of the checks. A key that ends in _seconds takes a number or a duration such as 15m. A key that ends in _bytes
   # takes a number or a size such as 10MB. A key that ends in _ratio takes 0.8 or 80%.
   limits:

@@ -28,8 +28,14 @@ route:
         - matchers: [together="true"]
           group_by: [redis_owner, alertname]
           group_wait: 20s
+        # With the label related_check, these two alerts report one problem, and so open one incident.
+        - matchers: [alertname="RedisClusterCommandsRefused", related_check=""]
+        - matchers: [alertname=~"RedisClusterCommandsRefused|RedisClusterMemoryExhaustion"]
+          group_by: [redis_cluster]
     - matchers: [priority="P2"]
       receiver: within-the-hour
+      # In a group with other alerts, Alertmanager would send the end of an alert that it has inhibited or silenced.
+      group_by: [redis_cluster, alertname]
       # Long enough for the cause to fire, too, so that it inhibits its symptoms.
       group_wait: 30s
       group_interval: 5m
@@ -40,9 +46,10 @@ route:
           group_by: [redis_owner, alertname]
         - matchers: [together="true"]
           group_by: [redis_owner, alertname]
-        # Harm to clients does not wait for the next notification about another problem.
-        - matchers: [alertname=~"RedisCluster(SlotsUncovered|SplitBrain|QuorumLost|FailoverStalled|CommandsRefused|MemoryExhaustion|ClusterUnreachable|ClustersMerged|AddressLost|ConnectionsRefused|DataLost|SlotsFlapping|ShardOverloaded|Partitioned|SlotMapsDisagree|NodeSlow|MemorySwapping|EvictionPressure|MigrationStalled|OrphanedKeys|RedirectStorm|ClusterNotFormed|SlotsInterrupted|HostnameUnresolved|ClientsRejected|FailoverTrafficMissing|RequestsFailing|KeysFlushed)"]
-          group_by: [redis_cluster, alertname]
+        # With the label related_check, these two alerts report one problem, and so open one incident.
+        - matchers: [alertname="RedisClusterCommandsRefused", related_check=""]
+        - matchers: [alertname=~"RedisClusterCommandsRefused|RedisClusterMemoryExhaustion"]
+          group_by: [redis_cluster]
     - matchers: [priority="P3"]
       receiver: ticket
       group_by: [redis_cluster, alertname]

@@ -6,6 +6,10 @@
 groups:
   - name: redis-cluster-exporter
     rules:
+      # Condition: Prometheus has no series of any exporter.
+      # Default limits: none.
+      # Hold: 3m, set by `for` below.
+      # Metrics: rediscluster_up.
       - alert: RedisClusterExporterAbsent
         expr: absent(rediscluster_up)
         for: 3m
@@ -19,6 +23,10 @@ groups:
             scrape fails. If the exporter is not listed there, restore the scrape configuration.
           runbook_url: '{{ $externalURL }}/targets'
 
+      # Condition: No exporter reports a cluster that was reported before.
+      # Default limits: none.
+      # Hold: 3m, set by `for` below.
+      # Metrics: rediscluster_up.
       - alert: RedisClusterNotWatched
         # For a day while the scrapes of its exporter fail, and for an hour if the target is gone. Not if the exporter is still
         # scraped: then the cluster was removed from its configuration. The last four lines leave out its former owners.
@@ -41,6 +49,10 @@ groups:
             removed on purpose, this alert ends within the hour.
           runbook_url: '{{ $externalURL }}/targets'
 
+      # Condition: The scrapes of one exporter fail, while another exporter is scraped.
+      # Default limits: none.
+      # Hold: 5m, set by `for` below.
+      # Metrics: up.
       - alert: RedisClusterExporterScrapeFailing
         expr: |
           group by (job, instance) (up == 0)
@@ -57,6 +69,10 @@ groups:
             lost. First: read the error on the targets page of Prometheus, then the log of the exporter.
           runbook_url: '{{ $externalURL }}/targets'
 
+      # Condition: The exporters of a cluster poll it, but report no decision about any alert.
+      # Default limits: none.
+      # Hold: 3m, set by `for` below.
+      # Metrics: rediscluster_alert.
       - alert: RedisClusterExporterOutdated
         # An exporter that has stopped polling decides nothing either: that is the next alert.
         expr: |
@@ -74,6 +90,10 @@ groups:
             the rules of its version. If it is new, check that no relabeling drops its metrics.
           runbook_url: '{{ $externalURL }}/targets'
 
+      # Condition: All checks of a cluster are unknown on one exporter, or its poll loop keeps panicking.
+      # Default limits: 3 panics in 15 minutes.
+      # Hold: 2m, set by `for` below.
+      # Metrics: rediscluster_poll_timestamp_seconds, rediscluster_exporter_polls_panicked_total.
       - alert: RedisClusterFrameStale
         # Once the last poll is three intervals ago, an exporter reports the results of all checks as unknown. A poll loop that
         # panics in its first poll has no results. Version 0.1 only keeps the time of its last poll.
@@ -99,10 +119,15 @@ groups:
             exporter.
           runbook_url: '{{ or $labels.exporter_url (print `http://` $labels.instance) }}/-/healthy'
 
+      # Condition: One exporter reaches a cluster, and another does not. An exporter that has stopped polling does not count.
+      # Default limits: none.
+      # Hold: 2m, set by `for` below.
+      # Metrics: rediscluster_up.
       - alert: RedisClusterExportersDisagree
         expr: |
           group by (redis_cluster, redis_owner, redis_environment) (last_over_time(rediscluster_up[90s])) and on (redis_cluster)
-            max by (redis_cluster) (last_over_time(rediscluster_up[90s])) != min by (redis_cluster) (last_over_time(rediscluster_up[90s]))
+            stddev by (redis_cluster) (last_over_time(rediscluster_up[90s])
+              unless on (job, instance, redis_cluster) min without (check) (last_over_time(rediscluster_check_unknown[90s])) == 1) > 0
         for: 2m
         labels:
           priority: P2
@@ -117,6 +142,10 @@ groups:
             {{ with query (printf `rediscluster_up{redis_cluster=%q} == 1` $labels.redis_cluster) }}
             {{- or (first . | label `exporter_url`) (first . | label `instance` | print `http://`) }}{{ end }}/runbooks/cluster_unreachable
 
+      # Condition: Exporters report different clusters under one name.
+      # Default limits: none.
+      # Hold: 10m, set by `for` below.
+      # Metrics: rediscluster_node_info.
       - alert: RedisClusterNameNotUnique
         # No node is known to all exporters that report a cluster of this name.
         expr: |
@@ -135,6 +164,10 @@ groups:
             Different clusters need different names.
           runbook_url: '{{ $externalURL }}/targets'
 
+      # Condition: Prometheus scrapes an exporter less than about once a minute.
+      # Default limits: 9 scrapes in 10 minutes.
+      # Hold: 15m, set by `for` below.
+      # Metrics: up.
       - alert: RedisClusterScrapedRarely
         expr: |
           min by (job, instance) (count_over_time(up[10m])) < 9
@@ -150,6 +183,10 @@ groups:
             time between polls.
           runbook_url: '{{ $externalURL }}/targets'
 
+      # Condition: A cluster has more findings than series for them.
+      # Default limits: 0 findings without a series.
+      # Hold: 5m, set by `for` below.
+      # Metrics: rediscluster_findings_dropped.
       - alert: RedisClusterFindingsDropped
         expr: |
           (max by (redis_cluster) (rediscluster_findings_dropped) > 0) * on (redis_cluster) group_right ()
@@ -168,11 +205,16 @@ groups:
             {{- or (first . | label `exporter_url`) (first . | label `instance` | print `http://`) }}{{ end }}/clusters/
             {{- urlquery $labels.redis_cluster | reReplaceAll `[+]` `%20` }}
 
+      # Condition: At its present growth, a node that evicts nothing reaches its memory limit.
+      # Default limits: within 4 hours, if 0.5 of the memory is used already.
+      # Hold: 15m, set by `for` below.
+      # Metrics: rediscluster_node_memory_used_bytes, rediscluster_node_memory_limit_bytes.
       - alert: RedisClusterMemoryFullSoon
         # The trend of the last hour must have continued in its last quarter, so that a load that has ended does not count. Only
         # nodes that evict nothing and have used half of their memory. Latest values, so that a failed scrape does not restart
         # `for`. The shard is a label so that only a full node of the same shard inhibits this alert. The trends are
-        # those of all exporters together, so that they go on when one is replaced.
+        # those of all exporters together, so that they go on when one is replaced. The last values of an exporter count only while no
+        # other exporter reports the node.
         expr: |
           max by (redis_cluster, redis_shard, redis_node) (
             (
@@ -182,6 +224,7 @@ groups:
                   / on (redis_cluster, redis_node) group_right () last_over_time(rediscluster_node_memory_limit_bytes[5m]) > 1
                 and last_over_time(rediscluster_node_memory_used_bytes[5m]) / last_over_time(rediscluster_node_memory_limit_bytes[5m]) > 0.5
                 and last_over_time(rediscluster_node_memory_evicting[5m]) == 0
+                and (rediscluster_node_memory_used_bytes or on (redis_cluster, redis_node) last_over_time(rediscluster_node_memory_used_bytes[5m]))
             )
               * on (job, instance, redis_cluster, redis_node) group_left (redis_shard)
                 topk by (job, instance, redis_cluster, redis_node) (1, last_over_time(rediscluster_node_info[5m]))
@@ -202,6 +245,10 @@ groups:
             {{ with query (printf `rediscluster_up{redis_cluster=%q}` $labels.redis_cluster) }}
             {{- or (first . | label `exporter_url`) (first . | label `instance` | print `http://`) }}{{ end }}/runbooks/memory_exhaustion
 
+      # Condition: Polls take longer than their interval.
+      # Default limits: 5 polls in 15 minutes.
+      # Hold: 15m, set by `for` below.
+      # Metrics: rediscluster_exporter_polls_overrun_total.
       - alert: RedisClusterPollsOverrun
         expr: |
           (increase(rediscluster_exporter_polls_overrun_total[15m]) > 5)
@@ -222,6 +269,10 @@ groups:
             {{ or $labels.exporter_url (print `http://` $labels.instance) }}/clusters/
             {{- urlquery $labels.redis_cluster | reReplaceAll `[+]` `%20` }}
 
+      # Condition: The last reload of the configuration has failed.
+      # Default limits: none.
+      # Hold: 10m, set by `for` below.
+      # Metrics: rediscluster_exporter_config_last_reload_successful.
       - alert: RedisClusterExporterReloadFailed
         # One alert for each exporter, also if each of its clusters is a target.
         expr: min without (redis_cluster) (last_over_time(rediscluster_exporter_config_last_reload_successful[5m])) == 0
@@ -236,6 +287,10 @@ groups:
             lists all errors with their lines.
           runbook_url: '{{ or $labels.exporter_url (print `http://` $labels.instance) }}/'
 
+      # Condition: The last reload of the web configuration has failed.
+      # Default limits: none.
+      # Hold: 10m, set by `for` below.
+      # Metrics: rediscluster_exporter_web_config_last_reload_successful.
       - alert: RedisClusterExporterWebConfigRefused
         expr: min without (redis_cluster) (last_over_time(rediscluster_exporter_web_config_last_reload_successful[5m])) == 0
         for: 10m
@@ -249,6 +304,10 @@ groups:
             the current certificate may expire. First: read the log of the exporter, which lists all errors with their lines.
           runbook_url: '{{ or $labels.exporter_url (print `http://` $labels.instance) }}/'
 
+      # Condition: A node that has restarted has far fewer keys than an hour ago.
+      # Default limits: half of at least 200 keys.
+      # Hold: 5m, set by `for` below.
+      # Metrics: rediscluster_node_keys.
       - alert: RedisClusterKeysMissing
         # data_lost needs an exporter that saw the keys. This is for nodes that started within the hour, and so did every exporter.
         # A node is compared with the keys of an hour ago:

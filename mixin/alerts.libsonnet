@@ -42,6 +42,10 @@ local areKnown(key, names, known) =
     annotations: std.mapWithKey(function(_, text) selector.add(text, config.selector), rule.annotations),
   },
 
+  local withDashboard(rule) = if config.grafanaUrl == '' then rule else rule {
+    annotations+: { dashboard_url: std.rstripChars(config.grafanaUrl, '/') + (import '../alerts/chart-routes.json').dashboardPath },
+  },
+
   local withChanges(rule) =
     // An object of its own, so that `+:` works in the configuration.
     ({ [rule.alert]: rule } + config.alerts)[rule.alert],
@@ -50,7 +54,7 @@ local areKnown(key, names, known) =
 
   prometheusAlerts+:: {
     groups+: [
-      group { rules: [withChanges(withSelector(withThresholds(rule))) for rule in group.rules if isEnabled(rule)] }
+      group { rules: [withChanges(withDashboard(withSelector(withThresholds(rule)))) for rule in group.rules if isEnabled(rule)] }
       for group in groups
     ],
   },

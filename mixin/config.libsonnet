@@ -22,6 +22,9 @@
     // Changes of single alerts by name: { RedisClusterPollsOverrun+: { 'for': '1h', labels+: { team: 'cache' } } }
     alerts: {},
 
+    // Address of Grafana, such as 'https://grafana.example.com'. If it is set, each alert links to the dashboard of its cluster.
+    grafanaUrl: '',
+
     // For all dashboards.
     dashboardTags: ['redis-cluster-exporter'],
     dashboardRefresh: '30s',

@@ -3,6 +3,7 @@
 
 mod alert;
 mod carried_findings;
+mod changed_limits;
 mod changes;
 mod description;
 mod due_alerts;
@@ -37,6 +38,8 @@ pub(crate) struct Alerts {
     pub(crate) carried: carried_findings::CarriedFindings,
     #[serde(skip)]
     pub(crate) fluctuating: fluctuating_findings::FluctuatingFindings,
+    #[serde(skip)]
+    pub(crate) limits: changed_limits::ChangedLimits,
     pub(crate) open: open_findings::FindingTracker,
     #[serde(default)]
     pub(crate) changes: changes::FindingChanges,
@@ -54,7 +57,7 @@ impl Alerts {
         interval: Duration,
         find_record: &dyn Fn(RecordQuery<'_>) -> Option<Record>,
     ) -> Vec<Alert> {
-        let poll = description::TextSources::new(results, view, find_record);
+        let poll = description::TextSources::new(results, view, &self.limits, find_record);
         self.due.update(&poll, &self.carried, interval)
     }
 

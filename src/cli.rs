@@ -54,22 +54,28 @@ pub struct Cli {
 /// The commands.
 #[derive(clap::Subcommand)]
 pub enum Subcommand {
-    /// Run the exporter: query all nodes regularly, and serve the metrics and the status page. This is the default command
+    /// Run the exporter: query all nodes regularly, and serve /metrics and the status page on port 19121. This is the default command
     Serve(SeedArguments),
-    /// Validate the configuration
+    /// Validate the configuration, or convert that of redis_exporter
     #[command(subcommand)]
     Config(ConfigCommand),
-    /// Run all checks once and print the problems found. The exit code is 0 without problems, 1 if all problems have priority
+    /// Query a cluster once and print its problems
+    ///
+    /// The exit code is 0 without problems, 1 if all problems have priority
     /// P2 or P3, and 2 if a problem has priority P1. It is 3 if the result is unknown, and 4 if a flag, the configuration or
     /// the input is invalid
     Check(CheckArguments),
-    /// Check whether it is safe to stop the given nodes now. The exit code is 0 for yes, 1 for no, and 3 if the exporter cannot
+    /// Check whether it is safe to stop the given nodes now
+    ///
+    /// The exit code is 0 for yes, 1 for no, and 3 if the exporter cannot
     /// tell
     OkToStop(OkToStop),
     /// Plan maintenance: print the steps and their commands, and run nothing
     #[command(subcommand)]
     Plan(Plan),
-    /// Repair a cluster: print the commands of one operation, ask, send them, and prove the result. The exit code is 0 if the
+    /// Repair a cluster: print the commands of one operation, ask, send them, and prove the result
+    ///
+    /// The exit code is 0 if the
     /// result is there, 1 if the operation was refused or has failed, and 3 if the cluster cannot be reached
     #[doc(hidden)]
     Repair(crate::operations::arguments::Repair),
@@ -78,12 +84,13 @@ pub enum Subcommand {
     Export(Export),
     /// Query all nodes and save their replies in a directory, for a bug report or a test
     Capture(Capture),
-    /// Check whether the exporter that runs on this machine is healthy. Use this command as the health check of a container.
+    /// Check whether the exporter that runs on this machine is healthy. Use this command as the health check of a container
+    ///
     /// The exit code is 0 if the exporter is healthy, and 1 if it is not
     Healthcheck,
     /// Print all metrics with their types, labels and meanings
     Metrics,
-    /// Print all alerts with their thresholds and meanings
+    /// List all alerts with their priorities, holds and thresholds; with --config.file, the values in force. Queries no cluster
     Checks,
     /// Print the ACL permissions that the exporter needs, and all commands that it sends
     Access,
@@ -137,7 +144,9 @@ pub struct Capture {
 /// The commands below `config`.
 #[derive(Clone, clap::Subcommand)]
 pub enum ConfigCommand {
-    /// Validate the configuration. If it is valid, print "OK" and exit with code 0. Otherwise print all errors and exit with
+    /// Validate the configuration
+    ///
+    /// If it is valid, print "OK" and exit with code 0. Otherwise print all errors and exit with
     /// code 4
     Check,
     /// Convert the flags and environment variables of redis_exporter, and print them as a configuration file for this exporter
@@ -187,8 +196,8 @@ pub struct Flags {
     /// Timeout for querying one node [default: 2s, or 80 % of a shorter interval]
     #[arg(long = "poll.timeout", value_name = "DURATION", global = true)]
     poll_timeout: Option<String>,
-    /// Name of the cluster that SEED belongs to [default: default]. Without SEED: the configured cluster for check, ok-to-stop,
-    /// plan and repair
+    /// Name of the cluster that SEED belongs to [default: default]. Without SEED: the configured cluster for check, checks,
+    /// ok-to-stop, plan and repair
     #[arg(long = "cluster.name", value_name = "NAME", global = true)]
     cluster_name: Option<String>,
     /// User name for the cluster that SEED belongs to

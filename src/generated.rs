@@ -3,15 +3,20 @@
 
 mod alert_rules;
 mod alertmanager_config;
+mod check_table;
 mod notification_templates;
 mod operator_config;
 mod receivers;
 
 use std::time::Duration;
 
+pub(crate) use alert_rules::add_dashboard_links;
 pub use alert_rules::{alert_name, health_rules};
 pub use alertmanager_config::alertmanager_example;
 pub(crate) use alertmanager_config::{TEMPLATES_FILE, configure_alertmanager};
+pub(crate) use check_table::insert_configured_values;
+#[doc(hidden)]
+pub use check_table::list_default_cells;
 #[doc(hidden)]
 pub use notification_templates::notification_templates;
 #[doc(hidden)]

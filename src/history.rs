@@ -13,7 +13,7 @@ use crate::alerts::{Alert, Alerts, FormerAlert, RecordQuery};
 use crate::checks::CheckResult;
 use crate::incidents::{Incident, Incidents, PollFacts, SlotSeconds};
 use crate::model::address::Target;
-use crate::model::check_limits::Limits;
+use crate::model::check_limits::{Expect, Limits};
 use crate::model::cluster_labels::ClusterLabels;
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::ClusterView;
@@ -143,6 +143,11 @@ impl History {
     /// Gives the members of a new view the names of their pods or hosts.
     pub(crate) fn name_hosts(&mut self, view: &mut ClusterView) {
         view.host_names = self.trackers.host_names.update(view);
+    }
+
+    /// Stores the limits of a poll, so that the end of an alert can name a changed limit.
+    pub(crate) fn add_limits(&mut self, limits: &Limits, expect: &Expect, now: MonotonicTime) {
+        self.alerts.limits.update(limits, expect, now);
     }
 
     /// Decides which alerts are due.

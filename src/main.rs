@@ -47,9 +47,13 @@ fn main() -> ExitCode {
         Err(error) => return print_usage(error),
     };
     match &cli.command {
-        Some(Subcommand::Metrics) => print(include_str!("../docs/reference/metrics.md")),
-        Some(Subcommand::Checks) => print(include_str!("../docs/reference/alerts.md")),
-        Some(Subcommand::Access) => print(include_str!("../docs/reference/redis-acl.md")),
+        Some(Subcommand::Metrics) => print_page(include_str!("../docs/reference/metrics.md")),
+        Some(Subcommand::Checks) => {
+            let sources = cli.sources(environment(PREFIX));
+            run::reference::describe_checks(include_str!("../docs/reference/alerts.md"), &sources)
+                .map_or_else(|errors| fail(errors, INVALID), |page| print_page(&page))
+        }
+        Some(Subcommand::Access) => print_page(include_str!("../docs/reference/redis-acl.md")),
         Some(Subcommand::Completions { shell }) => print(&cli::write_completions(*shell)),
         Some(Subcommand::Config(ConfigCommand::FromRedisExporter { arguments })) => {
             let converted = config::convert_redis_exporter(arguments, &environment("REDIS_"));
@@ -193,6 +197,11 @@ fn fail(error: impl ToString, code: u8) -> ExitCode {
 /// Prints the output of a command.
 fn print(text: &str) -> ExitCode {
     ExitCode::from(output::print(text, 0, FAILED))
+}
+
+/// Prints a page of the reference.
+fn print_page(markdown: &str) -> ExitCode {
+    print(&run::reference::format_for_output(markdown))
 }
 
 /// Prints the answer of a command about maintenance. Its exit code is 0 for yes, 1 for no, 3 if it cannot tell.

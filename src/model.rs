@@ -23,6 +23,7 @@ pub(crate) mod hosts;
 pub mod impact;
 pub mod info;
 pub mod log_message;
+pub(crate) mod markdown_escape;
 pub mod migration;
 pub mod node_snapshot;
 #[doc(hidden)]

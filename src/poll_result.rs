@@ -228,6 +228,7 @@ pub fn analyze_snapshots(
     history.add_changes(&mut check_results, &view);
     let (failures, is_resuming) = (checks::measure_failures(&context), history.is_resuming());
     let labels = settings.service.labels.clone();
+    history.add_limits(&settings.limits, &settings.expect, view.polled_at);
     let (alerts, former_alerts) = history.decide_labelled_alerts(&check_results, &view, &labels);
     history.smooth_findings(&mut check_results, &alerts, &view);
     summary.event_log = history.record_findings(&mut check_results, &summary, view.polled_at);

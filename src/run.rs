@@ -19,6 +19,8 @@ pub mod output;
 #[doc(hidden)]
 pub mod pasted_files;
 mod poll_loops;
+#[doc(hidden)]
+pub mod reference;
 mod restart_after_panic;
 pub mod slot_moves;
 mod web_server;

@@ -12,10 +12,11 @@ pub use pages::cluster_page::render_cluster_page;
 pub use pages::html::{FAVICON, SCRIPT, STYLESHEET};
 #[doc(hidden)]
 pub use pages::incidents::{render_incident_markdown, render_incident_page};
-pub(crate) use pages::runbook_pages::render_procedures;
 pub use pages::runbook_pages::{render_runbook, render_runbook_index};
+pub(crate) use pages::runbook_pages::render_procedures;
 pub(crate) use pages::start_page::render_filtered_start_page;
 pub use pages::start_page::render_start_page;
+pub(crate) use terminal::markdown::render_plain_text;
 
 /// The report of the command `check`.
 pub mod check_report {

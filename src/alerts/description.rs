@@ -4,6 +4,7 @@ use std::cell::{OnceCell, RefCell};
 use std::rc::Rc;
 
 use super::alert::Alert;
+use super::changed_limits::ChangedLimits;
 use super::ending::{Problem, Record, RecordQuery, describe_open};
 use super::text_format::{Parts, split_first_sentence};
 use crate::advice::{Causes, Step};
@@ -26,6 +27,7 @@ pub(super) struct TextSources<'a> {
     pub(super) results: &'a [CheckResult],
     pub(super) view: &'a ClusterView,
     causes: Causes<'a>,
+    limits: &'a ChangedLimits,
     find_record: &'a dyn Fn(RecordQuery<'_>) -> Option<Record>,
     /// Hundreds of alerts can have the same steps.
     advice: RefCell<Vec<(*const Finding, Advice)>>,
@@ -36,12 +38,14 @@ impl<'a> TextSources<'a> {
     pub(super) fn new(
         results: &'a [CheckResult],
         view: &'a ClusterView,
+        limits: &'a ChangedLimits,
         find_record: &'a dyn Fn(RecordQuery<'_>) -> Option<Record>,
     ) -> Self {
         Self {
             results,
             view,
             causes: Causes::new(results, view),
+            limits,
             find_record,
             advice: RefCell::default(),
             open: OnceCell::new(),
@@ -51,7 +55,7 @@ impl<'a> TextSources<'a> {
     /// The text for a problem that this poll no longer shows.
     pub(super) fn describe_end(&self, problem: &mut Problem) -> String {
         let open = self.open.get_or_init(|| describe_open(&self.causes, self.view));
-        problem.describe_end(self.results, open, self.view, self.find_record)
+        problem.describe_end(self.results, open, self.view, self.limits, self.find_record)
     }
 
     fn find_advice(&self, result: &CheckResult, finding: &Finding) -> Advice {

@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 use super::alert::{Alert, AlertPlace};
 use super::carried_findings::CarriedFindings;
 use super::description::{Description, TextSources};
-use super::lasting::ProblemTimes;
+use super::lasting::{Hold, ProblemTimes};
 use super::reported_nodes::ReportedNodes;
 use super::text::AlertText;
 use super::text_limit::limit_texts;
@@ -57,6 +57,9 @@ pub(super) struct AlertTracker {
     checks: BTreeMap<Cow<'static, str>, CheckAlerts>,
     #[serde(default)]
     reported_nodes: ReportedNodes,
+    /// For how long the exporter did not run before the next poll, which brings the configured holds.
+    #[serde(skip)]
+    absence: Duration,
 }
 
 /// The problems and alerts of one check.
@@ -104,10 +107,14 @@ impl AlertTracker {
         let (results, view) = (poll.results, poll.view);
         let (now, step) = (view.polled_at, interval + interval / 2 + view.duration);
         self.reported_nodes.start_poll(results, now);
-        let mut alerts = Vec::new();
+        let (mut alerts, absence) = (Vec::new(), std::mem::take(&mut self.absence));
         for check in CHECKS {
             let tracked = self.checks.entry(check.code.into()).or_default();
             let result = results.iter().find(|result| result.check.code == check.code);
+            let hold = Hold::new(check, result);
+            if absence > longest_absence(hold) {
+                *tracked = CheckAlerts::default();
+            }
             let was_unknown = std::mem::take(&mut tracked.was_unknown);
             match result.map(|result| (result, &result.state)) {
                 Some((_, CheckState::Unknown(_))) if !check.lacks_settings(view) => {
@@ -115,18 +122,18 @@ impl AlertTracker {
                     tracked.anywhere.add_unknown(now);
                     tracked.problems.values_mut().for_each(|times| times.add_unknown(now));
                     // By then the rules have ended the alert, and the next one needs its hold.
-                    tracked.due.retain(|_, due| now.duration_since(due.last_seen) <= longest_absence(check));
+                    tracked.due.retain(|_, due| now.duration_since(due.last_seen) <= longest_absence(hold));
                     continue;
                 }
                 // A check that confirms its problem by a second poll is clear in the first one.
                 Some((_, CheckState::Clear)) if was_unknown && !tracked.due.is_empty() => continue,
                 None | Some((_, CheckState::NotApplicable(_))) => {
-                    tracked.count_problems(check, &Places::default(), now, step);
+                    tracked.count_problems(hold, &Places::default(), now, step);
                     tracked.end_alerts(now, |_, _| true);
                 }
                 Some((result, _)) => {
                     let places = group_by_place(result, carried, view);
-                    tracked.count_problems(check, &places, now, step);
+                    tracked.count_problems(hold, &places, now, step);
                     tracked.decide(result, &places, &alerts, &self.reported_nodes, now);
                     tracked.write_texts(result, &places, poll, &alerts);
                     for (place, finding) in places.findings.iter().filter(|_| check.reports_failed_nodes) {
@@ -152,7 +159,8 @@ impl AlertTracker {
     /// Prepares stored alerts for the first poll after an absence of the exporter. That time counts towards no hold, and ends
     /// no alert. After a long absence, a problem has to last for its whole hold again.
     pub(super) fn resume(&mut self, absence: Duration) {
-        self.checks.retain(|code, _| find_check(code).is_some_and(|check| absence <= longest_absence(check)));
+        self.checks.retain(|code, _| find_check(code).is_some());
+        self.absence = absence;
         for tracked in self.checks.values_mut() {
             tracked.anywhere.skip(absence);
             tracked.problems.values_mut().for_each(|times| times.skip(absence));
@@ -162,11 +170,11 @@ impl AlertTracker {
 }
 
 impl CheckAlerts {
-    fn count_problems(&mut self, check: &Check, places: &Places<'_>, now: MonotonicTime, step: Duration) {
+    fn count_problems(&mut self, hold: Hold, places: &Places<'_>, now: MonotonicTime, step: Duration) {
         let Places { findings, observed } = places;
         match observed.is_empty() && !findings.is_empty() {
             true => self.anywhere.add_unknown(now),
-            false => self.anywhere.add_poll(check, !observed.is_empty(), now, step),
+            false => self.anywhere.add_poll(hold, !observed.is_empty(), now, step),
         }
         for place in observed {
             self.problems.entry(place.clone()).or_default();
@@ -174,7 +182,7 @@ impl CheckAlerts {
         self.problems.retain(|place, times| {
             match findings.contains_key(place) && !observed.contains(place) {
                 true => times.add_unknown(now),
-                false => times.add_poll(check, observed.contains(place), now, step),
+                false => times.add_poll(hold, observed.contains(place), now, step),
             }
             times.last_seen().is_some()
         });
@@ -191,6 +199,7 @@ impl CheckAlerts {
         now: MonotonicTime,
     ) {
         let (check, is_any_due) = (result.check, !self.due.is_empty());
+        let hold = Hold::new(check, Some(result));
         for (place, times) in &self.problems {
             let (Some(last_seen), finding) = (times.last_seen(), places.findings.get(place)) else {
                 continue;
@@ -199,13 +208,13 @@ impl CheckAlerts {
             let has_lasted = match check.severity {
                 _ if places.observed.is_empty() || planning == Some(Planning::Undecided) => false,
                 // While a cluster recovers, its problem can move for a moment. That must not page again.
-                Severity::P1 if is_any_due && times.are_brief(check) => false,
-                Severity::P1 => self.anywhere.have_lasted(check) && now.duration_since(last_seen) <= RECENT,
+                Severity::P1 if is_any_due && times.are_brief(hold) => false,
+                Severity::P1 => self.anywhere.have_lasted(hold) && now.duration_since(last_seen) <= RECENT,
                 _ if finding.is_some_and(|finding| is_cause_due(finding, place, others)) => false,
                 _ if result.severity == Severity::P3 && finding.is_some_and(|it| reported.covers(it)) => {
                     false
                 }
-                Severity::P2 | Severity::P3 => times.have_lasted(check),
+                Severity::P2 | Severity::P3 => times.have_lasted(hold),
             };
             let key = (result.severity, place.clone());
             if has_lasted || (finding.is_some() && self.due.contains_key(&key)) {
@@ -325,8 +334,8 @@ fn is_cause_due(finding: &Finding, place: &AlertPlace, alerts: &[Alert]) -> bool
 }
 
 /// How long an alert and the progress of its hold are kept without any known result.
-fn longest_absence(check: &Check) -> Duration {
-    check.hold.max(SHORT_ABSENCE)
+fn longest_absence(hold: Hold) -> Duration {
+    hold.time.max(SHORT_ABSENCE)
 }
 
 /// How long an alert stays due after its problem.

@@ -6,6 +6,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::changed_limits::ChangedLimits;
 use crate::advice::Causes;
 use crate::checks::{Check, CheckResult};
 use crate::model::cluster_nodes::NodeId;
@@ -96,6 +97,7 @@ impl Problem {
         results: &[CheckResult],
         open: &str,
         view: &ClusterView,
+        limits: &ChangedLimits,
         find_record: &dyn Fn(RecordQuery<'_>) -> Option<Record>,
     ) -> String {
         let own = results.iter().filter(|result| result.check.is(self.check));
@@ -104,10 +106,15 @@ impl Problem {
         let has_moved =
             findings.iter().any(|it| it.list_members(view).any(|node| self.nodes.contains(&node.id)));
         let silent = self.list_silent_nodes(view);
-        let start = if self.check.expires || has_moved || !silent.is_empty() { NOT_REPORTED } else { ENDED };
-        let when = view.format_time(self.ended_at.unwrap_or(view.polled_at));
+        let ended_at = self.ended_at.unwrap_or(view.polled_at);
+        let changed_key = limits.find_key(self.check, ended_at);
+        let may_go_on = self.check.expires || has_moved || !silent.is_empty() || changed_key.is_some();
+        let start = if may_go_on { NOT_REPORTED } else { ENDED };
+        let when = view.format_time(ended_at);
         let mut text = format!("{start}{when}: {}.", self.choose_title(&findings, view));
-        if !silent.is_empty() {
+        if let Some(key) = changed_key {
+            text += &format!(" It may go on, because {key} was changed in the exporter's configuration.");
+        } else if !silent.is_empty() {
             text += &format!(
                 " It may go on, because the exporter gets no reply from {}.",
                 join_first(silent, MAX_NAMED)

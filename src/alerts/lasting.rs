@@ -4,14 +4,14 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::checks::{Check, POLL_JITTER};
+use crate::checks::{Check, CheckResult, POLL_JITTER};
 use crate::model::finding::Severity;
 use crate::model::time::MonotonicTime;
 
 /// How long a P1 problem with interruptions must have been there in [`PAGE_WINDOW`].
 const PAGE_TOTAL: Duration = Duration::from_secs(180);
 
-/// The time in which interrupted P1 problems add up.
+/// The time in which interrupted P1 problems add up, unless twice the hold is longer.
 const PAGE_WINDOW: Duration = Duration::from_secs(600);
 
 /// The interruptions of other problems that do not start their hold again, in total. With a long hold it is the hold.
@@ -26,6 +26,21 @@ pub(super) const MAX_GAP: Duration = Duration::from_secs(180);
 /// Longer than nodes need to recover once a problem is repaired.
 const MOMENT: Duration = Duration::from_secs(10);
 
+/// How long a problem must last.
+#[derive(Clone, Copy)]
+pub(super) struct Hold {
+    pub(super) time: Duration,
+    /// Decides how interruptions count.
+    default_severity: Severity,
+}
+
+impl Hold {
+    /// The configured hold. A disabled check has no result.
+    pub(super) fn new(check: &Check, result: Option<&CheckResult>) -> Self {
+        Self { time: result.map_or(check.hold, |result| result.hold), default_severity: check.severity }
+    }
+}
+
 /// When a problem was there.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct ProblemTimes {
@@ -38,17 +53,17 @@ pub(super) struct ProblemTimes {
 impl ProblemTimes {
     /// Adds a poll with a known result, and forgets what is too old to count. `step` is the usual time from one poll to the
     /// next. A longer time between two polls that show the problem counts for half of the hold at most.
-    pub(super) fn add_poll(&mut self, check: &Check, is_there: bool, now: MonotonicTime, step: Duration) {
+    pub(super) fn add_poll(&mut self, hold: Hold, is_there: bool, now: MonotonicTime, step: Duration) {
         match self.spans.last_mut() {
             _ if !is_there => {}
             Some((start, end)) if self.is_there => {
-                let unobserved = now.duration_since(*end).saturating_sub(step.max(check.hold / 2));
+                let unobserved = now.duration_since(*end).saturating_sub(step.max(hold.time / 2));
                 (*start, *end) = (start.plus(unobserved), now);
             }
             _ => self.spans.push((now, now)),
         }
         self.is_there = is_there;
-        self.spans.retain(|(_, end)| now.duration_since(*end) <= window_of(check));
+        self.spans.retain(|(_, end)| now.duration_since(*end) <= window_of(hold));
     }
 
     /// Leaves out the time for which the exporter did not run.
@@ -69,30 +84,31 @@ impl ProblemTimes {
     }
 
     /// Whether the problem was there at most twice, and only for a moment.
-    pub(super) fn are_brief(&self, check: &Check) -> bool {
-        let limit = MOMENT.min(check.hold);
+    pub(super) fn are_brief(&self, hold: Hold) -> bool {
+        let limit = MOMENT.min(hold.time);
         self.spans.len() <= 2
             && self.spans.iter().all(|(start, end)| end.duration_since(*start) + POLL_JITTER < limit)
     }
 
     /// Whether the problem is there, and has been for long enough.
-    pub(super) fn have_lasted(&self, check: &Check) -> bool {
+    pub(super) fn have_lasted(&self, hold: Hold) -> bool {
         let Some((since, now)) = self.spans.last().filter(|_| self.is_there) else { return false };
         let mut total = Duration::ZERO;
         for (start, end) in &self.spans {
-            let outside = now.duration_since(*start).saturating_sub(window_of(check));
+            let outside = now.duration_since(*start).saturating_sub(window_of(hold));
             total += end.duration_since(*start).saturating_sub(outside);
         }
-        let needed = if check.severity == Severity::P1 { PAGE_TOTAL.max(check.hold) } else { check.hold };
-        check.has_held(now.duration_since(*since)) || total >= needed
+        let needed =
+            if hold.default_severity == Severity::P1 { PAGE_TOTAL.max(hold.time) } else { hold.time };
+        now.duration_since(*since) + POLL_JITTER >= hold.time || total >= needed
     }
 }
 
 /// The time in which interrupted problems add up.
-fn window_of(check: &Check) -> Duration {
-    match check.severity {
-        Severity::P1 => PAGE_WINDOW,
-        _ if check.hold > SHORT_HOLD => check.hold * 2,
-        _ => check.hold + SHORT_INTERRUPTION,
+fn window_of(hold: Hold) -> Duration {
+    match hold.default_severity {
+        Severity::P1 => PAGE_WINDOW.max(hold.time * 2),
+        _ if hold.time > SHORT_HOLD => hold.time * 2,
+        _ => hold.time + SHORT_INTERRUPTION,
     }
 }

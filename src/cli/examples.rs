@@ -37,7 +37,7 @@ const EXAMPLES: [(&str, &str); 36] = [
     ("capture", "--out replies 10.0.0.1:6379"),
     ("healthcheck", "--web.listen-address :19121"),
     ("metrics", ""),
-    ("checks", ""),
+    ("checks", "--config.file config.yaml"),
     ("access", ""),
     ("completions", "bash"),
 ];

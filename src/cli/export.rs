@@ -36,6 +36,11 @@ pub struct Export {
     #[doc(hidden)]
     #[allow(rustdoc::bare_urls, reason = "the text of the help")]
     pub exporter_url: Option<String>,
+    /// Address of Grafana as browsers reach it, such as http://monitor1:3000. Each message then links to the dashboard of its cluster
+    #[arg(long, value_name = "URL", value_parser = parse_grafana_url)]
+    #[doc(hidden)]
+    #[allow(rustdoc::bare_urls, reason = "the text of the help")]
+    pub grafana_url: Option<String>,
     /// Where notifications go.
     #[command(flatten)]
     #[doc(hidden)]
@@ -95,6 +100,13 @@ fn parse_exporter_url(text: &str) -> Result<String, &'static str> {
     (is_plain && is_web && url::Url::parse(text).is_ok())
         .then(|| text.trim_end_matches('/').to_owned())
         .ok_or("wanted an address without a login or a query, such as http://monitor1:19121")
+}
+
+fn parse_grafana_url(text: &str) -> Result<String, &'static str> {
+    let url = parse_exporter_url(text).ok().filter(|url| !url.contains("/d/"));
+    url.ok_or(
+        "wanted the address of Grafana without a login, a dashboard or a query, such as http://monitor1:3000",
+    )
 }
 
 fn parse_smtp_server(text: &str) -> Result<String, &'static str> {

@@ -230,16 +230,20 @@ impl fmt::Display for Suggestion<'_> {
     }
 }
 
+/// Words of alert rules, and the keys that set the same for a check.
+const WORDS_OF_RULES: [(&str, &str); 2] = [("priority", "severity"), ("for", "hold")];
+
 /// What to write instead of an unknown key: the known name that is at most two edits away, else all that are known. Names
 /// what is missing between a key and its value, if both are in the text.
 pub(super) fn suggest<'a>(found: &str, known: impl IntoIterator<Item = &'a str> + Clone) -> Suggestion<'a> {
     let end = found.find(|c: char| !c.is_alphanumeric() && !matches!(c, '_' | '-' | '.'));
     let (name, rest) = found.split_at(end.unwrap_or(found.len()));
     let name = name.to_lowercase();
+    let name = WORDS_OF_RULES.iter().find(|(word, _)| *word == name).map_or(&*name, |(_, key)| key);
     let nearest = known
         .clone()
         .into_iter()
-        .map(|known| (strsim::levenshtein(&name, &known.to_lowercase()), known))
+        .map(|known| (strsim::levenshtein(name, &known.to_lowercase()), known))
         .min();
     match nearest {
         Some((0..=2, name)) if rest.starts_with(':') => Suggestion::SpaceAfter(name),

@@ -1,6 +1,7 @@
 //! Selects one cluster of the configuration file by `--cluster.name`, for the commands that a person runs.
 
-use super::{Config, ConfigErrors, PREFIX, Poll, Sources, load};
+use super::errors::Report;
+use super::{Config, ConfigErrors, PREFIX, Poll, Sources, load, read_values};
 use crate::model::formats::join_first;
 use crate::model::units::quote_value;
 
@@ -28,6 +29,16 @@ pub fn load_selected(sources: &Sources) -> Result<Config, ConfigErrors> {
 }
 
 impl Sources {
+    /// Whether the merged sources have the key `clusters`. A file may have only `defaults`.
+    pub(crate) fn has_clusters(&self) -> bool {
+        let mut sources = self.clone();
+        sources.flags.remove("--cluster.name");
+        let values = read_values(&sources, &mut Report::default()).ok();
+        values
+            .and_then(|(_, values)| values.into_table().ok())
+            .is_some_and(|root| root.contains_key("clusters"))
+    }
+
     fn with_default_times(mut self) -> Self {
         let Poll { interval, timeout, slow_interval, sweep_interval, .. } = Poll::default();
         let times = [

@@ -3,15 +3,21 @@
 
 use std::time::Duration;
 
+use itertools::Itertools;
+
 use super::format_duration;
 use crate::alerts::MORE_STEPS;
 use crate::checks::{CHECKS, Check};
+use crate::model::check_limits::{Expect, Limits};
 use crate::model::finding::Severity;
+use crate::model::units;
+use crate::status::render_plain_text;
 
 /// The header of the file.
 const FILE_HEADER: &str = "\
-# One alert for each check; `make docs` generates this file. Thresholds, priorities and disabled checks are set in the
-# configuration of the exporter, which decides when an alert is due:
+# One alert for each check; `make docs` generates this file. The comments have the default limits and holds. Change them in the
+# configuration of the exporter, and not here: `redis-cluster-exporter checks --config.file FILE` prints the values in force.
+# The exporter decides when an alert is due:
 #
 #   rediscluster_alert   1: the problem has lasted for the hold of its check.   0: it is over, or there is none.
 #                        Absent: the hold is running, or the result is unknown.
@@ -19,8 +25,8 @@ const FILE_HEADER: &str = "\
 # All rules but RedisClusterClusterUnreachable are made of the same parts. An alert fires
 #   1. if it is due for any exporter of the cluster, even if a scrape has just failed,
 #   2. or if it was due when an exporter last decided, so that it survives restarts and longer gaps,
-#   3. unless the newest decision about the cluster is that all is well,
-#   4. and unless it is now due only for another owner or environment, as after a restart with a new configuration.
+#   3. unless an exporter that reaches the cluster has decided about the check since then. That decision does not count for a
+#      shard or node whose finding is open while its hold is running.
 #
 # The first alert defines the annotations that all share. The description is the exporter's own text, with the steps to take.
 # Links lead to the address that Prometheus scrapes, or to the label `exporter_url` of the target.
@@ -46,29 +52,36 @@ const SHARED_ANNOTATIONS: &str = r#"
 /// The step of an alert that has no text of the exporter.
 pub(super) const WITHOUT_TEXT: &str = "open the status page of the exporter";
 
-/// The address of an exporter that reports the problem, or else of one that has monitored the cluster lately.
+/// The address of an exporter that reports the problem, or else of one that reaches or has monitored the cluster lately.
 const EXPORTER_URL: &str = "\
-{{ with query (printf `rediscluster_alert{redis_cluster=%[1]q,check=%[2]q} == 1 or last_over_time(rediscluster_up{redis_cluster=%[1]q}[10m])`
-              $labels.redis_cluster $labels.check) }}
+{{ with query (printf `rediscluster_alert{redis_cluster=%[1]q,check=%[2]q} == 1 or rediscluster_up{redis_cluster=%[1]q} == 1
+              or last_over_time(rediscluster_up{redis_cluster=%[1]q}[10m])` $labels.redis_cluster $labels.check) }}
               {{- or (first . | label `exporter_url`) (first . | label `instance` | print `http://`) }}{{ end }}";
+
+/// The dashboard of an alert, below the address of Grafana.
+pub(super) const DASHBOARD_PATH: &str = "/d/rediscluster-{{ with $labels.redis_cluster }}cluster?var-redis_cluster=\
+    {{ urlquery . | reReplaceAll `[+]` `%20` }}{{ else }}fleet{{ end }}";
 
 /// The labels by which the alerts of a cluster are routed.
 const CLUSTER_LABELS: &str = "redis_cluster, redis_owner, redis_environment";
 
-/// The expression of an alert on which all exporters must agree. `SERIES` stands for their decisions, and `CURRENT_LABELS` for
-/// [`format_current_labels`].
+/// The expression of an alert on which all exporters must agree. `SERIES` stands for their decisions.
 const UNREACHABLE_EXPRESSION: &str = r#"# Not while another exporter reaches the cluster. Those before 0.3 report that only as rediscluster_up. A series that has
-        # ended because its labels have changed does not count. The label together needs all exporters that have the gauge.
+        # ended because its labels have changed does not count, and neither does one that has ended before the cluster was last reached.
+        # The label together needs all exporters that have the gauge.
         expr: |
           max by (CLUSTER_LABELS, check, priority, severity) (
             last_over_time(SERIES[10m])
-            CURRENT_LABELS)
+            and on (CLUSTER_LABELS, priority) (max_over_time(SERIES[90s]) == 1
+              or on (redis_cluster) last_over_time(SERIES[10m])))
           * on (redis_cluster) group_left (together) (
             label_replace(min by (redis_cluster) (last_over_time(rediscluster_unreachable_together[90s])
               or on (redis_cluster) last_over_time(rediscluster_unreachable_together[10m])) == 1, "together", "true", "", "")
             or on (redis_cluster) group by (redis_cluster) (last_over_time(SERIES[10m]))) == 1
           unless on (redis_cluster) (
             max without (redis_owner, redis_environment, priority, severity) (last_over_time(SERIES[2m])) == 0
+            or last_over_time(min by (redis_cluster) (max by (redis_cluster, job, instance) (SERIES))[10m:15s]) == 0
+              unless on (redis_cluster) SERIES == 1
             or last_over_time(rediscluster_up[2m]) == 1 and on (instance) last_over_time(rediscluster_exporter_build_info{version=~"0[.][12][.].*"}[2m]))"#;
 
 /// The first sentence in the description of an alert with the label `together`.
@@ -123,12 +136,49 @@ fn format_rule(check: &Check, shared: Option<String>) -> String {
         None => format!(" {{ summary: {summary:?}, <<: *shared }}"),
     };
     let (name, expression) = (alert_name(check), format_expression(check));
+    let comment = format_comment(check);
     format!(
-        "      - alert: {name}
+        "
+{comment}      - alert: {name}
         {expression}
         labels: {{ check: {code} }}
         annotations:{annotations}\n"
     )
+}
+
+/// Formats the condition of a check, which is the first section of its runbook, and its limits, its hold and its metrics.
+fn format_comment(check: &Check) -> String {
+    let symptoms = check.runbook.split("\n## ").nth(1).and_then(|section| section.split_once('\n'));
+    let defaults = Limits::default().format_values(&Expect::default());
+    let mut limits = check.limits.iter().map(|key| match defaults.get(*key).filter(|it| !it.is_empty()) {
+        Some(value) => format!("`{key} {value}`"),
+        None => format!("`{key} (not set)`"),
+    });
+    let metrics = match check.metrics {
+        [] => "`rediscluster_finding`. Only the status page has the values".to_owned(),
+        names => names.iter().map(|name| format!("`rediscluster_{name}`")).join(", "),
+    };
+    let markdown = format!(
+        "Condition: {}\n\nDefault limits: {}.\n\nHold: {}, unless `checks.{}.hold` is set.\n\nMetrics: {metrics}.",
+        symptoms.map_or(check.summary, |(_, text)| text),
+        if check.limits.is_empty() { "none to configure".to_owned() } else { limits.join(", ") },
+        units::format_duration(check.hold),
+        check.code,
+    );
+    let text = render_plain_text(&markdown, 124);
+    text.lines().filter(|line| !line.is_empty()).map(|line| format!("      # {line}\n")).join("")
+}
+
+/// Gives each alert in a file of rules the annotation `dashboard_url`. The address of Grafana has no quotes and no braces.
+pub(crate) fn add_dashboard_links(rules: &str, grafana_url: &str) -> String {
+    let mut text = String::new();
+    for line in rules.split_inclusive('\n') {
+        if let Some((indentation, _)) = line.split_once("runbook_url: ") {
+            text += &format!("{indentation}dashboard_url: '{grafana_url}{DASHBOARD_PATH}'\n");
+        }
+        text += line;
+    }
+    text
 }
 
 fn format_shared_annotations(before_finding: &str) -> String {
@@ -152,20 +202,38 @@ fn format_unreachable_annotations(summary: &str) -> String {
 fn format_expression(check: &Check) -> String {
     let series = format!("rediscluster_alert{{check=\"{}\"}}", check.code);
     let window = format_duration(bridged_time(check));
-    let current_labels = format_current_labels(&series, &window);
     if check.needs_all_exporters {
-        let expression = UNREACHABLE_EXPRESSION.replace("CURRENT_LABELS", &current_labels);
-        return expression.replace("CLUSTER_LABELS", CLUSTER_LABELS).replace("SERIES", &series);
+        return UNREACHABLE_EXPRESSION.replace("CLUSTER_LABELS", CLUSTER_LABELS).replace("SERIES", &series);
     }
-    let step = if check.severity == Severity::P1 { "15s" } else { "1m" };
+    let (step, place) = match check.severity {
+        Severity::P1 => ("15s", "redis_cluster, redis_shard"),
+        _ => ("1m", "redis_cluster, redis_shard, redis_node"),
+    };
+    let findings = format!("rediscluster_finding{{check=\"{}\"}}", check.code);
     let combine = format!("max by ({CLUSTER_LABELS}, redis_shard, redis_node, check, priority, severity)");
+    // The subquery is 1 while a series is due, and 0 once other decisions have replaced it. Both products drop the metric name.
     let decisions = format!(
         "(
             last_over_time({series}[40s])
             or last_over_time({series}[{window}])
-            unless on (redis_cluster) last_over_time(max by (redis_cluster) ({series})[{window}:{step}]) == 0
-            {current_labels})"
+            unless last_over_time((1 * ({series} == 1)
+              or 0 * (last_over_time({series}[{window}]) == 1)
+                and on (redis_cluster) ({series} unless on (redis_cluster, instance) rediscluster_up == 0)
+                unless on ({place}) ({findings}
+                  unless on ({place}) {series}))[{window}:{step}]) == 0)"
     );
+    if let Some(other) = check.shares_page_with {
+        // The label must outlast the alert, which would otherwise begin again without it.
+        let longer = format_duration(bridged_time(check) + BRIDGED_TIME / 2);
+        return format!(
+            "# The label related_check lets Alertmanager send one page for this alert and that of {other} in the same shard.
+        expr: |
+          {combine} {decisions}
+          * on (redis_cluster, redis_shard) group_left (related_check) group by (redis_cluster, redis_shard, related_check) (
+            label_replace(last_over_time(rediscluster_finding{{check=\"{other}\",redis_shard!=\"\"}}[{longer}]), \"related_check\", \"$1\", \"check\", \"(.*)\")
+            or on (redis_cluster, redis_shard) last_over_time({series}[{window}])) == 1"
+        );
+    }
     if !check.reports_planned_work {
         return format!("expr: |\n          {combine} {decisions} == 1");
     }
@@ -178,15 +246,6 @@ fn format_expression(check: &Check) -> String {
           or ignoring (planned) label_replace(
             {combine} {decisions} == 1,
             \"planned\", \"true\", \"check\", \".*\")"
-    )
-}
-
-/// Formats the condition that keeps the series of the owners and environments for which an alert was due lately, or all series
-/// if there is none. An exporter without a state file, or at a new address, cannot end the series with its former labels.
-fn format_current_labels(series: &str, window: &str) -> String {
-    format!(
-        "and on ({CLUSTER_LABELS}) (max_over_time({series}[90s]) == 1
-              or on (redis_cluster) last_over_time({series}[{window}]))"
     )
 }
 

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use super::alert_rules::{alert_name, format_client_alerts};
+use super::alert_rules::alert_name;
 use super::receivers::Receivers;
 use crate::checks::{CHECKS, Check, find_check};
 use crate::model::finding::Severity;
@@ -22,9 +22,6 @@ const EXAMPLE_HEADER: &str = "\
 
 /// The file with the templates, relative to the configuration.
 pub(crate) const TEMPLATES_FILE: &str = "templates/redis-cluster.tmpl";
-
-/// The line of the route for P2.
-const P2_RECEIVER: &str = "      receiver: within-the-hour\n";
 
 /// The routes, and the first receiver.
 const ROUTES: &str = "\
@@ -49,8 +46,11 @@ route:
         - matchers: [together=\"true\"]
           group_by: [redis_owner, alertname]
           group_wait: 20s
+SHARED_PAGES
     - matchers: [priority=\"P2\"]
       receiver: within-the-hour
+      # In a group with other alerts, Alertmanager would send the end of an alert that it has inhibited or silenced.
+      group_by: [redis_cluster, alertname]
       # Long enough for the cause to fire, too, so that it inhibits its symptoms.
       group_wait: 30s
       group_interval: 5m
@@ -61,9 +61,7 @@ route:
           group_by: [redis_owner, alertname]
         - matchers: [together=\"true\"]
           group_by: [redis_owner, alertname]
-        # Harm to clients does not wait for the next notification about another problem.
-        - matchers: [alertname=~\"CLIENT_ALERTS\"]
-          group_by: [redis_cluster, alertname]
+SHARED_PAGES
     - matchers: [priority=\"P3\"]
       receiver: ticket
       group_by: [redis_cluster, alertname]
@@ -127,13 +125,9 @@ pub fn alertmanager_example() -> String {
 }
 
 /// The configuration for these receivers, whose secrets are files in `secrets`. Alertmanager needs an absolute path for them.
-pub(crate) fn configure_alertmanager(receivers: &Receivers, secrets: &Path) -> String {
-    let mut routes = format_routes();
-    if receivers.list_integrations(Severity::P2).iter().any(|integration| integration.ignores_updates) {
-        let own_group = "      # A second problem of a cluster is an incident of its own.\n      group_by: [redis_cluster, alertname]\n";
-        routes = routes.replace(P2_RECEIVER, &format!("{P2_RECEIVER}{own_group}"));
-    }
-    let configs = Severity::ALL.map(|priority| receivers.format_configs(priority, secrets));
+pub(crate) fn configure_alertmanager(receivers: &Receivers, secrets: &Path, has_dashboard: bool) -> String {
+    let routes = format_routes();
+    let configs = Severity::ALL.map(|priority| receivers.format_configs(priority, secrets, has_dashboard));
     format!(
         "# Configuration of Alertmanager. It routes by priority: P1 pages at once, P2 must be seen within the hour, P3 is a ticket.\n\
          templates: [templates/*.tmpl]\n\n{routes}{}{}",
@@ -143,7 +137,18 @@ pub(crate) fn configure_alertmanager(receivers: &Receivers, secrets: &Path) -> S
 }
 
 fn format_routes() -> String {
-    ROUTES.replace("CLIENT_ALERTS", &format_client_alerts())
+    let mut shared = String::new();
+    for check in CHECKS {
+        let Some(other) = check.shares_page_with.and_then(find_check) else { continue };
+        let (name, other) = (alert_name(check), alert_name(other));
+        shared += &format!(
+            "        # With the label related_check, these two alerts report one problem, and so open one incident.
+        - matchers: [alertname=\"{name}\", related_check=\"\"]
+        - matchers: [alertname=~\"{name}|{other}\"]
+          group_by: [redis_cluster]\n"
+        );
+    }
+    ROUTES.replace("SHARED_PAGES\n", &shared)
 }
 
 fn format_receivers(configs: [String; 3]) -> String {

@@ -39,6 +39,14 @@ const SELECT_ALERT: &str = r#"{{- $alerts := or .Alerts.Firing .Alerts.Resolved 
 {{- end }}{{ end }}
 {{- $number := "" }}{{ if gt (len $alerts) 1 }}{{ $number = printf " (%d alerts)" (len $alerts) }}{{ end }}"#;
 
+/// Titles the end of different problems by what they have in common. Alertmanager adds resolved alerts that it has never sent, and a
+/// template cannot tell them from the others.
+const COMMON_TITLE: &str = r#"{{- if not (or $.Alerts.Firing IS_TOGETHER) }}{{ $problem := `(?s)^(?:.*?END_MARK.*?UTC: )?(.*?)[.](?: .*)?$` }}{{ range $alerts }}
+{{- if ne (reReplaceAll $problem "$1" .Annotations.description) (reReplaceAll $problem "$1" $first.Annotations.description) }}
+{{- $title = print $start (or (reReplaceAll "(?s):.*" "." $.CommonAnnotations.summary) "No alert of this group fires any more.") }}
+{{- if not $.CommonLabels.redis_cluster }}{{ $title = print "Resolved: " .Labels.priority " " (slice $title (len $start)) }}{{ end }}
+{{- end }}{{ end }}{{ end }}"#;
+
 /// Whether a group has several clusters that are unreachable together. Its title then names their owner, and no cluster.
 const IS_TOGETHER: &str = "(and $.CommonLabels.together (gt (len $.Alerts) 1))";
 
@@ -55,7 +63,8 @@ READ_ALERT
 {{- if ne .Labels.redis_cluster $first.Labels.redis_cluster }}{{ $place = .Labels.redis_cluster }}{{ end }}
 {{- if or $is_same (ne .Status $first.Status) }}
 {{- else if eq .Labels.alertname $first.Labels.alertname }}{{ $places = print $places ", " $place }}
-{{- else }}{{ $fewer = print $fewer "\n" $title }}{{ $names = print $names ", " .Labels.alertname }}{{ end }}
+{{- else }}{{ $fewer = print $fewer "\n" $title }}
+{{- if not (match (print `\Q, ` .Labels.alertname `\E(,|$)`) $names) }}{{ $names = print $names ", " .Labels.alertname }}{{ end }}{{ end }}
 {{- end }}{{ end }}{{ end }}
 {{- if and $others (gt (len .Alerts) 10) }}{{ $others = printf "%s\nThis group has %d alerts. The status page has all of them." $others (len .Alerts) }}{{ end }}
 {{- with $places }}{{ $fewer = print "\nAlso: " (slice . 2) $fewer }}{{ end }}
@@ -79,15 +88,16 @@ const FIND_PARTS: &str = r#"{{- $is_over := eq .Status "resolved" }}
 {{- else }}{{ $finding = print $start $finding }}{{ end }}
 {{- $url := .Annotations.status_url }}{{ $runbook := .Annotations.runbook_url }}
 {{- if not (match "^https?://" $runbook) }}{{ $runbook = "" }}{{ end }}
+{{- $dashboard := .Annotations.dashboard_url }}{{ if not (match "^https?://" $dashboard) }}{{ $dashboard = "" }}{{ end }}
 {{- if and $record (match "^https?://.*/clusters/" $url) }}{{ $url = print $url "/incidents/" $record }}{{ $link = "Record" }}{{ $runbook = "" }}
 {{- else if and $is_over (match "^https?://.*/clusters/" $url) }}{{ $url = print $url `#incidents` }}{{ $link = "Incidents" }}
 {{- else if not (match "^https?://" $url) }}{{ $url = $runbook }}{{ $runbook = "" }}{{ $link = "Runbook" }}{{ end }}
-{{- $time := print "Since " (.StartsAt.UTC.Format "Jan 2, 15:04") " UTC" }}
+{{- $time := print "Alert fired " (.StartsAt.UTC.Format "Jan 2, 15:04") " UTC" }}
 {{- if $is_over }}{{ $time = print "The alert fired from " (.StartsAt.UTC.Format "Jan 2, 15:04") " to " (.EndsAt.UTC.Format "Jan 2, 15:04") " UTC" }}{{ end }}"#;
 
 /// Shortens the parts until title and text have at most 700 bytes, with the markup of Slack and with the URLs. The stages are in
 /// the order of what a reader misses least. The step keeps its commands whole, with its first sentence and the one that leads to them.
-/// If even that cannot fit, only its first sentence stays.
+/// If even that cannot fit, only its first sentence stays. The link to the dashboard always stays, and cuts neither title nor step.
 const SHORTEN: &str = r#"
 {{- $short_title := reReplaceAll "^(.{100}[^ ]*) .*" "$1…" $title }}
 {{- $short_step := reReplaceAll "^(\nPROSE*?[.]) PROSE*[.] (PROSE*[.:)](\n|$))" "$1 … $2" $step }}
@@ -96,6 +106,7 @@ const SHORTEN: &str = r#"
 {{- $step = print $step " The status page has the whole step." }}{{ $short_step = $step }}{{ end }}
 {{- range $stage := stringSlice "same alerts" "runbook" "time" SENTENCES "finding" "other alerts" "title" "step" }}
 {{- $footer := print "\n<|>" $url $link }}{{ with $runbook }}{{ $footer = print $footer " · <|Runbook>" . }}{{ end }}{{ with $time }}{{ $footer = print $footer " · " . }}{{ end }}
+{{- if and $dashboard (ne $stage "title") (ne $stage "step") }}{{ $footer = print $footer " · <|Dashboard>" $dashboard }}{{ end }}
 {{- if le (len (print ($title ESCAPE_TITLE) $number ($finding ESCAPE_FINDING) $step ($others ESCAPE_FINDING) $footer)) 700 }}
 {{- else if eq $stage "same alerts" }}{{ $others = $fewer }}
 {{- else if eq $stage "runbook" }}{{ $runbook = "" }}
@@ -116,7 +127,8 @@ const MAX_SENTENCES: usize = 8;
 /// The title of a group. It is cut after a word, so that no address turns into another one.
 const TITLE: &str = r#"SELECT_ALERT
 BEFORE_TITLE{{- with $first }}
-READ_ALERTSHORTEN_TITLE
+READ_ALERT
+COMMON_TITLESHORTEN_TITLE
 {{- $title ESCAPE_TITLE}}
 {{- end }}{{ $number }}"#;
 
@@ -125,10 +137,12 @@ const TEXT: &str = r#"SELECT_ALERT
 LIST_OTHERS
 {{- with $first }}
 READ_ALERT
+COMMON_TITLE
 FIND_PARTSSHORTEN_TEXT
 {{- with print ($finding ESCAPE_FINDING) $step ($others ESCAPE_FINDING) | reReplaceAll "^\\s+" "" }}{{ . FINISH}}LINE_END{{ end }}
 {{- with $url }}MAIN_LINK{{ end }}{{ with $runbook }}SEPARATORRUNBOOK_LINK{{ end }}
-{{- with $time }}{{ if $url }}SEPARATOR{{ end }}{{ . }}{{ end }}
+{{- with $dashboard }}{{ if $url }}SEPARATOR{{ end }}DASHBOARD_LINK{{ end }}
+{{- with $time }}{{ if or $url $dashboard }}SEPARATOR{{ end }}{{ . }}{{ end }}
 {{- end }}"#;
 
 /// Begins a line with each command. A match takes the backquote that the next command needs, so this is applied twice.
@@ -248,6 +262,7 @@ impl Format {
             ("SHORTEN_TEXT", if_short(SHORTEN)),
             ("SELECT_ALERT", SELECT_ALERT.to_owned()),
             ("LIST_OTHERS", LIST_OTHERS.to_owned()),
+            ("COMMON_TITLE", COMMON_TITLE.to_owned()),
             ("FIND_PARTS", FIND_PARTS.to_owned()),
             ("READ_ALERT", READ_ALERT.to_owned()),
             ("END_MARK", format!("(?:{ENDED}|{NOT_REPORTED})")),
@@ -270,6 +285,7 @@ impl Format {
             ("LINE_END", self.line_end.to_owned()),
             ("SEPARATOR", self.separator.to_owned()),
             ("MAIN_LINK", link("{{ $link }}")),
+            ("DASHBOARD_LINK", link("Dashboard")),
             ("RUNBOOK_LINK", link("Runbook")),
         ];
         values.iter().fold(template.to_owned(), |text, (word, value)| text.replace(word, value))

@@ -1,8 +1,10 @@
 //! Generates the file from which the chart makes an AlertmanagerConfig: the routes and inhibition rules of the example configuration,
-//! and the fields of each service, in the format of the Prometheus Operator.
+//! and the fields of each service, in the format of the Prometheus Operator. The chart and the mixin also read the path of
+//! the dashboards from it.
 
 use serde_json::{Map, Value, json};
 
+use super::alert_rules::DASHBOARD_PATH;
 use super::alertmanager_config::alertmanager_example;
 use super::notification_templates::list_templates;
 use super::receivers::{INTEGRATIONS, Integration};
@@ -27,21 +29,25 @@ pub fn operator_config() -> anyhow::Result<String> {
     for integration in &INTEGRATIONS {
         services.insert(integration.name.to_owned(), convert_integration(integration)?);
     }
-    let file = json!({ "route": route, "inhibitRules": example["inhibitRules"], "services": services });
+    let file = json!({
+        "route": route,
+        "inhibitRules": example["inhibitRules"],
+        "services": services,
+        "dashboardPath": DASHBOARD_PATH,
+    });
     Ok(format!("{file:#}\n"))
 }
 
 /// An AlertmanagerConfig cannot load a file with templates, so each field has the text of its template.
 fn convert_integration(integration: &Integration) -> anyhow::Result<Value> {
     let templates = list_templates();
-    let fields = integration.format_fields(|name| {
+    let fields = integration.format_fields(true, |name| {
         json!(templates.iter().find(|(known, _)| *known == name).map(|(_, text)| text)).to_string()
     });
     Ok(json!({
         "key": integration.keys[1],
         "secretField": integration.secret_fields[1],
         "secretKey": integration.secret_file,
-        "ignoresUpdates": integration.ignores_updates,
         "fields": convert_object(serde_saphyr::from_str(&fields)?),
     }))
 }

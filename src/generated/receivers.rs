@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use itertools::Itertools;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
@@ -21,8 +22,6 @@ pub(crate) struct Integration {
     pub(crate) secret_file: &'static str,
     /// What that file contains.
     pub(crate) secret: &'static str,
-    /// Whether the service ignores further messages about an open incident, so that each problem needs its own.
-    pub(super) ignores_updates: bool,
     /// The other fields, as YAML. `TEMPLATE(name)` stands for a template, and `LINK(annotation)` for a link of the first alert.
     fields: &'static str,
 }
@@ -38,7 +37,6 @@ pub(crate) static INTEGRATIONS: [Integration; 5] = [
         secret_fields: ["api_url_file", "apiURL"],
         secret_file: "slack.url",
         secret: "the URL of an incoming webhook of Slack",
-        ignores_updates: false,
         fields: r##"title: TEMPLATE(slack.title)
 title_link: LINK(status_url)
 fallback: TEMPLATE(slack.title)
@@ -51,7 +49,6 @@ color: '{{ if eq .Status "resolved" }}good{{ else if eq .CommonLabels.priority "
         secret_fields: ["routing_key_file", "routingKey"],
         secret_file: "pagerduty.key",
         secret: "the integration key of a service in PagerDuty (Events API v2)",
-        ignores_updates: true,
         fields: r#"description: TEMPLATE(pagerduty.title)
 severity: '{{ if eq .CommonLabels.priority "P1" }}critical{{ else if eq .CommonLabels.priority "P2" }}warning{{ else }}info{{ end }}'
 source: '{{ or .CommonLabels.redis_node .CommonLabels.redis_cluster "redis-cluster-exporter" }}'
@@ -62,7 +59,8 @@ details:
   resolved: ''
 links:
   - { text: Status page, href: LINK(status_url) }
-  - { text: Runbook, href: LINK(runbook_url) }"#,
+  - { text: Runbook, href: LINK(runbook_url) }
+  - { text: Dashboard, href: LINK(dashboard_url) }"#,
     },
     Integration {
         name: OPSGENIE,
@@ -71,7 +69,6 @@ links:
         secret_file: "opsgenie.key",
         // Alertmanager 0.25 sends the line end, too.
         secret: "the key of an API integration of Opsgenie, without a line end,",
-        ignores_updates: true,
         fields: "message: TEMPLATE(opsgenie.title)
 description: TEMPLATE(opsgenie.text)
 priority: '{{ or .CommonLabels.priority \"P3\" }}'
@@ -84,7 +81,6 @@ update_alerts: true",
         secret_fields: ["webhook_url_file", "webhookURL"],
         secret_file: "teams.url",
         secret: "the URL of a workflow in Microsoft Teams (needs Alertmanager 0.28 or later)",
-        ignores_updates: false,
         fields: "title: TEMPLATE(teams.title)\ntext: TEMPLATE(teams.text)",
     },
     Integration {
@@ -94,18 +90,26 @@ update_alerts: true",
         secret_file: "email.password",
         // Alertmanager before 0.27 sends the line end, too.
         secret: "the password for the mail server, without a line end,",
-        ignores_updates: false,
         fields: "headers:\n  Subject: TEMPLATE(email.subject)\ntext: TEMPLATE(email.text)\nhtml: TEMPLATE(email.html)",
     },
 ];
 
 impl Integration {
     /// The fields that do not depend on the user, as YAML. `write_template` gets the name of a template, and returns the value.
-    pub(super) fn format_fields(&self, write_template: impl Fn(&str) -> String) -> String {
+    pub(super) fn format_fields(
+        &self,
+        has_dashboard: bool,
+        write_template: impl Fn(&str) -> String,
+    ) -> String {
         let link = |annotation: &str| {
             format!("'{{{{ (index (or .Alerts.Firing .Alerts.Resolved) 0).Annotations.{annotation} }}}}'")
         };
-        let fields = replace_calls(self.fields, "LINK(", link);
+        let fields = self
+            .fields
+            .lines()
+            .filter(|line| has_dashboard || !line.contains("LINK(dashboard_url)"))
+            .join("\n");
+        let fields = replace_calls(&fields, "LINK(", link);
         format!("send_resolved: true\n{}", replace_calls(&fields, "TEMPLATE(", write_template))
     }
 }
@@ -185,7 +189,7 @@ impl Receivers {
     }
 
     /// The lines of the receiver for one priority. The secrets are files in `secrets`.
-    pub(super) fn format_configs(&self, priority: Severity, secrets: &Path) -> String {
+    pub(super) fn format_configs(&self, priority: Severity, secrets: &Path, has_dashboard: bool) -> String {
         let mut text = String::new();
         for integration in self.list_integrations(priority) {
             let mut fields = String::new();
@@ -196,7 +200,8 @@ impl Receivers {
             if integration.name == EMAIL {
                 fields += &self.format_email_fields();
             }
-            fields += &integration.format_fields(|name| format!("'{{{{ template \"{PREFIX}{name}\" . }}}}'"));
+            fields += &integration
+                .format_fields(has_dashboard, |name| format!("'{{{{ template \"{PREFIX}{name}\" . }}}}'"));
             text +=
                 &format!("    {}:\n      - {}\n", integration.keys[0], fields.replace('\n', "\n        "));
         }

@@ -12,6 +12,7 @@ const READ_BY_RULES: &[&str] = &[
     "rediscluster_exporter_polls_overrun_total",
     "rediscluster_exporter_polls_panicked_total",
     "rediscluster_exporter_web_config_last_reload_successful",
+    "rediscluster_finding",
     "rediscluster_findings_dropped",
     "rediscluster_node_info",
     "rediscluster_node_keys",
@@ -25,9 +26,8 @@ const READ_BY_RULES: &[&str] = &[
     "rediscluster_slots_observed_seconds_total",
     "rediscluster_unreachable_together",
     "rediscluster_up",
-    // The rules of 0.2.0 fire on these two. Without the first, the dashboards would also show every cluster as healthy.
+    // The rules of 0.2.0 fire on this metric. Without it, the dashboards would also show every cluster as healthy.
     "rediscluster_check_firing",
-    "rediscluster_finding",
 ];
 
 /// The series of one scrape. Each metric is either in `Rules` or in `Other`, with all its series.

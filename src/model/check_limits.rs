@@ -2,6 +2,12 @@
 
 pub(crate) mod risky_settings;
 
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use itertools::Itertools;
+use serde_json::{Value, json};
+
 use super::units;
 
 /// Expected size and load of a cluster. Keys of `expect:`; without a key nothing is expected.
@@ -223,6 +229,40 @@ pub struct Limits {
     /// `cert_expiring`: fires if a certificate is valid for less than this.
     #[serde(deserialize_with = "units::seconds")]
     pub certificate_remaining_seconds: f64,
+}
+
+impl Limits {
+    /// The value of each key, and of the section `expect`, as the configuration takes it; empty if it is not set.
+    pub(crate) fn format_values(&self, expect: &Expect) -> BTreeMap<String, String> {
+        let mut all = json!(self);
+        all["expect"] = json!(expect);
+        all.as_object()
+            .into_iter()
+            .flatten()
+            .map(|(key, value)| (key.clone(), format_value(key, value)))
+            .collect()
+    }
+}
+
+fn format_value(key: &str, value: &Value) -> String {
+    let number = value.as_f64().unwrap_or_default();
+    match value {
+        Value::Null => String::new(),
+        Value::Array(items) => format!("[{}]", items.iter().filter_map(Value::as_str).join(", ")),
+        Value::Object(keys) => {
+            let set = keys.iter().filter(|(_, value)| !value.is_null());
+            let text = set.map(|(key, value)| format!("{key}: {value}")).join(", ");
+            if text.is_empty() { text } else { format!("{{{text}}}") }
+        }
+        _ if key.contains("_bytes") => units::format_size(value.as_u64().unwrap_or_default()),
+        _ if key.ends_with("_seconds") => match Duration::try_from_secs_f64(number) {
+            Ok(time) if time == Duration::from_millis(time.as_millis() as u64) => {
+                units::format_duration(time)
+            }
+            _ => number.to_string(),
+        },
+        _ => number.to_string(),
+    }
 }
 
 impl Default for Limits {

@@ -222,13 +222,49 @@ pub(crate) fn command_names<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<St
     Ok(names)
 }
 
-/// The severity of a check: `P1`, `P2` or `P3`.
+/// The hold of a check. The exporter keeps the times of a problem for twice as long.
+pub(crate) fn hold<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Duration>, D::Error> {
+    let parse = |text: &str| if text == "0" { Some(Duration::ZERO) } else { parse_duration(text) };
+    let is_valid = |hold: &Duration| *hold <= Duration::from_secs(30 * 86_400);
+    parsed(
+        from,
+        |text| parse(text).filter(is_valid),
+        "no hold: wanted a duration from 0s to 30d, such as 90s or 15m",
+    )
+}
+
+/// Formats a duration as the configuration takes it: `0s`, `50ms`, `1m30s`, `24h`, `14d`.
+pub(crate) fn format_duration(duration: Duration) -> String {
+    let (mut rest, mut text) = (duration.as_millis() as u64, String::new());
+    let longest = if rest > 86_400_000 { "d" } else { "h" };
+    for (unit, scale) in DURATION_UNITS.iter().skip_while(|(unit, _)| *unit != longest) {
+        if rest >= *scale {
+            text += &format!("{}{unit}", rest / scale);
+            rest %= scale;
+        }
+    }
+    if text.is_empty() { "0s".to_owned() } else { text }
+}
+
+/// Formats a size as the configuration takes it, without rounding: `10MB`, `4GiB`.
+pub(crate) fn format_size(bytes: u64) -> String {
+    let exact = BYTE_UNITS.iter().filter(|(_, scale)| bytes > 0 && bytes.is_multiple_of(*scale));
+    let (unit, scale) = exact.max_by_key(|(_, scale)| *scale).unwrap_or(&("", 1));
+    format!("{}{unit}", bytes / scale)
+}
+
+/// The severity of a check: `P1`, `P2` or `P3`, or the value of the label `severity` in its alert.
 ///
 /// # Errors
 /// The value is none.
 #[doc(hidden)]
 pub fn severity<'de, D: Deserializer<'de>, T: From<Severity>>(from: D) -> Result<T, D::Error> {
-    let find = |text: &str| Severity::ALL.into_iter().find(|known| known.as_str().eq_ignore_ascii_case(text));
+    let find = |text: &str| {
+        let mut all = Severity::ALL.into_iter();
+        all.find(|it| {
+            it.as_str().eq_ignore_ascii_case(text) || it.alert_severity().eq_ignore_ascii_case(text)
+        })
+    };
     parsed(from, find, "no severity: wanted P1, P2 or P3")
 }
 

@@ -14,8 +14,8 @@ use crate::cli::{Export, Scrape};
 use crate::commands::{CONFIG_GET_WARNING, CommandId};
 use crate::config::{self, Config, Poll, Sources, Web};
 use crate::generated::{
-    ACL_SERVERS, TEMPLATES_FILE, acl_line, acl_line_without_settings, configure_alertmanager,
-    notification_templates,
+    ACL_SERVERS, TEMPLATES_FILE, acl_line, acl_line_without_settings, add_dashboard_links,
+    configure_alertmanager, notification_templates,
 };
 use directory::{ExportedFile, Record};
 use earlier_options::{DEFAULT_TARGET, EarlierFiles};
@@ -53,6 +53,7 @@ pub fn export(
     let secrets = std::path::absolute(directory).context("cannot read the working directory")?;
     let (receivers, target) = (&options.receivers, options.target.as_deref().unwrap_or(DEFAULT_TARGET));
     let scrape = options.scrape.unwrap_or_default();
+    let grafana = options.grafana_url.as_deref();
     let mut texts = vec![
         ("config.example.yaml", config::EXAMPLE.to_owned()),
         ("acl.txt", render_acl()),
@@ -69,7 +70,12 @@ pub fn export(
                 let rules = adapt_recording_intervals(&set_slow_interval(text, &options), scrape);
                 add_labels(&rules, &options)
             }
-            ALERTMANAGER if !receivers.choices.is_empty() => configure_alertmanager(receivers, &secrets),
+            ALERTMANAGER if !receivers.choices.is_empty() => {
+                configure_alertmanager(receivers, &secrets, grafana.is_some())
+            }
+            _ if name.starts_with("rules/") => {
+                grafana.map_or_else(|| text.to_owned(), |url| add_dashboard_links(text, url))
+            }
             _ => text.to_owned(),
         };
         texts.push((name, text));
@@ -91,7 +97,7 @@ pub fn export(
     if !receivers.choices.is_empty() {
         tasks.extend(report::list_receiver_tasks(receivers, &secrets));
     }
-    let test_page = report::format_test_page(receivers, target);
+    let test_page = report::format_test_page(receivers, target, grafana);
     let files =
         texts.into_iter().map(|(name, text)| ExportedFile { name, text, may_replace: name != CONFIG });
     let changes = record.write_files(directory, &Vec::from_iter(files), options)?;

@@ -2,6 +2,7 @@
 
 pub(super) mod check_report;
 mod lines;
+pub(super) mod markdown;
 pub(super) mod move_plan;
 pub(super) mod paste;
 pub(super) mod restart_plan;

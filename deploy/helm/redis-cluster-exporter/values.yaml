@@ -69,6 +69,8 @@ releaseLabel: ""
 # above 1, put `{pod}` into the URL. Each link then has the name of the right pod in that place. If the URL is empty, the links
 # use the address that Prometheus scrapes.
 exporterUrl: ""
+# The URL at which people open Grafana in a browser. If it is set, each alert links to the dashboard of its cluster.
+grafanaUrl: ""
 
 web:
   # The name of an existing Secret whose key `web.yml` configures TLS and users for the HTTP server of the exporter. The chart

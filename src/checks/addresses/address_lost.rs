@@ -41,6 +41,7 @@ pub(in crate::checks) static CHECK: Check = check! {
          `cluster-preferred-endpoint-type`.",
     )),
     in_paste: Some((Reads::Rows, Clearing::Never)),
+    metrics: &["node_bus_links_down"],
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {

@@ -14,6 +14,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     hold: hours(1),
     summary: "Certificate expiring: new TLS connections will fail.",
     evaluate: |context| evaluate_certificates(context, context.limits.certificate_remaining_seconds),
+    limits: &["certificate_remaining_seconds"],
 };
 
 const SERVER: (&str, &str) = ("tls_server_cert_expires_in_seconds", "tls_server_cert_serial");

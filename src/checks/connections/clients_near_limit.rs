@@ -19,6 +19,8 @@ pub(in crate::checks) static CHECK: Check = check! {
     sources: &[Source::Info("connected_clients"), Source::Info("maxclients")],
     min_clear_time: minutes(5),
     in_paste: Some((Reads::Info, Clearing::Always)),
+    limits: &["clients_ratio"],
+    metrics: &["node_clients_connected", "node_clients_max"],
 };
 
 /// `maxclients` of servers that do not set it.

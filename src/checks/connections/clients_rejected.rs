@@ -12,6 +12,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     summary: "Clients rejected: a node closes their connections or refuses their reads.",
     evaluate: |context| context.evaluate_counters(evaluate_node),
     hurts_clients: true,
+    metrics: &["node_clients_evicted_total", "node_client_output_buffer_disconnections_total"],
 };
 
 fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {

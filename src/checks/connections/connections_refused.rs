@@ -30,6 +30,8 @@ pub(in crate::checks) static CHECK: Check = check! {
     evaluate: evaluate,
     explains: &["node_unreachable"],
     inhibits: &["clients_near_limit", "cert_expiring"],
+    limits: &["monitoring_connections_per_second"],
+    metrics: &["node_connect_up"],
 };
 
 /// Open files that the steps allow a server next to those of its clients.

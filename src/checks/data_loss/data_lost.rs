@@ -24,6 +24,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     evaluate: evaluate,
     required_replies: RequiredReplies::Nothing,
     expires: true,
+    metrics: &["node_keys"],
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {

@@ -23,6 +23,8 @@ pub(in crate::checks) static CHECK: Check = check! {
     sources: &[Source::Command(CommandId::CommandStats), Source::Info("total_commands_processed")],
     hurts_clients: true,
     expires: true,
+    limits: &["flush_recent_seconds"],
+    metrics: &["node_keys"],
 };
 
 /// A shard with its largest flush.

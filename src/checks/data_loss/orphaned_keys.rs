@@ -24,6 +24,7 @@ pub(crate) static CHECK: Check = check! {
     evaluate: evaluate,
     sources: &[Source::Command(CommandId::CountKeysInSlot), Source::Command(CommandId::DbSize)],
     hurts_clients: true,
+    limits: &["orphaned_keys_confirmations"],
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {

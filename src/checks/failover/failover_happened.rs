@@ -27,6 +27,8 @@ pub(in crate::checks) static CHECK: Check = check! {
     is_explained_by: Some(is_explained_by),
     join_findings: Some(join_failovers),
     expires: true,
+    limits: &["failover_recent_seconds"],
+    metrics: &["failovers_total"],
 };
 
 fn is_explained_by(finding: &Finding, away: &AwayNodes<'_>) -> bool {

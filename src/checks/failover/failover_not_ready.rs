@@ -20,6 +20,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     sources: &[Source::ReplicaInfo("master_link_status")],
     is_explained_by: Some(is_explained_by),
     symptom: Symptom::Replication,
+    metrics: &["shard_failures_survived"],
 };
 
 fn is_explained_by(finding: &Finding, away: &AwayNodes<'_>) -> bool {

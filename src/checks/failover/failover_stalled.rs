@@ -23,6 +23,8 @@ pub(in crate::checks) static CHECK: Check = check! {
     sources: &[Source::Gossip],
     in_paste: Some((Reads::Rows, Clearing::Never)),
     is_explained_by: Some(|finding, away| away.has_subject(finding)),
+    limits: &["failover_timeout_factor", "failover_grace_seconds"],
+    metrics: &["slots_uncovered", "failovers_total"],
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {

@@ -20,6 +20,8 @@ pub(in crate::checks) static CHECK: Check = check! {
     extra_query: Some(ExtraQuery::RedirectedClients),
     hurts_clients: true,
     expires: true,
+    limits: &["failover_traffic_ratio", "failover_traffic_seconds"],
+    metrics: &["failover_traffic_ratio"],
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {

@@ -20,6 +20,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     evaluate: evaluate,
     is_explained_by: Some(is_explained_by),
     required_replies: RequiredReplies::Majority,
+    metrics: &["shard_domain_failures_survived"],
 };
 
 /// Nodes by host or by availability zone.

@@ -25,6 +25,8 @@ pub(crate) static CHECK: Check = check! {
     in_paste: Some((Reads::AllRows, Clearing::Always)),
     is_explained_by: Some(is_explained_by),
     symptom: Symptom::Replication,
+    limits: &["expect"],
+    metrics: &["node_connected_replicas"],
 };
 
 /// On servers without shard ids, a replaced primary counts as a shard of its own.

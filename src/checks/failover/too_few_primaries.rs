@@ -13,6 +13,8 @@ pub(crate) static CHECK: Check = check! {
     required_replies: RequiredReplies::Majority,
     sources: &[Source::Gossip],
     in_paste: Some((Reads::AllSlots, Clearing::Always)),
+    limits: &["voting_primaries"],
+    metrics: &["voting_primaries"],
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {

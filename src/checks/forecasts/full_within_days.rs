@@ -13,6 +13,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     summary: "Limit reached within days: memory, connections, CPU time or a replication buffer will not suffice.",
     evaluate: evaluate,
     shares_steps_of: Some("memory_exhaustion"),
+    metrics: &["node_full_in_seconds"],
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {

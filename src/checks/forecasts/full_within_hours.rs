@@ -13,6 +13,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     summary: "Limit reached within hours: a node will refuse writes or connections.",
     evaluate: evaluate,
     shares_steps_of: Some("memory_exhaustion"),
+    metrics: &["node_full_in_seconds"],
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {

@@ -93,6 +93,11 @@ impl<'a> Context<'a> {
         check.find_severity(self.overrides) == Some(Severity::P1)
     }
 
+    /// The configured hold of a check.
+    pub(in crate::checks) fn find_hold(&self, check: &Check) -> Duration {
+        check.find_hold(self.overrides)
+    }
+
     /// Creates the context of questions that depend neither on the previous poll nor on the configuration.
     pub(crate) fn without_settings(view: &'a ClusterView, history: &'a HistorySummary) -> Self {
         static DEFAULTS: LazyLock<(PreviousPoll, Limits, Expect)> = LazyLock::new(Default::default);

@@ -31,7 +31,7 @@ pub struct Check {
     pub code: &'static str,
     /// How soon somebody must act, unless the configuration sets another severity.
     pub severity: Severity,
-    /// How long the check must fire before its alert is due.
+    /// How long the check must fire before its alert is due, unless the configuration sets another hold.
     pub hold: Duration,
     /// What is wrong and what that means for clients: the summary of the alert. It contains no values.
     pub summary: &'static str,
@@ -49,6 +49,16 @@ pub struct Check {
     pub sources: &'static [Source],
     /// Evaluates the check.
     pub evaluate: fn(&Context<'_>) -> CheckState,
+    /// The keys below `limits` that it reads, and `expect` if it reads that section.
+    #[doc(hidden)]
+    pub limits: &'static [&'static str],
+    /// The metrics that show its problem, without the prefix `rediscluster_`.
+    #[doc(hidden)]
+    pub metrics: &'static [&'static str],
+    /// The check that reports the same problem if both have a finding in one shard. Either alert can be the first, so neither can
+    /// inhibit the other. They share a group in Alertmanager.
+    #[doc(hidden)]
+    pub shares_page_with: Option<&'static str>,
     /// Whether commands of clients fail or wait while it fires. Among checks of one priority, these come first.
     #[doc(hidden)]
     pub hurts_clients: bool,
@@ -148,6 +158,10 @@ pub struct CheckSettings {
     /// Replaces the severity of the table.
     #[serde(deserialize_with = "units::severity")]
     pub severity: Option<Severity>,
+    /// Replaces the hold of the table.
+    #[doc(hidden)]
+    #[serde(deserialize_with = "units::hold")]
+    pub hold: Option<Duration>,
 }
 
 /// How much of a hold may be missing. Polls start a little late, so the one that ends a hold would miss it every other time.
@@ -158,6 +172,11 @@ impl Check {
     #[doc(hidden)]
     pub fn step_templates(&self) -> &'static str {
         self.runbook.split_once("\n## Steps\n").map_or("", |(_, templates)| templates)
+    }
+
+    /// The part of its runbook that is written for people.
+    pub(crate) fn runbook_without_templates(&self) -> &'static str {
+        self.runbook.split_once("\n## Steps\n").map_or(self.runbook, |(page, _)| page)
     }
 
     /// Whether both are the same row.
@@ -201,9 +220,9 @@ impl Check {
         configured.enabled.unwrap_or(true).then(|| configured.severity.unwrap_or(self.severity))
     }
 
-    /// Whether a problem that polls have shown for this time has lasted for the hold.
-    pub(crate) fn has_held(&self, time: Duration) -> bool {
-        time + POLL_JITTER >= self.hold
+    /// Its configured hold.
+    pub(crate) fn find_hold(&self, overrides: &BTreeMap<String, CheckSettings>) -> Duration {
+        overrides.get(self.code).and_then(|configured| configured.hold).unwrap_or(self.hold)
     }
 
     /// Whether this check explains findings of `effect` in every shard. All other causes explain only findings in their own
@@ -249,6 +268,9 @@ macro_rules! check {
                     include_str!(concat!($code, ".steps.md")),
                 ),
                 explains: &[],
+                limits: &[],
+                metrics: &[],
+                shares_page_with: None,
                 shares_steps_of: None,
                 required_replies: RequiredReplies::AnyNode,
                 sources: &[],

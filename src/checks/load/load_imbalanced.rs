@@ -27,6 +27,8 @@ pub(in crate::checks) static CHECK: Check = check! {
     required_replies: RequiredReplies::Majority,
     min_clear_time: minutes(10),
     extra_query: Some(ExtraQuery::HotSlots),
+    limits: &["load_imbalance_ratio"],
+    metrics: &["node_memory_used_bytes", "node_keys", "node_requests_total"],
 };
 
 /// Number of slots that the summary names; the evidence has more.

@@ -17,6 +17,8 @@ pub(in crate::checks) static CHECK: Check = check! {
     sources: SOURCES,
     extra_query: Some(ExtraQuery::HotSlots),
     symptom: Symptom::Slowness,
+    limits: &["busy_ratio"],
+    metrics: &["node_busy_ratio"],
 };
 
 pub(super) const SOURCES: &[Source] = &[Source::Info("used_cpu_user_main_thread")];

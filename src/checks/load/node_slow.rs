@@ -30,6 +30,8 @@ pub(in crate::checks) static CHECK: Check = check! {
     extra_query: Some(ExtraQuery::HotSlots),
     hurts_clients: true,
     symptom: Symptom::Slowness,
+    limits: &["node_response_seconds", "node_response_critical_seconds", "slow_reply_seconds", "slow_replies_ratio"],
+    metrics: &["node_response_seconds"],
 };
 
 /// Counts the writes to the AOF that did not wait for the disk any longer, after 2 s.
@@ -56,7 +58,8 @@ fn is_late(context: &Context<'_>, node: Node<'_>) -> bool {
 fn find_slow_replies(context: &Context<'_>, node: Node<'_>) -> Option<SlowReplies> {
     let load = find_load(context, node)?;
     let slow = load.slow_replies?;
-    let is_new = context.view.polled_at.duration_since(slow.since) < shard_overloaded::CHECK.hold;
+    let is_new =
+        context.view.polled_at.duration_since(slow.since) < context.find_hold(&shard_overloaded::CHECK);
     let will_page =
         is_new && context.pages_for(&shard_overloaded::CHECK) && shard_overloaded::is_overloaded(node, load);
     (!will_page).then_some(slow)

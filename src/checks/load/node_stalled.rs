@@ -18,6 +18,8 @@ pub(in crate::checks) static CHECK: Check = check! {
     sources: &[Source::Command(CommandId::CommandStats)],
     expires: true,
     symptom: Symptom::Slowness,
+    limits: &["node_response_seconds", "stall_recent_seconds"],
+    metrics: &["node_response_seconds"],
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {

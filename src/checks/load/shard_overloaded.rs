@@ -15,6 +15,8 @@ pub(in crate::checks) static CHECK: Check = check! {
     shares_steps_of: Some("node_saturated"),
     extra_query: Some(ExtraQuery::HotSlots),
     symptom: Symptom::Slowness,
+    limits: &["slow_reply_seconds", "busy_ratio"],
+    metrics: &["node_busy_ratio", "node_response_seconds"],
 };
 
 /// Share of the replies that must be slow.

@@ -18,6 +18,7 @@ pub(crate) static CHECK: Check = check! {
     in_paste: Some((Reads::AllSlots, Clearing::Always)),
     cluster_state: ClusterStateUse::ExplainsFailAndClearedByOk,
     hurts_clients: true,
+    metrics: &["node_slots_owned"],
 };
 
 /// The fewest nodes of which `redis-cli` creates a cluster.

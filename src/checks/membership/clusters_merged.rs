@@ -18,6 +18,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     required_replies: RequiredReplies::Nothing,
     is_cluster_wide: true,
     ends_split_brain: true,
+    metrics: &["nodes_known"],
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {

@@ -23,6 +23,8 @@ pub(in crate::checks) static CHECK: Check = check! {
     evaluate: evaluate,
     sources: &[Source::Gossip],
     in_paste: Some((Reads::Rows, Clearing::Always)),
+    limits: &["failover_recent_seconds"],
+    metrics: &["node_known_nodes"],
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {

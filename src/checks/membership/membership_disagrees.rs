@@ -27,6 +27,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     evaluate: evaluate,
     explains: &["nodes_unexpected"],
     in_paste: Some((Reads::AllRows, Clearing::WithAllTables)),
+    metrics: &["node_known_nodes"],
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {

@@ -13,6 +13,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     evaluate: evaluate,
     required_replies: RequiredReplies::Nothing,
     sources: &[Source::Gossip],
+    metrics: &["node_slots_owned", "node_connected_replicas"],
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {

@@ -15,6 +15,8 @@ pub(in crate::checks) static CHECK: Check = check! {
     evaluate: evaluate,
     required_replies: RequiredReplies::Majority,
     in_paste: Some((Reads::AllRows, Clearing::Always)),
+    limits: &["expect"],
+    metrics: &["nodes_known", "primaries"],
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {

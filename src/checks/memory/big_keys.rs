@@ -16,6 +16,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     evaluate: evaluate,
     sources: &[Source::Section("Keysizes")],
     in_paste: Some((Reads::Info, Clearing::Always)),
+    limits: &["big_key_bytes"],
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {

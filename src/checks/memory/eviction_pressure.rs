@@ -33,6 +33,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     sources: &[Source::Info("maxmemory"), Source::Info("maxmemory_policy")],
     min_clear_time: minutes(5),
     hurts_clients: true,
+    metrics: &["node_keys_evicted_total", "node_keyspace_misses_total"],
 };
 
 /// By how much the hit rate in captures must be lower than since the start of the node, and in how many reads. That is seven

@@ -15,4 +15,6 @@ pub(in crate::checks) static CHECK: Check = check! {
     sources: &[Source::Info("mem_fragmentation_ratio"), Source::Info("mem_fragmentation_bytes")],
     min_clear_time: minutes(10),
     in_paste: Some((Reads::Info, Clearing::Always)),
+    limits: &["fragmentation_elevated_ratio", "fragmentation_bytes", "fragmentation_used_ratio"],
+    metrics: &["node_memory_fragmentation_ratio", "node_memory_fragmentation_bytes"],
 };

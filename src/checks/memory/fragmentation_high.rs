@@ -25,6 +25,8 @@ pub(in crate::checks) static CHECK: Check = check! {
     sources: &[Source::Info("mem_fragmentation_ratio"), Source::Info("mem_fragmentation_bytes")],
     min_clear_time: minutes(10),
     in_paste: Some((Reads::Info, Clearing::Always)),
+    limits: &["fragmentation_ratio", "fragmentation_bytes", "fragmentation_used_ratio"],
+    metrics: &["node_memory_fragmentation_ratio", "node_memory_fragmentation_bytes"],
 };
 
 /// Evaluates all nodes with this limit of the ratio.

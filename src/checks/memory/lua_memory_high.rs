@@ -14,6 +14,8 @@ pub(in crate::checks) static CHECK: Check = check! {
     evaluate: |context| context.evaluate_nodes(evaluate_node),
     sources: &[Source::Info("used_memory_lua")],
     in_paste: Some((Reads::Info, Clearing::Always)),
+    limits: &["lua_memory_bytes"],
+    metrics: &["node_memory_script_engines_bytes", "node_memory_scripts_bytes"],
 };
 
 fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {

@@ -30,6 +30,8 @@ pub(crate) static CHECK: Check = check! {
     sources: &[Source::Info("used_memory"), Source::Info("total_system_memory")],
     min_clear_time: minutes(2),
     in_paste: Some((Reads::Info, Clearing::Always)),
+    limits: &["memory_used_ratio", "host_memory_bytes"],
+    metrics: &["node_memory_used_bytes", "node_memory_limit_bytes"],
 };
 
 /// Share of the machine's memory that nodes may use if their `maxmemory` stops them there. The rest is for the system and for

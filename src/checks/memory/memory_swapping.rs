@@ -18,6 +18,8 @@ pub(in crate::checks) static CHECK: Check = check! {
     sources: &[Source::Info("mem_fragmentation_ratio"), Source::Info("used_memory_rss")],
     in_paste: Some((Reads::Info, Clearing::Always)),
     hurts_clients: true,
+    limits: &["swapping_ratio", "swapping_used_bytes"],
+    metrics: &["node_memory_rss_bytes", "node_memory_used_bytes"],
 };
 
 fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {

@@ -14,6 +14,8 @@ pub(in crate::checks) static CHECK: Check = check! {
     hold: seconds(0),
     summary: "Slow slot migration: keys still move, but slots have been open for too long.",
     evaluate: evaluate,
+    limits: &["migration_slow_seconds"],
+    metrics: &["migration_oldest_start_timestamp_seconds"],
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {

@@ -37,6 +37,13 @@ pub(crate) static CHECK: Check = check! {
     in_paste: Some((Reads::AllRows, Clearing::WithAllTables)),
     needs_two_polls: true,
     hurts_clients: true,
+    limits: &[
+        "migration_stalled_seconds",
+        "migration_idle_seconds",
+        "migration_silent_seconds",
+        "migration_failed_seconds",
+    ],
+    metrics: &["slots_open", "migration_keys_remaining"],
 };
 
 /// Source and target of a migration.

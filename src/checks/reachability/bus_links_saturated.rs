@@ -19,6 +19,8 @@ pub(in crate::checks) static CHECK: Check = check! {
     without_settings: Some(SettingsUse::new(
         "It finds cluster bus links that a node has closed because their send buffer was full.",
     )),
+    limits: &["bus_link_buffer_ratio"],
+    metrics: &["node_bus_send_buffer_used_max_bytes"],
 };
 
 fn count_closed_links(snapshot: &NodeSnapshot) -> Option<u64> {

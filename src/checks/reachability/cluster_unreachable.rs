@@ -21,6 +21,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     required_replies: RequiredReplies::Nothing,
     is_cluster_wide: true,
     needs_all_exporters: true,
+    metrics: &["up", "node_ask_error"],
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {

@@ -34,6 +34,13 @@ pub(in crate::checks) static CHECK: Check = check! {
                        `service_facts.node_timeout_seconds` in the exporter's configuration.",
         is_clear_a_guess: |view| view.known_node_timeout().is_none(),
     }),
+    limits: &[
+        "gossip_factor",
+        "gossip_messages_per_second",
+        "gossip_messages_critical_per_second",
+        "publish_bytes_per_second",
+    ],
+    metrics: &["node_bus_messages_sent_total", "bus_messages_expected_per_second"],
 };
 
 /// Seconds that a rate covers at most, without the time between two polls.

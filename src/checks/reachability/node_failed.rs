@@ -27,6 +27,7 @@ pub(crate) static CHECK: Check = check! {
     is_explained_by: Some(is_explained_by),
     has_own_cause: |finding, cause| cause.ends_split_brain && finding.situation == "replaced_or_replica",
     reports_failed_nodes: true,
+    metrics: &["node_suspected_by", "node_up"],
 };
 
 fn is_explained_by(finding: &Finding, away: &AwayNodes<'_>) -> bool {

@@ -24,6 +24,7 @@ pub(crate) static CHECK: Check = check! {
     needs_two_polls: true,
     join_findings: Some(join_suspects),
     is_explained_by: Some(is_explained_by),
+    metrics: &["node_suspected_by"],
 };
 
 /// Nodes that are cut off also flag all others.

@@ -24,6 +24,7 @@ pub(crate) static CHECK: Check = check! {
     is_explained_by: Some(is_explained_by),
     has_own_cause: |finding, cause| cause.follows_absences() && ["login_rejected", "credentials_outdated"].contains(&finding.situation),
     symptom: Symptom::Slowness,
+    metrics: &["node_up", "node_connect_up"],
 };
 
 fn is_explained_by(finding: &Finding, away: &AwayNodes<'_>) -> bool {

@@ -20,6 +20,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     in_paste: Some((Reads::Rows, Clearing::WithAllTables)),
     hurts_clients: true,
     is_explained_by: Some(|_, away| away.list().any(Member::is_up)),
+    metrics: &["partitions"],
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {

@@ -29,6 +29,7 @@ pub(crate) static CHECK: Check = check! {
     in_paste: Some((Reads::AllSlots, Clearing::Always)),
     cluster_state: ClusterStateUse::ExplainsFailAndClearedByOk,
     is_explained_by: Some(is_explained_by),
+    metrics: &["voting_primaries_reachable", "quorum_size"],
 };
 
 /// Its steps become those of the group. In a split brain they cannot, because they do not hold the losers.

@@ -22,6 +22,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     summary: "Incomplete view: the exporter cannot query enough nodes, so problems may go unnoticed.",
     evaluate: evaluate,
     required_replies: RequiredReplies::Nothing,
+    metrics: &["nodes_reachable", "node_ask_error"],
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {

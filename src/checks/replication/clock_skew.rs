@@ -18,6 +18,8 @@ pub(in crate::checks) static CHECK: Check = check! {
     summary: "Clock skew: keys may expire early or late after a failover.",
     evaluate: evaluate,
     sources: &[Source::Info("server_time_usec")],
+    limits: &["clock_skew_seconds"],
+    metrics: &["node_clock_offset_seconds"],
 };
 
 /// Bounds of the offset of a node's clock from the exporter's wall clock, in seconds; positive if the node is ahead.

@@ -33,6 +33,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     is_explained_by: Some(|finding, away| finding.situation == "no_connection" && away.breaks_link(finding)),
     join_findings: Some(join_held_replicas),
     symptom: Symptom::Replication,
+    metrics: &["node_replication_link_up"],
 };
 
 /// The replicas that have returned together wait at their holds together, and one command lets them all rejoin.

@@ -20,6 +20,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     needs_two_polls: true,
     is_explained_by: Some(|finding, away| away.breaks_link(finding)),
     symptom: Symptom::Replication,
+    metrics: &["node_replication_link_up"],
 };
 
 fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {

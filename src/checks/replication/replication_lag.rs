@@ -30,6 +30,8 @@ pub(in crate::checks) static CHECK: Check = check! {
     sources: REPLICATION_OFFSETS,
     is_explained_by: Some(|finding, away| away.breaks_link(finding)),
     symptom: Symptom::Replication,
+    limits: &["replication_lag_bytes", "replication_lag_seconds"],
+    metrics: &["node_replication_lag_bytes", "node_replication_lag_seconds"],
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {

@@ -31,6 +31,8 @@ pub(in crate::checks) static CHECK: Check = check! {
     sources: REPLICATION_OFFSETS,
     is_explained_by: Some(|finding, away| away.breaks_link(finding)),
     symptom: Symptom::Replication,
+    limits: &["replication_lag_critical_bytes", "replication_lag_backlog_ratio", "replication_lag_output_buffer_ratio"],
+    metrics: &["node_replication_lag_bytes", "node_replication_backlog_history_bytes"],
 };
 
 fn evaluate_replica(

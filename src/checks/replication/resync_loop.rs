@@ -33,6 +33,8 @@ pub(in crate::checks) static CHECK: Check = check! {
     shares_steps_of: Some("slots_flapping"),
     sources: &[Source::Info("sync_full")],
     symptom: Symptom::Replication,
+    limits: &["full_resyncs", "full_resyncs_window_seconds"],
+    metrics: &["node_resyncs_full_total"],
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {

@@ -15,6 +15,8 @@ pub(in crate::checks) static CHECK: Check = check! {
     evaluate: |context| context.evaluate_counters(evaluate_node).or_unknown(find_unjudged_errors(context)),
     sources: &[Source::Info("total_error_replies")],
     shares_steps_of: Some("requests_failing"),
+    limits: &["errors_per_second", "ignored_error_codes", "ignored_error_commands"],
+    metrics: &["node_request_errors_total"],
 };
 
 /// Most refused commands per second of a replica with a wrong password. It sends about five with each attempt.

@@ -36,6 +36,9 @@ pub(crate) static CHECK: Check = check! {
     has_local_causes: true,
     is_explained_by: Some(is_explained_by),
     has_own_cause: |finding, _| ["memory_is_full", "saving_fails", "writes_are_paused"].contains(&finding.situation),
+    limits: &["failed_requests_critical_ratio", "fallen_requests_ratio"],
+    metrics: &["node_errors_total", "node_cluster_state_ok"],
+    shares_page_with: Some("memory_exhaustion"),
 };
 
 fn is_explained_by(finding: &Finding, away: &AwayNodes<'_>) -> bool {

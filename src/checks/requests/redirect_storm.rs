@@ -19,6 +19,8 @@ pub(in crate::checks) static CHECK: Check = check! {
     sources: &[Source::Info("total_error_replies")],
     min_clear_time: minutes(2),
     hurts_clients: true,
+    limits: &["redirects_per_second"],
+    metrics: &["node_errors_total"],
 };
 
 fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
@@ -33,7 +35,9 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         Seen { age, .. } => Some(age),
         NeverSeen => None,
     };
-    let has_just_changed = unchanged.is_some_and(|unchanged| unchanged < CHECK.hold.as_secs_f64());
+    // A longer hold delays the alert, and must not hide the finding.
+    let time_to_adapt = context.find_hold(&CHECK).min(CHECK.hold);
+    let has_just_changed = unchanged.is_some_and(|unchanged| unchanged < time_to_adapt.as_secs_f64());
     let recent = find_requests(context, node).and_then(|requests| requests.recent.as_ref());
     let is_repair = recent.is_some_and(|rates| rates.redirected_copies >= redirects / 2.0);
     if redirects <= limit || has_just_changed || is_repair {

@@ -29,6 +29,15 @@ pub(in crate::checks) static CHECK: Check = check! {
     explains: &["redirect_storm"],
     sources: &[Source::Info("total_error_replies")],
     hurts_clients: true,
+    limits: &[
+        "expect",
+        "failed_requests_ratio",
+        "failed_command_ratio",
+        "errors_per_second",
+        "ignored_error_codes",
+        "ignored_error_commands",
+    ],
+    metrics: &["node_requests_failed_total", "node_requests_total"],
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {

@@ -1,6 +1,7 @@
 //! Evaluates the checks of the table as they are configured.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use crate::checks::data_loss::with_unsaved_nodes;
 use crate::checks::framework::{denied_settings, source};
@@ -17,6 +18,9 @@ pub struct CheckResult {
     pub check: &'static Check,
     /// The configured severity, else that of the table.
     pub severity: Severity,
+    /// The configured hold, else that of the table.
+    #[doc(hidden)]
+    pub hold: Duration,
     /// Its result.
     pub state: CheckState,
     /// Since when each finding has been present, in the order of the findings.
@@ -47,6 +51,7 @@ pub fn evaluate_all(context: &Context<'_>, overrides: &BTreeMap<String, CheckSet
             results.push(CheckResult {
                 check,
                 severity,
+                hold: check.find_hold(overrides),
                 state: evaluate_check(check, context),
                 since: Vec::new(),
             });

@@ -47,6 +47,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     without_settings: Some(SettingsUse::new(
         "It finds a risky value of `maxmemory` or `repl-backlog-size`.",
     )),
+    limits: &["backlog_write_seconds", "ignored_risky_settings"],
 };
 
 /// A risky setting, with the nodes that have it.

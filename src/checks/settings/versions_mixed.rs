@@ -15,6 +15,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     evaluate: evaluate,
     sources: &[Source::Info("redis_version")],
     in_paste: Some((Reads::SeveralInfos, Clearing::Always)),
+    metrics: &["node_info"],
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {

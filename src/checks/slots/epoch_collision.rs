@@ -13,6 +13,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     evaluate: evaluate,
     sources: &[Source::Gossip],
     in_paste: Some((Reads::Rows, Clearing::Always)),
+    metrics: &["node_config_epoch"],
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {

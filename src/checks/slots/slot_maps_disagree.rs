@@ -22,6 +22,7 @@ pub(crate) static CHECK: Check = check! {
     needs_two_polls: true,
     hurts_clients: true,
     is_explained_by: Some(is_explained_by),
+    metrics: &["slot_maps"],
 };
 
 fn is_explained_by(finding: &Finding, away: &AwayNodes<'_>) -> bool {

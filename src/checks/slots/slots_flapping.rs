@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use super::failed_handovers::find_repeated_handovers;
 use super::slots_uncovered;
+use crate::checks::POLL_JITTER;
 use crate::checks::framework::remembered::find_stall_since;
 use crate::checks::node_states::{Restarts, list_restarts};
 use crate::checks::prelude::*;
@@ -23,6 +24,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     evaluate: |context| find_repeated_gaps(context, 3, minutes(10), |gap| gap.is_confirmed),
     explains: &["slots_interrupted"],
     symptom: Symptom::Slowness,
+    metrics: &["slots_unserved_seconds_total"],
 };
 
 /// One finding for each shard with slots that had `limit` gaps within the window, of those that `counts`.
@@ -54,7 +56,8 @@ pub(super) fn find_repeated_gaps(
 
 /// Whether the slots of a gap were uncovered for the hold of that check. A dead owner counts as covered until its peers flag it.
 fn has_paged(context: &Context<'_>, gap: &Gap) -> bool {
-    context.pages_for(&slots_uncovered::CHECK) && slots_uncovered::CHECK.has_held(gap.uncovered)
+    context.pages_for(&slots_uncovered::CHECK)
+        && gap.uncovered + POLL_JITTER >= context.find_hold(&slots_uncovered::CHECK)
 }
 
 fn build_finding(

@@ -11,6 +11,8 @@ pub(in crate::checks) static CHECK: Check = check! {
     evaluate: evaluate,
     required_replies: RequiredReplies::Majority,
     in_paste: Some((Reads::AllSlots, Clearing::Always)),
+    limits: &["slots_imbalance_ratio"],
+    metrics: &["node_slots_owned"],
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {

@@ -17,6 +17,7 @@ pub(in crate::checks) static CHECK: Check = check! {
     hurts_clients: true,
     shares_steps_of: Some("slots_flapping"),
     symptom: Symptom::Slowness,
+    metrics: &["slots_unserved_seconds_total"],
 };
 
 fn evaluate(context: &Context<'_>) -> CheckState {

@@ -51,6 +51,7 @@ pub(crate) static CHECK: Check = check! {
     cluster_state: ClusterStateUse::ExplainsFailAndClearedByOk,
     is_explained_by: Some(is_explained_by),
     reports_failed_nodes: true,
+    metrics: &["slots_uncovered"],
 };
 
 /// A shard that needs a rare repair keeps its own steps.

@@ -34,6 +34,8 @@ pub(crate) static CHECK: Check = check! {
     cluster_state: ClusterStateUse::ExplainsFail,
     is_explained_by: Some(is_explained_by),
     reports_failed_nodes: true,
+    limits: &["split_brain_polls"],
+    metrics: &["slots_contested"],
 };
 
 fn is_explained_by(finding: &Finding, away: &AwayNodes<'_>) -> bool {

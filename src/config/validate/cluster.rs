@@ -273,8 +273,16 @@ fn check_size(section: &mut Section<'_>, expect: Expect) {
 fn check_codes(section: &mut Section<'_>, checks: &BTreeMap<String, CheckSettings>) {
     let codes = CHECKS.iter().map(|check| check.code);
     for code in checks.keys().filter(|code| !codes.clone().any(|known| known == **code)) {
-        let message = match suggest(code, codes.clone()) {
-            similar @ Suggestion::Similar(_) => format!("unknown check, {similar}"),
+        // Environment variables arrive in lower case.
+        let name = code.to_lowercase();
+        let without_prefix = name.trim_start_matches("rediscluster");
+        let of_alert = codes.clone().find(|known| known.replace('_', "") == without_prefix);
+        let message = match (of_alert, suggest(code, codes.clone())) {
+            (Some(known), _) => format!("found the name of an alert, wanted that of its check: write `{known}`"),
+            (_, similar @ Suggestion::Similar(_)) => format!("unknown check, {similar}"),
+            _ if without_prefix != name => {
+                "no check has this alert: the command `checks` lists them; change other alerts in exporter.rules.yml".to_owned()
+            }
             _ => "unknown check".to_owned(),
         };
         section.invalid(&format!("checks.{code}"), message);

@@ -23,6 +23,8 @@ pub(super) struct Options {
     /// Where people reach the status page.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) exporter_url: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) grafana_url: Option<String>,
 }
 
 impl Options {
@@ -48,6 +50,7 @@ impl Options {
         options.slow_interval_seconds = configured.slow_interval_seconds.or(options.slow_interval_seconds);
         options.scrape = command.scrape.or(options.scrape);
         options.exporter_url = command.exporter_url.clone().or(options.exporter_url);
+        options.grafana_url = command.grafana_url.clone().or(options.grafana_url);
         if command.job.is_some() || !command.label.is_empty() || !command.node_label.is_empty() {
             let job = command.job.clone().map(|job| ("job".to_owned(), job));
             options.labels = command.label.iter().cloned().chain(job).collect();

@@ -63,19 +63,22 @@ pub(super) fn list_receiver_tasks(receivers: &Receivers, secrets: &Path) -> Vec<
 }
 
 /// The command that sends a test alert to Alertmanager, for the most urgent priority that has a receiver.
-pub(super) fn format_test_page(receivers: &Receivers, target: &str) -> String {
+pub(super) fn format_test_page(receivers: &Receivers, target: &str, grafana: Option<&str>) -> String {
     let Some(priority) = Severity::ALL.into_iter().find(|it| !receivers.list_integrations(*it).is_empty())
     else {
         return "To send alerts to Slack, PagerDuty, Opsgenie, Teams or by e-mail, run this again with --receiver.\n"
             .to_owned();
     };
-    let alert = json!([{
+    let mut alert = json!([{
         "labels": { "alertname": "RedisClusterTestPage", "redis_cluster": "test", "priority": priority.as_str() },
         "annotations": {
             "description": "test: This is a test page. It is resolved after five minutes.",
             "status_url": format!("http://{target}/"),
         },
     }]);
+    if let Some(url) = grafana {
+        alert[0]["annotations"]["dashboard_url"] = json!(format!("{url}/d/rediscluster-fleet"));
+    }
     format!(
         "When Alertmanager runs, this sends a test page:\n  \
          curl -sS http://localhost:9093/api/v2/alerts -H 'Content-Type: application/json' -d '{alert}'\n"

@@ -140,7 +140,10 @@ fn further_shard_joins_a_page_only_if_its_problem_lasts_for_ten_seconds() {
 fn rolling_restart_is_due_only_for_the_node_that_stays_away_whatever_the_priority() {
     for severity in [None, Some(Severity::P1)] {
         let mut analyzer = Analyzer::new();
-        analyzer.setup.overrides.insert("node_failed".into(), CheckSettings { enabled: None, severity });
+        analyzer
+            .setup
+            .overrides
+            .insert("node_failed".into(), CheckSettings { enabled: None, severity, hold: None });
         for (second, node) in [(0, "r1"), (20, "r1"), (40, "r2"), (60, "r2"), (80, "r3"), (120, "r3")] {
             assert_eq!(poll(&mut analyzer, second, with_failed(node), "node_failed"), []);
         }
@@ -184,7 +187,10 @@ fn alert_ends_when_its_priority_changes_or_its_check_is_disabled() {
         (40, Some(false), None, &[(Severity::P1, false), (Severity::P3, false)]),
         (640, Some(false), None, &[]),
     ] {
-        analyzer.setup.overrides.insert("slots_uncovered".into(), CheckSettings { enabled, severity });
+        analyzer
+            .setup
+            .overrides
+            .insert("slots_uncovered".into(), CheckSettings { enabled, severity, hold: None });
         let alerts = poll(&mut analyzer, second, with_failed_primary(), "slots_uncovered");
         assert_eq!(alerts.iter().map(|alert| (alert.severity, alert.is_due)).collect::<Vec<_>>(), expected);
     }
@@ -253,7 +259,7 @@ fn only_a_hundred_alerts_have_a_text() {
 fn ten_findings_whose_numbers_always_change_make_few_series_in_a_day() {
     for (severity, minutes, expected) in [(Severity::P2, 24 * 60, 250), (Severity::P1, 5, 50)] {
         let mut analyzer = Analyzer::new();
-        let settings = CheckSettings { enabled: None, severity: Some(severity) };
+        let settings = CheckSettings { enabled: None, severity: Some(severity), hold: None };
         analyzer.setup.overrides.insert("replica_link_down".into(), settings);
         let mut series = BTreeSet::new();
         for second in (0..120 + minutes * 60).step_by(if minutes > 60 { 1800 } else { 30 }) {

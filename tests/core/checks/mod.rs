@@ -4,6 +4,7 @@ mod addresses;
 mod alerts;
 mod all_checks;
 mod check_groups;
+mod configured_alerts;
 mod connections;
 mod data_loss;
 mod failover;

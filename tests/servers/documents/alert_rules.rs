@@ -86,23 +86,51 @@ fn run(program: &str, words: &[&str], files: &[PathBuf]) -> String {
 #[test]
 fn health_rules_are_short_enough_to_read() {
     let text = generated::health_rules();
-    assert!(text.lines().count() <= 90 + 10 * CHECKS.len());
+    let is_code = |line: &&str| !line.is_empty() && !line.trim_start().starts_with('#');
+    assert!(text.lines().filter(is_code).count() <= 90 + 12 * CHECKS.len());
     assert_eq!(text.lines().find(|line| line.len() > 160), None);
     for alert in alerts().iter().filter(|alert| alert["labels"]["check"].is_string()) {
         let expression = alert["expr"].as_str().unwrap();
         assert!(
             expression.lines().count()
                 <= if expression.contains("planned") {
-                    15
+                    19
                 } else if expression.contains("together") {
+                    13
+                } else if expression.contains("related_check") {
                     11
                 } else {
-                    6
+                    8
                 },
             "{alert}"
         );
         assert!(alert["for"].is_null(), "{alert}");
     }
+}
+
+#[test]
+fn comment_of_each_rule_has_condition_limits_hold_and_existing_metrics() {
+    let read = |path: &str| fs::read_to_string(root().join(path)).unwrap();
+    let rules = read("alerts/health.rules.yml") + &read("alerts/exporter.rules.yml");
+    let metrics = read("docs/reference/metrics.md");
+    for alert in alerts() {
+        let (before, _) =
+            rules.split_once(&format!("- alert: {}\n", alert["alert"].as_str().unwrap())).unwrap();
+        let (_, comment) = before.rsplit_once("# Condition: ").unwrap();
+        let check = CHECKS.into_iter().find(|check| alert["labels"]["check"] == check.code);
+        let hold = match check {
+            Some(check) if check.hold.is_zero() => "0s".to_owned(),
+            Some(check) => generated::format_duration(check.hold),
+            None => alert["for"].as_str().unwrap().to_owned(),
+        };
+        assert!(!comment.contains("- alert:") && comment.contains(&format!("# Hold: {hold},")), "{comment}");
+        assert!(comment.contains("# Default limits: ") && comment.contains("# Metrics: "), "{comment}");
+        let words = comment.split(|c: char| !c.is_ascii_alphanumeric() && c != '_');
+        for word in words.filter(|word| word.starts_with("rediscluster_")) {
+            assert!(metrics.contains(&format!("`{word}`")), "no metric {word}");
+        }
+    }
+    assert!(rules.contains("# Default limits: replication_lag_bytes 10MB, replication_lag_seconds 30s.\n"));
 }
 
 #[test]

@@ -152,3 +152,12 @@ fn example_of_the_readme_works() {
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     assert_eq!(fs::read_dir(dir.path().join("output")).unwrap().count(), 4);
 }
+
+#[test]
+fn alerts_link_to_grafana() {
+    if available("jsonnet") {
+        let link = "mixin.prometheusAlerts.groups[0].rules[0].annotations.dashboard_url";
+        let link = evaluate("{ grafanaUrl: 'https://g/' }", link).unwrap();
+        assert!(link.as_str().unwrap().starts_with("https://g/d/rediscluster-"), "{link}");
+    }
+}

@@ -381,7 +381,7 @@ fn finding_does_not_close_as_clear_when_its_check_is_unknown_or_disabled() {
     let mut analyzer = Analyzer::new();
     let holed = Cluster::healthy(3, 1).unassign(0..=99);
     analyzer.poll(&holed);
-    let off = CheckSettings { enabled: Some(false), severity: None };
+    let off = CheckSettings { enabled: Some(false), severity: None, hold: None };
     analyzer.setup.overrides.insert("slots_uncovered".to_owned(), off);
     let events = event_lines(&analyzer.poll(&holed.later(STEP)).0);
     assert!(events.contains(&"finding_closed slots_uncovered disabled".to_owned()), "{events:#?}");

@@ -118,3 +118,49 @@ fn writes_nothing_if_an_argument_is_wrong() {
     assert_eq!(fs::read_dir(dir.path()).unwrap().count(), 1);
     assert_eq!([export(dir.path(), "out").0, export(dir.path(), "out").0], [0, 0]);
 }
+
+#[test]
+fn every_alert_links_to_grafana_also_after_the_next_export() {
+    let dir = tempdir().unwrap();
+    for wrong in ["grafana:3000", "http://a:b@g", "http://g/?orgId=1", "http://g/{{.}}", "http://g/d/abc"] {
+        let (code, error) = export(dir.path(), &format!(". --grafana-url {wrong}"));
+        assert!(code == 4 && error.contains("wanted the address of Grafana"), "{error}");
+    }
+    let read = |name: &str| fs::read_to_string(dir.path().join(name)).unwrap();
+    for (flags, has_link) in
+        [(". --receiver pagerduty", false), (". --grafana-url https://g/sub/", true), (".", true)]
+    {
+        assert_eq!(export(dir.path(), flags).0, 0);
+        assert_eq!(read("alertmanager.yml").contains("dashboard_url"), has_link);
+        for file in ["rules/health.rules.yml", "rules/exporter.rules.yml"] {
+            let rules: Value = serde_saphyr::from_str(&read(file)).unwrap();
+            for rule in
+                rules["groups"].as_array().unwrap().iter().flat_map(|it| it["rules"].as_array().unwrap())
+            {
+                assert_eq!(rule["annotations"]["dashboard_url"].is_string(), has_link, "{rule}");
+            }
+        }
+    }
+    let mut rules: Value = serde_saphyr::from_str(&read("rules/health.rules.yml")).unwrap();
+    let link = rules["groups"][0]["rules"][0]["annotations"]["dashboard_url"].take();
+    let rule = json!({ "alert": "A", "expr": "a", "annotations": { "link": link } });
+    fs::write(dir.path().join("a.json"), json!({ "groups": [{ "name": "a", "rules": [rule] }] }).to_string())
+        .unwrap();
+    let uid =
+        |name: &str| serde_json::from_str::<Value>(&read(name)).unwrap()["uid"].as_str().unwrap().to_owned();
+    let of_cluster =
+        format!("https://g/sub/d/{}?var-redis_cluster=a%20%26%7C%29%2B", uid("dashboards/cluster.json"));
+    let test = json!({ "rule_files": ["a.json"], "tests": [{
+        "interval": "1m",
+        "input_series": [{ "series": "a{redis_cluster='a &|)+'}", "values": "1" }, { "series": "a", "values": "1" }],
+        "alert_rule_test": [{ "eval_time": "0m", "alertname": "A", "exp_alerts": [
+            { "exp_labels": { "redis_cluster": "a &|)+" }, "exp_annotations": { "link": of_cluster } },
+            { "exp_annotations": { "link": format!("https://g/sub/d/{}", uid("dashboards/fleet.json")) } },
+        ] }],
+    }] });
+    let file = dir.path().join("test.json");
+    fs::write(&file, test.to_string()).unwrap();
+    if available("promtool") {
+        run("promtool", &["test", "rules", file.to_str().unwrap()]);
+    }
+}

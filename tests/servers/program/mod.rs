@@ -15,6 +15,7 @@ mod logins_in_addresses;
 mod notifications;
 mod owners;
 mod pasted_files;
+mod reference;
 mod saved_files;
 mod secrets;
 #[cfg(unix)]

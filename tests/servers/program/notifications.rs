@@ -1,6 +1,7 @@
 //! Notifications as people get them: a real Alertmanager sends the exporter's texts to mocks of the five services.
 
 mod alertmanager;
+mod groups;
 mod length;
 
 use std::time::Duration;
@@ -181,7 +182,6 @@ fn large_group_stays_within_the_limits_and_has_one_whole_step() {
 fn alert_about_clients_does_not_join_the_group_of_another_alert() {
     let failed = to_alert("RedisClusterNodeFailed", "P2", "Node has failed.", "exporter.example");
     let failing = to_alert("RedisClusterRequestsFailing", "P2", "Requests fail.", "exporter.example");
-    // PagerDuty and Opsgenie would give each P2 alert a group of its own.
     let alertmanager = tool("RCE_ALERTMANAGER", "alertmanager");
     if available(&alertmanager) {
         let alertmanager = Alertmanager::start(&alertmanager, &SERVICES[..1]);
@@ -200,9 +200,9 @@ fn alert_about_clients_comes_first_in_a_group_of_other_routes() {
         });
     let alertmanager = tool("RCE_ALERTMANAGER", "alertmanager");
     if available(&alertmanager) {
-        let old_routes = |config: String| config.replace("RequestsFailing|", "");
         let Message { title, text, .. } =
-            &Alertmanager::start_with(&alertmanager, &SERVICES[..1], old_routes).send(&alerts)["slack"];
+            &Alertmanager::start_with(&alertmanager, &SERVICES[..1], groups::group_by_cluster).send(&alerts)
+                ["slack"];
         assert_eq!(*title, format!("P2 {CLUSTER}: Requests fail. (2 alerts)"));
         assert!(text.contains("Node has failed.") && !text.contains("Requests fail."), "{text}");
     }

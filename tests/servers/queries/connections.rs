@@ -139,7 +139,7 @@ async fn sends_acl_users_once_to_a_node_that_refuses_it() {
 #[tokio::test]
 async fn does_not_send_acl_users_if_its_check_is_disabled() {
     let node = FakeNode::healthy().spawn().await;
-    let disabled = CheckSettings { enabled: Some(false), severity: None };
+    let disabled = CheckSettings { enabled: Some(false), severity: None, hold: None };
     let checks = [("nodes_differ".to_owned(), disabled)].into();
     let replies = TestClient::with_cluster(Cluster { checks, ..cluster() }, node.target()).query().await;
     assert!(replies.reply_to(CommandId::Info).is_some() && replies.reply_to(CommandId::AclUsers).is_none());

@@ -1,6 +1,7 @@
 # With kube-prometheus-stack: alerts go to all five services, and their links to an Ingress.
 releaseLabel: kube-prometheus-stack
 exporterUrl: https://redis.example.com/
+grafanaUrl: https://grafana.example.com/
 serviceMonitor: { enabled: true }
 prometheusRule: { enabled: true }
 alertmanagerConfig:

@@ -32,6 +32,10 @@
 {{- range $serviceName := get $chosen $priority | default (get $chosen "") | default list }}
 {{- $service := get $file.services $serviceName }}
 {{- $fields := deepCopy $service.fields }}
+{{- /* The last link leads to the dashboard. */}}
+{{- if and $fields.pagerDutyLinkConfigs (not $.Values.grafanaUrl) }}
+{{- $_ := set $fields "pagerDutyLinkConfigs" (initial $fields.pagerDutyLinkConfigs) }}
+{{- end }}
 {{- $own := get $values.fields $serviceName | default dict }}
 {{- if and (eq $serviceName "email") (not $own.to) }}
 {{- fail "e-mail needs a recipient: set alertmanagerConfig.fields.email.to, and from and smarthost unless Alertmanager has them" }}
@@ -41,7 +45,6 @@
 {{- end }}
 {{- range $key, $value := $own }}{{ $_ := set $fields $key $value }}{{ end }}
 {{- $_ := set $receiver $service.key (list $fields) }}
-{{- if $service.ignoresUpdates }}{{ $_ := set $route "groupBy" (list "redis_cluster" "alertname") }}{{ end }}
 {{- end }}
 {{- $receivers = append $receivers $receiver }}
 {{- end }}

@@ -1,9 +1,15 @@
 {{- if .Values.prometheusRule.enabled }}
 {{- $rule := include "redis-cluster-exporter.file" (dict "root" . "name" "prometheusrule.json") | fromJson }}
+{{- $grafana := .Values.grafanaUrl | default "" | trimSuffix "/" }}
+{{- if and $grafana (not (regexMatch `^https?://[-A-Za-z0-9._~:/%\[\]]+$` $grafana)) }}
+{{- fail "grafanaUrl: wanted a URL without a login or a query, such as https://grafana.example.com" }}
+{{- end }}
+{{- $path := (include "redis-cluster-exporter.file" (dict "root" . "name" "chart-routes.json") | fromJson).dashboardPath }}
 {{- /* The routes of an AlertmanagerConfig match only alerts with its namespace. */}}
 {{- range $group := $rule.spec.groups }}
 {{- range $group.rules }}
 {{- $_ := set .labels "namespace" $.Release.Namespace }}
+{{- if $grafana }}{{ $_ := set .annotations "dashboard_url" (print $grafana $path) }}{{ end }}
 {{- end }}
 {{- end }}
 apiVersion: monitoring.coreos.com/v1

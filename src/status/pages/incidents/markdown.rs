@@ -7,6 +7,7 @@ use super::follow_ups::{HEADING, RESTORE_WARNING, describe_list, describe_origin
 use crate::incidents::Incident;
 use crate::model::control_characters::replace_control_characters;
 use crate::model::finding::{CHANGED_AT_SAME_TIME, Change};
+use crate::model::markdown_escape::escape_markdown;
 use crate::model::time::WallClock;
 use crate::status::ClusterStatus;
 use crate::status::facts::text::write_to_string;
@@ -77,22 +78,7 @@ fn escape(text: &str) -> String {
     let words = text.split(' ').map(|word| {
         let is_link =
             word.contains(['@', '#']) || word.contains("://") || word.to_ascii_lowercase().contains("www.");
-        if is_link { format!("`{}`", word.replace('`', "'")) } else { escape_punctuation(word) }
+        if is_link { format!("`{}`", word.replace('`', "'")) } else { escape_markdown(word) }
     });
     Vec::from_iter(words).join(" ")
-}
-
-/// An underscore within a word is no markup, and stays as it is.
-fn escape_punctuation(word: &str) -> String {
-    let (chars, mut escaped) = (Vec::from_iter(word.chars()), String::new());
-    for (index, c) in chars.iter().enumerate() {
-        let is_inside = index > 0
-            && chars[index - 1].is_alphanumeric()
-            && chars.get(index + 1).is_some_and(|next| next.is_alphanumeric());
-        if "\\`*[]<>&|~$".contains(*c) || (*c == '_' && !is_inside) {
-            escaped.push('\\');
-        }
-        escaped.push(*c);
-    }
-    escaped
 }

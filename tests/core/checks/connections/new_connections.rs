@@ -280,7 +280,7 @@ fn silent_primary_without_descriptors_is_uncovered_if_the_check_is_off() {
         .analyzer
         .setup
         .overrides
-        .insert(CHECK.to_owned(), CheckSettings { enabled: Some(false), severity: None });
+        .insert(CHECK.to_owned(), CheckSettings { enabled: Some(false), severity: None, hold: None });
     probed.poll(2, 0, 0);
     probed.change(|cluster| cluster.silent("m1", unanswered().0));
     assert_eq!(probed.poll(3, 0, 0).firing(), ["slots_uncovered", "node_unreachable"]);

@@ -14,11 +14,17 @@ use crate::common::simulated_cluster::Cluster;
 #[test]
 fn three_outages_page_together_unless_each_has_paged() {
     let healthy = Cluster::healthy(3, 1);
-    let lowered = CheckSettings { enabled: None, severity: Some(Severity::P2) };
+    let lowered = CheckSettings { enabled: None, severity: Some(Severity::P2), hold: None };
+    let delayed = CheckSettings { hold: Some(Duration::from_secs(120)), ..CheckSettings::default() };
     // Polls until the peers flag the owner, and from then on.
-    for (unflagged, flagged, settings) in
-        [(1, 2, None), (8, 2, None), (20, 6, None), (1, 7, None), (1, 7, Some(lowered))]
-    {
+    for (unflagged, flagged, settings) in [
+        (1, 2, None),
+        (8, 2, None),
+        (20, 6, None),
+        (1, 7, None),
+        (1, 7, Some(lowered)),
+        (1, 7, Some(delayed)),
+    ] {
         let (mut timeline, mut pages) = (Timeline::new(), 0);
         timeline
             .analyzer

@@ -93,8 +93,8 @@ fn finding_about_nodes_of_one_shard_has_that_shard() {
 
 #[test]
 fn disabled_check_has_no_metrics_and_severity_can_be_changed() {
-    let off = CheckSettings { enabled: Some(false), severity: None };
-    let less = CheckSettings { enabled: None, severity: Some(Severity::P3) };
+    let off = CheckSettings { enabled: Some(false), severity: None, hold: None };
+    let less = CheckSettings { enabled: None, severity: Some(Severity::P3), hold: None };
     let overrides = [("node_failed".to_owned(), off), ("slots_uncovered".to_owned(), less)].into();
     let setup = AnalysisSettings {
         cluster: Arc::from("c"),

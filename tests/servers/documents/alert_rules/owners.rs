@@ -46,6 +46,7 @@ const OF_PROMETHEUS: &[(&str, Case)] = &[
     ("NotWatched", ("the owner had changed", &["up a/x 11-", "up a/y --11-"], &[(3, ""), (8, "y")])),
     ("ExporterOutdated", ("both are old", &["up a/x 1", "up b/y 1"], &[(5, "x y")])),
     ("ExportersDisagree", ("one is cut off", &["up a/x 1", "up b/y 0"], &[(5, "x y")])),
+    ("ExportersDisagree", ("only a stale result has reached it", &["up a/x 1", "check_unknown a/ 1", "up b/x 0"], &[(5, "")])),
     ("FrameStale", ("one of two has stopped", &["up a/x 1", "up b/y 1", "check_unknown a/ 1"], &[(5, "x")])),
     ("FindingsDropped", ("both drop findings", &["up a/x 1", "up b/y 1", "findings_dropped a/ 1"], &[(8, "x y")])),
 ];
@@ -142,6 +143,31 @@ fn handover_of_a_cluster_with_an_owner_is_planned() {
             "exp_samples": [{ "labels": r#"{redis_owner="x",planned="true"}"#, "value": 1 }] }],
     });
     run_promtool(&["FailoverHappened"], &test);
+}
+
+#[test]
+fn memory_limit_of_an_exporter_that_is_gone_does_not_count() {
+    let mut series = Vec::new();
+    for (metric, of_gone, of_other) in [
+        ("memory_used_bytes", "600+5x20 stale", "600+5x30"),
+        ("memory_limit_bytes", "1000x20 stale", "1000x20 9000x9"),
+        ("memory_evicting", "0x20 stale", "0x30"),
+        ("info", "1x20 stale", "1x30"),
+    ] {
+        for (exporter, values) in [("a", of_gone), ("b", of_other)] {
+            let name = format!(
+                r#"rediscluster_node_{metric}{{redis_cluster="c",redis_node="n",instance="{exporter}"}}"#
+            );
+            series.push(json!({ "series": name, "values": values }));
+        }
+    }
+    let counts = [("20m", 1), ("22m", 0)].map(|(time, count)| {
+        json!({ "expr": "count(ALERTS) or vector(0)", "eval_time": time, "exp_samples": [{ "labels": "{}", "value": count }] })
+    });
+    run_promtool(
+        &["MemoryFullSoon"],
+        &json!({ "interval": "1m", "input_series": series, "promql_expr_test": counts }),
+    );
 }
 
 #[test]

@@ -15,7 +15,8 @@ const MINUTES: usize = 18;
 
 /// Name, checks, and rows of `SOURCE[/SHARD] TIMELINE`. The source is `alert`, the exporter `a` or `b` with its
 /// `rediscluster_alert`, or a version of an exporter with its `rediscluster_up`. The source `planned` is the alert with that label,
-/// and `old` is an exporter without `rediscluster_alert_planned`.
+/// and `old` is an exporter without `rediscluster_alert_planned`. `finding` and `up` are these metrics of `b`, `memory` is its
+/// finding of `memory_exhaustion`, and `related` is the alert with the label `related_check`.
 type Case = (&'static str, &'static [&'static str], &'static [&'static str]);
 
 const ORDINARY: &[&str] = &["slots_uncovered", "node_failed", "failover_happened"];
@@ -44,6 +45,46 @@ const CASES: &[Case] = &[
         "a/s     11-",
         "b/s     1110!0--0",
         "alert/s FFF."]),
+    ("an ended alert of an exporter that is gone does not return with that of another shard", ORDINARY, &[
+        "a/s     1-",
+        "b/s     110",
+        "b/t     -----110",
+        "alert/s FF.",
+        "alert/t .....FF."]),
+    ("an exporter is gone, and the other sees the end in one of two shards", ORDINARY, &[
+        "a/s     1-",
+        "b/s     1110",
+        "b/t     1",
+        "alert/s FFF."]),
+    ("one of two shards recovers while the exporter is replaced, and its next problem needs the hold", ORDINARY, &[
+        "a/s       1-",
+        "b/t       ---1",
+        "finding/s -----1",
+        "alert/s   FFF."]),
+    ("after a restart, one shard completes its hold later than another", ORDINARY, &[
+        "a/s       1-",
+        "b/t       ---1",
+        "finding/s --11111-",
+        "b/s       ------10",
+        "alert/s   FFFFFFF."]),
+    ("a blind exporter does not end the alert of one that restarts", ORDINARY, &[
+        "a/s     11---10",
+        "b       0",
+        "up      0",
+        "alert/s FFFFFF."]),
+    ("refusals are related to full memory in their own shard, until their alert ends", &["commands_refused"], &[
+        "memory/s  111-",
+        "b/s       -1111-",
+        "b/t       -1110",
+        "finding/s 1",
+        "alert/s   .FFFFFFFFFFFFF?.",
+        "related/s .FFFFFFFFFFFFF?.",
+        "alert/t   .FFF.",
+        "related/t ."]),
+    ("an exporter that was cut off is gone, and the other restarts later", UNREACHABLE, &[
+        "a       11-",
+        "b       000----0",
+        "alert   ."]),
     ("only one of two exporters sees the problem", ORDINARY, &[
         "a/s     -110",
         "b       0",
@@ -161,11 +202,18 @@ impl PromtoolTest {
         let shard = if shard.is_empty() { String::new() } else { format!(",redis_shard={shard:?}") };
         let place = format!("redis_cluster={cluster:?},check={check:?}{shard}");
         let instance = format!("instance=\"{source}, {cluster}\"");
+        let of_b = format!("instance=\"b, {cluster}\",redis_cluster={cluster:?}");
         let names = match source {
             "alert" => return self.expect(&format!("{place},planned=\"\""), timeline.trim(), per_minute),
             "planned" => {
                 return self.expect(&format!("{place},planned=\"true\""), timeline.trim(), per_minute);
             }
+            "related" => {
+                return self.expect(&format!("{place},related_check!=\"\""), timeline.trim(), per_minute);
+            }
+            "finding" => vec![format!("rediscluster_finding{{{of_b},check={check:?}{shard}}}")],
+            "memory" => vec![format!("rediscluster_finding{{{of_b},check=\"memory_exhaustion\"{shard}}}")],
+            "up" => vec![format!("rediscluster_up{{{of_b}}}")],
             "a" | "b" | "old" => vec![format!("rediscluster_alert{{{instance},{place}}}")],
             version => vec![
                 format!("rediscluster_up{{{instance},redis_cluster={cluster:?}}}"),

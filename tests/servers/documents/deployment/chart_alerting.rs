@@ -84,6 +84,20 @@ fn all_objects_have_the_release_and_targets_the_url() {
 }
 
 #[test]
+fn alerts_link_to_grafana_if_its_address_is_set() {
+    let Some(helm) = helm() else { return };
+    let enabled = "--set=prometheusRule.enabled=true,alertmanagerConfig.enabled=true,alertmanagerConfig.receivers={pagerduty}";
+    for (url, links) in [("", 2), ("https://g/", 3)] {
+        let objects = parse_objects(&render(&helm, CHART, &[enabled, &format!("--set=grafanaUrl={url}")]));
+        let pager = at(find(&objects, "AlertmanagerConfig"), "/spec/receivers/1/pagerdutyConfigs/0");
+        assert_eq!(list(&pager["pagerDutyLinkConfigs"]).len(), links);
+        let rules = find(&objects, "PrometheusRule").to_string();
+        assert_eq!(rules.contains("https://g/d/rediscluster-"), !url.is_empty());
+        assert!(rules.len() < 256 * 1024, "`kubectl apply` keeps the object in an annotation");
+    }
+}
+
+#[test]
 fn wrong_values_are_explained() {
     let Some(helm) = helm() else { return };
     for (value, message) in [
@@ -91,6 +105,7 @@ fn wrong_values_are_explained() {
         ("alertmanagerConfig.receivers={P4=slack}", "as in P1=pagerduty"),
         ("alertmanagerConfig.receivers={email}", "needs a recipient"),
         ("alertmanagerConfig.fields.mail.to=a", "fields has \"mail\""),
+        ("prometheusRule.enabled=true,grafanaUrl=https://a:b@g", "without a login"),
         ("exporterUrl=redis.example.com", "wanted a URL"),
     ] {
         let enabled = "--set=alertmanagerConfig.enabled=true,serviceMonitor.enabled=true";

@@ -1,23 +1,22 @@
 //! Tables of `docs/reference/alerts.md`: the questions, the alerts of each question with their thresholds, which alert inhibits which, and the
 //! alerts about the exporter itself.
 
-use redis_cluster_exporter::checks::{CHECKS, Check};
-use redis_cluster_exporter::generated::{alert_name, format_duration};
+use redis_cluster_exporter::checks::CHECKS;
+use redis_cluster_exporter::generated::{alert_name, list_default_cells};
 use redis_cluster_exporter::model::finding::Severity;
 use serde_json::Value;
 
 use super::blocks::{codes, replace_block, table};
 use super::questions::{QUESTIONS, Question};
-use crate::common::config_example::{ConfigKey, config_keys};
+use crate::common::config_example::config_keys;
 
 /// The document with current tables.
 pub(crate) fn update(document: &str) -> String {
-    let keys = config_keys();
     let head = ["Question", "What the checks look for", "Checks with priority P1"];
     let mut text = replace_block(document, "# Alerts", &table(head, QUESTIONS.iter().map(question_row)));
     for question in &QUESTIONS {
         let head = ["Alert and runbook", "Priority", "Hold", "Meaning", "Thresholds"];
-        let rows = question.checks().into_iter().map(|check| check_row(check, &keys));
+        let rows = question.checks().into_iter().map(list_default_cells);
         text = replace_block(&text, &format!("## {}", question.text), &table(head, rows));
     }
     let causes = CHECKS.into_iter().filter(|check| !check.explains.is_empty());
@@ -32,28 +31,15 @@ pub(crate) fn update(document: &str) -> String {
 pub(crate) fn update_pages(document: &str) -> String {
     let urgent = CHECKS.into_iter().filter(|check| check.severity == Severity::P1);
     let rows = urgent.map(|check| {
-        [format!("[`{0}`](runbooks/{0}.md)", check.code), format_hold(check), check.summary.to_owned()]
+        let [_, _, hold, summary, _] = list_default_cells(check);
+        [format!("[`{0}`](runbooks/{0}.md)", check.code), hold, summary]
     });
     replace_block(document, "## The P1 alerts", &table(["check and runbook", "hold", "meaning"], rows))
-}
-
-fn format_hold(check: &Check) -> String {
-    if check.hold.is_zero() { "-".to_owned() } else { format_duration(check.hold) }
 }
 
 fn question_row(question: &Question) -> [String; 3] {
     let urgent = question.checks().into_iter().filter(|check| check.severity == Severity::P1);
     [question.to_link(), question.topics.to_owned(), codes(urgent.map(|check| check.code))]
-}
-
-fn check_row(check: &Check, keys: &[ConfigKey]) -> [String; 5] {
-    let name = format!("[{}](../runbooks/{code}.md)<br>`{code}`", alert_name(check), code = check.code);
-    let thresholds = keys.iter().filter(|key| key.checks.contains(&check.code)).map(|key| {
-        let name = key.path.trim_start_matches("defaults.").trim_start_matches("limits.");
-        key.default.as_ref().map_or_else(|| format!("`{name}`"), |value| format!("`{name}` {value}"))
-    });
-    let priority = check.severity.as_str().to_owned();
-    [name, priority, format_hold(check), check.summary.to_owned(), thresholds.collect::<Vec<_>>().join(", ")]
 }
 
 /// The alerts of `alerts/exporter.rules.yml`.
@@ -95,5 +81,17 @@ fn document_lists_every_threshold() {
     for key in config_keys() {
         let Some(name) = key.path.strip_prefix("defaults.limits.") else { continue };
         assert!(document.contains(&format!("`{name}`")), "{name}");
+    }
+}
+
+#[test]
+fn rows_have_the_limits_and_defaults_of_the_example_configuration() {
+    let keys = config_keys();
+    for check in CHECKS {
+        let limits = keys.iter().filter(|key| key.checks.contains(&check.code)).map(|key| {
+            let name = key.path.trim_start_matches("defaults.").trim_start_matches("limits.");
+            key.default.as_ref().map_or_else(|| format!("`{name}`"), |value| format!("`{name}` {value}"))
+        });
+        assert_eq!(list_default_cells(check)[4], Vec::from_iter(limits).join(", "), "{}", check.code);
     }
 }

@@ -104,7 +104,8 @@ fn command_rows(parent: &str, command: &Command) -> Vec<[String; 2]> {
     let own = command.get_arguments().filter(|flag| flag.get_long().is_some() && !flag.is_global_set());
     let flags: String = own.filter_map(Arg::get_long).map(|flag| format!("<br>`--{flag}`")).collect();
     let arguments: String = command.get_positionals().map(format_argument).collect();
-    let about = command.get_about().map(ToString::to_string).unwrap_or_default();
+    let about = command.get_long_about().or(command.get_about()).map(ToString::to_string);
+    let about = about.unwrap_or_default().replace("\n\n", ". ");
     vec![[format!("`{name}{arguments}`{flags}"), about]]
 }
 

@@ -23,6 +23,8 @@ pub(super) struct Message {
     pub(super) text: String,
     /// The field that shows the priority, or that the alert is resolved.
     pub(super) level: String,
+    /// The key of the incident in PagerDuty.
+    pub(super) incident: String,
 }
 
 impl Message {
@@ -43,7 +45,7 @@ impl Message {
         if read("/event_action") == "resolve" || path.contains("/close") {
             level = "resolved".to_owned();
         }
-        Some((service, Self { title, text, level }))
+        Some((service, Self { title, text, level, incident: read("/dedup_key") }))
     }
 
     fn from_mail(mail: &str) -> Self {
@@ -52,6 +54,7 @@ impl Message {
             title: subject.to_owned(),
             text: mail.split_once("\n\n").unwrap().1.to_owned(),
             level: String::new(),
+            incident: String::new(),
         }
     }
 }

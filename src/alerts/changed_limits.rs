@@ -1,0 +1,40 @@
+//! When the configuration has changed a limit. A finding that closes then does not show that its problem has ended.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use crate::checks::Check;
+use crate::model::check_limits::{Expect, Limits};
+use crate::model::time::MonotonicTime;
+
+/// How long a finding can outlast the change of its limit, because trackers have used the earlier value.
+const MAX_DELAY: Duration = Duration::from_secs(30);
+
+/// The limits of the last poll, and the first poll after the last change of each key.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct ChangedLimits {
+    last: Option<(Limits, Expect)>,
+    changed_at: BTreeMap<String, MonotonicTime>,
+}
+
+impl ChangedLimits {
+    /// Adds the limits of a poll.
+    pub(crate) fn update(&mut self, limits: &Limits, expect: &Expect, now: MonotonicTime) {
+        if self.last.as_ref().is_some_and(|last| last.0 == *limits && last.1 == *expect) {
+            return;
+        }
+        let Some(last) = self.last.replace((limits.clone(), *expect)) else { return };
+        let before = last.0.format_values(&last.1);
+        for (key, value) in limits.format_values(expect) {
+            if before.get(&key) != Some(&value) {
+                self.changed_at.insert(key, now);
+            }
+        }
+    }
+
+    /// A key of this check whose change may have closed a finding in the poll at this time.
+    pub(super) fn find_key(&self, check: &Check, closed_at: MonotonicTime) -> Option<&'static str> {
+        let is_just_before = |at: &MonotonicTime| (*at..=at.plus(MAX_DELAY)).contains(&closed_at);
+        check.limits.iter().copied().find(|key| self.changed_at.get(*key).is_some_and(is_just_before))
+    }
+}

@@ -1,0 +1,50 @@
+//! The commands `checks`, `metrics` and `access`, which print a page of the reference.
+
+use std::io::{self, IsTerminal};
+
+use super::output::print_error;
+use crate::cli::Export;
+use crate::config::{self, ConfigErrors, Sources};
+use crate::generated::insert_configured_values;
+use crate::poll::analysis_settings;
+use crate::status::render_plain_text;
+
+/// Returns plain text for a terminal. Programs get the Markdown.
+pub fn format_for_output(markdown: &str) -> String {
+    if !io::stdout().is_terminal() {
+        return markdown.to_owned();
+    }
+    let columns = rustix::termios::tcgetwinsize(io::stdout()).map_or(0, |size| usize::from(size.ws_col));
+    render_plain_text(markdown, if columns == 0 { 80 } else { columns.min(120) })
+}
+
+/// The reference of the alerts, with the values that the configuration sets.
+///
+/// # Errors
+/// The file of `--config.file` is invalid. A configuration from the environment only causes a warning, because the caller may not
+/// know of it.
+pub fn describe_checks(reference: &str, sources: &Sources) -> Result<String, ConfigErrors> {
+    let has_defaults = sources.environment.keys().any(|name| name.contains("_DEFAULTS__"));
+    if !sources.names_clusters() && !has_defaults {
+        return Ok(reference.to_owned());
+    }
+    let mut sources = sources.clone().without_sharding();
+    // The exporter may get its seeds as arguments.
+    if !sources.has_clusters() {
+        sources.seeds = vec![Export::EXAMPLE_SEED.to_owned()];
+    }
+    match config::load_selected(&sources) {
+        Ok(config) => {
+            let clusters =
+                config.clusters.iter().map(|cluster| analysis_settings(cluster, config.poll.interval));
+            Ok(insert_configured_values(reference, &Vec::from_iter(clusters)))
+        }
+        Err(errors) if sources.file.is_some() => Err(errors),
+        Err(errors) => {
+            print_error(&format!(
+                "warning: these are the defaults, because the configuration is invalid: {errors}"
+            ));
+            Ok(reference.to_owned())
+        }
+    }
+}

@@ -1,0 +1,100 @@
+//! Which alerts share a message or an incident, how such a message is titled, and its link to the dashboard.
+
+use serde_json::{Value, json};
+
+use super::alertmanager::Alertmanager;
+use super::{SERVICES, start_alertmanagers, to_alert};
+use crate::common::exporter::CLUSTER;
+use crate::common::real_servers::available;
+use crate::common::tools::tool;
+
+/// Changes the routes so that all alerts of a cluster and a priority share a group.
+pub(super) fn group_by_cluster(config: String) -> String {
+    config.replace("[redis_cluster, alertname]", "[redis_cluster]")
+}
+
+fn start(services: &'static [&'static str], change: fn(String) -> String) -> Option<Alertmanager> {
+    let program = tool("RCE_ALERTMANAGER", "alertmanager");
+    available(&program).then(|| Alertmanager::start_with(&program, services, change))
+}
+
+fn in_shard(name: &str, priority: &str, shard: &str) -> Value {
+    let text = format!("{name} in {shard}.");
+    let mut alert = to_alert(&format!("RedisCluster{name}"), priority, &text, "exporter.example");
+    alert["labels"]["redis_shard"] = json!(shard);
+    alert["annotations"]["summary"] = json!(format!("{name}: it hurts."));
+    alert
+}
+
+fn resolve(mut alert: Value) -> Value {
+    alert["endsAt"] = json!("2020-01-01T01:00:00Z");
+    alert
+}
+
+#[test]
+fn full_memory_is_one_incident_in_either_order_and_other_refusals_are_another() {
+    let Some(alertmanager) = start(&SERVICES[1..2], |config| config) else { return };
+    let find_incident = |alert: Value| alertmanager.send(&[alert])["pagerduty"].incident.clone();
+    let refuse_writes = |shard| {
+        let mut alert = in_shard("CommandsRefused", "P1", shard);
+        alert["labels"]["related_check"] = json!("memory_exhaustion");
+        alert
+    };
+    let first = find_incident(refuse_writes("s1"));
+    assert_eq!(find_incident(in_shard("MemoryExhaustion", "P1", "s2")), first);
+    assert_eq!(find_incident(refuse_writes("s2")), first);
+    assert_ne!(find_incident(in_shard("CommandsRefused", "P1", "s3")), first);
+}
+
+#[test]
+fn end_of_an_alert_that_was_never_sent_is_in_no_message_of_another_check() {
+    let Some(alertmanager) = start(&SERVICES[..1], |config| config) else { return };
+    let sent = in_shard("NodeFailed", "P2", "s1");
+    alertmanager.send(std::slice::from_ref(&sent));
+    let ended = [in_shard("ReplicasMissing", "P2", "s1"), sent].map(resolve);
+    let message = &alertmanager.send(&ended)["slack"];
+    assert_eq!(message.title, format!("Resolved: P2 {CLUSTER}: NodeFailed in s1."));
+    assert!(!message.text.contains("ReplicasMissing"), "{message:#?}");
+}
+
+#[test]
+fn end_of_an_alert_that_was_never_sent_is_no_title_of_its_group() {
+    let Some(alertmanager) = start(&SERVICES[..1], group_by_cluster) else { return };
+    for (unsent, shard, title) in
+        [("NodeFailed", "s2", "NodeFailed."), ("ConfigDrift", "s3", "No alert of this group fires any more.")]
+    {
+        let sent = in_shard("NodeFailed", "P2", shard);
+        alertmanager.send(std::slice::from_ref(&sent));
+        let message = &alertmanager.send(&[in_shard(unsent, "P2", "s1"), sent].map(resolve))["slack"];
+        assert_eq!(message.title, format!("Resolved: P2 {CLUSTER}: {title} (2 alerts)"));
+        assert!(message.text.contains(&format!("NodeFailed in {shard}.")), "{message:#?}");
+    }
+}
+
+#[test]
+fn short_message_names_each_other_alert_once() {
+    let Some(alertmanager) = start(&SERVICES[..1], group_by_cluster) else { return };
+    let alerts = [("RequestsFailing", "a"), ("NodeFailed", "b "), ("NodeFailed", "c "), ("NodeFailed", "d ")]
+        .map(|(name, shard)| {
+            let mut alert = in_shard(name, "P2", &shard.repeat(110));
+            alert.as_object_mut().unwrap().remove("startsAt");
+            alert
+        });
+    let text = &alertmanager.send(&alerts)["slack"].text;
+    assert!(text.contains("Also: RedisClusterNodeFailed\n"), "{text}");
+}
+
+#[test]
+fn message_links_to_the_dashboard_and_names_its_time() {
+    let url = "http://grafana.example/d/rediscluster-cluster?var-redis_cluster=a%20b";
+    let mut alert = in_shard("NodeFailed", "P2", "s1");
+    alert["annotations"]["dashboard_url"] = json!(url);
+    for alertmanager in start_alertmanagers() {
+        for message in alertmanager.send(std::slice::from_ref(&alert)).into_values() {
+            assert!(
+                message.text.contains(url) && message.text.contains("Alert fired Jan 1, 00:00 UTC"),
+                "{message:#?}"
+            );
+        }
+    }
+}
