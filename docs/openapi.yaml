@@ -189,7 +189,7 @@ components:
         changes: { $ref: "#/components/schemas/Changes" }
         impact: { anyOf: [{ $ref: "#/components/schemas/Impact" }, { type: "null" }], description: Trouble that it causes for clients; only findings about slots have it. }
         evidence: { type: object, description: Observed values by name. }
-        situation: { type: [string, "null"], description: "The section of the runbook with the steps; null if the runbook has the same steps for all findings." }
+        situation: { type: [string, "null"], description: "The section of the runbook that describes the case; null if the runbook has the same steps for all findings." }
         cause: { type: [string, "null"], description: "The check whose steps come first. This finding has none then. It can be its own check, if another finding has the steps for several nodes." }
         steps: { type: array, items: { $ref: "#/components/schemas/Step" }, description: "What to do, in this order." }
         commands: { type: array, items: { type: string }, description: The commands of all steps. }

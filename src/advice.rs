@@ -12,6 +12,7 @@ mod placeholders;
 mod pods;
 mod procedures;
 mod replacements;
+mod runbooks;
 mod step;
 mod step_list;
 mod steps;
@@ -27,6 +28,7 @@ pub use causes::{Causes, RootCause};
 pub(crate) use command_lines::{Reader, write_planned_repair};
 pub(crate) use effects::{EffectKind, StepEffect};
 pub(crate) use procedures::to_anchor;
+pub(crate) use runbooks::{write_procedures, write_runbook};
 pub(crate) use step::is_caution;
 pub use step::{ShellCommand, Step};
 #[doc(hidden)]

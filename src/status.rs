@@ -13,7 +13,7 @@ pub use pages::html::{FAVICON, SCRIPT, STYLESHEET};
 #[doc(hidden)]
 pub use pages::incidents::{render_incident_markdown, render_incident_page};
 pub use pages::runbook_pages::{render_runbook, render_runbook_index};
-pub(crate) use pages::runbook_pages::render_procedures;
+pub(crate) use pages::runbook_pages::{render_runbook_page, write_runbook_for_clusters};
 pub(crate) use pages::start_page::render_filtered_start_page;
 pub use pages::start_page::render_start_page;
 pub(crate) use terminal::markdown::render_plain_text;

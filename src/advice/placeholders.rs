@@ -38,7 +38,7 @@ pub(super) fn lacks_a_node(text: &str, finding: &Finding) -> bool {
     words.any(|word| finding.placeholders.iter().any(|(name, nodes)| *name == word && is_empty(nodes)))
 }
 
-fn ends_word(c: char) -> bool {
+pub(super) fn ends_word(c: char) -> bool {
     c != '_' && !c.is_ascii_alphanumeric()
 }
 
@@ -159,7 +159,7 @@ impl<'a> KnownValues<'a> {
 pub(super) const SOCKET: &str = "unix:";
 
 /// Replaces the words of a text for which there is a value.
-fn replace_words(text: &str, mut find_value: impl FnMut(&str) -> Option<String>) -> String {
+pub(super) fn replace_words(text: &str, mut find_value: impl FnMut(&str) -> Option<String>) -> String {
     let mut out = String::with_capacity(text.len());
     for piece in text.split_inclusive(ends_word) {
         let word = piece.trim_end_matches(ends_word);

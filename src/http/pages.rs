@@ -14,7 +14,7 @@ use super::body::{Body, make_body};
 use super::content_negotiation::{accepts_gzip, prefers_html, prefers_text};
 use super::shared_body::{SharedBody, Wanted};
 use super::{AppState, ServedCluster};
-use crate::advice::PROCEDURES_PAGE;
+use crate::advice::write_procedures;
 use crate::checks::CHECKS;
 use crate::maintenance::node_selection::NodeNames;
 use crate::maintenance::ok_to_stop::{self, Answer};
@@ -184,19 +184,26 @@ pub(super) async fn incident(
 }
 
 /// The runbooks are compiled in, so that they can be read during an outage without the internet.
-pub(super) async fn runbook(Path(code): Path<String>, headers: HeaderMap) -> Response {
+pub(super) async fn runbook(
+    State(app): State<Arc<AppState>>,
+    Path(code): Path<String>,
+    headers: HeaderMap,
+) -> Response {
     let check = CHECKS.into_iter().find(|check| check.code == code);
     if check.is_none() && code != "procedures" {
         return not_found("check");
     }
+    let markdown = check.map_or_else(write_procedures, |check| {
+        status::write_runbook_for_clusters(
+            check,
+            &Vec::from_iter(all_results(&app).iter().map(LatestResult::polled)),
+        )
+    });
     if prefers_html(&headers) {
-        return page(&headers, 0, move || {
-            check.map_or_else(status::render_procedures, status::render_runbook)
-        })
-        .await;
+        let title = check.map_or("Procedures", |check| check.code);
+        return page(&headers, 0, move || status::render_runbook_page(title, &markdown)).await;
     }
-    let markdown = check.map_or(PROCEDURES_PAGE, |check| check.runbook);
-    send(&headers, MARKDOWN, 0, || markdown.to_owned()).await
+    send(&headers, MARKDOWN, 0, || markdown).await
 }
 
 pub(super) async fn runbooks(headers: HeaderMap) -> Response {

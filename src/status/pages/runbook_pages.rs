@@ -1,31 +1,56 @@
 //! Renders the runbooks as HTML pages from their Markdown, which is compiled in. HTML in it is escaped.
 
+use std::collections::BTreeMap;
+
+use itertools::Itertools;
 use maud::{Markup, PreEscaped, html};
+use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use pulldown_cmark::{CodeBlockKind, CowStr, Event, HeadingLevel, Options, Parser, Tag, TagEnd};
 
 use super::html::{Page, render_badge, render_command, render_comment};
-use crate::advice::{PROCEDURES_PAGE, to_anchor};
+use crate::advice::{to_anchor, write_runbook};
 use crate::checks::{CHECKS, Check};
+use crate::model::formats::join_first;
+use crate::model::markdown_escape::escape_markdown;
+use crate::model::units::format_duration;
+use crate::status::ClusterStatus;
 use crate::status::facts::verdict::Verdict;
 
 /// Renders the page of a check's runbook.
 pub fn render_runbook(check: &Check) -> String {
-    let content = html! { article.runbook { (PreEscaped(render_markdown(check.runbook))) } };
-    Page { title: check.code, verdict: None, breadcrumb: Some(check.code), refresh_seconds: None, content }
-        .render()
+    render_runbook_page(check.code, &write_runbook(check))
 }
 
-/// Renders the page of the procedures that runbooks refer to.
-pub(crate) fn render_procedures() -> String {
-    let content = html! { article.runbook { (PreEscaped(render_markdown(PROCEDURES_PAGE))) } };
-    Page {
-        title: "Procedures",
-        verdict: None,
-        breadcrumb: Some("Procedures"),
-        refresh_seconds: None,
-        content,
+/// Renders a runbook or the procedures.
+pub(crate) fn render_runbook_page(title: &str, markdown: &str) -> String {
+    let content = html! { article.runbook { (PreEscaped(render_markdown(markdown))) } };
+    Page { title, verdict: None, breadcrumb: Some(title), refresh_seconds: None, content }.render()
+}
+
+/// Returns a runbook as Markdown. Before its first section, it names the clusters in which the check fires or is configured.
+pub(crate) fn write_runbook_for_clusters(check: &Check, clusters: &[ClusterStatus<'_>]) -> String {
+    let mut notes: BTreeMap<String, Vec<String>> = BTreeMap::new();
+    for (cluster, poll) in clusters.iter().filter_map(|cluster| Some((cluster, cluster.result?))) {
+        let name = escape_markdown(cluster.name);
+        let link = format!("[{name}](/clusters/{})", utf8_percent_encode(cluster.name, NON_ALPHANUMERIC));
+        let mut add = |note: String| notes.entry(note).or_default().push(link.clone());
+        let Some(result) = poll.check_results.iter().find(|result| result.check.is(check)) else {
+            add("Disabled for".to_owned());
+            continue;
+        };
+        if (result.severity, result.hold) != (check.severity, check.hold) {
+            add(format!(
+                "Configured as {} with a hold of {} for",
+                result.severity.as_str(),
+                format_duration(result.hold)
+            ));
+        }
+        if !result.state.findings().is_empty() && !cluster.is_stale() {
+            add("**A finding is open.** See the steps for".to_owned());
+        }
     }
-    .render()
+    let notes = notes.iter().map(|(note, links)| format!("\n{note} {}.\n", join_first(links, 10))).join("");
+    write_runbook(check).replacen("\n## ", &format!("{notes}\n## "), 1)
 }
 
 /// Renders the page that lists all runbooks.
@@ -89,7 +114,7 @@ fn render_markdown(markdown: &str) -> String {
     html
 }
 
-/// Returns the URL of a link: `<check>.md` becomes the path of that runbook's page. Links other than to runbooks and to
+/// Returns the URL of a link: `<check>.md` becomes the path of that runbook's page. Links other than to runbooks, to clusters and to
 /// `https://` are disabled.
 fn resolve_link(link: &str) -> CowStr<'static> {
     let (file, anchor) = link.split_at(link.find('#').unwrap_or(link.len()));
@@ -99,7 +124,7 @@ fn resolve_link(link: &str) -> CowStr<'static> {
         Some(page) if page == "procedures" || CHECKS.iter().any(|check| check.code == page) => {
             format!("/runbooks/{page}{anchor}").into()
         }
-        _ if link.starts_with("https://") => link.to_owned().into(),
+        _ if link.starts_with("https://") || link.starts_with("/clusters/") => link.to_owned().into(),
         _ => "#".into(),
     }
 }
@@ -124,9 +149,8 @@ fn render_console_block(block: &str) -> Markup {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeMap;
-
     use super::*;
+    use crate::advice::{PROCEDURES_PAGE, write_procedures};
 
     #[test]
     fn renders_markdown_and_escapes_html() {
@@ -151,11 +175,16 @@ mod tests {
 
     #[test]
     fn links_lead_to_sections_of_the_served_pages() {
-        let pages =
-            CHECKS.iter().map(|check| (check.code, check.runbook)).chain([("procedures", PROCEDURES_PAGE)]);
-        let pages: BTreeMap<_, _> = pages.map(|(name, text)| (name, render_markdown(text))).collect();
+        let pages = CHECKS
+            .iter()
+            .map(|check| (check.code, write_runbook(check)))
+            .chain([("procedures", write_procedures())]);
+        let pages: BTreeMap<_, _> = pages.map(|(name, text)| (name, render_markdown(&text))).collect();
+        // The steps of a finding have the links of their templates.
+        let sources =
+            CHECKS.iter().map(|check| check.runbook).chain([PROCEDURES_PAGE]).map(render_markdown).join("");
         let mut sections = 0;
-        for link in pages.values().flat_map(|html| html.split("href=\"/runbooks/").skip(1)) {
+        for link in sources.split("href=\"/runbooks/").skip(1) {
             let Some((page, anchor)) = link.split('"').next().unwrap().split_once('#') else { continue };
             assert!(pages[page].contains(&format!(" id=\"{anchor}\"")), "{page}#{anchor}");
             sections += 1;

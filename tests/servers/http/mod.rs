@@ -4,6 +4,7 @@ mod exposition;
 mod healthcheck;
 mod html_pages;
 mod json_api;
+mod runbooks;
 mod series_sets;
 mod server;
 mod web_config;

@@ -1,0 +1,68 @@
+//! The runbooks as the exporter serves them.
+
+use std::collections::BTreeSet;
+
+use redis_cluster_exporter::checks::CHECKS;
+
+use crate::common::exporter::Exporter;
+use crate::common::fake_cluster::Served;
+use crate::common::real_servers::await_that;
+use crate::common::simulated_cluster::Cluster;
+use crate::common::tools::files;
+
+/// The names that the code gives to nodes and values in templates.
+fn list_placeholders() -> BTreeSet<String> {
+    let mut names = BTreeSet::new();
+    for file in files("src").iter().filter(|file| file.ends_with(".rs")) {
+        let code = std::fs::read_to_string(file).unwrap();
+        for call in ["with_nodes(\"", "with_servers(\"", "with_word(\"", "with_words(\""] {
+            names.extend(code.split(call).skip(1).map(|rest| rest.split('"').next().unwrap().to_owned()));
+        }
+    }
+    names
+}
+
+#[test]
+fn runbooks_have_no_templates_and_describe_each_situation() {
+    let served = Served::start(Cluster::healthy(1, 1));
+    let exporter = Exporter::start(&[&served.seed("m1")]);
+    let read = |name: &str| exporter.get(&format!("/runbooks/{name}"), "").unwrap().body;
+    let placeholders = list_placeholders();
+    assert!(placeholders.contains("SILENT") && !read("fragmentation_high").contains("OFF"));
+    for name in CHECKS.iter().map(|check| check.code).chain(["procedures"]) {
+        let page = read(name)
+            .replace("```", "")
+            .replace("The steps depend on your nodes. *Fix* above has the usual way.", "")
+            .replace("-h HOST -p PORT", "");
+        let (_, steps) =
+            page.split_once("\n## Steps\n").or(page.split_once("\n## How to read the steps\n")).unwrap();
+        let mut words =
+            steps.split('`').step_by(2).flat_map(|text| text.split(|c: char| !c.is_alphanumeric()));
+        assert_eq!(words.find(|word| placeholders.contains(*word)), None, "{name}");
+        assert!(!steps.contains("*["), "{name}");
+        assert_eq!(
+            steps.split("\n##").skip(1).find(|section| !section.trim().contains('\n')),
+            None,
+            "{name}"
+        );
+    }
+    assert!(read("lua_memory_high").contains("1. Empty the script cache"));
+    assert!(!read("split_brain").contains("Repair the network between"), "the saves before it are missing");
+}
+
+#[test]
+fn runbook_names_open_findings_and_configured_holds() {
+    let served = Served::start(Cluster::healthy(1, 1));
+    let checks = "{ too_few_primaries: { hold: 90s }, big_keys: { enabled: false } }";
+    let config =
+        format!("clusters: [{{ name: '<b>[a]', seeds: ['{}'], checks: {checks} }}]", served.seed("m1"));
+    let exporter = Exporter::with_file_and(&config, &[]);
+    let read = |name: &str| exporter.get(&format!("/runbooks/{name}"), "text/html").unwrap().body;
+    let link = "<a href=\"/clusters/%3Cb%3E%5Ba%5D\">&lt;b&gt;[a]</a>.";
+    await_that("the finding is open", || {
+        read("too_few_primaries").contains(&format!("See the steps for {link}"))
+    });
+    assert!(read("too_few_primaries").contains(&format!("as P3 with a hold of 1m30s for {link}")));
+    assert!(read("big_keys").contains(&format!("Disabled for {link}")));
+    assert!(!read("split_brain").contains(link));
+}
