@@ -41,9 +41,11 @@ const SELECT_ALERT: &str = r#"{{- $alerts := or .Alerts.Firing .Alerts.Resolved 
 
 /// Titles the end of different problems by what they have in common. Alertmanager adds resolved alerts that it has never sent, and a
 /// template cannot tell them from the others.
-const COMMON_TITLE: &str = r#"{{- if not (or $.Alerts.Firing IS_TOGETHER) }}{{ $problem := `(?s)^(?:.*?END_MARK.*?UTC: )?(.*?)[.](?: .*)?$` }}{{ range $alerts }}
+const COMMON_TITLE: &str = r#"{{- if not (or $.Alerts.Firing IS_TOGETHER) }}{{ $problem := `(?s)^(?:.*?END_MARK.*?UTC: )?(.*?)[.](?: .*)?$` }}
+{{- $naming := `(?s)^(?:.*?END_MARK.*?UTC: ([^(:.]*[^(:. ]))?.*` }}{{ $name := reReplaceAll $naming "$1" $first.Annotations.description }}
+{{- range $alerts }}{{ if ne $name (reReplaceAll $naming "$1" .Annotations.description) }}{{ $name = "" }}{{ end }}{{ end }}{{ range $alerts }}
 {{- if ne (reReplaceAll $problem "$1" .Annotations.description) (reReplaceAll $problem "$1" $first.Annotations.description) }}
-{{- $title = print $start (or (reReplaceAll "(?s):.*" "." $.CommonAnnotations.summary) "No alert of this group fires any more.") }}
+{{- $title = print $start (or (and $name (print $name ".")) (reReplaceAll "(?s):.*" "." $.CommonAnnotations.summary) "No alert of this group fires any more.") }}
 {{- if not $.CommonLabels.redis_cluster }}{{ $title = print "Resolved: " .Labels.priority " " (slice $title (len $start)) }}{{ end }}
 {{- end }}{{ end }}{{ end }}"#;
 
@@ -58,7 +60,7 @@ const LIST_OTHERS: &str = r#"{{- $others := "" }}{{ $fewer := "" }}{{ $places :=
 READ_ALERT
 {{- $is_same := and (eq .Status $first.Status) (eq .Labels.alertname $first.Labels.alertname) .Labels.check (not (match "NO_TEXT" .Annotations.description)) (eq $same (reReplaceAll "(?s)[.] .*" "" .Annotations.description)) }}
 {{- if not (or $is_same (eq $title $previous_title)) }}{{ $others = print $others "\n" $title }}{{ end }}{{ $previous_title = $title }}
-{{- $address := reReplaceAll "(?s)^(?:.*?([^ (]+:[0-9]{2,5})\\b)?.*" "$1" $finding }}
+{{- $address := reReplaceAll "(?s)^(?:.*?([^ (]+:[0-9]{2,5})\\b)?.*" "$1" (reReplaceAll "[0-9:]+ UTC" "" $finding) }}
 {{- $place := or .Labels.redis_node $address (and .Labels.redis_shard (printf "shard %.8s" .Labels.redis_shard)) .Labels.instance "the cluster" }}
 {{- if ne .Labels.redis_cluster $first.Labels.redis_cluster }}{{ $place = .Labels.redis_cluster }}{{ end }}
 {{- if or $is_same (ne .Status $first.Status) }}

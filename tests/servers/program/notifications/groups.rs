@@ -72,6 +72,23 @@ fn end_of_an_alert_that_was_never_sent_is_no_title_of_its_group() {
 }
 
 #[test]
+fn end_of_one_problem_on_several_nodes_has_its_name_and_their_addresses() {
+    let Some(alertmanager) = start(&SERVICES[..1], |config| config) else { return };
+    let alerts = ["1", "2", "3"].map(|node| {
+        let mut alert = in_shard("MemoryExhaustion", "P1", node);
+        let details = "Clients were affected. ".repeat(20);
+        let text =
+            format!("{CLUSTER}: Ended at 10:00:0{node} UTC: Full memory (10.0.0.{node}:6379). {details}");
+        alert["annotations"]["description"] = json!(text);
+        alert
+    });
+    alertmanager.send(&alerts[..1]);
+    let message = &alertmanager.send(&alerts.map(resolve))["slack"];
+    assert_eq!(message.title, format!("Resolved: P1 {CLUSTER}: Full memory. (3 alerts)"));
+    assert!(message.text.contains("Also: 10.0.0.2:6379, 10.0.0.3:6379"), "{message:#?}");
+}
+
+#[test]
 fn short_message_names_each_other_alert_once() {
     let Some(alertmanager) = start(&SERVICES[..1], group_by_cluster) else { return };
     let alerts = [("RequestsFailing", "a"), ("NodeFailed", "b "), ("NodeFailed", "c "), ("NodeFailed", "d ")]
