@@ -48,6 +48,10 @@ fn find_query(location: &str) -> String {
     query
         .replace("$job", "j")
         .replace("$redis_cluster", "c")
+        .replace("$__interval", "1m")
+        .replace("$__rate_interval", "4m")
+        // promtool allows 10000 samples, and counts a constant once for each step.
+        .replace("[30d:1m]", "[12h:1m]")
         .replace("$__range", "30d")
         .replace("99.9 /", "99 /")
 }
@@ -95,18 +99,24 @@ fn exporters_that_replace_each_other_add_up_and_a_pair_counts_once() {
 
 #[test]
 fn error_budget_is_never_below_zero() {
-    let input =
-        [series("slots_unserved_seconds_total", r#"reason="no_owner""#, &format!("0+{}x600", SLOTS * 60))];
+    let always = format!("0+{}x600", SLOTS * 60);
+    let input = [
+        series("slots_unserved_seconds_total", r#"reason="no_owner""#, &always),
+        series("slots_observed_seconds_total", "", &always),
+    ];
     assert_panel(BUDGET, "1m", &input, "600m", 0.0, 0.0);
 }
 
 #[test]
-fn legend_has_the_name_of_a_pod_and_keeps_nodes_without_one() {
-    let mut input = vec![series("node_host_info", r#"redis_node="a",host_name="redis-0""#, "1")];
+fn legend_has_pod_and_role_and_keeps_nodes_without_them() {
+    let mut input = vec![
+        series("node_host_info", r#"redis_node="a",host_name="redis-0""#, "1"),
+        series("node_info", r#"redis_node="a",role="primary""#, "1"),
+    ];
     for (node, clients) in [(r#"redis_node="a""#, "5"), (r#"redis_node="b""#, "7")] {
         input.extend([series("node_up", node, "1"), series("node_clients_connected", node, clients)]);
     }
-    let named = json!({"labels": r#"{redis_node="a",host_name="redis-0"}"#, "value": 5});
+    let named = json!({"labels": r#"{redis_node="a",host_name="redis-0",role="primary"}"#, "value": 5});
     let samples = json!([named, {"labels": r#"{redis_node="b"}"#, "value": 7}]);
     assert_result("1m", &input, false, &find_query("cluster: Connections by node A"), "0m", samples);
 }

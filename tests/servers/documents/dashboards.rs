@@ -5,13 +5,17 @@
 //! Grafana, exported to its file and reviewed as a diff.
 
 mod data;
+mod evaluate;
 pub(crate) mod file;
 mod first_screen;
+mod grafana;
 pub(crate) mod lint;
 pub(crate) mod meaning;
 mod promql;
 mod provisioning;
+mod several_exporters;
 mod two_rates;
+mod zoom;
 
 use crate::common::golden::golden;
 use file::{Dashboard, Panel, all_dashboards, path};
@@ -26,6 +30,16 @@ fn files_are_normalised() {
     for dashboard in all_dashboards() {
         let name = dashboard.name;
         golden(&path(name), &dashboard.with_summaries().to_normalised_text());
+    }
+}
+
+/// `kubectl apply` repeats a `ConfigMap` as JSON in an annotation of at most 256 KiB, with six bytes for each of `<`, `>` and `&`.
+#[test]
+fn files_fit_into_a_config_map() {
+    for dashboard in all_dashboards() {
+        let escaped = serde_json::Value::from(dashboard.to_normalised_text()).to_string();
+        let size = escaped.len() + 5 * escaped.matches(['<', '>', '&']).count();
+        assert!(size < 254 * 1024, "{}: {size} bytes", dashboard.name);
     }
 }
 

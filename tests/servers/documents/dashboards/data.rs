@@ -15,15 +15,25 @@ use crate::common::prometheus::Prometheus;
 use crate::common::real_servers::{Cluster, available, await_that, id, server};
 use crate::common::scrape_jobs::export_jobs;
 
-/// Parts of queries that return nothing while the cluster is healthy.
-const NEED_FAULT: [&str; 7] = [
-    "rediscluster_migration_done_ratio{",
-    "rediscluster_migration_remaining_seconds{",
-    "rediscluster_finding{",
-    "rediscluster_node_ask_error{",
-    "\"} == 1)",
-    "ALERTS{",
-    "[$__rate_interval])) > 0",
+/// Parts of the locations of queries that can return nothing while the cluster is healthy.
+const NEED_FAULT: [&str; 10] = [
+    "Share done",
+    "Time left",
+    "Findings",
+    "What is wrong",
+    "Firing checks B",
+    "Node availability B",
+    "Nodes C",
+    "Nodes M",
+    "Node details B",
+    "annotation",
+];
+
+/// Queries that need a fault which this test does not cause. `first_screen` has their results.
+const NEED_OTHER_FAULT: [&str; 3] = [
+    "cluster: Fragmentation ratio A",
+    "cluster: Replication links B",
+    "cluster: What is wrong, and what to do first B",
 ];
 
 const RULES: &str = "groups:\n  - name: test\n    rules:\n      - alert: NodeDown\n        \
@@ -49,6 +59,7 @@ fn build_split_jobs(targets: &[&str]) -> Vec<Value> {
 /// Replaces the variables of a query as Grafana does.
 fn with_variables(expr: &str, job: &str, node: &str) -> String {
     expr.replace("$__rate_interval", "5m")
+        .replace("$__interval", "1m")
         .replace("$__range", "5m")
         .replace("$job", job)
         .replace("$redis_cluster", CLUSTER)
@@ -96,7 +107,12 @@ fn every_query_returns_series_from_a_real_cluster() {
     }
     let _application =
         Application::start(cluster.primary(2), &[&["SET", "a", "1"], &["GET", "a"], &["LPOP", "a"]]);
-    let pair = [0, 1].map(|seed| Exporter::start(&[cluster.primary(seed)]));
+    let pair = [0, 1].map(|seed| {
+        let seed = cluster.primary(seed);
+        Exporter::with_file(&format!(
+            "clusters: [{{name: {CLUSTER}, seeds: ['{seed}'], command_stats: true, latency_stats: true}}]\n"
+        ))
+    });
     for exporter in &pair {
         exporter.until("all nodes reply", |s| s.find("rediscluster_nodes_reachable", &[]) == Some(6.0));
     }
@@ -107,9 +123,10 @@ fn every_query_returns_series_from_a_real_cluster() {
     // Alerts about the exporter join these two.
     assert!(prometheus.is_one("absent(up{job='split-other'} and on (job, instance) rediscluster_up)"));
 
-    let queries: Vec<_> = all_dashboards().iter().flat_map(super::file::Dashboard::queries).collect();
-    let in_trouble = |expr: &str| NEED_FAULT.iter().any(|word| expr.contains(word));
-    let healthy_queries: Vec<_> = queries.iter().filter(|(_, expr)| !in_trouble(expr)).cloned().collect();
+    let mut queries: Vec<_> = all_dashboards().iter().flat_map(super::file::Dashboard::queries).collect();
+    queries.retain(|(at, _)| !NEED_OTHER_FAULT.contains(&&**at));
+    let in_trouble = |at: &str| NEED_FAULT.iter().any(|word| at.contains(word));
+    let healthy_queries: Vec<_> = queries.iter().filter(|(at, _)| !in_trouble(at)).cloned().collect();
     assert!(healthy_queries.len() > 150, "only {} queries", healthy_queries.len());
     wait_for_results(&prometheus, JOB_OF_BOTH, &healthy_queries, cluster.nodes());
     for job in [JOB_OF_BOTH].iter().chain(&SPLIT_JOBS) {
@@ -120,7 +137,7 @@ fn every_query_returns_series_from_a_real_cluster() {
     cluster.kill(cluster.replica(1));
     move_one_of_three_keys(&cluster, &pair[0]);
     wait_for_results(&prometheus, JOB_OF_BOTH, &queries, cluster.nodes());
-    let fault_queries: Vec<_> = queries.into_iter().filter(|(_, expr)| in_trouble(expr)).collect();
+    let fault_queries: Vec<_> = queries.into_iter().filter(|(at, _)| in_trouble(at)).collect();
     for job in SPLIT_JOBS {
         wait_for_results(&prometheus, job, &fault_queries, cluster.nodes());
     }
@@ -144,7 +161,9 @@ fn move_one_of_three_keys(cluster: &Cluster, exporter: &Exporter) {
 
 /// Checks that two exporters of one cluster give the same series in `job` as one.
 fn assert_same_series(prometheus: &Prometheus, job: &str, queries: &[(String, String)], node: &str) {
-    for (at, expr) in queries.iter().filter(|(_, expr)| !expr.starts_with("max by (instance)")) {
+    let by_exporter = ["cluster: Poll", "cluster: Exporter"];
+    for (at, expr) in queries.iter().filter(|(at, _)| !by_exporter.iter().any(|title| at.starts_with(title)))
+    {
         let ask = |job| query_labels(prometheus, &with_variables(expr, job, node));
         await_that(&format!("{at}: two exporters in {job} give the series of one"), || {
             ask(job) == ask(JOB_OF_ONE)

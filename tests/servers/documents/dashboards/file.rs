@@ -8,8 +8,9 @@ use std::sync::LazyLock;
 use redis_cluster_exporter::checks::CHECKS;
 use serde_json::{Map, Value, json};
 
-/// Longest line of a normalised file; a value without parts may be longer.
-const MAX_WIDTH: usize = 118;
+/// Longest line of a normalised file; a value without parts may be longer. Long lines and little indentation keep the files
+/// small enough for Kubernetes.
+const MAX_WIDTH: usize = 400;
 
 /// Keys that are written first, in this order; the others follow in alphabetical order.
 const FIRST_KEYS: [&str; 9] = ["id", "uid", "name", "refId", "type", "title", "label", "description", "expr"];
@@ -194,7 +195,7 @@ fn write(value: &Value, indent: usize, used: usize, out: &mut String) {
         _ => return out.push_str(&line),
     };
     out.push(open);
-    let inner = indent + 2;
+    let inner = indent + 1;
     let last = items.len().saturating_sub(1);
     for (at, (key, item)) in items.into_iter().enumerate() {
         out.push_str(&format!("\n{:inner$}{key}", ""));
@@ -231,7 +232,7 @@ fn writes_short_values_on_one_line() {
     let json = json!({"b": [1, {"value": null, "color": "red"}], "title": "t", "a": [long, 0.5]});
     let dashboard = Dashboard { name: "test", json };
     let expected = format!(
-        "{{\n  \"title\": \"t\",\n  \"a\": [\n    \"{long}\",\n    0.5\n  ],\n  \
+        "{{\n \"title\": \"t\",\n \"a\": [\n  \"{long}\",\n  0.5\n ],\n \
          \"b\": [1, {{\"color\": \"red\", \"value\": null}}]\n}}\n"
     );
     assert_eq!(dashboard.to_normalised_text(), expected);

@@ -10,10 +10,20 @@ use super::file::{Dashboard, Panel, list, text};
 /// Tag that links the dashboards with each other.
 const TAG: &str = "redis-cluster-exporter";
 
-/// Allowed units of Grafana.
-const UNITS: [&str; 10] =
-    ["none", "percentunit", "s", "dtdurations", "dateTimeFromNow", "bytes", "decbytes", "Bps", "ops", "cps"];
-const MESSAGES_PER_SECOND: &str = "mps";
+/// Allowed units of Grafana. Bytes have only one, that of the exporter's messages, and so have rates of operations.
+const UNITS: [&str; 11] = [
+    "none",
+    "string",
+    "percentunit",
+    "s",
+    "dtdurations",
+    "dateTimeFromNow",
+    "time:MMM D, HH:mm",
+    "decbytes",
+    "Bps",
+    "ops",
+    "mps",
+];
 
 /// Template variables and their queries, where `CLUSTER` stands for the matcher of the cluster. There is none for the
 /// instance: two exporters of the same cluster must look like one. `exporter` is a URL for links.
@@ -126,7 +136,20 @@ fn check_links(dashboard: &Dashboard, problems: &mut Problems) {
     let links = list(&dashboard.json["links"]);
     let siblings = |link: &&Value| link["type"] == "dashboards" && link["tags"] == json!([TAG]);
     let sibling = links.iter().find(siblings);
-    let kept = sibling.is_some_and(|link| link["includeVars"] == true && link["keepTime"] == true);
+    let kept = if dashboard.name == "fleet" {
+        // Grafana would pass "All" on to a variable that takes one cluster.
+        problems.require(
+            links.iter().all(|link| link["includeVars"] == false),
+            "fleet",
+            "passes all clusters",
+        );
+        ["cluster", "node"].iter().all(|name| {
+            let url = format!("/d/rediscluster-{name}?${{datasource:queryparam}}&${{job:queryparam}}");
+            links.iter().any(|link| link["url"] == url && link["keepTime"] == true)
+        })
+    } else {
+        sibling.is_some_and(|link| link["includeVars"] == true && link["keepTime"] == true)
+    };
     problems.require(kept, dashboard.name, "no link to the other dashboards with variables and time");
     let page = if dashboard.name == "fleet" { "/" } else { "/clusters/${redis_cluster}" };
     let url = format!("${{exporter}}{page}");
@@ -144,7 +167,7 @@ fn check_panel(panel: Panel<'_>, problems: &mut Problems) {
     let units = panel.options("unit");
     problems.require(!units.is_empty(), at, "unit");
     for unit in units.into_iter().map(text) {
-        problems.require(UNITS.contains(&unit) || unit == MESSAGES_PER_SECOND, at, &format!("unit {unit}"));
+        problems.require(UNITS.contains(&unit), at, &format!("unit {unit}"));
     }
     problems.require(!panel.targets().is_empty(), at, "no query");
     let mut ids = BTreeSet::new();

@@ -61,7 +61,7 @@ impl Catalogue {
             match Query::parse(&expr) {
                 Err(error) => problems.push(format!("{at}: {error}")),
                 Ok(query) => {
-                    let found = self.check_query(&query, dashboard);
+                    let found = self.check_query(&query, dashboard, expr.contains("} offset $__interval"));
                     problems.extend(found.into_iter().map(|what| format!("{at}: {what}\n    {expr}")));
                 }
             }
@@ -69,9 +69,13 @@ impl Catalogue {
         problems
     }
 
-    fn check_query(&self, query: &Query, dashboard: &Dashboard) -> Vec<String> {
-        let mut wrong: Vec<String> =
-            query.selectors.iter().flat_map(|selector| self.check_selector(selector, dashboard)).collect();
+    /// `is_difference`: whether the query subtracts the value that a counter had one step ago.
+    fn check_query(&self, query: &Query, dashboard: &Dashboard, is_difference: bool) -> Vec<String> {
+        let mut wrong: Vec<String> = query
+            .selectors
+            .iter()
+            .flat_map(|selector| self.check_selector(selector, dashboard, is_difference))
+            .collect();
         let labels: BTreeSet<&str> = self.0.values().flat_map(|known| &known.labels).map(|l| &**l).collect();
         let unknown = query
             .labels
@@ -81,7 +85,7 @@ impl Catalogue {
         wrong
     }
 
-    fn check_selector(&self, selector: &Selector, dashboard: &Dashboard) -> Vec<String> {
+    fn check_selector(&self, selector: &Selector, dashboard: &Dashboard, is_difference: bool) -> Vec<String> {
         let name = &selector.metric;
         let Some(known) = self.0.get(name) else { return vec![format!("no metric {name}")] };
         let has = |label: &str| known.labels.iter().any(|known| known == label);
@@ -118,17 +122,17 @@ impl Catalogue {
             }
         }
         let function = &*selector.function;
-        if known.is_counter != ["rate", "increase"].contains(&function) {
+        if known.is_counter != (is_difference || ["rate", "increase"].contains(&function)) {
             wrong.push(format!("{name} in {function}()"));
         }
-        if !matches!(selector.aggregation, Some("max" | "min")) && name != "up" {
+        if !matches!(selector.aggregation, Some("max" | "min" | "group")) && name != "up" {
             wrong.push(format!(
                 "{name} counts the series of two exporters twice in {:?}",
                 selector.aggregation
             ));
         }
-        if function == "rate" && selector.range.as_deref() != Some("$__rate_interval") {
-            wrong.push(format!("rate({name}) not over [$__rate_interval]"));
+        if function == "rate" && !matches!(selector.range.as_deref(), Some("$__rate_interval" | "1m")) {
+            wrong.push(format!("rate({name}) neither over [$__rate_interval] nor a peak over [1m]"));
         }
         wrong
     }
@@ -151,7 +155,11 @@ pub(crate) fn unknown_conditions(dashboard: &Dashboard) -> Vec<String> {
     let selectors = queries.flat_map(|query| query.selectors);
     let of_unknown = selectors.filter(|selector| selector.metric == "rediscluster_check_unknown");
     let matchers = of_unknown.flat_map(|selector| selector.matchers);
-    matchers.filter(|(label, ..)| label == "check").map(|(.., codes)| codes).collect()
+    // This check needs no reply. It is unknown only in an exporter whose results are stale.
+    matchers
+        .filter(|(label, _, codes)| label == "check" && codes != "cluster_unreachable")
+        .map(|(.., codes)| codes)
+        .collect()
 }
 
 fn color(severity: Severity) -> &'static str {

@@ -2,8 +2,7 @@
 //! itself can check that a query is valid.
 
 /// Keywords; any other word that stands alone must be a label.
-const KEYWORDS: [&str; 9] =
-    ["and", "or", "unless", "on", "bool", "ignoring", "without", "group_left", "offset"];
+const KEYWORDS: [&str; 7] = ["and", "or", "unless", "on", "bool", "ignoring", "group_left"];
 
 /// A vector selector.
 #[derive(Debug, PartialEq)]
@@ -86,7 +85,10 @@ impl<'a> Parser<'a> {
             let range = if self.rest.starts_with('[') { Some(self.parse_range()?) } else { None };
             let metric = word.to_owned();
             self.query.selectors.push(Selector { metric, matchers, range, function, aggregation });
-        } else if word == "by" {
+        } else if word == "offset" {
+            self.rest = self.rest.trim_start();
+            self.take_while(|c| c.is_ascii_alphanumeric() || "$_".contains(c));
+        } else if word == "by" || word == "without" {
             // Skips the labels, so that the next parenthesis is that of the aggregation.
             let (labels, rest) = self.rest.split_once(')').ok_or("by without labels")?;
             let labels = labels.trim_start_matches([' ', '(']).split(", ").filter(|label| !label.is_empty());
@@ -144,7 +146,9 @@ impl<'a> Parser<'a> {
 
 /// The aggregation of this name, if there is one.
 fn aggregation(word: &str) -> Option<&'static str> {
-    ["max", "min", "sum", "avg", "count", "count_values", "topk"].into_iter().find(|known| *known == word)
+    ["max", "min", "sum", "avg", "count", "count_values", "topk", "group"]
+        .into_iter()
+        .find(|known| *known == word)
 }
 
 /// The length of a range in seconds; `None` for a variable or a subquery.

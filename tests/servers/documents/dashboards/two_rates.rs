@@ -22,8 +22,15 @@ fn every_window_has_four_slow_scrapes() {
             let expr = text(&query["expr"]);
             assert!(!expr.contains("$__rate_interval") || query[key] == "$min_step", "no min step: {expr}");
             let selectors = Query::parse(expr).unwrap().selectors;
-            let mut windows = selectors.iter().filter_map(|selector| seconds(selector.range.as_ref()?));
-            assert!(windows.all(|window| window >= SHORTEST_WINDOW_SECONDS), "{expr}");
+            for selector in &selectors {
+                let Some(window) = selector.range.as_deref().and_then(seconds) else { continue };
+                // A peak needs only two scrapes, because the query also reads the metric without this window.
+                let has_fallback = selectors.iter().any(|other| {
+                    other.metric == selector.metric
+                        && matches!(other.range.as_deref(), None | Some("$__rate_interval"))
+                });
+                assert!(window >= SHORTEST_WINDOW_SECONDS / if has_fallback { 2.0 } else { 1.0 }, "{expr}");
+            }
         }
     }
 }

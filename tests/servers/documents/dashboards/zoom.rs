@@ -1,0 +1,84 @@
+//! What happens between two points of a graph stays visible in a long time range.
+
+use super::assert_no_problems;
+use super::evaluate::{assert_sums, assert_values, find_query, series};
+use super::file::{Dashboard, all_dashboards, text};
+
+/// Limits, counts of events, and the one graph of averages.
+const WITHOUT_PEAKS: [&str; 8] = [
+    "cluster: Gossip messages by node B",
+    "cluster: Gossip messages by node C",
+    "cluster: Failovers and topology changes A",
+    "cluster: Failovers and topology changes B",
+    "fleet: Topology changes A",
+    "fleet: Topology changes B",
+    "fleet: Requests per second A",
+    "node: Memory E",
+];
+
+#[test]
+fn every_graph_reads_the_whole_step() {
+    let mut problems = Vec::new();
+    for panel in all_dashboards().iter().flat_map(Dashboard::data_panels) {
+        for target in panel.targets().iter().filter(|target| target["instant"] != true) {
+            let (at, expr) =
+                (format!("{} {}", panel.location(), text(&target["refId"])), text(&target["expr"]));
+            if !expr.contains("[$__interval") && !WITHOUT_PEAKS.contains(&&*at) {
+                problems.push(format!("{at}: reads only one sample of each step"));
+            }
+            if expr.contains("[$__interval:30s]") && panel.json["interval"] != "30s" {
+                problems.push(format!("{at}: a step can be shorter than that of its subquery"));
+            }
+        }
+    }
+    assert_no_problems(&problems);
+}
+
+#[test]
+fn short_peaks_and_dips_keep_their_height() {
+    let once = |normal: u32, extreme: u32| format!("{normal}x170 {extreme} {normal}x70");
+    let node = "redis_node='n'";
+    let input = [
+        series("nodes_reachable", "", once(6, 4)),
+        series("slots_covered", "", once(16384, 16000)),
+        series("slots_uncovered", "reason='unassigned'", once(0, 384)),
+        series("check_firing", "check='slots_uncovered',severity='P1'", once(0, 1)),
+        series("node_up", node, once(1, 0)),
+        series("node_keys", node, once(50, 3)),
+        series("node_replication_lag_bytes", node, once(0, 70)),
+        series("node_memory_fragmentation_bytes", node, once(5, 300)),
+        // 100 messages per second, for 90 seconds.
+        series("node_bus_messages_sent_total", "redis_node='n',type='meet'", "1000x170 2500+1500x5 10000x70"),
+    ];
+    let expected = [
+        ("cluster: Uncovered slots by reason A", 384.0),
+        ("cluster: Replication lag in bytes A", 70.0),
+        ("cluster: Fragmentation in bytes A", 300.0),
+        ("cluster: Gossip messages by node A", 100.0),
+        ("cluster: Firing checks B", 4.0),
+        ("cluster: Node availability B", 0.0),
+        ("cluster: Nodes by role B", 4.0),
+        ("fleet: Uncovered slots A", 384.0),
+        ("fleet: Highest replication lag A", 70.0),
+        ("fleet: Verdict over time A", 4.0),
+        ("node: Bus messages sent A", 100.0),
+        ("node: Keys A", 3.0),
+        ("node: State over time A", 0.0),
+    ];
+    assert_values(&input, "1h", &expected.map(|(at, value)| (at, Some(value))));
+}
+
+#[test]
+fn failover_is_marked_anywhere_in_a_step() {
+    // In its first sample, in its middle, and before a restart of the exporter.
+    for values in ["0x120 1x119", "0x170 1x69", "0x170 1x9 0x59"] {
+        let input = [series("failovers_total", "", values)];
+        let marks = format!("count({})", find_query("cluster: annotation Failovers"));
+        assert_sums(&marks, "", &input, "1h", &[("", 1.0)]);
+    }
+    assert_values(
+        &[series("failovers_total", "", "3x240")],
+        "1h",
+        &[("cluster: annotation Failovers", None)],
+    );
+}
