@@ -2,7 +2,7 @@
 #
 #   docker compose -f deploy/grafana/compose.yaml up
 #
-# Without Docker, copy the two directories to where they are mounted here: any Grafana from 10 on reads them at its start.
+# For a Grafana that you run already, see docs/prometheus.md. It must not get the data source of this trial.
 services:
   grafana:
     image: grafana/grafana:11.6.0

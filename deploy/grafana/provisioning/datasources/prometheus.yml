@@ -1,4 +1,5 @@
-# The Prometheus that scrapes the exporter.
+# The Prometheus that scrapes the exporter, only for the Grafana of compose.yaml. In another Grafana, this file overwrites the
+# data source of the same name, and a second default data source prevents the start.
 apiVersion: 1
 datasources:
   - name: Prometheus

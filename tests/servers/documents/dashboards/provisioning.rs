@@ -41,3 +41,11 @@ fn data_source_has_the_scrape_interval_of_prometheus() {
     assert_eq!(&source["jsonData"]["timeInterval"], scrape);
     assert_eq!((text(&source["type"]), text(&source["access"])), ("prometheus", "proxy"));
 }
+
+/// Grafana does not start with two default data sources, and overwrites a data source of the same name.
+#[test]
+fn manual_copies_no_data_source_into_a_running_grafana() {
+    let manual = fs::read_to_string(absolute("docs/prometheus.md")).unwrap();
+    let links: Vec<_> = manual.split("(../deploy/grafana").skip(1).collect();
+    assert!(!links.is_empty() && links.iter().all(|rest| rest.starts_with("/provisioning/dashboards")));
+}
