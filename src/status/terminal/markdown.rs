@@ -25,13 +25,13 @@ pub(crate) fn render_plain_text(markdown: &str, width: usize) -> String {
                 let text = std::mem::take(&mut text);
                 match tag {
                     TagEnd::Heading(_) => {
-                        out += &format!("{text}\n{}\n\n", "=".repeat(text.len().min(width)))
+                        out += &format!("{text}\n{}\n\n", "=".repeat(text.len().min(width)));
                     }
                     TagEnd::Paragraph => out += &(wrap(&text, std::mem::take(&mut bullet), width) + "\n"),
                     TagEnd::Item => out += &wrap(&text, std::mem::take(&mut bullet), width),
                     TagEnd::List(_) => out.push('\n'),
                     TagEnd::CodeBlock => {
-                        out += &format!("    {}\n\n", text.trim_end().replace('\n', "\n    "))
+                        out += &format!("    {}\n\n", text.trim_end().replace('\n', "\n    "));
                     }
                     TagEnd::TableCell => cells.push(text),
                     TagEnd::TableHead => head = std::mem::take(&mut cells),
@@ -64,7 +64,7 @@ fn wrap(text: &str, start: &str, width: usize) -> String {
     for (index, word) in text.lines().flat_map(|line| line.split(' ').enumerate()) {
         match lines.last_mut() {
             Some(line) if index > 0 && line.chars().count() + word.chars().count() < width => {
-                *line += &format!(" {word}")
+                *line += &format!(" {word}");
             }
             Some(_) => lines.push(" ".repeat(start.len()) + word),
             None => lines.push(format!("{start}{word}")),
