@@ -325,13 +325,19 @@ fn start_page_lists_the_worst_cluster_first() {
 }
 
 #[test]
-fn slot_coverage_is_unknown_while_no_node_replies() {
+fn slot_coverage_is_unknown_while_no_node_replies_unless_all_hosts_refuse() {
     let healthy = Cluster::healthy(3, 0);
-    let unreachable = analyze_second(&healthy, &healthy.clone().hide("m1").hide("m2").hide("m3")).0;
-    let start_page = Page::read(&status::render_start_page(&[polled(&unreachable)], false));
-    let report = status::check_report::render_text([&unreachable].into_iter());
-    for text in [&start_page.one("main").text, &page(&unreachable).one("main").text, &report] {
-        assert!(text.contains("unknown") && !text.contains("0 of 16384"), "{text}");
+    let two_down = healthy.clone().kill("m1").kill("m2");
+    for (cluster, is_down) in [(two_down.clone().black_hole("m3"), false), (two_down.kill("m3"), true)] {
+        let unreachable = analyze_second(&healthy, &cluster).0;
+        let start_page = Page::read(&status::render_start_page(&[polled(&unreachable)], false));
+        let report = status::check_report::render_text([&unreachable].into_iter());
+        for text in [&start_page.one("main").text, &page(&unreachable).one("main").text, &report] {
+            assert!(
+                text.contains("0 of 16384") == is_down && (is_down || text.contains("unknown")),
+                "{text}"
+            );
+        }
     }
 }
 
