@@ -15,6 +15,7 @@ pub mod control_characters;
 pub mod error_codes;
 pub mod errors;
 pub mod event_log;
+pub(crate) mod eviction;
 pub mod finding;
 pub(crate) mod formats;
 pub(crate) mod gap_reason;

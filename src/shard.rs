@@ -20,7 +20,7 @@ mod presence;
 mod ranking;
 mod votes;
 
-pub(crate) use capacity::{MemoryUse, count_clients, list_weaknesses};
+pub(crate) use capacity::{MemoryUse, list_weaknesses};
 pub(crate) use copies::{
     FLUSHES, KeyShortage, compare_copies, find_key_shortage, find_root, find_winner, is_ahead_of,
     is_claimant, list_replicas,

@@ -109,6 +109,12 @@ impl Info {
             .map(|(line, key)| (self.layout.key_name(*key), self.value_at(line)))
     }
 
+    /// The sum of a count of the section keyspace, such as `keys`, over all databases.
+    pub(crate) fn sum_databases(&self, count: &str) -> u64 {
+        let databases = self.with_prefix("db").filter(|(number, _)| number.parse::<u32>().is_ok());
+        databases.filter_map(|(_, line)| sub_value(line, count)?.parse().ok()).fold(0, u64::saturating_add)
+    }
+
     /// The lines whose keys begin with `prefix`: the rest of the key, and the value.
     pub fn with_prefix<'a>(&'a self, prefix: &'a str) -> impl Iterator<Item = (&'a str, &'a str)> {
         let Some(&initial) = prefix.as_bytes().first() else { return Either::Left(self.iter()) };

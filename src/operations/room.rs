@@ -48,7 +48,7 @@ impl Overflow {
     pub(crate) fn from_info(node: impl Display, memory: MemoryUse, info: &Info) -> Self {
         let (used, limit) = (format_bytes(memory.used), format_bytes(memory.limit.unwrap_or(0)));
         let full = format!("{node} has no memory for more keys: it uses {used} of {limit}.");
-        if !memory.evicts {
+        if memory.refuses_when_full() {
             return Self::Harmful(format!(
                 "{full} It would refuse the writes of clients, so raise its maxmemory."
             ));
@@ -62,17 +62,29 @@ impl Overflow {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::model::eviction::Eviction::NoKeys;
 
     #[test]
     fn parts_shrink_with_the_room_and_leave_a_reserve() {
         let count = |used: u64, growth| {
-            count_fitting(MemoryUse { used, limit: Some(16_000_000), evicts: false }, &[1000; 50], growth)
+            count_fitting(
+                MemoryUse { used, limit: Some(16_000_000), eviction: NoKeys, keys: (0, 0) },
+                &[1000; 50],
+                growth,
+            )
         };
         assert_eq!(
             [0, 14_000_000, 14_940_000, 14_950_000].map(|used| count(used, MIN_GROWTH)),
             [50, 9, 1, 0]
         );
         assert_eq!(count(14_940_000, 20), 0);
-        assert_eq!(count_fitting(MemoryUse { used: 1, limit: None, evicts: false }, &[1 << 30; 2], 3), 2);
+        assert_eq!(
+            count_fitting(
+                MemoryUse { used: 1, limit: None, eviction: NoKeys, keys: (0, 0) },
+                &[1 << 30; 2],
+                3
+            ),
+            2
+        );
     }
 }

@@ -102,8 +102,7 @@ impl ServerState {
 
 /// The keys of a server in all databases.
 pub(crate) fn count_keys(info: &Info) -> u64 {
-    let databases = info.with_prefix("db").filter(|(number, _)| number.parse::<u32>().is_ok());
-    databases.filter_map(|(_, line)| sub_value(line, "keys")?.parse::<u64>().ok()).sum()
+    info.sum_databases("keys")
 }
 
 #[cfg(test)]

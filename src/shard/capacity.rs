@@ -2,7 +2,9 @@
 
 use super::election::replicas_in_sync;
 use super::liveness::is_serving;
+use crate::model::check_limits::Limits;
 use crate::model::cluster_view::{ClusterView, Member};
+use crate::model::eviction::Eviction;
 use crate::model::formats::{format_bytes, format_keys};
 use crate::model::info::Info;
 use crate::model::plural::format_count;
@@ -17,8 +19,9 @@ pub(crate) struct MemoryUse {
     pub(crate) used: u64,
     /// `maxmemory`; `None` without a limit.
     pub(crate) limit: Option<u64>,
-    /// Whether it evicts keys at the limit. Otherwise it refuses writes.
-    pub(crate) evicts: bool,
+    pub(crate) eviction: Eviction,
+    /// All its keys, and those with a TTL.
+    pub(crate) keys: (u64, u64),
 }
 
 impl MemoryUse {
@@ -27,12 +30,23 @@ impl MemoryUse {
         Some(Self {
             used: info.unsigned("used_memory")?.saturating_sub(not_counted),
             limit: info.unsigned("maxmemory").filter(|limit| *limit > 0),
-            evicts: info.text("maxmemory_policy").is_some_and(|policy| policy != "noeviction"),
+            eviction: Eviction::from_info(info).unwrap_or(Eviction::NoKeys),
+            keys: (info.sum_databases("keys"), info.sum_databases("expires")),
         })
     }
 
     pub(crate) fn from_member(member: &Member) -> Option<Self> {
         Self::from_info(member.info()?)
+    }
+
+    /// Whether it deletes any key at its limit.
+    pub(crate) fn can_evict(self) -> bool {
+        self.eviction.measure_share(self.keys) > 0.0
+    }
+
+    /// Whether eviction frees too little at its limit, as `memory_exhaustion` judges that by default.
+    pub(crate) fn refuses_when_full(self) -> bool {
+        1.0 - self.eviction.measure_share(self.keys) > Limits::default().memory_used_ratio
     }
 
     /// The bytes that it can store before it reaches its limit; `None` without a limit.
@@ -56,7 +70,9 @@ impl MemoryUse {
 
     /// What a primary with this memory and so many keys does at its limit, as the words after "would".
     pub(crate) fn describe_effect(self, info: &Info, keys: u64) -> String {
-        let Some(limit) = self.limit.filter(|_| self.evicts) else { return "refuse writes".to_owned() };
+        let Some(limit) = self.limit.filter(|_| !self.refuses_when_full()) else {
+            return "refuse writes".to_owned();
+        };
         let without_keys = info.unsigned("used_memory_startup").unwrap_or(0).min(self.used);
         let share = self.used.saturating_sub(limit) as f64 / (self.used - without_keys).max(1) as f64;
         match (share * keys as f64).ceil() as u64 {
@@ -86,10 +102,7 @@ pub(crate) fn list_weaknesses(view: &ClusterView, replica: &Member) -> Vec<Weakn
     }
     if let Some(primary) = primary {
         texts.extend(find_lack_of_replicas(view, replica, primary));
-        let limit = replica.snapshot.as_ref().and_then(|own| own.unsigned_setting("maxclients"));
-        if let Some((limit, clients)) = limit.zip(count_clients(primary)).filter(|(limit, all)| limit < all) {
-            texts.push(format!("{replica} accepts {limit} clients, and {primary} has {clients}."));
-        }
+        texts.extend(find_lack_of_connections(view, replica, primary));
         if is_serving(primary) && !is_serving(replica) && view.coverage.count_uncovered() > 0 {
             texts.push(format!("{replica} would refuse all keys until all slots are served."));
         }
@@ -98,14 +111,23 @@ pub(crate) fn list_weaknesses(view: &ClusterView, replica: &Member) -> Vec<Weakn
     weaknesses
 }
 
-/// The connections that a node has now.
-pub(crate) fn count_clients(node: &Member) -> Option<u64> {
-    node.info()?.unsigned("connected_clients")
+fn find_lack_of_connections(view: &ClusterView, replica: &Member, primary: &Member) -> Option<String> {
+    let [own, usual] = [replica, primary].map(|node| view.replying_node(node.id)?.count_connections());
+    let (limit, usual) = (own?.limit, usual?);
+    (limit <= usual.in_use && limit < usual.limit).then(|| {
+        format!(
+            "{replica} accepts {}, and {primary} has {}.",
+            format_count(limit, "connection"),
+            usual.in_use
+        )
+    })
 }
 
 fn find_lack_of_memory(replica: &Member, primary: Option<&Member>) -> Option<Weakness> {
     let (own, usual) = (MemoryUse::from_member(replica)?, primary.and_then(MemoryUse::from_member));
-    let has_other_policy = own.is_full() && usual.is_some_and(|usual| usual.evicts != own.evicts);
+    let as_usual = MemoryUse { eviction: usual.unwrap_or(own).eviction, ..own };
+    let has_other_policy = own.is_full()
+        && (own.can_evict(), own.refuses_when_full()) != (as_usual.can_evict(), as_usual.refuses_when_full());
     if !own.is_overfull(usual) && !has_other_policy {
         return None;
     }
@@ -115,7 +137,7 @@ fn find_lack_of_memory(replica: &Member, primary: Option<&Member>) -> Option<Wea
         format_bytes(own.limit?),
         own.describe_effect(replica.info()?, replica.keys()?)
     );
-    Some(Weakness { loses_keys: own.evicts, text })
+    Some(Weakness { loses_keys: own.can_evict(), text })
 }
 
 /// After a handover the shard has as many replicas as before.

@@ -2,6 +2,7 @@
 
 use super::Node;
 use super::buffer_kinds::BufferKind;
+use crate::model::eviction::Eviction;
 
 impl Node<'_> {
     /// The `maxmemory` of the node, in bytes; `None` if it has no limit.
@@ -53,13 +54,8 @@ impl Node<'_> {
         (buffers, (used - buffers) as f64 * (1.0 - evictable))
     }
 
-    /// Share of its keys that the node can evict. That is also about their share of the memory.
+    /// Share of its keys that the node can evict.
     pub(crate) fn evictable_share(&self, policy: &str) -> f64 {
-        let (keys, with_ttl) = self.snapshot.count_keys().unwrap_or_default();
-        match policy {
-            "noeviction" => 0.0,
-            volatile if volatile.starts_with("volatile-") => with_ttl as f64 / keys.max(1) as f64,
-            _ => 1.0,
-        }
+        Eviction::parse(policy).measure_share(self.snapshot.count_keys().unwrap_or_default())
     }
 }

@@ -1,9 +1,10 @@
 //! Computes what a new value of a setting would do to a node as it is now.
 
 use crate::model::cluster_view::{ClusterView, Member};
+use crate::model::eviction::Eviction;
 use crate::model::formats::format_bytes;
 use crate::model::plural::format_count;
-use crate::shard::{MemoryUse, count_clients, replicas_in_sync};
+use crate::shard::{MemoryUse, replicas_in_sync};
 
 /// Milliseconds below which a node timeout is a mistake of the unit: any pause of a server would then cause a failover.
 const MIN_NODE_TIMEOUT: u64 = 500;
@@ -28,9 +29,9 @@ pub(super) fn find_harm(view: &ClusterView, node: &Member, name: &str, value: &s
                 .then(|| "refuse writes, because the last save has failed".to_owned())
         }
         "maxclients" => {
-            let clients = count_clients(node)?;
-            (number? <= clients)
-                .then(|| format!("refuse new clients, with {} open", format_count(clients, "connection")))
+            let now = view.replying_node(node.id)?.count_connections()?;
+            (number?.saturating_sub(now.reserved.unwrap_or(0)) <= now.in_use)
+                .then(|| format!("refuse new clients, with {} open", format_count(now.in_use, "connection")))
         }
         "cluster-node-timeout" => {
             (number? < MIN_NODE_TIMEOUT).then(|| format!("cause a failover at a pause of {value} ms"))
@@ -46,13 +47,16 @@ fn find_lack_of_memory(node: &Member, name: &str, value: &str) -> Option<String>
     let (info, now) = (node.info()?, MemoryUse::from_member(node)?);
     let then = match name {
         "maxmemory" => MemoryUse { limit: Some(parse_size(value)?).filter(|limit| *limit > 0), ..now },
-        _ => MemoryUse { evicts: value != "noeviction", ..now },
+        _ => MemoryUse { eviction: Eviction::parse(value), ..now },
     };
-    let is_harmful = match (now.evicts, then.evicts) {
-        (true, false) => now.is_full(),
+    let is_harmful = if then.can_evict() && !now.can_evict() {
         // Eviction is the usual cure for a node that refuses writes at its limit.
-        (false, true) => now.is_overfull(None),
-        _ => then.is_overfull(Some(now)),
+        now.is_overfull(None)
+    } else if (then.refuses_when_full() && !now.refuses_when_full()) || (now.can_evict() && !then.can_evict())
+    {
+        now.is_full()
+    } else {
+        then.is_overfull(Some(now))
     };
     let effect = then.describe_effect(info, node.keys()?);
     is_harmful.then(|| {

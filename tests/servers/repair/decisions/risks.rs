@@ -146,3 +146,38 @@ fn redis_6_2_gets_one_setting_at_a_time_and_single_slots() {
     let decision = assign::decide(&poll(&cluster), &request, &assign::Census::new());
     assert_eq!(describe(&cluster, decision), "m1 CLUSTER ADDSLOTS 100 101 102");
 }
+
+#[test]
+fn full_node_needs_a_policy_that_finds_keys_to_evict() {
+    for (with_ttl, is_refused) in [(0, true), (600, true), (60_000, false)] {
+        let keys = format!("keys=60000,expires={with_ttl},avg_ttl=9000");
+        let cluster = with_limit(
+            with_limit(Cluster::healthy(3, 1), "m1", 100, "allkeys-lru"),
+            "r1",
+            100,
+            "volatile-ttl",
+        );
+        let cluster = cluster.info("m1", "db0", &keys).info("r1", "db0", &keys);
+        let set = set::decide(&poll(&cluster), "maxmemory-policy", "volatile-lfu", &[cluster.id("m1")]);
+        for text in [describe(&cluster, set), decide_promotion(&cluster, "r1")] {
+            assert_eq!(
+                [text.starts_with("risk: "), text.contains("refuse writes")],
+                [is_refused; 2],
+                "{text}"
+            );
+        }
+    }
+}
+
+#[test]
+fn connections_of_the_bus_and_of_replicas_count_towards_maxclients() {
+    let busy =
+        Cluster::healthy(3, 1).info("m1", "connected_clients", "40").info("m1", "cluster_connections", "10");
+    for (limit, is_refused) in [("51", true), ("52", false)] {
+        let cluster = busy.clone().info("r1", "maxclients", limit);
+        let set = set::decide(&poll(&cluster), "maxclients", limit, &[cluster.id("m1")]);
+        for text in [describe(&cluster, set), decide_promotion(&cluster, "r1")] {
+            assert_eq!(text.starts_with("risk: "), is_refused, "{text}");
+        }
+    }
+}

@@ -1,0 +1,38 @@
+//! Which keys a server may evict at its `maxmemory`.
+
+use super::info::Info;
+
+/// The kind of a `maxmemory-policy`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Eviction {
+    /// `noeviction`
+    NoKeys,
+    /// `volatile-*`
+    KeysWithTtl,
+    /// `allkeys-*`
+    AllKeys,
+}
+
+impl Eviction {
+    pub(crate) fn parse(policy: &str) -> Self {
+        match policy {
+            "noeviction" => Self::NoKeys,
+            _ if policy.starts_with("volatile-") => Self::KeysWithTtl,
+            _ => Self::AllKeys,
+        }
+    }
+
+    /// `None` if the server does not report its policy.
+    pub(crate) fn from_info(info: &Info) -> Option<Self> {
+        info.text("maxmemory_policy").map(Self::parse)
+    }
+
+    /// The share of these keys that can be evicted. That is also about their share of the memory.
+    pub(crate) fn measure_share(self, (keys, with_ttl): (u64, u64)) -> f64 {
+        match self {
+            Self::NoKeys => 0.0,
+            Self::KeysWithTtl => with_ttl as f64 / keys.max(1) as f64,
+            Self::AllKeys => 1.0,
+        }
+    }
+}
