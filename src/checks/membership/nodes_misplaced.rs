@@ -1,6 +1,6 @@
 //! Nodes do not add to what the shards survive: primaries without slots, with or without replicas; replicas of a shard that has
 //! two more than another; and nodes that came back after `CLUSTER FORGET`. Scaling out looks the same at first, which the hold
-//! covers.
+//! covers. A primary with an open slot is not idle: as a replica, it would redirect the clients of that slot in a circle.
 
 use crate::checks::prelude::*;
 use crate::shard::{replicas_in_sync, replicas_of};
@@ -25,7 +25,12 @@ fn evaluate(context: &Context<'_>) -> CheckState {
         .map(|owner| (replicas_of(context.view, owner).count(), owner))
         .collect_vec();
     let mut findings = Vec::new();
-    for idle in view.primaries().filter(|node| node.is_up() && node.slots.is_empty()) {
+    let migrating = BTreeSet::from_iter(
+        context.history.migrations.iter().flat_map(|it| [it.source, it.target]).flatten(),
+    );
+    for idle in
+        view.primaries().filter(|node| node.is_up() && node.slots.is_empty() && !migrating.contains(&node.id))
+    {
         findings.extend(describe_idle_primary(context, idle, &mut shards));
     }
     findings.extend(find_uneven_replicas(context, &shards));

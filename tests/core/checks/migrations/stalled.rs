@@ -208,3 +208,16 @@ fn migration_into_a_nearly_full_node_is_reported() {
     let large = large.info("m1", "used_memory", "21000000000");
     assert_eq!(evidence(poll_twice(&large, &large).finding("migration_unsafe"), "free"), "300.0 MB");
 }
+
+#[test]
+fn new_primary_with_an_open_slot_is_not_made_a_replica() {
+    let joined = healthy().join("new").info("new", "db0", "keys=0,expires=0,avg_ttl=0");
+    assert_eq!(poll_once(&joined).finding("nodes_misplaced").situation, "empty_primary");
+    for cluster in [
+        joined.clone().open_slot(300, "m1", "new"),
+        joined.clone().importing("new", 300, "m1"),
+        joined.migrating("m1", 300, "new"),
+    ] {
+        assert!(poll_once(&cluster).is_clear("nodes_misplaced"));
+    }
+}
