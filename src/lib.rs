@@ -47,6 +47,8 @@
 //!   match it, end the pattern with `..`.
 //! - An enum may get new variants. Give each `match` an arm `_`.
 //! - A table such as `CHECKS` may get new rows. Use the table as a slice. Find a row by its name, not by its position.
+//! - A `ClusterView` indexes and caches its content. If you change its fields, its methods can return the earlier answers. Build a new
+//!   view instead.
 //!
 //! The following structs have no `Default`, and you build them yourself as input for the library. They get no new fields, so a
 //! struct literal with all their fields keeps compiling:

@@ -29,7 +29,7 @@ test_saved_keys() {
   run_pasted "$(head -n 2 <<<"$examples") || true"
   cp "$WORK/output" "$WORK/refusal"
   check 'a file leaves room for the state' grep 'must stay free' "$WORK/refusal"
-  grep -oP '(?<=\$ )echo [^\r]*' "$WORK/refusal" >"$WORK/lines"
+  grep -oP '(?<=\$ )printf [^\r]*' "$WORK/refusal" >"$WORK/lines"
   while read -r -u 3 line; do
     run_pasted "$line"
     check 'the cluster has the large key' prints '^1' client orders-0 DEL '{b}large'

@@ -23,8 +23,8 @@ impl Session {
         let [save, restore] = [save, restore].map(|operation| self.write_without_terminal(operation));
         match self.access.write_login_by_input() {
             Some(login) => [
-                format!("  $ echo \"$PASSWORD\" | {save} {login} > {file}"),
-                format!("  $ echo \"$PASSWORD\" | cat - {file} | {restore} {login}"),
+                format!("  $ printf '%s\\n' \"$PASSWORD\" | {save} {login} > {file}"),
+                format!("  $ printf '%s\\n' \"$PASSWORD\" | cat - {file} | {restore} {login}"),
             ],
             None => [format!("  $ {save} > {file}"), format!("  $ {restore} < {file}")],
         }
