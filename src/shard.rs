@@ -5,6 +5,7 @@
 //! |---|---|
 //! | `presence.rs`, `liveness.rs` | Who reaches a node, and does it still work? |
 //! | `copies.rs`, `loss_threshold.rs` | Which copy of the keys is newer? Has a primary lost its keys? |
+//! | `histories.rs` | Has a history writes that a node lacks? |
 //! | `votes.rs` | Do enough primaries vote? |
 //! | `election.rs` | Would a replica be elected if its primary failed? |
 //! | `capacity.rs`, `handover.rs` | Would it serve as well as its primary, and may that hand over now? |
@@ -14,6 +15,7 @@ mod capacity;
 mod copies;
 mod election;
 mod handover;
+mod histories;
 mod liveness;
 mod loss_threshold;
 mod presence;
@@ -22,8 +24,8 @@ mod votes;
 
 pub(crate) use capacity::{MemoryUse, list_weaknesses};
 pub(crate) use copies::{
-    FLUSHES, KeyShortage, compare_copies, find_key_shortage, find_root, find_winner, is_ahead_of,
-    is_claimant, list_replicas,
+    FLUSHES, KeyShortage, compare_copies, find_key_shortage, find_root, find_winner, is_claimant,
+    list_replicas,
 };
 pub(crate) use election::{
     Promotion, PromotionBlocker, check_promotion, describe_missing_votes, describe_outdated_epoch,
@@ -31,6 +33,7 @@ pub(crate) use election::{
     replicas_of,
 };
 pub(crate) use handover::{HandoverObstacle, find_handover_obstacle, measure_lag};
+pub(crate) use histories::Histories;
 pub(crate) use liveness::{Liveness, find_liveness, is_serving};
 pub(crate) use loss_threshold::DELETING_COMMANDS;
 pub use loss_threshold::{MIN_LOST_KEYS, is_loss, is_most_lost};

@@ -44,8 +44,8 @@ use addresses::HostNameTracker;
 use connections::NewConnectionTracker;
 use counter_rates::CounterRateTracker;
 use data_loss::{
-    AbsenceTracker, DataLossTracker, FlushTracker, KeptKeyTracker, KeyHistory, LossFacts, MoveTracker,
-    OrphanedKeys, update_key_histories, update_orphaned_keys,
+    AbsenceTracker, ClientWrites, DataLossTracker, FlushTracker, KeptKeyTracker, KeyHistory, LossFacts,
+    MoveTracker, OrphanedKeys, update_key_histories, update_orphaned_keys,
 };
 use failover::{ClientListResult, FailedHandoverTracker, TopologyTracker, TrafficTracker};
 use forecasts::ForecastTracker;
@@ -137,6 +137,8 @@ pub(crate) struct Trackers {
     #[serde(skip)]
     kept_keys: KeptKeyTracker,
     #[serde(skip)]
+    client_writes: ClientWrites,
+    #[serde(skip)]
     fullest_slots: FullestSlotTracker,
     #[serde(skip)]
     defragmentation: DefragmentationTracker,
@@ -195,6 +197,7 @@ impl Trackers {
         let migrate_calls = self.migrate_calls.update(view, &migrations);
         update_statuses(&mut self.migration_statuses, view);
         let transfers = self.slot_transfers.update(view, previous, &migrations);
+        self.client_writes.update(view, previous);
         update_key_histories(&mut self.key_histories, view);
         update_orphaned_keys(&mut self.orphaned_keys, view);
         let (moved_losses, nodes_with_moves) =
@@ -243,13 +246,14 @@ impl Trackers {
         let outages = Outages::new(view, &flushes, !data_losses.is_empty());
         let facts =
             WorkFacts { previous, migrations: &migrations, loads: &loads, stalls: &self.load.stalls.all };
-        let states = self.node_states.update(view, resolved_names, &outages, &facts);
+        let states = self.node_states.update(view, resolved_names, &outages, &facts, &self.client_writes);
         let facts = LossFacts {
             changes,
             data_losses: &data_losses,
             moved_losses: &moved_losses,
             flushes: &flushes,
             replicated: &states.replicated,
+            writes: &self.client_writes,
         };
         let absences = self.absences.update(view, &facts);
 
@@ -322,6 +326,7 @@ impl Trackers {
                 changed_settings: states.changed_settings,
                 replicated: states.replicated,
                 absences,
+                client_writes: self.client_writes.clone(),
                 kept_keys,
                 work_before_silence: states.work_before_silence,
                 lost_writes: states.lost_writes,

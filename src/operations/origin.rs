@@ -13,6 +13,7 @@ use crate::model::info::Info;
 use crate::model::plural::format_count;
 use crate::model::slots::{SLOT_COUNT, SlotSet};
 use crate::model::time::WallTime;
+use crate::shard::Histories;
 
 /// Where and when keys were saved. A file has it as JSON, and a reader ignores the fields that it does not know.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -60,11 +61,7 @@ impl Origin {
 
     /// Whether a server has all writes that these keys had. Otherwise it has restarted or copied another server since.
     pub(crate) fn is_in_history_of(&self, info: &Info) -> bool {
-        let has =
-            |id, offset| info.text(id) == Some(&self.replid) && info.unsigned(offset) >= Some(self.offset);
-        has("master_replid", "master_repl_offset")
-            || (has("master_replid2", "second_repl_offset")
-                && info.unsigned("second_repl_offset") > Some(self.offset))
+        Histories::from_info(info).measure_missing(&self.replid, self.offset) == Some(0)
     }
 
     /// The primary that owns all these slots, has got all writes that these keys had, and was never flushed.

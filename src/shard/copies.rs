@@ -4,7 +4,7 @@ use std::cmp::Ordering;
 
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::node_snapshot::Replication;
-use crate::shard::is_most_lost;
+use crate::shard::{Histories, is_most_lost};
 
 /// The commands that delete all keys.
 pub(crate) const FLUSHES: [&str; 2] = ["flushall", "flushdb"];
@@ -39,9 +39,11 @@ impl Member {
     /// Whether all writes that a replica has applied are a part of its replication history.
     pub(crate) fn has_history_of(&self, replica: &Self) -> bool {
         let (Some(own), Some(replica)) = (self.replication(), replica.replication()) else { return false };
-        let has = |id: &str| id == own.replid || (id == own.replid2 && replica.offset < own.second_offset);
+        let offset = replica.offset.unwrap_or(0);
+        // Two nodes of one history reply at different moments, so their offsets are not compared.
+        let has = |id: &str| id == own.replid || reaches(own, id, offset);
         // A primary that starts from an RDB file takes a new id. Until its first write, it is at the place of that file.
-        has(&replica.replid) || (replica.offset < replica.second_offset && has(&replica.replid2))
+        has(&replica.replid) || (reaches(replica, &replica.replid2, offset) && has(&replica.replid2))
     }
 
     /// Whether it has run a flush since it was started.
@@ -81,19 +83,15 @@ pub(crate) fn compare_copies(one: &Member, other: &Member) -> Option<Ordering> {
     let (one, other) = one.replication().zip(other.replication())?;
     // Before its first sync a replica reports -1, 0 or 1.
     let offsets = one.offset.zip(other.offset).filter(|(one, other)| *one > 1 && *other > 1)?;
-    (one.replid == other.replid || continues(one, other) || continues(other, one))
-        .then(|| offsets.0.cmp(&offsets.1))
+    (one.replid == other.replid
+        || reaches(one, &other.replid, offsets.1)
+        || reaches(other, &one.replid, offsets.0))
+    .then(|| offsets.0.cmp(&offsets.1))
 }
 
-/// Whether a history began where an earlier one had reached this offset, or later.
-fn continues(later: &Replication, earlier: &Replication) -> bool {
-    later.replid2 == earlier.replid && earlier.offset < later.second_offset
-}
-
-/// Whether a replica has applied writes of the former primary that the present one never got.
-pub(crate) fn is_ahead_of(replica: &Member, primary: &Member) -> bool {
-    let (Some(copy), Some(own)) = (replica.replication(), primary.replication()) else { return false };
-    copy.replid == own.replid2 && own.second_offset.is_some() && copy.offset >= own.second_offset
+/// Whether a node has a history up to an offset.
+fn reaches(node: &Replication, id: &str, offset: u64) -> bool {
+    Histories::from_replication(node).measure_missing(id, offset) == Some(0)
 }
 
 /// Why a primary has fewer than half of the keys of a replica that does not receive its writes.

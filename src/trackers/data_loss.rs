@@ -3,6 +3,7 @@
 //! Checks may read the losses, the flushes, the orphaned keys and what a node has missed while it was away, and apply the threshold of a loss.
 
 mod absences;
+mod client_writes;
 mod flushes;
 mod kept_keys;
 mod last_writes;
@@ -12,6 +13,7 @@ mod orphaned_keys;
 
 pub(crate) use absences::{Absence, MIGRATING_COMMANDS};
 pub(super) use absences::{AbsenceTracker, LossFacts};
+pub(crate) use client_writes::ClientWrites;
 pub(super) use flushes::FlushTracker;
 pub(crate) use flushes::facts::Flush;
 pub(super) use flushes::facts::Flushes;

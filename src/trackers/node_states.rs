@@ -22,7 +22,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::data_loss::{LastWrites, LostWrites, Replicated, WriteHistory, update_last_writes};
+use super::data_loss::{ClientWrites, LastWrites, LostWrites, Replicated, WriteHistory, update_last_writes};
 use super::settings::{EMERGENCY_VALUES, Outages};
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
@@ -121,11 +121,12 @@ impl NodeStateTracker {
         resolved_names: &BTreeMap<Arc<str>, bool>,
         outages: &Outages,
         facts: &WorkFacts<'_>,
+        writes: &ClientWrites,
     ) -> NodeStates {
         self.nodes.retain(|id, _| view.member(*id).is_some());
         for member in &view.members {
             let node = self.nodes.entry(member.id).or_default();
-            update_last_writes(&mut node.last_writes, member, view);
+            update_last_writes(&mut node.last_writes, member, view, writes);
             node.work.update(view, member, facts);
             node.lost_writes = node.writes.update(view, member).or(node.lost_writes);
             node.has_old_address = update_own_address(&mut node.own_address, member);

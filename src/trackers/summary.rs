@@ -6,7 +6,8 @@ use std::sync::Arc;
 use super::connections::NewConnections;
 use super::counter_rates::CounterRates;
 use super::data_loss::{
-    Absence, DataLoss, Flushes, KeptKeys, KeyHistory, LostWrites, MovedLoss, OrphanedKeys, Replicated,
+    Absence, ClientWrites, DataLoss, Flushes, KeptKeys, KeyHistory, LostWrites, MovedLoss, OrphanedKeys,
+    Replicated,
 };
 use super::failover::{ChangeTotals, FailedHandovers, Failover, FailoverTraffic};
 use super::forecasts::{Forecast, NodeBuffer};
@@ -204,6 +205,8 @@ pub struct FactTimes {
     pub(crate) work_before_silence: BTreeMap<NodeId, (Work, MonotonicTime)>,
     /// The last loss of writes of each former primary.
     pub(crate) lost_writes: BTreeMap<NodeId, LostWrites>,
+    /// Where the writes of clients end in each replication history.
+    pub(crate) client_writes: ClientWrites,
     /// The availability zones of the nodes that do not reply.
     pub(crate) last_zones: BTreeMap<NodeId, Arc<str>>,
     /// The `used_memory` of primaries before it has grown suddenly.

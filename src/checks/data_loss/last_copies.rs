@@ -18,7 +18,7 @@ use crate::model::finding::{
 use crate::model::persistence::Persistence;
 use crate::shard::{KeyShortage, Presence, find_key_shortage, replicas_of};
 use replicas::{
-    find_successor, has_missed_loss_of_slots, has_seen_evidence, has_started_since, judge_failed_replica,
+    find_serving_node, has_missed_loss_of_slots, has_seen_evidence, has_started_since, judge_failed_replica,
     judge_running_replica,
 };
 
@@ -116,7 +116,7 @@ pub(in crate::checks) fn with_unsaved_nodes(context: &Context<'_>, finding: Find
     }
     let mut behind = unsaved.clone();
     behind.retain(|node| {
-        find_successor(context, node).is_some_and(Member::has_run_flush)
+        find_serving_node(context, node).is_some_and(Member::has_run_flush)
             || has_missed_loss_of_slots(context, node)
     });
     let roles = [
@@ -229,7 +229,7 @@ fn judge_node(context: &Context<'_>, node: &Member) -> LastCopy {
     if has_seen_evidence(context, node) || has_missed_loss_of_slots(context, node) {
         return LastCopy::Probable;
     }
-    match view.primary_of(node).and_then(|_| find_successor(context, node)) {
+    match view.primary_of(node).and_then(|_| find_serving_node(context, node)) {
         None => judge_failed_primary(context, node),
         Some(primary) if primary.is_up() => judge_failed_replica(context, node, primary),
         Some(primary) => (persistence_at_failure(context, primary) != Some(Persistence::EveryWrite)).into(),

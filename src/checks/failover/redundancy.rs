@@ -58,7 +58,7 @@ pub(crate) fn count_survived_failures(context: &Context<'_>) -> Vec<Redundancy> 
     let mut shards = Vec::new();
     let owners: BTreeMap<_, _> = view.voting_members().map(|owner| (&owner.shard, owner)).collect();
     for owner in owners.into_values() {
-        let Some(candidates) = find_successors(context, owner) else { continue };
+        let Some(candidates) = list_electable_replicas(context, owner) else { continue };
         let required = owner.snapshot.as_ref().and_then(|own| own.required_replicas()).unwrap_or(0);
         let spare = replicas_in_sync(context.view, owner).count().saturating_sub(required as usize);
         let nodes = if owner.is_failed || spare_votes == 0 { 0 } else { candidates.len().min(spare) };
@@ -77,7 +77,7 @@ pub(crate) fn count_survived_failures(context: &Context<'_>) -> Vec<Redundancy> 
 }
 
 /// The replicas that would take over; `None` if that is not known of one.
-fn find_successors<'a>(context: &Context<'a>, owner: &Member) -> Option<Vec<&'a Member>> {
+fn list_electable_replicas<'a>(context: &Context<'a>, owner: &Member) -> Option<Vec<&'a Member>> {
     let mut successors = Vec::new();
     for replica in replicas_of(context.view, owner) {
         match check_takeover(context, replica, owner) {

@@ -106,6 +106,16 @@ pub(in crate::checks) fn replicated_writes(context: &Context<'_>, id: NodeId) ->
     remember(context, seen)
 }
 
+/// The bytes of writes that `node` has and `other` lacks, without the pings and expiries that were seen to follow the last write.
+/// `None` if their replies show no common history.
+pub(in crate::checks) fn measure_own_writes(
+    context: &Context<'_>,
+    node: &Member,
+    other: &Member,
+) -> Option<u64> {
+    context.history.times.client_writes.measure_own_writes(node, other)
+}
+
 /// What has happened since a node last had the keys of its shard; never seen if it has them now, or if its shard is unknown.
 pub(in crate::checks) fn absence(context: &Context<'_>, id: NodeId) -> Remembered<Absence> {
     remember(

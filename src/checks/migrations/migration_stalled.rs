@@ -173,7 +173,7 @@ fn describe_owner(owner: &Member) -> String {
 }
 
 /// The primary that has the keys of a node now: the node itself, its primary, or the replica that took over when it failed.
-fn find_successor<'a>(context: &Context<'a>, id: NodeId) -> Option<&'a Member> {
+fn find_present_primary<'a>(context: &Context<'a>, id: NodeId) -> Option<&'a Member> {
     let view = context.view;
     let member = view.member(id)?;
     if !member.is_primary() {

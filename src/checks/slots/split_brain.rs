@@ -7,6 +7,7 @@
 //!
 //! Two servers with the same node id count, too: see `duplicate_ids`.
 
+use crate::checks::framework::remembered::measure_own_writes;
 use crate::checks::impact::measure_impact;
 use crate::checks::membership::find_duplicates;
 use crate::checks::prelude::*;
@@ -60,7 +61,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
 
 fn build_finding(context: &Context<'_>, pair: (&Member, &Member), slots: &SlotSet, polls: usize) -> Finding {
     let (winner, loser) = if pair.0.config_epoch >= pair.1.config_epoch { pair } else { (pair.1, pair.0) };
-    let lost = lost_bytes(winner, loser);
+    let lost = measure_own_writes(context, loser, winner);
     let loser_keys = loser.keys();
     let loss = match lost {
         _ if winner.keys() == Some(0) && loser_keys > Some(0) => {
@@ -152,14 +153,4 @@ fn is_on_quorum_side(context: &Context<'_>, member: &Member) -> bool {
         .iter()
         .zip(has_quorum)
         .any(|(side, has_quorum)| *has_quorum && side.binary_search(&index).is_ok())
-}
-
-/// Bytes of writes that the loser will lose. The winner's replication history forked from the loser's at
-/// `second_repl_offset`; what the loser wrote after that is lost. `None` if the two have no common history.
-fn lost_bytes(winner: &Member, loser: &Member) -> Option<u64> {
-    let (winner, loser) = (winner.replication()?, loser.replication()?);
-    if winner.replid2 != loser.replid {
-        return None;
-    }
-    loser.offset?.checked_sub(winner.second_offset?.checked_sub(1)?)
 }

@@ -145,7 +145,7 @@ pub fn require_votes(view: &ClusterView, id: NodeId, method: Method) -> Result<(
 }
 
 fn examine_primary(view: &ClusterView, node: &Member, request: &Request) -> Stop {
-    if let Some(successor) = find_successor(view, node, node) {
+    if let Some(successor) = find_newer_owner(view, node, node) {
         return Stop::Wait(format!("{node} has not learned yet that {successor} has its slots."));
     }
     let replaced = request.replaces.filter(|id| *id != node.id).and_then(|id| view.member(id));
@@ -159,7 +159,7 @@ fn examine_primary(view: &ClusterView, node: &Member, request: &Request) -> Stop
 }
 
 /// Another primary with a higher epoch that has slots which `viewer` still lists under `primary`.
-fn find_successor<'a>(view: &'a ClusterView, viewer: &Member, primary: &Member) -> Option<&'a Member> {
+fn find_newer_owner<'a>(view: &'a ClusterView, viewer: &Member, primary: &Member) -> Option<&'a Member> {
     let row = viewer.row_of(primary.id)?;
     let mut others = view.owners().filter(|other| other.id != primary.id);
     others.find(|other| other.config_epoch > row.config_epoch && !other.slots.is_disjoint(&row.slots))
@@ -171,7 +171,7 @@ fn find_replaced<'a>(view: &'a ClusterView, node: &'a Member, request: &Request)
     else {
         return Err(Stop::Refuse(format!("{node} does not know its primary.")));
     };
-    if let Some(successor) = find_successor(view, node, primary) {
+    if let Some(successor) = find_newer_owner(view, node, primary) {
         return Err(Stop::Wait(format!(
             "{node} has not learned yet that {successor} has slots of {primary}."
         )));

@@ -11,6 +11,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use super::client_writes::ClientWrites;
 use super::flushes::facts::Flushes;
 use super::last_writes::Replicated;
 use super::lost_keys::facts::{DataLoss, MovedLoss};
@@ -45,6 +46,7 @@ pub(in crate::trackers) struct LossFacts<'a> {
     pub(in crate::trackers) moved_losses: &'a [MovedLoss],
     pub(in crate::trackers) flushes: &'a Flushes,
     pub(in crate::trackers) replicated: &'a BTreeMap<NodeId, Replicated>,
+    pub(in crate::trackers) writes: &'a ClientWrites,
 }
 
 /// The place of a node in the replication stream of its shard.
@@ -62,9 +64,8 @@ impl Position {
     }
 
     /// Whether a promoted node got the writes up to here; `None` if its replication ids do not show that.
-    fn was_reached_by(&self, promoted: &Member) -> Option<bool> {
-        let new = promoted.replication().filter(|new| new.replid2 == self.replid)?;
-        Some(self.offset < new.second_offset?)
+    fn was_reached_by(&self, promoted: &Member, writes: &ClientWrites) -> Option<bool> {
+        Some(promoted.measure_missing(&self.replid, writes.find_last_write(&self.replid, self.offset))? == 0)
     }
 }
 
@@ -138,7 +139,7 @@ impl AbsenceTracker {
             if let TopologyChange::Failover { before_id, .. } = &event.change
                 && let Some(new) = view.member(event.id)
             {
-                self.add_failover(*before_id, new);
+                self.add_failover(*before_id, new, facts.writes);
             }
         }
         // A replica is compared with the previous reply of its primary, so the owners come second.
@@ -148,7 +149,9 @@ impl AbsenceTracker {
             self.nodes.entry(owner.id).or_default().follow_owner(owner, view.polled_at);
         }
         self.add_losses(facts);
-        away.into_iter().filter_map(|member| Some((member.id, self.follow_absence(view, member)?))).collect()
+        away.into_iter()
+            .filter_map(|member| Some((member.id, self.follow_absence(view, member, facts.writes)?)))
+            .collect()
     }
 
     /// Notes that the exporter was away for long, so that it may have missed a loss.
@@ -156,10 +159,11 @@ impl AbsenceTracker {
         self.nodes.values_mut().for_each(|node| node.since_applied.is_unobserved = true);
     }
 
-    fn add_failover(&mut self, old_id: NodeId, new: &Member) {
+    fn add_failover(&mut self, old_id: NodeId, new: &Member, writes: &ClientWrites) {
         let old = self.nodes.get(&old_id).cloned().unwrap_or_default();
         let promoted = self.nodes.entry(new.id).or_default();
-        let has_all = old.position.as_ref().is_some_and(|last| last.was_reached_by(new) == Some(true));
+        let has_all =
+            old.position.as_ref().is_some_and(|last| last.was_reached_by(new, writes) == Some(true));
         promoted.since_applied.is_incomplete &= !has_all;
         // A replica that has missed a loss still has the keys.
         let applied_at = promoted.applied.as_ref().map(|state| state.at);
@@ -175,7 +179,8 @@ impl AbsenceTracker {
             }
             // `last_writes` follows the writes of the former primary.
             if let Some(last) = node.position.as_ref().filter(|_| *id != old_id && *id != new.id) {
-                let is_ahead = last.was_reached_by(new).map_or(Some(last.at) > linked_at, |reached| !reached);
+                let is_ahead =
+                    last.was_reached_by(new, writes).map_or(Some(last.at) > linked_at, |reached| !reached);
                 node.since_applied.has_own_writes |= is_ahead;
             }
         }
@@ -227,12 +232,17 @@ impl AbsenceTracker {
         self.nodes.get_mut(&owner)
     }
 
-    fn follow_absence(&mut self, view: &ClusterView, member: &Member) -> Option<Absence> {
+    fn follow_absence(
+        &mut self,
+        view: &ClusterView,
+        member: &Member,
+        writes: &ClientWrites,
+    ) -> Option<Absence> {
         let successor = view.member(self.nodes.get(&member.id)?.owner.filter(|id| *id != member.id)?)?;
         let owner = self.nodes.get(&successor.id)?;
         let (lost_keys_at, lost_slots_at) = (owner.find_last_loss(), owner.lost_slots_at);
         let node = self.nodes.get_mut(&member.id)?;
-        node.follow_own_writes(member, successor);
+        node.follow_own_writes(member, successor, writes);
         let has_lost_slots = node.follow_slots(view, successor);
         let applied_at = node.applied.as_ref().map(|state| state.at);
         Some(Absence {
@@ -281,11 +291,13 @@ impl NodeCopy {
 
     /// Follows a former primary that waits for a sync. A restart can have replaced its replication id, so the polls before its
     /// failure decide then.
-    fn follow_own_writes(&mut self, member: &Member, successor: &Member) {
+    fn follow_own_writes(&mut self, member: &Member, successor: &Member, writes: &ClientWrites) {
         let since = &mut self.since_applied;
         if since.was_owner && member.link().is_some() && successor.replication().is_some() {
             let is_replicated = since.was_replicated && since.has_restarted;
-            since.has_own_writes |= !is_replicated && !successor.has_history_of(member);
+            since.has_own_writes |= !is_replicated
+                && !successor.has_history_of(member)
+                && writes.measure_own_writes(member, successor) != Some(0);
         }
     }
 

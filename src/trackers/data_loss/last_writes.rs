@@ -2,19 +2,23 @@
 //!
 //! A replica has them if it had a link at the last reply of the primary, has reached the offset of that reply, and has stayed
 //! connected to the cluster since. Writes after that reply are not seen: every failover can lose those of the last moment.
+//!
+//! If the primary was cut off and refused writes at that reply, its successor need not have the pings and expiries after its last
+//! write. If it still accepted writes, missing pings show a broken link, behind which it may have taken more writes.
 
 use serde::{Deserialize, Serialize};
 
+use super::client_writes::ClientWrites;
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::slots::SlotSet;
 use crate::model::time::MonotonicTime;
-use crate::shard::Presence;
+use crate::shard::{Presence, find_winner};
 
 /// The last writes of a primary.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(in crate::trackers) struct LastWrites {
-    /// Its replication offset at its last reply, with the time of that poll; `None` if it has never replied.
+    /// The offset that a replica must reach, with the time of its last reply; `None` if it has never replied.
     offset: Option<(u64, MonotonicTime)>,
     /// The replicas that may have all of them.
     receivers: Vec<NodeId>,
@@ -58,16 +62,25 @@ pub(in crate::trackers) fn update_last_writes(
     known: &mut Option<LastWrites>,
     member: &Member,
     view: &ClusterView,
+    writes: &ClientWrites,
 ) {
     if !member.is_primary() {
         *known = None;
-    } else if let Some(offset) = member.replication().and_then(|replication| replication.offset) {
+    } else if let Some(own) = member.replication()
+        && let Some(offset) = own.offset
+    {
         let last = known.get_or_insert_default();
         last.offset = Some((offset, view.polled_at));
         last.is_idle = member.claimed_slots().is_some_and(SlotSet::is_empty);
         last.receivers.clear();
         let linked = view.followers(member.id).filter(|replica| replica.link().is_none_or(|link| link.up));
         last.receivers.extend(linked.filter(|replica| !is_away(replica, view)).map(|replica| replica.id));
+        if member.flagged_by > 0 && member.cluster_info().is_some_and(|info| !info.state_ok) {
+            last.offset = Some((writes.find_last_write(&own.replid, offset), view.polled_at));
+            let winner =
+                find_winner(view, member).filter(|it| writes.measure_own_writes(member, it) == Some(0));
+            last.receivers.extend(winner.map(|winner| winner.id));
+        }
     } else if known.is_some() || member.owns_slots() {
         let receivers = || view.followers(member.id).map(|replica| replica.id).collect();
         known
@@ -79,8 +92,8 @@ pub(in crate::trackers) fn update_last_writes(
 /// Whether a replica may have received the writes up to an offset.
 fn may_have_received(replica: &Member, offset: u64, view: &ClusterView) -> bool {
     if replica.is_primary() {
-        // The history of a promoted replica is that of its former primary up to `second_repl_offset`.
-        return replica.replication().and_then(|it| it.second_offset).is_none_or(|next| next > offset);
+        let missing = replica.replication().and_then(|own| replica.measure_missing(&own.replid2, offset));
+        return missing.is_none_or(|bytes| bytes == 0);
     }
     let has_restarted = replica.link().is_some_and(|link| link.has_never_been_up);
     let is_behind = replica.replication().is_some_and(|it| it.offset.unwrap_or(0) < offset);

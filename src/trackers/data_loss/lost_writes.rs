@@ -9,10 +9,12 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::client_writes::{CHANGES, count_write_calls};
 use crate::model::cluster_nodes::{NodeId, Role};
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::node_snapshot::{NodeSnapshot, Replication};
 use crate::model::time::MonotonicTime;
+use crate::shard::Histories;
 use crate::trackers::counters::{Readings, Window};
 
 /// Number of marks that are kept. Older ones lie further apart, which only lowers the proven number of writes.
@@ -90,7 +92,8 @@ impl WriteHistory {
     fn follow_primary(&mut self, snapshot: &NodeSnapshot, own: &Replication, now: MonotonicTime) {
         let Some(offset) = own.offset else { return };
         if own.replid != self.replid {
-            let parent = own.second_offset.map(|next| (own.replid2.clone(), next));
+            let parent =
+                Histories::from_replication(own).find_end(&own.replid2).map(|end| (own.replid2.clone(), end));
             *self = Self { replid: own.replid.clone(), parent, ..Self::default() };
         }
         self.last = (offset, now);
@@ -116,14 +119,12 @@ impl WriteHistory {
     fn count_calls(&mut self, snapshot: &NodeSnapshot) -> bool {
         let is_new = snapshot.command_stats_at == Some(snapshot.queried_at);
         let Some(counts) = snapshot.command_counts.as_ref().filter(|_| is_new) else { return false };
-        let (mut now, changes) = (Calls::default(), snapshot.unsigned("rdb_changes_since_last_save"));
-        for (name, counts) in counts.iter() {
-            if name.is_request() && name.is_write() {
-                now.writes = now.writes.saturating_add(counts.count_successes());
-            } else if SAVING_COMMANDS.contains(&&**name) {
-                now.saves = now.saves.saturating_add(counts.count_successes());
-            }
-        }
+        let saves = SAVING_COMMANDS.iter().filter_map(|name| Some(counts.find(name)?.count_successes()));
+        let now = Calls {
+            writes: count_write_calls(snapshot).unwrap_or(0),
+            saves: saves.fold(0, u64::saturating_add),
+        };
+        let changes = snapshot.unsigned(CHANGES);
         let (writes, saves) =
             match self.readings.add(snapshot, snapshot.queried_at, (now, changes), Window::PREVIOUS) {
                 // A write command need not change a key: a consumer may wait for an empty queue.
@@ -143,7 +144,7 @@ impl WriteHistory {
     }
 
     fn find_loss(&self, primary: &Member, now: MonotonicTime) -> Option<LostWrites> {
-        let shared = self.find_first_missing_offset(primary.replication()?)?.saturating_sub(1);
+        let shared = self.find_last_shared_offset(Histories::from_replication(primary.replication()?))?;
         let index = self.marks.iter().position(|mark| mark.offset >= shared)?;
         let (first, (offset, until)) = (self.marks[index], self.last);
         let loss = LostWrites {
@@ -158,11 +159,10 @@ impl WriteHistory {
     }
 
     /// Where the history of the new primary leaves this one; `None` if its replication ids do not show that.
-    fn find_first_missing_offset(&self, new: &Replication) -> Option<u64> {
-        if new.replid2 == self.replid {
-            return new.second_offset;
-        }
-        let (parent, next) = self.parent.as_ref()?;
-        [&new.replid, &new.replid2].contains(&parent).then_some(*next)
+    fn find_last_shared_offset(&self, new: Histories<'_>) -> Option<u64> {
+        new.find_end(&self.replid).or_else(|| {
+            let (parent, end) = self.parent.as_ref()?;
+            new.find_end(parent).and(Some(*end))
+        })
     }
 }

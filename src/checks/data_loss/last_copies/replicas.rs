@@ -3,10 +3,10 @@
 
 use super::CERTAIN_SECONDS;
 use crate::checks::framework::cache::LastCopy;
-use crate::checks::framework::remembered::{absence, has_kept_keys, last_keys};
+use crate::checks::framework::remembered::{absence, has_kept_keys, last_keys, measure_own_writes};
 use crate::checks::node_states::seconds_since_last_reply;
 use crate::checks::prelude::*;
-use crate::shard::{DELETING_COMMANDS, find_root, is_ahead_of, is_most_lost};
+use crate::shard::{DELETING_COMMANDS, find_root, is_most_lost};
 use crate::trackers::data_loss::MIGRATING_COMMANDS;
 
 /// Whether earlier polls have shown that a node has writes which its successor never got, or that this successor has lost something.
@@ -22,7 +22,7 @@ fn is_absence_observed(context: &Context<'_>, node: &Member) -> bool {
 }
 
 /// The node that serves the shard of a node that is away. The node tables keep the former primary of a failed replica.
-pub(super) fn find_successor<'a>(context: &Context<'a>, node: &Member) -> Option<&'a Member> {
+pub(super) fn find_serving_node<'a>(context: &Context<'a>, node: &Member) -> Option<&'a Member> {
     match absence(context, node.id) {
         Seen { value, .. } => context.view.member(value.successor),
         NeverSeen => context.view.primary_of(node),
@@ -63,7 +63,9 @@ pub(super) fn judge_running_replica(context: &Context<'_>, replica: &Member, pri
     let uptime = primary.snapshot_with_info().and_then(NodeSnapshot::uptime_seconds);
     let down = replica.link().and_then(|link| link.down_seconds);
     let has_restarted = uptime.zip(down).is_some_and(|(uptime, down)| uptime <= down);
-    if is_ahead_of(replica, primary) && !(has_restarted && primary.has_aof()) {
+    let is_ahead =
+        !primary.has_history_of(replica) && measure_own_writes(context, replica, primary) > Some(0);
+    if is_ahead && !(has_restarted && primary.has_aof()) {
         return LastCopy::Probable;
     }
     if is_absence_observed(context, replica) {

@@ -11,7 +11,7 @@
 //! Redis has no such time: there, and while the source does not reply, a migration is silent while the target receives
 //! nothing or does not reply.
 
-use super::{SourceAndTarget, StalledSlots, find_owner, find_successor};
+use super::{SourceAndTarget, StalledSlots, find_owner, find_present_primary};
 use crate::checks::framework::remembered::may_be_older;
 use crate::checks::prelude::*;
 use crate::model::errors::find_denied_user;
@@ -167,7 +167,7 @@ pub(super) fn add_remedy(
 ) -> Finding {
     let slots = SlotSet::union_of(stalled.iter().filter(|part| part.has_ended).map(|part| &part.slots));
     let source = find_owner(context.view, &slots).or_else(|| context.view.member(ends.0?));
-    let target = ends.1.and_then(|id| find_successor(context, id));
+    let target = ends.1.and_then(|id| find_present_primary(context, id));
     let refusing = target.filter(|target| lacks_permission(target, stalled));
     let user = stalled.iter().find_map(|part| find_denied_user(&part.description));
     let is_valkey = context.replying_nodes().any(|node| node.text("valkey_version").is_some());

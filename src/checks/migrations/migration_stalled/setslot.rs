@@ -1,6 +1,6 @@
 //! Slots that `CLUSTER SETSLOT` opened: whether both nodes show them as open, and for how long they have been open.
 
-use super::{SourceAndTarget, StalledSlots, find_confirmed, find_owner, find_successor};
+use super::{SourceAndTarget, StalledSlots, find_confirmed, find_owner, find_present_primary};
 use crate::checks::migrations::long_migrations::{
     find_failing_requests, find_long_migrations, is_age_unknown, is_progress_unknown, measure_migration,
 };
@@ -127,7 +127,7 @@ pub(super) fn add_remedy(
     finding: Finding,
 ) -> Finding {
     let owner = find_owner(context.view, &SlotSet::from_slots(open.iter().take(1)));
-    let successor = ends.1.and_then(|id| find_successor(context, id));
+    let successor = ends.1.and_then(|id| find_present_primary(context, id));
     let failed = ends
         .1
         .and_then(|id| context.view.member(id))

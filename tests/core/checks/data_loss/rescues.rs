@@ -5,7 +5,7 @@ use redis_cluster_exporter::operations::holds::check_release;
 
 use crate::checks::polls::on_all;
 use crate::checks::timeline::{Timeline, failed, restarted, with_keys};
-use crate::common::scenario::{CheckedPoll, analyze, commands};
+use crate::common::scenario::{CheckedPoll, analyze, commands, evidence};
 use crate::common::simulated_cluster::{Cluster, Link};
 
 const OLD_HISTORY: &str = "1111111111111111111111111111111111111111";
@@ -225,4 +225,68 @@ fn without_history_the_restore_of_a_cut_off_replica_is_a_choice() {
     let checked = analyze(&restart(filled(1, true).split(&["r1"]), "m1", 990));
     checked
         .assert_steps("partitioned", &["Save the keys", "Open the cluster bus", "Decide whether to restore"]);
+}
+
+/// The first shard has one history.
+fn in_old_history(replicas: u16, names: &[&str]) -> Cluster {
+    names.iter().fold(filled(replicas, true), |it, name| it.info(name, "master_replid", OLD_HISTORY))
+}
+
+/// A replica has left that history at the offset with which the scenario began.
+fn fork(cluster: Cluster, name: &str) -> Cluster {
+    let cluster = cluster.info(name, "master_replid", NEW_HISTORY).info(name, "master_replid2", OLD_HISTORY);
+    cluster.info(name, "second_repl_offset", &(START + 1).to_string())
+}
+
+fn save(cluster: Cluster) -> Cluster {
+    cluster.info("m1", "rdb_last_save_time", "1760000009").info("m1", "rdb_changes_since_last_save", "0")
+}
+
+/// What the first primary does while its offset grows, and whether clients have written.
+const ADVANCES: [(&str, Change, bool); 4] = [
+    ("pings and expiries", |it| it, false),
+    ("a save", save, false),
+    ("a write", |it| it.info("m1", "rdb_changes_since_last_save", "7"), true),
+    ("a write and a save", |it| save(run(it, "m1", "set")), true),
+];
+
+#[test]
+fn replica_that_is_ahead_only_by_pings_and_expiries_is_not_rescued() {
+    for (what, advance, has_written) in ADVANCES {
+        let (mut timeline, healthy) =
+            (Timeline::new(), run(in_old_history(2, &["m1", "r1_1", "r1_2"]), "m1", "get"));
+        timeline.poll(&healthy, 2);
+        let ahead = advance(healthy).offset("m1", START + 500).offset("r1_1", START + 500);
+        // A replica counts the expiries of its primary as changes.
+        let ahead = ahead.info("r1_1", "rdb_changes_since_last_save", "7");
+        timeline.poll(&ahead, 2);
+        let promoted =
+            fork(failed(ahead, "r1_1").promote("r1_2"), "r1_2").info("m1", "master_replid", NEW_HISTORY);
+        assert_eq!(is_rescued(&timeline.poll(&promoted, 2), "node_failed"), has_written, "{what}");
+    }
+}
+
+#[test]
+fn cut_off_primary_has_writes_of_its_own_only_if_clients_have_written() {
+    let ends: [(&str, Change); 2] = [
+        ("node_failed", |it| failed(it, "m1")),
+        ("replica_link_down", |it| it.link("m1", Link::NeverUp).offset("m1", START + 514)),
+    ];
+    for (what, advance, has_written) in ADVANCES {
+        for (code, end) in ends {
+            let (mut timeline, healthy) =
+                (Timeline::new(), run(in_old_history(1, &["m1", "r1"]), "m1", "get"));
+            timeline.poll(&healthy, 2);
+            let ahead = fork(advance(healthy).offset("m1", START + 500), "r1");
+            let split = ahead.clone().split(&["m1"]).claims("r1", 0..=5460).cluster_info(
+                "m1",
+                "cluster_state",
+                "fail",
+            );
+            let lost = evidence(timeline.poll(&split, 3).finding("split_brain"), "bytes_lost");
+            assert_eq!(lost, if has_written { "500 B" } else { "0 B" }, "{what}");
+            let checked = timeline.poll(&end(ahead).promote("r1"), 2);
+            assert_eq!(is_rescued(&checked, code), has_written, "{what}, {code}");
+        }
+    }
 }

@@ -1,0 +1,77 @@
+//! Finds where the writes of clients end in a replication history. Pings and expiries advance the offset, too, so a node can be
+//! ahead of another one without having a write that the other one lacks.
+//!
+//! Each part of a history may have writes, unless two replies of one node prove that it has none.
+
+use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
+use std::sync::Arc;
+
+use crate::model::cluster_nodes::NodeId;
+use crate::model::cluster_view::{ClusterView, Member};
+use crate::model::node_snapshot::NodeSnapshot;
+use crate::trackers::previous_poll::PreviousPoll;
+
+/// The field of INFO that each write raises, and that pings, expiries and evictions on a primary do not.
+pub(super) const CHANGES: &str = "rdb_changes_since_last_save";
+
+/// For each node, its replication id and the latest offsets between which no client has written.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct ClientWrites {
+    without_writes: BTreeMap<NodeId, (Arc<str>, RangeInclusive<u64>)>,
+}
+
+impl ClientWrites {
+    pub(in crate::trackers) fn update(&mut self, view: &ClusterView, previous: &PreviousPoll) {
+        self.without_writes.retain(|id, _| view.member(*id).is_some());
+        for (member, before) in view.members.iter().zip(&previous.snapshots) {
+            let Some((before, now)) = before.as_deref().zip(member.snapshot_with_info()) else { continue };
+            let Some((id, new)) = find_offsets_without_writes(before, now) else { continue };
+            match self.without_writes.get_mut(&member.id) {
+                Some((known_id, known)) if **known_id == *id && known.end() == new.start() => {
+                    *known = *known.start()..=*new.end();
+                }
+                _ => _ = self.without_writes.insert(member.id, (id.into(), new)),
+            }
+        }
+    }
+
+    /// The offset at which the writes of clients end, in a history up to `offset`.
+    pub(super) fn find_last_write(&self, id: &str, offset: u64) -> u64 {
+        let known =
+            self.without_writes.values().filter(|(own, range)| range.contains(&offset) && **own == *id);
+        known.map(|(_, range)| *range.start()).min().unwrap_or(offset)
+    }
+
+    /// The bytes up to the last write of a client that `node` has and `other` lacks; `None` if their replies do not show that.
+    pub(crate) fn measure_own_writes(&self, node: &Member, other: &Member) -> Option<u64> {
+        let own = node.replication()?;
+        other.measure_missing(&own.replid, self.find_last_write(&own.replid, own.offset?))
+    }
+}
+
+/// The history and the offsets of two replies of one process, if no client has written between them.
+fn find_offsets_without_writes<'a>(
+    before: &NodeSnapshot,
+    now: &'a NodeSnapshot,
+) -> Option<(&'a str, RangeInclusive<u64>)> {
+    let (first, last) = (before.replication.as_ref().ok()?, now.replication.as_ref().ok()?);
+    let has_saved = ["rdb_last_save_time", "rdb_saves"].iter().any(|it| before.text(it) != now.text(it));
+    let is_unchanged = if has_saved {
+        // A save resets the number of changes, so the commands decide.
+        now.unsigned(CHANGES)? == 0
+            && now.command_stats_at == Some(now.queried_at)
+            && count_write_calls(before)? == count_write_calls(now)?
+    } else {
+        before.unsigned(CHANGES)? == now.unsigned(CHANGES)?
+    };
+    let has_advanced = first.replid == last.replid && first.offset < last.offset;
+    (is_unchanged && has_advanced).then_some((&last.replid, first.offset?..=last.offset?))
+}
+
+/// The successful write commands of clients, by the last reading of INFO commandstats.
+pub(super) fn count_write_calls(snapshot: &NodeSnapshot) -> Option<u64> {
+    let writes =
+        snapshot.command_counts.as_ref()?.iter().filter(|(name, _)| name.is_request() && name.is_write());
+    Some(writes.map(|(_, counts)| counts.count_successes()).fold(0, u64::saturating_add))
+}
