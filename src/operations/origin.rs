@@ -1,18 +1,21 @@
 //! Which cluster a server or a file of saved keys belongs to.
 
+mod counters;
+mod losses;
+
 use std::fmt;
 
-use itertools::Itertools;
 use serde::{Deserialize, Serialize};
 
-use super::server_state::ServerState;
+use super::key_access::find_readable_slots;
 use crate::model::cluster_nodes::{ClusterNodes, NodeId};
-use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::formats::{format_keys, join_first};
+use crate::model::cluster_view::ClusterView;
+use crate::model::formats::join_first;
 use crate::model::info::Info;
 use crate::model::plural::format_count;
 use crate::model::slots::{SLOT_COUNT, SlotSet};
 use crate::model::time::WallTime;
+use counters::Counters;
 
 /// Where and when keys were saved. A file has it as JSON, and a reader ignores the fields that it does not know.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -29,6 +32,12 @@ pub(crate) struct Origin {
     /// Its replication id, and its offset in that history.
     replid: String,
     offset: u64,
+    /// The first and the last slot of each range of its shard. A file of version 0.7.0 lacks this field and those below.
+    slots: Vec<(u16, u16)>,
+    /// Whether it was a replica with a link.
+    was_linked: bool,
+    /// The counters of the nodes of its history that were not ahead of it.
+    counters: Vec<Counters>,
 }
 
 impl Origin {
@@ -51,7 +60,31 @@ impl Origin {
             nodes: rows.map(|row| row.id.to_string()).collect(),
             replid: info.text("master_replid").unwrap_or_default().to_owned(),
             offset: info.unsigned("master_repl_offset").unwrap_or(0),
+            slots: table.map(|table| find_readable_slots(table).ranges()).unwrap_or_default(),
+            was_linked: info.text("master_link_status") == Some("up"),
+            counters: Vec::new(),
         }
+    }
+
+    /// Adds the counters of an earlier poll. A node that is ahead is left out: it may have counted a flush that these keys have missed.
+    pub(crate) fn with_counters(mut self, view: &ClusterView) -> Self {
+        for member in &view.members {
+            if let Some(info) = member.info()
+                && info.text("master_replid") == Some(&self.replid)
+                && info.unsigned("master_repl_offset") <= Some(self.offset)
+            {
+                self.counters.extend(Counters::from_member(member));
+            }
+        }
+        self
+    }
+
+    /// The slots of the saved shard, as far as the file states them. The only node of a cluster had all.
+    pub(crate) fn list_slots(&self) -> SlotSet {
+        if self.nodes.len() == 1 {
+            return SlotSet::all();
+        }
+        self.slots.iter().copied().filter(|(first, last)| first <= last && *last < SLOT_COUNT).collect()
     }
 
     pub(crate) fn saved_at(&self) -> WallTime {
@@ -67,33 +100,11 @@ impl Origin {
                 && info.unsigned("second_repl_offset") > Some(self.offset))
     }
 
-    /// The primary that owns all these slots, has got all writes that these keys had, and was never flushed.
-    pub(crate) fn find_successor<'a>(&self, view: &'a ClusterView, slots: &SlotSet) -> Option<&'a Member> {
-        let owner = view.owners().filter(|owner| !owner.slots.is_disjoint(slots)).exactly_one().ok()?;
-        let is_unflushed = ServerState::from_member(owner)?.is_known_unflushed();
-        (slots.difference(&owner.slots).is_empty() && is_unflushed && self.is_in_history_of(owner.info()?))
-            .then_some(owner)
-    }
-
     /// Whether the keys are from another cluster than this one, which has the configured name `name`.
     pub(crate) fn is_foreign_to(&self, view: &ClusterView, name: Option<&str>) -> bool {
         let mut ids = self.nodes.iter().filter_map(|id| NodeId::parse(id.as_bytes()));
         let shares_name = name.is_some() && self.cluster.as_deref() == name;
         !self.nodes.is_empty() && !shares_name && !ids.any(|id| view.member(id).is_some())
-    }
-
-    /// What a restore of keys from another cluster would do; `None` if the cluster has no keys that they could mix with.
-    pub(crate) fn describe_merge(&self, view: &ClusterView) -> Option<String> {
-        let counts: Option<Vec<u64>> = view.owners().map(Member::keys).collect();
-        let own = match counts.map(|counts| counts.iter().sum()) {
-            Some(0) => return None,
-            Some(keys) => format!("the {}", format_keys(keys)),
-            None => "the keys".to_owned(),
-        };
-        Some(format!(
-            "The keys of {} are from another cluster. Nothing could separate them from {own} of this one.",
-            self.server
-        ))
     }
 }
 

@@ -51,11 +51,6 @@ impl ServerState {
         self.flushes > Some(0)
     }
 
-    /// Whether it counts its flushes, and has had none since its start.
-    pub(crate) fn is_known_unflushed(&self) -> bool {
-        self.flushes == Some(0)
-    }
-
     /// The keys that it has evicted since an earlier moment.
     pub(crate) fn count_evicted_since(&self, before: &Self) -> u64 {
         self.measure_growth(before, "evicted_keys")

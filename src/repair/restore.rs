@@ -1,5 +1,8 @@
 //! The operation `restore`: adds the keys that the cluster lacks, from a file or from a temporary server.
 
+mod if_lost;
+mod merge;
+
 use std::io::{self, IsTerminal};
 use std::os::fd::AsFd;
 use std::os::unix::fs::FileTypeExt;
@@ -8,8 +11,7 @@ use std::path::Path;
 use super::connection::{Connection, Consent};
 use super::error::{RepairError, Result};
 use super::key_file::batch::Batch;
-use super::key_file::file_reader::KeyReader;
-use super::keys::foreign_keys::count_slots;
+use super::key_file::file_reader::{Contents, KeyReader};
 use super::keys::restorer::{Restorer, Tally};
 use super::keys::scanner::KeyScanner;
 use super::session::{Session, read_state};
@@ -17,6 +19,7 @@ use crate::model::address::Target;
 use crate::model::cluster_view::ClusterView;
 use crate::model::formats::format_keys;
 use crate::model::formats::format_seconds;
+use crate::model::slots::SlotSet;
 use crate::operations::arguments::Restore;
 use crate::operations::decision::Announcement;
 use crate::operations::key_access::{BATCH_BYTES, list_databases};
@@ -24,21 +27,35 @@ use crate::operations::nodes::parse_target;
 use crate::operations::routes::list_owners_awaiting_coverage;
 use crate::operations::server_state::{Reliance, count_keys};
 use crate::operations::topology::set::FULL_COVERAGE;
-use crate::shard::is_most_lost;
 use crate::system_clock::wall_time;
+use if_lost::{Need, find_need};
+use merge::{describe_merge, find_foreign_origin};
 
 /// Where the keys come from.
 enum Source<'a> {
     File(Box<KeyReader>),
+    /// A stream from another cluster, and the slots that were found empty.
+    ForeignStream(Box<KeyReader>, SlotSet),
     Server(&'a mut KeyScanner),
 }
 
 impl Source<'_> {
     async fn read_batch(&mut self) -> Result<Option<Batch>> {
         match self {
-            Self::File(reader) => reader.read_batch().await,
+            Self::File(reader) | Self::ForeignStream(reader, _) => reader.read_batch().await,
             Self::Server(scanner) => scanner.read_batch().await,
         }
+    }
+
+    /// Refuses a merge in the slots that have appeared in the last batch. A stream of version 0.7.0 does not state its slots.
+    async fn check_new_slots(&mut self, session: &mut Session) -> Result<()> {
+        let Self::ForeignStream(reader, checked) = self else { return Ok(()) };
+        let new = reader.contents.slots.difference(checked);
+        checked.insert_all(&new);
+        let Some(origin) = &reader.contents.origin else { return Ok(()) };
+        let Some(merge) = describe_merge(session, origin, &new).await else { return Ok(()) };
+        session.set_way_forward([]);
+        session.check_risks(&[merge])
     }
 }
 
@@ -50,22 +67,12 @@ pub(super) async fn run(session: &mut Session, arguments: &Restore) -> Result<()
         None => matches!(target, Target::Tcp(_)) || source.starts_with("unix://"),
     };
     let result = match parse_target(source).filter(is_server) {
-        Some(target) => restore_server(session, &target, source.starts_with("redis://")).await?,
-        None if source == "-" => restore_stream(session, open_standard_input().await?).await?,
+        Some(target) => restore_server(session, &target, arguments).await?,
+        None if source == "-" => restore_stream(session, open_standard_input().await?, arguments).await?,
         None if kind.is_some_and(|kind| kind.is_fifo()) => {
-            restore_stream(session, KeyReader::open(path).await?).await?
+            restore_stream(session, KeyReader::open(path).await?, arguments).await?
         }
-        None => {
-            let mut reader = KeyReader::open(path).await?;
-            let keys = reader.verify(session.terminal).await?;
-            if arguments.if_lost
-                && let Some(text) = describe_needless_restore(session, &reader, keys).await?
-            {
-                return session.conclude(text).await;
-            }
-            confirm_file(session, source, &reader, Some(keys)).await?;
-            restore_file(session, path, keys).await?.to_string()
-        }
+        None => verify_and_restore(session, path, arguments).await?,
     };
     session.conclude(result).await
 }
@@ -86,8 +93,10 @@ pub(super) fn announce(mut announcement: Announcement, view: &ClusterView, keys:
 
 /// Restores a file that is known to be complete, and to have so many keys. It does not ask.
 pub(super) async fn restore_file(session: &mut Session, path: &Path, keys: u64) -> Result<Tally> {
-    let tally =
-        transfer(session, Batch::default(), Source::File(Box::new(KeyReader::open(path).await?))).await?;
+    let restorer = Restorer::start(session).await?;
+    let _permit = session.reserve_transfer().await;
+    let source = Source::File(Box::new(KeyReader::open(path).await?));
+    let tally = transfer(session, restorer, Batch::default(), source).await?;
     if tally.count() != keys {
         return Err(RepairError::Failed(format!(
             "{} had {}, and has changed meanwhile. So far: {tally}",
@@ -98,50 +107,46 @@ pub(super) async fn restore_file(session: &mut Session, path: &Path, keys: u64) 
     Ok(tally)
 }
 
-/// Why a verified file with so many keys has none that the cluster has lost; `None` unless the servers show that.
-async fn describe_needless_restore(
-    session: &Session,
-    reader: &KeyReader,
-    keys: u64,
-) -> Result<Option<String>> {
-    let successor =
-        reader.origin.as_ref().and_then(|origin| origin.find_successor(&session.view, &reader.slots));
-    let Some(owner) = successor.filter(|owner| !is_most_lost(keys, owner.keys().unwrap_or(0))) else {
-        return Ok(None);
+async fn verify_and_restore(session: &mut Session, path: &Path, arguments: &Restore) -> Result<String> {
+    let contents = {
+        let _permit = session.reserve_transfer().await;
+        let mut reader = KeyReader::open(path).await?;
+        reader.verify(session.terminal).await?;
+        reader.contents
     };
-    // A slot that has left and returned meanwhile has lost its keys.
-    let (counts, _) = count_slots(&mut session.connect_to(owner.id).await?, &reader.slots).await?;
-    Ok(counts.iter().all(|(_, keys)| *keys > 0).then(|| {
-        format!(
-            "No key is restored: {owner} has got all writes before this save, and has lost nothing since. To bring back keys that clients \
-             have deleted, leave out --if-lost."
-        )
-    }))
+    if arguments.if_lost {
+        match find_need(session, &contents).await? {
+            Need::Nothing(result) => return Ok(result),
+            Need::Restore(reason) => print_need(session, &reason),
+        }
+    }
+    confirm_file(session, &arguments.source, &contents).await?;
+    Ok(restore_file(session, path, contents.keys).await?.to_string())
 }
 
-/// Shows where the keys of a file are from, and asks. Their number is known once the file is verified.
-async fn confirm_file(
-    session: &mut Session,
-    name: &str,
-    reader: &KeyReader,
-    keys: Option<u64>,
-) -> Result<()> {
-    let (summary, subject) = match keys.map(format_keys) {
+fn print_need(session: &Session, reason: &str) {
+    session.print(format!("--if-lost does not prevent this restore, because {reason}."));
+}
+
+/// Shows where the keys of a file are from, and asks.
+async fn confirm_file(session: &mut Session, name: &str, contents: &Contents) -> Result<()> {
+    let (summary, subject) = match contents.is_complete.then(|| format_keys(contents.keys)) {
         Some(keys) => (
             format!("{name} is complete, and has {keys}. Restore those that the cluster lacks."),
             format!("the {keys}"),
         ),
         None => ("Restore the keys of the input that the cluster lacks.".to_owned(), "the keys".to_owned()),
     };
-    let Some(origin) = &reader.origin else {
+    let Some(origin) = &contents.origin else {
         return confirm(session, Announcement::new(summary), &subject).await;
     };
     let age = format_seconds(wall_time().seconds_since(origin.saved_at()).max(0.0).round());
     let mut announcement = Announcement::new(format!("{summary} They were saved from {origin}, {age} ago."));
-    if origin.is_foreign_to(&session.view, session.access.find_configured_name()) {
-        let merge = origin.describe_merge(&session.view);
+    if find_foreign_origin(session, contents).is_some() {
+        let merge = describe_merge(session, origin, &contents.list_own_slots()).await;
         if merge.is_none() {
-            announcement = announcement.note("They are from another cluster, and this one is empty.");
+            announcement =
+                announcement.note("They are from another cluster, and this one is empty in their slots.");
             // A second run no longer finds it empty.
             session.add_flag_to_way_forward("--accept-risk");
         }
@@ -169,14 +174,44 @@ async fn open_standard_input() -> Result<KeyReader> {
 }
 
 /// Restores input that can be read only once. Damage shows only when the keys before it are restored.
-async fn restore_stream(session: &mut Session, mut reader: KeyReader) -> Result<String> {
+async fn restore_stream(session: &mut Session, mut reader: KeyReader, arguments: &Restore) -> Result<String> {
     session.has_changed = true;
-    let keys = if session.terminal.is_dry_run { Some(reader.verify(session.terminal).await?) } else { None };
-    confirm_file(session, "The input", &reader, keys).await?;
-    Ok(transfer(session, Batch::default(), Source::File(Box::new(reader))).await?.to_string())
+    let may_merge =
+        find_foreign_origin(session, &reader.contents).is_some() && !session.terminal.accepts_risk;
+    let mut first = Batch::default();
+    if session.terminal.is_dry_run {
+        reader.verify(session.terminal).await?;
+    } else if arguments.if_lost || may_merge {
+        first = reader.read_batch().await?.unwrap_or_default();
+    }
+    if arguments.if_lost {
+        match find_need(session, &reader.contents).await? {
+            Need::Nothing(_) => return skip_stream(session, reader).await,
+            Need::Restore(reason) => print_need(session, &reason),
+        }
+    }
+    confirm_file(session, "The input", &reader.contents).await?;
+    let (checked, reader) = (reader.contents.list_own_slots(), Box::new(reader));
+    let source = if may_merge { Source::ForeignStream(reader, checked) } else { Source::File(reader) };
+    let restorer = Restorer::start(session).await?;
+    let _permit = session.reserve_transfer().await;
+    Ok(transfer(session, restorer, first, source).await?.to_string())
 }
 
-async fn restore_server(session: &mut Session, target: &Target, is_plain: bool) -> Result<String> {
+/// Verifies the rest of a stream whose first keys show no loss. It fails if the rest shows one.
+async fn skip_stream(session: &Session, mut reader: KeyReader) -> Result<String> {
+    reader.verify(session.terminal).await?;
+    match find_need(session, &reader.contents).await? {
+        Need::Nothing(result) => Ok(result),
+        Need::Restore(reason) => Err(RepairError::Failed(format!(
+            "Keys may be lost, because {reason}. The input can be read only once, so no key is restored. Run the command again \
+             without --if-lost."
+        ))),
+    }
+}
+
+async fn restore_server(session: &mut Session, target: &Target, arguments: &Restore) -> Result<String> {
+    let is_plain = arguments.source.starts_with("redis://");
     let connect = async |session: &Session| connect_to_source(session, target, is_plain).await;
     let mut server = session.wait_for_connection(target, true, connect).await?;
     let before = read_state(&mut server).await?;
@@ -193,12 +228,17 @@ async fn restore_server(session: &mut Session, target: &Target, is_plain: bool) 
              RDB file."
         )));
     }
+    if arguments.if_lost {
+        print_need(session, "a server does not state where its keys were saved");
+    }
     let keys = count_keys(info);
     let summary = format!("Restore the keys of {target} that the cluster lacks.");
     confirm(session, Announcement::new(summary), &format!("the {} of {target}", format_keys(keys))).await?;
     let mut scanner = KeyScanner::new(server, info, session.terminal);
     let libraries = scanner.read_libraries(info).await?;
-    let tally = transfer(session, libraries, Source::Server(&mut scanner)).await?;
+    let restorer = Restorer::start(session).await?;
+    let _permit = session.reserve_transfer().await;
+    let tally = transfer(session, restorer, libraries, Source::Server(&mut scanner)).await?;
     if let Some(change) =
         read_state(&mut scanner.server).await?.find_change_since(&before, Reliance::RoleAndKeys)
     {
@@ -228,9 +268,15 @@ async fn connect_to_source(session: &Session, target: &Target, is_plain: bool) -
 }
 
 /// Restores `first` and all batches of the source. It reads the next batch while the cluster takes the previous one.
-async fn transfer(session: &mut Session, first: Batch, mut source: Source<'_>) -> Result<Tally> {
-    let (mut restorer, mut next) = (Restorer::start(session).await?, Some(first));
+async fn transfer(
+    session: &mut Session,
+    mut restorer: Restorer,
+    first: Batch,
+    mut source: Source<'_>,
+) -> Result<Tally> {
+    let mut next = Some(first);
     while let Some(batch) = next.take() {
+        source.check_new_slots(session).await?;
         if batch.count_bytes() > 4 * BATCH_BYTES {
             // Two huge keys are never in memory together.
             restorer.restore(session, &batch).await?;

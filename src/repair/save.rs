@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use super::connection::Connection;
 use super::error::{RepairError, Result};
 use super::key_file::batch::describe_vanished;
-use super::key_file::file_reader::KeyReader;
+use super::key_file::file_reader::{Contents, KeyReader};
 use super::key_file::file_writer::{KeyWriter, is_file_of_save, name_with_time};
 use super::keys::foreign_keys::{count_foreign_keys, import_foreign_slots};
 use super::keys::scanner::KeyScanner;
@@ -37,21 +37,45 @@ pub(super) async fn run(session: &mut Session, node: &str, path: &Path) -> Resul
     };
     let mut server = session.wait_for_named_server(node, true).await?;
     let (target, info) = (server.target.clone(), server.read_info().await?);
-    let mut file = file.with_origin(&session.read_origin(&mut server, &info).await?);
     let announced = count_keys(&info);
     session.watch(&target, Reliance::RoleAndKeys).await?;
     let mut announcement =
         Announcement::new(format!("Copy the {} of {target} to {}.", format_keys(announced), file.name));
-    if newer.is_some() {
-        announcement = announcement.risk(find_other_history(path, &target, &info).await);
+    let earlier = if newer.is_some() {
+        let _permit = session.reserve_transfer().await;
+        read_head(path).await.origin
+    } else {
+        None
+    };
+    let replaced = earlier.filter(|origin| origin.is_replaced_on(&session.view, &info));
+    let mut obstacle = replaced.map(|origin| {
+        format!(
+            "{} was saved from {origin}, and {target} has another replication history now. That file may have the only copy of some keys.",
+            path.display()
+        )
+    });
+    if session.terminal.is_dry_run || session.terminal.accepts_risk {
+        announcement = announcement.risk(obstacle.take());
     }
     session.confirm(&announce(announcement, &mut server).await?).await?;
     // What has gone to standard output cannot be taken back for another login.
     session.has_changed |= path == Path::new("-");
-    let keys = save_node(session, &target, &mut file).await?;
+    let _permit = session.reserve_transfer().await;
+    // The waits can be long, and the origin must have the offset at which the copy begins.
+    let mut server = session.connect(&target).await?;
+    let info = server.read_info().await?;
+    let mut file = file.with_origin(&session.read_origin(&mut server, &info).await?);
+    let keys = copy_keys(session, &target, &mut file).await?;
     file.finish().await?;
     if let Some(newer) = newer {
-        let earlier = give_name_to_newer(&newer, path).inspect_err(|_| session.set_way_forward([]))?;
+        session.set_way_forward([]);
+        if let Some(text) = obstacle {
+            return Err(RepairError::Failed(format!(
+                "{text} It keeps its name until you rename it, and the present keys are in {}.",
+                file.name
+            )));
+        }
+        let earlier = give_name_to_newer(&newer, path).await?;
         session.print(format!("The earlier file is kept as {}.", earlier.display()));
         file.name = path.display().to_string();
     }
@@ -67,25 +91,20 @@ pub(super) async fn run(session: &mut Session, node: &str, path: &Path) -> Resul
     Ok(())
 }
 
-/// Why the earlier file at `path` may have writes that a server lacks now. A later restore would take the new file for it.
-async fn find_other_history(path: &Path, target: &Target, info: &Info) -> Option<String> {
-    let (name, origin) = (path.display(), KeyReader::open(path).await.ok().and_then(|reader| reader.origin));
-    let reason = match origin {
-        Some(origin) if origin.is_in_history_of(info) => return None,
-        Some(origin) => {
-            format!("{name} was saved from {origin}, and {target} has another replication history now")
-        }
-        None => format!("{name} does not state its origin"),
-    };
-    Some(format!(
-        "{reason}. That file may have the only copy of some keys, so it keeps its name. Choose another one."
-    ))
+/// What the first command of a file states; nothing if it is damaged.
+async fn read_head(path: &Path) -> Contents {
+    KeyReader::open(path).await.map(|reader| reader.contents).unwrap_or_default()
+}
+
+/// The size of a file without its origin, which can be larger than a few keys.
+async fn measure_keys(path: &Path) -> std::io::Result<u64> {
+    Ok(fs::metadata(path)?.len().saturating_sub(read_head(path).await.head_bytes))
 }
 
 /// Lets a new file take the name of an earlier one, so that a list of steps can be repeated. Returns the new name of the earlier file.
-fn give_name_to_newer(newer: &Path, path: &Path) -> Result<PathBuf> {
+async fn give_name_to_newer(newer: &Path, path: &Path) -> Result<PathBuf> {
     let fail = |error| RepairError::Failed(format!("Cannot rename {}: {error}", newer.display()));
-    if fs::metadata(newer).map_err(fail)?.len() < fs::metadata(path).map_err(fail)?.len() / 2 {
+    if measure_keys(newer).await.map_err(fail)? < measure_keys(path).await.map_err(fail)? / 2 {
         return Err(RepairError::Failed(format!(
             "The node may have lost keys: its copy {} is far smaller than the earlier {}, which keeps its name.",
             newer.display(),
@@ -128,6 +147,12 @@ pub(super) async fn announce(
 /// Writes all keys and libraries of a server into the file, and returns the number of keys. It fails if any could be missing.
 pub(super) async fn save_node(session: &mut Session, target: &Target, file: &mut KeyWriter) -> Result<u64> {
     session.watch(target, Reliance::RoleAndKeys).await?;
+    let _permit = session.reserve_transfer().await;
+    copy_keys(session, target, file).await
+}
+
+/// Does the work of [`save_node`], for a caller that watches the server and has reserved a transfer.
+async fn copy_keys(session: &mut Session, target: &Target, file: &mut KeyWriter) -> Result<u64> {
     let mut server = session.connect(target).await?;
     let (before, earlier_keys) = (server.read_info().await?, file.keys);
     allow_reads(session, &mut server).await?;

@@ -58,7 +58,7 @@ async fn list_files(terminal: Terminal) -> Result<()> {
 
 async fn describe_file(path: &Path) -> String {
     let size = path.metadata().map_or_else(|error| error.to_string(), |file| format_bytes(file.len()));
-    let origin = KeyReader::open(path).await.ok().and_then(|reader| reader.origin);
+    let origin = KeyReader::open(path).await.ok().and_then(|reader| reader.contents.origin);
     let origin = origin.map(|origin| format!(", saved from {origin}"));
     format!("{}: {size}{}", path.display(), origin.unwrap_or_default())
 }

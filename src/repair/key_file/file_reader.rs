@@ -17,18 +17,34 @@ use crate::repair::terminal::{Progress, Terminal};
 /// The most keys in one batch.
 const BATCH_KEYS: usize = 4096;
 
+/// What is known about a file from the part that was read.
+#[derive(Default)]
+pub(in crate::repair) struct Contents {
+    /// Where the keys were saved; `None` in a file of version 0.6.0.
+    pub(in crate::repair) origin: Option<Origin>,
+    /// The size of the first command, which has the origin.
+    pub(in crate::repair) head_bytes: u64,
+    /// The number of keys, and their slots.
+    pub(in crate::repair) keys: u64,
+    pub(in crate::repair) slots: SlotSet,
+    /// Whether the end of the file was verified.
+    pub(in crate::repair) is_complete: bool,
+}
+
+impl Contents {
+    /// The slots of the saved shard, and those of the keys.
+    pub(in crate::repair) fn list_own_slots(&self) -> SlotSet {
+        self.origin.as_ref().map(Origin::list_slots).unwrap_or_default().union(&self.slots)
+    }
+}
+
 /// Reads the keys of a file in batches. The file is only known to be whole when the last batch was read.
 pub(in crate::repair) struct KeyReader {
     input: RespReader,
     /// The file in messages.
     name: String,
-    /// Where the keys were saved; `None` in a file of version 0.6.0.
-    pub(in crate::repair) origin: Option<Origin>,
-    /// The slots of the keys that [`Self::verify`] has read.
-    pub(in crate::repair) slots: SlotSet,
+    pub(in crate::repair) contents: Contents,
     database: u32,
-    keys: u64,
-    has_ended: bool,
 }
 
 impl KeyReader {
@@ -41,22 +57,16 @@ impl KeyReader {
 
     /// Reads the first command, which has the version and the origin.
     pub(in crate::repair) async fn from_file(file: File, name: String) -> Result<Self> {
-        let mut this = Self {
-            input: RespReader::new(file),
-            name,
-            origin: None,
-            slots: SlotSet::new(),
-            database: 0,
-            keys: 0,
-            has_ended: false,
-        };
+        let mut this =
+            Self { input: RespReader::new(file), name, contents: Contents::default(), database: 0 };
         let first = match this.input.read_command().await {
             Ok(None) => return Err(this.reject(&ReadError::CutOff)),
             Ok(Some(words)) => words,
             Err(ReadError::Damaged) => Vec::new(),
             Err(error) => return Err(this.reject(&error)),
         };
-        this.origin = first.get(2).and_then(|text| serde_json::from_slice(text).ok());
+        this.contents.head_bytes = this.input.offset;
+        this.contents.origin = first.get(2).and_then(|text| serde_json::from_slice(text).ok());
         let problem = match first.get(1).and_then(|text| text.strip_prefix(FILE_HEAD.as_bytes())) {
             Some(version) if version == FILE_VERSION.as_bytes() => return Ok(this),
             Some(_) => "has the format of a newer version of this program.",
@@ -69,20 +79,19 @@ impl KeyReader {
 
     /// The next keys; `None` after the end of the file was verified.
     pub(in crate::repair) async fn read_batch(&mut self) -> Result<Option<Batch>> {
-        if self.has_ended {
+        if self.contents.is_complete {
             return Ok(None);
         }
         self.fill_batch().await.map(Some).map_err(|error| self.reject(&error))
     }
 
-    /// Reads all the rest, and returns the number of keys in the file.
-    pub(in crate::repair) async fn verify(&mut self, terminal: Terminal) -> Result<u64> {
+    /// Reads all the rest.
+    pub(in crate::repair) async fn verify(&mut self, terminal: Terminal) -> Result<()> {
         let mut progress = Progress::new(terminal);
-        while let Some(batch) = self.read_batch().await? {
-            batch.keys.iter().for_each(|key| self.slots.insert(compute_slot(&key.name)));
+        while self.read_batch().await?.is_some() {
             progress.report(|| format!("Verifying {}.", self.name));
         }
-        Ok(self.keys)
+        Ok(())
     }
 
     async fn fill_batch(&mut self) -> std::result::Result<Batch, ReadError> {
@@ -92,8 +101,9 @@ impl KeyReader {
             match &mut self.input.read_command().await?.ok_or(ReadError::CutOff)?[..] {
                 [command, name, expires_at, value, _] if command == b"RESTORE" => {
                     let expires_at = parse_digits(expires_at).ok_or(ReadError::Damaged)?;
+                    self.contents.slots.insert(compute_slot(name));
                     batch.keys.push(SavedKey { name: take(name), expires_at, value: take(value) });
-                    self.keys += 1;
+                    self.contents.keys += 1;
                 }
                 [command, _, code] if command == b"FUNCTION" => batch.libraries.push(take(code)),
                 [command, number] if command == b"SELECT" => {
@@ -102,9 +112,10 @@ impl KeyReader {
                     break;
                 }
                 [command, text]
-                    if command == b"ECHO" && *text == format_file_end(self.keys, checksum).as_bytes() =>
+                    if command == b"ECHO"
+                        && *text == format_file_end(self.contents.keys, checksum).as_bytes() =>
                 {
-                    self.has_ended = true;
+                    self.contents.is_complete = true;
                     return self.input.read_command().await?.map_or(Ok(batch), |_| Err(ReadError::Damaged));
                 }
                 _ => return Err(ReadError::Damaged),

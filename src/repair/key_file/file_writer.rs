@@ -196,9 +196,15 @@ pub(in crate::repair) fn open_standard_output() -> Result<std::fs::File> {
 
 /// A name next to `path` that no other run uses.
 pub(in crate::repair) fn name_with_time(path: &Path, word: &str) -> PathBuf {
-    let mut name = path.as_os_str().to_owned();
-    name.push(format!(".{word}-{}", wall_time().0 / 1000));
-    name.into()
+    let mut time = wall_time().0 / 1000;
+    loop {
+        let mut name = path.as_os_str().to_owned();
+        name.push(format!(".{word}-{time}"));
+        if !Path::new(&name).exists() {
+            return name.into();
+        }
+        time += 1;
+    }
 }
 
 /// Whether a file exists, and begins like those of `save`.

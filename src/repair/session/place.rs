@@ -54,6 +54,7 @@ impl Session {
         let table = if is_in_cluster { Some(server.read_table().await?) } else { None };
         let is_member = table.as_ref().is_some_and(|table| self.view.member(table.myself).is_some());
         let name = self.access.find_configured_name().filter(|_| is_member);
-        Ok(Origin::new(server.target.to_string(), info, table.as_ref(), name, wall_time()))
+        Ok(Origin::new(server.target.to_string(), info, table.as_ref(), name, wall_time())
+            .with_counters(&self.view))
     }
 }

@@ -1,15 +1,20 @@
-//! What the calls of one run with `--each` share: their polls, their login, and one question to the person.
+//! What the calls of one run with `--each` share: their polls, their login, a limit on transfers, and one question to the person.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
 
-use tokio::sync::{Mutex, OnceCell, OwnedMutexGuard, OwnedRwLockReadGuard, RwLock};
+use tokio::sync::{
+    Mutex, OnceCell, OwnedMutexGuard, OwnedRwLockReadGuard, OwnedSemaphorePermit, RwLock, Semaphore,
+};
 
 use super::Session;
 use crate::model::cluster_view::ClusterView;
 use crate::repair::access::Access;
 use crate::repair::error::{RepairError, Result};
+
+/// The most calls that read or write keys at the same time. Each needs memory for its buffers and for its largest key.
+const MAX_TRANSFERS: usize = 3;
 
 /// The state of the whole run.
 pub(in crate::repair) struct SharedRun {
@@ -19,6 +24,7 @@ pub(in crate::repair) struct SharedRun {
     has_agreed: OnceCell<bool>,
     /// The call that holds it may change settings of the whole cluster for a while.
     settings: Arc<Mutex<()>>,
+    transfers: Arc<Semaphore>,
     is_interrupted: AtomicBool,
 }
 
@@ -47,7 +53,15 @@ impl SharedRun {
         let cluster =
             SharedCluster { access, view: Arc::default(), polled_at: None, logins: 0, is_last_login: false };
         let (announcements, has_agreed, settings, is_interrupted) = Default::default();
-        Arc::new(Self { cluster: Mutex::new(cluster), announcements, has_agreed, settings, is_interrupted })
+        let transfers = Arc::new(Semaphore::new(MAX_TRANSFERS));
+        Arc::new(Self {
+            cluster: Mutex::new(cluster),
+            announcements,
+            has_agreed,
+            settings,
+            transfers,
+            is_interrupted,
+        })
     }
 
     pub(in crate::repair) fn is_interrupted(&self) -> bool {
@@ -90,6 +104,12 @@ impl Session {
         let Some(share) = self.share.as_mut().filter(|share| share.settings.is_none()) else { return };
         share.settings = Some(Arc::clone(&share.run.settings).lock_owned().await);
         self.look().await;
+    }
+
+    /// Waits until this call may read or write keys. While it has the permit, it must wait for no other call: neither for the
+    /// common question, nor for [`Self::reserve_settings`].
+    pub(in crate::repair) async fn reserve_transfer(&self) -> Option<OwnedSemaphorePermit> {
+        Arc::clone(&self.share.as_ref()?.run.transfers).acquire_owned().await.ok()
     }
 
     /// Returns a poll that has begun after this call. All calls that wait for one get the same.

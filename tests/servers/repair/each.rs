@@ -36,6 +36,25 @@ fn node_that_fails_is_named_and_the_others_do_not_wait_for_it() {
 }
 
 #[test]
+fn only_three_restores_send_keys_at_once() {
+    let (cluster, operator) = (boot(Cluster::of(1, 0)), Operator::new());
+    let (node, names) = (cluster.primary(0), ["a", "b", "c", "d", "e", "f", "g", "h"]);
+    for name in names {
+        write_keys(&cluster, node, name, "", 10);
+        operator.run(&format!("save {node} {name} --yes")).expect(0, "Saved 10 keys");
+        cluster.all(&["FLUSHALL"]);
+    }
+    cluster.all(&["CLIENT", "PAUSE", "600000", "WRITE"]);
+    let running = operator.start(&format!("restore --each {} {node} --yes", names.join(",")));
+    let count_blocked = || cluster.number(node, &["INFO"], "blocked_clients");
+    await_that("restores wait for the server", || count_blocked() >= 3.0);
+    let most = (0..20).map(|_| count_blocked()).fold(0.0, f64::max);
+    cluster.all(&["CLIENT", "UNPAUSE"]);
+    running.wait().expect(0, "Done for 8 of 8.");
+    assert_eq!((most, count_keys(&cluster, node)), (3.0, 80));
+}
+
+#[test]
 fn one_answer_decides_for_all_nodes() {
     let (cluster, operator) = (boot_filled(), Operator::new());
     let nodes = [0, 1, 2].map(|shard| cluster.primary(shard));

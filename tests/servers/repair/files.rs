@@ -6,7 +6,7 @@ use std::process::Command;
 
 use redis::Value;
 
-use super::harness::{Client, Operator, Running, boot, count_keys, has_databases, list_errors, write_keys};
+use super::harness::{Client, Operator, boot, count_keys, has_databases, list_errors, write_keys};
 use crate::common::real_servers::{Cluster, Standalone, cli, cli_program};
 
 const RELEASED: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/keys-1.resp");
@@ -100,9 +100,7 @@ fn damaged_file_changes_nothing_that_is_not_reported() {
     }
     let run_with_input = |bytes: &[u8], flag: &str| {
         fs::write(operator.path("input"), bytes).unwrap();
-        let mut command = operator.command(&format!("restore - {node} {flag}"));
-        command.stdin(File::open(operator.path("input")).unwrap());
-        Running::start(command).wait()
+        operator.run_with_input(&format!("restore - {node} {flag}"), "input")
     };
     run_with_input(&whole[..last_command], "--dry-run").expect(4, "is cut off");
     run_with_input(&whole, "--dry-run").expect(0, "is complete, and has 10,000 keys");
@@ -125,25 +123,6 @@ fn released_file_is_restored() {
         Value::BulkString(b"value".to_vec())
     );
     assert_eq!(cluster.cli(cluster.primary(2), &["FCALL", "one", "0"]), "1");
-}
-
-#[test]
-fn precautionary_file_is_restored_only_after_a_loss() {
-    let (cluster, operator) = (boot(Cluster::of(3, 0)), Operator::new());
-    let node = cluster.primary(0);
-    write_keys(&cluster, node, "b", "", 100);
-    ["{b}deleted", "{f}alone"].iter().for_each(|key| assert_eq!(cluster.cli(node, &["SET", key, "1"]), "OK"));
-    operator.run(&format!("save {node} keys --yes")).expect(0, "Saved 102 keys");
-    let restore = |text| operator.run(&format!("restore keys {node} --if-lost --yes")).expect(0, text);
-    assert_eq!(cluster.cli(node, &["DEL", "{b}deleted"]), "1");
-    restore("No key is restored");
-    assert_eq!(count_keys(&cluster, node), 101);
-    // An empty slot may have left the node, and returned.
-    assert_eq!(cluster.cli(node, &["DEL", "{f}alone"]), "1");
-    restore("2 keys restored");
-    assert_eq!(cluster.cli(node, &["FLUSHALL"]), "OK");
-    ["b", "f"].iter().for_each(|tag| write_keys(&cluster, node, tag, "new", 100));
-    restore("102 keys restored");
 }
 
 #[test]

@@ -64,6 +64,11 @@ fn save_keeps_the_name_of_a_file_from_another_history() {
     await_info(&cluster, old, "master_link_status", "up");
     operator.run(&save).expect(1, "has another replication history now");
     operator.run(&format!("restore keys {new} --yes")).expect(0, "10 keys restored");
+    await_that("the replica has the keys", || count_keys(&cluster, old) == 110);
+    assert_eq!(cluster.cli(old, &["CLUSTER", "FAILOVER", "TAKEOVER"]), "OK");
+    operator.run(&format!("{save} --dry-run")).expect(1, "has another replication history now");
+    operator.run(&save).expect(1, "the present keys are in keys.newer-");
+    operator.run(&format!("{save} --accept-risk")).expect(0, "The earlier file is kept");
 }
 
 #[test]

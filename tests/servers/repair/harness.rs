@@ -58,6 +58,28 @@ impl Operator {
         self.start(arguments).wait()
     }
 
+    /// Runs `repair` with a file of the working directory as its input.
+    pub(super) fn run_with_input(&self, arguments: &str, name: &str) -> Ended {
+        let mut command = self.command(arguments);
+        command.stdin(File::open(self.path(name)).unwrap());
+        Running::start(command).wait()
+    }
+
+    /// Rewrites a file of `save` as version 0.7.0 would have written it.
+    pub(super) fn downgrade(&self, name: &str) {
+        let bytes = std::fs::read(self.path(name)).unwrap();
+        let lines = Vec::from_iter(bytes.splitn(8, |byte| *byte == b'\n'));
+        let (origin, _) = str::from_utf8(lines[6]).unwrap().split_once(",\"slots\"").unwrap();
+        let (keys, end) = lines[7].split_at(lines[7].windows(4).rposition(|it| it == b"*2\r\n").unwrap());
+        let head =
+            redis::cmd("EXISTS").arg(lines[4].trim_ascii()).arg(format!("{origin}}}")).get_packed_command();
+        let (body, mut checksum) = ([&head[..], keys].concat(), flate2::Crc::new());
+        checksum.update(&body);
+        let digits = format!("{:08x}\r\n", checksum.sum());
+        let old = [&body[..], &end[..end.len() - digits.len()], digits.as_bytes()].concat();
+        std::fs::write(self.path(name), old).unwrap();
+    }
+
     /// Starts `repair` on a terminal, and waits until it asks for consent.
     pub(super) fn start_until_question(&self, arguments: &str) -> Question {
         let (reader, keyboard) = std::io::pipe().unwrap();

@@ -1,5 +1,6 @@
 //! The operations of `repair` on real servers, and their decisions. With `REPAIR=full`, a node is away in each way, and not only in one.
 
+mod backups;
 mod cut_aof;
 mod decisions;
 mod disturbances;
@@ -8,6 +9,7 @@ mod files;
 mod guarantees;
 mod harness;
 mod holds;
+mod if_lost;
 mod key_decisions;
 mod logins;
 mod membership;

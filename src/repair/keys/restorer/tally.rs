@@ -106,6 +106,10 @@ impl fmt::Display for Tally {
                 format_count_with(self.libraries, "function library", "function libraries")
             )?;
         }
-        f.write_str(".")
+        f.write_str(".")?;
+        if self.existing > 0 {
+            f.write_str(" The saved values of the unchanged keys may differ from those in the cluster.")?;
+        }
+        Ok(())
     }
 }

@@ -1,0 +1,46 @@
+//! The counters of a server at the time of a save. They show later what has happened to it since.
+
+use serde::{Deserialize, Serialize};
+
+use crate::model::cluster_view::Member;
+use crate::shard::FLUSHES;
+
+/// The commands by which a node gets a slot. Redis 6.2 counts all subcommands of `CLUSTER` as one.
+const ASSIGNMENTS: [&str; 6] = [
+    "cluster|addslots",
+    "cluster|addslotsrange",
+    "cluster|setslot",
+    "cluster|migration",
+    "cluster|syncslots",
+    "cluster",
+];
+
+/// The counters of one process.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub(super) struct Counters {
+    pub(super) run_id: String,
+    /// All its commands. A lower number later shows a `CONFIG RESETSTAT`.
+    pub(super) commands: u64,
+    pub(super) flushes: u64,
+    pub(super) assignments: u64,
+    pub(super) evictions: u64,
+    /// The keys that it has loaded at its start, or in its last full sync.
+    pub(super) loaded_keys: u64,
+}
+
+impl Counters {
+    /// The counters of a member; `None` if it does not report its commands.
+    pub(super) fn from_member(member: &Member) -> Option<Self> {
+        member.snapshot.as_ref()?.command_counts.as_ref()?;
+        let info = member.info()?;
+        Some(Self {
+            run_id: info.text("run_id").unwrap_or_default().to_owned(),
+            commands: info.unsigned("total_commands_processed").unwrap_or(0),
+            flushes: member.count_calls(&FLUSHES),
+            assignments: member.count_calls(&ASSIGNMENTS),
+            evictions: info.unsigned("evicted_keys").unwrap_or(0),
+            loaded_keys: info.unsigned("rdb_last_load_keys_loaded").unwrap_or(0),
+        })
+    }
+}

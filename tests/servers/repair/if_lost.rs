@@ -1,0 +1,110 @@
+//! `restore --if-lost` restores nothing after deletes of clients, and otherwise states why it restores.
+
+use super::harness::{Client, Operator, await_info, boot, count_keys, cut_link, write_keys};
+use crate::common::real_servers::{Cluster, Standalone, await_that};
+
+fn delete_keys(node: &str, tag: &str, count: usize) {
+    let names = Vec::from_iter((1..=count).map(|number| format!("{{{tag}}}{number}")));
+    Client::new(node).send(format!("DEL {}", names.join(" ")));
+}
+
+#[test]
+fn deletes_of_clients_are_no_loss() {
+    let (cluster, operator) = (boot(Cluster::of(3, 1)), Operator::new());
+    let (node, replica) = (cluster.primary(0), cluster.replica(0));
+    await_info(&cluster, replica, "master_link_status", "up");
+    write_keys(&cluster, node, "b", "", 5000);
+    write_keys(&cluster, node, "f", "", 1);
+    for name in ["keys", "old"] {
+        operator.run(&format!("save {node} {name} --yes")).expect(0, "Saved 5,001 keys");
+    }
+    operator.downgrade("old");
+    delete_keys(node, "b", 4000);
+    delete_keys(node, "f", 1);
+    for name in ["keys", "old"] {
+        operator.run(&format!("restore {name} {node} --if-lost --yes")).expect(0, "No key is restored");
+        operator
+            .run_with_input(&format!("restore - {node} --if-lost --yes"), name)
+            .expect(0, "No key is restored");
+    }
+    operator.run(&format!("promote {replica} --yes")).expect(0, "");
+    operator.run(&format!("restore keys {node} --if-lost --yes")).expect(0, "No key is restored");
+    assert_eq!(count_keys(&cluster, replica), 1000);
+    operator
+        .run(&format!("restore keys {node} --yes"))
+        .expect(0, "saved values of the unchanged keys may differ");
+}
+
+#[test]
+fn each_loss_is_named_and_restored() {
+    let (cluster, operator) = (boot(Cluster::of(1, 0)), Operator::new());
+    let node = cluster.primary(0);
+    let mut client = Client::new(node);
+    write_keys(&cluster, node, "b", "", 1);
+    write_keys(&cluster, node, "f", "", 100);
+    for source in ["keys", "-"] {
+        for (commands, reason) in [
+            (&["FLUSHALL"][..], "was flushed"),
+            (&["DEL {b}1", "CLUSTER DELSLOTS 3300", "CLUSTER ADDSLOTS 3300"], "slot 3300 is empty"),
+            (&["FLUSHALL", "CONFIG RESETSTAT"], "may have missed a flush"),
+            (
+                &[
+                    "CONFIG SET maxmemory-eviction-tenacity 100 maxmemory-policy allkeys-lru maxmemory 1",
+                    "CONFIG SET maxmemory 0",
+                ],
+                "has evicted keys",
+            ),
+        ] {
+            let call = format!("restore {source} {node} --if-lost --yes");
+            operator.run(&format!("save {node} keys --yes")).expect(0, "Saved 101 keys");
+            operator.run_with_input(&call, "keys").expect(0, "No key is restored");
+            commands.iter().for_each(|command| drop(client.send(command)));
+            operator.run_with_input(&call, "keys").expect(0, reason);
+            assert_eq!(count_keys(&cluster, node), 101);
+        }
+    }
+}
+
+#[test]
+fn flush_that_the_saved_replica_has_missed_is_a_loss() {
+    let (cluster, operator) = (boot(Cluster::of(3, 1)), Operator::new());
+    let (node, replica) = (cluster.primary(0), cluster.replica(0));
+    write_keys(&cluster, node, "b", "", 100);
+    await_that("the replica has the keys", || count_keys(&cluster, replica) == 100);
+    cut_link(&cluster, replica);
+    Client::new(node).send("FLUSHALL");
+    write_keys(&cluster, node, "b", "new", 100);
+    operator.run(&format!("save {replica} keys --yes")).expect(0, "Saved 100 keys");
+    operator.run(&format!("restore keys {node} --if-lost --yes")).expect(0, "100 keys restored");
+}
+
+#[test]
+fn stream_fails_if_only_its_later_keys_show_a_loss() {
+    let (cluster, operator) = (boot(Cluster::of(1, 0)), Operator::new());
+    let node = cluster.primary(0);
+    write_keys(&cluster, node, "b", "", 10_000);
+    operator.run(&format!("save {node} keys --yes")).expect(0, "Saved");
+    cluster.all(&["FLUSHALL"]);
+    write_keys(&cluster, node, "b", "new", 3000);
+    cluster.all(&["CONFIG", "RESETSTAT"]);
+    operator
+        .run_with_input(&format!("restore - {node} --if-lost --yes"), "keys")
+        .expect(1, "again without --if-lost");
+    assert_eq!(count_keys(&cluster, node), 3000);
+}
+
+#[test]
+fn source_that_cannot_be_judged_is_restored_with_the_reason() {
+    let (cluster, server, operator) = (boot(Cluster::of(3, 0)), Standalone::start(), Operator::new());
+    Client::new(&server.address).send("MSET a 1 b 2");
+    operator.run(&format!("save {} mixed --yes", server.address)).expect(0, "Saved 2 keys");
+    for (source, reason) in [
+        (&*server.address, "because a server does not state"),
+        ("mixed", "because no single primary owns"),
+        (concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/0.6.0/keys.resp"), "does not state its origin"),
+    ] {
+        cluster.all(&["FLUSHALL"]);
+        operator.run(&format!("restore {source} {} --if-lost --yes", cluster.primary(0))).expect(0, reason);
+        assert!(count_keys(&cluster, cluster.primary(0)) > 0);
+    }
+}
