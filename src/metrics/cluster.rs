@@ -104,10 +104,7 @@ pub(super) static METRICS: &[Metric] = &[
         "slots_contested",
         "Slots that two or more primaries claim in their own node tables: split brain if it lasts for two \
          polls",
-        Cluster(|result| {
-            let slots = result.view.coverage.conflicting.union(&result.view.find_duplicated_slots());
-            if_proven(result, slots.len().into())
-        }),
+        Cluster(|result| if_proven(result, result.view.count_contested_slots().into())),
     ),
     Metric::gauge(
         "slots_open",

@@ -131,6 +131,11 @@ impl ClusterView {
         SlotSet::union_of(self.owners().filter(|owner| owner.duplicate.is_some()).map(|owner| &owner.slots))
     }
 
+    /// The number of slots that two servers claim, with different node ids or with the same one.
+    pub(crate) fn count_contested_slots(&self) -> u32 {
+        self.coverage.conflicting.union(&self.find_duplicated_slots()).len()
+    }
+
     /// The owner whose share these unassigned slots complete: it owns a slot next to each of their ranges, and with them it has
     /// no more slots than another owner. The slots of a node that was removed would give its neighbour twice as many.
     pub(crate) fn find_owner_that_lacks(&self, slots: &SlotSet) -> Option<&Member> {

@@ -124,7 +124,8 @@ fn render_key_figures(result: &PollResult) -> Markup {
         dl.facts {
             (render_key_figure("nodes reachable", &format!("{reachable} of {known}"), reachable < known || known == 0))
             (render_key_figure("slots covered", format_covered_slots(result).as_deref().unwrap_or("unknown"), coverage.count_uncovered() > 0))
-            (render_key_figure("slot conflicts", &coverage.conflicting.len().to_string(), !coverage.conflicting.is_empty()))
+            @let contested = view.count_contested_slots();
+            (render_key_figure("slot conflicts", &contested.to_string(), contested > 0))
             (render_key_figure("slots migrating", &migrating.to_string(), false))
             (render_key_figure("network partitions", &partitions, view.partitions.len() != 1))
             (render_key_figure("distinct slot maps", &view.count_slot_maps().to_string(), view.count_slot_maps() != 1))

@@ -156,6 +156,7 @@ impl GapTracker {
                 None => {}
             }
         }
+        self.record.observed += f64::from(SLOT_COUNT) * elapsed.as_secs_f64();
         if self
             .record
             .gaps
@@ -175,6 +176,7 @@ impl GapTracker {
         for (owner, reason, slots) in failing {
             let slots = slots.difference(&counted);
             counted.insert_all(&slots);
+            self.record.unserved[reason as usize] += f64::from(slots.len()) * elapsed.as_secs_f64();
             let slots = slots.difference(&known);
             let is_consequence = reason == GapReason::ClusterDown && owner.is_some_and(lacks_slots_of_others);
             if !slots.is_empty() && !is_consequence {

@@ -56,7 +56,8 @@ impl Gap {
 /// How well the slots have been served.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct ServiceRecord {
-    /// Slots times seconds that were observed since the exporter started. Only a `PollResult` has this total and the next one.
+    /// Slots times seconds that were observed since the exporter started. In a `PollResult`, this total and the next one
+    /// also have what only the checks can prove.
     #[serde(skip)]
     pub observed: f64,
     /// Those without service, in the order of [`GapReason::ALL`].
