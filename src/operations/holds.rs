@@ -152,7 +152,7 @@ pub(crate) fn describe_endangered_replica(view: &ClusterView, primary: &Target) 
     let replica =
         find_waiting_replicas(view, primary).into_iter().find(|replica| may_lose_keys(view, replica))?;
     Some(format!(
-        "{replica} waits for a full sync, and would delete its {}. Run `repair rejoin {}`, which saves them first.",
+        "{replica} waits for a full sync, and would delete its {}. Run `repair rejoin {} --no-restore`, which saves them first.",
         replica.keys().filter(|keys| *keys > 0).map_or("keys".to_owned(), |keys| format_count(keys, "key")),
         quote_for_shell(&replica.label)
     ))

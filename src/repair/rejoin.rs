@@ -1,11 +1,13 @@
 //! The operation `rejoin`: saves the nodes that wait for a full sync, restores their keys, and ends the holds of their shard.
 
+mod decision;
+
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::time::Duration;
 
 use super::error::{RepairError, Result};
-use super::key_file::file_writer::KeyWriter;
+use super::key_file::file_writer::{KeyWriter, is_file_of_save, name_with_time};
 use super::session::{NODE_WAIT, Session};
 use super::{hold, restore, save};
 use crate::model::address::Target;
@@ -183,12 +185,28 @@ async fn rescue(
         return release_all(session, &holders, &saved).await.map(|()| saved);
     };
     writer.finish().await?;
+    if let Some(wanted) = arguments.file.as_deref().filter(|wanted| *wanted != path) {
+        match save::give_name_to_newer(&path, wanted).await {
+            Ok(earlier) => {
+                session.print(format!("The earlier file is kept as {}.", earlier.display()));
+                writer.name = wanted.display().to_string();
+            }
+            // Both files stay, so the rejoin can go on.
+            Err(error) => session.print(error.to_string()),
+        }
+    }
     session.print(format!(
         "Saved them to {}. Keep that file: it also has their values of the keys that both sides changed.",
         writer.name
     ));
     let seed = session.view.any_replying_member().and_then(|node| session.write_address(node));
     let restore = Restore { source: writer.name.clone(), seed: seed.unwrap_or_default(), if_lost: false };
+    if arguments.no_restore {
+        let primary =
+            session.view.member(saved[0]).and_then(|node| session.view.primary_of(node)?.replies_at());
+        decision::offer_restore(session, restore, writer.keys, primary).await;
+        return release_all(session, &holders, &saved).await.map(|()| saved);
+    }
     let again = Operation::Rejoin(Rejoin { file: None, ..arguments.clone() });
     session.set_way_forward([Operation::Restore(restore), again.clone()]);
     // While the hold stays, a run that is interrupted can simply be repeated. So it is released last, if the cluster allows that.
@@ -217,15 +235,19 @@ async fn rescue(
 }
 
 async fn create_file(session: &Session, arguments: &Rejoin, node: NodeId) -> Result<(PathBuf, KeyWriter)> {
-    let path = arguments.file.clone().unwrap_or_else(|| KeyWriter::choose_path(&node.to_string(), ""));
+    let path = match &arguments.file {
+        Some(path) if arguments.no_restore && is_file_of_save(path) => name_with_time(path, "newer"),
+        Some(path) => path.clone(),
+        None => KeyWriter::choose_path(&node.to_string(), ""),
+    };
     let mut server = session.connect_to(node).await?;
     let info = server.read_info().await?;
     let origin = session.read_origin(&mut server, &info).await?;
     let address = session.view.member(node).and_then(|member| session.write_address(member));
     let [save, restore] = session.write_streams(&address.unwrap_or_else(|| node.to_string()), &path);
     let way_out = format!(
-        "Give a path that can be written with --file, or use standard output.{}\n{save}\n{restore}\nWhen each waiting node is \
-         restored, end the hold with `repair release PRIMARY --discard-keys`.",
+        "Give a path that can be written with --file, or use standard output.{}\n{save}\nIf the keys are to be restored, run:\n\
+         {restore}\nWhen each waiting node is saved, end the hold with `repair release PRIMARY --discard-keys`.",
         session.describe_stream_login()
     );
     KeyWriter::create(&path, &way_out).map(|writer| (path, writer.with_origin(&origin)))
@@ -241,6 +263,9 @@ async fn announce(
 ) -> Result<Announcement> {
     let mut announcement = Announcement::new(match (is_away, file) {
         (true, _) => format!("{} does not reply. If it is gone permanently, end the hold.", arguments.node),
+        (false, Some(file)) if arguments.no_restore => {
+            format!("Save the keys that a full sync would delete to {file}, and end the hold.")
+        }
         (false, Some(file)) => {
             format!("Save the keys that a full sync would delete to {file}, restore them, and end the hold.")
         }
@@ -251,7 +276,7 @@ async fn announce(
     for node in &endangered {
         announcement = save::announce(announcement, &mut session.connect_to(node.id).await?).await?;
     }
-    if file.is_some() {
+    if file.is_some() && !arguments.no_restore {
         let keys = format_keys(endangered.iter().filter_map(|node| node.keys()).sum());
         announcement = restore::announce(
             announcement,

@@ -102,7 +102,7 @@ async fn measure_keys(path: &Path) -> std::io::Result<u64> {
 }
 
 /// Lets a new file take the name of an earlier one, so that a list of steps can be repeated. Returns the new name of the earlier file.
-async fn give_name_to_newer(newer: &Path, path: &Path) -> Result<PathBuf> {
+pub(super) async fn give_name_to_newer(newer: &Path, path: &Path) -> Result<PathBuf> {
     let fail = |error| RepairError::Failed(format!("Cannot rename {}: {error}", newer.display()));
     if measure_keys(newer).await.map_err(fail)? < measure_keys(path).await.map_err(fail)? / 2 {
         return Err(RepairError::Failed(format!(

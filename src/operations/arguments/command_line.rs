@@ -52,7 +52,8 @@ impl Operation {
             Self::Rejoin(it) => line
                 .add("rejoin", [&it.node])
                 .add_option("--primary", &it.primary)
-                .add_option("--file", it.file.as_deref().map(show)),
+                .add_option("--file", it.file.as_deref().map(show))
+                .add_flag("--no-restore", it.no_restore),
             Self::MoveOrphans(it) => line.add("move-orphans", [&it.node]),
             Self::CutAof(it) => {
                 line.add("cut-aof", [show(&it.file)]).add_option("--flushes", [it.flushes.to_string()])
@@ -132,7 +133,7 @@ mod tests {
             "saved keys.resp --remove",
             "hold a:1",
             "release a:1 --discard-keys",
-            "rejoin a:1 --primary b:1 --file keys.resp",
+            "rejoin a:1 --primary b:1 --file keys.resp --no-restore",
             "move-orphans a:1",
             "cut-aof dir --flushes 2",
             "promote a:1 --replaces b:1 --primary-is-gone --without-election --primary-is-emptied --primary-is-blocked --min-keys 0",

@@ -45,7 +45,10 @@ impl Repair {
                 calls.push(call);
             }
         }
-        if has_duplicates(calls.iter().filter_map(|call| call.operation.find_written_file())) {
+        // A node whose shard is not known rejoins at each possible primary, and only one of these calls saves it.
+        let files =
+            calls.iter().filter_map(|call| Some((call.operation.find_written_file()?, call.name_subject())));
+        if has_duplicates(files.sorted().dedup().map(|(file, _)| file)) {
             return Err(
                 "With --each, each node needs a file of its own. Separate the files by commas.".to_owned()
             );

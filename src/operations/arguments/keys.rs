@@ -65,6 +65,9 @@ pub struct Rejoin {
     /// The primary with the hold. It is also released if NODE does not return
     #[arg(long, value_parser = parse_node)]
     pub primary: Option<String>,
+    /// Only save the keys, and count those that the cluster lacks. An earlier file of `save` with that name is renamed
+    #[arg(long)]
+    pub no_restore: bool,
 }
 
 /// Arguments of `repair move-orphans`.

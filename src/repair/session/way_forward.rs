@@ -56,23 +56,28 @@ impl Session {
             return print_error("Way forward: no command can finish this. Run `check` for the next steps.");
         }
         print_error("Way forward: when the cause is gone and each shard has a working primary, run:");
+        for operation in &self.way_forward {
+            print_error(&format!("  $ {}", self.write_call(operation)));
+        }
+    }
+
+    /// The command line of another operation, with the flags of this call and for the cluster as it is now.
+    pub(in crate::repair) fn write_call(&self, operation: &Operation) -> String {
         let operator = &self.access.cluster().service.operator;
         let is_pasted = operator.uses_exec() && self.terminal.is_interactive();
         let start = if is_pasted { operator.write_call(EXPORTER) } else { EXPORTER.to_owned() };
-        for operation in &self.way_forward {
-            let mut call = Repair { operation: operation.clone(), ..self.command.clone() };
-            call.operation.list_primaries().into_iter().for_each(|name| self.name_successor(name));
-            if let Operation::Assign(assign @ Assign { from: None, .. }) = &mut call.operation {
-                assign.to.take_if(|name| self.has_left_with_unowned_keys(name));
-            }
-            let mut names = call.seeds.iter().chain(call.operation.list_nodes());
-            if !names.any(|name| find_node(&self.view, name).is_ok_and(Member::is_up)) {
-                let entry = self.view.any_replying_member().filter(|node| node.is_up());
-                call.seeds.extend(entry.and_then(|node| self.write_address(node)));
-            }
-            let words = [start.clone(), call.to_command_line()].into_iter().chain(self.access_flags.clone());
-            print_error(&format!("  $ {}", Vec::from_iter(words).join(" ")));
+        let mut call = Repair { operation: operation.clone(), ..self.command.clone() };
+        call.operation.list_primaries().into_iter().for_each(|name| self.name_successor(name));
+        if let Operation::Assign(assign @ Assign { from: None, .. }) = &mut call.operation {
+            assign.to.take_if(|name| self.has_left_with_unowned_keys(name));
         }
+        let mut names = call.seeds.iter().chain(call.operation.list_nodes());
+        if !names.any(|name| find_node(&self.view, name).is_ok_and(Member::is_up)) {
+            let entry = self.view.any_replying_member().filter(|node| node.is_up());
+            call.seeds.extend(entry.and_then(|node| self.write_address(node)));
+        }
+        let words = [start, call.to_command_line()].into_iter().chain(self.access_flags.clone());
+        Vec::from_iter(words).join(" ")
     }
 
     /// Adds a flag to the commands of the way forward.

@@ -207,7 +207,12 @@ async fn merge_keys(session: &mut Session, id: NodeId, emptied: Option<NodeId>) 
     let held = Vec::from_iter(view.followers(primary.id).filter(|replica| replica.has_hold()));
     if primary.has_hold() {
         let node = emptied.unwrap_or(held.first().unwrap_or(&primary).id);
-        let rejoin = Rejoin { node: node.to_string(), file: None, primary: Some(primary.id.to_string()) };
+        let rejoin = Rejoin {
+            node: node.to_string(),
+            file: None,
+            primary: Some(primary.id.to_string()),
+            no_restore: false,
+        };
         session.set_way_forward([Operation::Rejoin(rejoin.clone())]);
         session.watch_as_announced(&find_address(session, node)?, Reliance::Keys).await?;
         session.conclude("").await?;

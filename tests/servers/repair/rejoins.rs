@@ -56,6 +56,26 @@ fn rejoin_brings_back_the_writes_of_the_old_primary() {
 }
 
 #[test]
+fn rejoin_without_a_restore_renews_the_file_and_leaves_the_decision() {
+    let cluster = boot(Cluster::of(3, 1));
+    let (old, new, operator) = (cluster.primary(0), cluster.replica(0), Operator::new());
+    operator.run(&format!("save {old} keys --yes")).expect(0, "keys");
+    let broken = lose_primary(&cluster, Fault::Frozen);
+    assert_eq!(cluster.cli(new, &["DEL", "{b}shared2"]), "1");
+    let before = all_settings(&cluster, new);
+    operator.run(&format!("hold {new} --yes")).expect(0, "holds back");
+    broken.bring_back();
+
+    let arguments = format!("rejoin {old} --primary {new} --file keys --yes");
+    operator.run(&arguments).expect(1, "exists already");
+    operator.run(&format!("{arguments} --no-restore")).expect(0, "The cluster lacks 501 of the 600 keys");
+    assert_eq!((count_keys(&cluster, old), count_keys(&cluster, new)), (119, 119));
+    assert_eq!(all_settings(&cluster, new), before);
+    assert_eq!(std::fs::read_dir(operator.path("")).unwrap().count(), 2, "the earlier file is kept");
+    operator.run(&format!("restore keys {new} --yes")).expect(0, "501 keys restored");
+}
+
+#[test]
 fn rejoin_ends_the_hold_for_a_node_that_stays_away() {
     for fault in Fault::Killed.or_all() {
         let cluster = boot(Cluster::of(3, 1));

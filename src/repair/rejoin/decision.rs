@@ -1,0 +1,44 @@
+//! Ends `rejoin --no-restore`: shows the person what a restore of the saved keys would do.
+
+use std::path::Path;
+
+use crate::model::address::Target;
+use crate::model::formats::{format_keys, format_with_commas};
+use crate::model::reply::Reply;
+use crate::operations::arguments::{Operation, Restore};
+use crate::repair::error::Result;
+use crate::repair::key_file::file_reader::KeyReader;
+use crate::repair::session::Session;
+
+/// Prints how many of the `keys` of a file their primary lacks, and the command that restores them.
+pub(super) async fn offer_restore(session: &Session, restore: Restore, keys: u64, primary: Option<&Target>) {
+    let missing = match primary {
+        Some(primary) => count_missing_keys(session, Path::new(&restore.source), primary).await.ok(),
+        None => None,
+    };
+    let lack = match missing {
+        Some(0) => return session.print("The cluster has all these keys, so there is nothing to restore."),
+        Some(missing) => {
+            format!("The cluster lacks {} of the {}", format_with_commas(missing), format_keys(keys))
+        }
+        None => "The cluster may lack some".to_owned(),
+    };
+    session.print(format!(
+        "No key is restored. {lack}: those that it never got, and those that clients have deleted since. To add both kinds, run:"
+    ));
+    session.print(format!("  $ {}", session.write_call(&Operation::Restore(restore))));
+}
+
+/// Fails if the primary does not serve the slot of a key.
+async fn count_missing_keys(session: &Session, path: &Path, primary: &Target) -> Result<u64> {
+    let _permit = session.reserve_transfer().await;
+    let (mut reader, mut server) = (KeyReader::open(path).await?, session.connect(primary).await?);
+    let mut missing = 0;
+    while let Some(batch) = reader.read_batch().await? {
+        server.select(batch.database).await?;
+        let commands = Vec::from_iter(batch.keys.iter().map(|key| [&b"EXISTS"[..], &key.name]));
+        let replies = server.call_all(&commands).await?;
+        missing += replies.iter().filter(|reply| matches!(reply, Reply::Int(0))).count() as u64;
+    }
+    Ok(missing)
+}
