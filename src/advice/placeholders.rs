@@ -28,6 +28,9 @@ const SUBJECT: &str = "NODE";
 /// The role of a node that replies, whichever it is.
 const ANY: &str = "ANY";
 
+/// The most nodes of a role that the text of a step names, if its commands have all of them.
+pub(super) const MAX_NAMED_NODES: usize = 3;
+
 /// What a command can contain of a node: the endings of the placeholders. `PORT` comes after those that end with it.
 const NODE_FIELDS: [&str; 9] =
     ["FILE", "NAME", "ADDRESS", "HOST", "ANNOUNCED_PORT", "BUS_PORT", "PORT", "ID", "IP"];
@@ -102,7 +105,7 @@ fn format_as_code(word: &str, finding: &Finding, view: &ClusterView, limit: usiz
     (!values.is_empty()).then(|| join_first(values, limit))
 }
 
-fn to_code(text: &str) -> String {
+pub(super) fn to_code(text: &str) -> String {
     format!("`{}`", replace_control_characters(text).replace('`', "'"))
 }
 

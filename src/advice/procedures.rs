@@ -21,6 +21,7 @@ use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::finding::Finding;
 use crate::shard::{Presence, Votes, find_winner};
+pub(super) use copies::describe_stakes;
 
 /// The page of the procedures in Markdown: the text for people, followed by the templates of the steps.
 #[doc(hidden)]
@@ -29,14 +30,15 @@ pub const PROCEDURES_PAGE: &str =
 
 /// The procedures that are called without a step of a runbook, or on which later steps depend.
 pub(super) const SAVE_A_COPY: &str = "save-a-copy";
-pub(super) const HOLD_BACK_SYNCS: &str = "hold-back-full-syncs";
-pub(super) const ALLOW_SYNCS: &str = "allow-full-syncs";
+const HOLD_BACK_SYNCS: &str = "hold-back-full-syncs";
+const ALLOW_SYNCS: &str = "allow-full-syncs";
 pub(super) const CHANGE_SETTING: &str = "change-a-setting";
 pub(super) const REPAIR_DISK: &str = "repair-a-disk";
 pub(super) const REPLACE: &str = "replace-a-node";
 pub(super) const FIND_MISSING_PODS: &str = "find-missing-pods";
-pub(super) const PROMOTE: &str = "promote-a-replica";
-pub(super) const TAKE_OVER: &str = "promote-without-an-election";
+const PROMOTE: &str = "promote-a-replica";
+const TAKE_OVER: &str = "promote-without-an-election";
+const GIVE_UP: &str = "give-up-a-shard";
 pub(super) const RESTORE_KEYS: &str = "restore-keys";
 
 /// A dangerous operation.
@@ -57,7 +59,8 @@ static PROCEDURES: &[Procedure] = &[
     Procedure { name: CHANGE_SETTING, assign_roles: settings::change_setting },
     Procedure { name: REPAIR_DISK, assign_roles: returns::repair_disk },
     Procedure { name: "resume-a-primary", assign_roles: promotions::resume_primary },
-    Procedure { name: "start-a-primary", assign_roles: |call| call.name_nodes("STOPPED") },
+    Procedure { name: "compare-copies", assign_roles: promotions::compare_copies },
+    Procedure { name: "start-a-primary", assign_roles: returns::start_primary },
     Procedure { name: "bring-back-a-node", assign_roles: returns::bring_back },
     Procedure { name: "let-a-node-rejoin", assign_roles: returns::rejoin },
     Procedure { name: "let-several-nodes-rejoin", assign_roles: returns::rejoin_several },
@@ -69,7 +72,7 @@ static PROCEDURES: &[Procedure] = &[
     Procedure { name: "hand-over", assign_roles: promotions::hand_over },
     Procedure { name: "take-the-keys-back-from-a-replica", assign_roles: promotions::take_keys_back },
     Procedure { name: "close-an-open-slot", assign_roles: close_slots },
-    Procedure { name: "give-up-a-shard", assign_roles: promotions::give_up_shard },
+    Procedure { name: GIVE_UP, assign_roles: promotions::give_up_shard },
 ];
 
 /// The arguments are the owner of the slots, and the primary that gets them.
@@ -94,8 +97,12 @@ impl Procedure {
         let (kind, nodes, holders) = match self.name {
             SAVE_A_COPY => (EffectKind::Save, ids("RUNNING"), Vec::new()),
             HOLD_BACK_SYNCS => (EffectKind::Hold, Vec::new(), ids("HOLDING")),
-            ALLOW_SYNCS => (EffectKind::Release, ids("RESCUED"), [ids("HOLDING"), ids("IDLE")].concat()),
-            RESTORE_KEYS => (EffectKind::Restore, ids("SAVED"), Vec::new()),
+            ALLOW_SYNCS => (
+                EffectKind::Release,
+                ["KEEPER", "RESCUED"].map(ids).concat(),
+                ["EMPTIED", "HOLDING", "IDLE"].map(ids).concat(),
+            ),
+            RESTORE_KEYS => (EffectKind::Restore, ["SAVED", "UNDECIDED"].map(ids).concat(), Vec::new()),
             CHANGE_SETTING => {
                 (EffectKind::Setting, call.nodes(2).iter().map(|node| node.id).collect(), Vec::new())
             }
@@ -123,8 +130,12 @@ pub(super) struct Progress {
     pub(super) saved: BTreeSet<NodeId>,
     /// The nodes whose keys are in a file of `repair save` that no step has restored yet.
     pub(super) files: Vec<NodeId>,
-    /// Whether files of a server were copied that no step has restored yet.
-    pub(super) has_copied_files: bool,
+    /// The nodes whose own files were copied, and that no step has restored yet.
+    pub(super) copied: Vec<NodeId>,
+    /// The nodes whose keys a rejoin has restored.
+    pub(super) restored: BTreeSet<NodeId>,
+    /// The primaries whose slots are served without them.
+    given_up: BTreeSet<NodeId>,
     /// The primaries that hold back full syncs.
     pub(super) holding: BTreeSet<NodeId>,
     /// The nodes whose disk was repaired.
@@ -136,6 +147,32 @@ pub(super) struct Progress {
 }
 
 impl Progress {
+    /// Adds what a procedure has done with these roles. `ids` are the nodes of its first argument.
+    pub(super) fn record(&mut self, name: &str, ids: &[NodeId], roles: &Finding) {
+        match name {
+            SAVE_A_COPY => {
+                self.saved.extend(ids);
+                self.files.extend(roles.nodes_with_role("RUNNING"));
+            }
+            HOLD_BACK_SYNCS => self.holding.extend(roles.nodes_with_role("HOLDING")),
+            ALLOW_SYNCS => {
+                self.restored.extend(roles.nodes_with_role("KEEPER"));
+                for id in roles.nodes_with_role("RESCUED") {
+                    self.files.extend((!self.files.contains(id)).then_some(id));
+                }
+            }
+            REPAIR_DISK => {
+                self.repaired.extend(["FAILING", "UNCHECKED"].map(|it| roles.nodes_with_role(it)).concat())
+            }
+            PROMOTE | TAKE_OVER => self.promoted.extend(ids),
+            GIVE_UP => self.given_up.extend(ids),
+            RESTORE_KEYS if !roles.nodes_with_role("TARGET").is_empty() => {
+                (self.files, self.copied) = Default::default();
+            }
+            _ => {}
+        }
+    }
+
     /// Returns the primaries that a node may copy when it is back. If the shard of a former primary is not known, as on servers
     /// without shard ids, it can be any owner that was a replica before.
     pub(super) fn find_next_primaries<'a>(&self, node: &'a Member, view: &'a ClusterView) -> Vec<&'a Member> {
@@ -179,7 +216,7 @@ pub(super) struct Call<'a> {
 
 impl<'a> Call<'a> {
     /// The nodes of an argument; none if it is missing.
-    fn nodes(&self, position: usize) -> Vec<&'a Member> {
+    pub(super) fn nodes(&self, position: usize) -> Vec<&'a Member> {
         let role = self.arguments.get(position);
         role.map(|role| placeholders::find_nodes(role, self.caller, self.view)).unwrap_or_default()
     }

@@ -3,15 +3,15 @@
 use super::command_lines::{Command, CommandWriter, Reader};
 use super::effects::{EffectKind, StepEffect};
 use super::procedures::{
-    CHANGE_SETTING, Call, FIND_MISSING_PODS, HOLD_BACK_SYNCS, PROMOTE, Procedure, Progress, REPAIR_DISK,
-    RESTORE_KEYS, SAVE_A_COPY, TAKE_OVER,
+    CHANGE_SETTING, Call, FIND_MISSING_PODS, Procedure, Progress, REPAIR_DISK, RESTORE_KEYS, SAVE_A_COPY,
+    describe_stakes,
 };
 use super::step::{ActionEffect, HostAction, MarkedStep, ShellCommand, Step};
 use super::templates::{Endangered, StepTemplate};
 use super::{placeholders, pods, replacements};
 use crate::checks::Check;
 use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::finding::{Finding, MAYBE_UNSAVED, MISSED_DELETION, UNSAVED};
+use crate::model::finding::{Finding, MISSED_DELETION, UNSAVED};
 use crate::shard::Presence;
 
 /// Precedes a step of any other check that would end a split brain, in whichever shard.
@@ -25,14 +25,11 @@ const QUORUM_FIRST: &str = "Follow [quorum_lost](quorum_lost.md) before the next
 /// The reason for saving a node with the role [`UNSAVED`].
 const MAY_HAVE_LAST_COPY: &str = "It may have keys that no other node has, and a later step can delete them.";
 
-/// Ends the step that restores keys from copies which were saved as a precaution.
-const IF_KEYS_ARE_MISSING: &str = "Leave this step out if applications miss no keys.";
+/// Ends the step that restores the files of a node whose memory a rejoin may have rescued.
+const UNLESS_RESTORED: &str = "Leave out the copy of a node whose keys the rejoin has restored.";
 
 /// Stands for work on a host: who may not stop a server has no access to its host.
 const STOPS_SERVER: &str = "SHUTDOWN";
-
-/// The most nodes of a role that the text of a step names, if its commands have all of them.
-const MAX_NAMED_NODES: usize = 3;
 
 /// The steps so far, and what they have done.
 pub(super) struct StepList<'a> {
@@ -45,7 +42,7 @@ pub(super) struct StepList<'a> {
     operation: usize,
     /// That of the first step which can do harm.
     pub(super) first_dangerous: Option<usize>,
-    /// That of the last step before which a copy was saved.
+    /// That of the last step at which a copy was saved.
     last_saving: Option<usize>,
     /// Whether settings that the list changes only for a while must stay as they are.
     skips_settings: bool,
@@ -112,7 +109,7 @@ impl<'a> StepList<'a> {
             return;
         }
         let has_nodes_in_command = template.action.is_none() && !template.commands.is_empty();
-        let limit = if has_nodes_in_command { MAX_NAMED_NODES } else { usize::MAX };
+        let limit = if has_nodes_in_command { placeholders::MAX_NAMED_NODES } else { usize::MAX };
         let mut text = placeholders::fill_in_short_text(template.text, roles, self.view, limit);
         if template.takes_reason {
             text = format!("{text} {reason}").trim().to_owned();
@@ -136,51 +133,27 @@ impl<'a> StepList<'a> {
         let Some(procedure) = Procedure::find(name) else { return };
         let call =
             Call { arguments, caller, finding: self.finding, view: self.view, progress: &self.progress };
-        let (roles, first) = ((procedure.assign_roles)(&call), self.steps.len());
+        let (roles, start) = ((procedure.assign_roles)(&call), self.steps.len());
         let effect = procedure.find_effect(&call, &roles);
+        let nodes = Vec::from_iter(call.nodes(0).iter().map(|node| node.id));
         for template in procedure.steps() {
-            self.add(template, &roles, reason);
-        }
-        for step in &mut self.steps[first..] {
-            if step.procedures.is_empty()
-                && !step.step.commands.is_empty()
-                && effect.kind != EffectKind::Other
-            {
-                // Work by hand concerns other nodes and files than the commands of the same procedure.
-                step.effect = if step.action.is_none() {
-                    effect.clone()
-                } else {
-                    StepEffect { kind: effect.kind, ..StepEffect::default() }
-                };
-            }
-            step.procedures.insert(0, procedure.name);
-        }
-        let nodes = arguments.first().map(|role| placeholders::find_nodes(role, caller, self.view));
-        let ids = nodes.iter().flatten().map(|node| node.id);
-        match name {
-            SAVE_A_COPY => {
-                self.progress.saved.extend(ids);
-                // A restore brings deleted keys back, so a doubt is no reason for one.
-                let doubtful = self.finding.nodes_with_role(MAYBE_UNSAVED);
-                self.progress
-                    .files
-                    .extend(roles.nodes_with_role("RUNNING").iter().filter(|id| !doubtful.contains(id)));
-                if self.steps.len() > first {
-                    self.last_saving = Some(self.operation);
+            let (first, mut effect, mut reason) = (self.steps.len(), effect.clone(), reason.to_owned());
+            // These procedures divide their nodes among their steps.
+            if matches!(effect.kind, EffectKind::Release | EffectKind::Restore) {
+                let named = placeholders::find_named_nodes(template.text, &roles, self.view);
+                effect.nodes.retain(|id| named.iter().any(|node| node.id == *id));
+                if template.is_choice {
+                    reason = describe_stakes(&named, self.finding, self.view);
                 }
             }
-            HOLD_BACK_SYNCS => self.progress.holding.extend(roles.nodes_with_role("HOLDING")),
-            REPAIR_DISK => {
-                for role in ["FAILING", "UNCHECKED"] {
-                    self.progress.repaired.extend(roles.nodes_with_role(role));
-                }
-            }
-            PROMOTE | TAKE_OVER if !self.has_ended => self.progress.promoted.extend(ids),
-            RESTORE_KEYS if self.steps.len() > first => {
-                (self.progress.files, self.progress.has_copied_files, self.last_saving) =
-                    (Vec::new(), false, None);
-            }
-            _ => {}
+            self.add(template, &roles, &reason);
+            self.steps[first..].iter_mut().for_each(|step| mark_step(step, procedure.name, &effect));
+        }
+        if !self.has_ended {
+            self.progress.record(name, &nodes, &roles);
+        }
+        if self.steps.len() > start && matches!(effect.kind, EffectKind::Save | EffectKind::Release) {
+            self.last_saving = Some(self.operation);
         }
     }
 
@@ -290,7 +263,9 @@ impl<'a> StepList<'a> {
         if effect == ActionEffect::BringsBack {
             self.progress.returned.extend(nodes.iter().map(|node| node.id));
         }
-        self.progress.has_copied_files |= effect == ActionEffect::CopiesFiles && !step.is_choice;
+        if effect == ActionEffect::CopiesFiles {
+            self.progress.copied.extend(nodes.iter().map(|node| node.id));
+        }
         HostAction { name, nodes: nodes.iter().map(|node| node.label.clone()).collect() }
     }
 
@@ -347,8 +322,26 @@ impl<'a> StepList<'a> {
     pub(super) fn restore_copies(&mut self) {
         let Some(operation) = self.last_saving else { return };
         self.operation = operation;
-        self.call(RESTORE_KEYS, &["ANY"], &Finding::default(), IF_KEYS_ARE_MISSING);
+        let (view, progress) = (self.view, &self.progress);
+        let saved = progress.files.iter().chain(&progress.copied).find_map(|id| view.member(*id));
+        let primaries = saved.map(|node| progress.find_next_primaries(node, view)).unwrap_or_default();
+        let target = primaries.into_iter().find(|it| it.is_up() && !progress.saved.contains(&it.id));
+        let roles = Finding::default().with_nodes("TARGET", target.or(view.any_replying_member()));
+        let is_second = progress.copied.iter().any(|id| progress.restored.contains(id));
+        self.call(RESTORE_KEYS, &["TARGET", "NONE"], &roles, if is_second { UNLESS_RESTORED } else { "" });
     }
+}
+
+/// Notes that a step belongs to a procedure. The innermost procedure gives it its effect.
+fn mark_step(step: &mut MarkedStep, procedure: &'static str, effect: &StepEffect) {
+    if step.procedures.is_empty() && !step.step.commands.is_empty() && effect.kind != EffectKind::Other {
+        // Work by hand concerns other nodes and files than the commands of the same procedure.
+        step.effect = match step.action {
+            None => effect.clone(),
+            Some(_) => StepEffect { kind: effect.kind, ..StepEffect::default() },
+        };
+    }
+    step.procedures.insert(0, procedure);
 }
 
 /// Whether slots have two primaries, neither of which the steps for a finding save.

@@ -10,7 +10,10 @@ pub(super) mod orphaned_keys;
 pub(super) mod persistence_failing;
 
 pub(super) use former_owner::slots_to_give_back;
+pub(super) use last_copies::newest::{
+    find_silent_copies, is_file_preferred, is_started_later, may_have_rdb_file,
+};
 pub(super) use last_copies::{
-    find_primary_with_loss, find_replicas_that_cannot_save, find_silent_copies, may_have_last_copy,
-    needs_protection, offer_rescue, persistence_at_failure, was_empty_at_failure, with_unsaved_nodes,
+    find_primary_with_loss, find_replicas_that_cannot_save, may_have_last_copy, needs_protection,
+    persistence_at_failure, was_empty_at_failure, with_unsaved_nodes,
 };

@@ -16,7 +16,7 @@ pub(super) mod too_few_primaries;
 pub(super) use failover_progress::is_failover_under_way;
 pub(crate) use promotion::find_lag;
 pub(super) use promotion::{
-    Candidates, describe_incompatible_versions, group_candidates, replicas_for_handover,
+    Candidates, describe_incompatible_versions, group_candidates, has_missed_writes, replicas_for_handover,
 };
 pub use redundancy::Redundancy;
 pub(crate) use redundancy::{DOMAINS, count_survived_failures};

@@ -144,10 +144,10 @@ impl FollowUps {
     /// Adds the steps of one list. A step that is listed already keeps its position, because a restore that overtakes a rejoin brings
     /// back older values. A list shrinks while its nodes return, so a step never replaces one for more nodes.
     fn add_steps(&mut self, new: &[FollowUp]) {
+        let is_known = new.iter().all(|step| self.steps.iter().any(|known| known.includes(step)));
         for (index, step) in new.iter().enumerate() {
             let steps = Arc::make_mut(&mut self.steps);
-            let is_kept =
-                |known: &FollowUp| !step.includes(known) || (known.check != step.check && new.len() == 1);
+            let is_kept = |known: &FollowUp| !step.includes(known) || (known.check != step.check && is_known);
             if let Some(known) = steps.iter_mut().find(|known| known.includes(step) && is_kept(known)) {
                 (known.at, known.is_done) = (step.at, false);
                 continue;

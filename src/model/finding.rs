@@ -158,14 +158,29 @@ pub enum Planning {
     Planned,
 }
 
-/// The role of nodes for which there is evidence of keys that no other node has. A step that saves them precedes one that can delete them.
+/// The role of nodes that may have keys that no other node has. A step that saves them precedes one that can delete them.
 pub(crate) const UNSAVED: &str = "UNSAVED";
 
-/// The role of nodes of which the exporter has seen too little to tell whether they have such keys.
-pub(crate) const MAYBE_UNSAVED: &str = "MAYBE_UNSAVED";
-
-/// The role of those nodes with the role [`UNSAVED`] that are saved without evidence. A person decides on their restore.
+/// The role of those nodes with the role [`UNSAVED`] for which there is no evidence, because the exporter has seen too little.
 pub(crate) const SAVED_IN_DOUBT: &str = "SAVED_IN_DOUBT";
+
+/// For each node with the role [`UNSAVED`], the figures by which a person decides on its restore. They follow the name of the node.
+pub(crate) const STAKES: &str = "STAKES";
+
+/// The role of nodes whose shard has lost its data. Their saved keys are restored without a decision.
+pub(crate) const MISSED_LOSS: &str = "MISSED_LOSS";
+
+/// The role of replicas that run while their primary is down. Their saved keys are restored if the primary returns without them.
+pub(crate) const OUTLIVES_PRIMARY: &str = "OUTLIVES_PRIMARY";
+
+/// The role of replicas whose keys seem to be older than the RDB file of their stopped primary, although that is not certain.
+pub(crate) const MAYBE_NEWER: &str = "MAYBE_NEWER";
+
+/// The role of replicas whose keys seem to be newer than the RDB file of their stopped primary, although that is not certain.
+pub(crate) const MAYBE_OLDER: &str = "MAYBE_OLDER";
+
+/// The role of stopped replicas that may have keys, and whose primary starts first from its RDB file.
+pub(crate) const STARTED_LATER: &str = "STARTED_LATER";
 
 /// The role of replicas that may have missed a flush, or the loss of slots. No hold prevents that they delete their keys when they return.
 pub(crate) const MISSED_DELETION: &str = "MISSED_DELETION";

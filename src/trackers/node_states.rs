@@ -7,12 +7,14 @@
 //! - `cluster_state:fail`, which nodes report for some seconds after each start. Reported by `commands_refused`.
 //! - A failed RDB save, whose time servers do not report. Reported by `persistence_failing`.
 //! - What a node saves to disk: starting a failed primary that saved nothing deletes the keys of its replicas.
+//! - How new the keys in its memory and its files are: the newest copy of a dead shard must serve.
 //! - The settings that steps change for a while: a later step sets them back, and `config_drift` reports those that stay.
 //! - Which replicas have the last writes of a primary: otherwise it is rescued before it rejoins.
 //! - Whether the directions to a node could be followed. Reported by `hostname_unresolved`.
 //! - Its availability zone, which names the nodes that have failed together.
 //! - Whether its memory has grown suddenly. Reported by `memory_exhaustion`.
 
+mod copies;
 mod memory_surge;
 mod own_address;
 mod work;
@@ -30,6 +32,8 @@ use crate::model::node_snapshot::NodeSnapshot;
 use crate::model::persistence::Persistence;
 use crate::model::slots::SLOT_COUNT;
 use crate::model::time::MonotonicTime;
+use copies::CopyHistory;
+pub(crate) use copies::{KeyCopies, KeyCopy};
 use memory_surge::MemorySurge;
 use own_address::{OwnAddress, update_own_address};
 use work::LastWork;
@@ -74,6 +78,8 @@ struct NodeState {
     zone: Option<Arc<str>>,
     #[serde(skip)]
     memory: MemorySurge,
+    #[serde(default)]
+    keys: CopyHistory,
 }
 
 /// How the last RDB save ended.
@@ -109,6 +115,7 @@ pub(super) struct NodeStates {
     pub(super) lost_writes: BTreeMap<NodeId, LostWrites>,
     pub(super) last_zones: BTreeMap<NodeId, Arc<str>>,
     pub(super) memory_before_surge: BTreeMap<NodeId, (u64, MonotonicTime)>,
+    pub(super) key_copies: BTreeMap<NodeId, KeyCopies>,
     pub(super) with_old_address: BTreeSet<NodeId>,
     pub(super) changed_settings: BTreeMap<(NodeId, String), ChangedSetting>,
 }
@@ -130,6 +137,7 @@ impl NodeStateTracker {
             node.work.update(view, member, facts);
             node.lost_writes = node.writes.update(view, member).or(node.lost_writes);
             node.has_old_address = update_own_address(&mut node.own_address, member);
+            node.keys.update(view, member);
             node.memory.update(member, view.polled_at);
             if member.info().is_some() && node.zone.as_deref() != member.availability_zone() {
                 node.zone = member.availability_zone().map(Arc::from);
@@ -183,6 +191,8 @@ impl NodeStateTracker {
             let zone = node.zone.as_ref().filter(|_| view.member(*id).is_some_and(|it| it.info().is_none()));
             states.last_zones.extend(zone.map(|zone| (*id, Arc::clone(zone))));
             states.memory_before_surge.extend(node.memory.before.map(|before| (*id, before)));
+            let is_shard_down = view.member(*id).is_some_and(|it| !view.primary_of(it).unwrap_or(it).is_up());
+            states.key_copies.extend(is_shard_down.then_some((*id, node.keys.copies)));
             states.with_old_address.extend(node.has_old_address.then_some(*id));
             for (name, setting) in &node.settings {
                 let change = setting.change.clone().map(|change| ((*id, name.clone()), change));

@@ -1,8 +1,14 @@
 //! The roles in the procedures that save keys and restore them.
 
+use itertools::Itertools;
+
 use super::Call;
+use crate::advice::placeholders::{MAX_NAMED_NODES, find_values, to_code};
+use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::finding::{Finding, LOST_KEYS, MISSED_DELETION, SAVED_IN_DOUBT};
+use crate::model::finding::{
+    AWAY_TOGETHER, Finding, LOST_KEYS, MISSED_LOSS, OUTLIVES_PRIMARY, STAKES, UNSAVED,
+};
 use crate::shard::Presence::Silent;
 
 pub(super) fn save_copy(call: &Call<'_>) -> Finding {
@@ -35,20 +41,44 @@ pub(super) fn save_on_host(call: &Call<'_>) -> Finding {
     call.name_nodes("AWAY").with_nodes("SILENT", call.nodes_that_are(&[Silent]))
 }
 
-/// The argument are the primaries that get the keys. Without a file of `repair save`, the keys are in files of a server.
+/// The first argument are the primaries that get the keys. If it is the only one, they have lost their data, and get all copies.
+/// Otherwise each copy is judged alone, and the second argument are the nodes that another list has saved.
 pub(super) fn restore(call: &Call<'_>) -> Finding {
-    let (view, progress) = (call.view, call.progress);
+    let (view, progress, is_loss_known) = (call.view, call.progress, call.arguments.len() == 1);
     let target = call.nodes(0).into_iter().find(|node| progress.is_running(node, view));
-    let saved = progress.files.iter().filter_map(|id| view.member(*id)).filter(|_| target.is_some());
-    let is_loss_known = |role| view.members.iter().any(|node| call.has_role(node, role));
-    let options = if [LOST_KEYS, MISSED_DELETION].into_iter().any(is_loss_known) { "" } else { "--if-lost" };
-    let (doubtful, saved): (Vec<_>, Vec<_>) =
-        saved.partition(|node| !options.is_empty() && call.has_role(node, SAVED_IN_DOUBT));
-    let needs_server = progress.has_copied_files || progress.files.is_empty();
+    let find_all = |ids: &[NodeId]| ids.iter().filter_map(|id| view.member(*id)).collect_vec();
+    // The copies in the list of a group belong to other shards.
+    let takes_all = is_loss_known && call.finding.situation != AWAY_TOGETHER;
+    let is_lost = |node: &Member| takes_all || call.has_role(node, MISSED_LOSS);
+    let (mut saved, mut options, mut undecided) = (Vec::new(), Vec::new(), Vec::new());
+    for node in find_all(&progress.files).into_iter().chain(call.nodes(1)).filter(|_| target.is_some()) {
+        if is_lost(node) || call.has_role(node, OUTLIVES_PRIMARY) || progress.given_up.contains(&node.id) {
+            saved.push(node);
+            options.push(if is_lost(node) { "" } else { "--if-lost" }.to_owned());
+        } else {
+            undecided.push(node);
+        }
+    }
+    let (lost, mut copied): (Vec<_>, Vec<_>) =
+        find_all(&progress.copied).into_iter().partition(|node| is_lost(node));
+    // The keys in memory are newer than those in the files, unless the node has lost them.
+    copied.retain(|node| !progress.files.contains(&node.id) || call.has_role(node, LOST_KEYS));
+    let needs_server = !lost.is_empty() || (is_loss_known && (!takes_all || progress.files.is_empty()));
     Finding::default()
         .with_nodes("TARGET", target)
         .with_nodes("SAVED", saved)
-        .with_nodes("DOUBTFUL", doubtful)
-        .with_word("OPTIONS", options)
+        .with_words("OPTIONS", options)
         .with_nodes("RECEIVER", target.filter(|_| needs_server))
+        .with_nodes("UNDECIDED", undecided)
+        .with_nodes("COPIED", copied)
+}
+
+/// The sentence with the known figures for the decision to restore the keys of these nodes; empty if there are none.
+pub(in crate::advice) fn describe_stakes(nodes: &[&Member], finding: &Finding, view: &ClusterView) -> String {
+    let mut parts = Vec::new();
+    for (id, figures) in finding.nodes_with_role(UNSAVED).iter().zip(find_values(STAKES, finding, view)) {
+        let node = nodes.iter().take(MAX_NAMED_NODES).find(|node| node.id == *id && !figures.is_empty());
+        parts.extend(node.map(|node| format!("{} {figures}", to_code(&node.label))));
+    }
+    if parts.is_empty() { String::new() } else { parts.join("; ") + "." }
 }

@@ -2,7 +2,7 @@
 
 use super::Call;
 use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::finding::{Finding, LOST_KEYS, UNELECTABLE};
+use crate::model::finding::{Finding, LOST_KEYS, MAYBE_NEWER, MAYBE_OLDER, UNELECTABLE};
 use crate::operations::topology::promote::Request;
 use crate::shard::Presence::{Connected, CutOff};
 use crate::shard::{Liveness, Votes, failover_candidates, find_key_shortage, find_liveness, rank_replicas};
@@ -57,6 +57,21 @@ pub(super) fn promote(call: &Call<'_>) -> Finding {
 pub(super) fn take_over(call: &Call<'_>) -> Finding {
     name_promotions(call, &call.nodes(0), WITHOUT_ELECTION)
         .with_nodes("CUTOFF", call.nodes_that_are(&[CutOff]))
+}
+
+/// The argument are the primaries that the next step starts, or the replicas that it promotes.
+pub(super) fn compare_copies(call: &Call<'_>) -> Finding {
+    let (view, mut chosen) = (call.view, call.nodes(0));
+    let replicas = chosen.iter().flat_map(|primary| view.followers(primary.id));
+    let rivals = Vec::from_iter(replicas.filter(|replica| call.has_role(replica, MAYBE_NEWER)));
+    chosen.retain(|replica| call.has_role(replica, MAYBE_OLDER));
+    let requests = rivals.iter().map(|it| Request { skips_election: !can_elect(view, it), ..Request::PLAIN });
+    Finding::default()
+        .with_words("OPTIONS", requests.map(|request| request.to_flags().join(" ")).collect())
+        .with_nodes("STARTING", rivals.iter().filter_map(|replica| view.primary_of(replica)))
+        .with_nodes("RIVAL", rivals)
+        .with_nodes("REPLACED", chosen.iter().filter_map(|replica| view.primary_of(replica)))
+        .with_nodes("CHOSEN", chosen)
 }
 
 pub(super) fn hand_over(call: &Call<'_>) -> Finding {

@@ -6,7 +6,9 @@ use itertools::Itertools;
 
 use super::{Call, pods, promotions};
 use crate::model::cluster_view::Member;
-use crate::model::finding::{DOUBTFUL_DISK, FAILED_SAVE, Finding, MAYBE_UNSAVED, MISSED_DELETION, UNSAVED};
+use crate::model::finding::{
+    DOUBTFUL_DISK, FAILED_SAVE, Finding, MISSED_DELETION, SAVED_IN_DOUBT, STARTED_LATER, UNSAVED,
+};
 use crate::shard::Presence::{CutOff, Silent, Stopped};
 
 pub(super) fn repair_disk(call: &Call<'_>) -> Finding {
@@ -24,6 +26,11 @@ pub(super) fn repair_disk(call: &Call<'_>) -> Finding {
     Finding::default().with_nodes("FAILING", nodes).with_nodes("UNCHECKED", unchecked)
 }
 
+pub(super) fn start_primary(call: &Call<'_>) -> Finding {
+    let replicas = call.nodes(0).into_iter().flat_map(|primary| call.view.followers(primary.id));
+    call.name_nodes("STOPPED").with_nodes("WAITING", replicas.filter(|it| call.has_role(it, STARTED_LATER)))
+}
+
 pub(super) fn bring_back(call: &Call<'_>) -> Finding {
     let [mut stopped, silent, mut cut_off] = [Stopped, Silent, CutOff].map(|it| call.nodes_that_are(&[it]));
     stopped.retain(|node| node.has_its_address());
@@ -34,33 +41,24 @@ pub(super) fn bring_back(call: &Call<'_>) -> Finding {
         .with_nodes("CUTOFF", cut_off)
 }
 
-/// A node is rescued if there is evidence of keys that no other node has. If the exporter cannot tell, the person decides.
+/// A node is rescued if it may have keys that no other node has.
 pub(super) fn rejoin(call: &Call<'_>) -> Finding {
     let (renewed, mut joining): (Vec<_>, Vec<_>) =
         call.nodes(0).into_iter().partition(|node| pods::can_replace(call, node));
     joining.retain(|node| node.has_its_address());
-    let with_role = |role| {
-        let nodes = joining.iter().copied().filter(|node| !call.progress.saved.contains(&node.id));
-        nodes.filter(|node| call.has_role(node, role)).collect_vec()
+    // The files of a stopped node have all its keys. They are copied if it may have missed a deletion, which passes a hold.
+    let is_copied = |node: &Member| {
+        (call.has_role(node, MISSED_DELETION) || call.has_role(node, SAVED_IN_DOUBT))
+            && call.view.is_stopped(node)
     };
-    // The files of such a node are copied, and have all its keys. It would not give out those of lost slots.
-    let is_copied =
-        |node: &Member| call.has_role(node, MISSED_DELETION) && call.view.find_presence(node) == Stopped;
-    let unsaved = with_role(UNSAVED).into_iter().filter(|node| !is_copied(node));
-    let (rescued, holding) = pair_with_primaries(call, unsaved.collect());
-    let (running, missing): (Vec<_>, Vec<_>) =
-        with_role(MAYBE_UNSAVED).into_iter().partition(|node| node.is_up());
-    let (stopped, silent): (Vec<_>, Vec<_>) =
-        missing.into_iter().partition(|node| call.view.find_presence(node) == Stopped);
-    let (unseen, waiting) = pair_with_primaries(call, silent);
-    joining.retain(|node| unseen.iter().all(|other| other.id != node.id));
+    let mut unsaved = joining.clone();
+    unsaved.retain(|node| {
+        call.has_role(node, UNSAVED) && !call.progress.saved.contains(&node.id) && !is_copied(node)
+    });
+    let (rescued, holding) = pair_with_primaries(call, unsaved);
     Finding::default()
         .with_nodes("RESCUED", rescued)
         .with_nodes("HOLDING", holding)
-        .with_nodes("UNCOPIED", stopped)
-        .with_nodes("UNDECIDED", running)
-        .with_nodes("UNSEEN", unseen)
-        .with_nodes("SUCCESSOR", waiting)
         .with_nodes("JOINING", joining)
         .with_nodes("RENEWED", renewed)
 }
@@ -80,12 +78,9 @@ pub(super) fn rejoin_several(call: &Call<'_>) -> Finding {
     // One rejoin saves all nodes that wait at its hold.
     let mut held = BTreeSet::new();
     let (rescued, holding): (Vec<_>, Vec<_>) = pairs.filter(|(_, primary)| held.insert(primary.id)).unzip();
-    let successors =
-        list(&single, "SUCCESSOR").into_iter().filter(|primary| held.insert(primary.id)).collect_vec();
     let roles = promotions::resume_primary(&Call { arguments: &call.arguments[1..2], ..*call });
     let silent_role = match (&owners[..], roles.nodes_with_role("CHOSEN")) {
-        ([], _) if successors.is_empty() => "SILENT",
-        ([], _) => "UNWATCHED",
+        ([], _) => "SILENT",
         (_, []) => "UNRESPONSIVE",
         _ => "REPLACEABLE",
     };
@@ -93,21 +88,16 @@ pub(super) fn rejoin_several(call: &Call<'_>) -> Finding {
         checks if checks.is_empty() => roles.with_nodes("APART", []),
         checks => roles.with_words("APART", checks),
     };
-    let roles = ["SILENT", "UNWATCHED", "UNRESPONSIVE", "REPLACEABLE"]
-        .into_iter()
-        .fold(roles, |it, role| it.with_nodes(role, []));
-    let roles = ["UNCOPIED", "UNDECIDED", "RENEWED"]
-        .into_iter()
-        .fold(roles, |it, role| it.with_nodes(role, list(&single, role)));
+    let roles =
+        ["SILENT", "UNRESPONSIVE", "REPLACEABLE"].into_iter().fold(roles, |it, role| it.with_nodes(role, []));
     let [silent, stopped] = [Silent, Stopped]
         .map(|it| call.nodes_that_are(&[it]).into_iter().filter(|node| !pods::can_replace(call, node)));
     let running = call.nodes(0).into_iter().chain(call.nodes(2)).filter(|node| node.is_up());
     roles
-        .with_nodes("UNSEEN", list(&single, "UNSEEN").into_iter().filter(|_| !owners.is_empty()))
+        .with_nodes("RENEWED", list(&single, "RENEWED"))
         .with_nodes(silent_role, owners.into_iter().chain(silent))
         .with_nodes("STOPPED", stopped)
         .with_nodes("CUTOFF", running.sorted_by_key(|node| &node.label).dedup_by(|a, b| a.id == b.id))
-        .with_nodes("SUCCESSOR", successors)
         .with_nodes("RESCUED", rescued)
         .with_nodes("HOLDING", holding)
 }

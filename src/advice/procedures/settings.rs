@@ -4,7 +4,7 @@ use itertools::Itertools;
 
 use super::Call;
 use crate::model::cluster_view::Member;
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, MISSED_LOSS};
 
 /// The arguments are the setting, its value or one for each node, and the nodes.
 pub(super) fn change_setting(call: &Call<'_>) -> Finding {
@@ -46,19 +46,29 @@ fn list_primaries<'a>(call: &Call<'a>) -> Vec<&'a Member> {
     nodes.into_iter().sorted_by_key(|node| &node.label).dedup_by(|a, b| a.id == b.id).collect()
 }
 
-/// The second argument are the nodes whose keys the hold protects, one for each primary.
+/// The second argument are the nodes whose keys the hold protects, one for each primary. If an earlier step has saved a node to a
+/// file, its rejoin only renews that file, so that the list restores its keys once.
 pub(super) fn allow_syncs(call: &Call<'_>) -> Finding {
-    let (holding, rescued) = (list_primaries(call), call.nodes(1));
-    let roles = Finding::default();
-    if !rescued.is_empty() && !holding.is_empty() {
-        return roles
-            .with_nodes("RESCUED", rescued)
-            .with_nodes("HOLDING", call.nodes(0))
-            .with_nodes("IDLE", []);
+    let (mut idle, primaries) = (list_primaries(call), call.nodes(0));
+    let [mut keepers, mut emptied, mut rescued, mut holding] = [const { Vec::new() }; 4];
+    for (index, node) in call.nodes(1).into_iter().enumerate().filter(|_| !idle.is_empty()) {
+        let primary = primaries.get(index).or(primaries.last()).copied();
+        if call.has_role(node, MISSED_LOSS) && !call.progress.files.contains(&node.id) {
+            keepers.push(node);
+            emptied.extend(primary);
+        } else {
+            rescued.push(node);
+            holding.extend(primary);
+        }
     }
-    let roles = roles.with_nodes("RESCUED", []);
+    idle.retain(|_| keepers.is_empty() && rescued.is_empty());
+    let roles = Finding::default()
+        .with_nodes("KEEPER", keepers)
+        .with_nodes("EMPTIED", emptied)
+        .with_nodes("RESCUED", rescued)
+        .with_nodes("HOLDING", holding);
     match call.servers(0) {
-        [] => roles.with_nodes("IDLE", holding),
+        [] => roles.with_nodes("IDLE", idle),
         servers => roles.with_servers("IDLE", servers.to_vec()),
     }
 }

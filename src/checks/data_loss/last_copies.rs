@@ -1,8 +1,9 @@
-//! Which nodes may have keys that no other node has. A rescue takes time and brings deleted keys back, so it needs evidence: the
-//! node has writes that its successor never got, or that successor has lost something since. If the exporter has not seen enough,
-//! the step states that, and the person decides.
+//! Which nodes may have keys that no other node has: writes that their successor never got, or keys that this successor has lost
+//! since. The steps save such a node, also if the exporter has not seen enough to tell.
 
+pub(super) mod newest;
 mod replicas;
+mod restores;
 
 use crate::checks::failover::group_candidates;
 use crate::checks::framework::cache::LastCopy;
@@ -12,11 +13,11 @@ use crate::checks::framework::remembered::{
 use crate::checks::node_states::{seconds_since_last_reply, was_seen_until_failure};
 use crate::checks::prelude::*;
 use crate::model::finding::{
-    DOUBTFUL_DISK, FAILED_SAVE, LOST_KEYS, MAYBE_UNSAVED, MISSED_DELETION, Placeholder, SAVED_IN_DOUBT,
-    UNSAVED,
+    DOUBTFUL_DISK, FAILED_SAVE, LOST_KEYS, MISSED_DELETION, MISSED_LOSS, OUTLIVES_PRIMARY, Placeholder,
+    SAVED_IN_DOUBT, STAKES, UNSAVED,
 };
 use crate::model::persistence::Persistence;
-use crate::shard::{KeyShortage, Presence, find_key_shortage, replicas_of};
+use crate::shard::{KeyShortage, Presence, find_key_shortage, find_winner, is_claimant};
 use replicas::{
     find_serving_node, has_missed_loss_of_slots, has_seen_evidence, has_started_since, judge_failed_replica,
     judge_running_replica,
@@ -50,30 +51,7 @@ fn has_no_keys_left(context: &Context<'_>, member: &Member) -> bool {
             && persistence_at_failure(context, member) == Some(Persistence::Nothing))
 }
 
-/// The replicas of a failed primary that do not show their keys, and may have more than the files of the primary.
-pub(in crate::checks) fn find_silent_copies<'a>(context: &Context<'a>, primary: &Member) -> Vec<&'a Member> {
-    let persistence = persistence_at_failure(context, primary);
-    if persistence == Some(Persistence::EveryWrite) || was_empty_at_failure(context, primary) {
-        return Vec::new();
-    }
-    let mut silent = Vec::new();
-    for replica in replicas_of(context.view, primary)
-        .filter(|replica| !replica.is_up() || replica.keys().is_none() || replica.is_loading())
-    {
-        let since =
-            seconds_since_last_reply(context, replica.id).zip(seconds_since_last_reply(context, primary.id));
-        let is_behind = since.is_some_and(|(replica, primary)| replica - primary > CERTAIN_SECONDS);
-        let is_older = is_behind && persistence == Some(Persistence::Snapshots);
-        if !is_older && (replica.is_loading() || !has_no_keys_left(context, replica)) {
-            silent.push(replica);
-        }
-    }
-    silent
-}
-
-/// Gives the role [`UNSAVED`] to those nodes of a finding, and to those of their replicas, that probably have the last copy of some keys,
-/// and [`MAYBE_UNSAVED`] where that is unknown. Gives the role [`LOST_KEYS`] to those that were seen to lose their keys, [`FAILED_SAVE`] to those that
-/// could not save before they went down, and [`DOUBTFUL_DISK`] to those that may be unable to.
+/// Gives the nodes of a finding, and their replicas, the roles that the procedures read: [`UNSAVED`] and those next to it.
 pub(in crate::checks) fn with_unsaved_nodes(context: &Context<'_>, finding: Finding) -> Finding {
     let view = context.view;
     let mut nodes = finding.list_members(view).collect_vec();
@@ -94,41 +72,42 @@ pub(in crate::checks) fn with_unsaved_nodes(context: &Context<'_>, finding: Find
     let (failing, mut doubtful): (Vec<_>, Vec<_>) =
         missing.partition(|node| has_failed_to_save(context, node));
     doubtful.retain(|node| may_have_full_disk(context, node));
-    let [mut unsaved, mut unknown, mut in_doubt, mut emptied] = [const { Vec::new() }; 4];
-    for node in nodes {
-        match judge_last_copy(context, node) {
-            _ if finding.nodes_with_role(UNSAVED).contains(&node.id) => unsaved.push(node),
-            LastCopy::Probable => unsaved.push(node),
-            // Steps offer a choice for a node that replies only if their check has given it the role.
-            LastCopy::Unknown
-                if node.is_up() && !finding.nodes_with_role(MAYBE_UNSAVED).contains(&node.id) =>
-            {
-                let saved = may_have_last_copy(context, node).then_some(node);
-                unsaved.extend(saved);
-                in_doubt.extend(saved);
-            }
-            LastCopy::Unknown => unknown.push(node),
-            LastCopy::No => {}
+    let [mut unsaved, mut in_doubt, mut behind, mut restored, mut outliving, mut emptied] =
+        [const { Vec::new() }; 6];
+    let has_role = |node: &Member, role| finding.nodes_with_role(role).contains(&node.id);
+    for &node in &nodes {
+        emptied.extend((has_role(node, LOST_KEYS) || has_lost_keys(context, node)).then_some(node));
+        let is_loser = is_claimant(view, node) && find_winner(view, node).is_some();
+        let follows_emptied = view.primary_of(node).is_some_and(|primary| has_role(primary, LOST_KEYS));
+        let is_unsaved = has_role(node, UNSAVED) || is_loser || may_have_last_copy(context, node);
+        let is_lost = follows_emptied || (is_unsaved && restores::has_missed_loss(context, node));
+        restored.extend(is_lost.then_some(node));
+        if !is_unsaved {
+            continue;
         }
-        if finding.nodes_with_role(LOST_KEYS).contains(&node.id) || has_lost_keys(context, node) {
-            emptied.push(node);
-        }
+        let is_flushed = find_serving_node(context, node).is_some_and(Member::has_run_flush);
+        unsaved.push(node);
+        in_doubt.extend(matches!(judge_last_copy(context, node), LastCopy::Unknown).then_some(node));
+        behind.extend((is_flushed || has_missed_loss_of_slots(context, node)).then_some(node));
+        outliving.extend(restores::outlives_primary(context, node).then_some(node));
     }
-    let mut behind = unsaved.clone();
-    behind.retain(|node| {
-        find_serving_node(context, node).is_some_and(Member::has_run_flush)
-            || has_missed_loss_of_slots(context, node)
-    });
+    let finding = match unsaved.is_empty() {
+        true => finding,
+        false => finding
+            .with_words(STAKES, unsaved.iter().map(|it| restores::describe_stakes(context, it)).collect()),
+    };
     let roles = [
         (FAILED_SAVE, failing),
         (DOUBTFUL_DISK, doubtful),
         (UNSAVED, unsaved),
-        (MAYBE_UNSAVED, unknown),
         (SAVED_IN_DOUBT, in_doubt),
+        (MISSED_LOSS, restored),
+        (OUTLIVES_PRIMARY, outliving),
         (MISSED_DELETION, behind),
         (LOST_KEYS, emptied),
     ];
-    let filled = roles.into_iter().filter(|(_, nodes)| !nodes.is_empty());
+    let filled =
+        roles.into_iter().chain(newest::list_roles(context, &nodes)).filter(|(_, nodes)| !nodes.is_empty());
     filled.fold(finding, |finding, (role, nodes)| finding.with_nodes(role, nodes))
 }
 
@@ -187,14 +166,6 @@ pub(in crate::checks) fn needs_protection(context: &Context<'_>, node: &Member) 
         LastCopy::No => false,
         LastCopy::Unknown => node.is_primary(),
         LastCopy::Probable => true,
-    }
-}
-
-/// Gives a node the role [`MAYBE_UNSAVED`] if the exporter cannot tell whether it has such keys. The steps must then offer the choice.
-pub(in crate::checks) fn offer_rescue(context: &Context<'_>, node: &Member, finding: Finding) -> Finding {
-    match judge_last_copy(context, node) {
-        LastCopy::Unknown => finding.with_nodes(MAYBE_UNSAVED, [node]),
-        LastCopy::No | LastCopy::Probable => finding,
     }
 }
 
@@ -279,7 +250,7 @@ fn judge_failed_primary(context: &Context<'_>, primary: &Member) -> LastCopy {
 }
 
 /// The primary of a replica, if it has lost most of the keys that the replica has. If the replica is down and was never seen,
-/// a restart of the primary is enough, because the keys that it has now may all be new.
+/// a start of the primary without keys is enough, because the keys that it has now may all be new.
 pub(in crate::checks) fn find_emptied_primary<'a>(
     context: &Context<'a>,
     replica: &Member,
@@ -294,7 +265,11 @@ pub(in crate::checks) fn find_emptied_primary<'a>(
             primary.has_run_flush() || has_started_since(context, primary, replica, CERTAIN_SECONDS)
         }
         None => {
-            seconds_since_last_reply(context, replica.id).is_some()
+            primary
+                .snapshot_with_info()
+                .and_then(NodeSnapshot::count_loaded_keys)
+                .is_none_or(|keys| keys == 0)
+                && seconds_since_last_reply(context, replica.id).is_some()
                 && has_started_since(context, primary, replica, 1.0)
         }
     };

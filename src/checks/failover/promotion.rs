@@ -99,7 +99,11 @@ fn find_indirect_replicas<'a>(context: &Context<'a>, primary: &Member) -> Vec<&'
 }
 
 /// Whether a replica had no link to its primary for some time before that failed, or has been started or demoted since.
-fn has_missed_writes(context: &Context<'_>, replica: &Member, primary: &Member) -> bool {
+pub(in crate::checks) fn has_missed_writes(
+    context: &Context<'_>,
+    replica: &Member,
+    primary: &Member,
+) -> bool {
     let Some(link) = replica.link() else { return false };
     let Some(down) = link.down_seconds else { return link.has_never_been_up };
     let since_failure = match primary.is_up() {

@@ -9,7 +9,7 @@ use crate::model::time::MonotonicTime;
 use crate::trackers::counter_rates::Counter;
 use crate::trackers::data_loss::{Absence, KeptKeys, KeyLoss, LostWrites, Replicated};
 use crate::trackers::failover::FailedHandovers;
-use crate::trackers::node_states::Work;
+use crate::trackers::node_states::{KeyCopies, Work};
 use crate::trackers::requests::{NodeRequests, OwnerRate};
 
 /// A fact that the current replies do not show. It has no default and no conversion to `Option`: a check handles both cases.
@@ -63,6 +63,12 @@ pub(in crate::checks) fn last_keys(context: &Context<'_>, id: NodeId) -> Remembe
         context,
         context.history.key_histories.get(&id).map(|history| (history.keys, history.replied_at)),
     )
+}
+
+/// How new the keys of a node were at its last reply. They are listed only while the primary of its shard does not reply.
+pub(in crate::checks) fn key_copies(context: &Context<'_>, id: NodeId) -> Remembered<KeyCopies> {
+    let replied_at = context.history.key_histories.get(&id).map(|history| history.replied_at);
+    remember(context, context.history.times.key_copies.get(&id).copied().zip(replied_at))
 }
 
 /// The last time that a node lost most of its keys, unless they are back.

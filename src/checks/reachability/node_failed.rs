@@ -7,7 +7,7 @@
 
 use super::bus_links::describe_bus_difference;
 use super::flagged_by::find_flagging_peers;
-use crate::checks::data_loss::{find_primary_with_loss, needs_protection, offer_rescue};
+use crate::checks::data_loss::{find_primary_with_loss, needs_protection};
 use crate::checks::framework::remembered::last_keys;
 use crate::checks::node_states::{describe_last_work, is_blocked_by_its_work};
 use crate::checks::prelude::*;
@@ -99,7 +99,7 @@ fn build_finding(context: &Context<'_>, member: &Member) -> Finding {
             .with_nodes(LOST_KEYS, [primary])
             .guarding_last_copy();
     }
-    offer_rescue(context, member, finding)
+    finding
         .with_evidence("role", role)
         .with_evidence("slots", member.slots.clone())
         .with_evidence("failed_for", flagged_by.labels())

@@ -8,7 +8,7 @@
 
 use super::bus_links::find_unannounced_bus_port;
 use crate::checks::addresses::find_outdated_addresses;
-use crate::checks::data_loss::{find_silent_copies, persistence_at_failure};
+use crate::checks::data_loss::{find_silent_copies, is_file_preferred, persistence_at_failure};
 use crate::checks::failover::group_candidates;
 use crate::checks::prelude::*;
 use crate::model::finding::UNSAVED;
@@ -119,7 +119,7 @@ fn build_finding(context: &Context<'_>, reachable: &Votes, voters: usize) -> Fin
 
 /// Adds how the primaries that are `down` come back. A silent one may still run, and is resumed. Of the stopped ones, only one that
 /// is known to write an AOF has all of its keys on disk. Any other may come back empty or with old keys, and its replicas would
-/// copy that: so a replica with keys takes over first.
+/// copy that: so a replica with newer keys takes over first.
 fn add_recovery(context: &Context<'_>, finding: Finding, down: &[&Member]) -> Finding {
     let (stopped, silent): (Vec<&Member>, Vec<&Member>) =
         down.iter().partition(|primary| context.view.find_presence(primary) == Presence::Stopped);
@@ -133,7 +133,12 @@ fn add_recovery(context: &Context<'_>, finding: Finding, down: &[&Member]) -> Fi
         }
         let replicas = group_candidates(context, primary);
         let cut_off = replicas.without_votes.iter().filter(|replica| replica.keys() > Some(0));
-        let best = replicas.with_keys.iter().chain(cut_off).chain(&replicas.with_old_keys).next();
+        let best = replicas
+            .with_keys
+            .iter()
+            .chain(cut_off)
+            .chain(&replicas.with_old_keys)
+            .find(|replica| !is_file_preferred(context, primary, replica));
         match (best, find_silent_copies(context, primary).first()) {
             (Some(replica), _) => to_promote.push(*replica),
             (None, Some(replica)) if has_files => to_bring_back.push(*replica),

@@ -11,12 +11,12 @@
 //! A link also counts as down if the primary refuses `REPLCONF`, and so closes it once a second.
 
 use super::unacknowledged::find_refused_replconf;
-use crate::checks::data_loss::{find_primary_with_loss, may_have_last_copy, offer_rescue};
+use crate::checks::data_loss::{find_primary_with_loss, may_have_last_copy};
 use crate::checks::failover::describe_incompatible_versions;
 use crate::checks::node_states::describe_last_work;
 use crate::checks::prelude::*;
 use crate::model::errors::ErrorCause;
-use crate::model::finding::{LOST_KEYS, MAYBE_UNSAVED, NodeGroup};
+use crate::model::finding::{LOST_KEYS, NodeGroup, UNSAVED};
 use crate::model::formats::join_first;
 use crate::model::node_snapshot::PrimaryLink;
 use crate::shard::{find_key_shortage, rank_replicas, replicas_of};
@@ -131,7 +131,10 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
             // Somebody has begun a rescue. `repair release` has no history, and refuses unless the replies show that no key is lost.
             let is_copy = keys == Some(0) || primary.has_keys_of(node.member);
             let rescued = (!is_copy || may_have_last_copy(context, node.member)).then_some(node.member);
-            finding.in_situation("primary_holds_back_syncs").with_nodes("RESCUED", rescued)
+            finding
+                .in_situation("primary_holds_back_syncs")
+                .with_nodes("RESCUED", rescued)
+                .with_nodes(UNSAVED, rescued)
         }
         Some(primary) if context.view.calls_old_address(node.member, primary) => {
             finding.in_situation("primary_has_another_address")
@@ -139,9 +142,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         Some(primary) if is_login_refused(context, primary) => finding.in_situation("login_refused"),
         _ => finding.in_situation("no_connection"),
     };
-    let finding = offer_rescue(context, node.member, finding);
-    let is_undecided = !finding.nodes_with_role(MAYBE_UNSAVED).is_empty();
-    finding.with_nodes("UNDECIDED", is_undecided.then_some(node.member)).into()
+    finding.into()
 }
 
 fn is_login_refused(context: &Context<'_>, primary: &Member) -> bool {

@@ -2,7 +2,7 @@
 //! not depend on commands that managed services refuse.
 
 use super::NodeSnapshot;
-use crate::model::time::WallTime;
+use crate::model::time::{WallClock, WallTime};
 
 /// Settings that INFO shows too, with the same text.
 const SETTINGS_IN_INFO: [(&str, &str); 4] = [
@@ -51,5 +51,21 @@ impl NodeSnapshot {
         let in_info =
             self.unsigned("rdb_last_save_time").map(|seconds| WallTime(seconds.saturating_mul(1_000_000)));
         in_info.or_else(|| self.last_save.as_ref().ok().copied())
+    }
+
+    /// Seconds since the last save. A server that has never saved reports the time of its start.
+    pub(crate) fn seconds_since_save(&self, exporter_clock: WallClock) -> Option<f64> {
+        Some(self.server_time(exporter_clock).seconds_since(self.last_saved_at()?))
+    }
+
+    /// Whether this process has written an RDB file. Both times are whole seconds.
+    pub(crate) fn has_saved_since_start(&self, exporter_clock: WallClock) -> bool {
+        let times = self.seconds_since_save(exporter_clock).zip(self.uptime_seconds());
+        self.unsigned("rdb_saves") > Some(0) || times.is_some_and(|(age, uptime)| age + 2.0 < uptime as f64)
+    }
+
+    /// The keys that the server got when it last loaded an RDB file, at its start or in a full sync; Redis 7.0 and later.
+    pub(crate) fn count_loaded_keys(&self) -> Option<u64> {
+        self.unsigned("rdb_last_load_keys_loaded")
     }
 }

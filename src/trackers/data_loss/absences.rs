@@ -20,6 +20,7 @@ use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::event_log::{NodeChange, TopologyChange};
 use crate::model::slots::SlotSet;
 use crate::model::time::MonotonicTime;
+use crate::shard::DELETING_COMMANDS;
 use dataset::Dataset;
 
 /// The commands that a source runs when slots leave it with their keys.
@@ -37,6 +38,8 @@ pub(crate) struct Absence {
     pub(crate) has_missed_loss: bool,
     /// Slots have left the successor without a migration.
     pub(crate) has_missed_loss_of_slots: bool,
+    /// The calls of [`DELETING_COMMANDS`] that the successor was seen to run.
+    pub(crate) missed_deletes: u64,
 }
 
 /// What other trackers have found in the same poll.
@@ -114,6 +117,9 @@ struct SinceApplied {
     has_missed_loss_of_slots: bool,
     /// The exporter was away for long.
     is_unobserved: bool,
+    /// The successor, and its calls of [`DELETING_COMMANDS`] when they were first read.
+    #[serde(skip)]
+    first_deletes: Option<(NodeId, u64)>,
 }
 
 /// The copies of all nodes.
@@ -251,6 +257,7 @@ impl AbsenceTracker {
             has_own_writes: node.since_applied.has_own_writes,
             has_missed_loss: lost_keys_at > applied_at,
             has_missed_loss_of_slots: has_lost_slots || lost_slots_at > applied_at,
+            missed_deletes: node.follow_deletes(successor),
         })
     }
 }
@@ -299,6 +306,17 @@ impl NodeCopy {
                 && !successor.has_history_of(member)
                 && writes.measure_own_writes(member, successor) != Some(0);
         }
+    }
+
+    /// Returns the deletes of the successor since the absence began, or since its counters did.
+    fn follow_deletes(&mut self, successor: &Member) -> u64 {
+        if !successor.is_up() {
+            return 0;
+        }
+        let (first, calls) =
+            (&mut self.since_applied.first_deletes, successor.count_calls(&DELETING_COMMANDS));
+        first.take_if(|(id, before)| *id != successor.id || *before > calls);
+        calls - first.get_or_insert((successor.id, calls)).1
     }
 
     /// Returns whether slots have left the successor without a migration, or may have: its commands are not read in every poll.

@@ -314,7 +314,7 @@ fn list_silent_copies(finding: &Finding) -> Vec<NodeId> {
     }
 }
 
-/// Whether a step saves the keys of a node, makes them those of its shard, or lets the person decide about that.
+/// Whether a step saves the keys of a node, makes them those of its shard, or lets the person find out whether to do that.
 fn protects(marked: &MarkedStep, node: &Member, view: &ClusterView) -> bool {
     let text = &marked.step.text;
     // A text names only the first of many nodes.
@@ -330,14 +330,7 @@ fn protects(marked: &MarkedStep, node: &Member, view: &ClusterView) -> bool {
         return view.primary_of(node).is_some_and(is_named)
             || (is_named(node) && !text.starts_with(&format!("Let `{node}`")));
     }
-    let saves = [
-        "Save `",
-        "Save the keys",
-        "Copy the data director",
-        "Decide whether to",
-        "has not seen it fail",
-        "has not seen them fail",
-    ];
+    let saves = ["Save `", "Save the keys", "Copy the data director", "Compare the RDB files"];
     let promotes_keys = text.contains("Promote `") && node.keys() != Some(0);
     (promotes_keys || saves.iter().any(|words| text.contains(words))) && is_named(node)
 }

@@ -5,6 +5,7 @@ mod keys_flushed;
 mod lost_keys;
 mod lost_volume;
 mod lost_writes;
+mod newest_files;
 mod orphaned_keys;
 mod persistence;
 mod rescues;

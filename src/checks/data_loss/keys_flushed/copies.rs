@@ -93,12 +93,10 @@ fn find_place(context: &Context<'_>, member: &Member, flush: &Flush) -> Option<P
 
 /// Whether a node has saved or loaded keys before the flush, and has not saved since.
 fn has_older_rdb_file(context: &Context<'_>, node: Node<'_>, flush: &Flush) -> bool {
-    let Some(saved_at) = node.snapshot.last_saved_at() else { return false };
-    let age = node.snapshot.server_time(context.view.wall_clock).seconds_since(saved_at);
+    let Some(age) = node.snapshot.seconds_since_save(context.view.wall_clock) else { return false };
     let since_flush = context.view.polled_at.seconds_since(flush.emptied_at);
-    // A server that has never saved reports the time of its start.
-    let has_saved = node.amount("rdb_saves") > 0 || age + ROUNDING < node.amount("uptime_in_seconds") as f64;
-    let has_loaded = node.unsigned("rdb_last_load_keys_loaded").map_or_else(
+    let has_saved = node.snapshot.has_saved_since_start(context.view.wall_clock);
+    let has_loaded = node.snapshot.count_loaded_keys().map_or_else(
         || Persistence::from_snapshot(node.snapshot) == Some(Persistence::Snapshots),
         |keys| keys > 0 && node.text("aof_enabled") != Some("1"),
     );

@@ -1,13 +1,13 @@
 //! The roles in the steps for nodes that are away together. The findings of the group have judged each shard already.
 
-use crate::checks::data_loss::{offer_rescue, with_unsaved_nodes};
+use crate::checks::data_loss::{is_started_later, with_unsaved_nodes};
 use crate::checks::prelude::*;
 use crate::checks::{NODE_FAILED, SLOTS_UNCOVERED};
-use crate::model::finding::{LOST_KEYS, MAYBE_UNSAVED, MISSED_DELETION, Placeholder, UNELECTABLE, UNSAVED};
+use crate::model::finding::{LOST_KEYS, MISSED_DELETION, Placeholder, UNELECTABLE, UNSAVED};
 use crate::shard::{Presence, Votes, find_winner, is_claimant};
 
 /// The roles that the template names, or that its procedures read.
-const ROLES: [&str; 20] = [
+const ROLES: [&str; 19] = [
     "REFUSING",
     "RELAXED",
     "READY",
@@ -27,7 +27,6 @@ const ROLES: [&str; 20] = [
     "STRANDED",
     "GONE",
     LOST_KEYS,
-    MAYBE_UNSAVED,
 ];
 
 /// The nodes of each role.
@@ -94,12 +93,16 @@ impl Roles {
     /// Adds how a node comes back, and what the last resort does to it.
     fn add_node(&mut self, context: &Context<'_>, node: &Member) {
         let (view, id) = (context.view, [node.id]);
-        self.copy(&offer_rescue(context, node, Finding::default()), &[(MAYBE_UNSAVED, MAYBE_UNSAVED)]);
         let has_role = |role| self.get(role).contains(&node.id);
         let is_owner = node.owns_slots() && !has_role("DEMOTED");
         let can_wait = !self.get("OWNER").is_empty() && !has_role("DEMOTED");
         let role = match view.find_presence(node) {
             _ if has_role("KEEPER") || has_role("STARTING") => return,
+            _ if node.primary.is_some_and(|id| self.get("STARTING").contains(&id))
+                && is_started_later(context, node) =>
+            {
+                return;
+            }
             Presence::Silent if is_owner => "UNRESPONSIVE",
             // It may come back empty, and no finding has judged its shard yet.
             Presence::Stopped if is_owner && !has_role("OWNER") => return,
@@ -155,13 +158,10 @@ pub(super) fn assign_roles(
 /// The nodes whose keys no hold protects. The first step that reconnects a node can reconnect all, so all are saved before it.
 fn list_endangered<'a>(view: &'a ClusterView, finding: &Finding) -> Vec<&'a Member> {
     let has_role = |node: &Member, role| finding.nodes_with_role(role).contains(&node.id);
-    let has_losers = !finding.nodes_with_role("ENDANGERED").is_empty();
     let mut nodes = Vec::new();
     for node in &view.members {
         let is_unprotected = has_role(node, MISSED_DELETION) || (node.is_up() && node.owns_slots());
-        // If keys are saved anyway, nobody needs to decide whether to save a few more.
-        let is_in_doubt = has_losers && node.is_up() && has_role(node, MAYBE_UNSAVED);
-        let needs_copy = (has_role(node, UNSAVED) && is_unprotected) || is_in_doubt;
+        let needs_copy = has_role(node, UNSAVED) && is_unprotected;
         nodes.extend(
             (has_role(node, "ENDANGERED") || (has_role(node, "JOINING") && needs_copy)).then_some(node),
         );

@@ -1,12 +1,13 @@
 //! How the slots of an owner can be served again: selects the situation of the runbook and the nodes in its steps.
 //!
 //! An owner that is silent may still run, and has the newest keys then. If it is stopped, the best copy of the keys decides.
-//! A replica that followed the owner until it failed has them; one whose link was down before
-//! has old keys, and what the owner has on disk is newer. Only an owner that is known to write an AOF may be started while a
-//! replica may have keys: any other can come back empty, and the replica copies that.
+//! A replica that followed the owner until it failed has them. The keys of any other replica are compared with the files of the
+//! owner. An AOF is always newer.
 
 use super::{full_coverage, left_behind};
-use crate::checks::data_loss::{find_silent_copies, persistence_at_failure};
+use crate::checks::data_loss::{
+    find_silent_copies, is_file_preferred, may_have_rdb_file, persistence_at_failure,
+};
 use crate::checks::failover::Candidates;
 use crate::checks::framework::remembered::last_keys;
 use crate::checks::prelude::*;
@@ -48,14 +49,17 @@ pub(super) fn add_remedy(
             .in_situation("owner_does_not_reply")
             .guarding_last_copy();
     }
+    let is_newer = |replica: &&Member| !is_file_preferred(context, owner, replica);
+    let best = best.filter(is_newer);
     let is_current = |replica: &Member| replicas.with_keys.iter().any(|current| current.id == replica.id);
     if best.is_some_and(is_current) {
         return finding.in_situation("replica_has_the_keys");
     }
-    if let Some(replica) = replicas.with_keys.first() {
+    if let Some(replica) = replicas.with_keys.first().copied().filter(is_newer) {
         return add_takeover(finding, owner, replica);
     }
-    let cut_off = replicas.without_votes.iter().find(|replica| replica.keys() != Some(0));
+    let cut_off =
+        replicas.without_votes.iter().find(|replica| replica.keys() != Some(0) && is_newer(replica));
     if let Some(replica) = cut_off.filter(|_| persistence != Some(Persistence::EveryWrite)) {
         return finding.with_nodes("REPLICA", [*replica]).in_situation("replica_gets_no_votes");
     }
@@ -65,8 +69,14 @@ pub(super) fn add_remedy(
     if let Some(heir) = left_behind::find_heir(context, owner) {
         return left_behind::add_remedy(finding, owner, &heir);
     }
-    add_recovery_from_files(context, owner, best, replicas.with_old_keys.first().copied(), finding)
-        .guarding_last_copy()
+    add_recovery_from_files(
+        context,
+        owner,
+        best,
+        replicas.with_old_keys.first().copied().filter(is_newer),
+        finding,
+    )
+    .guarding_last_copy()
 }
 
 /// Whether a node that the exporter has never seen may write an AOF: the nodes of a cluster are set up alike.
@@ -112,7 +122,9 @@ fn add_recovery_from_files(
             .in_situation("silent_replica_may_have_the_keys");
     }
     match persistence {
-        Some(Persistence::Nothing) => finding.in_situation("only_a_backup_has_the_keys"),
+        Some(Persistence::Nothing) if !may_have_rdb_file(context, owner) => {
+            finding.in_situation("only_a_backup_has_the_keys")
+        }
         _ => finding.in_situation("owner_has_the_keys"),
     }
 }

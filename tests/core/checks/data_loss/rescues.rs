@@ -1,6 +1,7 @@
 //! A node is rescued if it has writes that its successor never got, or if that successor has lost something since. A node that
 //! was merely away is not rescued, however many keys clients have deleted meanwhile.
 
+use redis_cluster_exporter::advice::find_marked_steps;
 use redis_cluster_exporter::operations::holds::check_release;
 
 use crate::checks::polls::on_all;
@@ -60,15 +61,80 @@ fn play(healthy: Cluster, changes: &[Change]) -> CheckedPoll {
     checked
 }
 
-/// Whether a program that follows the steps restores keys.
+/// Whether the steps save keys, and then restore them or offer that.
 fn is_rescued(checked: &CheckedPoll, code: &str) -> bool {
+    is_restored(checked, code) || is_choice(checked, code)
+}
+
+/// Whether a program that follows the steps restores keys.
+fn is_restored(checked: &CheckedPoll, code: &str) -> bool {
     let restores = |line: &String| line.contains("repair rejoin") || line.contains("repair restore");
-    commands(checked, code).iter().any(restores) && !is_choice(checked, code)
+    let result = checked.0.check_results.iter().find(|it| it.check.code == code).unwrap();
+    let steps = find_marked_steps(result, &checked.findings(code)[0], &checked.0.view);
+    let mut lines = steps.iter().flat_map(|it| &it.step.commands).map(|command| &command.line);
+    lines.any(|line| restores(line) && !line.contains("--no-restore"))
 }
 
 fn is_choice(checked: &CheckedPoll, code: &str) -> bool {
-    let steps = checked.shown_steps(code);
-    steps.iter().any(|step| step.starts_with("Decide whether") || step.contains("has not seen it fail"))
+    checked.shown_steps(code).iter().any(|step| step.starts_with("Decide whether to"))
+}
+
+#[test]
+fn keys_are_restored_without_a_decision_only_if_their_shard_has_lost_its_data() {
+    fn load(cluster: Cluster, keys: u64) -> Cluster {
+        restart(cluster, "m1", keys).info("m1", "rdb_last_load_keys_loaded", &keys.to_string())
+    }
+    let refill: Change = |it| with_keys(it, &["m1"], 1000);
+    let events: [(&str, bool, &[Change]); 5] = [
+        ("a start from a file", false, &[|it| load(it, 800)]),
+        ("deletes after a start from a file", false, &[|it| load(it, 1000), |it| delete(it, "m1", 100)]),
+        ("new keys after an empty start", true, &[|it| load(it, 0), refill]),
+        (
+            "new keys after a flush",
+            true,
+            &[|it| with_keys(run(it, "m1", "flushall"), &["m1"], 0).offset("m1", START + 5000), refill],
+        ),
+        ("slots are taken", true, &[take_slots]),
+    ];
+    for (absence, code, leave) in ABSENCES {
+        for (event, is_lost, changes) in events {
+            let checked = play(filled(1, false), &[&[leave], changes].concat());
+            assert_eq!(is_restored(&checked, code), is_lost, "{absence}, {event}");
+            assert!(is_lost || is_choice(&checked, code), "{absence}, {event}");
+        }
+    }
+}
+
+#[test]
+fn split_brain_ends_with_one_decision_that_has_the_figures() {
+    let split: Change = |it| {
+        let it = it.promote("r1").split(&["m1"]).told("m1", "m1", |row| {
+            (row.primary, row.slots, row.epoch) = (None, [(0, 5460)].into_iter().collect(), 1);
+        });
+        let it = it.info("r1", "master_replid", NEW_HISTORY);
+        it.info("r1", "master_replid2", OLD_HISTORY).info("r1", "second_repl_offset", "1000001")
+    };
+    let diverge: Change = |it| {
+        let it = with_keys(it, &["r1"], 298).offset("m1", START + 500).info(
+            "m1",
+            "rdb_changes_since_last_save",
+            "99000",
+        );
+        it.info("r1", "cmdstat_del", "calls=702,usec=9,rejected_calls=0,failed_calls=0")
+    };
+    let healthy =
+        ["m1", "r1"].iter().fold(filled(1, false), |it, name| it.info(name, "master_replid", OLD_HISTORY));
+    let checked = play(healthy, &[split, diverge]);
+    checked.assert_steps(
+        "split_brain",
+        &["Save", "Let", "Repair the network", "Let", "Decide whether to restore"],
+    );
+    assert!(!is_restored(&checked, "split_brain"));
+    let decision = checked.shown_steps("split_brain").pop().unwrap();
+    assert!(
+        ["1,000 keys", "500 B", "702 delete commands"].iter().all(|it| decision.contains(it)),
+        "{decision}"
+    );
 }
 
 #[test]
@@ -183,9 +249,8 @@ fn failover_that_a_replica_has_missed_is_no_loss_of_slots() {
             (row.primary, row.slots) = (Some("m1".to_owned()), [].into_iter().collect());
         })
         .told("r1_2", "r1_2", |row| row.primary = Some("m1".to_owned()));
-    let lines = commands(&play(cluster, &[]), "partitioned");
-    let restore = lines.iter().find(|line| line.contains("repair restore keys-"));
-    assert!(restore.is_some_and(|line| line.contains("--if-lost")), "{lines:#?}");
+    let checked = play(cluster, &[]);
+    assert!(!is_restored(&checked, "partitioned"), "{:#?}", commands(&checked, "partitioned"));
 }
 
 #[test]
@@ -209,7 +274,7 @@ fn node_that_has_loaded_an_older_file_of_its_successor_waits_without_keys_of_its
 fn without_history_a_primary_that_has_started_empty_makes_the_rescue_certain() {
     for has_aof in [false, true] {
         let emptied = restart(failed(filled(1, has_aof), "r1"), "m1", 0);
-        assert!(is_rescued(&play(emptied, &[]), "node_failed"), "{has_aof}");
+        assert!(is_restored(&play(emptied, &[]), "node_failed"), "{has_aof}");
     }
 }
 

@@ -1,4 +1,4 @@
-//! Steps protect a copy of the keys if there is evidence that no other node or file has them, and let the person decide if the
+//! Steps protect a copy of the keys if there is evidence that no other node or file has them, and also if the
 //! exporter has not seen enough.
 
 use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
@@ -9,10 +9,10 @@ use crate::common::simulated_cluster::{Cluster, Link};
 
 const UNCOVERED: &str = "slots_uncovered";
 
-/// The beginnings of the steps that let a stopped node rejoin: without a rescue, with one, and with the choice.
+/// The beginnings of the steps that let a stopped node rejoin: without a rescue, with one, and with a copy of its files.
 const REJOINING: [&str; 1] = ["Start"];
-const RESCUING: [&str; 3] = ["Let", "Start", "Let"];
-const CHOOSING: [&str; 2] = ["Decide whether to copy", "Start"];
+const RESCUING: [&str; 4] = ["Let", "Start", "Let", "Decide whether to restore"];
+const COPYING: [&str; 3] = ["Copy the data directory", "Start", "Decide whether to [restore]"];
 
 /// A healthy cluster whose nodes save like this: `aof`, `rdb` or `nothing`.
 fn saving(how: &str) -> Cluster {
@@ -51,7 +51,7 @@ fn without_a_quorum_only_a_primary_that_was_seen_with_an_aof_is_started_first() 
         let (healthy, broken) = (saving(how), lose_quorum(saving(how)));
         let expected = if how == "aof" { vec![start] } else { vec![promote, start] };
         watch(&healthy, &broken).assert_steps("quorum_lost", &expected);
-        analyze(&broken).assert_steps("quorum_lost", &[promote, CHOOSING[0], start]);
+        analyze(&broken).assert_steps("quorum_lost", &[promote, COPYING[0], start, COPYING[2]]);
     }
 }
 
@@ -74,10 +74,10 @@ fn silent_replica_comes_back_before_a_primary_that_may_be_empty() {
         "Start `10.0.0.1:6379`",
         "Let `10.0.0.1:6379` rejoin",
         "Set `cluster-require-full-coverage` to `yes`",
+        "Decide whether to restore",
     ];
-    watch(&saving("rdb"), &failed(failed(saving("rdb"), "m1"), "r1")).assert_steps(UNCOVERED, &steps);
     steps.insert(1, "Make sure that there is free disk space on `10.0.0.1:6379`, `10.0.0.4:6379`");
-    analyze(&failed(failed(saving("rdb"), "m1"), "r1")).assert_steps(UNCOVERED, &steps);
+    analyze(&failed(failed(saving("nothing"), "m1"), "r1")).assert_steps(UNCOVERED, &steps);
     // The replica can still have the file of its last full sync.
     let without_files = watch(&saving("nothing"), &failed(failed(saving("nothing"), "m1"), "r1"));
     assert_eq!(without_files.finding(UNCOVERED).situation, "silent_replica_may_have_the_keys");
@@ -95,14 +95,14 @@ fn silent_replica_comes_back_before_a_primary_that_may_be_empty() {
 fn stopped_node_is_rescued_only_if_its_primary_may_lack_its_keys() {
     let dead_replica = failed(saving("rdb"), "r1");
     watch(&saving("rdb"), &dead_replica).assert_steps("node_failed", &REJOINING);
-    analyze(&dead_replica).assert_steps("node_failed", &CHOOSING);
+    analyze(&dead_replica).assert_steps("node_failed", &COPYING);
     // A primary that has loaded its RDB file lacks the last writes, although it has nearly as many keys.
     let young_primary = restarted(dead_replica, "m1", 16_000);
     watch(&saving("rdb"), &young_primary).assert_steps("node_failed", &RESCUING);
     let emptied = analyze(&with_keys(young_primary, &["m1"], 0));
-    emptied.assert_steps("node_failed", &RESCUING);
+    emptied.assert_steps("node_failed", &RESCUING[..3]);
     let promoted = saving("rdb").kill("m1").promote("r1").info("r1", "second_repl_offset", "1");
-    analyze(&promoted).assert_steps("node_failed", &CHOOSING);
+    analyze(&promoted).assert_steps("node_failed", &COPYING);
 }
 
 #[test]
@@ -111,7 +111,7 @@ fn replica_with_far_more_keys_is_saved_before_its_link_is_repaired() {
     // Clients may have deleted them.
     analyze(&cluster).assert_steps(
         "replica_link_down",
-        &["Read in the log", "Decide whether to save", "Open the network"],
+        &["Read in the log", "Save the keys", "Open the network", "Decide whether to restore"],
     );
     let flushed = cluster.info("m1", "cmdstat_flushall", "calls=1,usec=9,rejected_calls=0,failed_calls=0");
     analyze(&flushed).assert_steps(
@@ -181,7 +181,7 @@ fn replica_with_an_outdated_epoch_takes_over_only_with_its_keys_and_a_failed_pri
             .contains("outdated epoch 1 for its primary, and the voting primaries have 9")
     );
     assert!(checked.finding("failover_stalled").summary.contains("outdated epoch"));
-    checked.assert_steps(UNCOVERED, &[&["Promote `10.0.0.4:6379`"][..], &CHOOSING].concat());
+    checked.assert_steps(UNCOVERED, &[&["Promote `10.0.0.4:6379`"][..], &COPYING].concat());
     assert!(commands(&checked, UNCOVERED)[0].contains("--without-election"));
 
     let suspected = fail_primary(saving("nothing")).seen_by_all("m1", FailureFlag::Pfail);
@@ -214,7 +214,6 @@ fn promoted_replica_gets_the_slots_that_stayed_with_its_primary() {
     // Nothing is known of its persistence, so its files are copied, too.
     let mut unseen = [&["Confirm in the log of `10.0.0.4:6379`"][..], &steps].concat();
     unseen.insert(3, "Copy the data directory");
-    unseen.push("Restore the keys");
     analyze(&left_behind).assert_steps(UNCOVERED, &unseen);
 
     // A small shard without a replica has not failed over to another shard.

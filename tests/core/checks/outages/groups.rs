@@ -102,7 +102,7 @@ fn every_loser_is_saved_and_held_before_the_network_returns_with_as_many_command
         let cut = zones.cut_zone();
         let checked = if shards > 6 { zones.wait(&cut, 15).pop().unwrap() } else { zones.poll(&cut, 3) };
         let problem = find_only_problem(&checked);
-        assert_eq!(list_work(&problem), ["save", "hold", "reconnect", "rejoin", "restore"]);
+        assert_eq!(list_work(&problem), ["save", "hold", "reconnect", "rejoin"]);
         for shard in (1..=shards).step_by(3) {
             for (step, name) in [(0, "m"), (1, "r"), (3, "m")] {
                 let line = problem["steps"][step]["commands"][0].as_str().unwrap();
@@ -189,6 +189,6 @@ fn split_brains_have_one_list_before_any_node_is_flagged() {
     let mut zones = Zones::new(4);
     let split = zones.healthy.clone().claims("r1", 0..=4095).claims("r2", 4096..=8191);
     let problems = list_problems(&zones.poll(&split, 3));
-    assert_eq!(list_work(&problems[0]), ["save", "hold", "reconnect", "rejoin", "restore"]);
+    assert_eq!(list_work(&problems[0]), ["save", "hold", "reconnect", "rejoin"]);
     assert_eq!(problems.iter().filter(|it| it["check"] == "split_brain").count(), 1);
 }

@@ -193,7 +193,7 @@ fn rejected_login_of_a_replica_is_repaired_by_its_password() {
     let refused = analyze_second(&poll("10"), &poll("25").later(POLL));
     refused.assert_steps(
         "replica_link_down",
-        &["Decide whether to save", "Give `10.0.0.4:6379` the password of `10.0.0.1:6379` as `masterauth`"],
+        &["Give `10.0.0.4:6379` the password of `10.0.0.1:6379` as `masterauth`"],
     );
 }
 

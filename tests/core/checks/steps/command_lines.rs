@@ -63,7 +63,7 @@ fn people_get_the_configured_calls_and_programs_the_plain_ones() {
     let link = analyze_for(operator.clone(), &healthy().link("r1", Link::Down { seconds: 60 }));
     let ping = "--user 'on call' -h 10.0.0.1 -p 6379 PING";
     assert_eq!(
-        link.shown_commands("replica_link_down")[1..],
+        link.shown_commands("replica_link_down"),
         [format!("docker exec -it cache valkey-cli {ping}")]
     );
     assert!(commands(&link, "replica_link_down").contains(&format!("timeout 5 redis-cli {ping}")));

@@ -87,10 +87,7 @@ fn replica_with_the_keys_is_promoted_before_a_failed_owner_is_started() {
     let before = with_keys(with_keys(healthy(), "m1", 1000), "r1", 1000);
     let checked = analyze(&fail_primary(before.clone()));
     assert_situation(&checked, "slots_uncovered", "replica_has_the_keys", &[promote]);
-    assert!(
-        steps(&checked, "slots_uncovered")[1]
-            .starts_with("Decide whether to copy the data directory of `10.0.0.1:6379`")
-    );
+    assert!(steps(&checked, "slots_uncovered")[1].starts_with("Copy the data directory of `10.0.0.1:6379`"));
     assert!(steps(&checked, "slots_uncovered")[2].starts_with("Start `10.0.0.1:6379`"));
 
     let emptied = analyze(&fail_primary(with_keys(before.clone(), "r1", 0)));

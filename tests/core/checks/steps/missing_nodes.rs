@@ -63,15 +63,15 @@ fn node_that_may_return_at_another_address_is_awaited_by_its_id() {
 }
 
 #[test]
-fn unseen_node_is_rescued_if_its_slots_have_moved_without_a_failover() {
+fn unseen_node_is_restored_if_its_slots_have_moved_without_a_failover() {
     let forced = healthy().info("m2", "cmdstat_cluster|bumpepoch", "calls=1,usec=9");
-    for (cluster, is_rescued) in [
+    for (cluster, is_restored) in [
         (lose(healthy(), "r1"), false),
         (lose(forced, "r1"), true),
         (lose(healthy(), "m1").assign("m2", 0..=5460), true),
     ] {
         let lines = commands(&analyze(&cluster), "node_failed").concat();
-        assert_eq!(lines.contains("repair rejoin"), is_rescued, "{lines}");
+        assert!(lines.contains("repair rejoin") && lines.contains("--no-restore") != is_restored, "{lines}");
     }
 }
 
@@ -98,7 +98,7 @@ fn full_disk_of_any_node_is_repaired_before_the_topology_changes() {
 fn missing_replica_is_the_replaced_primary_also_if_its_shard_was_never_seen() {
     let checked = analyze(&fail_over(lose(healthy(), "m1"), 5001));
     assert_eq!(checked.finding("replicas_missing").situation, "replica_does_not_run");
-    assert!(list_last_resort(&checked, "replicas_missing")[0].starts_with("repair forget 10.0.0.1:6379"));
+    assert!(list_last_resort(&checked, "replicas_missing")[1].starts_with("repair forget 10.0.0.1:6379"));
 }
 
 #[test]
@@ -112,7 +112,7 @@ fn primary_is_rescued_if_its_successor_lagged_had_no_link_or_was_away() {
     ];
     for history in histories {
         let checked = watch(&history);
-        checked.assert_steps("node_failed", &[HOLD, "Bring back", REJOIN]);
+        checked.assert_steps("node_failed", &[HOLD, "Bring back", REJOIN, "Decide whether"]);
         assert_eq!(list_last_resort(&checked, "node_failed")[0], "repair release 10.0.0.4:6379 --yes");
     }
 }
@@ -125,18 +125,18 @@ fn evidence_survives_a_restart_of_the_exporter() {
     timeline.restart(5);
     timeline
         .poll(&fail_over(lose(before, "m1"), 4001), 2)
-        .assert_steps("node_failed", &[HOLD, "Bring back", REJOIN]);
+        .assert_steps("node_failed", &[HOLD, "Bring back", REJOIN, "Decide whether"]);
 }
 
 #[test]
-fn exporter_without_history_offers_the_rescue_as_a_choice_that_json_does_not_make() {
+fn exporter_without_history_saves_the_node_and_json_does_not_restore_it() {
     let silent = analyze(&fail_over(lose(healthy(), "m1"), 5001));
-    silent.assert_steps("node_failed", &["Bring back"]);
-    assert!(silent.shown_commands("node_failed")[0].contains("repair hold 10.0.0.4:6379"));
-    assert!(commands(&silent, "node_failed").iter().all(String::is_empty));
+    silent.assert_steps("node_failed", &[HOLD, "Bring back", REJOIN, "Decide whether"]);
+    assert!(silent.shown_commands("node_failed").concat().contains("repair restore keys-"));
+    assert!(!commands(&silent, "node_failed").concat().contains("repair restore"));
     assert!(silent.finding("node_failed").summary.contains("has taken over"));
     let stopped = analyze(&fail_over(failed(healthy(), "m1"), 5001));
-    stopped.assert_steps("node_failed", &["Decide whether to copy", "Start"]);
+    stopped.assert_steps("node_failed", &["Copy the data directory", "Start", "Decide whether"]);
 }
 
 #[test]

@@ -159,8 +159,13 @@ fn loser_of_a_split_brain_is_saved_and_waits_under_a_hold_if_it_becomes_a_replic
     let split = healthy().server(Server::Redis84).split(&["m1"]).claims("r1", 0..=5460);
     let (save, restore) =
         ("Save the keys of `10.0.0.1:6379`", "Restore the keys that the cluster lacks from the file");
-    let steps =
-        [save, "Let `10.0.0.4:6379` hold back", "Repair the network", "Let `10.0.0.1:6379` rejoin", restore];
+    let steps = [
+        save,
+        "Let `10.0.0.4:6379` hold back",
+        "Repair the network",
+        "Let `10.0.0.1:6379` rejoin",
+        "Decide whether to restore",
+    ];
     analyze(&split).assert_steps("split_brain", &steps);
 
     let one_slot = analyze(&healthy().server(Server::Redis84).epoch("m2", 9).claims("m2", 5460..=10921));

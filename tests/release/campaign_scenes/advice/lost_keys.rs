@@ -94,6 +94,8 @@ pub(super) static SCENES: &[Scene] = &[
         stage.follow_up_to("reconnect");
         stage.change(&stage.primary, "SET {06S}after-the-save 2");
         reconnect_loser(&mut stage, &bus);
+        assert_eq!(stage.send(&stage.replica, "EXISTS {06S}late"), "0");
+        stage.decide_to_restore();
         assert_eq!(stage.send(&stage.replica, "MGET {06S}late {06S}after-the-save"), "1\n2");
         stage.finish()
     }),

@@ -183,6 +183,14 @@ impl Stage {
         }
     }
 
+    /// Follows all steps, which leave a restore to the person, and restores the last file that they have named.
+    pub(super) fn decide_to_restore(&mut self) {
+        self.follow_all();
+        assert!(self.transcript.contains("Decide whether to restore"), "{}", self.transcript);
+        let file = self.transcript.split_whitespace().rfind(|word| word.ends_with(".resp")).expect("a file");
+        self.run(&format!("redis-cluster-exporter repair restore {file} {} --yes", self.cluster.primary(1)));
+    }
+
     /// Follows all steps, and goes on with a finding that the first one has explained so far.
     pub(super) fn continue_with(&mut self, name: &str) {
         self.follow_all();
