@@ -1,13 +1,13 @@
 //! Finds where the writes of clients end in a replication history. Pings and expiries advance the offset, too, so a node can be
 //! ahead of another one without having a write that the other one lacks.
 //!
-//! Each part of a history may have writes, unless two replies of one node prove that it has none.
+//! Each part of a history may have writes, unless two replies of its primary prove that it has none.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
-use crate::model::cluster_nodes::NodeId;
+use crate::model::cluster_nodes::{NodeId, Role};
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::node_snapshot::NodeSnapshot;
 use crate::trackers::previous_poll::PreviousPoll;
@@ -65,7 +65,9 @@ fn find_offsets_without_writes<'a>(
     } else {
         before.unsigned(CHANGES)? == now.unsigned(CHANGES)?
     };
-    let has_advanced = first.replid == last.replid && first.offset < last.offset;
+    // A full sync advances the offset of a replica, and counts no change.
+    let has_advanced =
+        first.role == Role::Primary && first.replid == last.replid && first.offset < last.offset;
     (is_unchanged && has_advanced).then_some((&last.replid, first.offset?..=last.offset?))
 }
 

@@ -257,8 +257,7 @@ fn replica_that_is_ahead_only_by_pings_and_expiries_is_not_rescued() {
             (Timeline::new(), run(in_old_history(2, &["m1", "r1_1", "r1_2"]), "m1", "get"));
         timeline.poll(&healthy, 2);
         let ahead = advance(healthy).offset("m1", START + 500).offset("r1_1", START + 500);
-        // A replica counts the expiries of its primary as changes.
-        let ahead = ahead.info("r1_1", "rdb_changes_since_last_save", "7");
+        // As after a full sync, the replica has counted no change.
         timeline.poll(&ahead, 2);
         let promoted =
             fork(failed(ahead, "r1_1").promote("r1_2"), "r1_2").info("m1", "master_replid", NEW_HISTORY);
