@@ -47,6 +47,7 @@ struct Signs {
     handover_requests: u64,
     is_replica: bool,
     is_link_up: bool,
+    has_open_slot: bool,
     /// Its replicas that have just acknowledged data.
     replicas: usize,
 }
@@ -67,6 +68,7 @@ impl Signs {
             handover_requests: snapshot.cluster_info.as_ref().map_or(0, ClusterInfo::count_handover_requests),
             is_replica: replication.is_some_and(|it| it.role == Role::Replica),
             is_link_up: replication.and_then(|it| it.link.as_ref()).is_some_and(|link| link.up),
+            has_open_slot: snapshot.cluster_nodes.as_ref().is_ok_and(|reply| !reply.open_slots.is_empty()),
             replicas: replication.map_or(0, Replication::count_acknowledging_replicas),
         })
     }
@@ -112,6 +114,8 @@ impl CommandStatsSchedule {
         if self.is_due {
             self.next_reading = now.at.plus(QUIET_INTERVAL);
         }
+        // The calls of MIGRATE and RESTORE-ASKING show whether keys move.
+        self.is_due |= now.has_open_slot && !now.is_replica;
         let Some(last) = last.filter(|last| last.at < now.at) else { return };
         // The calls of CLUSTER FAILOVER show whether a promotion was a handover.
         self.is_due |=

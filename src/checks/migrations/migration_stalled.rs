@@ -1,6 +1,6 @@
 //! A slot migration makes no progress. Any of:
 //!
-//! - SETSLOT opened slots longer ago than the limit, and no key has left the source (`no_progress`). A minute is enough
+//! - SETSLOT opened slots longer ago than the limit, and no key has moved (`no_progress`). A minute is enough
 //!   if requests get `TRYAGAIN` meanwhile;
 //! - SETSLOT opened a slot on one node only, while the other node replies and does not show it (`only_source_open`,
 //!   `only_target_open`): clients may not find keys of the slot, or write them to both nodes;

@@ -1,5 +1,8 @@
 //! Detects whether open slot migrations make progress, and since when each has been open. Reported by
 //! `migration_stalled` and `migration_slow`.
+//!
+//! Keys also leave a slot when they expire, are evicted or are deleted. So a migration by SETSLOT has only made progress as far as
+//! its source has sent keys and its target has stored some, too.
 
 use std::collections::BTreeMap;
 
@@ -19,6 +22,9 @@ type MigrationKey = (MigrationMechanism, Option<u16>, Option<NodeId>);
 /// of the exporter, others may have been written in the place of those that moved.
 const MAX_PAUSE: f64 = 300.0;
 
+/// Seconds for which a source keeps an idle connection of `MIGRATE` open.
+const SOCKET_SECONDS: f64 = 10.0;
+
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 struct MigrationProgress {
     last_seen: MonotonicTime,
@@ -29,9 +35,38 @@ struct MigrationProgress {
     /// Source and target; `None` after a restart of the exporter, until a poll shows them.
     #[serde(skip)]
     ends: Option<[Option<NodeId>; 2]>,
+    /// The successful calls of `MIGRATE` on the source, and of `RESTORE-ASKING` on the target.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    sent: Option<u64>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    stored: Option<u64>,
+    /// The last polls in which the slot had fewer keys, the source had sent keys, and the target had stored keys. The counters
+    /// can show one move in different polls.
+    #[serde(skip)]
+    signs_at: [MonotonicTime; 3],
 }
 
 impl MigrationProgress {
+    /// Adds the signs that keys have moved. The last progress is as old as the oldest of them. An unknown sign does not count.
+    fn follow_keys(&mut self, view: &ClusterView, open: &OpenMigration) {
+        let (now, has_fewer) = (view.polled_at, has_decreased(self.keys, open.keys_remaining));
+        let mut signs = [has_fewer; 3];
+        if open.mechanism == MigrationMechanism::SetSlot {
+            let sockets =
+                open.source.and_then(|id| view.replying_node(id)?.unsigned("migrate_cached_sockets"));
+            let sockets = sockets.filter(|_| now.seconds_since(self.last_seen) <= SOCKET_SECONDS);
+            let has_sent = follow_counter(&mut self.sent, count_successes(view, open.source, "migrate"));
+            let has_stored =
+                follow_counter(&mut self.stored, count_successes(view, open.target, "restore-asking"));
+            signs[1] = has_sent.or(sockets.map(|count| count > 0)).unwrap_or(has_fewer);
+            signs[2] = has_stored.unwrap_or(has_fewer);
+        }
+        for (at, is_seen) in self.signs_at.iter_mut().zip(signs) {
+            *at = if is_seen { now } else { self.progressed_at.max(*at) };
+        }
+        self.progressed_at = self.signs_at.into_iter().fold(now, Ord::min);
+    }
+
     /// Whether its source or its target does not reply. That may be the only node that shows the migration.
     fn has_silent_end(&self, view: &ClusterView) -> bool {
         let mut silent =
@@ -65,11 +100,15 @@ impl MigrationTracker {
                 received,
                 progressed_at: view.polled_at,
                 ends: Some([migration.source, migration.target]),
+                sent: None,
+                stored: None,
+                signs_at: [view.polled_at; 3],
             };
             let mut seen = previous.get(&key).copied().unwrap_or(new);
             let was_paused = view.polled_at.seconds_since(seen.last_seen) > MAX_PAUSE;
             let new_bytes = received.zip(seen.received).and_then(|(now, before)| measure_growth(now, before));
-            if was_paused || has_decreased(seen.keys, keys) || new_bytes > Some(0) {
+            seen.follow_keys(view, migration);
+            if was_paused || new_bytes > Some(0) {
                 seen.progressed_at = view.polled_at;
             }
             (seen.last_seen, seen.ends) = (view.polled_at, new.ends);
@@ -86,6 +125,18 @@ impl MigrationTracker {
         }
         open
     }
+}
+
+/// The successful calls of a command on a node; `None` if its counters do not show them.
+fn count_successes(view: &ClusterView, id: Option<NodeId>, command: &str) -> Option<u64> {
+    let counts = view.replying_node(id?)?.snapshot.command_counts.as_ref()?;
+    counts.has_failures().then(|| counts.find(command).unwrap_or_default().count_successes())
+}
+
+/// Stores a counter if it is known, and returns whether it has grown; `None` unless both values are comparable.
+fn follow_counter(last: &mut Option<u64>, now: Option<u64>) -> Option<bool> {
+    let before = last.replace(now?)?;
+    Some(measure_growth(now?, before)? > 0)
 }
 
 /// Whether `second` is less than `first`, both being known. New writes can hide that keys leave the source slowly; that

@@ -199,10 +199,13 @@ impl TransferStep<'_> {
         Some(counts.iter().copied().filter(|(slot, _)| open.contains(*slot)).collect())
     }
 
-    /// Keys that have left slots that were open in both polls.
+    /// Keys that have moved out of slots that were open in both polls.
     fn departed_keys(&self) -> Option<f64> {
         let (before, now) = (self.count_open_slots(self.previous?)?, self.count_open_slots(self.view)?);
-        Some(now.iter().filter_map(|(slot, keys)| Some(before.get(slot)?.saturating_sub(*keys) as f64)).sum())
+        let has_moved = self.open.iter().any(|open| open.progressed_at == Some(self.view.polled_at));
+        let fewer =
+            now.iter().filter_map(|(slot, keys)| Some(before.get(slot)?.saturating_sub(*keys) as f64));
+        Some(if has_moved { fewer.sum() } else { 0.0 })
     }
 
     /// Bytes that the target has received by atomic migrations since its previous reply. It counts them together, so several

@@ -18,7 +18,8 @@ fn transfer(checked: &CheckedPoll) -> &SlotTransfer {
 
 /// `m1` with 5461 keys of 1000 bytes.
 fn with_data(seconds: u64) -> Cluster {
-    let cluster = Cluster::healthy(3, 1).later(Duration::from_secs(seconds));
+    let cluster =
+        Cluster::healthy(3, 1).later(Duration::from_secs(seconds)).info("m1", "migrate_cached_sockets", "1");
     cluster.info("m1", "db0", "keys=5461,expires=0,avg_ttl=0").info("m1", "used_memory", "9000000").info(
         "m1",
         "used_memory_dataset",

@@ -221,3 +221,39 @@ fn new_primary_with_an_open_slot_is_not_made_a_replica() {
         assert!(poll_once(&cluster).is_clear("nodes_misplaced"));
     }
 }
+
+#[test]
+fn keys_that_leave_a_slot_are_progress_only_if_they_were_migrated() {
+    fn count(cluster: Cluster, sent: u64, failed: u64, stored: u64) -> Cluster {
+        let line = |calls, failed| format!("calls={calls},usec=9,rejected_calls=0,failed_calls={failed}");
+        let cluster = cluster.info("m1", "cmdstat_migrate", &line(sent, failed));
+        cluster.info("m2", "cmdstat_restore-asking", &line(stored, 0))
+    }
+    fn hide(cluster: Cluster, sockets: &str) -> Cluster {
+        on_all(cluster, |it, name| it.refuse(name, CommandId::CommandStats, "NOPERM no permissions")).info(
+            "m1",
+            "migrate_cached_sockets",
+            sockets,
+        )
+    }
+    type Calls = fn(Cluster, u64) -> Cluster;
+    let cases: [(&str, u64, Calls, bool); 7] = [
+        ("no calls", 120, |it, _| count(it, 1, 0, 1), true),
+        ("calls that fail", 120, |it, poll| count(it, poll, poll, poll), true),
+        ("calls that find no key", 120, |it, poll| count(it, poll, 0, 1), true),
+        ("no statistics and no connection", 10, |it, _| hide(it, "0"), true),
+        ("a slow tool", 120, |it, poll| count(it, poll, 0, poll), false),
+        ("counters that are read in turns", 120, |it, poll| count(it, poll / 2, 0, poll.div_ceil(2)), false),
+        ("no statistics and a connection", 10, |it, _| hide(it, "1"), false),
+    ];
+    for (what, interval, add_calls, is_stalled) in cases {
+        let mut watch = PollSequence::default();
+        for poll in 0..=900 / interval + 4 {
+            let open = healthy().open_slot(300, "m1", "m2").key_count("m1", 300, 1000 - poll);
+            let open = add_calls(open.key_count("m2", 300, poll), poll);
+            let checked = watch.poll_at(START.plus(Duration::from_secs(poll * interval)), &open, |_, _| {});
+            let is_reported = !checked.findings("migration_stalled").is_empty();
+            assert_eq!(is_reported, is_stalled && poll * interval > 900, "{what}, poll {poll}");
+        }
+    }
+}

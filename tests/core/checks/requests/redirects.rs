@@ -66,7 +66,10 @@ fn try_again_while_keys_move_and_open_slots_without_it_are_no_finding() {
     let open = traffic.cluster.clone().open_slot(7, "m1", "m2");
     for poll in 0..40_u64 {
         traffic.cluster = open.clone().key_count("m1", 7, 1000 - poll.min(20));
-        let checked = traffic.poll(&usual_and(if poll < 20 { &[TRY_AGAIN] } else { &[] }), 1);
+        let stored = format!("calls={},usec=9,rejected_calls=0,failed_calls=0", poll.min(20));
+        traffic.cluster = traffic.cluster.clone().info("m2", "cmdstat_restore-asking", &stored);
+        let checked =
+            traffic.poll(&usual_and(if poll < 20 { &[TRY_AGAIN, Ok("migrate", 1.0)] } else { &[] }), 1);
         assert!(
             checked.findings("migration_stalled").is_empty() && count_failed(&checked) == 0.0,
             "poll {poll}"
