@@ -2,6 +2,7 @@
 
 use super::SampleSource::Node;
 use super::{Metric, SampleValue, from_info, from_info_equals, from_info_signed};
+use crate::model::eviction::Eviction;
 
 pub(super) static METRICS: &[Metric] = &[
     Metric::gauge("node_memory_used_bytes", "Memory allocated by the server", from_info("used_memory")),
@@ -26,7 +27,7 @@ pub(super) static METRICS: &[Metric] = &[
         "node_memory_evicting",
         "1 if the server evicts keys when maxmemory is reached: any policy except noeviction (INFO \
          maxmemory_policy)",
-        Node(|snapshot| Some((snapshot.text("maxmemory_policy")? != "noeviction").into())),
+        Node(|snapshot| Some((snapshot.eviction()? != Eviction::NoKeys).into())),
     ),
     Metric::gauge("node_memory_system_bytes", "Memory of the host", from_info("total_system_memory")),
     Metric::gauge(

@@ -1,11 +1,12 @@
 //! Which keys a server may evict at its `maxmemory`.
 
 use super::info::Info;
+use super::node_snapshot::NodeSnapshot;
 
 /// The kind of a `maxmemory-policy`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Eviction {
-    /// `noeviction`
+    /// `noeviction`, or an unknown policy
     NoKeys,
     /// `volatile-*`
     KeysWithTtl,
@@ -16,9 +17,9 @@ pub(crate) enum Eviction {
 impl Eviction {
     pub(crate) fn parse(policy: &str) -> Self {
         match policy {
-            "noeviction" => Self::NoKeys,
+            _ if policy.starts_with("allkeys-") => Self::AllKeys,
             _ if policy.starts_with("volatile-") => Self::KeysWithTtl,
-            _ => Self::AllKeys,
+            _ => Self::NoKeys,
         }
     }
 
@@ -34,5 +35,17 @@ impl Eviction {
             Self::KeysWithTtl => with_ttl as f64 / keys.max(1) as f64,
             Self::AllKeys => 1.0,
         }
+    }
+}
+
+impl NodeSnapshot {
+    /// Which keys the server may evict; `None` if it does not report its policy.
+    pub(crate) fn eviction(&self) -> Option<Eviction> {
+        Eviction::from_info(self.info.as_deref().ok()?)
+    }
+
+    /// Whether the server may evict any key.
+    pub(crate) fn is_cache(&self) -> bool {
+        self.eviction() == Some(Eviction::AllKeys)
     }
 }

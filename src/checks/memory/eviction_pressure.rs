@@ -21,6 +21,7 @@ mod mass_eviction;
 
 use super::steps_for_full_memory::with_steps_for_full_memory;
 use crate::checks::prelude::*;
+use crate::model::eviction::Eviction;
 use crate::trackers::memory::HitRate;
 
 pub(in crate::checks) static CHECK: Check = check! {
@@ -63,7 +64,7 @@ fn evaluate_primary(context: &Context<'_>, node: Node<'_>, rates: Option<&HitRat
     let (Some(maxmemory), Some(policy)) = (maxmemory, policy) else {
         return Unknown(format!("{node} does not report its eviction policy"));
     };
-    if maxmemory == 0 || policy == "noeviction" {
+    if maxmemory == 0 || Eviction::parse(policy) == Eviction::NoKeys {
         return Clear;
     }
     let Some((rates, evicted)) = rates.and_then(|rates| Some((rates, rates.evicted?))) else {

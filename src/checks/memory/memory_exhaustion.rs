@@ -17,6 +17,7 @@ use super::large_buffers::LARGE_SHARE;
 use super::steps_for_full_memory::{with_steps_for_full_host, with_steps_for_full_memory};
 use crate::checks::prelude::*;
 use crate::checks::requests::rate_of_refusals;
+use crate::model::eviction::Eviction;
 use crate::model::hosts::Host;
 use crate::model::replying_node::buffer_kinds::BufferKind;
 
@@ -63,16 +64,17 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     else {
         return Unknown(format!("{node} does not report its memory"));
     };
+    let needs_ttl = Eviction::parse(policy) == Eviction::KeysWithTtl;
     let evictable = node.evictable_share(policy);
     let (buffers, keys_to_keep) = node.measure_kept_memory(used, evictable);
     let (share, allowed) = (used as f64 / limit as f64, context.limits.memory_used_ratio);
     if (buffers as f64 + keys_to_keep) / limit as f64 <= allowed {
         return Clear;
     }
-    if policy.starts_with("volatile-") && node.member.keys().is_none() {
+    if needs_ttl && node.member.keys().is_none() {
         return Unknown(format!("{node} does not report how many of its keys can be evicted"));
     }
-    let eviction = if evictable <= 0.0 && policy.starts_with("volatile-") {
+    let eviction = if evictable <= 0.0 && needs_ttl {
         format!("None of its keys has a TTL, so it evicts nothing ({policy}) and refuses writes when full")
     } else if evictable <= 0.0 {
         format!("It evicts nothing ({policy}) and refuses writes when full")

@@ -46,7 +46,7 @@ pub(crate) fn estimate_migration_memory(context: &Context<'_>, node: Node<'_>) -
             .map_or(1, |host| host.nodes.len());
         return Some(MigrationMemory::OfHost { used, size, nodes });
     };
-    if node.text("maxmemory_policy").is_some_and(|policy| policy.starts_with("allkeys-")) {
+    if node.snapshot.is_cache() {
         return Some(MigrationMemory::Evicts);
     }
     Some(MigrationMemory::OfNode { used: node.counted_memory()?, size: maxmemory })

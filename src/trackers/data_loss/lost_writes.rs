@@ -85,8 +85,7 @@ impl WriteHistory {
             return None;
         }
         let primary = view.primary_of(member).filter(|primary| primary.is_replicated_by(member))?;
-        let is_cache = snapshot.text("maxmemory_policy").is_some_and(|policy| policy.starts_with("allkeys-"));
-        std::mem::take(self).find_loss(primary, view.polled_at).filter(|_| !is_cache)
+        std::mem::take(self).find_loss(primary, view.polled_at).filter(|_| !snapshot.is_cache())
     }
 
     fn follow_primary(&mut self, snapshot: &NodeSnapshot, own: &Replication, now: MonotonicTime) {

@@ -67,7 +67,7 @@ impl Reading {
             at,
             databases: databases.collect(),
             has_databases: is_configured || snapshot.has_keys_in_other_databases(),
-            is_cache: snapshot.text("maxmemory_policy").is_some_and(|policy| policy.starts_with("allkeys-")),
+            is_cache: snapshot.is_cache(),
             shard: Arc::clone(&member.shard),
             slots: member.slots.len(),
             is_primary: member.is_primary(),
