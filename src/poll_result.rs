@@ -196,6 +196,7 @@ impl Snapshots {
         let (naming, service) = (&settings.naming, &settings.service);
         let mut view =
             build_view(naming, service, nodes, seeds.as_ref(), previous, self.polled_at, self.duration);
+        view.memory_used_ratio = Some(settings.limits.memory_used_ratio);
         view.out_of_files = skipped.iter().filter_map(|node| node.query_result.clone().err()).collect();
         view
     }

@@ -25,7 +25,7 @@ mod votes;
 pub(crate) use capacity::{MemoryUse, list_weaknesses};
 pub(crate) use copies::{
     FLUSHES, KeyShortage, compare_copies, find_key_shortage, find_root, find_winner, is_claimant,
-    list_replicas,
+    is_spare_copy, list_replicas,
 };
 pub(crate) use election::{
     Promotion, PromotionBlocker, check_promotion, describe_missing_votes, describe_outdated_epoch,

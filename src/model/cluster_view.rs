@@ -5,6 +5,7 @@ mod build;
 mod cache;
 mod endpoints;
 mod failed_seeds;
+mod foreign_keys;
 mod former_addresses;
 mod host_names;
 mod member;
@@ -91,6 +92,8 @@ pub struct ClusterView {
     pub(crate) host_names: BTreeMap<NodeId, HostName>,
     /// For each address that was not queried because the exporter may open no more files, the error.
     pub(crate) out_of_files: Vec<QueryError>,
+    /// `limits.memory_used_ratio`, so that steps and `repair` judge a full node as the checks do; `None` for the default.
+    pub(crate) memory_used_ratio: Option<f64>,
     /// What printed commands need for TLS.
     pub(crate) tls_options: TlsOptions,
     /// How people run printed commands.

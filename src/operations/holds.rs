@@ -12,7 +12,7 @@ use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::info::{Info, sub_value};
 use crate::model::plural::format_count;
 use crate::model::shell_quote::quote_for_shell;
-use crate::shard::{find_root, find_winner};
+use crate::shard::{find_root, find_winner, is_spare_copy};
 
 const DISKLESS: &str = "repl-diskless-sync";
 const DELAY: &str = "repl-diskless-sync-delay";
@@ -135,7 +135,7 @@ pub fn find_waiting_replicas<'a>(view: &'a ClusterView, primary: &Target) -> Vec
 /// Whether a full sync may delete keys of a replica that its primary lacks.
 pub(super) fn may_lose_keys(view: &ClusterView, replica: &Member) -> bool {
     let is_copy = view.primary_of(replica).is_some_and(|primary| primary.has_keys_of(replica));
-    replica.is_loading() || (replica.keys() != Some(0) && !is_copy)
+    replica.is_loading() || (replica.keys() != Some(0) && !is_copy && !is_spare_copy(view, replica))
 }
 
 /// Refuses a release after which a replica would delete its keys.

@@ -68,7 +68,13 @@ mod tests {
     fn parts_shrink_with_the_room_and_leave_a_reserve() {
         let count = |used: u64, growth| {
             count_fitting(
-                MemoryUse { used, limit: Some(16_000_000), eviction: NoKeys, keys: (0, 0) },
+                MemoryUse {
+                    used,
+                    limit: Some(16_000_000),
+                    eviction: NoKeys,
+                    keys: (0, 0),
+                    allowed_ratio: None,
+                },
                 &[1000; 50],
                 growth,
             )
@@ -80,7 +86,7 @@ mod tests {
         assert_eq!(count(14_940_000, 20), 0);
         assert_eq!(
             count_fitting(
-                MemoryUse { used: 1, limit: None, eviction: NoKeys, keys: (0, 0) },
+                MemoryUse { used: 1, limit: None, eviction: NoKeys, keys: (0, 0), allowed_ratio: None },
                 &[1 << 30; 2],
                 3
             ),

@@ -13,7 +13,7 @@ use crate::model::plural::format_count;
 const FULL_MARGIN: u64 = 20;
 
 /// The memory of a server, as it compares that with its limit.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) struct MemoryUse {
     /// The bytes that count towards the limit.
     pub(crate) used: u64,
@@ -22,6 +22,8 @@ pub(crate) struct MemoryUse {
     pub(crate) eviction: Eviction,
     /// All its keys, and those with a TTL.
     pub(crate) keys: (u64, u64),
+    /// The configured `limits.memory_used_ratio`; `None` for the default.
+    pub(crate) allowed_ratio: Option<f64>,
 }
 
 impl MemoryUse {
@@ -32,11 +34,12 @@ impl MemoryUse {
             limit: info.unsigned("maxmemory").filter(|limit| *limit > 0),
             eviction: Eviction::from_info(info).unwrap_or(Eviction::NoKeys),
             keys: (info.sum_databases("keys"), info.sum_databases("expires")),
+            allowed_ratio: None,
         })
     }
 
-    pub(crate) fn from_member(member: &Member) -> Option<Self> {
-        Self::from_info(member.info()?)
+    pub(crate) fn from_member(view: &ClusterView, member: &Member) -> Option<Self> {
+        Some(Self { allowed_ratio: view.memory_used_ratio, ..Self::from_info(member.info()?)? })
     }
 
     /// Whether it deletes any key at its limit.
@@ -44,9 +47,10 @@ impl MemoryUse {
         self.eviction.measure_share(self.keys) > 0.0
     }
 
-    /// Whether eviction frees too little at its limit, as `memory_exhaustion` judges that by default.
+    /// Whether eviction frees too little at its limit, as `memory_exhaustion` judges that.
     pub(crate) fn refuses_when_full(self) -> bool {
-        1.0 - self.eviction.measure_share(self.keys) > Limits::default().memory_used_ratio
+        let allowed = self.allowed_ratio.unwrap_or_else(|| Limits::default().memory_used_ratio);
+        !self.can_evict() || 1.0 - self.eviction.measure_share(self.keys) > allowed
     }
 
     /// The bytes that it can store before it reaches its limit; `None` without a limit.
@@ -95,7 +99,7 @@ pub(crate) struct Weakness {
 /// The weaknesses of a replica, the worst first. Its primary need not reply.
 pub(crate) fn list_weaknesses(view: &ClusterView, replica: &Member) -> Vec<Weakness> {
     let primary = view.primary_of(replica).filter(|primary| primary.is_up() && primary.is_primary());
-    let mut weaknesses = Vec::from_iter(find_lack_of_memory(replica, primary));
+    let mut weaknesses = Vec::from_iter(find_lack_of_memory(view, replica, primary));
     let mut texts = Vec::new();
     if replica.has_failed_to_save() && !primary.is_some_and(Member::has_failed_to_save) {
         texts.push(format!("The last save of {replica} has failed, so it can refuse writes as a primary."));
@@ -123,8 +127,11 @@ fn find_lack_of_connections(view: &ClusterView, replica: &Member, primary: &Memb
     })
 }
 
-fn find_lack_of_memory(replica: &Member, primary: Option<&Member>) -> Option<Weakness> {
-    let (own, usual) = (MemoryUse::from_member(replica)?, primary.and_then(MemoryUse::from_member));
+fn find_lack_of_memory(view: &ClusterView, replica: &Member, primary: Option<&Member>) -> Option<Weakness> {
+    let (own, usual) = (
+        MemoryUse::from_member(view, replica)?,
+        primary.and_then(|primary| MemoryUse::from_member(view, primary)),
+    );
     let as_usual = MemoryUse { eviction: usual.unwrap_or(own).eviction, ..own };
     let has_other_policy = own.is_full()
         && (own.can_evict(), own.refuses_when_full()) != (as_usual.can_evict(), as_usual.refuses_when_full());

@@ -52,6 +52,13 @@ impl Member {
     }
 }
 
+/// Whether a replica has only keys of another shard, whose primary still has all of these writes.
+pub(crate) fn is_spare_copy(view: &ClusterView, replica: &Member) -> bool {
+    replica.has_foreign_keys()
+        && !replica.is_primary()
+        && view.owners().any(|owner| owner.has_history_of(replica) && !owner.has_run_flush())
+}
+
 /// The primary at the end of the chain that a node replicates. `None` for a primary, and for replicas of each other.
 pub(crate) fn find_root<'a>(view: &'a ClusterView, member: &'a Member) -> Option<&'a Member> {
     let chain = std::iter::successors(view.primary_of(member), |node| view.primary_of(node));
@@ -105,7 +112,7 @@ pub(crate) enum KeyShortage {
 
 /// Whether a primary lacks most of the keys of a replica. Both must reply.
 pub(crate) fn find_key_shortage(primary: &Member, replica: &Member) -> Option<KeyShortage> {
-    let (left, copied) = primary.keys().zip(replica.keys())?;
+    let (left, copied) = primary.keys().zip(replica.count_shard_keys())?;
     if primary.is_replicated_by(replica) || !is_most_lost(copied, left) {
         return None;
     }

@@ -117,6 +117,13 @@ pub(crate) fn find_promotion_blocker(view: &ClusterView, replica: &Member) -> Op
     }
     let replication = replica.replication()?;
     let link = replication.link.as_ref()?;
+    // The servers can elect it, but that loses all keys.
+    if replica.has_foreign_keys() {
+        return Some(PromotionBlocker::new(
+            "link_is_down",
+            "it has not synced since it came from another shard",
+        ));
+    }
     // Before its first sync a replica reports an offset of -1, 0 or 1, depending on the version. So does a replica that
     // synced an empty primary, but it also reports since when its link has been down.
     if !link.up && link.down_seconds.is_none() && replication.offset.is_none_or(|offset| offset <= 1) {
@@ -165,7 +172,7 @@ pub(crate) fn describe_missing_votes(view: &ClusterView, replica: &Member) -> Op
 /// Why a replica of a primary that is down is denied the votes of a majority; `None` if its epoch is not the reason.
 ///
 /// A primary denies its vote to a replica that claims slots with a lower epoch than the one that it knows. Only the failed primary
-/// could send the new one to the replica.
+/// could send the new one to the replica. Voters of Valkey 9.1 send it with their denial, which ends this state.
 pub(crate) fn describe_outdated_epoch(view: &ClusterView, replica: &Member) -> Option<String> {
     let primary = view.primary_of(replica).filter(|primary| !primary.is_up())?;
     let own = replica.row_of(primary.id)?.config_epoch;

@@ -8,7 +8,7 @@ use crate::model::cluster_view::{ClusterView, Member};
 
 /// Whether `other` has provably later writes than `node`, and would keep them as a primary. A copy without keys is never better.
 pub(crate) fn is_better_copy(view: &ClusterView, other: &Member, node: &Member) -> bool {
-    other.keys() > Some(0)
+    other.count_shard_keys() > Some(0)
         && compare_copies(other, node) == Some(Ordering::Greater)
         && (!would_evict(view, other) || would_evict(view, node))
 }
@@ -30,11 +30,11 @@ pub(crate) fn rank_replicas<'a>(
         let weaknesses = list_weaknesses(view, node);
         let harm = (weaknesses.iter().any(|it| it.loses_keys), !weaknesses.is_empty());
         (
-            node.keys().is_none(),
-            node.keys() == Some(0),
+            node.count_shard_keys().is_none(),
+            node.count_shard_keys() == Some(0),
             harm,
             measure_missed_seconds(node),
-            Reverse(node.keys()),
+            Reverse(node.count_shard_keys()),
         )
     });
     let mut ranked = Vec::with_capacity(rest.len());

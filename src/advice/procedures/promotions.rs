@@ -17,7 +17,8 @@ fn name_promotions(call: &Call<'_>, replicas: &[&Member], stated: Request) -> Fi
     let (mut primaries, mut options) = (Vec::new(), Vec::new());
     for replica in replicas {
         let primary = call.nodes(1).first().copied().or_else(|| view.primary_of(replica));
-        let mut request = Request { min_keys: replica.keys().filter(|keys| *keys == 0), ..stated };
+        let mut request =
+            Request { min_keys: replica.count_shard_keys().filter(|keys| *keys == 0), ..stated };
         match primary.filter(|primary| primary.owns_slots()) {
             _ if stated.is_gone => {
                 request.skips_election = !can_elect(view, replica) || call.has_role(replica, UNELECTABLE);
@@ -76,9 +77,13 @@ pub(super) fn resume_primary(call: &Call<'_>) -> Finding {
         // A server that refuses the login has no dead host.
         let best =
             find_best_replica(primary, view).filter(|_| find_liveness(view, primary) != Liveness::Unreadable);
-        match best.filter(|replica| replica.keys() > Some(0) && view.find_presence(replica) == Connected) {
+        match best.filter(|replica| {
+            replica.count_shard_keys() > Some(0) && view.find_presence(replica) == Connected
+        }) {
             Some(replica) => replicas.push(replica),
-            None if view.followers(primary.id).all(|replica| replica.keys() == Some(0)) => lone.push(primary),
+            None if view.followers(primary.id).all(|replica| replica.count_shard_keys() == Some(0)) => {
+                lone.push(primary)
+            }
             None => waiting.push(primary),
         }
     }
@@ -89,7 +94,9 @@ pub(super) fn resume_primary(call: &Call<'_>) -> Finding {
 pub(super) fn take_keys_back(call: &Call<'_>) -> Finding {
     let (view, replicas, emptied) = (call.view, call.nodes(0), call.nodes(1));
     let best = replicas.first().copied();
-    let is_ready = best.is_some_and(|best| view.find_presence(best) == Connected && !best.is_primary());
+    // A promotion would add the keys of the emptied node to the cluster, also outdated ones of another shard.
+    let is_ready = !emptied.iter().any(|node| node.is_up() && node.has_foreign_keys())
+        && best.is_some_and(|best| view.find_presence(best) == Connected && !best.is_primary());
     let away = replicas.iter().copied().filter(|_| !is_ready);
     // Without votes the replica must wait, and the hold keeps its keys meanwhile.
     let needs_hold = best.is_some_and(|best| !is_ready || !can_elect(view, best));
@@ -124,7 +131,7 @@ pub(super) fn give_up_shard(call: &Call<'_>) -> Finding {
         if !call.progress.returned.contains(&gone.id) {
             abandoned.extend((gone.owns_label && gone.has_its_address()).then_some(gone));
             let missing = view.followers(gone.id).filter(|it| !it.is_up() && it.has_its_address());
-            let missing = missing.filter(|_| best.is_none_or(|best| best.keys() == Some(0)));
+            let missing = missing.filter(|_| best.is_none_or(|best| best.count_shard_keys() == Some(0)));
             let (dead, missing): (Vec<_>, Vec<_>) =
                 missing.partition(|replica| is_in_dead_place(call, replica));
             abandoned.extend(dead);

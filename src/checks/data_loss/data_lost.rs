@@ -50,9 +50,15 @@ fn find_unseen_restart(context: &Context<'_>) -> Option<String> {
 }
 
 fn build_finding(context: &Context<'_>, owner: &Member, loss: &DataLoss) -> Finding {
-    let keys = owner.keys();
+    let keys = owner.count_shard_keys();
     let copies = find_copies(context, owner, loss);
     let cause = match loss.cause {
+        LossCause::Failover(id) if owner.has_foreign_keys() => {
+            format!(
+                "took over from {} before its first sync, with the keys of another shard",
+                context.label(id)
+            )
+        }
         LossCause::Failover(id) => {
             format!("took over from {} without most of its keys", context.label(id))
         }
@@ -219,11 +225,14 @@ fn build_move_finding(context: &Context<'_>, loss: &MovedLoss) -> Finding {
 fn find_copies<'a>(context: &Context<'a>, owner: &Member, loss: &DataLoss) -> Vec<&'a Member> {
     let mut copies = Vec::new();
     for member in context.view.members.iter().filter(|member| member.id != owner.id) {
-        let is_replica = member.shard == owner.shard || member.primary == Some(owner.id);
+        // A node that has come from another shard can still have the name of that shard.
+        let is_replica =
+            (member.shard == owner.shard && !owner.has_foreign_keys()) || member.primary == Some(owner.id);
         // An owner that has lost its address cannot come back and be promoted. Only its files may have the keys.
         let was_owner = loss.cause == LossCause::Failover(member.id) && member.has_its_address();
-        let may_have_them = match member.keys() {
-            Some(keys) => is_most_lost(keys, owner.keys().unwrap_or(0)),
+        let may_have_them = match member.count_shard_keys() {
+            Some(keys) => is_most_lost(keys, owner.count_shard_keys().unwrap_or(0)),
+            None if member.has_foreign_keys() && !member.is_primary() => false,
             None => !has_copied_loss(context, member, loss),
         };
         if may_have_them && (was_owner || (is_replica && member.announced_address.is_some())) {

@@ -16,7 +16,7 @@ use crate::model::finding::{
     UNSAVED,
 };
 use crate::model::persistence::Persistence;
-use crate::shard::{KeyShortage, Presence, find_key_shortage, replicas_of};
+use crate::shard::{KeyShortage, Presence, find_key_shortage, is_spare_copy, replicas_of};
 use replicas::{
     find_serving_node, has_missed_loss_of_slots, has_seen_evidence, has_started_since, judge_failed_replica,
     judge_running_replica,
@@ -64,7 +64,10 @@ pub(in crate::checks) fn find_silent_copies<'a>(context: &Context<'a>, primary: 
             seconds_since_last_reply(context, replica.id).zip(seconds_since_last_reply(context, primary.id));
         let is_behind = since.is_some_and(|(replica, primary)| replica - primary > CERTAIN_SECONDS);
         let is_older = is_behind && persistence == Some(Persistence::Snapshots);
-        if !is_older && (replica.is_loading() || !has_no_keys_left(context, replica)) {
+        if !is_older
+            && !replica.has_foreign_keys()
+            && (replica.is_loading() || !has_no_keys_left(context, replica))
+        {
             silent.push(replica);
         }
     }
@@ -239,7 +242,7 @@ fn judge_node(context: &Context<'_>, node: &Member) -> LastCopy {
 fn judge_running_node(context: &Context<'_>, node: &Member) -> LastCopy {
     let view = context.view;
     let has_last_copy = match view.primary_of(node) {
-        _ if node.keys() == Some(0) => false,
+        _ if node.keys() == Some(0) || is_spare_copy(view, node) => false,
         Some(primary) if primary.is_up() && has_seen_evidence(context, node) => true,
         // Only the exporter does not reach the primary.
         Some(primary) if !primary.is_up() && view.is_reported_healthy(primary) => !node.is_link_up(),

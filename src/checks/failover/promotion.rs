@@ -59,7 +59,7 @@ pub(crate) fn find_lag(context: &Context<'_>, replica: &Member) -> u64 {
 pub(in crate::checks) fn group_candidates<'a>(context: &Context<'a>, primary: &Member) -> Candidates<'a> {
     let mut candidates = Candidates::default();
     for replica in failover_candidates(context.view, primary) {
-        let has_keys = replica.keys().is_some_and(|keys| keys > 0);
+        let has_keys = replica.count_shard_keys().is_some_and(|keys| keys > 0);
         if replica.is_failed || describe_missing_votes(context.view, replica).is_some() {
             candidates.without_votes.push(replica);
         } else if has_keys && has_missed_writes(context, replica, primary) {
@@ -95,7 +95,7 @@ fn find_indirect_replicas<'a>(context: &Context<'a>, primary: &Member) -> Vec<&'
         }
     }
     let replying = followers.into_iter().skip(direct).filter(|member| member.is_up());
-    replying.filter(|member| member.keys() > Some(0)).collect()
+    replying.filter(|member| member.count_shard_keys() > Some(0)).collect()
 }
 
 /// Whether a replica had no link to its primary for some time before that failed, or has been started or demoted since.

@@ -132,7 +132,7 @@ fn add_recovery(context: &Context<'_>, finding: Finding, down: &[&Member]) -> Fi
             continue;
         }
         let replicas = group_candidates(context, primary);
-        let cut_off = replicas.without_votes.iter().filter(|replica| replica.keys() > Some(0));
+        let cut_off = replicas.without_votes.iter().filter(|replica| replica.count_shard_keys() > Some(0));
         let best = replicas.with_keys.iter().chain(cut_off).chain(&replicas.with_old_keys).next();
         match (best, find_silent_copies(context, primary).first()) {
             (Some(replica), _) => to_promote.push(*replica),

@@ -19,7 +19,7 @@ use crate::model::errors::ErrorCause;
 use crate::model::finding::{LOST_KEYS, MAYBE_UNSAVED, NodeGroup};
 use crate::model::formats::join_first;
 use crate::model::node_snapshot::PrimaryLink;
-use crate::shard::{find_key_shortage, rank_replicas, replicas_of};
+use crate::shard::{find_key_shortage, is_spare_copy, rank_replicas, replicas_of};
 
 pub(in crate::checks) static CHECK: Check = check! {
     code: "replica_link_down",
@@ -129,7 +129,9 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         }
         Some(primary) if primary.has_hold() && primary.has_replica_waiting_for_sync() => {
             // Somebody has begun a rescue. `repair release` has no history, and refuses unless the replies show that no key is lost.
-            let is_copy = keys == Some(0) || primary.has_keys_of(node.member);
+            let is_copy = keys == Some(0)
+                || primary.has_keys_of(node.member)
+                || is_spare_copy(context.view, node.member);
             let rescued = (!is_copy || may_have_last_copy(context, node.member)).then_some(node.member);
             finding.in_situation("primary_holds_back_syncs").with_nodes("RESCUED", rescued)
         }

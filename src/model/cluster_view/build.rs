@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use itertools::Itertools;
 
+use super::foreign_keys::assign_foreign_keys;
 use super::former_addresses::keep_former_addresses;
 use super::membership::decide_membership;
 use super::partitions::find_partitions;
@@ -102,6 +103,7 @@ fn fill_view(
     assign_labels(&mut view.members);
     count_flags(&mut view);
     assign_shards(&mut view, previous);
+    assign_foreign_keys(&mut view, previous);
     view.signs =
         view.members.iter().map(|member| ServiceSigns::from_replies(&view, previous, member)).collect();
     view.coverage = Coverage::from_view(&view);
@@ -231,6 +233,7 @@ fn new_member(
         announced_address_cause: None,
         duplicate: None,
         former_address: None,
+        foreign_keys: None,
         replaced_by: None,
         role: row.role,
         primary: row.primary,

@@ -47,6 +47,10 @@ pub struct Member {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub former_address: Option<FormerAddress>,
+    /// The keys that it has from another shard.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub foreign_keys: Option<Box<ForeignKeys>>,
     /// Id of another node that replied at this member's address, or at its former one.
     #[serde(skip)]
     pub replaced_by: Option<NodeId>,
@@ -73,6 +77,16 @@ pub struct FormerAddress {
     pub(super) target: Target,
     /// The last poll in which it was the address of the member, or in which a server replied there.
     pub(super) used_at: MonotonicTime,
+}
+
+/// The keys that a node has copied in another shard.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct ForeignKeys {
+    /// The replication id and the slots of that shard.
+    pub(super) replid: String,
+    pub(super) slots: SlotSet,
+    /// Their number. After a promotion it is the lowest number of keys since, because clients add only keys of the new shard.
+    pub(super) count: u64,
 }
 
 impl Member {

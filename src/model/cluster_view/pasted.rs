@@ -36,6 +36,7 @@ pub(super) fn add_unlisted_members(members: &mut Vec<Member>, snapshots: &[Arc<N
             announced_address_cause: None,
             duplicate: None,
             former_address: None,
+            foreign_keys: None,
             replaced_by: None,
             // Unless its INFO shows another role: more can go wrong on a primary.
             role: Some(Role::Primary),

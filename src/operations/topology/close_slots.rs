@@ -18,8 +18,8 @@ pub fn compute_migrate_timeout(view: &ClusterView) -> Duration {
 }
 
 /// What would happen to a target that has no room for keys which take so many bytes on the owner.
-pub(crate) fn find_overflow(target: &Member, bytes: u64) -> Option<Overflow> {
-    let memory = MemoryUse::from_member(target).filter(|_| bytes > 0)?;
+pub(crate) fn find_overflow(view: &ClusterView, target: &Member, bytes: u64) -> Option<Overflow> {
+    let memory = MemoryUse::from_member(view, target).filter(|_| bytes > 0)?;
     (memory.measure_room()? < bytes).then_some(Overflow::from_info(target, memory, target.info()?))
 }
 

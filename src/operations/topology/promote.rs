@@ -120,7 +120,7 @@ pub fn decide(view: &ClusterView, id: NodeId, request: &Request) -> Decision<Pro
         );
     }
     commands.push(NodeCommand::new(target, line));
-    let keys = format_count(node.keys().unwrap_or(0), "key");
+    let keys = format_count(node.count_shard_keys().unwrap_or(0), "key");
     let pause = if method == Method::Handover { " Writes wait for about a second." } else { "" };
     let summary = format!("{node} ({keys}) replaces {primary} {how}.{pause}");
     let mut plan = Plan::new(summary, commands, Promotion { primary: primary.id, method, threat });
@@ -263,13 +263,14 @@ fn require_handover(node: &Member, primary: &Member, request: &Request) -> Resul
 }
 
 fn require_keys(node: &Member, method: Method, request: &Request) -> Result<(), Stop> {
-    let refusal = match (node.keys(), request.min_keys) {
+    let refusal = match (node.count_shard_keys(), request.min_keys) {
         (None, _) => format!("{node} does not report its keys."),
         (Some(keys), Some(least)) if keys < least => {
             format!("{node} has {}, fewer than the {least} of --min-keys.", format_count(keys, "key"))
         }
         (Some(0), None) if method != Method::Handover => {
-            format!("{node} has no keys. To serve the slots without their keys, add --min-keys 0.")
+            let keys = if node.has_foreign_keys() { "only keys of another shard" } else { "no keys" };
+            format!("{node} has {keys}. To serve the slots without their keys, add --min-keys 0.")
         }
         _ => return Ok(()),
     };

@@ -18,7 +18,7 @@ pub(super) fn find_harm(view: &ClusterView, node: &Member, name: &str, value: &s
     }
     let number = value.parse::<u64>().ok();
     match name {
-        "maxmemory" | "maxmemory-policy" => find_lack_of_memory(node, name, value),
+        "maxmemory" | "maxmemory-policy" => find_lack_of_memory(view, node, name, value),
         "min-replicas-to-write" | "min-slaves-to-write" if node.owns_slots() => {
             let linked = replicas_in_sync(view, node).count();
             (number? > linked as u64)
@@ -43,8 +43,8 @@ pub(super) fn find_harm(view: &ClusterView, node: &Member, name: &str, value: &s
     }
 }
 
-fn find_lack_of_memory(node: &Member, name: &str, value: &str) -> Option<String> {
-    let (info, now) = (node.info()?, MemoryUse::from_member(node)?);
+fn find_lack_of_memory(view: &ClusterView, node: &Member, name: &str, value: &str) -> Option<String> {
+    let (info, now) = (node.info()?, MemoryUse::from_member(view, node)?);
     let then = match name {
         "maxmemory" => MemoryUse { limit: Some(parse_size(value)?).filter(|limit| *limit > 0), ..now },
         _ => MemoryUse { eviction: Eviction::parse(value), ..now },

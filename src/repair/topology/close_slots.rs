@@ -115,7 +115,7 @@ async fn describe_keys(
         plan.cautions
             .push(format!("Both nodes serve no client while a huge key moves: {}.", list_nodes(huge)));
     }
-    match session.view.member(target).and_then(|target| find_overflow(target, bytes)) {
+    match session.view.member(target).and_then(|target| find_overflow(&session.view, target, bytes)) {
         Some(Overflow::Usual(text)) => plan.cautions.push(text),
         Some(Overflow::Harmful(text)) => plan.risks.push(text),
         None => {}

@@ -19,6 +19,7 @@ use serde::{Deserialize, Serialize};
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::event_log::{NodeChange, TopologyChange};
+use crate::model::eviction::Eviction;
 use crate::model::node_snapshot::NodeSnapshot;
 use crate::model::slots::SlotSet;
 use crate::model::time::MonotonicTime;
@@ -53,15 +54,15 @@ struct KeyCounts {
 impl KeyCounts {
     fn from_snapshot(snapshot: &NodeSnapshot) -> Option<Self> {
         let info = snapshot.info.as_ref().ok()?;
-        let policy = info.text("maxmemory_policy").unwrap_or_default();
-        let mut counts = Self { is_cache: policy.starts_with("allkeys-"), ..Self::default() };
+        let eviction = Eviction::from_info(info);
+        let mut counts = Self { is_cache: snapshot.is_cache(), ..Self::default() };
         if counts.is_cache {
             return Some(counts);
         }
         for database in &snapshot.databases {
             let lasting = database.keys.saturating_sub(database.expiring_keys);
             counts.without_ttl = counts.without_ttl.saturating_add(lasting);
-            if !policy.starts_with("volatile-") {
+            if eviction != Some(Eviction::KeysWithTtl) {
                 counts.with_ttl.push((database.expiring_keys, database.average_ttl_ms as f64 / 1e3));
             }
         }
@@ -83,7 +84,7 @@ struct SlotOwner {
     keys: KeyCounts,
     replied_at: MonotonicTime,
     loss: Option<DataLoss>,
-    /// All of its keys.
+    /// All keys that it has of its shard.
     total: u64,
     /// The keys that it has got with other slots since the loss, less those that it has given away. They restore nothing.
     moved_in: i64,
@@ -154,7 +155,8 @@ impl DataLossTracker {
         if member.slots.is_empty() || !view.is_voting_primary(member.id) {
             return;
         }
-        let (Some(snapshot), Some(total)) = (&member.snapshot, count_keys(member)) else { return };
+        let total = member.count_shard_keys().filter(|_| !member.is_loading());
+        let (Some(snapshot), Some(total)) = (&member.snapshot, total) else { return };
         let Some(keys) = KeyCounts::from_snapshot(snapshot) else { return };
         let last = self.owners.remove(&member.id);
         let possible_loss = match &last {
@@ -167,9 +169,14 @@ impl DataLossTracker {
             }),
         };
         // If it has loaded them, or had them as a replica, clients have deleted them since.
-        let held = total.max(snapshot.unsigned(LOADED_KEYS).unwrap_or(0));
         let before = before.filter(|before| before.unsigned(LOADED_KEYS) == snapshot.unsigned(LOADED_KEYS));
-        let as_replica = before.and_then(NodeSnapshot::count_keys).map_or(0, |(keys, _)| keys);
+        let (held, as_replica) = match member.has_foreign_keys() {
+            true => (total, 0),
+            false => (
+                total.max(snapshot.unsigned(LOADED_KEYS).unwrap_or(0)),
+                before.and_then(NodeSnapshot::count_keys).map_or(0, |(keys, _)| keys),
+            ),
+        };
         let new_loss = possible_loss.filter(|loss| {
             let expired = count_expired(snapshot, loss.cause, last.as_ref(), total);
             is_loss(loss.keys_before, held.max(as_replica).saturating_add(expired))
@@ -254,7 +261,7 @@ fn keys_on_cut_off_replica(view: &ClusterView, primary: &Member, own: &NodeSnaps
     let uptime = own.uptime_seconds().unwrap_or(0);
     let keys = view.followers(primary.id).filter_map(|replica| {
         let snapshot = replica.snapshot.as_deref()?;
-        let link = replica.link().filter(|link| !link.up)?;
+        let link = replica.link().filter(|link| !link.up && !replica.has_foreign_keys())?;
         let is_restarted = link.down_seconds? >= uptime;
         is_restarted.then(|| KeyCounts::from_snapshot(snapshot)).flatten()
     });

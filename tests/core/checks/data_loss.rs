@@ -5,6 +5,7 @@ mod keys_flushed;
 mod lost_keys;
 mod lost_volume;
 mod lost_writes;
+mod moved_replicas;
 mod orphaned_keys;
 mod persistence;
 mod rescues;

@@ -83,7 +83,7 @@ fn find_place(context: &Context<'_>, member: &Member, flush: &Flush) -> Option<P
     });
     let begun_at = context.history.flushes.aof_begun_at.get(&member.id);
     if was_cut_off {
-        member.keys().filter(|keys| !is_most_lost(flush.keys, *keys)).map(|_| Place::Replica)
+        member.count_shard_keys().filter(|keys| !is_most_lost(flush.keys, *keys)).map(|_| Place::Replica)
     } else if node.text("aof_enabled") == Some("1") && begun_at.is_none_or(|at| *at <= flush.held_until) {
         Some(Place::Aof)
     } else {

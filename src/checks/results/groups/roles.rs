@@ -71,9 +71,9 @@ impl Roles {
         self.copy(finding, roles);
         // No failover ends this outage, so the other shards must not wait for it.
         let mut replicas = finding.nodes_with_role("OWNER").iter().flat_map(|id| view.followers(*id));
-        if !replicas
-            .any(|replica| view.find_presence(replica) == Presence::Connected && replica.keys() != Some(0))
-        {
+        if !replicas.any(|replica| {
+            view.find_presence(replica) == Presence::Connected && replica.count_shard_keys() != Some(0)
+        }) {
             self.copy(finding, &[("REFUSING", "REFUSING"), ("RELAXED", "REFUSING")]);
         }
     }

@@ -152,7 +152,7 @@ fn read_replica<'a>(context: &Context<'_>, owner: &Member, member: &'a Member) -
     };
     // A replica that is cut off reports its old link as up until `repl-timeout` has passed.
     let link_up = member.is_link_up() && context.view.find_presence(member) != Presence::CutOff;
-    Some(Replica { member, keys: member.keys()?, link_up, loss })
+    Some(Replica { member, keys: member.count_shard_keys()?, link_up, loss })
 }
 
 /// The address from which a replica copies. The node tables no longer contain it.

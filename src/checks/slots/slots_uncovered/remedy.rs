@@ -55,7 +55,7 @@ pub(super) fn add_remedy(
     if let Some(replica) = replicas.with_keys.first() {
         return add_takeover(finding, owner, replica);
     }
-    let cut_off = replicas.without_votes.iter().find(|replica| replica.keys() != Some(0));
+    let cut_off = replicas.without_votes.iter().find(|replica| replica.count_shard_keys() != Some(0));
     if let Some(replica) = cut_off.filter(|_| persistence != Some(Persistence::EveryWrite)) {
         return finding.with_nodes("REPLICA", [*replica]).in_situation("replica_gets_no_votes");
     }

@@ -113,7 +113,7 @@ fn find_replica_of_nobody<'a>(context: &Context<'a>, is_owner_unknown: bool) -> 
             !primary.is_primary() || (is_owner_unknown && is_stopped && primary.slots.is_empty())
         })
     });
-    rank_replicas(view, replicas.filter(|member| member.keys() > Some(0))).first().copied()
+    rank_replicas(view, replicas.filter(|member| member.count_shard_keys() > Some(0))).first().copied()
 }
 
 /// The primaries that have keys in these slots, each with their number; `None` if no keys were counted.

@@ -66,7 +66,7 @@ fn compare_with(
     if other.is_loading() {
         return Err(Stop::Wait(format!("The other replica {other} is loading, and may have newer keys.")));
     }
-    if other.keys().is_none_or(|keys| keys == 0) {
+    if other.count_shard_keys().is_none_or(|keys| keys == 0) {
         return Ok(());
     }
     let behind = format!("{node} is behind the replica {other}, which would delete its later writes.");
@@ -103,5 +103,5 @@ fn describe_copy(replica: &Member) -> String {
             None => "has had no link since its start, so they can be of any age".to_owned(),
         },
     };
-    format!("{replica} has {}, and {link}.", format_keys(replica.keys().unwrap_or(0)))
+    format!("{replica} has {}, and {link}.", format_keys(replica.count_shard_keys().unwrap_or(0)))
 }

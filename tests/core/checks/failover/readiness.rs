@@ -3,11 +3,12 @@
 use redis_cluster_exporter::model::check_limits::Expect;
 use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
 use redis_cluster_exporter::model::finding::EvidenceValue;
+use redis_cluster_exporter::operations::topology::set;
 use redis_cluster_exporter::poll_result::AnalysisSettings;
 
 use crate::checks::check_groups::NODE_CHECKS;
 use crate::checks::polls::{find_evidence, healthy, map, poll_all_with, poll_once, setup};
-use crate::common::scenario::analyze;
+use crate::common::scenario::{Analyzer, analyze};
 use crate::common::simulated_cluster::Cluster;
 
 #[test]
@@ -58,4 +59,22 @@ fn old_entry_of_a_replica_does_not_mean_that_replicas_are_wanted() {
 fn replica_that_does_not_reply_is_not_blamed_on_a_firewall() {
     let suspected = healthy().hang("r1").seen_from("m2", "r1", FailureFlag::Pfail);
     assert_eq!(poll_once(&suspected).finding("failover_not_ready").situation, "replica_does_not_reply");
+}
+
+#[test]
+fn configured_ratio_decides_whether_a_full_node_evicts_enough() {
+    let fields = [
+        ("used_memory", "100000000"),
+        ("maxmemory", "100000000"),
+        ("maxmemory_policy", "allkeys-lru"),
+        ("db0", "keys=1000,expires=100,avg_ttl=9000"),
+    ];
+    let full = fields.iter().fold(healthy(), |it, (field, value)| it.info("m1", field, value));
+    for (ratio, is_risky) in [(0.8, true), (0.95, false)] {
+        let mut analyzer = Analyzer::new();
+        analyzer.setup.limits.memory_used_ratio = ratio;
+        let decision =
+            set::decide(&analyzer.poll(&full).0.view, "maxmemory-policy", "volatile-lru", &[full.id("m1")]);
+        assert_eq!(format!("{decision:?}").contains("refuse writes"), is_risky, "{decision:?}");
+    }
 }
