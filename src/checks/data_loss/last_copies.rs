@@ -17,7 +17,7 @@ use crate::model::finding::{
     SAVED_IN_DOUBT, STAKES, UNSAVED,
 };
 use crate::model::persistence::Persistence;
-use crate::shard::{KeyShortage, Presence, find_key_shortage, find_winner, is_claimant};
+use crate::shard::{KeyShortage, Presence, find_key_shortage, find_winner, is_claimant, is_spare_copy};
 use replicas::{
     find_serving_node, has_missed_loss_of_slots, has_seen_evidence, has_started_since, judge_failed_replica,
     judge_running_replica,
@@ -210,7 +210,7 @@ fn judge_node(context: &Context<'_>, node: &Member) -> LastCopy {
 fn judge_running_node(context: &Context<'_>, node: &Member) -> LastCopy {
     let view = context.view;
     let has_last_copy = match view.primary_of(node) {
-        _ if node.keys() == Some(0) => false,
+        _ if node.keys() == Some(0) || is_spare_copy(view, node) => false,
         Some(primary) if primary.is_up() && has_seen_evidence(context, node) => true,
         // Only the exporter does not reach the primary.
         Some(primary) if !primary.is_up() && view.is_reported_healthy(primary) => !node.is_link_up(),

@@ -49,7 +49,7 @@ pub(in crate::checks) fn find_silent_copies<'a>(context: &Context<'a>, primary: 
     silent.retain(|it| {
         it.is_loading() || ((!it.is_up() || it.keys().is_none()) && !has_no_keys_left(context, it))
     });
-    silent.retain(|replica| !is_file_preferred(context, primary, replica));
+    silent.retain(|replica| !replica.has_foreign_keys() && !is_file_preferred(context, primary, replica));
     silent.sort_by_key(|replica| std::cmp::Reverse(find_copy(context, replica).map(|copy| copy.at)));
     silent
 }
@@ -71,7 +71,11 @@ pub(super) fn list_roles<'a>(
 ) -> [(&'static str, Vec<&'a Member>); 3] {
     let [mut newer, mut older, mut later] = [const { Vec::new() }; 3];
     for primary in nodes.iter().filter(|node| context.view.is_stopped(node)) {
-        for replica in context.view.followers(primary.id).filter(|replica| replica.keys() != Some(0)) {
+        for replica in context
+            .view
+            .followers(primary.id)
+            .filter(|replica| replica.keys() != Some(0) && !replica.has_foreign_keys())
+        {
             match compare(context, primary, replica) {
                 Newest::ProbablyPrimary if !has_no_keys_left(context, replica) => newer.push(replica),
                 Newest::ProbablyReplica => older.push(replica),
