@@ -1,27 +1,6 @@
 //! Parses the templates of the steps, which are in the file `CODE.steps.md` next to each check.
 //!
-//! The file has a numbered list. If the steps depend on what happened, it has a section for each situation instead, whose heading is
-//! the name of the situation. The commands of a step are in the console block below it. A step that is done on a host names it at
-//! its end: `*(on the host of NODE)*`. Marks follow after that:
-//!
-//! | mark | the step |
-//! |---|---|
-//! | `*[can delete a copy on ROLE]*` | can delete the keys or files of the nodes with this role |
-//! | `*[can delete a copy in the shard of ROLE]*` | can delete those of any node in their shards |
-//! | `*[can delete a copy]*` | can delete those of any node in the shard of the finding |
-//! | `*[reconnects nodes]*` | can end a partition, and thereby a split brain |
-//! | `*[action: NAME]*` | is done by hand, and programs know it by this name |
-//! | `*[must succeed]*` | proves something without which the later steps can do harm |
-//! | `*[sends COMMAND]*` | has an operation of `repair` that a managed service allows if it allows this Redis command |
-//! | `*[commands are a choice]*` | has commands that a person must decide on, which JSON leaves out |
-//! | `*[outlasts the finding]*` | must still be done when the finding has closed |
-//! | `*[needs a quorum]*` | fails while too few voting primaries reach each other |
-//! | `*[keeps ROLE stopped]*` | relies on nothing starting this server; words can stand for the role |
-//! | `*[only for pods]*` | is left out unless the nodes run in Kubernetes |
-//! | `*[ends the list]*` | is the last one, because the later steps cannot work yet |
-//!
-//! A paragraph that begins with `**Last resort:**` ends the steps of a situation. A second list follows it. The steps after
-//! `**At the end**`, before the first situation, end every list.
+//! docs/development/steps.md describes their language: situations, placeholders, marks and the last resort.
 
 /// Begins the paragraph before the steps of a last resort.
 const LAST_RESORT: &str = "**Last resort:** ";
