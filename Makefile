@@ -3,8 +3,13 @@ CARGO ?= cargo
 .DEFAULT_GOAL := help
 .PHONY: help demo demo-fault demo-heal test test-core test-release test-image test-chart test-package build deb bench bench-scale bench-outages bench-peer bench-compare fmt docs e2e maintenance repair campaign soak chaos kills managed witness follower incidents healthy-day fuzz screenshots release
 
+main_targets = demo demo-fault demo-heal test test-core build deb bench fmt docs
+
 help: ## list the commands
-	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-12s %s\n", $$1, $$2 }' Makefile
+	@awk -F ':.*## ' -v names=' $(main_targets) ' '/^[a-z0-9-]+:.*## / { \
+	    line = sprintf("  make %-13s %s\n", $$1, $$2); \
+	    if (index(names, " " $$1 " ")) first = first line; else others = others line \
+	  } END { printf "Main commands:\n%s\nOther commands:\n%s", first, others }' Makefile
 
 demo: ## run a six-node cluster on this machine with exporter, Prometheus, Alertmanager and a printing pager
 	@scripts/demo
