@@ -181,7 +181,7 @@ impl Resolver {
         // Without a configured server, use the one on this machine, as the C library does.
         let local = NameServerConfig::udp_and_tcp(Ipv4Addr::LOCALHOST.into());
         let fallback = (ResolverConfig::from_name_servers(vec![local]), ResolverOpts::default());
-        let (config, mut options) = system_conf::parse_resolv_conf(resolv_conf).unwrap_or(fallback);
+        let (config, mut options) = find_dns_settings(resolv_conf).unwrap_or(fallback);
         let (domain, search, servers) = config.into_parts();
         options.ip_strategy = LookupIpStrategy::Ipv4AndIpv6;
         options.cache_size = 0;
@@ -196,6 +196,18 @@ impl Resolver {
         }
         Ok((resolvers, attempts))
     }
+}
+
+/// The DNS servers and options in the text of `resolv.conf`; `None` if it is invalid or names no server.
+#[cfg(not(target_vendor = "apple"))]
+fn find_dns_settings(resolv_conf: &[u8]) -> Option<(ResolverConfig, ResolverOpts)> {
+    system_conf::parse_resolv_conf(resolv_conf).ok()
+}
+
+/// The DNS servers of the system, because the library has no parser for `resolv.conf` on macOS. This is not tested.
+#[cfg(target_vendor = "apple")]
+fn find_dns_settings(_resolv_conf: &[u8]) -> Option<(ResolverConfig, ResolverOpts)> {
+    system_conf::read_system_conf().ok()
 }
 
 /// The addresses of a name in the hosts file.
