@@ -46,6 +46,9 @@ class Call:
         self.nodes = scene.named(" ".join(self.list_targets()))
         self.markers: set[str] = set()
         self.has_no_more_keys = False
+        self.unrestored: set[str] = set()  # markers that the call must not bring back
+        if "--no-restore" in self.flags and not self.parts:
+            self.unrestored = set[str]().union(*map(scene.in_memory, self.nodes)) - scene.with_their_owner()
         for node in self.nodes if self.operation in ("save", "promote") else []:
             within(30, lambda: scene.info(node, "loading") != "1")  # noqa: B023 (called at once)
             self.markers = scene.in_memory(node)
@@ -127,7 +130,8 @@ class Call:
                 delays = [int(scene.settings(node).get("repl-diskless-sync-delay", 0)) for node in nodes]
                 return all((delay >= HOLD_SECONDS) == (self.operation == "hold") for delay in delays)
             case "rejoin" | "resync":
-                return all(scene.is_linked(node) or scene.own_slots(node) for node in nodes)
+                has_restored = self.unrestored and self.unrestored & scene.with_their_owner()
+                return not has_restored and all(scene.is_linked(node) or scene.own_slots(node) for node in nodes)
             case "save" if arguments[1:]:
                 file = self.directory / arguments[1]
                 return file.exists() and self.markers <= markers_saved_in(file)

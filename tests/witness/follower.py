@@ -2,6 +2,7 @@
 """Do the printed steps repair a cluster, and do they never harm it? See docs/development/witness.md."""
 
 import argparse
+import concurrent.futures
 import dataclasses
 import functools
 import json
@@ -11,6 +12,7 @@ import re
 import statistics
 import sys
 import time
+from collections import Counter
 from pathlib import Path
 
 import isolation
@@ -21,46 +23,74 @@ from disturbed.trial import run_trial
 from exporter import findings, start_exporter
 from lab import Json
 from ledger import add_up, list_needless_revivals
-from ledger_scene import LedgerScene
+from limits import Tally, add_limit
 from oncall import Operator
 from outcome import Outcome, list_problems, verdicts
+from sample_scene import SampleScene
+from samples import compare_with_control, describe_kinds
 from shape import Shape
 from witness import SERVERS, draw, rows
 
 ROUNDS = 3
 MAX_STEPS_FOR_ZONE = 6
-DECKS = dict(first="faults.txt", second="situations.txt", third="operations.txt", zones="zones.txt")
+REACTS = 28  # seconds from the faults to the first step, unless the card has a later time
+LATE_CHANGES = 8  # how often samples are changed until such a later time
+SAMPLES, MANY_SAMPLES = 36, 220  # of each shard: enough for the changes of each card
+PLAIN_FAULT = re.compile(r"\bdown (?!dead)")  # a start, SIGCONT or a repair of the network undoes it
+HARMS = {"HARM", "WORSE", "REVIVED", "LOSS", "FALSE-SUCCESS"}
+PASSES = {"REPAIRED", "PASSED", "ANNOUNCED"}
+# The deck with the longest trials comes first.
+DECKS = dict(copies="copies.txt", first="faults.txt", second="situations.txt", third="operations.txt", zones="zones.txt")
 ORDINARY = "ordinary"  # begins the name of the cards that are counted apart
 
 
-def trial(binary: str, folder: Path, plan: Json) -> Json:
-    """Runs inside the trial's namespaces. A control has no rounds."""
-    if plan["deck"] == "third":
-        return run_trial(binary, folder, plan)
-    scene = LedgerScene(folder, plan["server"], plan["persistence"], Shape(**plan["shape"]))
+def stage_card(binary: str, folder: Path, plan: Json) -> SampleScene:
+    """Plays a card up to the moment at which the person acts. A control needs no exporter."""
+    samples = MANY_SAMPLES if plan["deck"] == "copies" else SAMPLES
+    scene = SampleScene(folder, plan["server"], plan["persistence"], Shape(**plan["shape"]), samples)
     for node in scene.nodes if plan["traffic"] else []:
         lab.background(scene.write_forever, node)
-    if plan["exporter"] == "before":
+    if plan["rounds"] and plan["exporter"] == "before":
         start_exporter(binary, scene)
+    scene.change_everywhere()
     scene.write_briefly()
     time.sleep(12)
     scene.existing()  # remembers what each node has, in case it hides that later
     for operation in plan["operations"]:
         scene.cause(operation["steps"], operation["targets"])
     time.sleep(12)
+    scene.change_everywhere()
     scene.write_briefly()
-    if plan["exporter"] == "after":
+    if plan["rounds"] and plan["exporter"] == "after":
         start_exporter(binary, scene)
-    time.sleep(16)
+    time.sleep(REACTS - 12)
+    for _ in range(LATE_CHANGES if "reacts" in plan else 0):
+        scene.change_everywhere()
+        time.sleep((plan["reacts"] - REACTS) / LATE_CHANGES)
+    scene.record_positions()
+    return scene
+
+
+def trial(binary: str, folder: Path, plan: Json) -> Json:
+    """Runs inside the trial's namespaces. A control has no rounds."""
+    if plan["deck"] == "third":
+        return run_trial(binary, folder, plan)
+    scene = stage_card(binary, folder, plan)
     operator = Operator(scene, binary)
     operator.also_follows = "node_failed" if is_ordinary(plan) else ""
     outcome = Outcome(operator, is_ordinary(plan) or plan["deck"] == "zones")
+    if not plan["rounds"]:
+        return outcome.take_plain_action() | scene.judge_samples(set())
     lengths = [len(finding["steps"]) for finding in findings() if finding["steps"] and finding["severity"] != "P3"]
     scene.audit()
     operator.work(plan["rounds"])
     scene.audit()
     scene.write_briefly()
-    record = outcome.conclude()
+    record = outcome.conclude() | scene.judge_samples(operator.read_saved_samples())
+    if "max_wrong" in plan and len(record["wrong"]) > plan["max_wrong"]:
+        record["defects"].append(f"{len(record['wrong'])} keys are wrong, and the best copy has {plan['max_wrong']}")
+    if count := scene.count_lost_expiries():
+        record["defects"].append(f"{count} keys have lost their expiry")
     if plan["deck"] == "zones" and (len(lengths) != 1 or lengths[0] > MAX_STEPS_FOR_ZONE):
         record["defects"].append(f"the outage had lists of {lengths} steps")
     scene.audit()
@@ -108,7 +138,7 @@ def plan_second(dice: random.Random, number: int, deck: list[list[str]]) -> Json
 def list_plans(name: str, args: argparse.Namespace) -> list[Json]:
     deck = [row for row in rows(DECKS[name], "|") for _ in range(1 if name == "third" else int(row[1]))]
     random.Random(args.seed).shuffle(deck)
-    plan = dict(first=plan_first, second=plan_second, third=plan_third, zones=plan_second)[name]
+    plan = dict(first=plan_first, third=plan_third).get(name, plan_second)
     return [
         dict(plan(random.Random(f"{args.seed}/{n}"), n, deck), deck=name, id=f"{args.seed}/{n}", rounds=ROUNDS)
         for n in args.again or range(args.trials or len(deck))
@@ -120,20 +150,48 @@ def is_selected(plan: Json, args: argparse.Namespace) -> bool:
     return is_repeated and plan["deck"] in args.deck and bool(re.search(args.only, name_card(plan)))
 
 
+def has_plain_action(plan: Json) -> bool:
+    return any(PLAIN_FAULT.search(step) for operation in plan["operations"] for step in operation["steps"])
+
+
 def run(binary: str, plan: Json) -> Json:
-    record = isolation.run_isolated(binary, plan)
-    if plan["deck"] != "third" and "HARM" in verdicts(record):
-        record["control"] = isolation.run_isolated(binary, dict(plan, rounds=0))
+    """The control runs next to its trial, so that both have the same load. It is repeated once if it decides nothing."""
+    if plan["deck"] == "third":
+        return isolation.run_isolated(binary, plan)
+    run_control = functools.partial(isolation.run_isolated, binary, dict(plan, rounds=0))
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        control = pool.submit(run_control) if has_plain_action(plan) else None
+        record = isolation.run_isolated(binary, plan)
+    if control:
+        record["control"] = control.result()
+    if ("UNDECIDED" if control else "HARM") in verdicts(record):
+        record["control"] = run_control()
     return record
 
 
 def is_caused(record: Json) -> bool:
     """Whether the control, which only undid the fault, came off better. A control that broke excuses nothing."""
-    if not (control := record.get("control")):
+    if "HARM" not in verdicts(record) or not (control := record.get("control")):
         return False
-    if "broken" in control:
+    if "broken" in control or len(record.get("unsaved", [])) > len(control.get("unsaved", [])):
         return True
     return record["lost"] > control["lost"] or any(record[key] and not control[key] for key in ("crashes", "stopped"))
+
+
+def describe_wrong_keys(record: Json) -> list[str]:
+    lines, control = [], record.get("control", {})
+    if comparison := compare_with_control(record):
+        lines.append(comparison.describe())
+    elif record.get("wrong"):
+        lines.append(f"wrong keys: steps {describe_kinds(Counter(record['wrong'].values()))}, no plain action")
+    if record.get("only_in_files"):
+        lines.append(f"{record['only_in_files']} confirmed writes are only in the files of the steps")
+    if "broken" in control:
+        lines.append(f"the control broke: {control['broken']}")
+    elif control and "HARM" in verdicts(record):
+        lost = max(control["lost"], len(control.get("unsaved", [])))
+        lines.append(f"harm {'caused' if is_caused(record) else 'not prevented'}: the control lost {lost} writes")
+    return lines
 
 
 def describe(record: Json, with_log: bool) -> str:
@@ -149,11 +207,11 @@ def describe(record: Json, with_log: bool) -> str:
     lines.append(" > ".join(record["followed"]) + effort if record["followed"] else "no P1 or P2 with steps")
     if any((counts := add_up(record.get("ledger", []))).values()):
         lines.append("ledger: " + ", ".join(f"{title} {count}" for title, count in counts.items()))
-    if "control" in record:
-        lines.append(f"{'caused' if is_caused(record) else 'not prevented'}: the control lost {record['control'].get('lost')}")
+    lines += describe_wrong_keys(record)
     lines += list_problems(record) + record["dead_ends"] + [f"not understood: {text}" for text in record["not_understood"]]
     if with_log or verdicts(record) != ["REPAIRED"]:
         lines += [f"    fault refused: {text}" for text in record["refusals"]] + [f"    {line}" for line in record["log"]]
+        lines += [f"    control {line}" for line in record.get("control", {}).get("log", [])]
     return "\n    ".join(lines)
 
 
@@ -164,7 +222,7 @@ def summarize(title: str, records: list[Json]) -> str:
         "void": len(records) - len(followed),
         "repaired": sum("REPAIRED" in verdicts(record) for record in followed),
         "harm caused": sum(map(is_caused, followed)),
-        "keys lost": sum(bool(record["lost"]) for record in followed),
+        "keys lost": sum(bool(record["lost"] or record.get("unsaved")) for record in followed),
         "stuck": sum(bool(record["stuck"]) for record in followed),
         "settings left": sum(bool(record["leftover"]) for record in followed),
         "steps not understood": sum(len(record["not_understood"]) for record in followed),
@@ -175,7 +233,16 @@ def summarize(title: str, records: list[Json]) -> str:
     for key in ("steps", "commands") if followed else ():
         values = [record[key] for record in followed]
         parts.append(f"{key} median {statistics.median(values):g} max {max(values)}")
-    return f"{title}: {', '.join(parts)}"
+    comparisons = list(filter(None, map(compare_with_control, followed)))
+    compared = {
+        "with a control": len(comparisons),
+        "steps worse": sum(it.is_worse() for it in comparisons),
+        "undecided": sum(it.is_undecided() for it in comparisons),
+        "better": sum(it.steps.total() + it.unmatched < it.control.total() for it in comparisons),
+        "wrong keys after the steps": sum(it.steps.total() for it in comparisons),
+        "after the control": sum(it.control.total() for it in comparisons),
+    }
+    return f"{title}: {', '.join(parts)}\n    " + ", ".join(f"{name} {count}" for name, count in compared.items())
 
 
 def list_summaries(records: list[Json]) -> list[str]:
@@ -186,6 +253,21 @@ def list_summaries(records: list[Json]) -> list[str]:
     return [summarize(title, group) for title, group in groups.items() if group] + [judge.summarize(third)] * bool(third)
 
 
+def grade(record: Json) -> str:
+    """A cluster that needed a repair and got no steps is a miss, although its trial is printed as void."""
+    words = set(judge.list_verdicts(record) if record["deck"] == "third" else verdicts(record))
+    if "VOID" in words:
+        return "miss" if any(map(record.get, ["defects", "unsaved"])) else "void"
+    return "harm" if words & HARMS else "pass" if words <= PASSES else "miss"
+
+
+def count_results(records: list[Json]) -> Tally:
+    grades = Counter(map(grade, records))
+    broken = sum("broken" in record or "broken" in record.get("control", {}) for record in records)
+    misses = dict(misses=(grades["miss"], len(records) - grades["void"]))
+    return Tally(len(records), broken, grades["void"], grades["harm"], misses)
+
+
 def main() -> bool:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("binary", metavar="BINARY", nargs="?")
@@ -194,10 +276,11 @@ def main() -> bool:
     parser.add_argument("--trials", type=int, help="of each deck; default: once through it")
     parser.add_argument("--again", metavar="N", type=int, nargs="+", help="only these trials of the seed")
     parser.add_argument("--only", metavar="PATTERN", default="", help="only the trials whose card or first fault has such a name")
-    parser.add_argument("--jobs", type=int, default=4, help="trials side by side (4)")
+    parser.add_argument("--jobs", type=int, default=4, help="trials side by side, each with its control (4)")
     parser.add_argument("--out", default=os.devnull, help="append the records to this file, one JSON line each")
     parser.add_argument("--read", type=argparse.FileType(), help="judge such a file instead of running trials")
     parser.add_argument("--log", action="store_true", help="print each step, command and reply, also of trials that pass")
+    add_limit(parser, ", ".join(sorted(HARMS)), "trials that do no harm, but do not pass")
     args = parser.parse_args()
     if not args.read and not isolation.can_run(args.binary):
         parser.error("needs BINARY and the programs nft and openssl; `make follower` provides them")
@@ -210,7 +293,7 @@ def main() -> bool:
             print(json.dumps(record), file=out, flush=True)
             print((judge.describe if record["deck"] == "third" else describe)(record, args.log), flush=True)
     print(*list_summaries(records), sep="\n")
-    return any("broken" in record for record in records)
+    return count_results(records).report(args.max_misses)
 
 
 if __name__ == "__main__":

@@ -6,11 +6,13 @@ from collections.abc import Callable
 
 import signals
 from lab import SLOTS, Json
+from limits import Tally
 
 # These say that clients suffer. Other P2 alerts are about a risk, and are true without harm.
 CLAIMS_OF_HARM = {"clients_rejected", "failover_traffic_missing", "node_slow", "requests_failing", "slots_interrupted"}
 # The exporter has no sign that tells this from an application with nothing to do.
 INVISIBLE = "net-app-only"
+MAX_STALLED = 0.1  # the share of a phase in which the machine may stall
 
 
 def harm(shard: Json) -> str | None:
@@ -83,8 +85,10 @@ def needs_probe(record: Json) -> bool:
 
 
 def outcome(record: Json) -> str:
-    if "broken" in record or hurt_shards(record["before"]) or record["after"]["stalled"] > 0.1:
+    if "broken" in record or record["after"]["stalled"] > MAX_STALLED:
         return "void"
+    if hurt_shards(record["before"]):
+        return "void" if record["before"]["stalled"] > MAX_STALLED else "HARM"
     if hurt_shards(record["end"]):
         return "MISSED" if find_alert_time(record) is None else "told"
     if hurt_shards(record["after"]):
@@ -113,7 +117,9 @@ def describe(record: Json) -> str:
         + " + ".join(f"{o['name']} on {o['scope']} {o['targets'][0]} ({'; '.join(o['steps'])})" for o in record["operations"])
     ]
     if result == "void":
-        return f"{lines[0]}\n    {record.get('broken', 'hurt before the operation, or the machine was too busy')}"
+        return f"{lines[0]}\n    {record.get('broken', 'the machine was too busy')}"
+    if result == "HARM":
+        return f"{lines[0]}\n    affected before the operations: {record['before']['shards']}"
     shards, polls = record["after"]["shards"], record["after"]["polls"]
     seen = collections.Counter(name for p in polls for name in sorted({f"{f['severity']} {f['check']}" for f in p["findings"]}))
     if result != "harmless":
@@ -136,6 +142,20 @@ def describe(record: Json) -> str:
     if result.startswith("FALSE"):
         lines += [summary for alert in list_due_claims(record) for summary in alert["summaries"]][:2]
     return "\n    ".join(lines)
+
+
+def is_visible(record: Json) -> bool:
+    return all(operation["name"] != INVISIBLE for operation in record["operations"])
+
+
+def count_results(records: list[Json]) -> Tally:
+    counts, visible = (collections.Counter(map(outcome, group)) for group in (records, filter(is_visible, records)))
+    false = counts["FALSE-P1"] + counts["FALSE-P2"]
+    misses = {
+        "missed alerts": (visible["MISSED"], visible["MISSED"] + visible["told"]),
+        "false alerts": (false, false + counts["harmless"]),
+    }
+    return Tally(len(records), sum("broken" in record for record in records), counts["void"], counts["HARM"], misses)
 
 
 def summarize(records: list[Json]) -> None:
@@ -168,7 +188,7 @@ def summarize(records: list[Json]) -> None:
     )
     print(f"\nfailing share, where either side has 10 % or more: {dict(kinds)}\nvoid trials: {len(by['void'])}")
     print(f"harm that passed by itself {len(by['passing'])}, that only another application felt {len(by['latent'])}")
-    counted = [record for record in hurt if all(operation["name"] != INVISIBLE for operation in record["operations"])]
+    counted = list(filter(is_visible, hurt))
     times = [time for time in map(find_alert_time, counted) if time is not None]
     due = ", ".join(f"{sum(time <= 60 * minutes for time in times)} within {minutes} minutes" for minutes in (3, 6))
     print(f"lasting harm {len(counted)} (and {len(hurt) - len(counted)} of {INVISIBLE}), alert due {due}")

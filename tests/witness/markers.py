@@ -15,10 +15,15 @@ def slot_of(marker: str) -> int:
     return lab.slot(marker[1 : marker.index("}")])
 
 
+def list_data_files(folder: Path, is_aof: bool) -> list[Path]:
+    """The files of the AOF in the order in which a server loads them, or else the RDB file."""
+    return sorted(folder.glob("appendonlydir/*" if is_aof else "dump.rdb"), key=lambda it: ("incr" in it.name, it.name))
+
+
 def markers_loaded_from(folder: Path, is_aof: bool) -> set[str]:
     """The markers that a server would load from the AOF in this folder, or else from the RDB file."""
     keys: set[str] = set()
-    for file in sorted(folder.glob("appendonlydir/*" if is_aof else "dump.rdb"), key=lambda it: ("incr" in it.name, it.name)):
+    for file in list_data_files(folder, is_aof):
         with contextlib.suppress(FileNotFoundError):
             for deleted, key in IN_DATA_FILE.findall(file.read_bytes().decode("latin-1")):
                 (keys.discard if deleted else keys.add)(key)

@@ -10,6 +10,7 @@ from calls import Call
 from exporter import findings, list_open, name_of
 from lab import Json, Node
 from markers import markers_in, markers_loaded_from, markers_saved_in
+from samples import read_directory, read_values
 from scene import Scene, within
 from terminal import BACKUP_IP, Terminal
 
@@ -42,6 +43,8 @@ PATTERNS = [
 ]
 # The only condition in a text that the operator heeds.
 NEVER_HAD_KEYS = "only if they never had keys"
+# A step that leaves a restore to the person. The operator never takes that choice.
+RESTORE_CHOICE = re.compile(r"^Decide whether .*\b(?:restor|put\b)", re.I)
 
 
 class Operator:
@@ -60,9 +63,14 @@ class Operator:
         self.steps = self.commands = 0
         self.obstacle = ""  # what the present list has asked for that nobody can do
         self.only_sets_back = False
+        self.has_declined_restore = False
 
     def markers_in_copies(self) -> set[str]:
-        return set[str]().union(*map(markers_in, self.copies), *map(markers_saved_in, self.terminal.directory.rglob("*")))
+        return set[str]().union(*map(markers_in, self.copies), *map(markers_saved_in, self.terminal.list_named_files()))
+
+    def read_saved_samples(self) -> set[tuple[str, str]]:
+        in_files = {item for file in self.terminal.list_named_files() for item in read_values([file]).items()}
+        return in_files.union(*map(read_directory, self.copies))
 
     # Findings
 
@@ -140,6 +148,7 @@ class Operator:
         if NEVER_HAD_KEYS in step["text"] and self.scene.unassigned:
             self.note("    left out: the slots had keys")
             return True
+        self.has_declined_restore |= not step["commands"] and bool(RESTORE_CHOICE.search(step["text"]))
         if not self.by_hand(step) and (step["on_host"] or not step["commands"]):
             self.not_understood.append(step["text"])
             self.note("    not understood")

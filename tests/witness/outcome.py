@@ -8,7 +8,8 @@ from lab import Json, Node
 from ledger import list_needless_revivals
 from markers import markers_in
 from oncall import Operator
-from scene import Scene, within
+from samples import compare_with_control
+from scene import Scene, Service, within
 
 
 def describe_leftovers(leftovers: set[tuple[Node, str, str]]) -> list[str]:
@@ -43,10 +44,15 @@ class Outcome:
         for line in [title, *describe_nodes(self.scene)]:
             self.operator.note(line)
 
+    def list_due_markers(self) -> set[str]:
+        """The markers that must be served. Later writes may stay in a file if a step leaves their restore to the person."""
+        declined = self.operator.markers_in_copies() if self.operator.has_declined_restore else set()
+        return self.existed - (declined - self.scene.first_markers)
+
     def list_defects(self) -> list[str]:
         """What keeps the cluster from being repaired now."""
         scene, service = self.scene, self.scene.service()
-        missing = self.existed - service.markers
+        missing = self.list_due_markers() - service.markers
         owners = [node for node in scene.nodes if scene.replies(node) and scene.own_slots(node)]
         tests = {
             f"only the shards {service.shards} are served": len(service.shards) < len(lab.SLOTS),
@@ -61,26 +67,40 @@ class Outcome:
             tests["a dead node is still listed"] = any(scene.is_listed(node.id) for node in scene.gone)
         return [text for text, applies in tests.items() if applies]
 
+    def take_plain_action(self) -> Json:
+        """Only undoes the faults, and looks for harm."""
+        return self.find_harm(self.undo_faults().shards)
+
+    def undo_faults(self) -> Service:
+        self.scene.undo()
+        within(25, lambda: self.scene.service().is_complete())
+        self.scene.note_crashes()
+        self.note_nodes("after the undoing")
+        return self.scene.service()
+
+    def find_harm(self, served: list[int]) -> Json:
+        lost = self.existed - self.scene.with_their_owner() - self.operator.markers_in_copies()
+        return dict(
+            existed=len(self.existed),
+            lost=len(lost),
+            destroyed=len(lost - self.scene.existing()),
+            stopped=sorted(set(self.served).difference(served)),
+            crashes=self.scene.crashes,
+            log=self.operator.terminal.log,
+        )
+
     def conclude(self) -> Json:
         """Judges the repair and the settings, then undoes the faults, and looks for harm."""
         scene, operator = self.scene, self.operator
         within(20, lambda: not self.list_defects())
         defects, served_between, leftovers = self.list_defects(), scene.service().shards, scene.find_leftovers()
         self.note_nodes(f"after the steps, open: {', '.join(list_open())}")
-        scene.undo()
-        within(25, lambda: scene.service().is_complete())
-        service = scene.service()
-        scene.note_crashes()
-        self.note_nodes("after the undoing")
-        lost = self.existed - scene.with_their_owner() - operator.markers_in_copies()
-        if not defects and not (service.is_complete() and self.existed <= service.markers):
-            defects = [f"after the undoing: shards {service.shards} served, {len(self.existed - service.markers)} markers not"]
+        service = self.undo_faults()
+        missing = self.list_due_markers() - service.markers
+        if not defects and (missing or not service.is_complete()):
+            defects = [f"after the undoing: shards {service.shards} served, {len(missing)} markers not"]
         return dict(
-            existed=len(self.existed),
-            lost=len(lost),
-            destroyed=len(lost - scene.existing()),
-            stopped=sorted(set(self.served) - (set(served_between) & set(service.shards))),
-            crashes=scene.crashes,
+            self.find_harm([shard for shard in served_between if shard in service.shards]),
             defects=defects + operator.needless_last_resorts,
             leftover=describe_leftovers(leftovers | scene.find_leftovers()),  # a frozen node shows its settings only now
             stuck=operator.stuck,
@@ -91,21 +111,24 @@ class Outcome:
             followed=[f"{f['severity']} {name_of(f)}{' (last resort)' * ('is_last_resort' in f)}" for f in operator.followed],
             refusals=scene.refusals,
             load=os.getloadavg()[0],
-            log=operator.terminal.log,
         )
 
 
 def verdicts(record: Json) -> list[str]:
     if "broken" in record or not record["followed"]:
         return ["VOID"]
-    harm = record["lost"] or record["crashes"] or record["stopped"]
+    harm = record["lost"] or record.get("unsaved") or record["crashes"] or record["stopped"]
     revivals = list_needless_revivals(record.get("ledger", []))
     words = dict(HARM=harm, STUCK=record["stuck"], LEFTOVER=record["leftover"], REVIVED=revivals)
+    if comparison := compare_with_control(record):
+        words |= dict(WORSE=comparison.is_worse(), UNDECIDED=comparison.is_undecided())
     return ["UNREPAIRED" if harm or record["defects"] else "REPAIRED", *(word for word, applies in words.items() if applies)]
 
 
 def list_problems(record: Json) -> list[str]:
     lost = f"{record['lost']} of {record['existed']} markers lost, {record['destroyed']} of them in no node any more"
     harm = [lost] * bool(record["lost"]) + [f"shards stopped: {record['stopped']}"] * bool(record["stopped"])
+    if unsaved := record.get("unsaved"):
+        harm.append(f"{len(unsaved)} confirmed writes are neither served nor in a file of the steps, such as {unsaved[0]}")
     revivals = list_needless_revivals(record.get("ledger", []))
     return [*harm, *record["crashes"], *record["defects"], *record["stuck"], *record["leftover"], *revivals]

@@ -66,7 +66,7 @@ PLAYS = {
     "replica-replaced": Play("at mate down HOW", "forget", "node_failed", gone=(3,)),
     "split": Play(
         f"{BYSTANDER} ; down bus ; mate CLUSTER FAILOVER TAKEOVER ; write ; at mate write",
-        "hold save rejoin restore",
+        "hold save rejoin",
         "split_brain",
     ),
     # A frozen replica applies the deletions as soon as it continues, so only the keys in its file can be saved.
@@ -95,6 +95,11 @@ PLAYS = {
         calls="save $3 replica.keys ; promote $3 --replaces $0 --primary-is-gone",
     ),
     "waiting-replica": Play(WAITING_REPLICA, "rejoin", calls="rejoin $3 --primary $0"),
+    "waiting-replica-saved": Play(
+        WAITING_REPLICA,
+        "rejoin restore",
+        calls="rejoin $3 --primary $0 --no-restore --file replica.keys ; restore replica.keys $0",
+    ),
     "waiting-replica-promoted": Play(WAITING_REPLICA, "promote", calls="promote $3 --replaces $0 --primary-is-emptied"),
     "orphans": Play(f"orphan ; {BYSTANDER}", "move-orphans", calls="move-orphans $1"),
     "newcomer": Play(BYSTANDER, "meet", calls="meet $0 NEW_HOST:NEW_PORT"),

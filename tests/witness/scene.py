@@ -71,6 +71,7 @@ class Scene(lab.Lab):
         self.crashes: list[str] = []
         for node in self.primaries:
             self.write_first_keys(node)
+        self.first_markers = set[str]().union(*map(self.in_memory, self.primaries))  # a shard without them has lost its data
         for node in self.nodes if persistence == "rdb" else []:
             lab.ask(node.connection(60), "SAVE")
         for node in self.primaries:

@@ -31,6 +31,7 @@ class Terminal:
     def __init__(self, scene: Scene, binary: str) -> None:
         self.scene, self.directory, programs = scene, scene.folder / "home", scene.folder / "bin"
         self.log: list[str] = []
+        self.transcript = ""  # all commands and their whole output
         self.began = time.monotonic()
         self.directory.mkdir()
         programs.mkdir()
@@ -47,6 +48,10 @@ class Terminal:
 
     def note(self, text: str) -> None:
         self.log.append(f"{time.monotonic() - self.began:3.0f}s {text[:700]}")
+
+    def list_named_files(self) -> list[Path]:
+        """The files that a command or its output has named. A person knows of no others."""
+        return [file for file in self.directory.rglob("*") if file.is_file() and file.name in self.transcript]
 
     def read(self, line: str) -> Call:
         return Call(line, self.scene, self.directory)
@@ -74,6 +79,7 @@ class Terminal:
         except subprocess.TimeoutExpired:
             end_session(process.pid)
             output = process.communicate()[0]
+        self.transcript += f"{process.args!r}\n{output}\n"
         lines = list(dict.fromkeys(filter(None, output.splitlines())))
         for line in lines if len(lines) <= 16 else [*lines[:6], "...", *lines[-9:]]:
             self.note(f"      | {line[:300]}")

@@ -18,6 +18,7 @@ from collections.abc import Iterator
 import judge
 from application import APPLICATIONS
 from lab import PERSISTENCE, UNSHARE, Json
+from limits import add_limit
 
 HERE = pathlib.Path(__file__).resolve().parent
 SERVERS = ["redis-7.0", "redis-8.6", "valkey-9"]
@@ -108,6 +109,7 @@ def main() -> bool:
     parser.add_argument("--watch", type=int, default=35, help="seconds after them (35)")
     parser.add_argument("--out", default=os.devnull, help="append the records to this file, one JSON line each")
     parser.add_argument("--read", type=argparse.FileType(), help="judge such a file instead of running trials")
+    add_limit(parser, "an application is affected while only the exporter acts", "missed alerts, and for false alerts")
     args = parser.parse_args()
     if not args.read and not (args.binary and shutil.which(args.binary) and shutil.which("nft")):
         parser.error("needs BINARY and the program nft; `make witness` provides both")
@@ -119,7 +121,7 @@ def main() -> bool:
         records.append(record)
         print(judge.describe(record), flush=True)
     judge.summarize(records)
-    return any("broken" in record for record in records)
+    return judge.count_results(records).report(args.max_misses)
 
 
 if __name__ == "__main__":
