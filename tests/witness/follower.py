@@ -28,6 +28,7 @@ from oncall import Operator
 from outcome import Outcome, list_problems, verdicts
 from sample_scene import SampleScene
 from samples import compare_with_control, describe_kinds
+from scene import within
 from shape import Shape
 from witness import SERVERS, draw, rows
 
@@ -83,7 +84,9 @@ def trial(binary: str, folder: Path, plan: Json) -> Json:
         return outcome.take_plain_action() | scene.judge_samples(set())
     lengths = [len(finding["steps"]) for finding in findings() if finding["steps"] and finding["severity"] != "P3"]
     scene.audit()
-    operator.work(plan["rounds"])
+    rounds = operator.work(plan["rounds"])
+    within(30 * bool(rounds), lambda: not outcome.list_defects() or operator.choose())  # a finding can open late
+    operator.work(rounds * bool(outcome.list_defects()))
     scene.audit()
     scene.write_briefly()
     record = outcome.conclude() | scene.judge_samples(operator.read_saved_samples())
@@ -154,17 +157,19 @@ def has_plain_action(plan: Json) -> bool:
     return any(PLAIN_FAULT.search(step) for operation in plan["operations"] for step in operation["steps"])
 
 
-def run(binary: str, plan: Json) -> Json:
-    """The control runs next to its trial, so that both have the same load. It is repeated once if it decides nothing."""
+def run(binary: str, fewer_controls: bool, plan: Json) -> Json:
+    """A control usually runs next to its trial, so that both have the same load. A useless one is repeated once."""
     if plan["deck"] == "third":
         return isolation.run_isolated(binary, plan)
     run_control = functools.partial(isolation.run_isolated, binary, dict(plan, rounds=0))
     with concurrent.futures.ThreadPoolExecutor(1) as pool:
-        control = pool.submit(run_control) if has_plain_action(plan) else None
+        control = pool.submit(run_control) if has_plain_action(plan) and not fewer_controls else None
         record = isolation.run_isolated(binary, plan)
     if control:
         record["control"] = control.result()
-    if ("UNDECIDED" if control else "HARM") in verdicts(record):
+    elif "HARM" in verdicts(record) or (has_plain_action(plan) and record.get("wrong")):
+        record["control"] = run_control()
+    if "UNDECIDED" in verdicts(record) or "broken" in record.get("control", {}):
         record["control"] = run_control()
     return record
 
@@ -182,8 +187,8 @@ def describe_wrong_keys(record: Json) -> list[str]:
     lines, control = [], record.get("control", {})
     if comparison := compare_with_control(record):
         lines.append(comparison.describe())
-    elif record.get("wrong"):
-        lines.append(f"wrong keys: steps {describe_kinds(Counter(record['wrong'].values()))}, no plain action")
+    elif "wrong" in record:
+        lines.append(f"wrong keys: steps {describe_kinds(Counter(record['wrong'].values()))}, no control")
     if record.get("only_in_files"):
         lines.append(f"{record['only_in_files']} confirmed writes are only in the files of the steps")
     if "broken" in control:
@@ -280,15 +285,18 @@ def main() -> bool:
     parser.add_argument("--out", default=os.devnull, help="append the records to this file, one JSON line each")
     parser.add_argument("--read", type=argparse.FileType(), help="judge such a file instead of running trials")
     parser.add_argument("--log", action="store_true", help="print each step, command and reply, also of trials that pass")
+    parser.add_argument(
+        "--fewer-controls", action="store_true", help="no control if the steps leave no wrong key, and so cannot be worse"
+    )
     add_limit(parser, ", ".join(sorted(HARMS)), "trials that do no harm, but do not pass")
     args = parser.parse_args()
     if not args.read and not isolation.can_run(args.binary):
         parser.error("needs BINARY and the programs nft and openssl; `make follower` provides them")
     plans = map(json.loads, args.read) if args.read else [plan for name in DECKS for plan in list_plans(name, args)]
     selected = [plan for plan in plans if is_selected(plan, args)]
-    records = []
+    records, run_plan = [], functools.partial(run, args.binary, args.fewer_controls)
     with open(args.out, "a") as out:
-        for record in selected if args.read else isolation.run_all(functools.partial(run, args.binary), selected, args.jobs):
+        for record in selected if args.read else isolation.run_all(run_plan, selected, args.jobs):
             records.append(record)
             print(json.dumps(record), file=out, flush=True)
             print((judge.describe if record["deck"] == "third" else describe)(record, args.log), flush=True)

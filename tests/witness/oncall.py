@@ -44,7 +44,7 @@ PATTERNS = [
 # The only condition in a text that the operator heeds.
 NEVER_HAD_KEYS = "only if they never had keys"
 # A step that leaves a restore to the person. The operator never takes that choice.
-RESTORE_CHOICE = re.compile(r"^Decide whether .*\b(?:restor|put\b)", re.I)
+RESTORE_CHOICE = re.compile(r"^Decide whether .*\brestor")
 
 
 class Operator:
@@ -74,14 +74,16 @@ class Operator:
 
     # Findings
 
-    def work(self, rounds: int) -> None:
-        for _ in range(rounds):
+    def work(self, rounds: int) -> int:
+        """Returns the number of rounds that are left."""
+        for done in range(rounds):
             self.note(f"open: {', '.join(list_open())}")
             if not (finding := self.choose()):
-                break
+                return rounds - done
             self.follow(finding)
             time.sleep(4)  # two polls
             within(6, lambda: self.scene.is_settled() and not self.choose())
+        return 0
 
     def choose(self, check: str = "") -> Json | None:
         """The most urgent finding with steps that were not followed yet. If there is none, a P1 gets another try."""

@@ -212,10 +212,14 @@ def perform(binary: str, folder: Path, plan: Json) -> Json:
     play, how = (PLAYS[disturbance.play], disturbance.how) if disturbance else (PLAYS[plan["name"]], plan["column"])
     stage = Stage(folder, plan["server"], "rdb", Shape())
     lab.background(stage.connect_forever, stage.nodes[0])
-    start_exporter(binary, stage, play.settings | dict(poll=dict(slow_interval="4s")))
+    settings = play.settings | dict(poll=dict(slow_interval="4s"))
+    if play.is_seen:
+        start_exporter(binary, stage, settings)
     time.sleep(8)
     stage.existing()  # remembers what each node has, in case it hides that later
     stage.cause(play.fault.replace("HOW", how).split(" ; "), [0])
+    if not play.is_seen:
+        start_exporter(binary, stage, settings)
     stage.gone.update(stage.nodes[index] for index in play.gone)
     stage.set_by_faults = {entry for entry in stage.set_by_faults if entry[1] != "repl-diskless-sync-delay"}  # a hold must end
     player = Player(stage, binary, disturbance)

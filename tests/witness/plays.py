@@ -16,6 +16,7 @@ class Play:
     calls: str = ""  # the words after `repair`; $0 is the address of node 0
     hows: str = "kill freeze lose"
     gone: tuple[int, ...] = ()  # nodes that never return, so that the play follows the last resort
+    is_seen: bool = True  # whether the exporter starts before the fault
     settings: Json = field(default_factory=dict)  # of the exporter
 
 
@@ -56,7 +57,12 @@ PLAYS = {
         "hold rejoin",
         "data_lost/silent_replica_may_have_the_keys",
     ),
-    "shard-down": Play("at mate down HOW ; down kill", "set promote", "slots_uncovered/silent_replica_may_have_the_keys"),
+    "shard-down": Play(
+        "mate SAVE ; wait 6 ; at mate down HOW ; down kill", "set promote", "slots_uncovered/silent_replica_may_have_the_keys"
+    ),
+    "shard-down-unseen": Play(
+        f"SAVE ; at mate down kill ; down kill ; {BYSTANDER} ; wait 10", "", "slots_uncovered", is_seen=False
+    ),
     "owner-saved": Play(
         f"at mate down kill ; at mate remove dump.rdb ; at mate start ; down kill ; {BYSTANDER}", "", "slots_uncovered"
     ),

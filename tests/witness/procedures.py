@@ -19,7 +19,7 @@ IMPOSSIBLE = {
     ("resume-a-primary", "kill"),  # a killed primary is not silent, and is started instead
     # JSON leaves out the calls of `repair` in these three, because a person must decide on them.
     ("resume-a-primary", "fails"),
-    ("let-a-node-rejoin", "fails"),
+    ("compare-copies", "fails"),
     ("let-several-nodes-rejoin", "fails"),
 }
 

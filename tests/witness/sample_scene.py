@@ -83,6 +83,14 @@ class SampleScene(LedgerScene):
             self.read_memory(node)
         super().do_down(node, how)
 
+    def do_give(self, node: Node, count: str) -> None:
+        """A frozen replica has lost these keys, too: the deletions wait in its socket. Redis 7.0 does not replicate them."""
+        super().do_give(node, count)
+        replica, kept = self.mate(node), lab.SLOTS[node.shard][int(count) :]
+        if replica in self.frozen and self.replies(node) and self.server != "redis-7.0":
+            self.memory[replica] = {key for key in self.memory[replica] if slot_of(key) in kept}
+            self.last_values[replica] = {key: value for key, value in self.read_memory(replica).items() if slot_of(key) in kept}
+
     def read_memory(self, node: Node) -> dict[str, str]:
         """A frozen node still has what it last showed. DEBUG DIGEST-VALUE works on a replica, and while the cluster is down."""
         if digests := self.ask(node, "DEBUG", "DIGEST-VALUE", *self.confirmed):
