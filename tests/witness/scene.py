@@ -73,7 +73,7 @@ class Scene(lab.Lab):
             self.write_first_keys(node)
         self.first_markers = set[str]().union(*map(self.in_memory, self.primaries))  # a shard without them has lost its data
         for node in self.nodes if persistence == "rdb" else []:
-            lab.ask(node.connection(60), "SAVE")
+            self.save_to_disk(node)
         for node in self.primaries:
             self.do_write(node, 40)  # newer than the RDB files
         for node in self.nodes if shape.zones and server.startswith("valkey") else []:
@@ -82,6 +82,11 @@ class Scene(lab.Lab):
                 print("availability-zone", self.find_zone(node), file=file)
         self.usual = {node: self.settings(node) for node in self.nodes}
         self.set_by_faults: set[tuple[Node, str, str]] = set()
+
+    def save_to_disk(self, node: Node) -> None:
+        """On a busy machine, SAVE blocks a large primary until its replica takes over."""
+        lab.until(lambda: node("BGSAVE" if self.shape.keys else "SAVE"))
+        lab.until(lambda: self.info(node, "rdb_bgsave_in_progress") == "0", 60)
 
     def write_first_keys(self, node: Node) -> None:
         """Writes the keys that are in the RDB files, too."""
