@@ -16,6 +16,7 @@ class Play:
     calls: str = ""  # the words after `repair`; $0 is the address of node 0
     hows: str = "kill freeze lose"
     gone: tuple[int, ...] = ()  # nodes that never return, so that the play follows the last resort
+    is_seen: bool = True  # whether the exporter starts before the fault
     settings: Json = field(default_factory=dict)  # of the exporter
 
 
@@ -56,7 +57,12 @@ PLAYS = {
         "hold rejoin",
         "data_lost/silent_replica_may_have_the_keys",
     ),
-    "shard-down": Play("at mate down HOW ; down kill", "set promote", "slots_uncovered/silent_replica_may_have_the_keys"),
+    "shard-down": Play(
+        "mate SAVE ; wait 6 ; at mate down HOW ; down kill", "set promote", "slots_uncovered/silent_replica_may_have_the_keys"
+    ),
+    "shard-down-unseen": Play(
+        f"SAVE ; at mate down kill ; down kill ; {BYSTANDER} ; wait 10", "", "slots_uncovered", is_seen=False
+    ),
     "owner-saved": Play(
         f"at mate down kill ; at mate remove dump.rdb ; at mate start ; down kill ; {BYSTANDER}", "", "slots_uncovered"
     ),
@@ -66,7 +72,7 @@ PLAYS = {
     "replica-replaced": Play("at mate down HOW", "forget", "node_failed", gone=(3,)),
     "split": Play(
         f"{BYSTANDER} ; down bus ; mate CLUSTER FAILOVER TAKEOVER ; write ; at mate write",
-        "hold save rejoin restore",
+        "hold save rejoin",
         "split_brain",
     ),
     # A frozen replica applies the deletions as soon as it continues, so only the keys in its file can be saved.
@@ -95,6 +101,11 @@ PLAYS = {
         calls="save $3 replica.keys ; promote $3 --replaces $0 --primary-is-gone",
     ),
     "waiting-replica": Play(WAITING_REPLICA, "rejoin", calls="rejoin $3 --primary $0"),
+    "waiting-replica-saved": Play(
+        WAITING_REPLICA,
+        "rejoin restore",
+        calls="rejoin $3 --primary $0 --no-restore --file replica.keys ; restore replica.keys $0",
+    ),
     "waiting-replica-promoted": Play(WAITING_REPLICA, "promote", calls="promote $3 --replaces $0 --primary-is-emptied"),
     "orphans": Play(f"orphan ; {BYSTANDER}", "move-orphans", calls="move-orphans $1"),
     "newcomer": Play(BYSTANDER, "meet", calls="meet $0 NEW_HOST:NEW_PORT"),
