@@ -5,6 +5,7 @@ use crate::common::real_servers::{Cluster, await_that, set};
 
 #[test]
 fn files_of_all_shards_go_into_a_rebuilt_cluster() {
+    skip_without_server!();
     let (lost, rebuilt, operator) = (boot(Cluster::of(3, 0)), boot(Cluster::of(1, 0)), Operator::new());
     let (node, names) = (rebuilt.primary(0), ["b", "c", "a"]);
     for (shard, name) in names.into_iter().enumerate() {
@@ -32,6 +33,7 @@ fn files_of_all_shards_go_into_a_rebuilt_cluster() {
 
 #[test]
 fn stream_without_stated_slots_stops_before_a_slot_with_keys() {
+    skip_without_server!();
     let (lost, other, operator) = (boot(Cluster::of(3, 0)), boot(Cluster::of(1, 0)), Operator::new());
     let (node, mut client) = (other.primary(0), Client::new(lost.primary(0)));
     // Each key fills a batch.
@@ -52,6 +54,7 @@ fn stream_without_stated_slots_stops_before_a_slot_with_keys() {
 
 #[test]
 fn save_takes_its_name_after_restarts_unless_the_keys_are_lost() {
+    skip_without_server!();
     let cluster = boot(Cluster::of(3, 1).conf("appendonly yes\nappendfsync always"));
     let (node, replica, operator) = (cluster.primary(0), cluster.replica(0), Operator::new());
     set(&cluster, replica, "cluster-replica-no-failover", "yes");

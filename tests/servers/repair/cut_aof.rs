@@ -7,6 +7,7 @@ use crate::common::real_servers::{Cluster, Standalone};
 
 #[test]
 fn flushed_keys_of_all_databases_come_back() {
+    skip_without_server!();
     let databases = if has_databases() { "cluster-databases 4" } else { "" };
     let cluster = boot(Cluster::of(3, 0).conf("appendonly yes\nappendfsync always").conf(databases));
     let (node, operator) = (cluster.primary(0), Operator::new());

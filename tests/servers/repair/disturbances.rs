@@ -59,6 +59,7 @@ fn boot_linked() -> Cluster {
 
 #[test]
 fn restore_into_a_disturbed_shard_fails_and_its_way_forward_finishes_it() {
+    skip_without_server!();
     for disturbance in [Disturbance::Crash, Disturbance::Flush, Disturbance::Takeover] {
         let (cluster, operator) = (boot_linked(), Operator::new());
         let node = cluster.primary(0);
@@ -74,6 +75,7 @@ fn restore_into_a_disturbed_shard_fails_and_its_way_forward_finishes_it() {
 
 #[test]
 fn orphans_outlast_a_disturbance_of_their_owner() {
+    skip_without_server!();
     for disturbance in [Disturbance::Crash, Disturbance::Flush] {
         let (cluster, operator) = (boot_linked(), Operator::new());
         assert_eq!(cluster.cli(cluster.primary(1), &["DEBUG", "POPULATE", &KEYS.to_string(), "{b}"]), "OK");
@@ -89,6 +91,7 @@ fn orphans_outlast_a_disturbance_of_their_owner() {
 
 #[test]
 fn orphans_stay_while_the_replica_of_their_owner_lags() {
+    skip_without_server!();
     let cluster = boot(Cluster::of(3, 1).conf("enable-debug-command yes"));
     let (node, operator) = (cluster.primary(1), Operator::new());
     await_info(&cluster, cluster.replica(0), "master_link_status", "up");
@@ -108,6 +111,7 @@ fn orphans_stay_while_the_replica_of_their_owner_lags() {
 
 #[test]
 fn migration_outlasts_a_disturbance_of_its_target() {
+    skip_without_server!();
     for disturbance in [Disturbance::Crash, Disturbance::Flush] {
         let (cluster, operator) = (boot_linked(), Operator::new());
         let (owner, target) = (cluster.primary(0), cluster.primary(1));
@@ -125,6 +129,7 @@ fn migration_outlasts_a_disturbance_of_its_target() {
 
 #[test]
 fn rejoin_whose_primary_is_flushed_keeps_the_keys_in_its_file() {
+    skip_without_server!();
     let (cluster, operator) = (boot_linked(), Operator::new());
     let (primary, replica) = (cluster.primary(0), cluster.replica(0));
     cluster.all(&["CONFIG", "SET", "cluster-replica-no-failover", "yes"]);
@@ -146,6 +151,7 @@ fn rejoin_whose_primary_is_flushed_keeps_the_keys_in_its_file() {
 
 #[test]
 fn operations_that_only_read_fail_if_the_dataset_vanishes() {
+    skip_without_server!();
     let (cluster, operator) = (boot_linked(), Operator::new());
     let (primary, replica) = (cluster.primary(0), cluster.replica(0));
     write_keys(&cluster, primary, "b", "", 200);
@@ -165,6 +171,7 @@ fn operations_that_only_read_fail_if_the_dataset_vanishes() {
 
 #[test]
 fn handover_fails_if_the_announced_keys_are_gone_before_the_answer() {
+    skip_without_server!();
     let (cluster, operator) = (boot_linked(), Operator::new());
     let (primary, replica) = (cluster.primary(0), cluster.replica(0));
     write_keys(&cluster, primary, "b", "", 200);
@@ -178,6 +185,7 @@ fn handover_fails_if_the_announced_keys_are_gone_before_the_answer() {
 
 #[test]
 fn migration_to_another_target_is_not_reported_as_finished() {
+    skip_without_server!();
     let (cluster, operator) = (boot(Cluster::of(3, 0)), Operator::new());
     let [owner, target, other] = [0, 1, 2].map(|shard| cluster.primary(shard));
     assert_eq!(cluster.cli(owner, &["CLUSTER", "SETSLOT", SLOT, "MIGRATING", &id(&cluster, target)]), "OK");
@@ -189,6 +197,7 @@ fn migration_to_another_target_is_not_reported_as_finished() {
 
 #[test]
 fn no_operation_succeeds_if_its_node_crashes_after_the_question() {
+    skip_without_server!();
     let mut cluster = boot_linked();
     let (new, operator) = (cluster.add(), Operator::new());
     let [node, other, third] = [0, 1, 2].map(|shard| cluster.primary(shard));
@@ -224,6 +233,7 @@ fn no_operation_succeeds_if_its_node_crashes_after_the_question() {
 
 #[test]
 fn resync_fails_if_the_primary_is_flushed_meanwhile() {
+    skip_without_server!();
     let (cluster, operator) = (boot_linked(), Operator::new());
     let (primary, replica) = (cluster.primary(0), cluster.replica(0));
     write_keys(&cluster, primary, "b", "", 20);

@@ -15,6 +15,7 @@ fn boot_filled() -> Cluster {
 
 #[test]
 fn node_that_fails_is_named_and_the_others_do_not_wait_for_it() {
+    skip_without_server!();
     let (cluster, operator) = (boot_filled(), Operator::new());
     let [dead, one, other] = [0, 1, 2].map(|shard| cluster.primary(shard));
     let _broken = Fault::Killed.apply(&cluster, dead);
@@ -37,6 +38,7 @@ fn node_that_fails_is_named_and_the_others_do_not_wait_for_it() {
 
 #[test]
 fn only_three_restores_send_keys_at_once() {
+    skip_without_server!();
     let (cluster, operator) = (boot(Cluster::of(1, 0)), Operator::new());
     let (node, names) = (cluster.primary(0), ["a", "b", "c", "d", "e", "f", "g", "h"]);
     for name in names {
@@ -56,6 +58,7 @@ fn only_three_restores_send_keys_at_once() {
 
 #[test]
 fn one_answer_decides_for_all_nodes() {
+    skip_without_server!();
     let (cluster, operator) = (boot_filled(), Operator::new());
     let nodes = [0, 1, 2].map(|shard| cluster.primary(shard));
     let (list, read_delays) = (nodes.join(","), || nodes.map(|node| setting(&cluster, node, DELAY)));
@@ -75,6 +78,7 @@ fn one_answer_decides_for_all_nodes() {
 
 #[test]
 fn node_of_another_cluster_is_refused() {
+    skip_without_server!();
     let (cluster, other, operator) = (boot_filled(), boot_filled(), Operator::new());
     let (own, foreign) = (cluster.primary(0), other.primary(0));
     let before = setting(&other, foreign, DELAY);

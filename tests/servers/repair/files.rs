@@ -13,6 +13,7 @@ const RELEASED: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/keys
 
 #[test]
 fn keys_of_every_kind_come_back_unchanged() {
+    skip_without_server!();
     let shape =
         if has_databases() { Cluster::of(3, 0).conf("cluster-databases 4") } else { Cluster::of(3, 0) };
     let cluster = boot(shape);
@@ -73,6 +74,7 @@ fn keys_of_every_kind_come_back_unchanged() {
 
 #[test]
 fn damaged_file_changes_nothing_that_is_not_reported() {
+    skip_without_server!();
     let cluster = boot(Cluster::of(3, 0));
     let (node, operator) = (cluster.primary(0), Operator::new());
     operator.run(&format!("save {node} empty --yes")).expect(0, "has no keys");
@@ -113,6 +115,7 @@ fn damaged_file_changes_nothing_that_is_not_reported() {
 
 #[test]
 fn released_file_is_restored() {
+    skip_without_server!();
     let cluster = boot(Cluster::of(3, 0));
     let restored = Operator::new().run(&format!("restore {RELEASED} {} --yes", cluster.primary(0)));
     restored.expect(0, "3 keys restored, 1 expired, 1 function library loaded.");
@@ -127,6 +130,7 @@ fn released_file_is_restored() {
 
 #[test]
 fn released_file_with_an_origin_shows_it() {
+    skip_without_server!();
     let (cluster, operator) = (boot(Cluster::of(3, 0)), Operator::new());
     let file = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/keys-1-origin.resp");
     let call = format!("restore {file} {} --yes", cluster.primary(0));
@@ -138,6 +142,7 @@ fn released_file_with_an_origin_shows_it() {
 
 #[test]
 fn file_of_version_0_6_0_is_restored_into_any_cluster() {
+    skip_without_server!();
     let cluster = boot(Cluster::of(3, 0));
     let file = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/0.6.0/keys.resp");
     write_keys(&cluster, cluster.primary(0), "b", "own", 10);
@@ -149,6 +154,7 @@ fn file_of_version_0_6_0_is_restored_into_any_cluster() {
 
 #[test]
 fn file_of_version_0_7_0_is_restored_into_an_empty_cluster() {
+    skip_without_server!();
     let cluster = boot(Cluster::of(3, 0));
     let file = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/0.7.0/keys.resp");
     let restored = Operator::new().run(&format!("restore {file} {} --yes", cluster.primary(0)));

@@ -13,6 +13,7 @@ const DELAY: &str = "repl-diskless-sync-delay";
 
 #[test]
 fn keys_never_go_to_another_cluster_than_the_named_one_or_that_of_their_file() {
+    skip_without_server!();
     let [own, other] = [(); 2].map(|()| boot(Cluster::of(3, 0)));
     let (node, stranger, operator) = (own.primary(0), other.primary(0), Operator::new());
     write_keys(&own, node, "b", "own", 70);
@@ -42,6 +43,7 @@ fn keys_never_go_to_another_cluster_than_the_named_one_or_that_of_their_file() {
 
 #[test]
 fn dry_run_ends_no_hold_and_a_replica_gets_one_only_on_request() {
+    skip_without_server!();
     let cluster = boot(Cluster::of(3, 1));
     let (primary, replica, operator) = (cluster.primary(0), cluster.replica(0), Operator::new());
     operator.run(&format!("hold {replica} --yes")).expect(1, &format!("`repair hold {primary}` instead"));
@@ -52,6 +54,7 @@ fn dry_run_ends_no_hold_and_a_replica_gets_one_only_on_request() {
 
 #[test]
 fn save_keeps_the_name_of_a_file_from_another_history() {
+    skip_without_server!();
     let cluster = boot(Cluster::of(3, 1));
     let (old, new, operator) = (cluster.primary(0), cluster.replica(0), Operator::new());
     write_keys(&cluster, old, "b", "shared", 100);
@@ -73,6 +76,7 @@ fn save_keeps_the_name_of_a_file_from_another_history() {
 
 #[test]
 fn save_leaves_the_mark_of_a_migration() {
+    skip_without_server!();
     let cluster = boot(Cluster::of(3, 0));
     let (source, target) = (cluster.primary(0), cluster.primary(1));
     write_keys(&cluster, source, "b", "", 10);
@@ -85,6 +89,7 @@ fn save_leaves_the_mark_of_a_migration() {
 
 #[test]
 fn restore_of_values_that_grow_leaves_room_for_the_application() {
+    skip_without_server!();
     let cluster = boot(Cluster::of(1, 0));
     let (node, operator) = (cluster.primary(0), Operator::new());
     let mut client = Client::new(node);
@@ -105,6 +110,7 @@ fn restore_of_values_that_grow_leaves_room_for_the_application() {
 /// `make repair` also runs it on Redis 6.2, which lacks the usual commands for each of these operations.
 #[test]
 fn steps_for_a_split_brain_and_for_unassigned_slots_work_on_every_server() {
+    skip_without_server!();
     let cluster = boot(Cluster::of(1, 0));
     let (node, operator) = (cluster.primary(0), Operator::new());
     assert_eq!(cluster.cli(node, &["SET", "kept", "value", "EX", "5000"]), "OK");
@@ -123,6 +129,7 @@ fn steps_for_a_split_brain_and_for_unassigned_slots_work_on_every_server() {
 
 #[test]
 fn handover_needs_no_login_where_redis_cli_needs_none() {
+    skip_without_server!();
     let cluster = boot(Cluster::of(3, 1));
     cluster.all(&Vec::from_iter(
         "ACL SETUSER monitor on >reads +ping +info +cluster|nodes +cluster|info +config|get".split(' '),
@@ -136,6 +143,7 @@ fn handover_needs_no_login_where_redis_cli_needs_none() {
 
 #[test]
 fn run_under_nohup_outlasts_a_hangup() {
+    skip_without_server!();
     let cluster = boot(Cluster::of(1, 0));
     let (node, operator) = (cluster.primary(0), Operator::new());
     write_keys(&cluster, node, "b", "", 10);

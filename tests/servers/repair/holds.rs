@@ -8,6 +8,7 @@ const DELAY: &str = "repl-diskless-sync-delay";
 
 #[test]
 fn release_sets_back_what_hold_has_changed() {
+    skip_without_server!();
     for fault in Fault::Killed.or_all() {
         let cluster = boot(Cluster::of(3, 0));
         let (node, operator) = (cluster.primary(0), Operator::new());
@@ -43,6 +44,7 @@ fn release_sets_back_what_hold_has_changed() {
 /// Otherwise its steps are those for a broken link at first, and later ask to end a hold that is over.
 #[test]
 fn running_exporter_follows_a_hold_without_a_slow_poll() {
+    skip_without_server!();
     let cluster = boot(Cluster::of(3, 1));
     let (primary, replica, operator) = (cluster.primary(0), cluster.replica(0), Operator::new());
     await_that("the replica is in sync", || cluster.cli(replica, &["INFO"]).contains("link_status:up"));
@@ -67,6 +69,7 @@ fn running_exporter_follows_a_hold_without_a_slow_poll() {
 
 #[test]
 fn holds_a_server_that_is_in_no_cluster() {
+    skip_without_server!();
     let cluster = boot(Cluster::of(3, 0));
     let (server, operator) = (Standalone::start(), Operator::new().with("REDISCLI_AUTH", "unused"));
     let read_delay = || cli(&server.address, None, &["CONFIG", "GET", DELAY]);

@@ -10,6 +10,7 @@ fn delete_keys(node: &str, tag: &str, count: usize) {
 
 #[test]
 fn deletes_of_clients_are_no_loss() {
+    skip_without_server!();
     let (cluster, operator) = (boot(Cluster::of(3, 1)), Operator::new());
     let (node, replica) = (cluster.primary(0), cluster.replica(0));
     await_info(&cluster, replica, "master_link_status", "up");
@@ -37,6 +38,7 @@ fn deletes_of_clients_are_no_loss() {
 
 #[test]
 fn each_loss_is_named_and_restored() {
+    skip_without_server!();
     let (cluster, operator) = (boot(Cluster::of(1, 0)), Operator::new());
     let node = cluster.primary(0);
     let mut client = Client::new(node);
@@ -67,6 +69,7 @@ fn each_loss_is_named_and_restored() {
 
 #[test]
 fn flush_that_the_saved_replica_has_missed_is_a_loss() {
+    skip_without_server!();
     let (cluster, operator) = (boot(Cluster::of(3, 1)), Operator::new());
     let (node, replica) = (cluster.primary(0), cluster.replica(0));
     write_keys(&cluster, node, "b", "", 100);
@@ -80,6 +83,7 @@ fn flush_that_the_saved_replica_has_missed_is_a_loss() {
 
 #[test]
 fn stream_fails_if_only_its_later_keys_show_a_loss() {
+    skip_without_server!();
     let (cluster, operator) = (boot(Cluster::of(1, 0)), Operator::new());
     let node = cluster.primary(0);
     write_keys(&cluster, node, "b", "", 10_000);
@@ -95,6 +99,7 @@ fn stream_fails_if_only_its_later_keys_show_a_loss() {
 
 #[test]
 fn source_that_cannot_be_judged_is_restored_with_the_reason() {
+    skip_without_server!();
     let (cluster, server, operator) = (boot(Cluster::of(3, 0)), Standalone::start(), Operator::new());
     Client::new(&server.address).send("MSET a 1 b 2");
     operator.run(&format!("save {} mixed --yes", server.address)).expect(0, "Saved 2 keys");

@@ -16,6 +16,7 @@ fn add_user(cluster: &Cluster, rules: &str) {
 
 #[test]
 fn password_goes_to_a_cluster_with_tls_and_ipv6_and_the_source_needs_none() {
+    skip_without_server!();
     let authority = Authority::new();
     let (certificate, key) = authority.issue("node", "redis.test");
     let [certificate, key, ca] =
@@ -55,6 +56,7 @@ fn password_goes_to_a_cluster_with_tls_and_ipv6_and_the_source_needs_none() {
 
 #[test]
 fn login_is_that_of_the_flags_then_of_the_environment_then_of_the_configuration() {
+    skip_without_server!();
     let cluster = boot(Cluster::of(3, 0).password(PASSWORD));
     let (node, files) = (cluster.primary(0), Operator::new());
     add_user(&cluster, "admin on >of-admin ~* &* +@all");
@@ -113,6 +115,7 @@ fn login_is_that_of_the_flags_then_of_the_environment_then_of_the_configuration(
 
 #[test]
 fn person_on_a_terminal_is_asked_for_consent_and_for_a_missing_login() {
+    skip_without_server!();
     let cluster = boot(Cluster::of(3, 0).password(PASSWORD));
     let (node, operator) = (cluster.primary(0), Operator::new());
     let run = |arguments: &str, dialogue: &[(&str, &str)]| {

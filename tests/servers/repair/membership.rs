@@ -5,6 +5,7 @@ use crate::common::real_servers::{Cluster, await_that, id};
 
 #[test]
 fn dead_replica_is_forgotten_on_all_nodes_at_once() {
+    skip_without_server!();
     for fault in Fault::Killed.or_all() {
         let cluster = boot(Cluster::of(2, 1));
         let (ghost, operator) = (id(&cluster, cluster.replica(1)), Operator::new());
@@ -21,6 +22,7 @@ fn dead_replica_is_forgotten_on_all_nodes_at_once() {
 
 #[test]
 fn nodes_at_new_addresses_meet_and_replicas_follow() {
+    skip_without_server!();
     let mut cluster = boot(Cluster::of(3, 1).conf("appendonly yes\nappendfsync always"));
     write_keys(&cluster, cluster.primary(0), "b", "", 20);
     let old = cluster.nodes().to_vec();
@@ -35,6 +37,7 @@ fn nodes_at_new_addresses_meet_and_replicas_follow() {
 
 #[test]
 fn meet_refuses_another_cluster_and_a_broken_node_and_outlasts_a_ban() {
+    skip_without_server!();
     let cluster = boot(Cluster::of(3, 0));
     let (guide, node, operator) = (cluster.primary(0), cluster.primary(2), Operator::new());
     let other = boot(Cluster::of(3, 0));
@@ -60,6 +63,7 @@ fn meet_refuses_another_cluster_and_a_broken_node_and_outlasts_a_ban() {
 
 #[test]
 fn replica_that_uses_sync_is_reset_and_attached_again() {
+    skip_without_server!();
     let cluster = boot(Cluster::of(3, 1));
     let (primary, replica, operator) = (cluster.primary(0), cluster.replica(0), Operator::new());
     write_keys(&cluster, primary, "b", "", 20);
@@ -82,6 +86,7 @@ fn replica_that_uses_sync_is_reset_and_attached_again() {
 
 #[test]
 fn copies_functions_and_settings_unless_a_provider_runs_the_servers() {
+    skip_without_server!();
     let cluster = boot(Cluster::of(3, 0));
     let ([source, other, third], operator) = ([0, 1, 2].map(|shard| cluster.primary(shard)), Operator::new());
     for (node, result) in [(source, 1), (other, 2)] {

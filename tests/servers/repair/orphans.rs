@@ -25,6 +25,7 @@ fn has_open_slot(cluster: &Cluster) -> bool {
 
 #[test]
 fn orphaned_keys_are_saved_and_moved_without_overwriting() {
+    skip_without_server!();
     for fault in Fault::Killed.or_all() {
         let cluster = boot_with_orphans();
         let (node, owner, operator) = (cluster.primary(0), cluster.primary(1), Operator::new());
@@ -49,6 +50,7 @@ fn orphaned_keys_are_saved_and_moved_without_overwriting() {
 
 #[test]
 fn orphaned_keys_stay_if_their_owner_does_not_take_them() {
+    skip_without_server!();
     let cluster = boot_with_orphans();
     let (node, owner, operator) = (cluster.primary(0), cluster.primary(1), Operator::new());
     assert_eq!(cluster.cli(owner, &["CLIENT", "PAUSE", "60000", "WRITE"]), "OK");
@@ -68,6 +70,7 @@ fn orphaned_keys_stay_if_their_owner_does_not_take_them() {
 
 #[test]
 fn orphans_behind_the_mark_of_a_killed_run_are_moved() {
+    skip_without_server!();
     let cluster = boot_with_orphans();
     let (node, owner) = (cluster.primary(0), cluster.primary(1));
     let slot = cluster.cli(node, &["CLUSTER", "KEYSLOT", "c"]);
@@ -78,6 +81,7 @@ fn orphans_behind_the_mark_of_a_killed_run_are_moved() {
 
 #[test]
 fn check_confirms_orphaned_keys_with_a_second_count() {
+    skip_without_server!();
     let cluster = boot_with_orphans();
     let output = std::process::Command::new(env!("CARGO_BIN_EXE_redis-cluster-exporter"))
         .args(["check", "--poll.interval", "1s", "--poll.timeout", "900ms", cluster.primary(1)])

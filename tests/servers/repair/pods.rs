@@ -53,6 +53,7 @@ fn talk(operator: &Operator, line: &str, dialogue: &[(&str, &str)], code: i32) -
 
 #[test]
 fn question_comes_once_and_errors_advise_a_login_that_arrives() {
+    skip_without_server!();
     let (cluster, operator) = boot_with_monitoring_user();
     let [name, password, consent] = [("Name [default]:", ""), ("Password", PASSWORD), ("Go on?", "y")];
     let hold = |index| format!("{PROGRAM} repair hold {}", cluster.primary(index));
@@ -66,6 +67,7 @@ fn question_comes_once_and_errors_advise_a_login_that_arrives() {
 
 #[test]
 fn printed_commands_save_and_restore_where_no_file_can_be_written() {
+    skip_without_server!();
     let (cluster, operator) = boot_with_monitoring_user();
     let (node, login) = (cluster.primary(0), [("Name [default]:", ""), ("Password", PASSWORD)]);
     let printed = talk(&operator, &format!("{PROGRAM} repair save {node} absent/keys.resp"), &login, 1);
@@ -79,6 +81,7 @@ fn printed_commands_save_and_restore_where_no_file_can_be_written() {
 
 #[test]
 fn saved_lists_prints_and_removes_only_files_of_save() {
+    skip_without_server!();
     let (cluster, operator) = (boot(Cluster::of(1, 0)), Operator::new());
     write_keys(&cluster, cluster.primary(0), "b", "", 10);
     fs::write(operator.path("password"), PASSWORD).unwrap();
@@ -99,6 +102,7 @@ fn saved_lists_prints_and_removes_only_files_of_save() {
 
 #[test]
 fn save_leaves_room_for_the_state_next_to_it() {
+    skip_without_server!();
     let (cluster, operator) = (boot(Cluster::of(1, 0)), Operator::new());
     // These files take no space, but no disk could hold them again.
     for number in 0..100 {
@@ -111,6 +115,7 @@ fn save_leaves_room_for_the_state_next_to_it() {
 
 #[test]
 fn unanswered_question_expires() {
+    skip_without_server!();
     if !available("faketime") {
         return;
     }

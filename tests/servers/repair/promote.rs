@@ -37,6 +37,7 @@ fn empty_primary(cluster: &Cluster) {
 
 #[test]
 fn replaces_a_broken_primary_with_a_named_user_and_without_stale_reads() {
+    skip_without_server!();
     for fault in Fault::Killed.or_all() {
         let cluster = boot_filled(Cluster::of(3, 1).conf("replica-serve-stale-data no"));
         let (old, new) = (cluster.primary(0), cluster.replica(0));
@@ -66,6 +67,7 @@ fn replaces_a_broken_primary_with_a_named_user_and_without_stale_reads() {
 
 #[test]
 fn working_primary_only_hands_over() {
+    skip_without_server!();
     let cluster = boot_filled(Cluster::of(3, 1));
     let (old, new, operator) = (cluster.primary(0), cluster.replica(0), Operator::new());
     // The replica waits for a sync, while its primary accepts writes.
@@ -95,6 +97,7 @@ fn empty_and_hold_primary(cluster: &Cluster, operator: &Operator) {
 
 #[test]
 fn emptied_primary_is_replaced_and_keeps_its_new_keys() {
+    skip_without_server!();
     let cluster = boot_filled(Cluster::of(3, 1));
     let (old, new, operator) = (cluster.primary(0), cluster.replica(0), Operator::new());
     empty_and_hold_primary(&cluster, &operator);
@@ -107,6 +110,7 @@ fn emptied_primary_is_replaced_and_keeps_its_new_keys() {
 
 #[test]
 fn crash_of_the_emptied_primary_during_the_election_is_a_failure_that_keeps_the_hold() {
+    skip_without_server!();
     let cluster = boot_filled(Cluster::of(3, 1));
     let (old, new, operator) = (cluster.primary(0), cluster.replica(0), Operator::new());
     empty_and_hold_primary(&cluster, &operator);
@@ -125,6 +129,7 @@ fn crash_of_the_emptied_primary_during_the_election_is_a_failure_that_keeps_the_
 
 #[test]
 fn failed_or_interrupted_election_leaves_a_named_hold_and_all_keys() {
+    skip_without_server!();
     let cluster = boot_filled(Cluster::of(3, 1));
     let (old, new, operator) = (cluster.primary(0), cluster.replica(0), Operator::new());
     empty_primary(&cluster);
@@ -150,6 +155,7 @@ fn failed_or_interrupted_election_leaves_a_named_hold_and_all_keys() {
 
 #[test]
 fn takes_over_without_a_quorum_only_on_request() {
+    skip_without_server!();
     for fault in Fault::Killed.or_all() {
         let cluster = boot_filled(Cluster::of(3, 1));
         let (restarted, operator) = (cluster.replica(0), Operator::new());
@@ -172,6 +178,7 @@ fn takes_over_without_a_quorum_only_on_request() {
 
 #[test]
 fn stale_replica_is_refused_and_its_sibling_is_promoted() {
+    skip_without_server!();
     let cluster = boot_filled(Cluster::of(3, 2));
     let (old, stale, current, operator) =
         (cluster.primary(0), cluster.replica(0), cluster.replica(3), Operator::new());
@@ -188,6 +195,7 @@ fn stale_replica_is_refused_and_its_sibling_is_promoted() {
 
 #[test]
 fn newcomer_at_the_address_of_the_primary_is_held_and_released() {
+    skip_without_server!();
     let cluster = boot_filled(Cluster::of(3, 1));
     let (old, new, operator) = (cluster.primary(0), cluster.replica(0), Operator::new());
     let old_id = id(&cluster, old);
@@ -203,6 +211,7 @@ fn newcomer_at_the_address_of_the_primary_is_held_and_released() {
 
 #[test]
 fn primary_that_a_script_blocks_is_replaced_on_request() {
+    skip_without_server!();
     let shape = Cluster::of(3, 1).conf("busy-reply-threshold 100");
     let cluster = boot_filled(shape);
     let (old, new, operator) = (cluster.primary(0), cluster.replica(0), Operator::new());
@@ -215,6 +224,7 @@ fn primary_that_a_script_blocks_is_replaced_on_request() {
 
 #[test]
 fn replica_whose_save_has_failed_is_refused_only_if_it_would_exit() {
+    skip_without_server!();
     let cluster = boot_filled(Cluster::of(3, 1));
     let (old, new, operator) = (cluster.primary(0), cluster.replica(0), Operator::new());
     // A directory cannot be replaced by the new file.

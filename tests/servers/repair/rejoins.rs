@@ -26,6 +26,7 @@ fn lose_primary(cluster: &Cluster, fault: Fault) -> Broken<'_> {
 
 #[test]
 fn rejoin_brings_back_the_writes_of_the_old_primary() {
+    skip_without_server!();
     for fault in Fault::Killed.or_all() {
         let cluster = boot(Cluster::of(3, 1));
         let (old, new, operator) = (cluster.primary(0), cluster.replica(0), Operator::new());
@@ -57,6 +58,7 @@ fn rejoin_brings_back_the_writes_of_the_old_primary() {
 
 #[test]
 fn rejoin_without_a_restore_renews_the_file_and_leaves_the_decision() {
+    skip_without_server!();
     let cluster = boot(Cluster::of(3, 1));
     let (old, new, operator) = (cluster.primary(0), cluster.replica(0), Operator::new());
     operator.run(&format!("save {old} keys --yes")).expect(0, "keys");
@@ -77,6 +79,7 @@ fn rejoin_without_a_restore_renews_the_file_and_leaves_the_decision() {
 
 #[test]
 fn rejoin_ends_the_hold_for_a_node_that_stays_away() {
+    skip_without_server!();
     for fault in Fault::Killed.or_all() {
         let cluster = boot(Cluster::of(3, 1));
         let (old, new, operator) = (cluster.primary(0), cluster.replica(0), Operator::new());
@@ -91,6 +94,7 @@ fn rejoin_ends_the_hold_for_a_node_that_stays_away() {
 
 #[test]
 fn rejoin_that_is_interrupted_in_its_restore_can_be_repeated() {
+    skip_without_server!();
     let cluster = boot(Cluster::of(3, 1));
     let (old, new, operator) = (cluster.primary(0), cluster.replica(0), Operator::new());
     let broken = lose_primary(&cluster, Fault::Frozen);
@@ -108,6 +112,7 @@ fn rejoin_that_is_interrupted_in_its_restore_can_be_repeated() {
 
 #[test]
 fn rejoin_saves_the_replica_of_an_emptied_primary() {
+    skip_without_server!();
     let cluster = boot(Cluster::of(3, 1).conf("replica-serve-stale-data no"));
     let (primary, replica, operator) = (cluster.primary(0), cluster.replica(0), Operator::new());
     cluster.all(&["CONFIG", "SET", "cluster-replica-no-failover", "yes"]);

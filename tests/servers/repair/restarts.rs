@@ -14,6 +14,7 @@ fn run_exporter(arguments: &str) -> Output {
 
 #[test]
 fn wait_ends_when_another_process_has_the_data_at_a_new_address() {
+    skip_without_server!();
     let mut cluster = boot(Cluster::of(3, 1));
     let (seed, replica) = (cluster.primary(0).to_owned(), cluster.replica(1).to_owned());
     let process = field(&cluster.cli(&replica, &["INFO"]), "run_id").unwrap();
@@ -31,6 +32,7 @@ fn wait_ends_when_another_process_has_the_data_at_a_new_address() {
 
 #[test]
 fn plan_names_pods_and_its_handover_works_by_name() {
+    skip_without_server!();
     let cluster = boot(Cluster::of(3, 1));
     let seed = cluster.primary(0);
     for (index, node) in cluster.nodes().iter().enumerate() {
@@ -68,6 +70,7 @@ fn plan_names_pods_and_its_handover_works_by_name() {
 
 #[test]
 fn plan_without_a_view_of_the_cluster_fails_with_the_cause() {
+    skip_without_server!();
     let cluster = boot(Cluster::of(3, 0).password("hunter2"));
     for (seed, cause) in [(cluster.primary(0), "a seed never gets the login"), ("127.0.0.1:1", "refused")] {
         let restarts = ["", " --format json", " --watch", " --below-version 1.0.0", " --zone a"];

@@ -15,6 +15,7 @@ fn start_source(keys: usize) -> Standalone {
 
 #[test]
 fn restore_waits_for_the_owner_and_can_be_interrupted() {
+    skip_without_server!();
     for fault in Fault::Frozen.or_all() {
         let cluster = boot(Cluster::of(3, 1));
         let (source, operator) = (start_source(100), Operator::new());
@@ -34,6 +35,7 @@ fn restore_waits_for_the_owner_and_can_be_interrupted() {
 
 #[test]
 fn keys_of_an_open_slot_are_not_doubled_and_cause_no_errors() {
+    skip_without_server!();
     let cluster = boot(Cluster::of(3, 0));
     let (owner, target, source) = (cluster.primary(0), cluster.primary(1), start_source(30));
     write_keys(&cluster, owner, "b", "", 10);
@@ -52,6 +54,7 @@ fn keys_of_an_open_slot_are_not_doubled_and_cause_no_errors() {
 
 #[test]
 fn restore_reports_what_the_cluster_cannot_take() {
+    skip_without_server!();
     let cluster = boot(Cluster::of(3, 0));
     let (node, source, operator) = (cluster.primary(0), start_source(0), Operator::new());
     let arguments = format!("restore {} {node} --yes", source.address);
@@ -86,6 +89,7 @@ fn restore_reports_what_the_cluster_cannot_take() {
 
 #[test]
 fn restore_works_while_another_shard_is_down_and_sets_full_coverage_back() {
+    skip_without_server!();
     let cluster = boot(Cluster::of(3, 0));
     let (owner, source) = (cluster.primary(0), start_source(10));
     let _broken = Fault::Killed.apply(&cluster, cluster.primary(2));

@@ -19,6 +19,7 @@ fn start_blocked_save(operator: &Operator, node: &str) -> Child {
 
 #[test]
 fn saves_a_replica_that_refuses_reads_and_leaves_no_setting() {
+    skip_without_server!();
     for fault in Fault::Killed.or_all() {
         let shape =
             Cluster::of(3, 1).conf("replica-serve-stale-data no\nrepl-timeout 3\nrepl-ping-replica-period 1");
@@ -50,6 +51,7 @@ fn saves_a_replica_that_refuses_reads_and_leaves_no_setting() {
 
 #[test]
 fn save_fails_if_the_node_loses_its_keys_meanwhile() {
+    skip_without_server!();
     let cluster = boot(Cluster::of(3, 1));
     let (primary, replica, operator) = (cluster.primary(0), cluster.replica(0), Operator::new());
     await_info(&cluster, replica, "master_link_status", "up");
@@ -65,6 +67,7 @@ fn save_fails_if_the_node_loses_its_keys_meanwhile() {
 
 #[test]
 fn save_of_a_node_that_is_away_fails_and_leaves_no_file() {
+    skip_without_server!();
     for fault in Fault::Killed.or_all() {
         let cluster = boot(Cluster::of(3, 0));
         let (node, operator) = (cluster.primary(0), Operator::new());
@@ -78,6 +81,7 @@ fn save_of_a_node_that_is_away_fails_and_leaves_no_file() {
 
 #[test]
 fn full_node_evicts_nothing_while_it_is_saved() {
+    skip_without_server!();
     let cluster = boot(Cluster::of(3, 0));
     let (node, mut client) = (cluster.primary(0), Client::new(cluster.primary(0)));
     set(&cluster, node, "rdbcompression", "no");
@@ -91,6 +95,7 @@ fn full_node_evicts_nothing_while_it_is_saved() {
 
 #[test]
 fn save_on_the_server_waits_for_a_rewrite_and_reports_a_failure() {
+    skip_without_server!();
     let cluster = boot(Cluster::of(3, 0).conf("appendonly yes"));
     let (node, operator) = (cluster.primary(0), Operator::new());
     write_keys(&cluster, node, "b", "", 100);

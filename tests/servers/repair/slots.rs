@@ -21,6 +21,7 @@ fn has_marks(cluster: &Cluster, node: &str) -> bool {
 
 #[test]
 fn whole_range_goes_back_to_the_node_with_a_few_keys() {
+    skip_without_server!();
     let cluster = boot(Cluster::of(3, 0));
     let (owner, other, operator) = (cluster.primary(0), cluster.primary(1), Operator::new());
     write_keys(&cluster, owner, "b", "", 8);
@@ -39,6 +40,7 @@ fn whole_range_goes_back_to_the_node_with_a_few_keys() {
 
 #[test]
 fn healthy_shard_serves_and_gets_the_slots_of_two_dead_ones() {
+    skip_without_server!();
     for fault in Fault::Killed.or_all() {
         let cluster = boot(Cluster::of(3, 0));
         let (heir, operator) = (cluster.primary(2), Operator::new());
@@ -70,6 +72,7 @@ fn healthy_shard_serves_and_gets_the_slots_of_two_dead_ones() {
 
 #[test]
 fn other_nodes_accept_the_heir_of_a_dead_shard() {
+    skip_without_server!();
     for fault in Fault::Killed.or_all() {
         let cluster = boot(Cluster::of(3, 1));
         // The last primary has the highest epoch.
@@ -87,6 +90,7 @@ fn other_nodes_accept_the_heir_of_a_dead_shard() {
 
 #[test]
 fn nodes_without_their_tables_get_their_slots_and_meet() {
+    skip_without_server!();
     let cluster = boot(Cluster::of(3, 0).conf("appendonly yes\nappendfsync always"));
     let operator = Operator::new();
     write_keys(&cluster, cluster.primary(0), "b", "", 5);
@@ -102,6 +106,7 @@ fn nodes_without_their_tables_get_their_slots_and_meet() {
 
 #[test]
 fn open_slot_moves_over_tls_with_a_password_and_a_doubled_key_is_saved() {
+    skip_without_server!();
     let authority = Authority::new();
     let (certificate, key) = authority.issue("node", "127.0.0.1");
     let files = [authority.path("ca.pem"), certificate, key].map(|path| path.display().to_string());
@@ -144,6 +149,7 @@ fn open_slot_moves_over_tls_with_a_password_and_a_doubled_key_is_saved() {
 
 #[test]
 fn first_error_of_migrate_and_a_signal_leave_all_keys_reachable() {
+    skip_without_server!();
     let cluster = boot(Cluster::of(3, 0));
     let (owner, target, operator) = (cluster.primary(0), cluster.primary(1), Operator::new());
     write_keys(&cluster, owner, "b", "", 200_000);
@@ -166,6 +172,7 @@ fn first_error_of_migrate_and_a_signal_leave_all_keys_reachable() {
 
 #[test]
 fn owner_keeps_a_slot_whose_target_is_broken() {
+    skip_without_server!();
     for fault in Fault::Killed.or_all() {
         let cluster = boot(Cluster::of(3, 0));
         let (owner, target, operator) = (cluster.primary(0), cluster.primary(1), Operator::new());
