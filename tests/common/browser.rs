@@ -105,6 +105,10 @@ impl Browser {
 
     /// Calls a method of the protocol and returns its result.
     fn call(&self, method: &str, parameters: &Json) -> Json {
+        self.try_call(method, parameters).unwrap_or_else(|error| panic!("{method} {parameters}: {error}"))
+    }
+
+    fn try_call(&self, method: &str, parameters: &Json) -> Result<Json, Json> {
         let id = self.last.get() + 1;
         self.last.set(id);
         let mut call = json!({ "id": id, "method": method, "params": parameters });
@@ -117,8 +121,11 @@ impl Browser {
             let mut message =
                 self.messages.recv_timeout(HANGS).unwrap_or_else(|error| panic!("{method}: {error}"));
             if message["id"] == id {
-                assert!(message["error"].is_null(), "{method} {parameters}: {}", message["error"]);
-                return message["result"].take();
+                return if message["error"].is_null() {
+                    Ok(message["result"].take())
+                } else {
+                    Err(message["error"].take())
+                };
             }
             self.hear(message);
         }
@@ -163,8 +170,14 @@ impl Browser {
     /// Waits until a JavaScript expression is true; fails with the text of the page.
     pub fn until(&self, what: &str, expression: &str) {
         let until = Instant::now() + HANGS;
-        while self.eval(&format!("Boolean({expression})")) != true {
-            assert!(Instant::now() < until, "not within 30 s: {what}\n{}", self.text("body"));
+        let parameters = json!({ "expression": format!("Boolean({expression})"), "returnByValue": true });
+        loop {
+            // The call fails if the browser leaves the page meanwhile.
+            let reply = self.try_call("Runtime.evaluate", &parameters);
+            if reply.as_ref().is_ok_and(|reply| reply["result"]["value"] == true) {
+                return;
+            }
+            assert!(Instant::now() < until, "not within 30 s: {what}: {reply:?}\n{}", self.text("body"));
             sleep(Duration::from_millis(50));
         }
     }

@@ -107,6 +107,12 @@ fn steps_of_findings_make_the_cluster_well_again() {
     }
     let default = if is_full_run() { "" } else { SHORT_FORM };
     let only = std::env::var("CAMPAIGN_ONLY").unwrap_or_else(|_| default.to_owned());
+    for word in only.split(',') {
+        assert!(
+            all_scenes().any(|scene| scene.0.contains(word)),
+            "{word} in CAMPAIGN_ONLY selects no scenario"
+        );
+    }
     let waiting = Mutex::new(all_scenes().filter(|scene| only.split(',').any(|word| scene.0.contains(word))));
     let (rows, failed) = (Mutex::new(Vec::new()), Mutex::new(Vec::new()));
     std::thread::scope(|scope| {

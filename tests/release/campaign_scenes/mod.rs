@@ -96,6 +96,7 @@ fn every_fault_is_reported_and_no_planned_operation_pages() {
     }
     let only = std::env::var("CAMPAIGN_ONLY").unwrap_or_default();
     let scenes: Vec<_> = SCENARIOS.iter().filter(|(name, _)| name.contains(&only)).collect();
+    assert!(!scenes.is_empty(), "CAMPAIGN_ONLY={only} selects no scenario");
     let tables: Vec<Results> = scenes.iter().map(|_| Results::default()).collect();
     let (next, ended) = (AtomicUsize::new(0), Mutex::new(Vec::new()));
     let began = Instant::now();

@@ -50,6 +50,7 @@ fn expected_alerts_arrive_once_and_are_resolved() {
             (name, shape.boot())
         })
         .collect();
+    assert!(!clusters.is_empty(), "CAMPAIGN_ONLY={only} selects no cluster");
     // One cluster has a chain of its own, because its faults are those of the exporters.
     let chain_of = |own: bool| {
         let seeds = clusters.iter().filter(|(name, _)| (*name == "exporters") == own);
