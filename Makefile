@@ -77,7 +77,7 @@ fmt: ## format the code
 	$(CARGO) fmt --all
 
 docs: ## regenerate documents and golden files; check the diff before you commit it
-	UPDATE=1 $(optimised) $(CARGO) test --locked --tests -- --skip real_cluster
+	UPDATE=1 $(optimised) $(CARGO) test --locked --test core --test servers -- --test-threads 1 _up_to_date
 
 campaign: ## test every fault, its notifications and every procedure on real clusters; ten minutes without a fault; needs root or sudo
 	@scripts/setup

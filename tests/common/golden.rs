@@ -8,6 +8,8 @@ const SHOWN: usize = 12;
 
 /// Compares `actual` with the file at `path`, relative to the crate. With `UPDATE=1` in the environment it writes the
 /// file instead.
+///
+/// The name of the calling test must end with `_up_to_date`, because `make docs` runs only those tests.
 #[allow(clippy::disallowed_methods, reason = "UPDATE is a switch of the test run, not configuration")]
 pub(crate) fn golden(path: &str, actual: &str) {
     let file = Path::new(env!("CARGO_MANIFEST_DIR")).join(path);

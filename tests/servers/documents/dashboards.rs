@@ -26,7 +26,7 @@ fn assert_no_problems(problems: &[String]) {
 }
 
 #[test]
-fn files_are_normalised() {
+fn files_are_normalised_and_up_to_date() {
     for dashboard in all_dashboards() {
         let name = dashboard.name;
         golden(&path(name), &dashboard.with_summaries().to_normalised_text());

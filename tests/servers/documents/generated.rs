@@ -35,7 +35,7 @@ fn generated_tables_are_up_to_date() {
 }
 
 #[test]
-fn manual_pages_match_the_command_line() {
+fn manual_pages_are_up_to_date() {
     let made = tempfile::tempdir().unwrap();
     clap_mangen::generate_to(Cli::definition().disable_help_subcommand(true), made.path()).unwrap();
     for name in file_names(made.path()) {
@@ -47,7 +47,7 @@ fn manual_pages_match_the_command_line() {
 
 /// The package has them as files, because it may be built for a processor on which its program cannot run.
 #[test]
-fn shell_completions_match_the_command_line() {
+fn shell_completions_are_up_to_date() {
     for shell in ["bash", "zsh", "fish"] {
         let script = run(env!("CARGO_BIN_EXE_redis-cluster-exporter"), &["completions", shell]);
         golden(&format!("deploy/debian/completions/{shell}"), &script);

@@ -105,7 +105,7 @@ fn recording_rules_are_up_to_date() {
 }
 
 #[test]
-fn guide_has_the_tables_of_metrics_and_alerts() {
+fn tables_of_the_guide_are_up_to_date() {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(GUIDE);
     let guide = std::fs::read_to_string(path).unwrap();
     let (before, _) = guide.split_once("## Metrics\n").expect("a section Metrics");

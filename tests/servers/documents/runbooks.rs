@@ -80,7 +80,7 @@ fn there_is_exactly_one_runbook_for_each_check() {
 }
 
 #[test]
-fn headers_match_the_table_of_checks() {
+fn headers_are_up_to_date() {
     for check in CHECKS {
         let text = fs::read_to_string(absolute(&path(check.code))).unwrap();
         golden(&path(check.code), &with_header(&text, check));

@@ -188,7 +188,7 @@ fn json_report_has_the_documented_form_for_every_recorded_state() {
 }
 
 #[test]
-fn text_reports_match_their_golden_files() {
+fn text_reports_are_up_to_date() {
     for (server, name) in [("redis-7.0.15", "split_brain_active"), ("redis-7.0.15", "quorum_lost")] {
         let text = check_from(&[&captures::state(server, name).dir], &[]).out;
         // Steps are copied from the runbooks, which may change.

@@ -25,7 +25,7 @@ fn check(directory: &Path, arguments: &[&str], input: &str) -> (i32, String) {
 }
 
 #[test]
-fn file_and_standard_input_give_the_same_report() {
+fn reports_of_file_and_standard_input_are_equal_and_up_to_date() {
     let dir = tempdir().unwrap();
     let utf16: Vec<u8> = format!("\u{feff}{DEAD_SHARD}").encode_utf16().flat_map(u16::to_le_bytes).collect();
     fs::write(dir.path().join("paste.txt"), utf16).unwrap();

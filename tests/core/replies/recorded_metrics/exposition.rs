@@ -74,7 +74,7 @@ fn filter_exposition(result: &Arc<PollResult>, wanted: impl Fn(&str, Option<&str
 
 /// All metrics of one shard, for every server version.
 #[test]
-fn golden_files_of_a_healthy_shard() {
+fn metrics_of_a_healthy_shard_are_up_to_date() {
     for state in healthy_states() {
         let result = poll_once(&state);
         let first = state.truth["nodes"]["m1"]["id"].as_str().unwrap();
@@ -94,7 +94,7 @@ fn golden_files_of_a_healthy_shard() {
 }
 
 #[test]
-fn golden_files_of_faults() {
+fn metrics_of_faults_are_up_to_date() {
     for (server, name) in FAULT_STATES {
         let result = poll_once(&state(server, name));
         let joined = |name: &str| COMBINED_METRICS.iter().any(|wanted| name.starts_with(wanted));

@@ -109,7 +109,7 @@ fn schema_is_up_to_date() {
 }
 
 #[test]
-fn readme_lists_all_values() {
+fn values_in_the_readme_are_up_to_date() {
     let path = format!("{CHART}/README.md");
     let readme = text(&path);
     let (before, _) = readme.split_once("| value | default | meaning |").expect("a table of the values");

@@ -30,7 +30,7 @@ fn prometheus_rule() -> Value {
 }
 
 #[test]
-fn prometheus_rule_contains_all_alert_rules() {
+fn prometheus_rule_is_up_to_date() {
     golden(PROMETHEUS_RULE, &format!("{:#}\n", prometheus_rule()));
     // There is no third rule file. That of the migration is loaded only by those who need it.
     let is_rule_file = |path: &&String| path.ends_with(".rules.yml") && !path.contains("/migration/");
