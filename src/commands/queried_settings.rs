@@ -2,7 +2,7 @@
 
 /// Settings that are queried with a single CONFIG GET. They are listed by name, because `*` would also return
 /// passwords. Redis 6.2 replies to several names with an error, and gets one command for each.
-pub const QUERIED_SETTINGS: [&str; 58] = [
+pub const QUERIED_SETTINGS: [&str; 60] = [
     // It must stay the first one: captures name the file of the reply after it.
     "appendonly",
     "active-defrag-cycle-min",
@@ -23,6 +23,7 @@ pub const QUERIED_SETTINGS: [&str; 58] = [
     "cluster-announce-ip",
     "cluster-databases",
     "cluster-link-sendbuf-limit",
+    "cluster-manual-failover-timeout",
     "cluster-migration-barrier",
     "cluster-node-timeout",
     "cluster-port",
@@ -56,6 +57,7 @@ pub const QUERIED_SETTINGS: [&str; 58] = [
     "repl-throttling-enabled",
     "repl-timeout",
     "save",
+    "shutdown-on-sigterm",
     "slowlog-log-slower-than",
     "slowlog-max-len",
     "stop-writes-on-bgsave-error",

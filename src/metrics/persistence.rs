@@ -70,7 +70,7 @@ pub(super) static METRICS: &[Metric] = &[
         "Memory copied so far by the running child process",
         from_info("current_cow_size"),
     ),
-    Metric::counter("node_rdb_saves_total", "Background saves, 7.0 and later", from_info("rdb_saves")),
+    Metric::counter("node_rdb_saves_total", "Saves of an RDB file, 7.0 and later", from_info("rdb_saves")),
     Metric::counter(
         "node_aof_rewrites_total",
         "Rewrites of the append-only file, 7.0 and later",

@@ -35,7 +35,7 @@ pub(super) static METRICS: &[Metric] = &[
     ),
     Metric::counter(
         "node_connections_rejected_total",
-        "Connections rejected because maxclients was reached",
+        "Connections rejected because of maxclients or protected mode",
         from_info("rejected_connections"),
     ),
     Metric::counter(

@@ -1,7 +1,7 @@
 //! Settings of a healthy server.
 
 /// Every setting that the exporter reads, with a harmless value.
-pub(super) const HEALTHY_SETTINGS: [(&str, &str); 58] = [
+pub(super) const HEALTHY_SETTINGS: [(&str, &str); 60] = [
     ("active-defrag-cycle-min", "1"),
     ("active-defrag-ignore-bytes", "104857600"),
     ("active-defrag-threshold-lower", "10"),
@@ -21,6 +21,7 @@ pub(super) const HEALTHY_SETTINGS: [(&str, &str); 58] = [
     ("cluster-announce-ip", ""),
     ("cluster-databases", "1"),
     ("cluster-link-sendbuf-limit", "0"),
+    ("cluster-manual-failover-timeout", "5000"),
     ("cluster-migration-barrier", "1"),
     ("cluster-node-timeout", "15000"),
     ("cluster-port", "0"),
@@ -54,6 +55,7 @@ pub(super) const HEALTHY_SETTINGS: [(&str, &str); 58] = [
     ("repl-throttling-enabled", "no"),
     ("repl-timeout", "60"),
     ("save", "3600 1 300 100 60 10000"),
+    ("shutdown-on-sigterm", "default"),
     ("slowlog-log-slower-than", "10000"),
     ("slowlog-max-len", "128"),
     ("stop-writes-on-bgsave-error", "yes"),

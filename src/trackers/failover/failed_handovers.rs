@@ -69,13 +69,18 @@ impl FailedHandoverTracker {
                 view.member(*id).is_some_and(|it| it.owns_slots() && it.config_epoch == requests.epoch);
             has_kept_role && !requests.polls.is_empty()
         });
-        self.requests.iter().filter_map(|(id, requests)| Some((*id, requests.sum_failed(now)?))).collect()
+        self.requests
+            .iter()
+            .filter_map(|(id, requests)| Some((*id, requests.sum_failed(view.member(*id)?, now)?)))
+            .collect()
     }
 }
 
 impl Requests {
-    fn sum_failed(&self, now: MonotonicTime) -> Option<FailedHandovers> {
-        let failed = &self.polls[..self.polls.partition_point(|(at, _)| now.duration_since(*at) >= TIMEOUT)];
+    fn sum_failed(&self, owner: &Member, now: MonotonicTime) -> Option<FailedHandovers> {
+        let millis = owner.setting("cluster-manual-failover-timeout").and_then(|value| value.parse().ok());
+        let timeout = millis.map_or(TIMEOUT, Duration::from_millis);
+        let failed = &self.polls[..self.polls.partition_point(|(at, _)| now.duration_since(*at) >= timeout)];
         let count = failed.iter().map(|(_, count)| u64::from(*count)).sum();
         Some(FailedHandovers { count, first_at: failed.first()?.0, last_at: failed.last()?.0 })
     }

@@ -1,6 +1,7 @@
 //! Confirms that a failover was a handover, which loses no writes. Reported by `failover_happened`. Three conditions must hold:
 //!
-//! 1. The roles changed within one poll of a request, which the new primary counts as a message `mfstart`.
+//! 1. The roles changed within one poll of a request, which the new primary counts as a message `mfstart`. The end of a primary
+//!    with `shutdown-on-sigterm failover` is a request, too.
 //! 2. The old primary kept replying until then. It may be stopped at once afterwards, as in a rolling restart.
 //! 3. The new primary counted exactly one `CLUSTER FAILOVER`. A request that timed out, followed by `FORCE`, counts two.
 //!
@@ -48,6 +49,8 @@ impl Reading {
 #[derive(Clone, Debug, Default)]
 struct NodeCounters {
     readings: Readings<Reading>,
+    /// The reading before the last one.
+    previous: Option<Reading>,
     /// The last reading before its latest request; `None` if there was no request since the counters began.
     before_request: Option<Reading>,
     /// The last poll that showed a new message about a failed node.
@@ -78,6 +81,7 @@ impl NodeCounters {
         if continuity != Continuity::Continued {
             self.before_request = None;
         }
+        self.previous = before;
         let Some(before) = before else { return };
         if measure_growth(now.requests, before.requests) > Some(0) {
             self.before_request = Some(before);
@@ -108,6 +112,24 @@ impl HandoverTracker {
         self.nodes.retain(|id, _| view.member(*id).is_some());
         for member in &view.members {
             self.nodes.entry(member.id).or_default().add_reply(member, view.polled_at);
+        }
+    }
+
+    /// Adds the request that Valkey sends through replication when it is shut down, if the old primary has just ended with that setting.
+    pub(super) fn add_shutdown(&mut self, view: &ClusterView, last: &ClusterView, old: NodeId, new: NodeId) {
+        let setting = last.member(old).and_then(|old| old.setting("shutdown-on-sigterm"));
+        let uptime =
+            view.member(old).and_then(Member::snapshot_with_info).and_then(NodeSnapshot::uptime_seconds);
+        let elapsed = view.polled_at.seconds_since(last.polled_at);
+        let has_ended = uptime.is_none_or(|uptime| uptime as f64 <= elapsed);
+        if let Some(node) = self.nodes.get_mut(&new)
+            && has_ended
+            && setting.is_some_and(|words| words.contains("failover"))
+            && node
+                .before_request
+                .is_none_or(|before| view.polled_at.seconds_since(before.at) > MAX_REQUEST_AGE * elapsed)
+        {
+            node.before_request = node.previous;
         }
     }
 

@@ -197,6 +197,9 @@ impl TopologyTracker {
                 continue;
             }
             let Takeover { old_owner, old_label, gap_seconds, has_replied, .. } = takeover;
+            if let Some(last) = last {
+                self.handovers.add_shutdown(view, last, old_owner, member.id);
+            }
             let may_be_handover =
                 last.is_some_and(|last| self.handovers.has_kept_replying(view, last, old_owner, member.id));
             self.failovers.push(Failover {

@@ -304,8 +304,8 @@ fn settings_are_those_that_were_requested() {
         naive.sort();
         assert_eq!(settings.0, naive, "{case}");
         assert!(naive.iter().all(|(name, _)| QUERIED_SETTINGS.contains(&name.as_str())), "{case}");
-        // 33 of them were not recorded; 6.2 lacks three more.
-        let missing = if case.state.server == "redis-6.2.16" { 36 } else { 33 };
+        // 35 of them were not recorded; 6.2 lacks three more.
+        let missing = if case.state.server == "redis-6.2.16" { 38 } else { 35 };
         assert!(naive.len() >= QUERIED_SETTINGS.len() - missing, "{case}: {} settings", naive.len());
     });
 }

@@ -7,6 +7,7 @@ use redis_cluster_exporter::model::cluster_nodes::FailureFlag;
 use redis_cluster_exporter::model::finding::Severity;
 
 use crate::checks::polls::{POLL, PollSequence, healthy, later, poll_all};
+use crate::checks::timeline::Timeline;
 use crate::common::analyzed_replies::samples;
 use crate::common::scenario::{Analyzer, CheckedPoll, commands, evidence};
 use crate::common::simulated_cluster::{Cluster, START};
@@ -70,6 +71,20 @@ fn assert_unconfirmed(checked: &CheckedPoll, situation: &str) {
 /// A poll in which the counts by command are those of an earlier one.
 fn poll_without_counts(polls: &mut PollSequence, cluster: &Cluster) -> CheckedPoll {
     polls.poll_with(cluster, |_, snapshot| snapshot.command_stats_at = Some(START))
+}
+
+#[test]
+fn failover_at_a_shutdown_is_a_handover_only_with_that_setting() {
+    for (setting, has_ended, expected) in
+        [("failover", true, true), ("failover", false, false), ("default", true, false)]
+    {
+        let before = healthy().setting("m1", "shutdown-on-sigterm", setting);
+        let after = counted(before.clone(), "r1", 0, 1).promote("r1");
+        let after = if has_ended { restarted(after, "m1") } else { after };
+        let mut timeline = Timeline::new();
+        timeline.poll(&before, 2);
+        assert_eq!(is_planned(&timeline.poll(&after, 4)), Some(expected), "{setting}, {has_ended}");
+    }
 }
 
 #[test]

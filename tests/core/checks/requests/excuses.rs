@@ -38,6 +38,8 @@ fn three_handovers_that_change_no_role_are_reported_until_one_does() {
         "slots_interrupted",
         &["Stop the operator", "Look for that program", "Let the program continue"],
     );
+    let patient = cluster.clone().setting("m1", "cluster-manual-failover-timeout", "60000");
+    assert_eq!(timeline.poll(&patient, 1).findings("slots_interrupted"), []);
     assert!(timeline.poll(&cluster.promote("r1"), 1).is_clear("slots_interrupted"));
 }
 
