@@ -327,8 +327,7 @@ groups:
 
       # Condition: rediscluster_check_firing{check="replication_lag"} is 1. A replica is more than limits.replication_lag_bytes
       # (default 10 MB) behind its primary, or a write has been missing on it for more than limits.replication_lag_seconds (default
-      # 30 s). The first sentence of the alert names the cause. The next sentences say whether the lag grows, and when the link will
-      # be closed.
+      # 30 s).
       # Default limits: replication_lag_bytes 10MB, replication_lag_seconds 30s.
       # Hold: 1m, unless checks.replication_lag.hold is set.
       # Metrics: rediscluster_node_replication_lag_bytes, rediscluster_node_replication_lag_seconds.

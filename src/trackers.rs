@@ -19,6 +19,7 @@ pub(crate) mod previous_poll;
 pub(crate) mod replication;
 pub(crate) mod requests;
 mod restarts;
+mod resume;
 pub(crate) mod rises;
 mod service_signs;
 pub(crate) mod settings;
@@ -58,6 +59,7 @@ use previous_poll::{LastReplies, PreviousPoll};
 use replication::{FullSyncTracker, ReplicationTracker};
 use requests::{Conditions, HealthyRates, PauseTracker, RequestTracker, list_idle_ends};
 use restarts::RestartTracker;
+pub(crate) use resume::SHORT_ABSENCE;
 use rises::RiseTracker;
 use settings::{Outages, SettingTracker};
 use slots::{GapTracker, MemberFacts, SlotConflicts, update_conflicts};
@@ -73,13 +75,6 @@ const MIN_RATE_WINDOW: f64 = 3.0;
 
 /// A longer time between two polls, in intervals, is a pause of the exporter.
 pub(crate) const MAX_POLL_INTERVALS: u32 = 3;
-
-/// Longest absence of the exporter after which migrations, gaps and traffic count as going on.
-pub(crate) const SHORT_ABSENCE: Duration = Duration::from_secs(600);
-
-/// Longest absence of the exporter after which the keys of a new process are compared with the stored ones. After a longer one,
-/// clients may have deleted them.
-const MAX_COMPARED_ABSENCE: Duration = Duration::from_secs(6 * 3600);
 
 /// Everything that is tracked over time in one cluster. The fields that serde does not skip are the format of state files.
 /// Totals are not stored: Prometheus expects a counter to begin at 0.
@@ -342,27 +337,6 @@ impl Trackers {
             is_from_captures: false,
             event_log: Arc::default(),
             hot_slots: BTreeMap::new(),
-        }
-    }
-
-    /// Prepares stored trackers for the first poll after an absence of the exporter: forgets what is too old to judge by.
-    pub(crate) fn resume(&mut self, absence: Duration) {
-        if absence > SHORT_ABSENCE {
-            self.topology.is_outdated = true;
-            self.orphaned_keys.clear();
-            self.absences.mark_unobserved();
-            self.migration_progress = MigrationTracker::default();
-            self.migrate_calls = MigrateTracker::default();
-            self.traffic = TrafficTracker::default();
-            self.hit_rates = HitRateTracker::default();
-            self.gaps.forget_open_gaps();
-            self.requests.forget_levels();
-        }
-        if absence > MAX_COMPARED_ABSENCE {
-            self.key_histories.clear();
-            self.data_loss.forget_keys();
-            self.moves.forget_keys();
-            self.flushes.forget_keys();
         }
     }
 

@@ -182,7 +182,7 @@ pub(crate) const MAYBE_OLDER: &str = "MAYBE_OLDER";
 /// The role of stopped replicas that may have keys, and whose primary starts first from its RDB file.
 pub(crate) const STARTED_LATER: &str = "STARTED_LATER";
 
-/// The role of replicas that may have missed a flush, or the loss of slots. No hold prevents that they delete their keys when they return.
+/// The role of nodes that may have missed a flush, or the loss of slots. No hold prevents that they delete their keys when they return.
 pub(crate) const MISSED_DELETION: &str = "MISSED_DELETION";
 
 /// The role of nodes that have lost most of their keys. They are never saved, because their old file may still have the keys.

@@ -97,7 +97,7 @@ pub(super) fn resume_primary(call: &Call<'_>) -> Finding {
         }) {
             Some(replica) => replicas.push(replica),
             None if view.followers(primary.id).all(|replica| replica.count_shard_keys() == Some(0)) => {
-                lone.push(primary)
+                lone.push(primary);
             }
             None => waiting.push(primary),
         }

@@ -17,10 +17,12 @@ use crate::model::finding::{
     SAVED_IN_DOUBT, STAKES, UNSAVED,
 };
 use crate::model::persistence::Persistence;
-use crate::shard::{KeyShortage, Presence, find_key_shortage, find_winner, is_claimant, is_spare_copy};
+use crate::shard::{
+    KeyShortage, Presence, find_key_shortage, find_winner, is_claimant, is_most_lost, is_spare_copy,
+};
 use replicas::{
     find_serving_node, has_missed_loss_of_slots, has_seen_evidence, has_started_since, judge_failed_replica,
-    judge_running_replica,
+    judge_running_replica, may_have_lost_slots,
 };
 
 /// Seconds by which one event must precede another, for their order to be certain.
@@ -88,8 +90,11 @@ pub(in crate::checks) fn with_unsaved_nodes(context: &Context<'_>, finding: Find
         let is_flushed = find_serving_node(context, node).is_some_and(Member::has_run_flush);
         unsaved.push(node);
         in_doubt.extend(matches!(judge_last_copy(context, node), LastCopy::Unknown).then_some(node));
-        behind.extend((is_flushed || has_missed_loss_of_slots(context, node)).then_some(node));
-        outliving.extend(restores::outlives_primary(context, node).then_some(node));
+        behind.extend(
+            (is_flushed || has_missed_loss_of_slots(context, node) || may_have_lost_slots(context, node))
+                .then_some(node),
+        );
+        outliving.extend(newest::outlives_primary(context, node).then_some(node));
     }
     let finding = match unsaved.is_empty() {
         true => finding,
@@ -257,7 +262,14 @@ pub(in crate::checks) fn find_emptied_primary<'a>(
 ) -> Option<&'a Member> {
     let primary = context.view.primary_of(replica).filter(|primary| primary.owns_slots())?;
     let own_keys = primary.keys()?;
+    let loaded = primary.snapshot_with_info().and_then(NodeSnapshot::count_loaded_keys).unwrap_or(0);
     let is_emptied = match replica.keys() {
+        // Clients have deleted the keys that it has loaded.
+        Some(keys)
+            if !is_most_lost(keys, loaded) && !primary.has_run_flush() && !primary.has_foreign_keys() =>
+        {
+            false
+        }
         Some(_) => find_key_shortage(primary, replica) == Some(KeyShortage::Emptied),
         None if last_keys(context, replica.id) != NeverSeen || !may_have_last_copy(context, replica) => false,
         None if context.history.data_losses.contains_key(&primary.id) => false,
@@ -265,10 +277,7 @@ pub(in crate::checks) fn find_emptied_primary<'a>(
             primary.has_run_flush() || has_started_since(context, primary, replica, CERTAIN_SECONDS)
         }
         None => {
-            primary
-                .snapshot_with_info()
-                .and_then(NodeSnapshot::count_loaded_keys)
-                .is_none_or(|keys| keys == 0)
+            loaded == 0
                 && seconds_since_last_reply(context, replica.id).is_some()
                 && has_started_since(context, primary, replica, 1.0)
         }

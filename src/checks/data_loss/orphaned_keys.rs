@@ -113,6 +113,9 @@ fn build_finding(context: &Context<'_>, member: &Member, orphans: &OrphanedKeys)
         .with_evidence("owned", member.slots.clone())
         .with_optional_evidence("found_in", found_in.non_empty())
         .with_evidence("slots_have_owner", true);
+    if member.has_foreign_keys() {
+        return Some(finding.in_situation("keys_of_a_former_shard"));
+    }
     if found_in.is_empty() {
         return Some(finding.in_situation("server_hides_the_keys"));
     }

@@ -141,7 +141,11 @@ fn list_forgotten_nodes<'a>(context: &Context<'a>) -> Vec<&'a Member> {
 fn describe_takeover(context: &Context<'_>, failed: &Member) -> Option<String> {
     let successor = context.view.find_successor(failed)?;
     let is_covered = context.view.coverage.covered == SlotSet::all();
-    let served = if is_covered { "clients are served" } else { "serves its slots" };
+    let served = match is_covered {
+        _ if context.history.data_losses.contains_key(&successor.id) => "lacks most of its keys",
+        true => "clients are served",
+        false => "serves its slots",
+    };
     Some(match successor.shard == failed.shard {
         true => format!("its replica {successor} has taken over, and {served}"),
         false => format!("a replica has taken over, probably {successor}, and {served}"),

@@ -25,8 +25,9 @@ const CHANGES: [&str; 5] = [" SHUTDOWN", " KILL", " CLUSTER RESET", " CLUSTER RE
 pub(crate) fn find_refusal(steps: &[MarkedStep], view: &ClusterView) -> Option<String> {
     for step in steps {
         for call in &step.calls {
-            // A step replaces characters that no real host name has.
-            let is_typed = !format!("{call:?}").contains(char::REPLACEMENT_CHARACTER);
+            // A step replaces characters that no real host name has, and no real host is named like a URL.
+            let text = format!("{call:?}");
+            let is_typed = !text.contains(char::REPLACEMENT_CHARACTER) && !text.contains("[https://");
             for part in call.split().expect("a valid call") {
                 if is_typed && let Err(reason) = decide(&part.operation, view) {
                     return Some(format!("{:?} is refused: {reason}", part.operation));

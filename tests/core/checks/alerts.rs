@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::common::analyzed_replies::exposition;
-use crate::common::scenario::{Analyzer, CheckedPoll, commands};
+use crate::common::scenario::{Analyzer, CheckedPoll};
 use crate::common::simulated_cluster::{Cluster, Link};
 use redis_cluster_exporter::checks::CheckSettings;
 use redis_cluster_exporter::model::alert::Alert;
@@ -201,7 +201,7 @@ fn texts_of_cause_and_consequence_have_the_commands_of_the_page() {
     let mut analyzer = Analyzer::new();
     analyzer.poll(&with_failed_primary());
     let checked = poll_as_planned(&mut analyzer, with_failed_primary().later(Duration::from_secs(60)));
-    let lines = commands(&checked, "slots_uncovered").into_iter().map(|line| line.replace(" --yes", ""));
+    let lines = checked.shown_commands("slots_uncovered").into_iter();
     let expected = Vec::from_iter(lines.filter(|line| line.contains("redis-cl")));
     for code in ["slots_uncovered", "node_failed"] {
         let alert = checked.0.alerts.iter().find(|alert| alert.check == code).unwrap();

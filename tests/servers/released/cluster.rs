@@ -40,7 +40,7 @@ pub(super) fn broken_cluster_on(service: Option<&'static Service>) -> Arc<PollRe
     let lost = moved.clone().kill("m3").kill("r3").seen_by_all("m3", FailureFlag::Fail).claims("m2", 0..=100);
     let migrating = |keys| {
         let open = lost.clone().open_slot(6000, "m2", "r1").key_count("m2", 6000, keys);
-        open.info("m2", "db0", "keys=5461,expires=0,avg_ttl=0")
+        open.info("m2", "db0", "keys=5461,expires=0,avg_ttl=0").info("m2", "migrate_cached_sockets", "1")
     };
     let polls = [
         healthy.clone(),

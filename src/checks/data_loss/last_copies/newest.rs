@@ -9,7 +9,7 @@ use crate::checks::node_states::was_seen_until_failure;
 use crate::checks::prelude::*;
 use crate::model::finding::{MAYBE_NEWER, MAYBE_OLDER, STARTED_LATER};
 use crate::model::persistence::Persistence;
-use crate::shard::replicas_of;
+use crate::shard::{find_root, replicas_of};
 use crate::trackers::node_states::{KeyCopies, KeyCopy};
 
 /// Seconds by which the times of two copies can be wrong, because servers report whole seconds.
@@ -33,9 +33,12 @@ pub(in crate::checks) fn is_file_preferred(
     matches!(compare(context, primary, replica), Newest::Primary | Newest::ProbablyPrimary)
 }
 
-/// Whether the RDB file of a stopped primary is known to be newer than the keys of this replica.
-pub(super) fn is_file_newer(context: &Context<'_>, primary: &Member, replica: &Member) -> bool {
-    compare(context, primary, replica) == Newest::Primary
+/// Whether a replica runs while its primary is down, and may have keys with which the primary does not return.
+pub(super) fn outlives_primary(context: &Context<'_>, node: &Member) -> bool {
+    let primary = find_root(context.view, node).filter(|_| node.is_up());
+    primary.is_some_and(|it| {
+        !context.view.is_running(it) && it.owns_slots() && compare(context, it, node) != Newest::Primary
+    })
 }
 
 /// The replicas of a failed primary that do not show their keys, and may have newer ones than its files. The newest comes first.

@@ -102,10 +102,22 @@ pub(super) fn has_missed_loss_of_slots(context: &Context<'_>, node: &Member) -> 
         return true;
     }
     let Some(primary) = node.primary.filter(|_| !node.is_up()) else { return false };
-    let mut others = context.view.owners().filter(|owner| owner.id != primary);
     context.history.moved_losses.iter().any(|loss| loss.old_owner == primary)
         || (last_keys(context, node.id) == NeverSeen
-            && others.any(|owner| owner.count_calls(&["cluster|bumpepoch"]) > 0))
+            && list_bumped_owners(context).any(|owner| owner.id != primary))
+}
+
+/// Whether an owner that the exporter has never seen may have lost some of its slots by force. It deletes their keys when it returns.
+pub(super) fn may_have_lost_slots(context: &Context<'_>, owner: &Member) -> bool {
+    owner.owns_slots()
+        && last_keys(context, owner.id) == NeverSeen
+        && list_bumped_owners(context)
+            .any(|other| other.config_epoch > owner.config_epoch && other.slots.len() > owner.slots.len() + 1)
+}
+
+/// The owners that have raised their epoch without an election, as is needed to take slots by force.
+fn list_bumped_owners<'a>(context: &Context<'a>) -> impl Iterator<Item = &'a Member> {
+    context.view.owners().filter(|owner| owner.count_calls(&["cluster|bumpepoch"]) > 0)
 }
 
 /// Whether a replica that is cut off still lists slots for its primary that are gone, although that primary has migrated nothing.

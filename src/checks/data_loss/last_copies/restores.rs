@@ -3,12 +3,12 @@
 //! A restore brings back the keys that clients have deleted. Only in a shard that has lost most of its keys does it certainly gain
 //! more than that.
 
+use super::has_lost_keys;
 use super::replicas::{find_serving_node, has_missed_loss_of_slots};
-use super::{has_lost_keys, newest};
 use crate::checks::framework::remembered::{absence, last_keys, measure_own_writes};
 use crate::checks::prelude::*;
 use crate::model::formats::format_keys;
-use crate::shard::{DELETING_COMMANDS, find_root, find_winner, is_most_lost};
+use crate::shard::{DELETING_COMMANDS, find_winner, is_most_lost};
 
 /// The node that serves the slots of which this node has keys.
 fn find_receiver<'a>(context: &Context<'a>, node: &Member) -> Option<&'a Member> {
@@ -47,14 +47,6 @@ pub(super) fn has_missed_loss(context: &Context<'_>, node: &Member) -> bool {
         _ if shares_history && has > 0 && !is_seen && !receiver.has_run_flush() => false,
         _ => is_most_lost(had, has.saturating_add(deletes)),
     }
-}
-
-/// Whether a replica runs while its primary is down, and may have keys with which the primary does not return.
-pub(super) fn outlives_primary(context: &Context<'_>, node: &Member) -> bool {
-    let primary = find_root(context.view, node).filter(|_| node.is_up());
-    primary.is_some_and(|it| {
-        !context.view.is_running(it) && it.owns_slots() && !newest::is_file_newer(context, it, node)
-    })
 }
 
 /// What a restore of the keys of a node gains and brings back, as the rest of a sentence after its name; empty if that is unknown.

@@ -1,8 +1,10 @@
 //! A replica that has come from another shard has none of the keys of its new shard until it has synced.
 
+use redis_cluster_exporter::model::node_snapshot::{KeyCount, NodeSnapshot};
+use redis_cluster_exporter::model::slots::SlotSet;
 use redis_cluster_exporter::operations::topology::promote::{self, Request};
 
-use crate::checks::polls::{healthy, on_all};
+use crate::checks::polls::{PollSequence, healthy, on_all};
 use crate::checks::timeline::{Timeline, failed, with_keys};
 use crate::common::scenario::{analyze, commands, evidence};
 use crate::common::simulated_cluster::{Cluster, Link};
@@ -56,8 +58,25 @@ fn election_before_the_first_sync_loses_the_keys_until_half_are_back() {
         ["m2", "r1"].iter().fold(elected, |it, name| it.info(name, "master_replid", &"4".repeat(40)));
     let checked = timeline.poll(&elected, 3);
     assert_eq!(evidence(checked.finding("data_lost"), "keys_now"), "0");
+    assert!(checked.finding("node_failed").summary.contains("lacks most of its keys"));
     assert!(!timeline.poll(&with_keys(elected.clone(), &["r2"], 4499), 1).is_clear("data_lost"));
     assert!(timeline.poll(&with_keys(elected, &["r2"], 4500), 1).is_clear("data_lost"));
+}
+
+#[test]
+fn keys_of_the_former_shard_are_not_moved_back_to_it() {
+    let count = |name: &str, snapshot: &mut NodeSnapshot| {
+        if name == "r2" {
+            snapshot.full_key_count =
+                Ok(KeyCount { total_keys: 3000, slots: SlotSet::all(), keys_by_slot: vec![(6000, 3000)] });
+        }
+    };
+    let mut polls = PollSequence::default();
+    polls.poll(&moved());
+    polls.poll_with(&elected(SECOND_SHARD), count);
+    let checked = polls.poll_with(&elected(SECOND_SHARD), count);
+    assert_eq!(checked.finding("orphaned_keys").situation, "keys_of_a_former_shard");
+    assert_eq!(commands(&checked, "orphaned_keys"), [""; 0]);
 }
 
 #[test]

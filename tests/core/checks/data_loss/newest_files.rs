@@ -82,7 +82,7 @@ fn later_save_serves_whichever_node_has_replied_last() {
         (&[Save("m1"), Save("r1"), KillBoth, RestartExporter], ("r1", false)),
         (&[Save("r1"), Kill("r1"), Save("m1"), Kill("m1")], ("m1", false)),
         // The node that has run for longer may have saved at its shutdown.
-        (&[Save("r1"), Kill("r1"), Wait, Kill("m1")], ("r1", true)),
+        (&[Save("r1"), Kill("r1"), Kill("m1")], ("r1", true)),
         (&[Save("m1"), Kill("m1"), Kill("r1")], ("m1", true)),
     ];
     for (events, expected) in cases {

@@ -97,7 +97,8 @@ fn stopped_node_is_rescued_only_if_its_primary_may_lack_its_keys() {
     watch(&saving("rdb"), &dead_replica).assert_steps("node_failed", &REJOINING);
     analyze(&dead_replica).assert_steps("node_failed", &COPYING);
     // A primary that has loaded its RDB file lacks the last writes, although it has nearly as many keys.
-    let young_primary = restarted(dead_replica, "m1", 16_000);
+    let young_primary =
+        restarted(dead_replica, "m1", 16_000).info("m1", "rdb_last_load_keys_loaded", "16000");
     watch(&saving("rdb"), &young_primary).assert_steps("node_failed", &RESCUING);
     let emptied = analyze(&with_keys(young_primary, &["m1"], 0));
     emptied.assert_steps("node_failed", &RESCUING[..3]);

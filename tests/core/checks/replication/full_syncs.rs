@@ -87,7 +87,9 @@ fn full_syncs_after_a_change_of_primary_are_expected() {
     let polls = |link: Link, counts: [u64; 5]| {
         let start = Cluster::healthy(3, 3);
         let there = follow(start.clone(), &all, "m2");
-        let there = all.iter().fold(there, |cluster, name| cluster.link(name, link));
+        let there = all.iter().fold(there, |cluster, name| {
+            cluster.link(name, link).info(name, "master_replid", &"1".repeat(40))
+        });
         let back = follow(start.clone(), &all, "m2");
         let count =
             |cluster: &Cluster, syncs: u64| cluster.clone().info("m2", "sync_full", &syncs.to_string());

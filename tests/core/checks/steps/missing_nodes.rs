@@ -207,6 +207,18 @@ fn replica_that_has_missed_the_loss_of_slots_is_copied_before_it_returns() {
 }
 
 #[test]
+fn unseen_owner_that_has_lost_some_slots_by_force_is_copied_before_it_returns() {
+    let forced = Cluster::healthy(3, 0).assign("m2", 0..=3999).epoch("m2", 9);
+    for down in [lose(forced.clone(), "m1"), failed(forced, "m1")] {
+        let is_copied = |cluster: &Cluster| {
+            analyze(cluster).shown_steps("slots_uncovered")[1].starts_with("Copy the data")
+        };
+        assert!(!is_copied(&down));
+        assert!(is_copied(&down.info("m2", "cmdstat_cluster|bumpepoch", "calls=1,usec=9")));
+    }
+}
+
+#[test]
 fn last_copy_of_keys_comes_before_missing_redundancy() {
     let emptied =
         healthy().info("m1", "cmdstat_flushall", "calls=1,usec=9").info("m1", "db0", "keys=0,expires=0");
