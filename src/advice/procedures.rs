@@ -162,7 +162,7 @@ impl Progress {
                 }
             }
             REPAIR_DISK => {
-                self.repaired.extend(["FAILING", "UNCHECKED"].map(|it| roles.nodes_with_role(it)).concat())
+                self.repaired.extend(["FAILING", "UNCHECKED"].map(|it| roles.nodes_with_role(it)).concat());
             }
             PROMOTE | TAKE_OVER => self.promoted.extend(ids),
             GIVE_UP => self.given_up.extend(ids),

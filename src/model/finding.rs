@@ -170,8 +170,8 @@ pub(crate) const STAKES: &str = "STAKES";
 /// The role of nodes whose shard has lost its data. Their saved keys are restored without a decision.
 pub(crate) const MISSED_LOSS: &str = "MISSED_LOSS";
 
-/// The role of replicas that run while their primary is down. Their saved keys are restored if the primary returns without them.
-pub(crate) const OUTLIVES_PRIMARY: &str = "OUTLIVES_PRIMARY";
+/// The role of nodes whose shard can lose its data during the steps. Their saved keys are restored if that happens.
+pub(crate) const RESTORED_IF_LOST: &str = "RESTORED_IF_LOST";
 
 /// The role of replicas whose keys seem to be older than the RDB file of their stopped primary, although that is not certain.
 pub(crate) const MAYBE_NEWER: &str = "MAYBE_NEWER";

@@ -7,7 +7,7 @@ use crate::advice::placeholders::{MAX_NAMED_NODES, find_values, to_code};
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::finding::{
-    AWAY_TOGETHER, Finding, LOST_KEYS, MISSED_LOSS, OUTLIVES_PRIMARY, STAKES, UNSAVED,
+    AWAY_TOGETHER, Finding, LOST_KEYS, MISSED_LOSS, RESTORED_IF_LOST, STAKES, UNSAVED,
 };
 use crate::shard::Presence::Silent;
 
@@ -52,7 +52,7 @@ pub(super) fn restore(call: &Call<'_>) -> Finding {
     let is_lost = |node: &Member| takes_all || call.has_role(node, MISSED_LOSS);
     let (mut saved, mut options, mut undecided) = (Vec::new(), Vec::new(), Vec::new());
     for node in find_all(&progress.files).into_iter().chain(call.nodes(1)).filter(|_| target.is_some()) {
-        if is_lost(node) || call.has_role(node, OUTLIVES_PRIMARY) || progress.given_up.contains(&node.id) {
+        if is_lost(node) || call.has_role(node, RESTORED_IF_LOST) || progress.given_up.contains(&node.id) {
             saved.push(node);
             options.push(if is_lost(node) { "" } else { "--if-lost" }.to_owned());
         } else {

@@ -13,7 +13,7 @@ use crate::checks::framework::remembered::{
 use crate::checks::node_states::{seconds_since_last_reply, was_seen_until_failure};
 use crate::checks::prelude::*;
 use crate::model::finding::{
-    DOUBTFUL_DISK, FAILED_SAVE, LOST_KEYS, MISSED_DELETION, MISSED_LOSS, OUTLIVES_PRIMARY, Placeholder,
+    DOUBTFUL_DISK, FAILED_SAVE, LOST_KEYS, MISSED_DELETION, MISSED_LOSS, Placeholder, RESTORED_IF_LOST,
     SAVED_IN_DOUBT, STAKES, UNSAVED,
 };
 use crate::model::persistence::Persistence;
@@ -74,7 +74,7 @@ pub(in crate::checks) fn with_unsaved_nodes(context: &Context<'_>, finding: Find
     let (failing, mut doubtful): (Vec<_>, Vec<_>) =
         missing.partition(|node| has_failed_to_save(context, node));
     doubtful.retain(|node| may_have_full_disk(context, node));
-    let [mut unsaved, mut in_doubt, mut behind, mut restored, mut outliving, mut emptied] =
+    let [mut unsaved, mut in_doubt, mut behind, mut restored, mut at_risk, mut emptied] =
         [const { Vec::new() }; 6];
     let has_role = |node: &Member, role| finding.nodes_with_role(role).contains(&node.id);
     for &node in &nodes {
@@ -84,6 +84,9 @@ pub(in crate::checks) fn with_unsaved_nodes(context: &Context<'_>, finding: Find
         let is_unsaved = has_role(node, UNSAVED) || is_loser || may_have_last_copy(context, node);
         let is_lost = follows_emptied || (is_unsaved && restores::has_missed_loss(context, node));
         restored.extend(is_lost.then_some(node));
+        let is_at_risk = restores::may_lose_slots_in_a_tie(view, node)
+            || (is_unsaved && newest::outlives_primary(context, node));
+        at_risk.extend(is_at_risk.then_some(node));
         if !is_unsaved {
             continue;
         }
@@ -94,7 +97,6 @@ pub(in crate::checks) fn with_unsaved_nodes(context: &Context<'_>, finding: Find
             (is_flushed || has_missed_loss_of_slots(context, node) || may_have_lost_slots(context, node))
                 .then_some(node),
         );
-        outliving.extend(newest::outlives_primary(context, node).then_some(node));
     }
     let finding = match unsaved.is_empty() {
         true => finding,
@@ -107,7 +109,7 @@ pub(in crate::checks) fn with_unsaved_nodes(context: &Context<'_>, finding: Find
         (UNSAVED, unsaved),
         (SAVED_IN_DOUBT, in_doubt),
         (MISSED_LOSS, restored),
-        (OUTLIVES_PRIMARY, outliving),
+        (RESTORED_IF_LOST, at_risk),
         (MISSED_DELETION, behind),
         (LOST_KEYS, emptied),
     ];

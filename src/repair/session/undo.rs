@@ -163,7 +163,7 @@ impl Session {
         for target in &self.leftovers.holds {
             let name = quote_for_shell(&target.to_string()).into_owned();
             print_error(&format!(
-                "{target} still holds back its full syncs, which protects the keys of its replicas. `repair rejoin {name}` saves them \
+                "{target} still holds back its full syncs, which protects the keys of its replicas. `repair rejoin {name} --no-restore` saves them \
                  and ends the hold. `repair release {name}` only ends it."
             ));
         }

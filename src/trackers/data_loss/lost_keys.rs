@@ -35,10 +35,7 @@ const MAX_LOSS_AGE: f64 = 86_400.0;
 /// Keys with a shorter time to live, in seconds, do not count: they would soon be gone anyway.
 const MIN_TIME_TO_LIVE: f64 = 600.0;
 
-/// Keys that a server got when it last loaded a data set, at its start or in a full sync; Redis 7.0 and later.
-const LOADED_KEYS: &str = "rdb_last_load_keys_loaded";
-
-/// Keys that had expired when it did so.
+/// Keys that had expired when a server last loaded a data set.
 const EXPIRED_AT_LOAD: &str = "rdb_last_load_keys_expired";
 
 /// Keys that the server may not evict.
@@ -169,11 +166,11 @@ impl DataLossTracker {
             }),
         };
         // If it has loaded them, or had them as a replica, clients have deleted them since.
-        let before = before.filter(|before| before.unsigned(LOADED_KEYS) == snapshot.unsigned(LOADED_KEYS));
+        let before = before.filter(|before| before.count_loaded_keys() == snapshot.count_loaded_keys());
         let (held, as_replica) = match member.has_foreign_keys() {
             true => (total, 0),
             false => (
-                total.max(snapshot.unsigned(LOADED_KEYS).unwrap_or(0)),
+                total.max(snapshot.count_loaded_keys().unwrap_or(0)),
                 before.and_then(NodeSnapshot::count_keys).map_or(0, |(keys, _)| keys),
             ),
         };

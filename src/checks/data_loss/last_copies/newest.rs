@@ -1,7 +1,7 @@
 //! Whether a stopped primary or its replica has the newest copy of the keys. The newest copy must serve, because a restore adds
 //! missing keys, but repeats no change and no deletion.
 
-use super::restores::has_missed_loss;
+use super::restores::has_missed_loss_of_keys;
 use super::{has_no_keys_left, persistence_at_failure, was_empty_at_failure};
 use crate::checks::failover::has_missed_writes;
 use crate::checks::framework::remembered::{key_copies, last_keys};
@@ -92,7 +92,7 @@ pub(super) fn list_roles<'a>(
 
 fn compare(context: &Context<'_>, primary: &Member, replica: &Member) -> Newest {
     let view = context.view;
-    if !may_have_rdb_file(context, primary) || has_missed_loss(context, replica) {
+    if !may_have_rdb_file(context, primary) || has_missed_loss_of_keys(context, replica) {
         return Newest::Replica;
     }
     let (own, other) = (find_copies(context, primary), find_copies(context, replica));
@@ -108,7 +108,7 @@ fn compare(context: &Context<'_>, primary: &Member, replica: &Member) -> Newest 
         return if is_from_file { Newest::ProbablyPrimary } else { Newest::ProbablyReplica };
     };
     // A node that has run for longer may have ended in another way, and saved then.
-    if copy.keys > 0 && (file.keys == 0 || copy.at > file.at || !is_from_file) {
+    if copy.keys > 0 && (file.keys == 0 || is_later(copy, file) || !is_from_file) {
         let has_outlived = own.memory.zip(other.memory).is_none_or(|(own, other)| is_later(own, other));
         // A silent replica may have to be started, and then has only its file.
         let worst = if replica.is_up() { Some(copy) } else { other.file };

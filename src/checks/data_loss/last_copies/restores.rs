@@ -8,7 +8,7 @@ use super::replicas::{find_serving_node, has_missed_loss_of_slots};
 use crate::checks::framework::remembered::{absence, last_keys, measure_own_writes};
 use crate::checks::prelude::*;
 use crate::model::formats::format_keys;
-use crate::shard::{DELETING_COMMANDS, find_winner, is_most_lost};
+use crate::shard::{DELETING_COMMANDS, find_winner, is_claimant, is_most_lost};
 
 /// The node that serves the slots of which this node has keys.
 fn find_receiver<'a>(context: &Context<'a>, node: &Member) -> Option<&'a Member> {
@@ -19,9 +19,11 @@ fn find_receiver<'a>(context: &Context<'a>, node: &Member) -> Option<&'a Member>
 
 /// Whether the shard of a node has lost its data, or some of its slots without their keys, since the node got its last write.
 pub(super) fn has_missed_loss(context: &Context<'_>, node: &Member) -> bool {
-    if has_missed_loss_of_slots(context, node) {
-        return true;
-    }
+    has_missed_loss_of_slots(context, node) || has_missed_loss_of_keys(context, node)
+}
+
+/// Whether the node that serves the slots of this one lacks most of their keys, although no client has deleted them one by one.
+pub(super) fn has_missed_loss_of_keys(context: &Context<'_>, node: &Member) -> bool {
     let Some(receiver) = find_receiver(context, node) else {
         // Its slots were given away. Or it was emptied, so that all its keys are newer than those of the replica that replaces it.
         return node.is_primary() && !node.is_up() && (!node.owns_slots() || has_lost_keys(context, node));
@@ -47,6 +49,13 @@ pub(super) fn has_missed_loss(context: &Context<'_>, node: &Member) -> bool {
         _ if shares_history && has > 0 && !is_seen && !receiver.has_run_flush() => false,
         _ => is_most_lost(had, has.saturating_add(deletes)),
     }
+}
+
+/// Whether another shard claims slots of a node with the same epoch. Either of the two can then lose the keys of these slots.
+pub(super) fn may_lose_slots_in_a_tie(view: &ClusterView, node: &Member) -> bool {
+    let mut others =
+        view.owners().filter(|it| it.config_epoch == node.config_epoch && it.slots != node.slots);
+    is_claimant(view, node) && others.any(|other| !other.slots.is_disjoint(&node.slots))
 }
 
 /// What a restore of the keys of a node gains and brings back, as the rest of a sentence after its name; empty if that is unknown.

@@ -120,6 +120,12 @@ fn clock_of_a_server_does_not_make_its_file_newer() {
 }
 
 #[test]
+fn saves_within_a_second_are_compared_and_the_primary_serves() {
+    let close = save(with_rdb_files(), "r1", START.0 / 1_000_000 - 599);
+    assert_eq!(read_choice(&play(close, &[KillBoth])), ("m1", true));
+}
+
+#[test]
 fn without_history_the_files_are_compared_and_the_replica_starts_later() {
     let checked = analyze(&failed(failed(with_rdb_files(), "m1"), "r1"));
     assert_eq!(read_choice(&checked), ("m1", true));

@@ -170,6 +170,8 @@ fn loser_of_a_split_brain_is_saved_and_waits_under_a_hold_if_it_becomes_a_replic
 
     let one_slot = analyze(&healthy().server(Server::Redis84).epoch("m2", 9).claims("m2", 5460..=10921));
     one_slot.assert_steps("split_brain", &[save, "Repair the network", restore]);
+    let tie = healthy().claims("m2", 5460..=10921).told("m2", "m2", |row| row.epoch = 1);
+    assert!(commands(&analyze(&tie), "split_brain").last().unwrap().contains("--if-lost"));
 }
 
 #[test]

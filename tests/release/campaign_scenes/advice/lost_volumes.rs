@@ -38,6 +38,18 @@ pub(super) static SCENES: &[Scene] = &[
         stage.continue_with("replicas_missing server_in_no_cluster");
         stage.finish()
     }),
+    Scene("seeds_disagree", |name| {
+        let mut stage = Stage::new(name, in_memory().conf("appendonly yes"));
+        stage.cluster.kill(&stage.primary);
+        stage.await_reply(&stage.replica, "ROLE", "master");
+        std::fs::remove_file(stage.cluster.file(&stage.primary, "nodes.conf")).expect("nodes.conf");
+        stage.cluster.start(&stage.primary);
+        stage.follow_all();
+        stage.assert_printed(&format!("Saved {} keys", stage.send(&stage.primary, "DBSIZE")));
+        stage.cluster.lose_volume(&stage.primary);
+        stage.continue_with("replicas_missing server_in_no_cluster");
+        stage.finish()
+    }),
     Scene("slots_uncovered owner_has_a_new_id", |name| {
         let stage = Stage::new(name, Cluster::of(3, 0).node_timeout_ms(3000).conf("appendonly yes"));
         stage.cluster.kill(&stage.primary);
