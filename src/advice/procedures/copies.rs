@@ -69,8 +69,9 @@ pub(super) fn restore(call: &Call<'_>) -> Finding {
         .with_nodes("SAVED", saved)
         .with_words("OPTIONS", options)
         .with_nodes("RECEIVER", target.filter(|_| needs_server))
-        .with_nodes("UNDECIDED", undecided)
-        .with_nodes("COPIED", copied)
+        .with_nodes("ENTRY", target.filter(|_| !copied.is_empty()))
+        .with_nodes("UNDECIDED", undecided.iter().copied().chain(copied))
+        .with_nodes("FILED", undecided)
 }
 
 /// The sentence with the known figures for the decision to restore the keys of these nodes; empty if there are none.

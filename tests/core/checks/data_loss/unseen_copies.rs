@@ -12,7 +12,7 @@ const UNCOVERED: &str = "slots_uncovered";
 /// The beginnings of the steps that let a stopped node rejoin: without a rescue, with one, and with a copy of its files.
 const REJOINING: [&str; 1] = ["Start"];
 const RESCUING: [&str; 4] = ["Let", "Start", "Let", "Decide whether to restore"];
-const COPYING: [&str; 3] = ["Copy the data directory", "Start", "Decide whether to [restore]"];
+const COPYING: [&str; 3] = ["Copy the data directory", "Start", "Decide whether to restore"];
 
 /// A healthy cluster whose nodes save like this: `aof`, `rdb` or `nothing`.
 fn saving(how: &str) -> Cluster {
