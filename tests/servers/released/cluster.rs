@@ -40,7 +40,7 @@ pub(super) fn broken_cluster_on(service: Option<&'static Service>) -> Arc<PollRe
     let lost = moved.clone().kill("m3").kill("r3").seen_by_all("m3", FailureFlag::Fail).claims("m2", 0..=100);
     let migrating = |keys| {
         let open = lost.clone().open_slot(6000, "m2", "r1").key_count("m2", 6000, keys);
-        open.info("m2", "db0", "keys=5461,expires=0,avg_ttl=0").info("m2", "migrate_cached_sockets", "1")
+        open.info("m2", "db0", "keys=5461,expires=0,avg_ttl=0")
     };
     let polls = [
         healthy.clone(),
@@ -139,7 +139,9 @@ fn add_optional_replies(replies: &mut Replies, calls: &str) {
         (
             CommandId::CommandStats,
             format!(
-                "cmdstat_get:calls={calls},usec={calls}0,usec_per_call=10,rejected_calls=1,failed_calls=1"
+                "cmdstat_get:calls={calls},usec={calls}0,usec_per_call=10,rejected_calls=1,failed_calls=1\r\n\
+                 cmdstat_migrate:calls={calls},usec=9,rejected_calls=0,failed_calls=0\r\n\
+                 cmdstat_restore-asking:calls={calls},usec=9,rejected_calls=0,failed_calls=0"
             ),
         ),
         (CommandId::LatencyStats, "latency_percentiles_usec_get:p50=1.003,p99=4.015,p99.9=9.023".to_owned()),

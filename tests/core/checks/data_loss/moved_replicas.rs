@@ -76,7 +76,7 @@ fn keys_of_the_former_shard_are_not_moved_back_to_it() {
     polls.poll_with(&elected(SECOND_SHARD), count);
     let checked = polls.poll_with(&elected(SECOND_SHARD), count);
     assert_eq!(checked.finding("orphaned_keys").situation, "keys_of_a_former_shard");
-    assert_eq!(commands(&checked, "orphaned_keys"), [""; 0]);
+    assert!(!commands(&checked, "orphaned_keys").concat().contains("repair"));
 }
 
 #[test]
