@@ -10,7 +10,7 @@ use super::steps::{build_last_resort, build_steps, find_marked_steps};
 use crate::checks::CheckResult;
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::ClusterView;
-use crate::model::finding::{Finding, WITHOUT_COPY};
+use crate::model::finding::{Finding, role};
 
 /// The firing checks of a poll, worst first.
 pub struct Causes<'a> {
@@ -308,5 +308,5 @@ fn list_shards<'a>(finding: &'a Finding, view: &'a ClusterView) -> impl Iterator
 fn list_guarded_nodes(finding: &Finding, view: &ClusterView) -> Vec<NodeId> {
     let shards = Vec::from_iter(list_shards(finding, view));
     let of_shards = view.members.iter().filter(|node| shards.contains(&&*node.shard)).map(|node| node.id);
-    of_shards.filter(|id| !finding.nodes_with_role(WITHOUT_COPY).contains(id)).collect()
+    of_shards.filter(|id| !finding.nodes_with_role(role::WITHOUT_COPY).contains(id)).collect()
 }

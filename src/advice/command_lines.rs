@@ -6,7 +6,7 @@ use super::placeholders::{self, KnownValues, SOCKET};
 use super::step::{ShellCommand, is_caution};
 use crate::model::address::{Address, Target};
 use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, role};
 use crate::model::operator::{EXPORTER, REDIS_CLI};
 use crate::model::shell_quote::quote_for_shell;
 use crate::operations::arguments::Repair;
@@ -171,8 +171,8 @@ impl CommandWriter<'_> {
     /// A command of the exporter that only reads. The word `SEED` stands for the way in which it finds the cluster.
     fn write_exporter(&self, arguments: &[&str], index: usize) -> String {
         let (arguments, flag) = match arguments {
-            [before @ .., flag @ "--seed", "SEED"] => (before, *flag),
-            [before @ .., "SEED"] => (before, ""),
+            [before @ .., flag @ "--seed", role::SEED] => (before, *flag),
+            [before @ .., role::SEED] => (before, ""),
             _ => return join([self.start(EXPORTER), self.fill_in(arguments, index)]),
         };
         let cluster = self.view.operator.write_configuration_options();
@@ -214,7 +214,7 @@ impl CommandWriter<'_> {
             words.push(Vec::from_iter(nodes.into_iter().map(|(name, _)| name)).join(&separator));
         }
         // Only the Service leads to a pod that is not in the cluster.
-        words.extend(arguments.contains(&"POD").then(|| self.write_lasting_seeds()));
+        words.extend(arguments.contains(&role::POD).then(|| self.write_lasting_seeds()));
         let needs_cluster = arguments.get(1) != Some(&"cut-aof");
         words.extend((needs_cluster && !has_entry).then(|| format!("--seed {}", self.write_seed())));
         (join(words), needs_cluster)
@@ -247,7 +247,7 @@ impl CommandWriter<'_> {
     fn find_arguments(&self, word: &str, index: usize) -> Option<Vec<(String, bool)>> {
         let (list, awaited) = (word.strip_suffix("_LIST"), word.strip_suffix("_NAME"));
         let role =
-            if word == "ADDRESS" { "NODE" } else { list.or(awaited).or(word.strip_suffix("_ADDRESS"))? };
+            if word == "ADDRESS" { role::NODE } else { list.or(awaited).or(word.strip_suffix("_ADDRESS"))? };
         let servers = placeholders::find_servers(role, self.roles).iter();
         let mut nodes = Vec::from_iter(servers.map(|target| (self.write_address(target), true)));
         let members = match list {
@@ -287,9 +287,9 @@ impl CommandWriter<'_> {
     /// A node through which the exporter finds the cluster: that of the finding if it replies.
     fn write_seed(&self) -> String {
         let own =
-            placeholders::find_nodes("NODE", self.roles, self.view).into_iter().find(|node| node.is_up());
+            placeholders::find_nodes(role::NODE, self.roles, self.view).into_iter().find(|node| node.is_up());
         let seed = own.or(self.view.any_replying_member()).and_then(Member::replies_at);
-        seed.map_or_else(|| "SEED".to_owned(), |target| self.write_address(target))
+        seed.map_or_else(|| role::SEED.to_owned(), |target| self.write_address(target))
     }
 
     fn tls_flags(&self) -> &str {

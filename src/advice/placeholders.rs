@@ -18,12 +18,9 @@ use std::collections::BTreeMap;
 use crate::model::address::Target;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::control_characters::replace_control_characters;
-use crate::model::finding::{Finding, Placeholder};
+use crate::model::finding::{Finding, Placeholder, role};
 use crate::model::formats::join_first;
 use crate::model::shell_quote::quote_for_shell;
-
-/// The role of the node that a finding is about.
-const SUBJECT: &str = "NODE";
 
 /// The role of a node that replies, whichever it is.
 const ANY: &str = "ANY";
@@ -186,7 +183,7 @@ pub(super) fn find_values(word: &str, finding: &Finding, view: &ClusterView) -> 
     let role = match word.strip_suffix(field).unwrap_or_default() {
         // `ID` alone is a part of commands, and the reader fills in the others.
         "" if matches!(field, "ID" | "FILE" | "NAME") => return Vec::new(),
-        "" => SUBJECT,
+        "" => role::NODE,
         role => match role.strip_suffix('_') {
             Some(role) => role,
             None => return Vec::new(),
@@ -223,7 +220,7 @@ pub(super) fn find_nodes<'a>(role: &str, finding: &Finding, view: &'a ClusterVie
     match finding.placeholders.iter().find(|(name, _)| *name == role) {
         Some((_, Placeholder::Nodes(ids))) => ids.iter().filter_map(|id| view.member(*id)).collect(),
         Some(_) => Vec::new(),
-        None if role == SUBJECT => {
+        None if role == role::NODE => {
             let label = finding.subject.nodes.first();
             label.and_then(|label| view.member_by_label(label)).into_iter().collect()
         }

@@ -19,7 +19,7 @@ use super::templates::{self, StepTemplate};
 use crate::model::address::Target;
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, role};
 use crate::shard::{Presence, Votes, find_winner};
 pub(super) use copies::describe_stakes;
 
@@ -77,7 +77,7 @@ static PROCEDURES: &[Procedure] = &[
 
 /// The arguments are the owner of the slots, and the primary that gets them.
 fn close_slots(call: &Call<'_>) -> Finding {
-    call.name_nodes("OWNER").with_nodes("TARGET", call.nodes(1))
+    call.name_nodes(role::OWNER).with_nodes(role::TARGET, call.nodes(1))
 }
 
 /// The steps of each section of the page, by its anchor.
@@ -95,14 +95,16 @@ impl Procedure {
     pub(super) fn find_effect(&self, call: &Call<'_>, roles: &Finding) -> StepEffect {
         let ids = |role| roles.nodes_with_role(role).to_vec();
         let (kind, nodes, holders) = match self.name {
-            SAVE_A_COPY => (EffectKind::Save, ids("RUNNING"), Vec::new()),
-            HOLD_BACK_SYNCS => (EffectKind::Hold, Vec::new(), ids("HOLDING")),
+            SAVE_A_COPY => (EffectKind::Save, ids(role::RUNNING), Vec::new()),
+            HOLD_BACK_SYNCS => (EffectKind::Hold, Vec::new(), ids(role::HOLDING)),
             ALLOW_SYNCS => (
                 EffectKind::Release,
-                ["KEEPER", "RESCUED"].map(ids).concat(),
-                ["EMPTIED", "HOLDING", "IDLE"].map(ids).concat(),
+                [role::KEEPER, role::RESCUED].map(ids).concat(),
+                [role::EMPTIED, role::HOLDING, role::IDLE].map(ids).concat(),
             ),
-            RESTORE_KEYS => (EffectKind::Restore, ["SAVED", "UNDECIDED"].map(ids).concat(), Vec::new()),
+            RESTORE_KEYS => {
+                (EffectKind::Restore, [role::SAVED, role::UNDECIDED].map(ids).concat(), Vec::new())
+            }
             CHANGE_SETTING => {
                 (EffectKind::Setting, call.nodes(2).iter().map(|node| node.id).collect(), Vec::new())
             }
@@ -152,21 +154,22 @@ impl Progress {
         match name {
             SAVE_A_COPY => {
                 self.saved.extend(ids);
-                self.files.extend(roles.nodes_with_role("RUNNING"));
+                self.files.extend(roles.nodes_with_role(role::RUNNING));
             }
-            HOLD_BACK_SYNCS => self.holding.extend(roles.nodes_with_role("HOLDING")),
+            HOLD_BACK_SYNCS => self.holding.extend(roles.nodes_with_role(role::HOLDING)),
             ALLOW_SYNCS => {
-                self.restored.extend(roles.nodes_with_role("KEEPER"));
-                for id in roles.nodes_with_role("RESCUED") {
+                self.restored.extend(roles.nodes_with_role(role::KEEPER));
+                for id in roles.nodes_with_role(role::RESCUED) {
                     self.files.extend((!self.files.contains(id)).then_some(id));
                 }
             }
             REPAIR_DISK => {
-                self.repaired.extend(["FAILING", "UNCHECKED"].map(|it| roles.nodes_with_role(it)).concat());
+                self.repaired
+                    .extend([role::FAILING, role::UNCHECKED].map(|it| roles.nodes_with_role(it)).concat());
             }
             PROMOTE | TAKE_OVER => self.promoted.extend(ids),
             GIVE_UP => self.given_up.extend(ids),
-            RESTORE_KEYS if !roles.nodes_with_role("TARGET").is_empty() => {
+            RESTORE_KEYS if !roles.nodes_with_role(role::TARGET).is_empty() => {
                 (self.files, self.copied) = Default::default();
             }
             _ => {}

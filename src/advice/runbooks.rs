@@ -9,13 +9,15 @@ use super::placeholders::{ends_word, replace_words};
 use super::procedures::PROCEDURES_PAGE;
 use super::templates::{AT_THE_END, Endangered, StepTemplate, find_section};
 use crate::checks::Check;
+use crate::model::finding::role;
 
 /// The words in capitals that are no placeholders. A text with any other such word is left out.
 const ORDINARY_WORDS: &str = "ACL AOF ASYNC CA CLIENT CLUSTER CONFIG CPU DNS DOCTOR EVALSHA FAIL FLUSH FUNCTION GB GET HTTP INFO IP JSON \
     LINKS LIST LOG MB MEMORY MODULE MTU NAT NODES PFAIL PING PURGE RAM RDB REWRITE SCRIPT SET SLOWLOG TCP TLS TTL TYPE UDP UNPAUSE UPDATE UTC";
 
 /// The roles that read as nouns: `NODE` is "the node".
-const NOUNS: [&str; 7] = ["NODE", "OWNER", "PRIMARY", "REPLICA", "SOURCE", "TARGET", "LOSER"];
+const NOUNS: [&str; 7] =
+    [role::NODE, role::OWNER, role::PRIMARY, role::REPLICA, role::SOURCE, role::TARGET, role::LOSER];
 
 /// The heading at which the templates of the procedures begin. Its section is for the authors of templates.
 const TEMPLATES_HEADING: &str = "## How to read the steps\n";

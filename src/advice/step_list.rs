@@ -11,8 +11,14 @@ use super::templates::{Endangered, StepTemplate};
 use super::{placeholders, pods, replacements};
 use crate::checks::Check;
 use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::finding::{Finding, MISSED_DELETION, UNSAVED};
+use crate::model::finding::{Finding, role};
 use crate::shard::Presence;
+
+/// The role of the nodes that a step on a host brings back or may start.
+const RETURNING: &str = "RETURNING";
+
+/// A role that is never assigned, for an argument without nodes.
+const NONE: &str = "NONE";
 
 /// Precedes a step of any other check that would end a split brain, in whichever shard.
 const SAVE_LOSER_FIRST: &str = "Follow [split_brain](split_brain.md) before the next step: when the nodes reach each other \
@@ -22,7 +28,7 @@ const SAVE_LOSER_FIRST: &str = "Follow [split_brain](split_brain.md) before the 
 const QUORUM_FIRST: &str = "Follow [quorum_lost](quorum_lost.md) before the next step, which fails while too few primaries reach \
                             each other.";
 
-/// The reason for saving a node with the role [`UNSAVED`].
+/// The reason for saving a node with the role [`role::UNSAVED`].
 const MAY_HAVE_LAST_COPY: &str = "It may have keys that no other node has, and a later step can delete them.";
 
 /// Ends the step that restores the files of a node whose memory a rejoin may have rescued.
@@ -254,10 +260,10 @@ impl<'a> StepList<'a> {
         }
         let effect = ActionEffect::from_name(name);
         if matches!(effect, ActionEffect::BringsBack | ActionEffect::MayStart) {
-            let returning = Finding::default().with_nodes("RETURNING", nodes.iter().copied());
-            self.call(REPAIR_DISK, &["RETURNING"], &returning, "");
+            let returning = Finding::default().with_nodes(RETURNING, nodes.iter().copied());
+            self.call(REPAIR_DISK, &[RETURNING], &returning, "");
             if effect == ActionEffect::BringsBack && self.view.has_pods() {
-                self.call(FIND_MISSING_PODS, &["RETURNING"], &returning, "");
+                self.call(FIND_MISSING_PODS, &[RETURNING], &returning, "");
             }
         }
         if effect == ActionEffect::BringsBack {
@@ -285,11 +291,11 @@ impl<'a> StepList<'a> {
 
     /// Adds the steps that save those of the endangered nodes whose keys may exist nowhere else.
     fn save_first(&mut self, template: &StepTemplate<'_>, endangered: &[&'a Member]) {
-        let unsaved = self.finding.nodes_with_role(UNSAVED);
+        let unsaved = self.finding.nodes_with_role(role::UNSAVED);
         let is_named = matches!(template.endangers, Endangered::Nodes(_));
         let mut nodes = endangered.to_vec();
         // A step for a whole shard leaves its nodes alone that do not reply, and an owner keeps the keys of its slots when it returns.
-        let behind = self.finding.nodes_with_role(MISSED_DELETION);
+        let behind = self.finding.nodes_with_role(role::MISSED_DELETION);
         nodes.retain(|node| match node.owns_slots() {
             _ if is_named || node.is_up() => true,
             true => behind.contains(&node.id),
@@ -301,8 +307,8 @@ impl<'a> StepList<'a> {
         if nodes.is_empty() {
             return;
         }
-        let roles = Finding::default().with_nodes(UNSAVED, nodes);
-        self.call(SAVE_A_COPY, &[UNSAVED], &roles, MAY_HAVE_LAST_COPY);
+        let roles = Finding::default().with_nodes(role::UNSAVED, nodes);
+        self.call(SAVE_A_COPY, &[role::UNSAVED], &roles, MAY_HAVE_LAST_COPY);
     }
 
     /// Whether a step only brings a node back that cannot copy another one: its primary holds back the sync, or stays down. A primary
@@ -318,7 +324,7 @@ impl<'a> StepList<'a> {
                 && view.find_presence(primary) == Presence::Stopped;
             progress.holding.contains(&primary.id) || stays_down
         };
-        let has_missed_deletion = self.finding.nodes_with_role(MISSED_DELETION).contains(&node.id);
+        let has_missed_deletion = self.finding.nodes_with_role(role::MISSED_DELETION).contains(&node.id);
         template.action == Some("start_if_aof")
             || (is_returning && !has_missed_deletion && primaries.iter().all(is_harmless))
     }
@@ -331,9 +337,9 @@ impl<'a> StepList<'a> {
         let saved = progress.files.iter().chain(&progress.copied).find_map(|id| view.member(*id));
         let primaries = saved.map(|node| progress.find_next_primaries(node, view)).unwrap_or_default();
         let target = primaries.into_iter().find(|it| it.is_up() && !progress.saved.contains(&it.id));
-        let roles = Finding::default().with_nodes("TARGET", target.or(view.any_replying_member()));
+        let roles = Finding::default().with_nodes(role::TARGET, target.or(view.any_replying_member()));
         let is_second = progress.copied.iter().any(|id| progress.restored.contains(id));
-        self.call(RESTORE_KEYS, &["TARGET", "NONE"], &roles, if is_second { UNLESS_RESTORED } else { "" });
+        self.call(RESTORE_KEYS, &[role::TARGET, NONE], &roles, if is_second { UNLESS_RESTORED } else { "" });
     }
 }
 
@@ -351,6 +357,6 @@ fn mark_step(step: &mut MarkedStep, procedure: &'static str, effect: &StepEffect
 
 /// Whether slots have two primaries, neither of which the steps for a finding save.
 fn has_unsaved_loser(finding: &Finding, view: &ClusterView) -> bool {
-    let saved = finding.nodes_with_role("ENDANGERED").iter().filter_map(|id| view.member(*id));
+    let saved = finding.nodes_with_role(role::ENDANGERED).iter().filter_map(|id| view.member(*id));
     !saved.fold(view.coverage.conflicting.clone(), |left, node| left.difference(&node.slots)).is_empty()
 }

@@ -9,7 +9,7 @@ use super::step_list::StepList;
 use super::templates::{self, Section};
 use crate::checks::{Check, CheckResult, NODE_FAILED, find_check};
 use crate::model::cluster_view::ClusterView;
-use crate::model::finding::{AWAY_TOGETHER, Finding, NO_SITUATION, Placeholder};
+use crate::model::finding::{Finding, Placeholder, role, situation};
 use crate::model::shell_quote::quote_for_shell;
 
 /// When to replace the missing nodes of a list whose runbook has no last resort.
@@ -48,7 +48,7 @@ pub(super) fn build_steps(
     view: &ClusterView,
     reader: Reader,
 ) -> Vec<MarkedStep> {
-    if finding.situation == NO_SITUATION {
+    if finding.situation == situation::NO_SITUATION {
         return vec![build_live_check_step(finding, view)];
     }
     if let Some(roles) = find_group_roles(finding) {
@@ -79,7 +79,7 @@ pub(super) fn build_last_resort(
         let steps = build_steps(&NODE_FAILED, &roles, view, reader);
         let holds = steps.iter().filter(|step| step.effect.kind == EffectKind::Hold);
         let holding = holds.flat_map(|step| &step.effect.holders).filter_map(|id| view.member(*id));
-        return build_last_resort(&NODE_FAILED, &roles.with_nodes("HOLDING", holding), view, reader);
+        return build_last_resort(&NODE_FAILED, &roles.with_nodes(role::HOLDING, holding), view, reader);
     }
     let section = find_section(check, finding.situation);
     let mut list = StepList::new(check, finding, view, reader);
@@ -90,8 +90,8 @@ pub(super) fn build_last_resort(
     } else {
         list.add_all(&section.steps);
         let missing = list.start_again_without_missing_nodes();
-        let roles = Finding::default().with_nodes("GONE", missing);
-        list.call(REPLACE, &["GONE"], &roles, "");
+        let roles = Finding::default().with_nodes(role::GONE, missing);
+        list.call(REPLACE, &[role::GONE], &roles, "");
         placeholders::fill_in_text(IF_NODE_STAYS_AWAY, &roles, view)
     };
     (!list.steps.is_empty()).then_some(LastResort { text, steps: list.steps })
@@ -101,7 +101,7 @@ pub(super) fn build_last_resort(
 fn find_group_roles(finding: &Finding) -> Option<Finding> {
     let group = finding.group.clone().filter(|group| finding.carries_group && !group.roles.is_empty())?;
     Some(Finding {
-        situation: AWAY_TOGETHER,
+        situation: situation::AWAY_TOGETHER,
         placeholders: group.roles.clone(),
         group: Some(group),
         ..Finding::default()
@@ -119,7 +119,7 @@ fn find_section(check: &Check, situation: &str) -> Section<'static> {
 /// The last step for a finding from pasted text.
 fn build_live_check_step(finding: &Finding, view: &ClusterView) -> MarkedStep {
     let member = view.members.iter().find(|member| member.is_up() && !member.is_failed);
-    let seed = match finding.placeholders.iter().find(|(name, _)| *name == "SEED") {
+    let seed = match finding.placeholders.iter().find(|(name, _)| *name == role::SEED) {
         Some((_, Placeholder::Servers(servers))) => servers.first().map(ToString::to_string),
         _ => member.map(|member| member.label.to_string()),
     };

@@ -5,6 +5,8 @@ mod evidence;
 mod fluctuation;
 mod group;
 mod placeholder;
+pub(crate) mod role;
+pub(crate) mod situation;
 
 use std::fmt;
 use std::sync::Arc;
@@ -27,7 +29,6 @@ pub(crate) use change::{CHANGED_AT_SAME_TIME, ChangeUnit};
 pub use evidence::EvidenceValue;
 #[doc(hidden)]
 pub use fluctuation::Fluctuation;
-pub(crate) use group::AWAY_TOGETHER;
 #[doc(hidden)]
 pub use group::NodeGroup;
 pub use placeholder::Placeholder;
@@ -157,51 +158,6 @@ pub enum Planning {
     /// It reports only work that is confirmed as planned.
     Planned,
 }
-
-/// The role of nodes that may have keys that no other node has. A step that saves them precedes one that can delete them.
-pub(crate) const UNSAVED: &str = "UNSAVED";
-
-/// The role of those nodes with the role [`UNSAVED`] for which there is no evidence, because the exporter has seen too little.
-pub(crate) const SAVED_IN_DOUBT: &str = "SAVED_IN_DOUBT";
-
-/// For each node with the role [`UNSAVED`], the figures by which a person decides on its restore. They follow the name of the node.
-pub(crate) const STAKES: &str = "STAKES";
-
-/// The role of nodes whose shard has lost its data. Their saved keys are restored without a decision.
-pub(crate) const MISSED_LOSS: &str = "MISSED_LOSS";
-
-/// The role of nodes whose shard can lose its data during the steps. Their saved keys are restored if that happens.
-pub(crate) const RESTORED_IF_LOST: &str = "RESTORED_IF_LOST";
-
-/// The role of replicas whose keys seem to be older than the RDB file of their stopped primary, although that is not certain.
-pub(crate) const MAYBE_NEWER: &str = "MAYBE_NEWER";
-
-/// The role of replicas whose keys seem to be newer than the RDB file of their stopped primary, although that is not certain.
-pub(crate) const MAYBE_OLDER: &str = "MAYBE_OLDER";
-
-/// The role of stopped replicas that may have keys, and whose primary starts first from its RDB file.
-pub(crate) const STARTED_LATER: &str = "STARTED_LATER";
-
-/// The role of nodes that may have missed a flush, or the loss of slots. No hold prevents that they delete their keys when they return.
-pub(crate) const MISSED_DELETION: &str = "MISSED_DELETION";
-
-/// The role of nodes that have lost most of their keys. They are never saved, because their old file may still have the keys.
-pub(crate) const LOST_KEYS: &str = "LOST_KEYS";
-
-/// The role of nodes that do not reply, and whose last save was seen to fail. They may not start until their disk is repaired.
-pub(crate) const FAILED_SAVE: &str = "FAILED_SAVE";
-
-/// The role of nodes that do not reply, and whose disk may be full although no save of theirs was seen to fail.
-pub(crate) const DOUBTFUL_DISK: &str = "DOUBTFUL_DISK";
-
-/// The role of replicas for which the primaries do not vote, although they reach them.
-pub(crate) const UNELECTABLE: &str = "UNELECTABLE";
-
-/// The role of the nodes of a guarded shard that are known not to have its last copy.
-pub(crate) const WITHOUT_COPY: &str = "WITHOUT_COPY";
-
-/// The situation of a finding from pasted text that shows too little to choose any step.
-pub(crate) const NO_SITUATION: &str = "unknown";
 
 impl Finding {
     /// Creates a finding without evidence and commands.

@@ -6,7 +6,7 @@ use crate::checks::{
     NODE_SUSPECTED, QUORUM_LOST, SLOTS_UNCOVERED,
 };
 use crate::model::finding::EvidenceValue::Count;
-use crate::model::finding::{CheckState, Finding, NO_SITUATION, Subject};
+use crate::model::finding::{CheckState, Finding, Subject, situation};
 use crate::model::plural::{choose_form, format_count};
 use crate::model::slots::SLOT_COUNT;
 
@@ -77,7 +77,7 @@ fn find_problem(node: &PastedNode) -> Option<(&'static Check, Finding)> {
     } else {
         return None;
     };
-    let mut finding = Finding::new(Subject::cluster(), summary).in_situation(NO_SITUATION);
+    let mut finding = Finding::new(Subject::cluster(), summary).in_situation(situation::NO_SITUATION);
     for key in [
         "cluster_slots_assigned",
         "cluster_slots_pfail",

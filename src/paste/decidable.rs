@@ -10,7 +10,7 @@ use crate::checks::{
 use crate::model::check_limits::Limits;
 use crate::model::cluster_nodes::FailureFlag;
 use crate::model::cluster_view::ClusterView;
-use crate::model::finding::{CheckState, EvidenceValue, Finding, NO_SITUATION, Subject};
+use crate::model::finding::{CheckState, EvidenceValue, Finding, Subject, situation};
 use crate::model::plural::{choose_form, format_count_with};
 use crate::poll_result::PollResult;
 
@@ -123,7 +123,7 @@ fn add_doubt(mut state: CheckState, certainty: &Certainty) -> CheckState {
             for finding in findings {
                 finding.summary += &format!(" {DOUBT}");
                 finding.evidence.push(("text_may_be_incomplete", true.into()));
-                finding.situation = NO_SITUATION;
+                finding.situation = situation::NO_SITUATION;
             }
         }
         _ => {}
@@ -169,7 +169,7 @@ fn find_suspected_nodes(view: &ClusterView) -> CheckState {
             format_count_with(flags.len(), "peer gets", "peers get"),
             choose_form(flags.len(), "this peer", "these peers"),
         );
-        let finding = Finding::new(Subject::node(member), summary).in_situation(NO_SITUATION);
+        let finding = Finding::new(Subject::node(member), summary).in_situation(situation::NO_SITUATION);
         findings.push(finding.with_evidence("suspected_by", EvidenceValue::map(flags)));
     }
     CheckState::from_findings(findings)

@@ -5,7 +5,7 @@ use super::nodes::PastedNode;
 use crate::checks::failover::find_too_few_voters;
 use crate::checks::{CheckResult, TOO_FEW_PRIMARIES};
 use crate::model::check_limits::Limits;
-use crate::model::finding::{CheckState, NO_SITUATION};
+use crate::model::finding::{CheckState, situation};
 use crate::model::slots::SLOT_COUNT;
 
 /// Decides whether there are too few, unless a node table has.
@@ -22,7 +22,7 @@ pub(super) fn add_result(
         .find(|it| it.check.is(&TOO_FEW_PRIMARIES) && matches!(it.state, CheckState::Unknown(_)));
     if let Some((result, voters)) = undecided.zip(voters) {
         let finding = find_too_few_voters(voters, limits);
-        result.state = CheckState::from_findings(finding.map(|it| it.in_situation(NO_SITUATION)));
+        result.state = CheckState::from_findings(finding.map(|it| it.in_situation(situation::NO_SITUATION)));
     }
 }
 

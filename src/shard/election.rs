@@ -2,6 +2,7 @@
 
 use super::votes::Votes;
 use crate::model::cluster_view::{ClusterView, Member};
+use crate::model::finding::situation;
 use crate::model::formats::format_seconds;
 use crate::model::node_snapshot::PrimaryLink;
 use crate::model::plural::{format_count, format_count_with};
@@ -92,7 +93,7 @@ pub(crate) fn find_promotion_blocker(view: &ClusterView, replica: &Member) -> Op
     let no_failover = replica.setting("cluster-replica-no-failover");
     if no_failover != Some("if-empty") && row.is_some_and(|row| row.nofailover) {
         let why = "cluster-replica-no-failover is set";
-        return Some(PromotionBlocker::new("failover_is_disabled", why));
+        return Some(PromotionBlocker::new(situation::FAILOVER_IS_DISABLED, why));
     }
     if replica.is_failed {
         let why = match replica.is_up() {

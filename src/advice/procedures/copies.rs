@@ -6,9 +6,7 @@ use super::Call;
 use crate::advice::placeholders::{MAX_NAMED_NODES, find_values, to_code};
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::finding::{
-    AWAY_TOGETHER, Finding, LOST_KEYS, MISSED_LOSS, RESTORED_IF_LOST, STAKES, UNSAVED,
-};
+use crate::model::finding::{Finding, role, situation};
 use crate::shard::Presence::Silent;
 
 pub(super) fn save_copy(call: &Call<'_>) -> Finding {
@@ -18,16 +16,16 @@ pub(super) fn save_copy(call: &Call<'_>) -> Finding {
             away.push(node);
             continue;
         }
-        emptied.extend((node.keys() == Some(0) || call.has_role(node, LOST_KEYS)).then_some(node));
+        emptied.extend((node.keys() == Some(0) || call.has_role(node, role::LOST_KEYS)).then_some(node));
         running.extend((node.keys() != Some(0)).then_some(node));
     }
     let (hiding, running): (Vec<_>, Vec<_>) =
         running.into_iter().partition(|node| has_keys_of_other_slots(node, call.view));
     Finding::default()
-        .with_nodes("RUNNING", running)
+        .with_nodes(role::RUNNING, running)
         .with_nodes("HIDING", hiding)
         .with_nodes("AWAY", away)
-        .with_nodes("EMPTIED", emptied)
+        .with_nodes(role::EMPTIED, emptied)
 }
 
 /// A replica gives out only the keys in the slots of its primary.
@@ -38,7 +36,7 @@ fn has_keys_of_other_slots(node: &Member, view: &ClusterView) -> bool {
 }
 
 pub(super) fn save_on_host(call: &Call<'_>) -> Finding {
-    call.name_nodes("AWAY").with_nodes("SILENT", call.nodes_that_are(&[Silent]))
+    call.name_nodes("AWAY").with_nodes(role::SILENT, call.nodes_that_are(&[Silent]))
 }
 
 /// The first argument are the primaries that get the keys. If it is the only one, they have lost their data, and get all copies.
@@ -48,11 +46,14 @@ pub(super) fn restore(call: &Call<'_>) -> Finding {
     let target = call.nodes(0).into_iter().find(|node| progress.is_running(node, view));
     let find_all = |ids: &[NodeId]| ids.iter().filter_map(|id| view.member(*id)).collect_vec();
     // The copies in the list of a group belong to other shards.
-    let takes_all = is_loss_known && call.finding.situation != AWAY_TOGETHER;
-    let is_lost = |node: &Member| takes_all || call.has_role(node, MISSED_LOSS);
+    let takes_all = is_loss_known && call.finding.situation != situation::AWAY_TOGETHER;
+    let is_lost = |node: &Member| takes_all || call.has_role(node, role::MISSED_LOSS);
     let (mut saved, mut options, mut undecided) = (Vec::new(), Vec::new(), Vec::new());
     for node in find_all(&progress.files).into_iter().chain(call.nodes(1)).filter(|_| target.is_some()) {
-        if is_lost(node) || call.has_role(node, RESTORED_IF_LOST) || progress.given_up.contains(&node.id) {
+        if is_lost(node)
+            || call.has_role(node, role::RESTORED_IF_LOST)
+            || progress.given_up.contains(&node.id)
+        {
             saved.push(node);
             options.push(if is_lost(node) { "" } else { "--if-lost" }.to_owned());
         } else {
@@ -62,22 +63,24 @@ pub(super) fn restore(call: &Call<'_>) -> Finding {
     let (lost, mut copied): (Vec<_>, Vec<_>) =
         find_all(&progress.copied).into_iter().partition(|node| is_lost(node));
     // The keys in memory are newer than those in the files, unless the node has lost them.
-    copied.retain(|node| !progress.files.contains(&node.id) || call.has_role(node, LOST_KEYS));
+    copied.retain(|node| !progress.files.contains(&node.id) || call.has_role(node, role::LOST_KEYS));
     let needs_server = !lost.is_empty() || (is_loss_known && (!takes_all || progress.files.is_empty()));
     Finding::default()
-        .with_nodes("TARGET", target)
-        .with_nodes("SAVED", saved)
+        .with_nodes(role::TARGET, target)
+        .with_nodes(role::SAVED, saved)
         .with_words("OPTIONS", options)
         .with_nodes("RECEIVER", target.filter(|_| needs_server))
         .with_nodes("ENTRY", target.filter(|_| !copied.is_empty()))
-        .with_nodes("UNDECIDED", undecided.iter().copied().chain(copied))
+        .with_nodes(role::UNDECIDED, undecided.iter().copied().chain(copied))
         .with_nodes("FILED", undecided)
 }
 
 /// The sentence with the known figures for the decision to restore the keys of these nodes; empty if there are none.
 pub(in crate::advice) fn describe_stakes(nodes: &[&Member], finding: &Finding, view: &ClusterView) -> String {
     let mut parts = Vec::new();
-    for (id, figures) in finding.nodes_with_role(UNSAVED).iter().zip(find_values(STAKES, finding, view)) {
+    for (id, figures) in
+        finding.nodes_with_role(role::UNSAVED).iter().zip(find_values(role::STAKES, finding, view))
+    {
         let node = nodes.iter().take(MAX_NAMED_NODES).find(|node| node.id == *id && !figures.is_empty());
         parts.extend(node.map(|node| format!("{} {figures}", to_code(&node.label))));
     }

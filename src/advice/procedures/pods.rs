@@ -7,7 +7,7 @@ use itertools::Itertools;
 
 use super::Call;
 use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::finding::{Finding, UNSAVED};
+use crate::model::finding::{Finding, role};
 use crate::model::shell_quote::quote_for_shell;
 use crate::shard::Presence;
 
@@ -39,7 +39,10 @@ pub(super) fn find_missing_pods(call: &Call<'_>) -> Finding {
         format!("{name} --namespace {namespace} --current-replicas {start} --replicas {end}")
     });
     Finding::default()
-        .with_nodes("RENEWED", nodes.into_iter().filter(|node| view.find_successor_in_pod(node).is_some()))
+        .with_nodes(
+            role::RENEWED,
+            nodes.into_iter().filter(|node| view.find_successor_in_pod(node).is_some()),
+        )
         .with_nodes("COPYING", copying)
         .with_words("OPTIONS", arguments.collect_vec())
         .with_nodes("REMOVED", removed)
@@ -105,8 +108,8 @@ pub(super) fn attach(call: &Call<'_>) -> Finding {
             pods.push(pod);
         }
     }
-    call.name_nodes("RENEWED")
-        .with_nodes("UNIQUE", call.nodes(0).into_iter().filter(|node| call.has_role(node, UNSAVED)))
-        .with_nodes("PRIMARY", primaries)
-        .with_words("POD", pods)
+    call.name_nodes(role::RENEWED)
+        .with_nodes("UNIQUE", call.nodes(0).into_iter().filter(|node| call.has_role(node, role::UNSAVED)))
+        .with_nodes(role::PRIMARY, primaries)
+        .with_words(role::POD, pods)
 }

@@ -2,7 +2,7 @@
 
 use super::Call;
 use crate::model::cluster_view::{ClusterView, Member};
-use crate::model::finding::{Finding, LOST_KEYS, MAYBE_NEWER, MAYBE_OLDER, UNELECTABLE};
+use crate::model::finding::{Finding, role};
 use crate::operations::topology::promote::Request;
 use crate::shard::Presence::{Connected, CutOff};
 use crate::shard::{Liveness, Votes, failover_candidates, find_key_shortage, find_liveness, rank_replicas};
@@ -21,12 +21,13 @@ fn name_promotions(call: &Call<'_>, replicas: &[&Member], stated: Request) -> Fi
             Request { min_keys: replica.count_shard_keys().filter(|keys| *keys == 0), ..stated };
         match primary.filter(|primary| primary.owns_slots()) {
             _ if stated.is_gone => {
-                request.skips_election = !can_elect(view, replica) || call.has_role(replica, UNELECTABLE);
+                request.skips_election =
+                    !can_elect(view, replica) || call.has_role(replica, role::UNELECTABLE);
             }
             Some(primary) if primary.is_up() && !stated.skips_election => {
                 // A replica that does not reply is promoted after its return, so only the history shows what it has.
                 request.is_emptied = find_key_shortage(primary, replica).is_some()
-                    || (!replica.is_up() && call.has_role(primary, LOST_KEYS));
+                    || (!replica.is_up() && call.has_role(primary, role::LOST_KEYS));
             }
             Some(primary) => request.is_blocked = primary.is_up() || primary.is_busy(),
             None => {}
@@ -38,7 +39,7 @@ fn name_promotions(call: &Call<'_>, replicas: &[&Member], stated: Request) -> Fi
         primaries.clear();
     }
     Finding::default()
-        .with_nodes("CHOSEN", replicas.iter().copied())
+        .with_nodes(role::CHOSEN, replicas.iter().copied())
         .with_nodes("REPLACED", primaries)
         .with_words("OPTIONS", options)
 }
@@ -52,32 +53,32 @@ pub(super) fn promote(call: &Call<'_>) -> Finding {
     let replicas = call.nodes(0);
     name_promotions(call, &replicas, Request::PLAIN)
         .with_nodes("BLOCKED", replicas.iter().copied().filter(|replica| !can_elect(call.view, replica)))
-        .with_nodes("CUTOFF", call.nodes_that_are(&[CutOff]))
+        .with_nodes(role::CUTOFF, call.nodes_that_are(&[CutOff]))
 }
 
 pub(super) fn take_over(call: &Call<'_>) -> Finding {
     name_promotions(call, &call.nodes(0), WITHOUT_ELECTION)
-        .with_nodes("CUTOFF", call.nodes_that_are(&[CutOff]))
+        .with_nodes(role::CUTOFF, call.nodes_that_are(&[CutOff]))
 }
 
 /// The argument are the primaries that the next step starts, or the replicas that it promotes.
 pub(super) fn compare_copies(call: &Call<'_>) -> Finding {
     let (view, mut chosen) = (call.view, call.nodes(0));
     let replicas = chosen.iter().flat_map(|primary| view.followers(primary.id));
-    let rivals = Vec::from_iter(replicas.filter(|replica| call.has_role(replica, MAYBE_NEWER)));
-    chosen.retain(|replica| call.has_role(replica, MAYBE_OLDER));
+    let rivals = Vec::from_iter(replicas.filter(|replica| call.has_role(replica, role::MAYBE_NEWER)));
+    chosen.retain(|replica| call.has_role(replica, role::MAYBE_OLDER));
     let requests = rivals.iter().map(|it| Request { skips_election: !can_elect(view, it), ..Request::PLAIN });
     Finding::default()
         .with_words("OPTIONS", requests.map(|request| request.to_flags().join(" ")).collect())
-        .with_nodes("STARTING", rivals.iter().filter_map(|replica| view.primary_of(replica)))
+        .with_nodes(role::STARTING, rivals.iter().filter_map(|replica| view.primary_of(replica)))
         .with_nodes("RIVAL", rivals)
         .with_nodes("REPLACED", chosen.iter().filter_map(|replica| view.primary_of(replica)))
-        .with_nodes("CHOSEN", chosen)
+        .with_nodes(role::CHOSEN, chosen)
 }
 
 pub(super) fn hand_over(call: &Call<'_>) -> Finding {
     let blocked = call.nodes(0).into_iter().filter(|replica| !can_elect(call.view, replica));
-    call.name_nodes("REPLICA").with_nodes("BLOCKED", blocked)
+    call.name_nodes(role::REPLICA).with_nodes("BLOCKED", blocked)
 }
 
 /// The replica of a primary that replies and is best suited to take over.
@@ -102,7 +103,7 @@ pub(super) fn resume_primary(call: &Call<'_>) -> Finding {
             None => waiting.push(primary),
         }
     }
-    name_promotions(call, &replicas, GONE).with_nodes("SILENT", waiting).with_nodes("LONE", lone)
+    name_promotions(call, &replicas, GONE).with_nodes(role::SILENT, waiting).with_nodes("LONE", lone)
 }
 
 /// The arguments are the replicas that may have the keys, best first, and the node or server that they would copy.
@@ -119,17 +120,16 @@ pub(super) fn take_keys_back(call: &Call<'_>) -> Finding {
     let returned = best.filter(|_| !is_ready && !is_member);
     let cut_off = emptied.iter().copied().filter(|node| view.find_presence(node) == CutOff);
     let roles = Finding::default()
-        .with_nodes("CHOSEN", best.filter(|_| is_ready))
+        .with_nodes(role::CHOSEN, best.filter(|_| is_ready))
         .with_nodes("RETURNED", returned)
         .with_nodes("REPLACED", returned.and_then(|replica| view.primary_of(replica)))
-        .with_nodes("RESCUED", away.clone().filter(|_| is_member))
-        .with_nodes("CUTOFF", cut_off.filter(|_| best.is_some() && !is_ready))
+        .with_nodes(role::RESCUED, away.clone().filter(|_| is_member))
+        .with_nodes(role::CUTOFF, cut_off.filter(|_| best.is_some() && !is_ready))
         .with_nodes("AWAY", away);
     match is_member {
-        true => roles.with_nodes("EMPTIED", emptied.into_iter().filter(|_| needs_hold)),
-        false => {
-            roles.with_servers("EMPTIED", call.servers(1).iter().filter(|_| needs_hold).cloned().collect())
-        }
+        true => roles.with_nodes(role::EMPTIED, emptied.into_iter().filter(|_| needs_hold)),
+        false => roles
+            .with_servers(role::EMPTIED, call.servers(1).iter().filter(|_| needs_hold).cloned().collect()),
     }
 }
 
@@ -158,11 +158,11 @@ pub(super) fn give_up_shard(call: &Call<'_>) -> Finding {
     }
     let list_slots = |owners: &[&Member]| owners.iter().map(|gone| gone.slots.to_argument()).collect();
     name_promotions(call, &chosen, GONE)
-        .with_nodes("ABANDONED", abandoned)
+        .with_nodes(role::ABANDONED, abandoned)
         .with_nodes("AWAY", away)
         .with_nodes("HEIR", heir)
         .with_words("SLOTS", list_slots(&lost))
-        .with_nodes("GONE", lost)
+        .with_nodes(role::GONE, lost)
         .with_words("OWNED", list_slots(&uncertain))
         .with_nodes("UNCERTAIN", uncertain)
 }

@@ -6,9 +6,7 @@ use itertools::Itertools;
 
 use super::{Call, pods, promotions};
 use crate::model::cluster_view::Member;
-use crate::model::finding::{
-    DOUBTFUL_DISK, FAILED_SAVE, Finding, MISSED_DELETION, SAVED_IN_DOUBT, STARTED_LATER, UNSAVED,
-};
+use crate::model::finding::{Finding, role};
 use crate::shard::Presence::{CutOff, Silent, Stopped};
 
 pub(super) fn repair_disk(call: &Call<'_>) -> Finding {
@@ -16,19 +14,21 @@ pub(super) fn repair_disk(call: &Call<'_>) -> Finding {
     // All running nodes learn of the change.
     let running =
         call.view.members.iter().filter(|node| node.has_failed_to_save() && !call.nodes(0).is_empty());
-    nodes.retain(|node| !node.has_failed_to_save() && call.has_role(node, FAILED_SAVE));
+    nodes.retain(|node| !node.has_failed_to_save() && call.has_role(node, role::FAILED_SAVE));
     nodes.extend(running);
     nodes.retain(|node| !call.progress.repaired.contains(&node.id));
-    let is_unchecked =
-        |node: &&Member| call.has_role(node, DOUBTFUL_DISK) && !call.progress.repaired.contains(&node.id);
+    let is_unchecked = |node: &&Member| {
+        call.has_role(node, role::DOUBTFUL_DISK) && !call.progress.repaired.contains(&node.id)
+    };
     let is_started = call.nodes(0).iter().any(is_unchecked);
     let unchecked = call.view.members.iter().filter(|node| is_started && is_unchecked(node));
-    Finding::default().with_nodes("FAILING", nodes).with_nodes("UNCHECKED", unchecked)
+    Finding::default().with_nodes(role::FAILING, nodes).with_nodes(role::UNCHECKED, unchecked)
 }
 
 pub(super) fn start_primary(call: &Call<'_>) -> Finding {
     let replicas = call.nodes(0).into_iter().flat_map(|primary| call.view.followers(primary.id));
-    call.name_nodes("STOPPED").with_nodes("WAITING", replicas.filter(|it| call.has_role(it, STARTED_LATER)))
+    call.name_nodes("STOPPED")
+        .with_nodes(role::WAITING, replicas.filter(|it| call.has_role(it, role::STARTED_LATER)))
 }
 
 pub(super) fn bring_back(call: &Call<'_>) -> Finding {
@@ -37,8 +37,8 @@ pub(super) fn bring_back(call: &Call<'_>) -> Finding {
     cut_off.retain(|node| !call.progress.returned.contains(&node.id));
     Finding::default()
         .with_nodes("STOPPED", stopped)
-        .with_nodes("SILENT", silent)
-        .with_nodes("CUTOFF", cut_off)
+        .with_nodes(role::SILENT, silent)
+        .with_nodes(role::CUTOFF, cut_off)
 }
 
 /// A node is rescued if it may have keys that no other node has.
@@ -48,19 +48,19 @@ pub(super) fn rejoin(call: &Call<'_>) -> Finding {
     joining.retain(|node| node.has_its_address());
     // The files of a stopped node have all its keys. They are copied if it may have missed a deletion, which passes a hold.
     let is_copied = |node: &Member| {
-        (call.has_role(node, MISSED_DELETION) || call.has_role(node, SAVED_IN_DOUBT))
+        (call.has_role(node, role::MISSED_DELETION) || call.has_role(node, role::SAVED_IN_DOUBT))
             && call.view.is_stopped(node)
     };
     let mut unsaved = joining.clone();
     unsaved.retain(|node| {
-        call.has_role(node, UNSAVED) && !call.progress.saved.contains(&node.id) && !is_copied(node)
+        call.has_role(node, role::UNSAVED) && !call.progress.saved.contains(&node.id) && !is_copied(node)
     });
     let (rescued, holding) = pair_with_primaries(call, unsaved);
     Finding::default()
-        .with_nodes("RESCUED", rescued)
-        .with_nodes("HOLDING", holding)
-        .with_nodes("JOINING", joining)
-        .with_nodes("RENEWED", renewed)
+        .with_nodes(role::RESCUED, rescued)
+        .with_nodes(role::HOLDING, holding)
+        .with_nodes(role::JOINING, joining)
+        .with_nodes(role::RENEWED, renewed)
 }
 
 /// The arguments are the nodes without slots of their own, the silent owners, the losers of split brains, and the checks whose
@@ -74,13 +74,13 @@ pub(super) fn rejoin_several(call: &Call<'_>) -> Finding {
     let pairs = losers
         .into_iter()
         .zip(winners)
-        .chain(list(&single, "RESCUED").into_iter().zip(list(&single, "HOLDING")));
+        .chain(list(&single, role::RESCUED).into_iter().zip(list(&single, role::HOLDING)));
     // One rejoin saves all nodes that wait at its hold.
     let mut held = BTreeSet::new();
     let (rescued, holding): (Vec<_>, Vec<_>) = pairs.filter(|(_, primary)| held.insert(primary.id)).unzip();
     let roles = promotions::resume_primary(&Call { arguments: &call.arguments[1..2], ..*call });
-    let silent_role = match (&owners[..], roles.nodes_with_role("CHOSEN")) {
-        ([], _) => "SILENT",
+    let silent_role = match (&owners[..], roles.nodes_with_role(role::CHOSEN)) {
+        ([], _) => role::SILENT,
         (_, []) => "UNRESPONSIVE",
         _ => "REPLACEABLE",
     };
@@ -88,18 +88,19 @@ pub(super) fn rejoin_several(call: &Call<'_>) -> Finding {
         checks if checks.is_empty() => roles.with_nodes("APART", []),
         checks => roles.with_words("APART", checks),
     };
-    let roles =
-        ["SILENT", "UNRESPONSIVE", "REPLACEABLE"].into_iter().fold(roles, |it, role| it.with_nodes(role, []));
+    let roles = [role::SILENT, "UNRESPONSIVE", "REPLACEABLE"]
+        .into_iter()
+        .fold(roles, |it, role| it.with_nodes(role, []));
     let [silent, stopped] = [Silent, Stopped]
         .map(|it| call.nodes_that_are(&[it]).into_iter().filter(|node| !pods::can_replace(call, node)));
     let running = call.nodes(0).into_iter().chain(call.nodes(2)).filter(|node| node.is_up());
     roles
-        .with_nodes("RENEWED", list(&single, "RENEWED"))
+        .with_nodes(role::RENEWED, list(&single, role::RENEWED))
         .with_nodes(silent_role, owners.into_iter().chain(silent))
         .with_nodes("STOPPED", stopped)
-        .with_nodes("CUTOFF", running.sorted_by_key(|node| &node.label).dedup_by(|a, b| a.id == b.id))
-        .with_nodes("RESCUED", rescued)
-        .with_nodes("HOLDING", holding)
+        .with_nodes(role::CUTOFF, running.sorted_by_key(|node| &node.label).dedup_by(|a, b| a.id == b.id))
+        .with_nodes(role::RESCUED, rescued)
+        .with_nodes(role::HOLDING, holding)
 }
 
 /// Each node with each primary that it may copy, and that can hold back the sync.
@@ -121,8 +122,10 @@ pub(super) fn replace(call: &Call<'_>) -> Finding {
             .extend(running.min_by_key(|it| view.followers(it.id).filter(|replica| replica.is_up()).count()));
     }
     let holding = call.progress.holding.iter().filter_map(|id| view.member(*id));
-    call.name_nodes("GONE").with_nodes("HOLDING", holding.filter(|_| !call.nodes(0).is_empty())).with_nodes(
-        "PRIMARY",
-        primaries.into_iter().sorted_by_key(|it| &it.label).dedup_by(|a, b| a.id == b.id),
-    )
+    call.name_nodes(role::GONE)
+        .with_nodes(role::HOLDING, holding.filter(|_| !call.nodes(0).is_empty()))
+        .with_nodes(
+            role::PRIMARY,
+            primaries.into_iter().sorted_by_key(|it| &it.label).dedup_by(|a, b| a.id == b.id),
+        )
 }

@@ -4,7 +4,7 @@ use itertools::Itertools;
 
 use super::Call;
 use crate::model::cluster_view::Member;
-use crate::model::finding::{Finding, MISSED_LOSS};
+use crate::model::finding::{Finding, role};
 
 /// The arguments are the setting, its value or one for each node, and the nodes.
 pub(super) fn change_setting(call: &Call<'_>) -> Finding {
@@ -34,8 +34,8 @@ pub(super) fn change_setting(call: &Call<'_>) -> Finding {
 /// The argument can also be a server that is in no cluster.
 pub(super) fn hold_back_syncs(call: &Call<'_>) -> Finding {
     match call.servers(0) {
-        [] => Finding::default().with_nodes("HOLDING", list_primaries(call)),
-        servers => Finding::default().with_servers("HOLDING", servers.to_vec()),
+        [] => Finding::default().with_nodes(role::HOLDING, list_primaries(call)),
+        servers => Finding::default().with_servers(role::HOLDING, servers.to_vec()),
     }
 }
 
@@ -53,7 +53,7 @@ pub(super) fn allow_syncs(call: &Call<'_>) -> Finding {
     let [mut keepers, mut emptied, mut rescued, mut holding] = [const { Vec::new() }; 4];
     for (index, node) in call.nodes(1).into_iter().enumerate().filter(|_| !idle.is_empty()) {
         let primary = primaries.get(index).or(primaries.last()).copied();
-        if call.has_role(node, MISSED_LOSS) && !call.progress.files.contains(&node.id) {
+        if call.has_role(node, role::MISSED_LOSS) && !call.progress.files.contains(&node.id) {
             keepers.push(node);
             emptied.extend(primary);
         } else {
@@ -63,12 +63,12 @@ pub(super) fn allow_syncs(call: &Call<'_>) -> Finding {
     }
     idle.retain(|_| keepers.is_empty() && rescued.is_empty());
     let roles = Finding::default()
-        .with_nodes("KEEPER", keepers)
-        .with_nodes("EMPTIED", emptied)
-        .with_nodes("RESCUED", rescued)
-        .with_nodes("HOLDING", holding);
+        .with_nodes(role::KEEPER, keepers)
+        .with_nodes(role::EMPTIED, emptied)
+        .with_nodes(role::RESCUED, rescued)
+        .with_nodes(role::HOLDING, holding);
     match call.servers(0) {
-        [] => roles.with_nodes("IDLE", idle),
-        servers => roles.with_servers("IDLE", servers.to_vec()),
+        [] => roles.with_nodes(role::IDLE, idle),
+        servers => roles.with_servers(role::IDLE, servers.to_vec()),
     }
 }

@@ -72,7 +72,7 @@ fn evaluate_port_zero(context: &Context<'_>, owner: &Member) -> Option<Finding> 
 fn start_finding(owner: &Member, peers: &[&Member], summary: String) -> Finding {
     Finding::new(Subject::node(owner), summary)
         // Two nodes can announce one address.
-        .with_nodes("NODE", [owner])
+        .with_nodes(role::NODE, [owner])
         .with_impact(Impact::on_new_clients(&owner.slots))
         .with_evidence("id", owner.id.to_string())
         .with_evidence("slots", owner.slots.clone())

@@ -71,7 +71,7 @@ pub(super) fn find_wrong_own_address(context: &Context<'_>, owner: &Member) -> O
         .with_evidence("announces", own.to_string())
         .with_evidence("own_address", kind);
     let meeting = format!("{} {} {}", quote_for_shell(&at_peer.host), at_peer.port, row.bus_port);
-    Some(finding.with_nodes("NODE", [owner]).with_nodes("PEER", [peer]).with_word("MEETING", meeting))
+    Some(finding.with_nodes(role::NODE, [owner]).with_nodes("PEER", [peer]).with_word("MEETING", meeting))
 }
 
 /// Describes the other own address of a node that is a primary, or is about to become one.

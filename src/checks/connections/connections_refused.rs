@@ -104,7 +104,7 @@ fn evaluate_owner(context: &Context<'_>, owner: &Member) -> Option<Finding> {
         Refusal::NothingArrives(Standstill { seconds, usual_per_second }) => finding
             .in_situation("no_connection_arrives")
             .with_nodes(
-                "REPLICA",
+                role::REPLICA,
                 replicas_for_handover(context, owner).find(|replica| takes_connections(replica)),
             )
             .with_evidence("usual", PerSecond(usual_per_second))

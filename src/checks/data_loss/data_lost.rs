@@ -12,7 +12,6 @@
 use super::last_copies::find_emptied_primary;
 use crate::checks::framework::remembered::{last_key_loss, last_keys, lost_writes, setting_before_change};
 use crate::checks::prelude::*;
-use crate::model::finding::{LOST_KEYS, WITHOUT_COPY};
 use crate::shard::{Presence, is_most_lost, link_down_reason, rank_replicas};
 use crate::trackers::data_loss::{DataLoss, LossCause, MovedLoss};
 
@@ -67,11 +66,11 @@ fn build_finding(context: &Context<'_>, owner: &Member, loss: &DataLoss) -> Find
     let now = keys.map_or_else(|| "does not reply now".to_owned(), |keys| format!("has {keys} now"));
     let (situation, advice) = match copies.first().map(|member| (member, member.keys())) {
         Some((member, Some(keys))) => (
-            "replica_has_the_keys",
+            situation::REPLICA_HAS_THE_KEYS,
             format!("{member} still has {keys}, and deletes them when it copies this node"),
         ),
         Some((member, None)) => (
-            "silent_replica_may_have_the_keys",
+            situation::SILENT_REPLICA_MAY_HAVE_THE_KEYS,
             format!("{member} does not reply and may still have them: do not let it sync"),
         ),
         None => (
@@ -95,12 +94,12 @@ fn build_finding(context: &Context<'_>, owner: &Member, loss: &DataLoss) -> Find
     finding
         .in_situation(situation)
         .guarding_last_copy()
-        .with_nodes("REPLICA", copies.iter().copied())
-        .with_nodes("SILENT", copies.iter().copied().filter(|member| member.keys().is_none()))
-        .with_nodes(LOST_KEYS, [owner])
-        .with_nodes(WITHOUT_COPY, emptied)
+        .with_nodes(role::REPLICA, copies.iter().copied())
+        .with_nodes(role::SILENT, copies.iter().copied().filter(|member| member.keys().is_none()))
+        .with_nodes(role::LOST_KEYS, [owner])
+        .with_nodes(role::WITHOUT_COPY, emptied)
         .with_nodes("SHARD", [owner].into_iter().chain(context.view.followers(owner.id)))
-        .with_nodes("HOLDING", owner.has_hold().then_some(owner))
+        .with_nodes(role::HOLDING, owner.has_hold().then_some(owner))
         .with_nodes("SAVING", saves.then_some(owner))
         .with_word("SAVE_POINTS", save_points.map_or("VALUE".into(), quote_for_shell))
 }
@@ -214,10 +213,10 @@ fn build_move_finding(context: &Context<'_>, loss: &MovedLoss) -> Finding {
         .with_evidence("not_moved_from", describe_copies(&copies))
         .in_situation("slots_were_given_away")
         .guarding_last_copy()
-        .with_nodes("REPLICA", copies.iter().copied().filter(|member| member.is_up()))
-        .with_nodes("SILENT", copies.iter().copied().filter(|member| !member.is_up()))
-        .with_nodes("EMPTIED", emptied)
-        .with_nodes("OWNER", owners)
+        .with_nodes(role::REPLICA, copies.iter().copied().filter(|member| member.is_up()))
+        .with_nodes(role::SILENT, copies.iter().copied().filter(|member| !member.is_up()))
+        .with_nodes(role::EMPTIED, emptied)
+        .with_nodes(role::OWNER, owners)
 }
 
 /// The other nodes of the shard that may still have the keys, the best first. One that does not reply may have them in

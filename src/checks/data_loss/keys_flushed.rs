@@ -9,7 +9,6 @@ mod copies;
 use crate::checks::framework::remembered::setting_before_change;
 use crate::checks::prelude::*;
 use crate::commands::CommandId;
-use crate::model::finding::WITHOUT_COPY;
 use crate::trackers::data_loss::Flush;
 use copies::{Copies, Place};
 
@@ -89,11 +88,14 @@ fn build_finding(context: &Context<'_>, shards: &[FlushedShard<'_>]) -> Option<F
         .with_map("keys_before", shards.iter().map(|shard| (shard.owner, Count(shard.flush.keys))))
         .with_evidence("at", context.time(first.flush.emptied_at))
         .with_list("may_have_them", &holders)
-        .with_nodes("OWNER", owners.iter().copied())
-        .with_nodes(if place == Place::SilentReplica { "SILENT" } else { "HOLDER" }, holders.iter().copied());
+        .with_nodes(role::OWNER, owners.iter().copied())
+        .with_nodes(
+            if place == Place::SilentReplica { role::SILENT } else { "HOLDER" },
+            holders.iter().copied(),
+        );
     Some(match place {
         Place::Replica | Place::SilentReplica => {
-            finding.guarding_last_copy().with_nodes(WITHOUT_COPY, owners)
+            finding.guarding_last_copy().with_nodes(role::WITHOUT_COPY, owners)
         }
         Place::Aof => {
             with_writers(context, finding, first.flush, &holders, ("auto-aof-rewrite-percentage", "0"))

@@ -12,10 +12,7 @@ use crate::checks::framework::remembered::{
 };
 use crate::checks::node_states::{seconds_since_last_reply, was_seen_until_failure};
 use crate::checks::prelude::*;
-use crate::model::finding::{
-    DOUBTFUL_DISK, FAILED_SAVE, LOST_KEYS, MISSED_DELETION, MISSED_LOSS, Placeholder, RESTORED_IF_LOST,
-    SAVED_IN_DOUBT, STAKES, UNSAVED,
-};
+use crate::model::finding::Placeholder;
 use crate::model::persistence::Persistence;
 use crate::shard::{
     KeyShortage, Presence, find_key_shortage, find_winner, is_claimant, is_most_lost, is_spare_copy,
@@ -53,7 +50,7 @@ fn has_no_keys_left(context: &Context<'_>, member: &Member) -> bool {
             && persistence_at_failure(context, member) == Some(Persistence::Nothing))
 }
 
-/// Gives the nodes of a finding, and their replicas, the roles that the procedures read: [`UNSAVED`] and those next to it.
+/// Gives the nodes of a finding, and their replicas, the roles that the procedures read: [`role::UNSAVED`] and those next to it.
 pub(in crate::checks) fn with_unsaved_nodes(context: &Context<'_>, finding: Finding) -> Finding {
     let view = context.view;
     let mut nodes = finding.list_members(view).collect_vec();
@@ -78,10 +75,10 @@ pub(in crate::checks) fn with_unsaved_nodes(context: &Context<'_>, finding: Find
         [const { Vec::new() }; 6];
     let has_role = |node: &Member, role| finding.nodes_with_role(role).contains(&node.id);
     for &node in &nodes {
-        emptied.extend((has_role(node, LOST_KEYS) || has_lost_keys(context, node)).then_some(node));
+        emptied.extend((has_role(node, role::LOST_KEYS) || has_lost_keys(context, node)).then_some(node));
         let is_loser = is_claimant(view, node) && find_winner(view, node).is_some();
-        let follows_emptied = view.primary_of(node).is_some_and(|primary| has_role(primary, LOST_KEYS));
-        let is_unsaved = has_role(node, UNSAVED) || is_loser || may_have_last_copy(context, node);
+        let follows_emptied = view.primary_of(node).is_some_and(|primary| has_role(primary, role::LOST_KEYS));
+        let is_unsaved = has_role(node, role::UNSAVED) || is_loser || may_have_last_copy(context, node);
         let is_lost = follows_emptied || (is_unsaved && restores::has_missed_loss(context, node));
         restored.extend(is_lost.then_some(node));
         let is_at_risk = restores::may_lose_slots_in_a_tie(view, node)
@@ -100,18 +97,20 @@ pub(in crate::checks) fn with_unsaved_nodes(context: &Context<'_>, finding: Find
     }
     let finding = match unsaved.is_empty() {
         true => finding,
-        false => finding
-            .with_words(STAKES, unsaved.iter().map(|it| restores::describe_stakes(context, it)).collect()),
+        false => finding.with_words(
+            role::STAKES,
+            unsaved.iter().map(|it| restores::describe_stakes(context, it)).collect(),
+        ),
     };
     let roles = [
-        (FAILED_SAVE, failing),
-        (DOUBTFUL_DISK, doubtful),
-        (UNSAVED, unsaved),
-        (SAVED_IN_DOUBT, in_doubt),
-        (MISSED_LOSS, restored),
-        (RESTORED_IF_LOST, at_risk),
-        (MISSED_DELETION, behind),
-        (LOST_KEYS, emptied),
+        (role::FAILED_SAVE, failing),
+        (role::DOUBTFUL_DISK, doubtful),
+        (role::UNSAVED, unsaved),
+        (role::SAVED_IN_DOUBT, in_doubt),
+        (role::MISSED_LOSS, restored),
+        (role::RESTORED_IF_LOST, at_risk),
+        (role::MISSED_DELETION, behind),
+        (role::LOST_KEYS, emptied),
     ];
     let filled =
         roles.into_iter().chain(newest::list_roles(context, &nodes)).filter(|(_, nodes)| !nodes.is_empty());

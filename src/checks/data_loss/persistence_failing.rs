@@ -89,7 +89,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         .with_optional_evidence("last_save", saved.map(|saved| EvidenceValue::Time(saved.as_seconds())))
         .with_optional_evidence("changes_since", node.unsigned("rdb_changes_since_last_save").map(Count))
         .with_evidence("aof", aof)
-        .with_nodes("FAILING", find_replicas_that_cannot_save(context, node.member))
+        .with_nodes(role::FAILING, find_replicas_that_cannot_save(context, node.member))
         .with_nodes("SAVING", has_failed(true).then_some(node.member))
         .with_nodes("REWRITING", has_failed(false).then_some(node.member));
     match long_save {

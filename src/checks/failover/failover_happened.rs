@@ -187,7 +187,7 @@ fn was_requested(context: &Context<'_>, failover: &Failover) -> bool {
 /// Sets the situation and the nodes for a failover that is no confirmed handover.
 fn choose_steps(context: &Context<'_>, mut finding: Finding, failover: &Failover) -> Finding {
     let new = context.view.member_by_label(&failover.new_primary);
-    finding = finding.with_nodes("PRIMARY", new);
+    finding = finding.with_nodes(role::PRIMARY, new);
     let all = find_restarts(context, failover);
     let is_back = all.iter().all(|it| context.view.member(it.node).is_some_and(|old| old.info().is_some()));
     if let Some(restarts) = Restarts::new(all) {
@@ -213,5 +213,5 @@ fn choose_steps(context: &Context<'_>, mut finding: Finding, failover: &Failover
         .with_nodes("STOPPED", old.filter(|old| !old.is_up()))
         .with_nodes("HEIR", new.filter(|_| old.is_none_or(|old| !old.is_up() && !old.has_its_address())))
         .with_nodes("BLOCKED", old.filter(|old| old.is_up() && is_explained))
-        .with_nodes("RUNNING", old.filter(|old| old.is_up() && !is_explained))
+        .with_nodes(role::RUNNING, old.filter(|old| old.is_up() && !is_explained))
 }

@@ -24,8 +24,8 @@ pub(in crate::checks) static CHECK: Check = check! {
 };
 
 fn is_explained_by(finding: &Finding, away: &AwayNodes<'_>) -> bool {
-    finding.situation != "failover_is_disabled"
-        && (away.has_subject(finding) || away.has_role(finding, "REPLICA"))
+    finding.situation != situation::FAILOVER_IS_DISABLED
+        && (away.has_subject(finding) || away.has_role(finding, role::REPLICA))
 }
 
 fn evaluate(context: &Context<'_>) -> CheckState {
@@ -54,7 +54,7 @@ fn evaluate_primary(context: &Context<'_>, primary: &Member) -> CheckState {
     let of_situation = reasons.iter().filter(|(_, blocker)| blocker.situation == situation);
     let finding = Finding::new(Subject::node(primary), summary)
         .in_situation(situation)
-        .with_nodes("REPLICA", of_situation.map(|(replica, _)| *replica))
+        .with_nodes(role::REPLICA, of_situation.map(|(replica, _)| *replica))
         .with_evidence("slots", primary.slots.clone())
         .with_map("replicas", map);
     finding.into()

@@ -57,7 +57,7 @@ fn build_finding(context: &Context<'_>, traffic: &FailoverTraffic) -> Option<Fin
         .with_evidence("limit", Ratio(context.limits.failover_traffic_ratio))
         .with_evidence("old_primary", &traffic.old_label)
         .with_optional_evidence("moved", traffic.redirects.map(PerSecond))
-        .with_nodes("PRIMARY", [new])
+        .with_nodes(role::PRIMARY, [new])
         .with_nodes("OLD", context.view.member(traffic.old_primary))
         .in_situation(if traffic.is_redirected() { "clients_at_old_primary" } else { "clients_absent" });
     Some(finding)

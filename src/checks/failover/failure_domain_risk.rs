@@ -145,8 +145,8 @@ fn evaluate_domain(context: &Context<'_>, kind: &str, place: &str, members: &[&M
         .with_evidence("quorum_lost", quorum_lost)
         .with_evidence("slots_lost", slots)
         .with_list("shards_only_there", &uncovered)
-        .with_nodes("REPLICA", replicas)
-        .with_nodes("PRIMARY", lacking);
+        .with_nodes(role::REPLICA, replicas)
+        .with_nodes(role::PRIMARY, lacking);
     Some(finding)
 }
 

@@ -14,6 +14,9 @@ use crate::model::address::Target;
 use crate::model::errors::ErrorCause;
 use crate::shard::{is_missed_by_primary, replicas_in_sync};
 
+/// The situation in which a server that could become the missing replica is in no cluster.
+const SERVER_IN_NO_CLUSTER: &str = "server_in_no_cluster";
+
 pub(crate) static CHECK: Check = check! {
     code: "replicas_missing",
     severity: Severity::P2,
@@ -40,7 +43,7 @@ fn is_explained_by(finding: &Finding, away: &AwayNodes<'_>) -> bool {
                     && away.view.find_successor(node).is_none_or(|owner| owner.shard != node.shard)
                     && !away.view.owners().any(|owner| owner.shard == node.shard)))
     };
-    finding.situation != "server_in_no_cluster"
+    finding.situation != SERVER_IN_NO_CLUSTER
         && (away.list().any(|node| node.shard == primary.shard) || away.list().any(is_predecessor))
 }
 
@@ -102,17 +105,17 @@ fn add_steps(
     wanted: usize,
 ) -> Finding {
     if let Some(server @ Target::Tcp(_)) = server {
-        return finding.with_servers("SERVER", vec![server.clone()]).in_situation("server_in_no_cluster");
+        return finding.with_servers("SERVER", vec![server.clone()]).in_situation(SERVER_IN_NO_CLUSTER);
     }
     if let Some(replica) = lost.iter().find(|member| member.is_up() || member.is_loading()) {
-        return finding.with_nodes("REPLICA", [*replica]).in_situation("replica_has_no_link");
+        return finding.with_nodes(role::REPLICA, [*replica]).in_situation("replica_has_no_link");
     }
     let is_unflagged = |node: &&&Member| node.flagged_by == 0 && node.announced_address.is_some();
     if let Some(replica) = lost.iter().find(is_unflagged).filter(|_| context.view.facts.has_gossip) {
         // Until peers flag a replica that has stopped, the steps for its missing reply come first.
         let caused_by = (!has_refused_login(replica)).then_some("node_unreachable");
         return Finding { caused_by, ..finding }
-            .with_nodes("REPLICA", [*replica])
+            .with_nodes(role::REPLICA, [*replica])
             .in_situation("replica_is_not_online");
     }
     // The primary that was replaced follows nobody until it returns.
@@ -123,10 +126,10 @@ fn add_steps(
     let stopped =
         lost.iter().copied().chain(replaced).filter(|it| it.announced_address.is_some()).collect_vec();
     if !stopped.is_empty() {
-        return finding.with_nodes("REPLICA", stopped).in_situation("replica_does_not_run");
+        return finding.with_nodes(role::REPLICA, stopped).in_situation("replica_does_not_run");
     }
     match find_spare_replica(context, wanted) {
-        Some(replica) => finding.with_nodes("REPLICA", [replica]).in_situation("spare_replica"),
+        Some(replica) => finding.with_nodes(role::REPLICA, [replica]).in_situation("spare_replica"),
         None => finding.in_situation("no_replica"),
     }
 }

@@ -19,7 +19,7 @@ pub(in crate::checks) use crate::model::finding::EvidenceValue::{
     self, Bytes, Count, PerSecond, Ratio, Seconds,
 };
 pub(in crate::checks) use crate::model::finding::Fluctuation::{self, Gauge, MinuteRate};
-pub(in crate::checks) use crate::model::finding::{Finding, Severity, Subject};
+pub(in crate::checks) use crate::model::finding::{Finding, Severity, Subject, role, situation};
 pub(in crate::checks) use crate::model::formats::{format_bytes, format_seconds};
 pub(in crate::checks) use crate::model::grouping::group_by;
 pub(in crate::checks) use crate::model::node_snapshot::NodeSnapshot;

@@ -28,7 +28,7 @@ pub(in crate::checks) struct LoadCause {
 
 impl LoadCause {
     pub(super) fn is_known(&self) -> bool {
-        self.situation != "cause_is_unknown"
+        self.situation != situation::CAUSE_IS_UNKNOWN
     }
 }
 
@@ -157,7 +157,7 @@ fn describe_traffic(
         }
         None => {
             let calls = compare_rates(traffic.commands, usual.map(|it| it.traffic.commands), format_rate);
-            return (format!("no command explains it ({calls} in all)"), "cause_is_unknown");
+            return (format!("no command explains it ({calls} in all)"), situation::CAUSE_IS_UNKNOWN);
         }
     };
     (text, find_situation_of_calls(context, node, time))

@@ -50,7 +50,7 @@ fn build_finding(context: &Context<'_>, node: Node<'_>, load: &NodeLoad, busy: f
     let lacks_cause = !cause.as_ref().is_some_and(LoadCause::is_known);
     let finding = Finding { lacks_cause, ..Finding::new(Subject::node(node.member), summary) }
         .with_fluctuation(load.slow_replies.is_none().then_some(Gauge))
-        .in_situation(cause.map_or("cause_is_unknown", |cause| cause.situation))
+        .in_situation(cause.map_or(situation::CAUSE_IS_UNKNOWN, |cause| cause.situation))
         .with_evidence("limit", Ratio(context.limits.busy_ratio));
     let finding = with_roles_for_load(context, finding, node);
     with_slow_clients(context, with_load_evidence(context, finding, node), node, RECENT_ENTRIES)

@@ -108,7 +108,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>, slow: usize) -> CheckSta
         .with_evidence("node_timeout", Seconds(context.node_timeout()))
         .with_evidence("nodes_slow", Count(slow as u64))
         .with_evidence("nodes_answering", Count(replying as u64))
-        .with_nodes("REPLICA", replicas_for_handover(context, node.member).next());
+        .with_nodes(role::REPLICA, replicas_for_handover(context, node.member).next());
     with_slow_clients(context, with_load_evidence(context, finding, node), node, RECENT_ENTRIES).into()
 }
 
@@ -168,7 +168,7 @@ fn find_slow_disk(context: &Context<'_>, node: Node<'_>) -> Option<Finding> {
         format!("Slow disk of {node}: it takes more than 2 s to write the AOF, and clients wait for it.");
     let finding = Finding::new(Subject::node(node.member), summary)
         .with_evidence("delayed_fsyncs", PerSecond(delayed))
-        .with_nodes("REPLICA", replicas_for_handover(context, node.member).next())
+        .with_nodes(role::REPLICA, replicas_for_handover(context, node.member).next())
         .in_situation("disk_is_slow");
     let do_clients_wait = is_late(context, node) || find_slow_replies(context, node).is_some();
     (do_clients_wait || !is_loading_or_forking(node)).then_some(finding)

@@ -74,7 +74,7 @@ fn build_finding_without_slots(context: &Context<'_>) -> Finding {
     let shares = (0..primaries.len()).map(|index| SlotSet::from_iter([(bound(index), bound(index + 1) - 1)]));
     let finding = Finding::new(Subject::cluster(), summary)
         .in_situation("nodes_without_slots")
-        .with_nodes("PRIMARY", primaries.iter().copied())
+        .with_nodes(role::PRIMARY, primaries.iter().copied())
         .with_list("without_slots", members);
     finding.with_words("SLOTS", shares.map(|slots| slots.to_argument()).collect())
 }

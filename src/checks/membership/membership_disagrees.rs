@@ -104,7 +104,7 @@ fn build_finding(
         |node: &&Member| context.view.is_voting_primary(node.id) && !context.view.is_running(node);
     Finding::new(Subject::nodes(&deviating), summary)
         .in_situation(if forgotten.is_empty() { "forgotten_node_does_not_reply" } else { "forgotten_nodes" })
-        .with_nodes("OWNER", disputed.clone().filter(is_lost_owner))
+        .with_nodes(role::OWNER, disputed.clone().filter(is_lost_owner))
         .with_nodes("DISPUTED", disputed)
         .with_nodes("FORGOTTEN", forgotten)
         .with_nodes("LEARNER", learner.copied())

@@ -71,7 +71,7 @@ fn describe_idle_primary(
     }
     let (count, primary) = shards.iter_mut().min_by_key(|(count, _)| *count)?;
     *count += 1;
-    Some(finding.in_situation("empty_primary").with_nodes("PRIMARY", [*primary]))
+    Some(finding.in_situation("empty_primary").with_nodes(role::PRIMARY, [*primary]))
 }
 
 fn find_uneven_replicas(context: &Context<'_>, shards: &[(usize, &Member)]) -> Option<Finding> {
@@ -82,7 +82,7 @@ fn find_uneven_replicas(context: &Context<'_>, shards: &[(usize, &Member)]) -> O
     let finding = Finding::new(Subject::cluster(), summary)
         .in_situation("uneven_replicas")
         .with_map("replicas", [(rich, Count(most as u64)), (poor, Count(fewest as u64))])
-        .with_nodes("REPLICA", [spare])
-        .with_nodes("PRIMARY", [poor]);
+        .with_nodes(role::REPLICA, [spare])
+        .with_nodes(role::PRIMARY, [poor]);
     Some(finding)
 }

@@ -34,7 +34,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     // A server that starts with keys and without its nodes.conf claims the slots of those keys.
     let lone = elsewhere.iter().filter(|node| node.node_count == 1 && node.slots != SlotSet::all());
     let finding = Finding::new(Subject::nodes(&labels), summary)
-        .with_servers("SEED", elsewhere.iter().map(|node| node.target.clone()).collect())
+        .with_servers(role::SEED, elsewhere.iter().map(|node| node.target.clone()).collect())
         .with_servers("LONE", lone.clone().map(|node| node.target.clone()).collect())
         .with_words("LONE_FILE", lone.map(|node| format!("keys-{:.8}.resp", node.id.to_string())).collect())
         .with_map("seeds", labels.iter().zip(found))

@@ -104,7 +104,7 @@ pub(in crate::checks) fn with_steps_for_buffer(
     node: Node<'_>,
     kind: BufferKind,
 ) -> Finding {
-    let mut finding = finding.with_nodes("NODE", [node.member]);
+    let mut finding = finding.with_nodes(role::NODE, [node.member]);
     match kind {
         BufferKind::Clients => finding.in_situation("client_buffers"),
         BufferKind::Backlog => match lower_backlog(context, node) {

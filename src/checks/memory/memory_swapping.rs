@@ -53,7 +53,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         replicas_for_handover(context, node.member).min_by_key(|it| Reverse(context.free_memory(it)));
     // The only node with its keys must not be restarted.
     let restarted = Some(node.member).filter(|node| replica.is_some() || !node.is_primary());
-    finding.with_nodes("REPLICA", replica).with_nodes("SWAPPED", restarted).into()
+    finding.with_nodes(role::REPLICA, replica).with_nodes("SWAPPED", restarted).into()
 }
 
 /// Bytes of the replication backlog that are allocated and were never written, so they are not resident.

@@ -49,7 +49,7 @@ pub(super) fn with_steps_for_full_host(
     if let Some((part, situation)) =
         avoidable.filter(|(part, _)| buffers.iter().all(|it| it.bytes < part.bytes))
     {
-        return finding.with_nodes("NODE", [part.node.member]).in_situation(situation);
+        return finding.with_nodes(role::NODE, [part.node.member]).in_situation(situation);
     }
     let largest = nodes.iter().max_by_key(|node| node.snapshot.dataset_memory());
     let primary = largest.and_then(|node| find_much_data(context, *node, memory / nodes.len() as u64));
@@ -77,11 +77,11 @@ fn with_surge(context: &Context<'_>, mut finding: Finding, primary: Option<Node<
     let Some(node) = primary else { return finding };
     let Seen { value, .. } = memory_before_surge(context, node.member.id) else { return finding };
     finding.summary += &format!(" The memory has grown from {} within minutes.", format_bytes(value));
-    finding.with_nodes("GROWN", [node.member])
+    finding.with_nodes(role::GROWN, [node.member])
 }
 
 fn with_steps_for_no_memory(context: &Context<'_>, finding: Finding, primary: Option<Node<'_>>) -> Finding {
-    let finding = match finding.nodes_with_role("GROWN") {
+    let finding = match finding.nodes_with_role(role::GROWN) {
         [] => {
             let node = finding.list_members(context.view).next();
             finding.with_nodes("FILLED", node)

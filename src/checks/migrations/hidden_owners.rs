@@ -22,6 +22,6 @@ pub(in crate::checks) fn explain_by_import(
     );
     Finding { summary, ..finding }
         .in_situation("import_hides_the_owner")
-        .with_nodes("OWNER", [owner])
-        .with_nodes("TARGET", [target])
+        .with_nodes(role::OWNER, [owner])
+        .with_nodes(role::TARGET, [target])
 }

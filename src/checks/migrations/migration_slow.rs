@@ -62,7 +62,7 @@ fn build_finding(context: &Context<'_>, slow: LongMigrations<'_>) -> Finding {
         .with_evidence("open_for", Seconds(longest))
         .with_evidence("limit", Seconds(context.limits.migration_slow_seconds))
         .with_optional_evidence("keys_remaining", keys.map(Count))
-        .with_nodes("SOURCE", source.and_then(|id| context.view.member(id)))
+        .with_nodes(role::SOURCE, source.and_then(|id| context.view.member(id)))
         .with_word("SLOT", slots.iter().next().unwrap_or_default())
         .in_situation(mechanism);
     match cause.and_then(|cause| cause.failure) {

@@ -89,8 +89,8 @@ fn evaluate_target(context: &Context<'_>, target: Option<NodeId>, open: &[&OpenM
     });
     finding
         .with_nodes("IMPORTING", (!is_atomic).then_some(node.member))
-        .with_nodes("SOURCE", sources.filter(|_| is_atomic && is_valkey))
-        .with_nodes("TARGET", (is_atomic && !is_valkey).then_some(node.member))
+        .with_nodes(role::SOURCE, sources.filter(|_| is_atomic && is_valkey))
+        .with_nodes(role::TARGET, (is_atomic && !is_valkey).then_some(node.member))
         .into()
 }
 

@@ -82,7 +82,7 @@ impl<'a> Restarts<'a> {
             .in_situation(choose_situation(&self.typical))
             .with_nodes("UNLIMITED", unlimited.copied())
             .with_nodes("LIMITED", limited.copied())
-            .with_nodes("RUNNING", nodes.iter().copied().filter(|node| node.has_its_address()))
+            .with_nodes(role::RUNNING, nodes.iter().copied().filter(|node| node.has_its_address()))
             .with_nodes("RESTARTED", nodes.iter().copied())
     }
 }

@@ -11,6 +11,9 @@ use crate::checks::Note;
 use crate::checks::prelude::*;
 use crate::model::errors::{ErrorCause, QueryError};
 
+/// The situation in which no seed replies and no node is known.
+const NO_SEED_REPLIES: &str = "no_seed_replies";
+
 pub(in crate::checks) static CHECK: Check = check! {
     code: "cluster_unreachable",
     severity: Severity::P1,
@@ -66,16 +69,16 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     let by_situation = group_by(&errors, |(_, error, _)| find_situation(error));
     let most_common = errors.iter().max_by_key(|(_, error, _)| by_situation[find_situation(error)].len());
     let error = most_common.map(|(_, error, _)| *error);
-    let situation = match error.map_or("no_connection", find_situation) {
-        "no_connection" if context.view.members.is_empty() => "no_seed_replies",
+    let situation = match error.map_or(situation::NO_CONNECTION, find_situation) {
+        situation::NO_CONNECTION if context.view.members.is_empty() => NO_SEED_REPLIES,
         situation => situation,
     };
-    let reason = error.filter(|_| situation != "no_connection").map(|error| {
+    let reason = error.filter(|_| situation != situation::NO_CONNECTION).map(|error| {
         let text = error.to_string();
         format!(" ({})", text.trim_end_matches('.'))
     });
     let cause =
-        if situation == "no_seed_replies" { " Host or port is wrong, or the servers are down." } else { "" };
+        if situation == NO_SEED_REPLIES { " Host or port is wrong, or the servers are down." } else { "" };
     let silence = match known {
         1 => "the only known node does not reply".to_owned(),
         _ => format!("none of {known} known nodes replies"),
@@ -105,7 +108,7 @@ fn find_situation(error: &QueryError) -> &'static str {
         | QueryError::Unsupported(_)
         | QueryError::Protocol(_)
         | QueryError::TooLarge { .. } => "wrong_seeds",
-        _ => "no_connection",
+        _ => situation::NO_CONNECTION,
     }
 }
 
@@ -122,7 +125,7 @@ fn add_former_slots(finding: Finding, members: &[&Member]) -> Finding {
         .with_words("SLOTS", slots)
         .with_servers("GUIDE", targets.iter().take(1).cloned().collect())
         .with_servers("OTHER", targets.iter().skip(1).cloned().collect())
-        .with_servers("PRIMARY", targets)
+        .with_servers(role::PRIMARY, targets)
 }
 
 fn has_any_reply(snapshot: &NodeSnapshot) -> bool {

@@ -11,8 +11,13 @@ use crate::checks::data_loss::{find_primary_with_loss, needs_protection};
 use crate::checks::framework::remembered::last_keys;
 use crate::checks::node_states::{describe_last_work, is_blocked_by_its_work};
 use crate::checks::prelude::*;
-use crate::model::finding::LOST_KEYS;
 use crate::model::node_snapshot::ClusterInfo;
+
+/// The situation in which the failed node owns no slots, because it is a replica or was replaced.
+const REPLACED_OR_REPLICA: &str = "replaced_or_replica";
+
+/// The situation in which a failed node is listed again after it was forgotten.
+const FORGOTTEN_NODE_IS_LISTED_AGAIN: &str = "forgotten_node_is_listed_again";
 
 pub(crate) static CHECK: Check = check! {
     code: "node_failed",
@@ -25,14 +30,14 @@ pub(crate) static CHECK: Check = check! {
     sources: &[Source::Gossip],
     in_paste: Some((Reads::Rows, Clearing::Always)),
     is_explained_by: Some(is_explained_by),
-    has_own_cause: |finding, cause| cause.ends_split_brain && finding.situation == "replaced_or_replica",
+    has_own_cause: |finding, cause| cause.ends_split_brain && finding.situation == REPLACED_OR_REPLICA,
     reports_failed_nodes: true,
     metrics: &["node_suspected_by", "node_up"],
 };
 
 fn is_explained_by(finding: &Finding, away: &AwayNodes<'_>) -> bool {
-    let is_plain = !finding.guards_last_copy && finding.situation != "forgotten_node_is_listed_again";
-    is_plain && finding.nodes_with_role("WORKING").is_empty() && away.has_subject(finding)
+    let is_plain = !finding.guards_last_copy && finding.situation != FORGOTTEN_NODE_IS_LISTED_AGAIN;
+    is_plain && finding.nodes_with_role(role::WORKING).is_empty() && away.has_subject(finding)
 }
 
 fn evaluate(context: &Context<'_>) -> CheckState {
@@ -73,15 +78,15 @@ fn build_finding(context: &Context<'_>, member: &Member) -> Finding {
     let situation = match (member.is_up(), member.slots.is_empty()) {
         (_, true) if member.is_loading() && !needs_protection(context, member) => "node_is_loading",
         (true, _) if !member.is_loading() => "cut_off_from_its_peers",
-        (false, true) if is_forgotten => "forgotten_node_is_listed_again",
-        (_, true) => "replaced_or_replica",
+        (false, true) if is_forgotten => FORGOTTEN_NODE_IS_LISTED_AGAIN,
+        (_, true) => REPLACED_OR_REPLICA,
         (_, false) => "owns_slots",
     };
     let mut finding =
         Finding::new(Subject::node(member), summary + &describe_bus_difference(context, member))
             .in_situation(situation)
-            .with_nodes("WORKING", is_blocked_by_its_work(context, member).then_some(member))
-            .with_nodes("ABANDONED", was_replaced_by_hand(context.view, member).then_some(member))
+            .with_nodes(role::WORKING, is_blocked_by_its_work(context, member).then_some(member))
+            .with_nodes(role::ABANDONED, was_replaced_by_hand(context.view, member).then_some(member))
             .with_nodes("FORGOTTEN", forgotten);
     if let Some(primary) = find_primary_with_loss(context, member) {
         finding.summary += &match (primary.keys(), member.keys()) {
@@ -95,8 +100,8 @@ fn build_finding(context: &Context<'_>, member: &Member) -> Finding {
         };
         finding = finding
             .in_situation("primary_may_have_lost_its_keys")
-            .with_nodes("PRIMARY", [primary])
-            .with_nodes(LOST_KEYS, [primary])
+            .with_nodes(role::PRIMARY, [primary])
+            .with_nodes(role::LOST_KEYS, [primary])
             .guarding_last_copy();
     }
     finding

@@ -10,6 +10,9 @@ use super::flagged_by::{MAX_NAMED, find_flagging_peers};
 use crate::checks::prelude::*;
 use crate::model::finding::NodeGroup;
 
+/// The situation in which peers do not reach the cluster bus port of a node.
+const BLOCKED_BUS_PORT: &str = "blocked_bus_port";
+
 /// Number of nodes with several flags that one faulty node cannot explain.
 const MIN_SUSPECTS: usize = 3;
 
@@ -34,17 +37,15 @@ fn is_explained_by(finding: &Finding, away: &AwayNodes<'_>) -> bool {
         tables.flat_map(|(table, _)| &table.reported_by).all(|peer| away.is_away[*peer])
             && away.list().any(Member::is_up)
     };
-    finding.situation == "blocked_bus_port"
+    finding.situation == BLOCKED_BUS_PORT
         && (away.has_subject(finding) || finding.list_members(away.view).any(is_flagged_by_them))
 }
 
 /// While a partition forms, nodes on both sides flag some of the others, and no side shows yet.
 fn join_suspects(context: &Context<'_>, findings: &mut [Finding]) {
     let view = context.view;
-    let mut suspects = findings
-        .iter_mut()
-        .filter(|it| it.group.is_none() && it.situation == "blocked_bus_port")
-        .collect_vec();
+    let mut suspects =
+        findings.iter_mut().filter(|it| it.group.is_none() && it.situation == BLOCKED_BUS_PORT).collect_vec();
     let nodes = suspects.iter().flat_map(|it| it.list_members(view)).collect_vec();
     let is_spread = nodes.iter().filter(|node| node.flagged_by > 1).count() >= MIN_SUSPECTS;
     if !is_spread || view.partitions.len() > 1 || !view.coverage.conflicting.is_empty() {
@@ -135,7 +136,7 @@ fn build_finding(
         .with_optional_evidence("bus_port_is_port_plus_10000", is_default)
         .with_evidence("failed_by_quorum", member.is_failed);
     match listens_on {
-        Some(port) => finding.in_situation("wrong_bus_port").with_word("LISTENING_PORT", port),
-        None => finding.in_situation("blocked_bus_port").with_nodes("FIRST", []),
+        Some(port) => finding.in_situation(situation::WRONG_BUS_PORT).with_word("LISTENING_PORT", port),
+        None => finding.in_situation(BLOCKED_BUS_PORT).with_nodes("FIRST", []),
     }
 }

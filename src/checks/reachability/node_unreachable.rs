@@ -15,6 +15,12 @@ use crate::checks::node_states::describe_last_work;
 use crate::checks::prelude::*;
 use crate::model::errors::{ErrorCause, QueryError};
 
+/// The situation in which new connections to most nodes fail because of a password or a certificate.
+const CREDENTIALS_OUTDATED: &str = "credentials_outdated";
+
+/// The situation in which a node does not reply to the exporter in time.
+const NO_REPLY: &str = "no_reply";
+
 pub(crate) static CHECK: Check = check! {
     code: "node_unreachable",
     severity: Severity::P2,
@@ -22,13 +28,16 @@ pub(crate) static CHECK: Check = check! {
     summary: "Unreachable node: the exporter gets no reply or no new connection, but no majority flags it as FAIL.",
     evaluate: evaluate,
     is_explained_by: Some(is_explained_by),
-    has_own_cause: |finding, cause| cause.follows_absences() && ["login_rejected", "credentials_outdated"].contains(&finding.situation),
+    has_own_cause: |finding, cause| {
+        cause.follows_absences()
+            && [situation::LOGIN_REJECTED, CREDENTIALS_OUTDATED].contains(&finding.situation)
+    },
     symptom: Symptom::Slowness,
     metrics: &["node_up", "node_connect_up"],
 };
 
 fn is_explained_by(finding: &Finding, away: &AwayNodes<'_>) -> bool {
-    ["no_reply", "no_connection"].contains(&finding.situation) && away.has_subject(finding)
+    [NO_REPLY, situation::NO_CONNECTION].contains(&finding.situation) && away.has_subject(finding)
 }
 
 fn evaluate(context: &Context<'_>) -> CheckState {
@@ -38,7 +47,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     let (mut findings, mut hidden) = (Vec::from_iter(logins), Vec::new());
     for member in context.view.members.iter().filter(|member| !refusing.contains(&member.id)) {
         let Some(finding) = evaluate_member(context, member) else { continue };
-        let is_alive = member.flagged_by == 0 && finding.situation == "no_connection";
+        let is_alive = member.flagged_by == 0 && finding.situation == situation::NO_CONNECTION;
         if internal.is_some() && is_alive && member.has_connect_failure() {
             hidden.push(member);
         } else {
@@ -85,8 +94,8 @@ fn evaluate_member(context: &Context<'_>, member: &Member) -> Option<Finding> {
     let finding = build_finding(context, member, summary, error, cause);
     Some(match wrong_address {
         Some(wrong_address) => wrong_address.describe(finding),
-        None if cause.is_some_and(ErrorCause::is_missing_reply) => finding.in_situation("no_reply"),
-        None => finding.in_situation(find_situation(error).unwrap_or("no_connection")),
+        None if cause.is_some_and(ErrorCause::is_missing_reply) => finding.in_situation(NO_REPLY),
+        None => finding.in_situation(find_situation(error).unwrap_or(situation::NO_CONNECTION)),
     })
 }
 
@@ -103,7 +112,7 @@ fn evaluate_probes(context: &Context<'_>, member: &Member) -> Option<Finding> {
         false => find_situation(error).unwrap_or("no_new_connection"),
     };
     // The advice is for the first attempt to reach a seed, and this address has worked.
-    let cause = Some(cause).filter(|_| situation == "login_rejected");
+    let cause = Some(cause).filter(|_| situation == situation::LOGIN_REJECTED);
     Some(build_finding(context, member, summary, error, cause).in_situation(situation))
 }
 
@@ -124,7 +133,7 @@ fn find_refused_logins<'a>(context: &Context<'a>) -> Option<(Finding, Vec<&'a Me
     );
     let finding = build_finding(context, refusing[0], summary, error, Some(cause));
     Some((
-        Finding { subject: Subject::nodes(&refusing), ..finding }.in_situation("credentials_outdated"),
+        Finding { subject: Subject::nodes(&refusing), ..finding }.in_situation(CREDENTIALS_OUTDATED),
         refusing,
     ))
 }
@@ -156,7 +165,7 @@ fn build_finding(
 fn find_situation(error: &QueryError) -> Option<&'static str> {
     match error {
         QueryError::Busy(_) => Some("busy_script"),
-        QueryError::Auth(_) | QueryError::Tls(_) => Some("login_rejected"),
+        QueryError::Auth(_) | QueryError::Tls(_) => Some(situation::LOGIN_REJECTED),
         QueryError::Rejected(_) => Some("connections_rejected"),
         _ => None,
     }

@@ -61,7 +61,7 @@ fn build_finding(context: &Context<'_>, sides: &[&Vec<&Member>]) -> Finding {
         descriptions.join(" | ")
     );
     Finding::new(Subject::nodes(cut_off.clone()), summary)
-        .with_nodes("CUTOFF", cut_off.copied())
+        .with_nodes(role::CUTOFF, cut_off.copied())
         .with_evidence("groups", groups)
         .with_evidence("voters", Count(view.voting_primaries().count() as u64))
         .with_evidence("quorum", Count(view.quorum() as u64))

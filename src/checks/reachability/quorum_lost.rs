@@ -11,9 +11,11 @@ use crate::checks::addresses::find_outdated_addresses;
 use crate::checks::data_loss::{find_silent_copies, is_file_preferred, persistence_at_failure};
 use crate::checks::failover::group_candidates;
 use crate::checks::prelude::*;
-use crate::model::finding::UNSAVED;
 use crate::model::persistence::Persistence;
 use crate::shard::{Presence, Votes};
+
+/// The role of the voting primaries that are down while the quorum is lost.
+const DOWN: &str = "DOWN";
 
 pub(crate) static CHECK: Check = check! {
     code: "quorum_lost",
@@ -35,8 +37,8 @@ pub(crate) static CHECK: Check = check! {
 /// Its steps become those of the group. In a split brain they cannot, because they do not hold the losers.
 fn is_explained_by(finding: &Finding, away: &AwayNodes<'_>) -> bool {
     let is_split = !away.view.coverage.conflicting.is_empty();
-    let needs_own_steps = ["DOWN", "WRONG"].iter().any(|role| !finding.nodes_with_role(role).is_empty());
-    !(is_split && needs_own_steps) && (away.has_role(finding, "DOWN") || away.has_role(finding, "CUTOFF"))
+    let needs_own_steps = [DOWN, role::WRONG].iter().any(|role| !finding.nodes_with_role(role).is_empty());
+    !(is_split && needs_own_steps) && (away.has_role(finding, DOWN) || away.has_role(finding, role::CUTOFF))
 }
 
 fn evaluate(context: &Context<'_>) -> CheckState {
@@ -101,7 +103,7 @@ fn build_finding(context: &Context<'_>, reachable: &Votes, voters: usize) -> Fin
         .with_map("missing", missing.iter().map(|voter| (voter, describe_state(context.view, voter))))
         .with_list("missing_that_reply", &cut_off)
         .with_nodes(
-            "CUTOFF",
+            role::CUTOFF,
             context
                 .view
                 .voting_members()
@@ -112,7 +114,7 @@ fn build_finding(context: &Context<'_>, reachable: &Votes, voters: usize) -> Fin
                 })
                 .sorted_by_key(|voter| &voter.label),
         )
-        .with_nodes("WRONG", wrong)
+        .with_nodes(role::WRONG, wrong)
         .with_words("LISTENING_PORT", ports);
     add_recovery(context, finding, &down)
 }
@@ -148,11 +150,11 @@ fn add_recovery(context: &Context<'_>, finding: Finding, down: &[&Member]) -> Fi
     let replaced = to_promote.iter().filter_map(|replica| context.view.primary_of(replica));
     let indirect = to_start.iter().flat_map(|primary| group_candidates(context, primary).indirect);
     finding
-        .with_nodes("DOWN", down.iter().copied())
+        .with_nodes(DOWN, down.iter().copied())
         .with_nodes("UNRESPONSIVE", silent)
-        .with_nodes(UNSAVED, indirect)
+        .with_nodes(role::UNSAVED, indirect)
         .with_nodes("MISSING", to_start)
         .with_nodes("REPLACED", replaced.filter(|primary| primary.has_its_address()))
-        .with_nodes("REPLICA", to_promote)
-        .with_nodes("SILENT", to_bring_back)
+        .with_nodes(role::REPLICA, to_promote)
+        .with_nodes(role::SILENT, to_bring_back)
 }

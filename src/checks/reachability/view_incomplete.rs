@@ -15,6 +15,9 @@ use crate::commands::Need;
 use crate::model::errors::{ErrorCause, QueryError};
 use crate::shard::Votes;
 
+/// The situation in which the exporter does not get the complete replies of some nodes.
+const REPLIES_ARE_CUT_OFF: &str = "replies_are_cut_off";
+
 pub(in crate::checks) static CHECK: Check = check! {
     code: "view_incomplete",
     severity: Severity::P2,
@@ -41,7 +44,7 @@ fn evaluate(context: &Context<'_>) -> CheckState {
     {
         findings.push(build_lockout_finding(context).unwrap_or_else(|| build_minority_finding(context, why)));
     }
-    if findings.iter().all(|finding| finding.situation != "replies_are_cut_off") {
+    if findings.iter().all(|finding| finding.situation != REPLIES_ARE_CUT_OFF) {
         findings.extend(build_cut_off_finding(context));
     }
     let missing = MissingRights::find(context, Need::Required);
@@ -80,7 +83,7 @@ fn build_minority_finding(context: &Context<'_>, why: &str) -> Finding {
             finding.summary
         );
         return Finding { summary, ..finding }
-            .in_situation("replies_are_cut_off")
+            .in_situation(REPLIES_ARE_CUT_OFF)
             .with_nodes("LIMITED", limited);
     }
     match InternalAddresses::find(context) {
@@ -105,7 +108,7 @@ fn build_cut_off_finding(context: &Context<'_>) -> Option<Finding> {
         "Replies cut off by {}: a single PING gets a reply, and longer replies close the connection.",
         limited.iter().join(", ")
     );
-    let finding = Finding::new(Subject::nodes(&limited), summary).in_situation("replies_are_cut_off");
+    let finding = Finding::new(Subject::nodes(&limited), summary).in_situation(REPLIES_ARE_CUT_OFF);
     Some(finding.with_evidence("error", error).with_nodes("LIMITED", limited))
 }
 
@@ -168,7 +171,7 @@ fn build_lockout_finding(context: &Context<'_>) -> Option<Finding> {
             ("login_required", "The exporter has no password: give it a user and a password")
         }
         0 => (
-            "login_rejected",
+            situation::LOGIN_REJECTED,
             "Correct the user and password of this cluster in the exporter's configuration",
         ),
         _ => (

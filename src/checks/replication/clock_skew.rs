@@ -62,8 +62,8 @@ fn evaluate(context: &Context<'_>) -> CheckState {
         .with_evidence("difference", Seconds(difference))
         .with_evidence("limit", Seconds(context.limits.clock_skew_seconds))
         .with_map("against_exporter", clocks.iter().map(|clock| clock.node).zip(offsets))
-        .with_nodes("WRONG", [wrong.node.member])
-        .with_nodes("REPLICA", replicas_for_handover(context, wrong.node.member).next())
+        .with_nodes(role::WRONG, [wrong.node.member])
+        .with_nodes(role::REPLICA, replicas_for_handover(context, wrong.node.member).next())
         .into()
 }
 

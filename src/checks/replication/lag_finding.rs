@@ -27,7 +27,7 @@ pub(super) fn start_finding(context: &Context<'_>, replica: &LaggingReplica<'_>,
     let mut finding = Finding { lacks_cause: matches!(cause, LagCause::Undecided), ..finding }
         .with_fluctuation(replica.is_exact().then_some(Gauge))
         .in_situation(cause.situation())
-        .with_nodes("PRIMARY", [primary.member])
+        .with_nodes(role::PRIMARY, [primary.member])
         .with_nodes("FLOODED", have_writes_risen(replica).then_some(primary.member))
         .with_evidence("lag", Bytes(lag.bytes))
         .with_optional_evidence("not_received", details.unreceived.map(Bytes))

@@ -16,7 +16,7 @@ use crate::checks::failover::describe_incompatible_versions;
 use crate::checks::node_states::describe_last_work;
 use crate::checks::prelude::*;
 use crate::model::errors::ErrorCause;
-use crate::model::finding::{LOST_KEYS, NodeGroup, UNSAVED};
+use crate::model::finding::NodeGroup;
 use crate::model::formats::join_first;
 use crate::model::node_snapshot::PrimaryLink;
 use crate::shard::{find_key_shortage, is_spare_copy, rank_replicas, replicas_of};
@@ -30,7 +30,9 @@ pub(in crate::checks) static CHECK: Check = check! {
     explains: &["replication_lag", "replication_lag_critical", "replicas_missing", "failover_not_ready"],
     sources: &[Source::ReplicaInfo("master_link_status")],
     in_paste: Some((Reads::ReplicaInfo, Clearing::Always)),
-    is_explained_by: Some(|finding, away| finding.situation == "no_connection" && away.breaks_link(finding)),
+    is_explained_by: Some(|finding, away| {
+        finding.situation == situation::NO_CONNECTION && away.breaks_link(finding)
+    }),
     join_findings: Some(join_held_replicas),
     symptom: Symptom::Replication,
     metrics: &["node_replication_link_up"],
@@ -39,11 +41,13 @@ pub(in crate::checks) static CHECK: Check = check! {
 /// The replicas that have returned together wait at their holds together, and one command lets them all rejoin.
 fn join_held_replicas(context: &Context<'_>, findings: &mut [Finding]) {
     let view = context.view;
-    let mut held = findings.iter_mut().filter(|it| !it.nodes_with_role("RESCUED").is_empty()).collect_vec();
+    let mut held =
+        findings.iter_mut().filter(|it| !it.nodes_with_role(role::RESCUED).is_empty()).collect_vec();
     let nodes = held.iter().flat_map(|it| it.list_members(view)).collect_vec();
     let [first, _, ..] = &mut held[..] else { return };
     let primaries = nodes.iter().filter_map(|node| view.primary_of(node));
-    **first = first.clone().with_nodes("RESCUED", nodes.iter().copied()).with_nodes("PRIMARY", primaries);
+    **first =
+        first.clone().with_nodes(role::RESCUED, nodes.iter().copied()).with_nodes(role::PRIMARY, primaries);
     let name = format!("{} replicas", nodes.len());
     let summary =
         format!("{name} wait for full syncs that their primaries hold back: {}.", join_first(&nodes, 4));
@@ -77,9 +81,9 @@ fn evaluate_silent_replica(context: &Context<'_>, replica: &Member) -> Option<Ch
     let finding = Finding::new(Subject::node(replica), summary).with_evidence("primary", &primary.label);
     Some(
         finding
-            .with_nodes("PRIMARY", [primary])
-            .with_nodes("UNDECIDED", [])
-            .in_situation("no_connection")
+            .with_nodes(role::PRIMARY, [primary])
+            .with_nodes(role::UNDECIDED, [])
+            .in_situation(situation::NO_CONNECTION)
             .into(),
     )
 }
@@ -111,7 +115,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
     );
     let (keys, primary_keys) = (node.member.keys(), primary.and_then(Member::keys));
     let mut finding = Finding::new(Subject::node(node.member), summary)
-        .with_nodes("PRIMARY", primary)
+        .with_nodes(role::PRIMARY, primary)
         .with_optional_evidence("down", link.down_seconds.map(|down| Seconds(down as f64)))
         .with_evidence("sync_in_progress", link.sync_in_progress)
         .with_evidence("sync_read", Bytes(link.sync_read_bytes))
@@ -124,8 +128,12 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         Some(primary) if find_primary_with_loss(context, node.member).is_some() => {
             let keepers = replicas_of(context.view, primary)
                 .filter(|other| other.id == node.member.id || find_key_shortage(primary, other).is_some());
-            let finding = finding.with_nodes("KEEPER", rank_replicas(context.view, keepers).first().copied());
-            finding.in_situation("primary_is_empty").with_nodes(LOST_KEYS, [primary]).guarding_last_copy()
+            let finding =
+                finding.with_nodes(role::KEEPER, rank_replicas(context.view, keepers).first().copied());
+            finding
+                .in_situation("primary_is_empty")
+                .with_nodes(role::LOST_KEYS, [primary])
+                .guarding_last_copy()
         }
         Some(primary) if primary.has_hold() && primary.has_replica_waiting_for_sync() => {
             // Somebody has begun a rescue. `repair release` has no history, and refuses unless the replies show that no key is lost.
@@ -135,14 +143,14 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
             let rescued = (!is_copy || may_have_last_copy(context, node.member)).then_some(node.member);
             finding
                 .in_situation("primary_holds_back_syncs")
-                .with_nodes("RESCUED", rescued)
-                .with_nodes(UNSAVED, rescued)
+                .with_nodes(role::RESCUED, rescued)
+                .with_nodes(role::UNSAVED, rescued)
         }
         Some(primary) if context.view.calls_old_address(node.member, primary) => {
             finding.in_situation("primary_has_another_address")
         }
         Some(primary) if is_login_refused(context, primary) => finding.in_situation("login_refused"),
-        _ => finding.in_situation("no_connection"),
+        _ => finding.in_situation(situation::NO_CONNECTION),
     };
     finding.into()
 }

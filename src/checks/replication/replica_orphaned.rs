@@ -51,7 +51,7 @@ fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
         .with_evidence("link_up", link_up)
         .with_optional_evidence("link_down_for", down.map(|down| Seconds(down as f64)))
         .in_situation(situation)
-        .with_nodes("PRIMARY", find_new_primary(context, node.member));
+        .with_nodes(role::PRIMARY, find_new_primary(context, node.member));
     finding.into()
 }
 

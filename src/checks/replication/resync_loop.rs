@@ -88,7 +88,7 @@ fn evaluate_shard(context: &Context<'_>, shard: &Arc<str>, recent: &[&FullSyncs]
         None => {
             finding.summary += &describe_cause(None, None, cut_off > 0);
             let silent = context.view.primaries().find(|primary| primary.shard == *shard)?;
-            finding.with_nodes("PRIMARY", [silent]).in_situation("link_breaks")
+            finding.with_nodes(role::PRIMARY, [silent]).in_situation("link_breaks")
         }
     };
     Some(match restarts {
@@ -148,8 +148,8 @@ fn add_reason(
         .with_optional_evidence("backlog_size", backlog.map(Bytes))
         .with_optional_evidence("backlog_holds", holds.map(Seconds))
         .with_optional_evidence("output_buffer_limit", primary.setting("client-output-buffer-limit"))
-        .with_nodes("PRIMARY", [primary.member])
-        .with_nodes("REPLICA", failing);
+        .with_nodes(role::PRIMARY, [primary.member])
+        .with_nodes(role::REPLICA, failing);
     if versions.is_some() {
         return finding
             .with_word("VERSION", primary.version().unwrap_or_default())

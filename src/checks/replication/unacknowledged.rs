@@ -35,7 +35,7 @@ fn build_finding(
     let cause = fallback.unwrap_or("its packets to the primary are probably lost");
     Finding::new(Subject::node(replica), format!("Replica {replica} {state}: {cause}. {ending}"))
         .in_situation(if fallback.is_some() { situation } else { "link_is_stalled" })
-        .with_nodes("PRIMARY", [primary])
+        .with_nodes(role::PRIMARY, [primary])
         .with_evidence("primary", &primary.label)
 }
 
@@ -102,5 +102,7 @@ pub(super) fn find_refused_replconf(context: &Context<'_>, replica: &Member) -> 
          acknowledgement. WAIT does not count this replica."
     );
     let finding = Finding::new(Subject::node(replica), summary).with_evidence("primary", &primary.label);
-    Some(finding.with_nodes("PRIMARY", [primary]).with_fluctuation(Gauge).in_situation("replconf_refused"))
+    Some(
+        finding.with_nodes(role::PRIMARY, [primary]).with_fluctuation(Gauge).in_situation("replconf_refused"),
+    )
 }

@@ -35,14 +35,17 @@ pub(crate) static CHECK: Check = check! {
     // has a reason of its own, such as full memory.
     has_local_causes: true,
     is_explained_by: Some(is_explained_by),
-    has_own_cause: |finding, _| ["memory_is_full", "saving_fails", "writes_are_paused"].contains(&finding.situation),
+    has_own_cause: |finding, _| {
+        [situation::MEMORY_IS_FULL, situation::SAVING_FAILS, situation::WRITES_ARE_PAUSED]
+            .contains(&finding.situation)
+    },
     limits: &["failed_requests_critical_ratio", "fallen_requests_ratio"],
     metrics: &["node_errors_total", "node_cluster_state_ok"],
     shares_page_with: Some("memory_exhaustion"),
 };
 
 fn is_explained_by(finding: &Finding, away: &AwayNodes<'_>) -> bool {
-    ["slots_have_no_live_owner", "primaries_are_cut_off"].contains(&finding.situation)
+    [situation::SLOTS_HAVE_NO_LIVE_OWNER, situation::PRIMARIES_ARE_CUT_OFF].contains(&finding.situation)
         && away.list().any(Member::is_primary)
 }
 
@@ -98,8 +101,8 @@ fn evaluate_node<'a>(context: &Context<'a>, node: Node<'a>) -> CheckState {
     };
     let finding = Finding { title, caused_by, ..Finding::new(subject, summary) }
         .in_situation(situation)
-        .with_nodes("NODE", [node.member])
-        .with_nodes("FAILING", find_replicas_that_cannot_save(context, node.member))
+        .with_nodes(role::NODE, [node.member])
+        .with_nodes(role::FAILING, find_replicas_that_cannot_save(context, node.member))
         .with_nodes("STOPPING", stops_writes.then_some(node.member))
         .with_word("MIN_REPLICAS", node.snapshot.required_replicas().unwrap_or(1))
         .with_map("refused", rates);

@@ -68,7 +68,7 @@ fn build_finding<'a>(
     let age = errors.since.map(|since| context.view.polled_at.seconds_since(since));
     let duration = age.filter(|age| *age >= MIN_AGE).map(|age| format!(" for {}", format_seconds(age)));
     let duration = duration.unwrap_or_default();
-    let mut finding = Finding::new(Subject::node(node.member), "").with_nodes("NODE", [node.member]);
+    let mut finding = Finding::new(Subject::node(node.member), "").with_nodes(role::NODE, [node.member]);
     finding = match &errors.failure {
         Failure::Logins => describe_logins(finding, node, rates, errors.level, &duration),
         failure => add_cause(
@@ -154,5 +154,5 @@ fn add_missing_functions<'a>(context: &Context<'a>, mut finding: Finding, node: 
         _ => ("other_errors", String::new()),
     };
     finding.summary += &cause;
-    finding.in_situation(situation).with_nodes("SOURCE", source.map(|source| source.member))
+    finding.in_situation(situation).with_nodes(role::SOURCE, source.map(|source| source.member))
 }

@@ -57,7 +57,7 @@ pub(super) fn find_lasting_refusals(context: &Context<'_>, node: Node<'_>) -> Op
     let finding = Finding { caused_by, ..Finding::new(Subject::node(node.member), summary) }
         .with_fluctuation(Fluctuation::Errors)
         .in_situation(situation)
-        .with_nodes("PRIMARY", context.view.primary_of(node.member))
+        .with_nodes(role::PRIMARY, context.view.primary_of(node.member))
         .with_map("errors", [(code, PerSecond(rate))]);
     Some(finding)
 }

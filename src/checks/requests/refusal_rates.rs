@@ -5,9 +5,9 @@ use crate::checks::prelude::*;
 
 /// Code of the error, the situation in the runbook, and whether only writes get the error.
 const REFUSALS: [(&str, &str, bool); 4] = [
-    ("CLUSTERDOWN", "slots_have_no_live_owner", false),
-    ("OOM", "memory_is_full", true),
-    ("MISCONF", "saving_fails", true),
+    ("CLUSTERDOWN", situation::SLOTS_HAVE_NO_LIVE_OWNER, false),
+    ("OOM", situation::MEMORY_IS_FULL, true),
+    ("MISCONF", situation::SAVING_FAILS, true),
     ("NOREPLICAS", "replicas_are_missing", true),
 ];
 

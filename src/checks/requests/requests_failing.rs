@@ -88,7 +88,7 @@ fn find_ignored_redirects(context: &Context<'_>, node: Node<'_>) -> Option<Findi
     let caused_by = is_old_primary.then_some("failover_traffic_missing");
     let finding = Finding { caused_by, ..Finding::new(Subject::node(node.member), summary) }
         .in_situation("redirects_are_not_followed")
-        .with_nodes("NODE", [node.member])
+        .with_nodes(role::NODE, [node.member])
         .with_map("errors", [(MOVED, PerSecond(redirects.mean_rate))]);
     Some(finding)
 }
@@ -143,7 +143,7 @@ fn compare_with_minimum<'a>(
     );
     Finding::new(subject, summary)
         .in_situation("too_few_requests")
-        .with_nodes("NODE", tested)
+        .with_nodes(role::NODE, tested)
         .with_evidence("successful", PerSecond(successful))
         .with_evidence("expected", PerSecond(minimum.into()))
         .into()

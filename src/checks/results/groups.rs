@@ -91,7 +91,7 @@ fn needs_own_steps(check: &Check, finding: &Finding) -> bool {
         && (!check.follows_absences() || !finding.subject.nodes.is_empty());
     let is_unreachable = check.explains.contains(&QUORUM_LOST.code);
     let has_rare_repair =
-        finding.situation == "wrong_bus_port" || !finding.nodes_with_role("WORKING").is_empty();
+        finding.situation == situation::WRONG_BUS_PORT || !finding.nodes_with_role(role::WORKING).is_empty();
     finding.guards_last_copy || check.ends_split_brain || is_other_cause || is_unreachable || has_rare_repair
 }
 

@@ -23,7 +23,7 @@ pub(super) fn find_held_syncs(context: &Context<'_>) -> Vec<Finding> {
         let waiting =
             context.view.members.iter().filter(|other| may_wait_for(context, other, member)).collect_vec();
         let situation = if waiting.is_empty() { "syncs_held_back" } else { "syncs_held_for_a_node" };
-        findings.push(finding.in_situation(situation).with_nodes("WAITING", waiting));
+        findings.push(finding.in_situation(situation).with_nodes(role::WAITING, waiting));
     }
     findings
 }

@@ -38,7 +38,7 @@ fn build_finding(context: &Context<'_>, epoch: u64, members: &[&Member]) -> Find
     let slots = members.iter().map(|member| (member, member.slots.clone()));
     let summary = format!("{} primaries share configuration epoch {epoch}: {names}.", members.len());
     Finding::new(Subject::nodes(members), summary)
-        .with_nodes("PRIMARY", members.iter().copied())
+        .with_nodes(role::PRIMARY, members.iter().copied())
         .with_evidence("epoch", Count(epoch))
         .with_optional_evidence("current_epoch", context.view.current_epoch.map(Count))
         .with_map("primaries", slots)

@@ -24,8 +24,8 @@ pub(super) fn find_repeated_handovers(context: &Context<'_>, owner: &Member) -> 
     }
     let finding = Finding::new(Subject::shard(&owner.shard), summary)
         .in_situation("handovers_time_out")
-        .with_nodes("NODE", [owner])
-        .with_nodes("REPLICA", replica)
+        .with_nodes(role::NODE, [owner])
+        .with_nodes(role::REPLICA, replica)
         .with_evidence("slots", owner.slots.clone())
         .with_evidence("gaps", Count(failed.count))
         .with_list("owners", [owner])

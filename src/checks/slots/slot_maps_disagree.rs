@@ -11,6 +11,9 @@ use crate::checks::prelude::*;
 use crate::model::cluster_nodes::NodeTable;
 use crate::model::impact::Effect;
 
+/// The situation in which nodes have a different slot map because they are cut off from the owner.
+const CUT_OFF_FROM_THE_OWNER: &str = "cut_off_from_the_owner";
+
 pub(crate) static CHECK: Check = check! {
     code: "slot_maps_disagree",
     severity: Severity::P2,
@@ -26,8 +29,8 @@ pub(crate) static CHECK: Check = check! {
 };
 
 fn is_explained_by(finding: &Finding, away: &AwayNodes<'_>) -> bool {
-    finding.situation == "cut_off_from_the_owner"
-        && (away.has_subject(finding) || away.has_role(finding, "OWNER"))
+    finding.situation == CUT_OFF_FROM_THE_OWNER
+        && (away.has_subject(finding) || away.has_role(finding, role::OWNER))
 }
 
 fn evaluate(context: &Context<'_>) -> CheckState {
@@ -100,13 +103,13 @@ fn build_finding(
     let situation = match (owners.is_empty(), has_deleted_its_slots) {
         (true, _) => "unassigned_on_most_nodes",
         (false, true) => "deleted_on_the_owner",
-        (false, false) => "cut_off_from_the_owner",
+        (false, false) => CUT_OFF_FROM_THE_OWNER,
     };
     let finding = Finding::new(Subject::slots(slots.clone(), &deviating), summary)
         .in_situation(situation)
         .with_nodes("DEVIATING", deviating.iter().copied())
         .with_nodes("REPLYING", owners.iter().copied().filter(|owner| owner.is_up()))
-        .with_nodes("OWNER", owners)
+        .with_nodes(role::OWNER, owners)
         .with_impact(measure_impact(context, Effect::Redirected, &slots))
         .with_evidence("slots", slots.clone())
         .with_evidence("owners_by_most", usual)

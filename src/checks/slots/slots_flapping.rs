@@ -111,8 +111,8 @@ fn add_reason(
         GapReason::NoOwner => ("owner_ends", "was down"),
         GapReason::SlowOwner if !last.is_confirmed => ("owner_is_blocked", "replied late to the exporter"),
         GapReason::SlowOwner => ("owner_is_blocked", "was blocked"),
-        GapReason::ClusterDown => ("owner_is_cut_off", "reported cluster_state:fail"),
-        GapReason::WritesPaused => ("writes_are_paused", "had paused writes"),
+        GapReason::ClusterDown => (situation::OWNER_IS_CUT_OFF, "reported cluster_state:fail"),
+        GapReason::WritesPaused => (situation::WRITES_ARE_PAUSED, "had paused writes"),
     };
     let label = last.owner.as_ref().unwrap_or(&owner.label);
     let node = context.view.member_by_label(label).unwrap_or(owner);
@@ -128,5 +128,5 @@ fn add_reason(
     finding.summary.extend(stall.map(|stall| format!(" {}.", stall.describe())));
     finding.lacks_cause =
         last.reason == GapReason::SlowOwner && stall.is_none_or(|it| it.cause == StallCause::Unknown);
-    Some(finding.in_situation(situation).with_nodes("NODE", [node]))
+    Some(finding.in_situation(situation).with_nodes(role::NODE, [node]))
 }

@@ -57,20 +57,20 @@ pub(crate) static CHECK: Check = check! {
 /// A shard that needs a rare repair keeps its own steps.
 fn is_explained_by(finding: &Finding, away: &AwayNodes<'_>) -> bool {
     let has_common_steps = match finding.situation {
-        "replica_has_old_keys" | "silent_replica_may_have_the_keys" => {
+        situation::REPLICA_HAS_OLD_KEYS | situation::SILENT_REPLICA_MAY_HAVE_THE_KEYS => {
             let mut replicas =
-                finding.nodes_with_role("SILENT").iter().filter_map(|id| away.view.member(*id));
-            finding.nodes_with_role("UNSEEN").is_empty()
+                finding.nodes_with_role(role::SILENT).iter().filter_map(|id| away.view.member(*id));
+            finding.nodes_with_role(role::UNSEEN).is_empty()
                 && replicas.all(|replica| away.view.is_stopped(replica))
         }
-        "replica_has_the_keys"
-        | "owner_has_the_keys"
-        | "only_a_backup_has_the_keys"
-        | "owner_is_cut_off"
-        | "owner_does_not_reply" => true,
+        situation::REPLICA_HAS_THE_KEYS
+        | situation::OWNER_HAS_THE_KEYS
+        | situation::ONLY_A_BACKUP_HAS_THE_KEYS
+        | situation::OWNER_IS_CUT_OFF
+        | situation::OWNER_DOES_NOT_REPLY => true,
         _ => false,
     };
-    has_common_steps && away.has_role(finding, "OWNER")
+    has_common_steps && away.has_role(finding, role::OWNER)
 }
 
 /// Why more commands fail than those on the uncovered slots.

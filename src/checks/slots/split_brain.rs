@@ -11,7 +11,6 @@ use crate::checks::framework::remembered::measure_own_writes;
 use crate::checks::impact::measure_impact;
 use crate::checks::membership::find_duplicates;
 use crate::checks::prelude::*;
-use crate::model::finding::LOST_KEYS;
 use crate::model::impact::Effect;
 use crate::shard::{Votes, is_most_lost};
 
@@ -40,7 +39,7 @@ pub(crate) static CHECK: Check = check! {
 };
 
 fn is_explained_by(finding: &Finding, away: &AwayNodes<'_>) -> bool {
-    away.has_role(finding, "LOSER") || away.has_role(finding, "WINNER")
+    away.has_role(finding, role::LOSER) || away.has_role(finding, role::WINNER)
 }
 
 fn evaluate(context: &Context<'_>) -> CheckState {
@@ -105,13 +104,13 @@ fn build_finding(context: &Context<'_>, pair: (&Member, &Member), slots: &SlotSe
     let endangered = [loser].into_iter().chain((winner.config_epoch == loser.config_epoch).then_some(winner));
     finding
         .in_situation(if is_empty { "losing_side_has_no_keys" } else { "losing_side_has_keys" })
-        .with_nodes("LOSER", [loser])
-        .with_nodes("HOLDING", is_demoted.then_some(winner))
-        .with_nodes("ENDANGERED", endangered)
-        .with_nodes("DEMOTED", is_demoted.then_some(loser))
+        .with_nodes(role::LOSER, [loser])
+        .with_nodes(role::HOLDING, is_demoted.then_some(winner))
+        .with_nodes(role::ENDANGERED, endangered)
+        .with_nodes(role::DEMOTED, is_demoted.then_some(loser))
         .with_nodes("KEEPING", (!is_demoted).then_some(loser))
-        .with_nodes(LOST_KEYS, is_emptied.then_some(loser))
-        .with_nodes("WINNER", [winner])
+        .with_nodes(role::LOST_KEYS, is_emptied.then_some(loser))
+        .with_nodes(role::WINNER, [winner])
         .guarding_last_copy()
 }
 

@@ -5,9 +5,6 @@ use std::collections::BTreeSet;
 use super::placeholder::Placeholder;
 use crate::model::cluster_nodes::NodeId;
 
-/// The situation of `node_failed` that has the steps for nodes which are away together.
-pub(crate) const AWAY_TOGETHER: &str = "nodes_are_away_together";
-
 /// Nodes that have the same problem.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct NodeGroup {

@@ -11,7 +11,7 @@ use crate::checks::{
 };
 use crate::model::address::{Address, Target};
 use crate::model::finding::EvidenceValue::Count;
-use crate::model::finding::{CheckState, EvidenceValue, Finding, NO_SITUATION, Subject};
+use crate::model::finding::{CheckState, EvidenceValue, Finding, Subject, role, situation};
 use crate::model::plural::{choose_form, format_count};
 use crate::model::slots::SlotSet;
 
@@ -41,9 +41,9 @@ pub(in crate::paste) fn add_results(
             _ => None,
         };
         if let Some(findings) = findings {
-            let findings = findings.into_iter().map(|finding| finding.in_situation(NO_SITUATION));
+            let findings = findings.into_iter().map(|finding| finding.in_situation(situation::NO_SITUATION));
             result.state =
-                CheckState::from_findings(findings.map(|it| it.with_servers("SEED", seed.clone())));
+                CheckState::from_findings(findings.map(|it| it.with_servers(role::SEED, seed.clone())));
         }
     }
 }

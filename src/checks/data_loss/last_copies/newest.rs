@@ -7,7 +7,6 @@ use crate::checks::failover::has_missed_writes;
 use crate::checks::framework::remembered::{key_copies, last_keys};
 use crate::checks::node_states::was_seen_until_failure;
 use crate::checks::prelude::*;
-use crate::model::finding::{MAYBE_NEWER, MAYBE_OLDER, STARTED_LATER};
 use crate::model::persistence::Persistence;
 use crate::shard::{find_root, replicas_of};
 use crate::trackers::node_states::{KeyCopies, KeyCopy};
@@ -87,7 +86,7 @@ pub(super) fn list_roles<'a>(
             later.extend(is_started_later(context, replica).then_some(replica));
         }
     }
-    [(MAYBE_NEWER, newer), (MAYBE_OLDER, older), (STARTED_LATER, later)]
+    [(role::MAYBE_NEWER, newer), (role::MAYBE_OLDER, older), (role::STARTED_LATER, later)]
 }
 
 fn compare(context: &Context<'_>, primary: &Member, replica: &Member) -> Newest {

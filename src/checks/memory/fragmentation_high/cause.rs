@@ -4,7 +4,8 @@ use crate::checks::framework::setting_change::{SettingChange, with_changes};
 use crate::checks::prelude::*;
 
 /// The names that the node has in the steps for some causes only.
-const ROLES: [&str; 7] = ["OFF", "UNREAD", "RUNNING", "UNMOVED", "OUTSIDE", "UNCOUNTED", "UNLOCATED"];
+const ROLES: [&str; 7] =
+    [role::OFF, role::UNREAD, role::RUNNING, role::UNMOVED, role::OUTSIDE, role::UNCOUNTED, role::UNLOCATED];
 
 /// Why a node has lost memory.
 pub(super) struct Cause<'a> {

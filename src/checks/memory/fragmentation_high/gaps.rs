@@ -60,11 +60,11 @@ pub(super) fn explain_gaps<'a>(context: &Context<'_>, node: Node<'a>, bytes: u64
         ),
         Some(_) => {
             let text = format!("active defragmentation is off, so {gaps} stay");
-            Cause::new("gaps_between_objects", text, HELPS).with_role("OFF")
+            Cause::new("gaps_between_objects", text, HELPS).with_role(role::OFF)
         }
         None => {
             let text = format!("active defragmentation is off, or its thresholds are above the {gaps}");
-            Cause::new("gaps_between_objects", text, HELPS).with_role("UNREAD")
+            Cause::new("gaps_between_objects", text, HELPS).with_role(role::UNREAD)
         }
     }
 }
@@ -116,7 +116,7 @@ fn explain_work<'a>(node: Node<'a>, history: Defragmentation, bytes: u64, gaps: 
             gaps.trim_end_matches(" between objects")
         );
         let remedy = "between objects; active defragmentation has no effect: fail over, then restart it";
-        return Cause::new("needs_restart", text, remedy).with_role("UNMOVED");
+        return Cause::new("needs_restart", text, remedy).with_role(role::UNMOVED);
     }
     // Between two passes, the server reports no effort.
     let effort = node.unsigned("active_defrag_running").filter(|percent| *percent > 0);
@@ -127,7 +127,7 @@ fn explain_work<'a>(node: Node<'a>, history: Defragmentation, bytes: u64, gaps: 
     let Some(work) = slow else {
         let speed = history.work.map(|work| format!(" at {}", format_byte_rate(work.closed / work.seconds)));
         let text = format!("{runs}, and is closing {gaps}{}", speed.unwrap_or_default());
-        return Cause::new("gaps_between_objects", text, REDUCES).with_role("RUNNING");
+        return Cause::new("gaps_between_objects", text, REDUCES).with_role(role::RUNNING);
     };
     let text = format!(
         "{runs}, but is too slow: {gaps} have {} in {}",
@@ -137,7 +137,7 @@ fn explain_work<'a>(node: Node<'a>, history: Defragmentation, bytes: u64, gaps: 
     let remedy = "between objects: active defragmentation is too slow";
     let least = node.snapshot.unsigned_setting(MIN_EFFORT);
     if effort >= Some(FULL_EFFORT) || least.is_none_or(|percent| percent >= FULL_EFFORT) {
-        return Cause::new("gaps_between_objects", text, remedy).with_role("RUNNING");
+        return Cause::new("gaps_between_objects", text, remedy).with_role(role::RUNNING);
     }
     let mut cause = Cause::new("defragmentation_is_too_slow", text, remedy);
     cause.changes = change_on_all(&[node], MIN_EFFORT, FULL_EFFORT);

@@ -62,7 +62,7 @@ impl LostMemory {
             let text =
                 "the server does not report whether gaps between objects or free pages hold the memory";
             return Cause::new("needs_restart", text, "where, the server does not tell")
-                .with_role("UNLOCATED");
+                .with_role(role::UNLOCATED);
         }
         if self.is_in_gaps() {
             explain_gaps(context, node, self.between_objects)
@@ -99,11 +99,11 @@ impl LostMemory {
             let users = list_outside_users(context, node);
             (
                 format!("{bytes} are outside the allocator, {users}, and no defragmentation frees them"),
-                "OUTSIDE",
+                role::OUTSIDE,
             )
         } else {
             let users = "scripts, modules or TLS";
-            (format!("{users} have allocated {bytes} that the server does not count"), "UNCOUNTED")
+            (format!("{users} have allocated {bytes} that the server does not count"), role::UNCOUNTED)
         };
         Cause::new("needs_restart", text, "outside the allocator: fail over, then restart it").with_role(role)
     }

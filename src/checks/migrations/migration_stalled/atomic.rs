@@ -177,10 +177,10 @@ pub(super) fn add_remedy(
         _ => (None, None),
     };
     finding
-        .with_nodes("REFUSING", refusing)
+        .with_nodes(role::REFUSING, refusing)
         .with_nodes("ENDS", source.into_iter().chain(target).filter(|_| refusing.is_none()))
-        .with_nodes("SOURCE", start_on_source)
-        .with_nodes("TARGET", start_on_target)
+        .with_nodes(role::SOURCE, start_on_source)
+        .with_nodes(role::TARGET, start_on_target)
         .with_word("TARGET_ID", target.map_or_else(String::new, |target| target.id.to_string()))
         .with_word("USER", quote_for_shell(user.unwrap_or("USER")))
         .with_word("RANGES", slots.to_range_arguments())

@@ -10,8 +10,8 @@ use crate::trackers::migrations::MigrateError;
 /// nodes, or if the target does not import the slot.
 pub(super) fn add_remedy(context: &Context<'_>, error: &MigrateError, finding: Finding) -> Finding {
     let find = |role| finding.nodes_with_role(role).first().and_then(|id| context.replying_node(*id));
-    let Some((owner, target)) = find("OWNER").zip(find("TARGET")) else { return finding };
-    if !finding.nodes_with_role("WAITING").is_empty() {
+    let Some((owner, target)) = find(role::OWNER).zip(find(role::TARGET)) else { return finding };
+    if !finding.nodes_with_role(role::WAITING).is_empty() {
         return finding;
     }
     let target_if = |has_role: bool| has_role.then_some(target.member);
@@ -30,13 +30,13 @@ pub(super) fn add_remedy(context: &Context<'_>, error: &MigrateError, finding: F
         MigrateError::LoginFailed => finding.in_situation("migrate_cannot_log_in"),
         MigrateError::DeniedOnSource | MigrateError::DeniedOnTarget => {
             let refusing = if *error == MigrateError::DeniedOnSource { owner } else { target };
-            finding.with_nodes("REFUSING", [refusing.member]).in_situation("migrate_is_denied")
+            finding.with_nodes(role::REFUSING, [refusing.member]).in_situation("migrate_is_denied")
         }
         MigrateError::WritesRefused(_)
         | MigrateError::UnreadableValue
         | MigrateError::MissingDatabase
         | MigrateError::Unexplained => finding
-            .with_nodes("REFUSING", target_if(matches!(error, MigrateError::WritesRefused(_))))
+            .with_nodes(role::REFUSING, target_if(matches!(error, MigrateError::WritesRefused(_))))
             .with_nodes("OLDER", target_if(*error == MigrateError::UnreadableValue))
             .with_nodes("LACKING", target_if(*error == MigrateError::MissingDatabase))
             .with_nodes("UNEXPLAINED", target_if(*error == MigrateError::Unexplained))

@@ -62,7 +62,7 @@ fn build_finding(
         .with_optional_evidence("owner", find_owner(context.view, slots).map(describe_owner))
         .with_optional_evidence("keys_at_source", context.view.count_keys_at(source, slots).map(Count))
         .with_optional_evidence("keys_at_target", context.view.count_keys_at(target, slots).map(Count))
-        .with_nodes("REPLICA", promoted)
-        .with_nodes("PRIMARY", [closed_on])
+        .with_nodes(role::REPLICA, promoted)
+        .with_nodes(role::PRIMARY, [closed_on])
         .in_situation("nothing_moves_the_slots")
 }

@@ -138,7 +138,7 @@ pub(super) fn add_remedy(
     finding
         .with_nodes("FAILED", failed)
         .with_nodes("STRANDED", stranded)
-        .with_nodes("OWNER", owner)
-        .with_nodes("TARGET", target)
+        .with_nodes(role::OWNER, owner)
+        .with_nodes(role::TARGET, target)
         .in_situation("slots_left_open")
 }

@@ -29,8 +29,8 @@ impl Reason {
     /// The situation in the runbook.
     fn situation(self) -> &'static str {
         match self {
-            Self::CutOff => "primaries_are_cut_off",
-            Self::SlotsMissing => "slots_have_no_live_owner",
+            Self::CutOff => situation::PRIMARIES_ARE_CUT_OFF,
+            Self::SlotsMissing => situation::SLOTS_HAVE_NO_LIVE_OWNER,
             Self::ClockSetBack | Self::Waiting | Self::Unknown => "primaries_wait",
         }
     }
@@ -141,9 +141,9 @@ fn build_finding(context: &Context<'_>, reason: Reason, refusing: &[&Member]) ->
     let missing = SlotSet::union_of(refusing.iter().map(|primary| find_missing_slots(primary)));
     let finding = Finding::new(subject, summary)
         .in_situation(reason.situation())
-        .with_nodes("NODE", refusing.iter().copied())
+        .with_nodes(role::NODE, refusing.iter().copied())
         .with_nodes("REPLACED", promotable.iter().filter_map(|replica| context.view.primary_of(replica)))
-        .with_nodes("REPLICA", promotable.iter().copied())
+        .with_nodes(role::REPLICA, promotable.iter().copied())
         .with_evidence("reason", code)
         .with_map("refused", [("CLUSTERDOWN", refused)])
         .with_list("primaries", refusing)

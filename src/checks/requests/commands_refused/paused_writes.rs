@@ -20,7 +20,7 @@ fn build_finding(context: &Context<'_>, owner: &Member) -> Finding {
     );
     let clients = context.history.write_pauses.paused.get(&owner.id);
     Finding { title: Some("Paused writes"), ..Finding::new(Subject::node(owner), summary) }
-        .in_situation("writes_are_paused")
+        .in_situation(situation::WRITES_ARE_PAUSED)
         .with_optional_evidence("time_to_wait", remaining.map(Seconds))
         .with_optional_evidence("paused_clients", clients.copied().map(Count))
 }

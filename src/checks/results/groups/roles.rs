@@ -3,30 +3,30 @@
 use crate::checks::data_loss::{is_started_later, with_unsaved_nodes};
 use crate::checks::prelude::*;
 use crate::checks::{NODE_FAILED, SLOTS_UNCOVERED};
-use crate::model::finding::{LOST_KEYS, MISSED_DELETION, Placeholder, UNELECTABLE, UNSAVED};
+use crate::model::finding::Placeholder;
 use crate::shard::{Presence, Votes, find_winner, is_claimant};
 
 /// The roles that the template names, or that its procedures read.
 const ROLES: [&str; 19] = [
-    "REFUSING",
-    "RELAXED",
+    role::REFUSING,
+    role::RELAXED,
     "READY",
-    "KEEPER",
-    "WAITING",
-    "CHOSEN",
-    "STARTING",
+    role::KEEPER,
+    role::WAITING,
+    role::CHOSEN,
+    role::STARTING,
     "EMPTY",
-    "OWNER",
+    role::OWNER,
     "UNRESPONSIVE",
     "ISOLATED",
-    "ENDANGERED",
-    "DEMOTED",
-    "WINNER",
-    "JOINING",
-    "ABANDONED",
+    role::ENDANGERED,
+    role::DEMOTED,
+    role::WINNER,
+    role::JOINING,
+    role::ABANDONED,
     "STRANDED",
-    "GONE",
-    LOST_KEYS,
+    role::GONE,
+    role::LOST_KEYS,
 ];
 
 /// The nodes of each role.
@@ -52,28 +52,35 @@ impl Roles {
 
     fn add_uncovered_shard(&mut self, view: &ClusterView, finding: &Finding) {
         let roles: &[_] = match finding.situation {
-            "replica_has_the_keys" | "replica_has_old_keys" => &[("READY", "REPLICA")],
-            "silent_replica_may_have_the_keys" => {
-                &[("KEEPER", "SILENT"), ("WAITING", "OWNER"), ("CHOSEN", "REPLICA")]
+            situation::REPLICA_HAS_THE_KEYS | situation::REPLICA_HAS_OLD_KEYS => &[("READY", role::REPLICA)],
+            situation::SILENT_REPLICA_MAY_HAVE_THE_KEYS => {
+                &[(role::KEEPER, role::SILENT), (role::WAITING, role::OWNER), (role::CHOSEN, role::REPLICA)]
             }
-            "owner_has_the_keys" => &[("STARTING", "OWNER")],
-            "only_a_backup_has_the_keys" => &[("STARTING", "OWNER"), ("EMPTY", "OWNER")],
-            "owner_is_cut_off" => &[("ISOLATED", "OWNER")],
+            situation::OWNER_HAS_THE_KEYS => &[(role::STARTING, role::OWNER)],
+            situation::ONLY_A_BACKUP_HAS_THE_KEYS => &[(role::STARTING, role::OWNER), ("EMPTY", role::OWNER)],
+            situation::OWNER_IS_CUT_OFF => &[("ISOLATED", role::OWNER)],
             _ => &[],
         };
         // The votes for a promotion return only when the split brain has ended. The next list then judges this shard.
-        let needs_votes = roles.iter().any(|(_, source)| *source == "REPLICA");
+        let needs_votes = roles.iter().any(|(_, source)| *source == role::REPLICA);
         if needs_votes && !view.coverage.conflicting.is_empty() && !Votes::from_working(view).has_quorum() {
             return;
         }
-        self.copy(finding, &[("OWNER", "OWNER"), ("RELAXED", "RELAXED"), (UNELECTABLE, UNELECTABLE)]);
+        self.copy(
+            finding,
+            &[
+                (role::OWNER, role::OWNER),
+                (role::RELAXED, role::RELAXED),
+                (role::UNELECTABLE, role::UNELECTABLE),
+            ],
+        );
         self.copy(finding, roles);
         // No failover ends this outage, so the other shards must not wait for it.
-        let mut replicas = finding.nodes_with_role("OWNER").iter().flat_map(|id| view.followers(*id));
+        let mut replicas = finding.nodes_with_role(role::OWNER).iter().flat_map(|id| view.followers(*id));
         if !replicas.any(|replica| {
             view.find_presence(replica) == Presence::Connected && replica.count_shard_keys() != Some(0)
         }) {
-            self.copy(finding, &[("REFUSING", "REFUSING"), ("RELAXED", "REFUSING")]);
+            self.copy(finding, &[(role::REFUSING, role::REFUSING), (role::RELAXED, role::REFUSING)]);
         }
     }
 
@@ -82,10 +89,10 @@ impl Roles {
         for loser in view.owners().filter(|owner| is_claimant(view, owner)) {
             let Some(winner) = find_winner(view, loser) else { continue };
             if nodes.iter().any(|node| [loser.id, winner.id].contains(&node.id)) {
-                self.add("ENDANGERED", &[loser.id]);
-                self.add("WINNER", &[winner.id]);
+                self.add(role::ENDANGERED, &[loser.id]);
+                self.add(role::WINNER, &[winner.id]);
                 let is_demoted = loser.slots.difference(&view.coverage.conflicting).is_empty();
-                self.add("DEMOTED", is_demoted.then_some(loser.id).as_slice());
+                self.add(role::DEMOTED, is_demoted.then_some(loser.id).as_slice());
             }
         }
     }
@@ -94,24 +101,24 @@ impl Roles {
     fn add_node(&mut self, context: &Context<'_>, node: &Member) {
         let (view, id) = (context.view, [node.id]);
         let has_role = |role| self.get(role).contains(&node.id);
-        let is_owner = node.owns_slots() && !has_role("DEMOTED");
-        let can_wait = !self.get("OWNER").is_empty() && !has_role("DEMOTED");
+        let is_owner = node.owns_slots() && !has_role(role::DEMOTED);
+        let can_wait = !self.get(role::OWNER).is_empty() && !has_role(role::DEMOTED);
         let role = match view.find_presence(node) {
-            _ if has_role("KEEPER") || has_role("STARTING") => return,
-            _ if node.primary.is_some_and(|id| self.get("STARTING").contains(&id))
+            _ if has_role(role::KEEPER) || has_role(role::STARTING) => return,
+            _ if node.primary.is_some_and(|id| self.get(role::STARTING).contains(&id))
                 && is_started_later(context, node) =>
             {
                 return;
             }
             Presence::Silent if is_owner => "UNRESPONSIVE",
             // It may come back empty, and no finding has judged its shard yet.
-            Presence::Stopped if is_owner && !has_role("OWNER") => return,
-            _ => "JOINING",
+            Presence::Stopped if is_owner && !has_role(role::OWNER) => return,
+            _ => role::JOINING,
         };
         self.add(role, &id);
         // While slots are uncovered, the last resort only serves them.
         if !is_owner && !can_wait {
-            self.add("GONE", &id);
+            self.add(role::GONE, &id);
             self.add("STRANDED", if node.is_up() { &id } else { &[] });
         }
     }
@@ -138,10 +145,16 @@ pub(super) fn assign_roles(
         if check.is(&SLOTS_UNCOVERED) {
             roles.add_uncovered_shard(view, finding);
         } else if check.ends_split_brain {
-            roles
-                .copy(finding, &[("ENDANGERED", "ENDANGERED"), ("WINNER", "WINNER"), (LOST_KEYS, LOST_KEYS)]);
+            roles.copy(
+                finding,
+                &[
+                    (role::ENDANGERED, role::ENDANGERED),
+                    (role::WINNER, role::WINNER),
+                    (role::LOST_KEYS, role::LOST_KEYS),
+                ],
+            );
         } else if check.is(&NODE_FAILED) {
-            roles.copy(finding, &[("ABANDONED", "ABANDONED")]);
+            roles.copy(finding, &[(role::ABANDONED, role::ABANDONED)]);
         }
     }
     roles.add_losers(view, nodes);
@@ -152,7 +165,7 @@ pub(super) fn assign_roles(
         checks if checks.is_empty() => finding.with_nodes("APART", []),
         checks => finding.with_words("APART", checks),
     }
-    .with_nodes("ENDANGERED", endangered)
+    .with_nodes(role::ENDANGERED, endangered)
 }
 
 /// The nodes whose keys no hold protects. The first step that reconnects a node can reconnect all, so all are saved before it.
@@ -160,10 +173,11 @@ fn list_endangered<'a>(view: &'a ClusterView, finding: &Finding) -> Vec<&'a Memb
     let has_role = |node: &Member, role| finding.nodes_with_role(role).contains(&node.id);
     let mut nodes = Vec::new();
     for node in &view.members {
-        let is_unprotected = has_role(node, MISSED_DELETION) || (node.is_up() && node.owns_slots());
-        let needs_copy = has_role(node, UNSAVED) && is_unprotected;
+        let is_unprotected = has_role(node, role::MISSED_DELETION) || (node.is_up() && node.owns_slots());
+        let needs_copy = has_role(node, role::UNSAVED) && is_unprotected;
         nodes.extend(
-            (has_role(node, "ENDANGERED") || (has_role(node, "JOINING") && needs_copy)).then_some(node),
+            (has_role(node, role::ENDANGERED) || (has_role(node, role::JOINING) && needs_copy))
+                .then_some(node),
         );
     }
     nodes

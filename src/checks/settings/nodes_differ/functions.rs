@@ -30,8 +30,8 @@ pub(super) fn compare(context: &Context<'_>, nodes: &[Node<'_>]) -> Option<Findi
         Finding::new(Subject::nodes(&lacking), format!("Functions differ between primaries: {text}."))
             .in_situation(if are_missing { "functions_are_missing" } else { "functions_differ" })
             .with_evidence("functions", evidence)
-            .with_nodes("SOURCE", complete.first().map(|node| node.member))
-            .with_nodes("PRIMARY", primaries)
+            .with_nodes(role::SOURCE, complete.first().map(|node| node.member))
+            .with_nodes(role::PRIMARY, primaries)
             .with_nodes("LACKING", lacking);
     Some(finding)
 }

@@ -43,7 +43,7 @@ pub(super) fn compare(sources: &[Node<'_>], nodes: &[Node<'_>]) -> Option<Findin
     let finding = Finding::new(Subject::nodes(&lacking), summarize("user", differing.len(), &differences))
         .in_situation("users_differ")
         .with_map("missing_users", evidence)
-        .with_nodes("SOURCE", sources)
+        .with_nodes(role::SOURCE, sources)
         .with_words("SOURCE_USER", names)
         .with_nodes("CHANGE", missing.iter().map(|(node, _)| node.member))
         .with_words("USER_NAME", missing.into_iter().map(|(_, name)| name).collect())

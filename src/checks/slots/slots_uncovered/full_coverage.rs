@@ -41,12 +41,12 @@ pub(super) fn add_roles(
             && node.cluster_info().is_some_and(|info| info.state_ok);
         relaxed.extend(if is_on { has_changed } else { was_on }.then_some(node));
     }
-    finding.with_nodes("REFUSING", refusing).with_nodes("RELAXED", relaxed)
+    finding.with_nodes(role::REFUSING, refusing).with_nodes(role::RELAXED, relaxed)
 }
 
 /// For a list that turns the setting off on the nodes with the role `REFUSING`: gives these nodes the role `RELAXED`, too.
 pub(super) fn turn_off(context: &Context<'_>, finding: Finding) -> Finding {
-    let ids = finding.nodes_with_role("REFUSING").iter().chain(finding.nodes_with_role("RELAXED"));
+    let ids = finding.nodes_with_role(role::REFUSING).iter().chain(finding.nodes_with_role(role::RELAXED));
     let indices = ids.filter_map(|id| context.view.index_of(*id)).sorted().dedup().collect_vec();
-    finding.with_nodes("RELAXED", context.view.members_at(&indices))
+    finding.with_nodes(role::RELAXED, context.view.members_at(&indices))
 }

@@ -26,7 +26,7 @@ pub(super) fn build_finding(context: &Context<'_>, owner: &Member, slots: &SlotS
     start_finding(context, "owner_forgotten", slots, Some(owner), &why)
         .with_evidence("owner", label)
         .with_list("forgotten_by", &without)
-        .with_nodes("OWNER", [owner])
+        .with_nodes(role::OWNER, [owner])
         .with_nodes("PEER", guide)
         .in_situation("owner_was_forgotten")
 }

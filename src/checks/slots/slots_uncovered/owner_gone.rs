@@ -18,6 +18,9 @@ use crate::model::persistence::Persistence;
 use crate::shard::{Presence, failover_candidates, rank_replicas, replicas_of};
 use crate::trackers::data_loss::KeyLoss;
 
+/// The situation in which the owner of uncovered slots is gone, and had no keys.
+const OWNER_IS_GONE_AND_HAD_NO_KEYS: &str = "owner_is_gone_and_had_no_keys";
+
 /// A replica of the lost primary that replies.
 struct Replica<'a> {
     member: &'a Member,
@@ -117,7 +120,7 @@ pub(super) fn build_finding(context: &Context<'_>, owner: &Member, slots: &SlotS
     let situation = match (best, copied.first(), &held) {
         (Some(_), ..) => "owner_is_gone_replica_has_the_keys",
         (None, Some(_), _) => "owner_is_gone_replica_copied_keys",
-        (None, None, Some(0)) if !replicas.is_empty() => "owner_is_gone_and_had_no_keys",
+        (None, None, Some(0)) if !replicas.is_empty() => OWNER_IS_GONE_AND_HAD_NO_KEYS,
         (None, None, _) if silent.is_some() => "owner_is_gone_silent_replica_may_have_the_keys",
         (None, None, _) if has_new_id => "owner_has_a_new_id",
         (None, None, _) => "owner_is_gone_with_the_keys",
@@ -133,15 +136,15 @@ pub(super) fn build_finding(context: &Context<'_>, owner: &Member, slots: &SlotS
         .with_list("replicas_with_copied_keys", copied.iter().map(|replica| replica.member));
     let finding = finding
         .with_servers("NEWCOMER", newcomers.iter().map(|node| node.target.clone()).collect())
-        .with_nodes("SILENT", silent)
+        .with_nodes(role::SILENT, silent)
         .with_nodes("PERSISTENT", (!has_no_files).then_some(owner))
         .with_nodes("VOLATILE", has_no_files.then_some(owner))
         .with_nodes("PEER", context.view.members.iter().filter(|member| has_new_id && member.is_up()))
         .with_word("SLOTS", slots.to_argument())
-        .with_nodes("OWNER", [owner])
-        .with_nodes("REPLICA", replica.map(|replica| replica.member))
+        .with_nodes(role::OWNER, [owner])
+        .with_nodes(role::REPLICA, replica.map(|replica| replica.member))
         .in_situation(situation);
-    if situation == "owner_is_gone_and_had_no_keys" { finding } else { finding.guarding_last_copy() }
+    if situation == OWNER_IS_GONE_AND_HAD_NO_KEYS { finding } else { finding.guarding_last_copy() }
 }
 
 fn read_replica<'a>(context: &Context<'_>, owner: &Member, member: &'a Member) -> Option<Replica<'a>> {

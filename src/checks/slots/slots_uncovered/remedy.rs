@@ -11,7 +11,6 @@ use crate::checks::data_loss::{
 use crate::checks::failover::Candidates;
 use crate::checks::framework::remembered::last_keys;
 use crate::checks::prelude::*;
-use crate::model::finding::UNELECTABLE;
 use crate::model::persistence::Persistence;
 use crate::shard::{Presence, describe_outdated_epoch, failover_candidates, is_most_lost};
 
@@ -29,10 +28,10 @@ pub(super) fn add_remedy(
     let outdated = failover_candidates(context.view, owner)
         .filter(|replica| describe_outdated_epoch(context.view, replica).is_some());
     let finding = finding
-        .with_nodes("OWNER", [owner])
-        .with_nodes("REPLICA", best)
-        .with_nodes("UNSEEN", (persistence.is_none() && may_write_aof(context)).then_some(owner))
-        .with_nodes(UNELECTABLE, outdated);
+        .with_nodes(role::OWNER, [owner])
+        .with_nodes(role::REPLICA, best)
+        .with_nodes(role::UNSEEN, (persistence.is_none() && may_write_aof(context)).then_some(owner))
+        .with_nodes(role::UNELECTABLE, outdated);
     if reason == "owner_loading" {
         return finding.in_situation("owner_is_loading");
     }
@@ -40,20 +39,20 @@ pub(super) fn add_remedy(
         return finding.with_word("KIND", owner.find_script_kind()).in_situation("owner_runs_a_script");
     }
     if owner.is_up() {
-        return finding.in_situation("owner_is_cut_off");
+        return finding.in_situation(situation::OWNER_IS_CUT_OFF);
     }
     if !context.view.is_pasted && context.view.find_presence(owner) == Presence::Silent {
         // A promotion ends the outage as quickly as a changed setting would.
-        let finding = if best.is_some() { finding.with_nodes("REFUSING", []) } else { finding };
+        let finding = if best.is_some() { finding.with_nodes(role::REFUSING, []) } else { finding };
         return full_coverage::turn_off(context, finding)
-            .in_situation("owner_does_not_reply")
+            .in_situation(situation::OWNER_DOES_NOT_REPLY)
             .guarding_last_copy();
     }
     let is_newer = |replica: &&Member| !is_file_preferred(context, owner, replica);
     let best = best.filter(is_newer);
     let is_current = |replica: &Member| replicas.with_keys.iter().any(|current| current.id == replica.id);
     if best.is_some_and(is_current) {
-        return finding.in_situation("replica_has_the_keys");
+        return finding.in_situation(situation::REPLICA_HAS_THE_KEYS);
     }
     if let Some(replica) = replicas.with_keys.first().copied().filter(is_newer) {
         return add_takeover(finding, owner, replica);
@@ -63,10 +62,10 @@ pub(super) fn add_remedy(
         .iter()
         .find(|replica| replica.count_shard_keys() != Some(0) && is_newer(replica));
     if let Some(replica) = cut_off.filter(|_| persistence != Some(Persistence::EveryWrite)) {
-        return finding.with_nodes("REPLICA", [*replica]).in_situation("replica_gets_no_votes");
+        return finding.with_nodes(role::REPLICA, [*replica]).in_situation("replica_gets_no_votes");
     }
     if let Some(replica) = replicas.indirect.first() {
-        return finding.with_nodes("REPLICA", [*replica]).in_situation("indirect_replica_has_the_keys");
+        return finding.with_nodes(role::REPLICA, [*replica]).in_situation("indirect_replica_has_the_keys");
     }
     if let Some(heir) = left_behind::find_heir(context, owner) {
         return left_behind::add_remedy(finding, owner, &heir);
@@ -97,10 +96,10 @@ fn add_recovery_from_files(
 ) -> Finding {
     let persistence = persistence_at_failure(context, owner);
     if persistence == Some(Persistence::EveryWrite) {
-        return full_coverage::turn_off(context, finding).in_situation("owner_has_the_keys");
+        return full_coverage::turn_off(context, finding).in_situation(situation::OWNER_HAS_THE_KEYS);
     }
     if electable.is_some() {
-        return finding.in_situation("replica_has_old_keys");
+        return finding.in_situation(situation::REPLICA_HAS_OLD_KEYS);
     }
     if let Some(replica) = old {
         let keys = replica.keys().unwrap_or(0);
@@ -109,25 +108,25 @@ fn add_recovery_from_files(
         if !lacks_keys || persistence == Some(Persistence::Nothing) {
             return add_takeover(finding, owner, replica);
         }
-        return full_coverage::turn_off(context, finding).in_situation("owner_has_the_keys");
+        return full_coverage::turn_off(context, finding).in_situation(situation::OWNER_HAS_THE_KEYS);
     }
     let finding = full_coverage::turn_off(context, finding);
     let silent = find_silent_copies(context, owner);
     if let Some(first) = silent.first() {
         return finding
-            .with_nodes("REPLICA", [*first])
+            .with_nodes(role::REPLICA, [*first])
             // A pasted node table shows no keys, but it shows that a replica runs.
             .with_nodes(
-                "SILENT",
+                role::SILENT,
                 silent.iter().copied().filter(|it| !context.view.is_pasted || !context.view.is_running(it)),
             )
-            .in_situation("silent_replica_may_have_the_keys");
+            .in_situation(situation::SILENT_REPLICA_MAY_HAVE_THE_KEYS);
     }
     match persistence {
         Some(Persistence::Nothing) if !may_have_rdb_file(context, owner) => {
-            finding.in_situation("only_a_backup_has_the_keys")
+            finding.in_situation(situation::ONLY_A_BACKUP_HAS_THE_KEYS)
         }
-        _ => finding.in_situation("owner_has_the_keys"),
+        _ => finding.in_situation(situation::OWNER_HAS_THE_KEYS),
     }
 }
 
@@ -137,6 +136,6 @@ fn add_takeover(finding: Finding, owner: &Member, replica: &Member) -> Finding {
     finding
         .with_nodes("SUSPECTED", (!owner.is_failed).then_some(owner))
         .with_nodes("FAILED", failed)
-        .with_nodes("REPLICA", failed.map(|_| replica))
+        .with_nodes(role::REPLICA, failed.map(|_| replica))
         .in_situation("replica_has_an_outdated_epoch")
 }

@@ -28,7 +28,7 @@ pub(super) fn build_finding(context: &Context<'_>, slots: &SlotSet) -> Finding {
     if !former_owners.is_empty() {
         let arguments = former_owners.iter().map(|(_, slots)| slots.to_argument()).collect();
         return finding
-            .with_nodes("OWNER", former_owners.iter().map(|(owner, _)| *owner))
+            .with_nodes(role::OWNER, former_owners.iter().map(|(owner, _)| *owner))
             .with_words("SLOTS", arguments)
             .in_situation("former_owner_has_the_keys");
     }
@@ -37,24 +37,24 @@ pub(super) fn build_finding(context: &Context<'_>, slots: &SlotSet) -> Finding {
         return finding.in_situation("several_nodes_have_keys");
     }
     let finding = finding
-        .with_nodes("OWNER", former.iter().map(|(owner, _)| *owner))
+        .with_nodes(role::OWNER, former.iter().map(|(owner, _)| *owner))
         .with_words("OWNED", former.iter().map(|(_, slots)| slots.to_argument()).collect());
     let primaries = context.view.primaries().filter(|member| member.is_up() && former.is_empty());
     let smallest = primaries.min_by_key(|member| (member.slots.is_empty(), member.slots.len()));
     match replica {
         Some(replica) => finding
-            .with_nodes("REPLICA", [replica])
+            .with_nodes(role::REPLICA, [replica])
             .guarding_last_copy()
             .in_situation("replica_of_a_replica_has_the_keys"),
         None if context.replying_primaries().any(may_hide_keys) => {
             let searched =
                 context.replying_primaries().filter(|node| former.is_empty() && may_hide_keys(*node));
             let finding = finding.with_nodes("SEARCHED", searched.map(|node| node.member));
-            finding.with_nodes("PRIMARY", smallest).in_situation("servers_hide_their_keys")
+            finding.with_nodes(role::PRIMARY, smallest).in_situation("servers_hide_their_keys")
         }
         None => {
             let neighbour = context.view.find_owner_that_lacks(slots).filter(|_| former.is_empty());
-            let finding = finding.with_nodes("PRIMARY", smallest.filter(|_| neighbour.is_none()));
+            let finding = finding.with_nodes(role::PRIMARY, smallest.filter(|_| neighbour.is_none()));
             finding.with_nodes("NEIGHBOUR", neighbour).in_situation("no_node_has_keys")
         }
     }
