@@ -1,38 +1,7 @@
 //! Prometheus exporter for Redis and Valkey Clusters. It queries every node, compares their replies, and reports
 //! problems.
 //!
-//! Modules by layer. Each uses only those in the rows above it, and down to `generated` none uses a clock, socket, file
-//! or environment variable:
-//!
-//! | modules | purpose |
-//! |---|---|
-//! | [`model`] | shared types |
-//! | [`commands`] | the commands sent to each node |
-//! | [`parse`] | parses the replies of a node into a snapshot |
-//! | `shard` | who works in a shard, whose copy is newest, votes, handovers |
-//! | `trackers` | what a single poll cannot show: topology changes, lost keys, replication lag, rates |
-//! | [`checks`] | finds problems |
-//! | `operations` | the operations of `repair`: their arguments, and what they must send or why they refuse |
-//! | [`advice`] | what to do about a finding |
-//! | `alerts` | since when findings are open, which alerts are due, and their texts |
-//! | [`history`] | owns trackers and alerts from poll to poll |
-//! | [`poll_result`] | builds the result of a poll from all replies |
-//! | `unreachable_together` | which clusters are unreachable together with many others |
-//! | `paste` | judges pasted replies and `nodes.conf` files |
-//! | [`maintenance`] | which nodes may be stopped, in which order to restart them, which slots to move |
-//! | [`metrics`], [`status`] | output: metrics; status pages and JSON |
-//! | [`generated`] | generates alerts and reference documents |
-//! | `bounded_read` | reads files up to a limit |
-//! | [`config`], [`dns`], [`exporter_metrics`], [`capture`] | configuration; host names; own metrics; recorded replies |
-//! | [`schedule`] | what each node is queried for, and when |
-//! | [`query`] | queries one node |
-//! | [`poll`] | polls one cluster repeatedly |
-//! | `storage` | state files |
-//! | [`http`] | HTTP server |
-//! | [`systemd`], [`log`] | notifications to systemd; log lines |
-//! | [`mod@run`], [`cli`] | starts everything; command line |
-//! | `repair` | sends the commands of `repair`; no other module uses it |
-//! | `released` | what exists only for released versions of the library |
+//! This crate offers the released items. Their code is in internal crates, which `docs/development/architecture.md` explains.
 //!
 //! # Compatibility
 //!
@@ -62,48 +31,24 @@
 //! | `model` | `Address`, `SeedAddress`, `LoggedEvent`, `Impact`, `CommandShare` |
 //! | `status` | `ClusterStatus` |
 //!
-//! Hidden items (`#[doc(hidden)]`) exist for the project's own tests, and may change. The exception is the hidden items of 0.2.0
-//! that the changelog lists as working again: they stay.
+//! Hidden items (`#[doc(hidden)]`) exist for the project's own crates and tests, and may change. The exception is the hidden items
+//! of 0.2.0 that the changelog lists as working again: they stay.
 
-pub mod advice;
-mod alerts;
-mod bounded_read;
-pub mod capture;
-pub mod checks;
-pub mod cli;
-pub mod commands;
-pub mod config;
-pub mod dns;
-pub mod exporter_metrics;
-#[cfg(debug_assertions)]
-mod fault_injection;
-pub mod generated;
-pub mod history;
-pub mod http;
-mod incidents;
-pub mod log;
-pub mod maintenance;
-pub mod metrics;
-pub mod model;
+#![deny(missing_docs)]
+
 #[doc(hidden)]
-pub mod operations;
-pub mod parse;
-#[doc(hidden)]
-pub mod paste;
-pub mod poll;
-pub mod poll_result;
-pub mod query;
+pub mod program;
 mod released;
+
+pub use released::{
+    advice, capture, checks, cli, commands, config, dns, exporter_metrics, generated, history, http, log,
+    maintenance, metrics, model, parse, poll, poll_result, query, run, schedule, status, system_clock,
+    systemd,
+};
 #[doc(hidden)]
-pub mod repair;
-pub mod run;
-pub mod schedule;
-mod shard;
-pub mod status;
-#[doc(hidden)]
-pub mod storage;
-pub mod system_clock;
-pub mod systemd;
-mod trackers;
-#[doc(hidden)]
-pub mod unreachable_together;
+pub use {
+    rce_analysis::{paste, unreachable_together},
+    rce_daemon::storage,
+    rce_diagnosis::operations,
+    rce_repair as repair,
+};

@@ -1,14 +1,14 @@
 //! The counters that show what a node sends over the cluster bus.
 
+use crate::counters::Span;
 use crate::model::node_snapshot::NodeSnapshot;
-use crate::trackers::counters::Span;
 
 /// Bytes of a request that is neither a write nor `PUBLISH`, on average and at most.
 const MAX_REQUEST_BYTES: f64 = 10_000.0;
 
 /// A counter in CLUSTER INFO. Those of messages count the sent ones, unless their name says otherwise.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum BusCounter {
+pub enum BusCounter {
     Pings,
     ReceivedPings,
     Pongs,
@@ -77,22 +77,22 @@ impl BusCounts {
 
 /// The growth of the counters per second.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
-pub(crate) struct BusRates {
+pub struct BusRates {
     lines: [f64; LINES.len()],
     /// Bytes sent for `PUBLISH` and `SPUBLISH`. Valkey 9.1 and later count them.
-    pub(crate) pubsub_bytes: Option<f64>,
+    pub pubsub_bytes: Option<f64>,
     /// Bytes received from clients that were no writes.
     unwritten_input: Option<f64>,
 }
 
 impl BusRates {
-    pub(crate) fn get(&self, counter: BusCounter) -> f64 {
+    pub fn get(&self, counter: BusCounter) -> f64 {
         self.lines[counter as usize]
     }
 
     /// Bytes per second that clients have published at least: the input that neither writes nor so many other commands per
     /// second explain. It shows only large messages.
-    pub(crate) fn estimate_published_input(&self, other_commands: f64) -> f64 {
+    pub fn estimate_published_input(&self, other_commands: f64) -> f64 {
         self.unwritten_input.map_or(0.0, |input| (input - other_commands * MAX_REQUEST_BYTES).max(0.0))
     }
 }

@@ -5,4 +5,4 @@
 mod new_connections;
 
 pub(super) use new_connections::NewConnectionTracker;
-pub(crate) use new_connections::{NewConnections, OTHER_EXPORTERS, Standstill};
+pub use new_connections::{NewConnections, OTHER_EXPORTERS, Standstill};

@@ -154,7 +154,8 @@ impl Counter {
 pub struct CounterRates {
     rates: [Option<f64>; Counter::ALL.len()],
     /// They are 0 while the rate of bus messages is unknown.
-    pub(crate) bus: BusRates,
+    #[doc(hidden)]
+    pub bus: BusRates,
 }
 
 impl CounterRates {

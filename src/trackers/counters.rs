@@ -8,7 +8,8 @@ mod growth;
 mod process;
 mod readings;
 
+pub(crate) use growth::Span;
 pub(super) use growth::Totals;
-pub(crate) use growth::{Span, count_growth, measure_growth};
+pub use growth::{count_growth, measure_growth};
 pub(super) use process::{Process, as_run_id, as_run_id_text};
 pub(super) use readings::{Continuity, Readings, Window};

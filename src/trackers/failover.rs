@@ -9,7 +9,7 @@ mod topology;
 mod traffic;
 
 pub(super) use failed_handovers::FailedHandoverTracker;
-pub(crate) use failed_handovers::FailedHandovers;
+pub use failed_handovers::FailedHandovers;
 pub use topology::{ChangeTotals, Failover};
 pub(super) use topology::{MAX_FAILOVERS, TopologyTracker};
 pub(super) use traffic::TrafficTracker;

@@ -14,8 +14,8 @@ mod stalls;
 mod time_use;
 mod tracker;
 
-pub(crate) use facts::{Activity, CommandTime, NodeLoad, SlowReplies, ThreadTime, TimeUse};
+pub use facts::{Activity, CommandTime, NodeLoad, SlowReplies, ThreadTime, TimeUse};
 pub(super) use shard_series::SeriesTracker;
-pub(crate) use shard_series::facts::{Figure, Point, STEP_SECONDS, ShardSeries};
+pub use shard_series::facts::{Figure, Point, STEP_SECONDS, ShardSeries};
 pub use slot_rates::{HotSlot, find_hot_slots};
 pub(super) use tracker::LoadTracker;

@@ -6,5 +6,5 @@ mod forgotten_nodes;
 mod other_clusters;
 
 pub(super) use forgotten_nodes::ForgottenNodes;
-pub(crate) use other_clusters::IdsByCluster;
+pub use other_clusters::IdsByCluster;
 pub(super) use other_clusters::SeparateClusters;

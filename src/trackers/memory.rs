@@ -7,8 +7,8 @@ mod fullest_slots;
 mod hit_rates;
 
 pub(super) use defragmentation::DefragmentationTracker;
-pub(crate) use defragmentation::{Defragmentation, DefragmentationWork};
+pub use defragmentation::{Defragmentation, DefragmentationWork};
 pub(crate) use fullest_slots::FullestSlot;
 pub(super) use fullest_slots::FullestSlotTracker;
-pub(crate) use hit_rates::HitRate;
+pub use hit_rates::HitRate;
 pub(super) use hit_rates::HitRateTracker;

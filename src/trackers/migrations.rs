@@ -8,9 +8,10 @@ mod failures;
 mod progress;
 mod transfers;
 
-pub(crate) use causes::MigrateError;
+pub use causes::MigrateError;
+pub(crate) use failures::CallsByMigration;
 pub(super) use failures::MigrateTracker;
-pub(crate) use failures::{CallsByMigration, FailedMigrate, MigrateCalls};
+pub use failures::{FailedMigrate, MigrateCalls};
 pub(super) use progress::{MigrationTracker, update_statuses};
 pub(super) use transfers::SlotTransferTracker;
 pub use transfers::facts::{Reshard, SlotTransfer, TransferTotals};

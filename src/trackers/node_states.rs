@@ -33,11 +33,11 @@ use crate::model::persistence::Persistence;
 use crate::model::slots::SLOT_COUNT;
 use crate::model::time::MonotonicTime;
 use copies::CopyHistory;
-pub(crate) use copies::{KeyCopies, KeyCopy};
+pub use copies::{KeyCopies, KeyCopy};
 use memory_surge::MemorySurge;
 use own_address::{OwnAddress, update_own_address};
 use work::LastWork;
-pub(crate) use work::Work;
+pub use work::Work;
 pub(super) use work::WorkFacts;
 
 /// Seconds after an outage in which a changed setting may have been changed during it. Settings are read once a minute.
@@ -267,12 +267,12 @@ pub struct StateFailure {
 
 /// A setting that a node has changed while the exporter watched it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct ChangedSetting {
+pub struct ChangedSetting {
     /// The value before the change.
-    pub(crate) before: String,
+    pub before: String,
     /// The first poll that showed the new value.
-    pub(crate) seen_at: MonotonicTime,
+    pub seen_at: MonotonicTime,
     /// Whether it was made in an outage for which steps change this setting.
     #[serde(default)]
-    pub(crate) is_in_outage: bool,
+    pub is_in_outage: bool,
 }

@@ -13,16 +13,12 @@ use crate::model::replying_node::Node;
 
 /// The last replies of the nodes that did not reply in the last poll, each with whether that was the only poll that it missed.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct LastReplies(BTreeMap<NodeId, (Arc<NodeSnapshot>, bool)>);
+pub struct LastReplies(BTreeMap<NodeId, (Arc<NodeSnapshot>, bool)>);
 
 impl LastReplies {
     /// Pairs the members of a view with their previous replies. A reply is dropped when its node has missed more than one
     /// poll, and has been silent for longer than [`RATE_WINDOW`]. What the counters show since then need not be recent.
-    pub(crate) fn find_previous_poll(
-        &mut self,
-        view: &ClusterView,
-        last: Option<Arc<ClusterView>>,
-    ) -> PreviousPoll {
+    pub fn find_previous_poll(&mut self, view: &ClusterView, last: Option<Arc<ClusterView>>) -> PreviousPoll {
         let mut silent = std::mem::take(&mut self.0);
         let Some(last) = last else { return PreviousPoll::default() };
         silent.retain(|_, (reply, is_only_miss)| {
@@ -95,7 +91,8 @@ impl PreviousPoll {
     }
 
     /// Whether a value that shows the progress of some work has grown. `CONFIG RESETSTAT` does not touch such values.
-    pub(crate) fn has_advanced(&self, node: Node<'_>, read: impl Fn(&NodeSnapshot) -> Option<u64>) -> bool {
+    #[doc(hidden)]
+    pub fn has_advanced(&self, node: Node<'_>, read: impl Fn(&NodeSnapshot) -> Option<u64>) -> bool {
         let before = self.find_span(node.index, node.snapshot).and_then(|(_, previous)| read(previous));
         read(node.snapshot).zip(before).and_then(|(now, before)| measure_growth(now, before)) > Some(0)
     }

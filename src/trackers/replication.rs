@@ -8,7 +8,7 @@ mod lag;
 mod offsets;
 mod progress;
 
-pub(crate) use facts::{LagDetails, StreamRates};
+pub use facts::{LagDetails, StreamRates};
 pub(super) use full_syncs::FullSyncTracker;
 pub use full_syncs::FullSyncs;
 pub(super) use lag::ReplicationTracker;

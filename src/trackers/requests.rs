@@ -23,14 +23,14 @@ mod tracker;
 mod whole_requests;
 mod write_pauses;
 
-pub(crate) use facts::{
+pub use facts::{
     CommandRates, ErrorLevel, FailingRedirects, Failure, NodeRequests, RequestErrors, RequestRates, divide,
 };
-pub(crate) use failing_redirects::is_idle;
+pub use failing_redirects::is_idle;
 pub(super) use failing_redirects::list_idle_ends;
 pub(super) use healthy_rates::HealthyRates;
 pub use healthy_rates::OwnerRate;
-pub(crate) use rate_before_fault::{RateBeforeFault, compute_deviation, has_changed};
+pub use rate_before_fault::{RateBeforeFault, compute_deviation, has_changed};
 pub(super) use tracker::{Conditions, RequestTracker};
 pub(super) use write_pauses::PauseTracker;
 pub(super) use write_pauses::facts::WritePauses;

@@ -8,7 +8,7 @@ use super::memory::HitRateTracker;
 use super::migrations::{MigrateTracker, MigrationTracker};
 
 /// Longest absence of the exporter after which migrations, gaps and traffic count as going on.
-pub(crate) const SHORT_ABSENCE: Duration = Duration::from_secs(600);
+pub const SHORT_ABSENCE: Duration = Duration::from_secs(600);
 
 /// Longest absence of the exporter after which the keys of a new process are compared with the stored ones. After a longer one,
 /// clients may have deleted them.
@@ -16,7 +16,7 @@ const MAX_COMPARED_ABSENCE: Duration = Duration::from_secs(6 * 3600);
 
 impl Trackers {
     /// Prepares stored trackers for the first poll after an absence of the exporter: forgets what is too old to judge by.
-    pub(crate) fn resume(&mut self, absence: Duration) {
+    pub fn resume(&mut self, absence: Duration) {
         if absence > SHORT_ABSENCE {
             self.topology.is_outdated = true;
             self.orphaned_keys.clear();

@@ -6,5 +6,5 @@ mod peaks;
 mod signals;
 mod tracker;
 
-pub(crate) use signals::{Family, Signal};
-pub(crate) use tracker::{Rise, RiseTracker, SAME_TIME};
+pub use signals::{Family, Signal};
+pub use tracker::{Rise, RiseTracker, SAME_TIME};

@@ -6,4 +6,4 @@ mod changes;
 mod emergency_values;
 
 pub(super) use changes::SettingTracker;
-pub(crate) use emergency_values::{EMERGENCY_VALUES, EmergencyValue, Outages};
+pub use emergency_values::{EMERGENCY_VALUES, EmergencyValue, Outages};

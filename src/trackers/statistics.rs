@@ -1,7 +1,7 @@
 //! Summaries of several measurements.
 
 /// The value in the middle, or the lower of the two; `None` without values.
-pub(crate) fn lower_median(mut values: Vec<f64>) -> Option<f64> {
+pub fn lower_median(mut values: Vec<f64>) -> Option<f64> {
     values.sort_by(f64::total_cmp);
     values.get(values.len().checked_sub(1)? / 2).copied()
 }

@@ -178,43 +178,43 @@ impl HistorySummary {
 #[derive(Clone, Debug, Default)]
 pub struct FactTimes {
     /// The first poll of this process in which a node replied.
-    pub(crate) observed_since: Option<MonotonicTime>,
+    pub observed_since: Option<MonotonicTime>,
     /// The requests for a handover in the last ten minutes that have changed no role, by primary.
-    pub(crate) failed_handovers: BTreeMap<NodeId, FailedHandovers>,
+    pub failed_handovers: BTreeMap<NodeId, FailedHandovers>,
     /// The last poll in which a node served slots.
-    pub(crate) slots_served: Option<MonotonicTime>,
+    pub slots_served: Option<MonotonicTime>,
     /// The last known owners with their slots and the last poll in which they served, while some slots are unassigned.
-    pub(crate) owned_slots: BTreeMap<NodeId, (SlotSet, MonotonicTime)>,
+    pub owned_slots: BTreeMap<NodeId, (SlotSet, MonotonicTime)>,
     /// The last poll that showed what a member saves to disk.
-    pub(crate) persistence: BTreeMap<NodeId, MonotonicTime>,
+    pub persistence: BTreeMap<NodeId, MonotonicTime>,
     /// The first poll in which the directions to a member could be followed.
-    pub(crate) followed_directions: BTreeMap<NodeId, MonotonicTime>,
+    pub followed_directions: BTreeMap<NodeId, MonotonicTime>,
     /// The last poll in which another cluster shared no node with this one.
-    pub(crate) separate_clusters: Arc<BTreeMap<Arc<str>, MonotonicTime>>,
+    pub separate_clusters: Arc<BTreeMap<Arc<str>, MonotonicTime>>,
     /// The last poll that showed a larger replication backlog or output buffer for replicas than the poll before, by node.
-    pub(crate) enlarged_buffers: BTreeMap<NodeId, MonotonicTime>,
+    pub enlarged_buffers: BTreeMap<NodeId, MonotonicTime>,
     /// The last poll in which the cluster was healthy.
-    pub(crate) healthy_rates: Option<MonotonicTime>,
+    pub healthy_rates: Option<MonotonicTime>,
     /// Whether a replica has the last writes of each primary that does not reply, as far as polls have shown that.
-    pub(crate) replicated: BTreeMap<NodeId, Replicated>,
+    pub replicated: BTreeMap<NodeId, Replicated>,
     /// What has happened since a node last had the keys of its shard, for the nodes that do not have them now.
-    pub(crate) absences: BTreeMap<NodeId, Absence>,
+    pub absences: BTreeMap<NodeId, Absence>,
     /// The keys that nodes have kept as replicas, in slots that their primaries have lost.
-    pub(crate) kept_keys: BTreeMap<NodeId, KeptKeys>,
+    pub kept_keys: BTreeMap<NodeId, KeptKeys>,
     /// What a node was doing at its last reply before its latest silence.
-    pub(crate) work_before_silence: BTreeMap<NodeId, (Work, MonotonicTime)>,
+    pub work_before_silence: BTreeMap<NodeId, (Work, MonotonicTime)>,
     /// The last loss of writes of each former primary.
-    pub(crate) lost_writes: BTreeMap<NodeId, LostWrites>,
+    pub lost_writes: BTreeMap<NodeId, LostWrites>,
     /// Where the writes of clients end in each replication history.
-    pub(crate) client_writes: ClientWrites,
+    pub client_writes: ClientWrites,
     /// The availability zones of the nodes that do not reply.
-    pub(crate) last_zones: BTreeMap<NodeId, Arc<str>>,
+    pub last_zones: BTreeMap<NodeId, Arc<str>>,
     /// The `used_memory` of primaries before it has grown suddenly.
-    pub(crate) memory_before_surge: BTreeMap<NodeId, (u64, MonotonicTime)>,
+    pub memory_before_surge: BTreeMap<NodeId, (u64, MonotonicTime)>,
     /// The copies of the nodes whose primary does not reply, and of that primary.
-    pub(crate) key_copies: BTreeMap<NodeId, KeyCopies>,
+    pub key_copies: BTreeMap<NodeId, KeyCopies>,
     /// The nodes that call themselves by the address which they had before a restart.
-    pub(crate) with_old_address: BTreeSet<NodeId>,
+    pub with_old_address: BTreeSet<NodeId>,
     /// The last change of the settings that steps change for a while, by node and name.
-    pub(crate) changed_settings: BTreeMap<(NodeId, String), ChangedSetting>,
+    pub changed_settings: BTreeMap<(NodeId, String), ChangedSetting>,
 }

@@ -57,5 +57,8 @@ pub(crate) fn has_plural_after_one(text: &str) -> bool {
 
 /// Fails if the number 1 stands before a plural noun.
 pub(crate) fn assert_singular_after_one(text: &str) {
-    assert!(!has_plural_after_one(text), "a plural after the number 1, see src/model/plural.rs: {text}");
+    assert!(
+        !has_plural_after_one(text),
+        "a plural after the number 1, see src/cluster/model/plural.rs: {text}"
+    );
 }

@@ -2,20 +2,20 @@
 
 use super::{Access, PASSWORD_FILE};
 use crate::config::{Credentials, Secret};
+use crate::connection::{Connection, Consent};
+use crate::error::RepairError;
 use crate::model::address::Target;
 use crate::model::shell_quote::quote_for_shell;
-use crate::repair::connection::{Connection, Consent};
-use crate::repair::error::RepairError;
-use crate::repair::terminal::Terminal;
+use crate::terminal::Terminal;
 
 impl Access {
     /// Whether the login is that of the configuration.
-    pub(in crate::repair) fn uses_configured_login(&self) -> bool {
+    pub(crate) fn uses_configured_login(&self) -> bool {
         self.operator_login.is_none() && self.cluster.credentials != Credentials::default()
     }
 
     /// Goes on without a login after this error, or asks for another one. Returns whether the login has changed.
-    pub(in crate::repair) async fn replace_login(&mut self, error: &RepairError, terminal: Terminal) -> bool {
+    pub(crate) async fn replace_login(&mut self, error: &RepairError, terminal: Terminal) -> bool {
         if let RepairError::Denied { node, .. } | RepairError::MonitoringLogin { node } = error
             && self.drop_configured_login(node).await
         {
@@ -53,13 +53,13 @@ impl Access {
     }
 
     /// The flags with which a call without a terminal gets the same login; `None` if it gets that anyway.
-    pub(in crate::repair) fn write_login_by_input(&self) -> Option<String> {
+    pub(crate) fn write_login_by_input(&self) -> Option<String> {
         self.has_password_from_input
             .then(|| format!("--user {} {PASSWORD_FILE} -", quote_for_shell(&self.username)))
     }
 
     /// What to do about a login that has failed.
-    pub(in crate::repair) fn advise_login(&self) -> &'static str {
+    pub(crate) fn advise_login(&self) -> &'static str {
         if self.cluster.service.operator.uses_exec() || std::env::var_os("KUBERNETES_SERVICE_HOST").is_some()
         {
             "Use the login of an operator. With `exec -it` and without --yes, the command asks for it. Otherwise send the password as \

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::io::Write;
 
 use crate::model::formats::format_keys;
-use crate::repair::pipeline::pack_command;
+use crate::pipeline::pack_command;
 
 /// The text of the first command of a file, before the version of its format.
 pub(super) const FILE_HEAD: &str = "redis-cluster-exporter keys ";
@@ -16,33 +16,33 @@ pub(super) const FILE_VERSION: &str = "1";
 const LARGE_VALUE: usize = 64 << 10;
 
 /// One key with its value.
-pub(in crate::repair) struct SavedKey {
-    pub(in crate::repair) name: Vec<u8>,
+pub(crate) struct SavedKey {
+    pub(crate) name: Vec<u8>,
     /// Milliseconds since the Unix epoch; 0 if the key does not expire.
-    pub(in crate::repair) expires_at: u64,
+    pub(crate) expires_at: u64,
     /// The reply to DUMP.
-    pub(in crate::repair) value: Vec<u8>,
+    pub(crate) value: Vec<u8>,
 }
 
 impl SavedKey {
     /// The size of its name and its value.
-    pub(in crate::repair) fn count_bytes(&self) -> u64 {
+    pub(crate) fn count_bytes(&self) -> u64 {
         (self.name.len() + self.value.len()) as u64
     }
 }
 
 /// Keys of one database that move together.
 #[derive(Default)]
-pub(in crate::repair) struct Batch {
-    pub(in crate::repair) database: u32,
-    pub(in crate::repair) keys: Vec<SavedKey>,
+pub(crate) struct Batch {
+    pub(crate) database: u32,
+    pub(crate) keys: Vec<SavedKey>,
     /// The source code of function libraries.
-    pub(in crate::repair) libraries: Vec<Vec<u8>>,
+    pub(crate) libraries: Vec<Vec<u8>>,
 }
 
 impl Batch {
     /// The size of names and values.
-    pub(in crate::repair) fn count_bytes(&self) -> u64 {
+    pub(crate) fn count_bytes(&self) -> u64 {
         self.keys.iter().map(SavedKey::count_bytes).sum()
     }
 }
@@ -53,9 +53,7 @@ pub(super) fn format_file_end(keys: u64, checksum: u32) -> String {
 }
 
 /// Packs a command RESTORE for each key, after ASKING if its flag is set. The parts must be written in their order.
-pub(in crate::repair) fn pack_restores<'a>(
-    keys: impl Iterator<Item = (&'a SavedKey, bool)>,
-) -> Vec<Cow<'a, [u8]>> {
+pub(crate) fn pack_restores<'a>(keys: impl Iterator<Item = (&'a SavedKey, bool)>) -> Vec<Cow<'a, [u8]>> {
     let (mut parts, mut bytes) = (Vec::new(), Vec::new());
     for (key, needs_asking) in keys {
         if needs_asking {
@@ -79,13 +77,13 @@ pub(in crate::repair) fn pack_restores<'a>(
 }
 
 /// The beginning of the name of a key, in quotes and without special bytes.
-pub(in crate::repair) fn quote_key(name: &[u8]) -> String {
+pub(crate) fn quote_key(name: &[u8]) -> String {
     let (shown, rest) = name.split_at(name.len().min(80));
     format!("\"{}{}\"", shown.escape_ascii(), if rest.is_empty() { "" } else { "…" })
 }
 
 /// The sentence, after a space, about announced keys that a scan has not found; empty if there are none.
-pub(in crate::repair) fn describe_vanished(announced: u64, found: u64) -> String {
+pub(crate) fn describe_vanished(announced: u64, found: u64) -> String {
     match announced.saturating_sub(found) {
         0 => String::new(),
         missing => {

@@ -6,49 +6,49 @@ use std::path::Path;
 
 use super::batch::{Batch, FILE_HEAD, FILE_VERSION, SavedKey, format_file_end};
 use super::resp_reader::{ReadError, RespReader};
+use crate::error::{RepairError, Result};
 use crate::model::info::parse_digits;
 use crate::model::slots::SlotSet;
 use crate::operations::key_access::BATCH_BYTES;
 use crate::operations::origin::Origin;
 use crate::operations::routes::compute_slot;
-use crate::repair::error::{RepairError, Result};
-use crate::repair::terminal::{Progress, Terminal};
+use crate::terminal::{Progress, Terminal};
 
 /// The most keys in one batch.
 const BATCH_KEYS: usize = 4096;
 
 /// What is known about a file from the part that was read.
 #[derive(Default)]
-pub(in crate::repair) struct Contents {
+pub(crate) struct Contents {
     /// Where the keys were saved; `None` in a file of version 0.6.0.
-    pub(in crate::repair) origin: Option<Origin>,
+    pub(crate) origin: Option<Origin>,
     /// The size of the first command, which has the origin.
-    pub(in crate::repair) head_bytes: u64,
+    pub(crate) head_bytes: u64,
     /// The number of keys, and their slots.
-    pub(in crate::repair) keys: u64,
-    pub(in crate::repair) slots: SlotSet,
+    pub(crate) keys: u64,
+    pub(crate) slots: SlotSet,
     /// Whether the end of the file was verified.
-    pub(in crate::repair) is_complete: bool,
+    pub(crate) is_complete: bool,
 }
 
 impl Contents {
     /// The slots of the saved shard, and those of the keys.
-    pub(in crate::repair) fn list_own_slots(&self) -> SlotSet {
+    pub(crate) fn list_own_slots(&self) -> SlotSet {
         self.origin.as_ref().map(Origin::list_slots).unwrap_or_default().union(&self.slots)
     }
 }
 
 /// Reads the keys of a file in batches. The file is only known to be whole when the last batch was read.
-pub(in crate::repair) struct KeyReader {
+pub(crate) struct KeyReader {
     input: RespReader,
     /// The file in messages.
     name: String,
-    pub(in crate::repair) contents: Contents,
+    pub(crate) contents: Contents,
     database: u32,
 }
 
 impl KeyReader {
-    pub(in crate::repair) async fn open(path: &Path) -> Result<Self> {
+    pub(crate) async fn open(path: &Path) -> Result<Self> {
         let name = path.display().to_string();
         let file =
             File::open(path).map_err(|error| RepairError::Invalid(format!("Cannot read {name}: {error}")))?;
@@ -56,7 +56,7 @@ impl KeyReader {
     }
 
     /// Reads the first command, which has the version and the origin.
-    pub(in crate::repair) async fn from_file(file: File, name: String) -> Result<Self> {
+    pub(crate) async fn from_file(file: File, name: String) -> Result<Self> {
         let mut this =
             Self { input: RespReader::new(file), name, contents: Contents::default(), database: 0 };
         let first = match this.input.read_command().await {
@@ -78,7 +78,7 @@ impl KeyReader {
     }
 
     /// The next keys; `None` after the end of the file was verified.
-    pub(in crate::repair) async fn read_batch(&mut self) -> Result<Option<Batch>> {
+    pub(crate) async fn read_batch(&mut self) -> Result<Option<Batch>> {
         if self.contents.is_complete {
             return Ok(None);
         }
@@ -86,7 +86,7 @@ impl KeyReader {
     }
 
     /// Reads all the rest.
-    pub(in crate::repair) async fn verify(&mut self, terminal: Terminal) -> Result<()> {
+    pub(crate) async fn verify(&mut self, terminal: Terminal) -> Result<()> {
         let mut progress = Progress::new(terminal);
         while self.read_batch().await?.is_some() {
             progress.report(|| format!("Verifying {}.", self.name));

@@ -11,10 +11,10 @@ use tokio::io::AsyncWriteExt;
 
 use super::batch::{Batch, FILE_HEAD, FILE_VERSION, SavedKey, format_file_end, pack_restores};
 use super::free_space::{check_space, measure_state};
+use crate::error::{RepairError, Result};
 use crate::model::formats::format_keys;
 use crate::operations::origin::Origin;
-use crate::repair::error::{RepairError, Result};
-use crate::repair::pipeline::pack_command;
+use crate::pipeline::pack_command;
 use crate::run::output::print_error;
 use crate::system_clock::wall_time;
 
@@ -22,17 +22,17 @@ use crate::system_clock::wall_time;
 const CHUNK_BYTES: usize = 512 << 10;
 
 /// Writes keys into a new file. If it is dropped before [`Self::finish`], the file does not keep its name.
-pub(in crate::repair) struct KeyWriter {
+pub(crate) struct KeyWriter {
     output: File,
     /// The file, until it is finished; `None` for standard output.
     unfinished: Option<PathBuf>,
     /// The file in messages.
-    pub(in crate::repair) name: String,
+    pub(crate) name: String,
     /// Commands that are written with the next keys.
     pending: Vec<u8>,
     database: u32,
     checksum: Crc,
-    pub(in crate::repair) keys: u64,
+    pub(crate) keys: u64,
     /// Whether the file may end within a command.
     is_within_keys: bool,
     /// What to do if the file cannot be written.
@@ -43,12 +43,12 @@ pub(in crate::repair) struct KeyWriter {
 
 impl KeyWriter {
     /// A name in the current directory that no other run uses, for the keys of the node with this id. `kind` ends the name.
-    pub(in crate::repair) fn choose_path(node: &str, kind: &str) -> PathBuf {
+    pub(crate) fn choose_path(node: &str, kind: &str) -> PathBuf {
         PathBuf::from(format!("keys-{node:.8}-{}{kind}.resp", wall_time().0 / 1000))
     }
 
     /// Creates a file that only its owner can read. `way_out` explains what to do if no file can be written here.
-    pub(in crate::repair) fn create(path: &Path, way_out: &str) -> Result<Self> {
+    pub(crate) fn create(path: &Path, way_out: &str) -> Result<Self> {
         let name = path.display().to_string();
         match std::fs::File::options().write(true).create_new(true).mode(0o600).open(path) {
             Ok(file) => Ok(Self::new(file, Some(path.to_owned()), name, way_out)),
@@ -60,7 +60,7 @@ impl KeyWriter {
     }
 
     /// Writes to standard output.
-    pub(in crate::repair) fn for_standard_output() -> Result<Self> {
+    pub(crate) fn for_standard_output() -> Result<Self> {
         Ok(Self::new(open_standard_output()?, None, "standard output".to_owned(), ""))
     }
 
@@ -83,13 +83,13 @@ impl KeyWriter {
 
     /// Adds the first command, which must be done before any key is written. It reads two keys, so it changes no server that loads
     /// the file, and version 0.6.0 takes it for its own first command.
-    pub(in crate::repair) fn with_origin(mut self, origin: &Origin) -> Self {
+    pub(crate) fn with_origin(mut self, origin: &Origin) -> Self {
         let origin = serde_json::to_string(origin).unwrap_or_default();
         pack_command(&mut self.pending, &["EXISTS", &format!("{FILE_HEAD}{FILE_VERSION}"), &origin]);
         self
     }
 
-    pub(in crate::repair) async fn write_batch(&mut self, batch: &Batch) -> Result<()> {
+    pub(crate) async fn write_batch(&mut self, batch: &Batch) -> Result<()> {
         for code in &batch.libraries {
             pack_command(&mut self.pending, &[&b"FUNCTION"[..], b"LOAD", code]);
         }
@@ -97,7 +97,7 @@ impl KeyWriter {
     }
 
     /// Writes keys, and waits until they would outlast this process.
-    pub(in crate::repair) async fn write_and_flush<'a>(
+    pub(crate) async fn write_and_flush<'a>(
         &mut self,
         database: u32,
         keys: impl IntoIterator<Item = &'a SavedKey>,
@@ -125,24 +125,24 @@ impl KeyWriter {
     }
 
     /// Waits until what was written is on the disk.
-    pub(in crate::repair) async fn sync(&mut self) -> Result<()> {
+    pub(crate) async fn sync(&mut self) -> Result<()> {
         self.output.sync_all().await.map_err(|error| self.fail(&error))
     }
 
     /// Whether it has keys, and no write was interrupted.
-    pub(in crate::repair) fn can_finish(&self) -> bool {
+    pub(crate) fn can_finish(&self) -> bool {
         self.keys > 0 && !self.is_within_keys
     }
 
     /// Removes the file.
-    pub(in crate::repair) fn discard(mut self) {
+    pub(crate) fn discard(mut self) {
         if let Some(path) = self.unfinished.take() {
             std::fs::remove_file(path).unwrap_or_default();
         }
     }
 
     /// Writes the last command, and waits until a file is on the disk.
-    pub(in crate::repair) async fn finish(&mut self) -> Result<()> {
+    pub(crate) async fn finish(&mut self) -> Result<()> {
         self.write_pending().await?;
         pack_command(&mut self.pending, &["ECHO", &format_file_end(self.keys, self.checksum.sum())]);
         self.write_pending().await?;
@@ -183,7 +183,7 @@ impl KeyWriter {
 }
 
 /// Standard output, for keys.
-pub(in crate::repair) fn open_standard_output() -> Result<std::fs::File> {
+pub(crate) fn open_standard_output() -> Result<std::fs::File> {
     if io::stdout().is_terminal() {
         let text = "A terminal would damage the keys. Redirect the output into a file, and use kubectl exec without -t.";
         return Err(RepairError::Invalid(text.to_owned()));
@@ -195,7 +195,7 @@ pub(in crate::repair) fn open_standard_output() -> Result<std::fs::File> {
 }
 
 /// A name next to `path` that no other run uses.
-pub(in crate::repair) fn name_with_time(path: &Path, word: &str) -> PathBuf {
+pub(crate) fn name_with_time(path: &Path, word: &str) -> PathBuf {
     let mut time = wall_time().0 / 1000;
     loop {
         let mut name = path.as_os_str().to_owned();
@@ -208,7 +208,7 @@ pub(in crate::repair) fn name_with_time(path: &Path, word: &str) -> PathBuf {
 }
 
 /// Whether a file exists, and begins like those of `save`.
-pub(in crate::repair) fn is_file_of_save(path: &Path) -> bool {
+pub(crate) fn is_file_of_save(path: &Path) -> bool {
     let mut start = Vec::new();
     path != Path::new("-")
         && path.is_file()

@@ -13,7 +13,7 @@ const BUFFER: usize = 512 << 10;
 
 /// Why the next command cannot be read.
 #[derive(Debug, thiserror::Error)]
-pub(in crate::repair) enum ReadError {
+pub(crate) enum ReadError {
     #[error("is cut off")]
     CutOff,
     #[error("is damaged")]
@@ -23,23 +23,23 @@ pub(in crate::repair) enum ReadError {
 }
 
 /// Reads one command after the other.
-pub(in crate::repair) struct RespReader {
+pub(crate) struct RespReader {
     input: BufReader<File>,
     decoder: ReplyDecoder,
     /// The number of bytes that were taken.
-    pub(in crate::repair) offset: u64,
+    pub(crate) offset: u64,
     /// The checksum of these bytes.
     pub(super) checksum: Crc,
 }
 
 impl RespReader {
-    pub(in crate::repair) fn new(file: std::fs::File) -> Self {
+    pub(crate) fn new(file: std::fs::File) -> Self {
         let input = BufReader::with_capacity(BUFFER, File::from_std(file));
         Self { input, decoder: ReplyDecoder::for_values(usize::MAX), offset: 0, checksum: Crc::new() }
     }
 
     /// The words of the next command; `None` at the end of the file.
-    pub(in crate::repair) async fn read_command(&mut self) -> Result<Option<Vec<Vec<u8>>>, ReadError> {
+    pub(crate) async fn read_command(&mut self) -> Result<Option<Vec<Vec<u8>>>, ReadError> {
         let start = self.offset;
         loop {
             let buffer = self.input.fill_buf().await?;
@@ -66,7 +66,7 @@ impl RespReader {
     }
 
     /// Takes the next line if it is an annotation of an AOF, which begins with `#`.
-    pub(in crate::repair) async fn read_annotation(&mut self) -> Result<Option<Vec<u8>>, ReadError> {
+    pub(crate) async fn read_annotation(&mut self) -> Result<Option<Vec<u8>>, ReadError> {
         if self.input.fill_buf().await?.first() != Some(&b'#') {
             return Ok(None);
         }

@@ -2,6 +2,8 @@
 
 use itertools::Itertools;
 
+use crate::connection::Connection;
+use crate::error::{RepairError, Result};
 use crate::model::cluster_nodes::{ClusterNodes, NodeId, SlotDirection};
 use crate::model::formats::format_keys;
 use crate::model::info::Info;
@@ -10,9 +12,7 @@ use crate::model::reply::Reply;
 use crate::model::slots::SlotSet;
 use crate::operations::key_access::{find_owners, find_readable_slots, hides_foreign_keys, list_databases};
 use crate::parse::parse_single_table;
-use crate::repair::connection::Connection;
-use crate::repair::error::{RepairError, Result};
-use crate::repair::session::Session;
+use crate::session::Session;
 
 /// Slots that are counted in one pipeline, and those that are searched in one transaction. A full node must not evict keys for it.
 const SLOTS_AT_ONCE: usize = 512;
@@ -20,14 +20,14 @@ const SEARCHED_AT_ONCE: usize = 128;
 
 /// The keys of a node in slots that it does not let clients read.
 #[derive(Default)]
-pub(in crate::repair) struct ForeignKeys {
-    pub(in crate::repair) keys: u64,
+pub(crate) struct ForeignKeys {
+    pub(crate) keys: u64,
     /// Their slots; empty if the server hides the keys.
-    pub(in crate::repair) slots: SlotSet,
+    pub(crate) slots: SlotSet,
 }
 
 /// Counts them in all databases, and changes nothing. Keys that a migration brings meanwhile are not foreign.
-pub(in crate::repair) async fn count_foreign_keys(
+pub(crate) async fn count_foreign_keys(
     server: &mut Connection,
     info: &Info,
     table: &ClusterNodes,
@@ -56,11 +56,7 @@ pub(in crate::repair) async fn count_foreign_keys(
 }
 
 /// The keys in these slots, in all databases.
-pub(in crate::repair) async fn count_keys_in(
-    server: &mut Connection,
-    info: &Info,
-    slots: &SlotSet,
-) -> Result<u64> {
+pub(crate) async fn count_keys_in(server: &mut Connection, info: &Info, slots: &SlotSet) -> Result<u64> {
     let mut total = 0;
     for database in list_databases(info).into_iter().filter(|_| !slots.is_empty()) {
         server.select(database).await?;
@@ -70,10 +66,7 @@ pub(in crate::repair) async fn count_keys_in(
 }
 
 /// The keys in each of these slots of the selected database, and its smallest size meanwhile.
-pub(in crate::repair) async fn count_slots(
-    server: &mut Connection,
-    slots: &SlotSet,
-) -> Result<(Vec<(u16, u64)>, u64)> {
+pub(crate) async fn count_slots(server: &mut Connection, slots: &SlotSet) -> Result<(Vec<(u16, u64)>, u64)> {
     let (mut counts, mut total) = (Vec::new(), server.call_for_count(&["DBSIZE"]).await?);
     for chunk in slots.iter().collect_vec().chunks(SLOTS_AT_ONCE) {
         let commands = chunk.iter().map(|slot| format_words(&format!("CLUSTER COUNTKEYSINSLOT {slot}")));
@@ -87,7 +80,7 @@ pub(in crate::repair) async fn count_slots(
 }
 
 /// Lets a primary import the slots of its foreign keys until the session removes these marks, and returns the slots.
-pub(in crate::repair) async fn import_foreign_slots(
+pub(crate) async fn import_foreign_slots(
     session: &mut Session,
     server: &mut Connection,
     table: &ClusterNodes,
@@ -115,7 +108,7 @@ pub(in crate::repair) async fn import_foreign_slots(
 }
 
 /// The refusal for keys in slots without an owner, which no command can read.
-pub(in crate::repair) fn refuse_unowned(server: &Connection, slots: &SlotSet) -> RepairError {
+pub(crate) fn refuse_unowned(server: &Connection, slots: &SlotSet) -> RepairError {
     RepairError::refuse(format!(
         "{} has keys in slots that no node owns. Give them an owner first: `repair assign {}`. Or let the node save them on its own \
          disk: `repair save` without a file.",

@@ -3,18 +3,18 @@
 use itertools::Itertools;
 use tokio::sync::Mutex;
 
+use crate::connection::{Connection, LONG_REPLY_TIMEOUT};
+use crate::error::{RepairError, Result};
+use crate::key_file::batch::{SavedKey, pack_restores};
 use crate::model::info::Info;
 use crate::model::reply::Reply;
 use crate::operations::decision::Refusal;
 use crate::operations::key_access::BATCH_BYTES;
 use crate::operations::room::{MAX_GROWTH, MIN_GROWTH, Overflow, count_fitting};
-use crate::repair::connection::{Connection, LONG_REPLY_TIMEOUT};
-use crate::repair::error::{RepairError, Result};
-use crate::repair::key_file::batch::{SavedKey, pack_restores};
-use crate::repair::pipeline::Pipeline;
-use crate::repair::terminal::Terminal;
+use crate::pipeline::Pipeline;
 use crate::shard::MemoryUse;
 use crate::system_clock::wall_time;
+use crate::terminal::Terminal;
 
 /// Error codes of a server that may take the key later, or that no longer has its slot.
 const PASSING_ERRORS: [&str; 9] =

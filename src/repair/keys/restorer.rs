@@ -11,22 +11,22 @@ use itertools::Itertools;
 use tokio::sync::Mutex;
 
 use super::owner::{Outcome, Owner};
+use crate::error::{RepairError, Result};
+use crate::key_file::batch::{Batch, SavedKey};
 use crate::model::address::Target;
 use crate::model::reply::Reply;
 use crate::operations::routes::{Route, Routes, compute_slot, list_owners_awaiting_coverage};
 use crate::operations::topology::set::FULL_COVERAGE;
-use crate::repair::error::{RepairError, Result};
-use crate::repair::key_file::batch::{Batch, SavedKey};
-use crate::repair::session::{PAUSE, Session};
-use crate::repair::terminal::Progress;
+use crate::session::{PAUSE, Session};
+use crate::terminal::Progress;
 use receipts::Receipts;
-pub(in crate::repair) use tally::Tally;
+pub(crate) use tally::Tally;
 
 /// The default of `proto-max-bulk-len`.
 const LONGEST_VALUE: u64 = 512 << 20;
 
 /// Restores keys to a cluster. It follows migrations, and waits for an owner that has got no keys yet.
-pub(in crate::repair) struct Restorer {
+pub(crate) struct Restorer {
     routes: Routes,
     owners: BTreeMap<Target, Owner>,
     /// By database and open slot: the keys that its owner still had. EXISTS would reply ASK for all others.
@@ -35,12 +35,12 @@ pub(in crate::repair) struct Restorer {
     question: Mutex<()>,
     receipts: Receipts,
     progress: Progress,
-    pub(in crate::repair) tally: Tally,
+    pub(crate) tally: Tally,
 }
 
 impl Restorer {
     /// Begins with the routes of the newest poll. Owners that the outage of another shard has stopped serve until the run ends.
-    pub(in crate::repair) async fn start(session: &mut Session) -> Result<Self> {
+    pub(crate) async fn start(session: &mut Session) -> Result<Self> {
         if session.view.coverage.count_uncovered() > 0
             || !list_owners_awaiting_coverage(&session.view).is_empty()
         {
@@ -63,7 +63,7 @@ impl Restorer {
     }
 
     /// Restores the keys and libraries that the cluster lacks, and returns the keys that it had. It waits for slots that are not served.
-    pub(in crate::repair) async fn restore<'a>(
+    pub(crate) async fn restore<'a>(
         &mut self,
         session: &mut Session,
         batch: &'a Batch,
@@ -99,7 +99,7 @@ impl Restorer {
     }
 
     /// Fails unless the replicas of the owners get all keys so far.
-    pub(in crate::repair) async fn require_copies(&mut self, session: &Session) -> Result<()> {
+    pub(crate) async fn require_copies(&mut self, session: &Session) -> Result<()> {
         for replicas in self.receipts.replicas.values_mut() {
             replicas.require_copies(session).await?;
         }
@@ -107,7 +107,7 @@ impl Restorer {
     }
 
     /// Fails if a server has rejected keys, or if the keys are not with the owners of their slots. The caller concludes the run.
-    pub(in crate::repair) async fn finish(self, session: &mut Session) -> Result<Tally> {
+    pub(crate) async fn finish(self, session: &mut Session) -> Result<Tally> {
         self.tally.check()?;
         self.receipts.verify(session).await?;
         session.set_failure_note("tally", None);

@@ -4,6 +4,9 @@ use std::collections::VecDeque;
 
 use itertools::Itertools;
 
+use crate::connection::{Connection, LONG_REPLY_TIMEOUT, VALUE_LIMIT};
+use crate::error::{RepairError, Result};
+use crate::key_file::batch::{Batch, SavedKey, quote_key};
 use crate::model::errors::QueryError;
 use crate::model::formats::format_bytes;
 use crate::model::info::Info;
@@ -12,11 +15,8 @@ use crate::model::server_version::Feature;
 use crate::model::slots::SlotSet;
 use crate::operations::key_access::{choose_batch_bytes, list_databases};
 use crate::operations::routes::compute_slot;
-use crate::repair::connection::{Connection, LONG_REPLY_TIMEOUT, VALUE_LIMIT};
-use crate::repair::error::{RepairError, Result};
-use crate::repair::key_file::batch::{Batch, SavedKey, quote_key};
-use crate::repair::pipeline::Pipeline;
-use crate::repair::terminal::Terminal;
+use crate::pipeline::Pipeline;
+use crate::terminal::Terminal;
 
 /// DUMP of a key with so many bytes of memory can block a server for a second or more.
 const HUGE_KEY_BYTES: u64 = 32 << 20;
@@ -25,12 +25,12 @@ const HUGE_KEY_BYTES: u64 = 32 << 20;
 const MAX_VALUE_BYTES: u64 = 8 << 30;
 
 /// Reads all keys of a server in batches. After an error reply, the same batch can be read again.
-pub(in crate::repair) struct KeyScanner {
-    pub(in crate::repair) server: Connection,
+pub(crate) struct KeyScanner {
+    pub(crate) server: Connection,
     /// The slots that the server may import. Each command for their keys follows `ASKING`.
-    pub(in crate::repair) importing: SlotSet,
+    pub(crate) importing: SlotSet,
     /// Whether only the keys of these slots are read.
-    pub(in crate::repair) reads_only_importing: bool,
+    pub(crate) reads_only_importing: bool,
     terminal: Terminal,
     info: Info,
     /// The databases that are not finished, the current one first.
@@ -45,7 +45,7 @@ pub(in crate::repair) struct KeyScanner {
 }
 
 impl KeyScanner {
-    pub(in crate::repair) fn new(server: Connection, info: &Info, terminal: Terminal) -> Self {
+    pub(crate) fn new(server: Connection, info: &Info, terminal: Terminal) -> Self {
         Self {
             server,
             importing: SlotSet::new(),
@@ -61,7 +61,7 @@ impl KeyScanner {
     }
 
     /// The function libraries of the server, as a batch without keys.
-    pub(in crate::repair) async fn read_libraries(&mut self, info: &Info) -> Result<Batch> {
+    pub(crate) async fn read_libraries(&mut self, info: &Info) -> Result<Batch> {
         if info.unsigned("number_of_libraries").unwrap_or(0) == 0 {
             return Ok(Batch::default());
         }
@@ -77,7 +77,7 @@ impl KeyScanner {
     }
 
     /// The next keys, which may be none; `None` at the end.
-    pub(in crate::repair) async fn read_batch(&mut self) -> Result<Option<Batch>> {
+    pub(crate) async fn read_batch(&mut self) -> Result<Option<Batch>> {
         if self.listed.is_empty() && self.cursor.is_none() {
             self.databases.pop_front();
             self.cursor = Some(0);
@@ -148,7 +148,7 @@ impl KeyScanner {
 
 /// Reads these keys of the selected database, without those that no longer exist. `importing` are the slots that the server may
 /// import. `info` is its reply.
-pub(in crate::repair) async fn read_keys(
+pub(crate) async fn read_keys(
     server: &mut Connection,
     info: &Info,
     names: &[&[u8]],
@@ -182,13 +182,13 @@ async fn read_milliseconds(server: &mut Connection) -> Result<u64> {
 }
 
 /// Lets a connection read a key that takes so many bytes of memory.
-pub(in crate::repair) fn expect_size(server: &mut Connection, size: u64) {
+pub(crate) fn expect_size(server: &mut Connection, size: u64) {
     server.value_limit =
         size.saturating_mul(2).clamp(VALUE_LIMIT as u64, MAX_VALUE_BYTES).try_into().unwrap_or(usize::MAX);
 }
 
 /// Sends each of the commands for each key in one pipeline, and returns the replies. That for a key which has migrated is nil.
-pub(in crate::repair) async fn call_for_keys(
+pub(crate) async fn call_for_keys(
     server: &mut Connection,
     commands: &[&[&str]],
     names: &[&[u8]],

@@ -2,13 +2,13 @@
 
 use std::path::Path;
 
+use crate::error::Result;
+use crate::key_file::file_reader::KeyReader;
 use crate::model::address::Target;
 use crate::model::formats::{format_keys, format_with_commas};
 use crate::model::reply::Reply;
 use crate::operations::arguments::{Operation, Restore};
-use crate::repair::error::Result;
-use crate::repair::key_file::file_reader::KeyReader;
-use crate::repair::session::Session;
+use crate::session::Session;
 
 /// Prints how many of the `keys` of a file their primary lacks, and the command that restores them.
 pub(super) async fn offer_restore(session: &Session, restore: Restore, keys: u64, primary: Option<&Target>) {

@@ -1,11 +1,11 @@
 //! Decides whether `restore --if-lost` restores.
 
+use crate::error::Result;
+use crate::key_file::file_reader::Contents;
+use crate::keys::foreign_keys::count_slots;
 use crate::model::slots::SlotSet;
 use crate::operations::key_access::list_databases;
-use crate::repair::error::Result;
-use crate::repair::key_file::file_reader::Contents;
-use crate::repair::keys::foreign_keys::count_slots;
-use crate::repair::session::Session;
+use crate::session::Session;
 use crate::system_clock::wall_time;
 
 /// Whether the cluster needs the keys of a file.

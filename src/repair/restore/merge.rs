@@ -1,12 +1,12 @@
 //! Keeps the keys of another cluster out of slots that have keys.
 
+use crate::key_file::file_reader::Contents;
+use crate::keys::foreign_keys::count_keys_in;
 use crate::model::cluster_view::Member;
 use crate::model::formats::format_keys;
 use crate::model::slots::SlotSet;
 use crate::operations::origin::Origin;
-use crate::repair::key_file::file_reader::Contents;
-use crate::repair::keys::foreign_keys::count_keys_in;
-use crate::repair::session::Session;
+use crate::session::Session;
 
 /// The origin of a file, if that is another cluster.
 pub(super) fn find_foreign_origin<'a>(session: &Session, contents: &'a Contents) -> Option<&'a Origin> {

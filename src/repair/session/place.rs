@@ -1,17 +1,17 @@
 //! Makes sure that a run acts on the cluster that the person has named.
 
 use super::Session;
+use crate::connection::Connection;
+use crate::error::Result;
 use crate::model::info::Info;
 use crate::operations::arguments::{Operation, Repair};
 use crate::operations::nodes::{find_node, parse_target};
 use crate::operations::origin::{Origin, describe_cluster, is_in_other_cluster};
-use crate::repair::connection::Connection;
-use crate::repair::error::Result;
 use crate::system_clock::wall_time;
 
 impl Session {
     /// Refuses a call whose receivers and seeds are not all in the cluster of the newest poll.
-    pub(in crate::repair) async fn check_place(&self, command: &Repair) -> Result<()> {
+    pub(crate) async fn check_place(&self, command: &Repair) -> Result<()> {
         let seed = match &command.operation {
             Operation::Restore(restore) => Some(&restore.seed),
             _ => None,
@@ -45,11 +45,7 @@ impl Session {
     }
 
     /// The origin of the keys of a server, for a file. `info` is its reply.
-    pub(in crate::repair) async fn read_origin(
-        &self,
-        server: &mut Connection,
-        info: &Info,
-    ) -> Result<Origin> {
+    pub(crate) async fn read_origin(&self, server: &mut Connection, info: &Info) -> Result<Origin> {
         let is_in_cluster = info.text("cluster_enabled") == Some("1");
         let table = if is_in_cluster { Some(server.read_table().await?) } else { None };
         let is_member = table.as_ref().is_some_and(|table| self.view.member(table.myself).is_some());

@@ -4,19 +4,19 @@
 use std::collections::BTreeMap;
 
 use super::Session;
+use crate::connection::Connection;
+use crate::error::{RepairError, Result};
 use crate::model::address::Target;
 use crate::model::formats::format_keys;
 use crate::model::info::Info;
 use crate::operations::server_state::{Reliance, ServerState};
-use crate::repair::connection::Connection;
-use crate::repair::error::{RepairError, Result};
 
 /// The watched servers, each with its state when the operation began to rely on it.
 pub(super) type Watched = BTreeMap<Target, (ServerState, Reliance)>;
 
 impl Session {
     /// Relies on a server from now on, unless the run does so already.
-    pub(in crate::repair) async fn watch(&mut self, target: &Target, reliance: Reliance) -> Result<()> {
+    pub(crate) async fn watch(&mut self, target: &Target, reliance: Reliance) -> Result<()> {
         if !self.watched.contains_key(target) {
             let state = read_state(&mut self.connect(target).await?).await?;
             self.watched.insert(target.clone(), (state, reliance));
@@ -25,11 +25,7 @@ impl Session {
     }
 
     /// Relies on a server as it was in the poll that has led to the announcement. A person may have read that for a long time.
-    pub(in crate::repair) async fn watch_as_announced(
-        &mut self,
-        target: &Target,
-        reliance: Reliance,
-    ) -> Result<()> {
+    pub(crate) async fn watch_as_announced(&mut self, target: &Target, reliance: Reliance) -> Result<()> {
         let members = self.announced.members.iter();
         let mut there = members.filter(|node| node.is_up() && node.replies_at() == Some(target));
         let Some(state) = there.find_map(ServerState::from_member) else {
@@ -40,12 +36,12 @@ impl Session {
     }
 
     /// Fails unless each watched server replies, and is as the operation needs it.
-    pub(in crate::repair) async fn check_watched(&mut self) -> Result<()> {
+    pub(crate) async fn check_watched(&mut self) -> Result<()> {
         self.compare_watched().await.map(drop)
     }
 
     /// Prints the result of an operation, if the watched servers still bear it out. They are not watched any longer.
-    pub(in crate::repair) async fn conclude(&mut self, result: impl AsRef<str>) -> Result<()> {
+    pub(crate) async fn conclude(&mut self, result: impl AsRef<str>) -> Result<()> {
         let evictions = self.compare_watched().await?;
         self.watched.clear();
         for (target, keys) in evictions {
@@ -82,7 +78,7 @@ impl Session {
 }
 
 /// Reads what shows a restart, a change of role and a flush.
-pub(in crate::repair) async fn read_state(server: &mut Connection) -> Result<ServerState> {
+pub(crate) async fn read_state(server: &mut Connection) -> Result<ServerState> {
     let info = server.read_info().await?;
     let commands = match server.call_for_text(&["INFO", "commandstats"]).await {
         Ok(text) => Some(Info::parse(&text)),

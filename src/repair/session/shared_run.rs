@@ -9,15 +9,15 @@ use tokio::sync::{
 };
 
 use super::Session;
+use crate::access::Access;
+use crate::error::{RepairError, Result};
 use crate::model::cluster_view::ClusterView;
-use crate::repair::access::Access;
-use crate::repair::error::{RepairError, Result};
 
 /// The most calls that read or write keys at the same time. Each needs memory for its buffers and for its largest key.
 const MAX_TRANSFERS: usize = 3;
 
 /// The state of the whole run.
-pub(in crate::repair) struct SharedRun {
+pub(crate) struct SharedRun {
     cluster: Mutex<SharedCluster>,
     /// Each call holds it for reading until it has printed its announcement, or has ended.
     announcements: Arc<RwLock<()>>,
@@ -49,7 +49,7 @@ pub(super) struct Share {
 }
 
 impl SharedRun {
-    pub(in crate::repair) fn new(access: Access) -> Arc<Self> {
+    pub(crate) fn new(access: Access) -> Arc<Self> {
         let cluster =
             SharedCluster { access, view: Arc::default(), polled_at: None, logins: 0, is_last_login: false };
         let (announcements, has_agreed, settings, is_interrupted) = Default::default();
@@ -64,14 +64,14 @@ impl SharedRun {
         })
     }
 
-    pub(in crate::repair) fn is_interrupted(&self) -> bool {
+    pub(crate) fn is_interrupted(&self) -> bool {
         self.is_interrupted.load(Ordering::Relaxed)
     }
 }
 
 impl Session {
     /// Makes it one of the calls of a run. Its lines then begin with its node.
-    pub(in crate::repair) fn in_shared_run(mut self, run: &Arc<SharedRun>) -> Self {
+    pub(crate) fn in_shared_run(mut self, run: &Arc<SharedRun>) -> Self {
         let announcement = Arc::clone(&run.announcements).try_read_owned().ok();
         self.share = Some(Share {
             run: Arc::clone(run),
@@ -85,14 +85,14 @@ impl Session {
     }
 
     /// Keeps it out of the question for all calls, because the person may want to answer it differently.
-    pub(in crate::repair) fn ask_separately(&mut self) {
+    pub(crate) fn ask_separately(&mut self) {
         if let Some(share) = &mut self.share {
             share.asks_separately = true;
         }
     }
 
     /// Keeps further calls from beginning after a signal.
-    pub(in crate::repair) fn record_interruption(&self, result: &Result<()>) {
+    pub(crate) fn record_interruption(&self, result: &Result<()>) {
         if let (Some(share), Err(RepairError::Interrupted)) = (&self.share, result) {
             share.run.is_interrupted.store(true, Ordering::Relaxed);
         }
@@ -100,7 +100,7 @@ impl Session {
 
     /// Waits until no other call has changed settings of the whole cluster, and keeps the others waiting until its own end.
     /// Otherwise one would set back what another still needs.
-    pub(in crate::repair) async fn reserve_settings(&mut self) {
+    pub(crate) async fn reserve_settings(&mut self) {
         let Some(share) = self.share.as_mut().filter(|share| share.settings.is_none()) else { return };
         share.settings = Some(Arc::clone(&share.run.settings).lock_owned().await);
         self.look().await;
@@ -108,7 +108,7 @@ impl Session {
 
     /// Waits until this call may read or write keys. While it has the permit, it must wait for no other call: neither for the
     /// common question, nor for [`Self::reserve_settings`].
-    pub(in crate::repair) async fn reserve_transfer(&self) -> Option<OwnedSemaphorePermit> {
+    pub(crate) async fn reserve_transfer(&self) -> Option<OwnedSemaphorePermit> {
         Arc::clone(&self.share.as_ref()?.run.transfers).acquire_owned().await.ok()
     }
 

@@ -4,12 +4,12 @@
 //! file has the values that are dropped in favour of those of another node, and stays.
 
 use super::Session;
+use crate::error::Result;
+use crate::key_file::batch::SavedKey;
+use crate::key_file::file_writer::KeyWriter;
 use crate::model::formats::format_keys;
 use crate::operations::arguments::{Operation, Restore};
 use crate::operations::origin::Origin;
-use crate::repair::error::Result;
-use crate::repair::key_file::batch::SavedKey;
-use crate::repair::key_file::file_writer::KeyWriter;
 
 /// The files of one run.
 #[derive(Default)]
@@ -20,19 +20,19 @@ pub(super) struct SideFiles {
 
 impl Session {
     /// Begins the backup of the keys of a node, and returns the name of its file; `None` if no file can be written here.
-    pub(in crate::repair) fn open_backup(&mut self, node: &str, origin: &Origin) -> Option<String> {
+    pub(crate) fn open_backup(&mut self, node: &str, origin: &Origin) -> Option<String> {
         self.files.backup = KeyWriter::create(&KeyWriter::choose_path(node, ""), "")
             .ok()
             .map(|file| file.with_origin(origin));
         self.files.backup.as_ref().map(|file| file.name.clone())
     }
 
-    pub(in crate::repair) fn has_backup(&self) -> bool {
+    pub(crate) fn has_backup(&self) -> bool {
         self.files.backup.is_some()
     }
 
     /// Adds keys to the backup. If the disk is full, the run goes on without one: it also waits for the replicas.
-    pub(in crate::repair) async fn back_up(&mut self, database: u32, keys: &[SavedKey]) {
+    pub(crate) async fn back_up(&mut self, database: u32, keys: &[SavedKey]) {
         let Some(file) = &mut self.files.backup else { return };
         if let Err(error) = file.write_and_flush(database, keys).await {
             self.give_up_backup(&error.to_string());
@@ -40,7 +40,7 @@ impl Session {
     }
 
     /// Goes on without a backup, for this reason.
-    pub(in crate::repair) fn give_up_backup(&mut self, reason: &str) {
+    pub(crate) fn give_up_backup(&mut self, reason: &str) {
         let Some(file) = self.files.backup.take() else { return };
         self.print(format!(
             "{reason}\nCaution: {} gets no more keys, so only replicas protect those that move from now on.",
@@ -49,7 +49,7 @@ impl Session {
     }
 
     /// Saves values of a node that are about to be dropped, and waits until they are on the disk.
-    pub(in crate::repair) async fn save_dropped<'a>(
+    pub(crate) async fn save_dropped<'a>(
         &mut self,
         node: &str,
         origin: &Origin,

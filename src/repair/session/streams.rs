@@ -3,14 +3,14 @@
 use std::path::Path;
 
 use super::Session;
+use crate::access::PASSWORD_FILE;
 use crate::model::operator::EXPORTER;
 use crate::model::shell_quote::quote_for_shell;
 use crate::operations::arguments::{Operation, Repair, Restore, Save};
-use crate::repair::access::PASSWORD_FILE;
 
 impl Session {
     /// The lines that save a node to standard output in place of `path`, and that restore its keys from there.
-    pub(in crate::repair) fn write_streams(&self, node: &str, path: &Path) -> [String; 2] {
+    pub(crate) fn write_streams(&self, node: &str, path: &Path) -> [String; 2] {
         let name = path.file_name().unwrap_or(path.as_os_str()).to_string_lossy();
         let file = quote_for_shell(&name);
         let seed = self.view.any_replying_member().and_then(|member| self.write_address(member));
@@ -31,7 +31,7 @@ impl Session {
     }
 
     /// What the person must do before these lines.
-    pub(in crate::repair) fn describe_stream_login(&self) -> &'static str {
+    pub(crate) fn describe_stream_login(&self) -> &'static str {
         if self.access.write_login_by_input().is_some() {
             " Set PASSWORD in your shell first, with `read -rs PASSWORD`."
         } else {

@@ -6,13 +6,13 @@ use std::time::Duration;
 use itertools::Itertools;
 
 use super::Session;
+use crate::connection::Connection;
+use crate::error::{RepairError, Result};
 use crate::model::address::Target;
 use crate::model::cluster_view::Member;
 use crate::model::shell_quote::quote_for_shell;
 use crate::model::slots::SlotSet;
 use crate::operations::key_access::{find_arriving_slots, find_importing_slots};
-use crate::repair::connection::Connection;
-use crate::repair::error::{RepairError, Result};
 use crate::run::output::print_error;
 
 /// How often a refused undoing is repeated, and after which pause.
@@ -34,7 +34,7 @@ pub(super) struct Leftovers {
 
 impl Session {
     /// Changes a setting until [`Self::undo`] or the end of the run. It prints the way back first.
-    pub(in crate::repair) async fn set_temporarily(
+    pub(crate) async fn set_temporarily(
         &mut self,
         server: &mut Connection,
         name: &str,
@@ -56,17 +56,17 @@ impl Session {
     }
 
     /// Adds a command that [`Self::undo`] sends. Call it before the change, which may be interrupted.
-    pub(in crate::repair) fn add_undo(&mut self, target: &Target, words: &[&str]) {
+    pub(crate) fn add_undo(&mut self, target: &Target, words: &[&str]) {
         self.leftovers.commands.push((target.clone(), words.iter().map(|word| (*word).to_owned()).collect()));
     }
 
     /// The number of commands that [`Self::undo`] would send.
-    pub(in crate::repair) fn count_undo(&self) -> usize {
+    pub(crate) fn count_undo(&self) -> usize {
         self.leftovers.commands.len()
     }
 
     /// Records marks `IMPORTING` that [`Self::undo`] removes. Call it before they are set, which may be interrupted.
-    pub(in crate::repair) fn add_marks(&mut self, target: &Target, slots: &SlotSet) {
+    pub(crate) fn add_marks(&mut self, target: &Target, slots: &SlotSet) {
         if !slots.is_empty() {
             let known = self.leftovers.marks.entry(target.clone()).or_default();
             *known = known.union(slots);
@@ -93,12 +93,12 @@ impl Session {
     }
 
     /// Drops the commands after the first `earlier` ones, because there is nothing to undo.
-    pub(in crate::repair) fn forget_undo_since(&mut self, earlier: usize) {
+    pub(crate) fn forget_undo_since(&mut self, earlier: usize) {
         self.leftovers.commands.truncate(earlier);
     }
 
     /// Undoes the temporary changes, newest first. Those that fail are kept.
-    pub(in crate::repair) async fn undo(&mut self) -> Result<()> {
+    pub(crate) async fn undo(&mut self) -> Result<()> {
         self.prepare_removal_of_marks().await;
         let mut result = Ok(());
         let targets = self.leftovers.commands.iter().rev().map(|(target, _)| target.clone());
@@ -126,7 +126,7 @@ impl Session {
     }
 
     /// Records whether a server has a hold that must be named if the run fails.
-    pub(in crate::repair) fn record_hold(&mut self, target: &Target, is_held: bool) {
+    pub(crate) fn record_hold(&mut self, target: &Target, is_held: bool) {
         match is_held {
             true => self.leftovers.holds.insert(target.clone()),
             false => self.leftovers.holds.remove(target),
@@ -134,7 +134,7 @@ impl Session {
     }
 
     /// Sets or removes the sentence about a subject that is printed if the run fails, such as what it has done so far.
-    pub(in crate::repair) fn set_failure_note(&mut self, subject: &'static str, text: Option<String>) {
+    pub(crate) fn set_failure_note(&mut self, subject: &'static str, text: Option<String>) {
         match text {
             Some(text) => self.leftovers.notes.insert(subject, text),
             None => self.leftovers.notes.remove(subject),
@@ -142,7 +142,7 @@ impl Session {
     }
 
     /// Undoes what is temporary, and names what is left.
-    pub(in crate::repair) async fn undo_at_the_end(&mut self) -> Result<()> {
+    pub(crate) async fn undo_at_the_end(&mut self) -> Result<()> {
         // A run that has asked for another login must undo what it did with the first one.
         self.consent.set(self.consent.is_given() || !self.leftovers.commands.is_empty());
         let Err(error) = self.undo().await else { return Ok(()) };
@@ -155,7 +155,7 @@ impl Session {
     }
 
     /// Ends a run whose error was printed: completes its files, and names what stays and what to do. Returns the exit code.
-    pub(in crate::repair) async fn finish(&mut self, result: Result<()>) -> u8 {
+    pub(crate) async fn finish(&mut self, result: Result<()>) -> u8 {
         let closed =
             self.close_files(result.is_ok()).await.inspect_err(|error| print_error(&error.to_string()));
         let Some(error) = result.and(closed).err().filter(|error| error.exit_code() != 0) else { return 0 };

@@ -6,6 +6,8 @@ use std::time::{Duration, Instant};
 use tokio::time::sleep;
 
 use super::Session;
+use crate::connection::Connection;
+use crate::error::{RepairError, Result};
 use crate::model::address::Target;
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
@@ -14,15 +16,13 @@ use crate::model::formats::{format_bytes, join_first};
 use crate::model::info::Info;
 use crate::operations::decision::Refusal;
 use crate::operations::nodes::{find_target, is_host_name, parse_target};
-use crate::repair::connection::Connection;
-use crate::repair::error::{RepairError, Result};
-use crate::repair::terminal::Progress;
+use crate::terminal::Progress;
 
 /// How long a server that was just started may take to reply, or to load more of its data.
-pub(in crate::repair) const NODE_WAIT: Duration = Duration::from_secs(15);
+pub(crate) const NODE_WAIT: Duration = Duration::from_secs(15);
 
 /// Time between two looks at something that is awaited.
-pub(in crate::repair) const PAUSE: Duration = Duration::from_millis(250);
+pub(crate) const PAUSE: Duration = Duration::from_millis(250);
 
 /// What to try if a node that was just started does not reply.
 const EXITS_AT_START: &str =
@@ -30,17 +30,17 @@ const EXITS_AT_START: &str =
 
 impl Session {
     /// The longest time for a change of the topology: an election that has failed is repeated after four node timeouts.
-    pub(in crate::repair) fn topology_wait(&self) -> Duration {
+    pub(crate) fn topology_wait(&self) -> Duration {
         Duration::from_secs_f64(4.0 * self.view.node_timeout()) + NODE_WAIT
     }
 
     /// How long nodes may take to flag a dead node, or to clear the flag of one that has returned.
-    pub(in crate::repair) fn gossip_wait(&self) -> Duration {
+    pub(crate) fn gossip_wait(&self) -> Duration {
         Duration::from_secs_f64(2.0 * self.view.node_timeout()) + NODE_WAIT
     }
 
     /// Polls until a node replies.
-    pub(in crate::repair) async fn reach_cluster(&mut self) -> Result<Arc<ClusterView>> {
+    pub(crate) async fn reach_cluster(&mut self) -> Result<Arc<ClusterView>> {
         let (end, mut progress) = (Instant::now() + NODE_WAIT, Progress::new(self.terminal));
         loop {
             let view = self.look().await;
@@ -62,7 +62,7 @@ impl Session {
     }
 
     /// Polls until `find` has a result; `None` if it has none within the limit. `what` follows "Waiting for".
-    pub(in crate::repair) async fn wait_for<T>(
+    pub(crate) async fn wait_for<T>(
         &mut self,
         what: &str,
         limit: Duration,
@@ -72,7 +72,7 @@ impl Session {
     }
 
     /// The same with a pause of this length between two polls.
-    pub(in crate::repair) async fn wait_with_pauses<T>(
+    pub(crate) async fn wait_with_pauses<T>(
         &mut self,
         what: &str,
         limit: Duration,
@@ -92,7 +92,7 @@ impl Session {
 
     /// Waits until the member with this name replies and has loaded its data. The newest poll then shows it. Fails with
     /// [`RepairError::NoReply`] if it stays away.
-    pub(in crate::repair) async fn wait_for_node(&mut self, name: &str) -> Result<NodeId> {
+    pub(crate) async fn wait_for_node(&mut self, name: &str) -> Result<NodeId> {
         let mut wait = LoadingWait::new(self);
         loop {
             let id = match self.find(name).await {
@@ -138,11 +138,7 @@ impl Session {
     }
 
     /// As [`Self::wait_for_server`], for an address or the name of a member.
-    pub(in crate::repair) async fn wait_for_named_server(
-        &mut self,
-        name: &str,
-        needs_data: bool,
-    ) -> Result<Connection> {
+    pub(crate) async fn wait_for_named_server(&mut self, name: &str, needs_data: bool) -> Result<Connection> {
         if parse_target(name).is_none() && !self.view.has_reply() {
             self.reach_cluster().await?;
         }
@@ -151,16 +147,12 @@ impl Session {
 
     /// Connects to a server that may just have been started, whether or not it is a member. With `needs_data` it also waits until the
     /// server has loaded its data.
-    pub(in crate::repair) async fn wait_for_server(
-        &self,
-        target: &Target,
-        needs_data: bool,
-    ) -> Result<Connection> {
+    pub(crate) async fn wait_for_server(&self, target: &Target, needs_data: bool) -> Result<Connection> {
         self.wait_for_connection(target, needs_data, async |session| session.connect(target).await).await
     }
 
     /// The same with another way to connect.
-    pub(in crate::repair) async fn wait_for_connection(
+    pub(crate) async fn wait_for_connection(
         &self,
         target: &Target,
         needs_data: bool,

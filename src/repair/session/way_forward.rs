@@ -4,13 +4,13 @@ use std::sync::Arc;
 
 use super::Session;
 use crate::config::Sources;
+use crate::error::RepairError;
 use crate::model::address::Target;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::operator::EXPORTER;
 use crate::model::shell_quote::quote_for_shell;
 use crate::operations::arguments::{Assign, Operation, Repair};
 use crate::operations::nodes::find_node;
-use crate::repair::error::RepairError;
 use crate::run::output::print_error;
 use crate::shard::{Promotion, check_promotion, failover_candidates};
 
@@ -32,12 +32,12 @@ pub(super) fn write_access_flags(command: &Repair, sources: &Sources) -> Vec<Str
 
 impl Session {
     /// Whether a run that ends with this error leaves work behind.
-    pub(in crate::repair) fn leaves_work(&self, error: &RepairError) -> bool {
+    pub(crate) fn leaves_work(&self, error: &RepairError) -> bool {
         self.consent.is_given() && !matches!(error, RepairError::Invalid(_) | RepairError::Cancelled)
     }
 
     /// Finds out whether a server has failed under the run, and waits for its failover. The way forward then names its successor.
-    pub(in crate::repair) async fn examine_failure(&mut self) {
+    pub(crate) async fn examine_failure(&mut self) {
         if !self.is_disturbed
             && let Err(error @ RepairError::Failed(_)) = self.check_watched().await
         {
@@ -62,7 +62,7 @@ impl Session {
     }
 
     /// The command line of another operation, with the flags of this call and for the cluster as it is now.
-    pub(in crate::repair) fn write_call(&self, operation: &Operation) -> String {
+    pub(crate) fn write_call(&self, operation: &Operation) -> String {
         let operator = &self.access.cluster().service.operator;
         let is_pasted = operator.uses_exec() && self.terminal.is_interactive();
         let start = if is_pasted { operator.write_call(EXPORTER) } else { EXPORTER.to_owned() };
@@ -81,7 +81,7 @@ impl Session {
     }
 
     /// Adds a flag to the commands of the way forward.
-    pub(in crate::repair) fn add_flag_to_way_forward(&mut self, flag: &str) {
+    pub(crate) fn add_flag_to_way_forward(&mut self, flag: &str) {
         if self.access_flags.iter().all(|known| known != flag) {
             self.access_flags.push(flag.to_owned());
         }
@@ -111,14 +111,14 @@ impl Session {
     }
 
     /// A node as an argument.
-    pub(in crate::repair) fn write_address(&self, node: &Member) -> Option<String> {
+    pub(crate) fn write_address(&self, node: &Member) -> Option<String> {
         let target = node.replies_at()?;
         let uses_tls = self.access.cluster().tls.is_some() && matches!(target, Target::Tcp(_));
         Some(format!("{}{target}", if uses_tls { "rediss://" } else { "" }))
     }
 
     /// Replaces the call itself in the way forward.
-    pub(in crate::repair) fn set_way_forward(&mut self, operations: impl IntoIterator<Item = Operation>) {
+    pub(crate) fn set_way_forward(&mut self, operations: impl IntoIterator<Item = Operation>) {
         self.way_forward = operations.into_iter().collect();
     }
 }

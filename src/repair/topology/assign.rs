@@ -3,17 +3,17 @@
 use super::census::take_census;
 use super::plans::{find_absent, run_plan};
 use super::servers::read_server;
+use crate::error::Result;
 use crate::model::server_version::Feature;
 use crate::operations::arguments::Assign;
 use crate::operations::nodes::parse_target;
 use crate::operations::server_state::Reliance;
 use crate::operations::topology::assign::{Request, decide, decide_alone};
-use crate::repair::error::Result;
-use crate::repair::session::Session;
+use crate::session::Session;
 
 const FAILURE: &str = "Not all nodes accept the new owner. Compare CLUSTER NODES on them.";
 
-pub(in crate::repair) async fn run(session: &mut Session, arguments: &Assign) -> Result<()> {
+pub(crate) async fn run(session: &mut Session, arguments: &Assign) -> Result<()> {
     let is_dissolved = session.view.members.len() <= 1 && arguments.from.is_none();
     if let Some(target) = arguments.to.as_deref().and_then(parse_target).filter(|_| is_dissolved) {
         let info = session.wait_for_server(&target, true).await?.read_info().await?;

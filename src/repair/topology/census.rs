@@ -1,12 +1,12 @@
 //! Finds out in which slots the primaries have keys.
 
+use crate::error::Result;
+use crate::keys::foreign_keys::{count_foreign_keys, count_slots};
 use crate::model::cluster_view::Member;
 use crate::model::slots::SlotSet;
 use crate::operations::key_access::list_databases;
 use crate::operations::topology::assign::{Census, KeyPlaces};
-use crate::repair::error::Result;
-use crate::repair::keys::foreign_keys::{count_foreign_keys, count_slots};
-use crate::repair::session::Session;
+use crate::session::Session;
 
 /// Counts the keys on those primaries that reply and that `is_wanted` selects.
 pub(super) async fn take_census(session: &Session, is_wanted: impl Fn(&Member) -> bool) -> Result<Census> {

@@ -5,6 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::census::take_census;
 use super::migrate::{BATCH_KEYS, Key, Migration, list_keys};
 use super::plans::{Attempts, CHANGED, REPEAT, agree, carry_out, run_plan, send};
+use crate::connection::LONG_REPLY_TIMEOUT;
+use crate::error::{RepairError, Result};
+use crate::key_file::batch::quote_key;
+use crate::keys::scanner::read_keys;
 use crate::model::cluster_nodes::NodeId;
 use crate::model::formats::{format_bytes, format_keys};
 use crate::model::slots::SlotSet;
@@ -17,13 +21,9 @@ use crate::operations::topology::close_slots::{
     decide_keep, decide_move, find_other_target, find_overflow, is_involved,
 };
 use crate::operations::topology::plan::{NodeCommand, Plan, Stop, list_nodes};
-use crate::repair::connection::LONG_REPLY_TIMEOUT;
-use crate::repair::error::{RepairError, Result};
-use crate::repair::key_file::batch::quote_key;
-use crate::repair::keys::scanner::read_keys;
-use crate::repair::replicas::Replicas;
-use crate::repair::session::Session;
-use crate::repair::terminal::Progress;
+use crate::replicas::Replicas;
+use crate::session::Session;
+use crate::terminal::Progress;
 
 /// A key of so many bytes blocks both nodes noticeably while it moves.
 const HUGE_KEY: u64 = 16 << 20;
@@ -33,7 +33,7 @@ const FAILURE: &str = "Some slots are still open.";
 /// The keys that both nodes have, by database.
 type Doubles = BTreeMap<u32, BTreeSet<Key>>;
 
-pub(in crate::repair) async fn run(session: &mut Session, arguments: &CloseSlots) -> Result<()> {
+pub(crate) async fn run(session: &mut Session, arguments: &CloseSlots) -> Result<()> {
     let owner = session.wait_for_node(&arguments.owner).await?;
     let Some(name) = &arguments.target else {
         let decide = async |session: &Session| {

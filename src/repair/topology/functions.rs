@@ -1,15 +1,15 @@
 //! The operation `copy-functions`.
 
 use super::plans::{agree, wait_for_nodes, watch_receivers};
+use crate::error::{RepairError, Result};
 use crate::model::cluster_nodes::NodeId;
 use crate::operations::arguments::CopyFunctions;
 use crate::operations::server_state::Reliance;
 use crate::operations::topology::functions::{Libraries, decide};
 use crate::operations::topology::plan::Stop;
-use crate::repair::error::{RepairError, Result};
-use crate::repair::session::Session;
+use crate::session::Session;
 
-pub(in crate::repair) async fn run(session: &mut Session, arguments: &CopyFunctions) -> Result<()> {
+pub(crate) async fn run(session: &mut Session, arguments: &CopyFunctions) -> Result<()> {
     let source = session.wait_for_node(&arguments.source).await?;
     let ids = wait_for_nodes(session, &arguments.nodes).await?;
     let decide = async |session: &Session| {

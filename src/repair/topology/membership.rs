@@ -5,6 +5,8 @@ use std::time::{Duration, Instant};
 
 use super::plans::{Attempts, REPEAT, agree, carry_out, find_absent, run_plan, send, wait_for_nodes};
 use super::servers::read_server;
+use crate::connection::LONG_REPLY_TIMEOUT;
+use crate::error::{RepairError, Result};
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::operations::arguments::{Forget, Meet, Operation, Resync, Wait};
@@ -13,14 +15,12 @@ use crate::operations::nodes::find_target;
 use crate::operations::server_state::Reliance;
 use crate::operations::topology::plan::{NodeCommand, Stop};
 use crate::operations::topology::{forget, meet, resync};
-use crate::repair::connection::LONG_REPLY_TIMEOUT;
-use crate::repair::error::{RepairError, Result};
-use crate::repair::session::{PAUSE, Session};
+use crate::session::{PAUSE, Session};
 
 /// A node ignores a forgotten node for a minute.
 const BAN_WAIT: Duration = Duration::from_secs(70);
 
-pub(in crate::repair) async fn run_forget(session: &mut Session, arguments: &Forget) -> Result<()> {
+pub(crate) async fn run_forget(session: &mut Session, arguments: &Forget) -> Result<()> {
     let (on, mut ids) = (wait_for_nodes(session, &arguments.on).await?, Vec::new());
     for name in &arguments.nodes {
         match find_absent(session, name).await {
@@ -38,7 +38,7 @@ pub(in crate::repair) async fn run_forget(session: &mut Session, arguments: &For
     run_plan(session, "Some nodes still list the entry.", Reliance::Process, decide).await
 }
 
-pub(in crate::repair) async fn run_meet(session: &mut Session, arguments: &Meet) -> Result<()> {
+pub(crate) async fn run_meet(session: &mut Session, arguments: &Meet) -> Result<()> {
     let guide = find_target(&session.view, &arguments.guide)?;
     let mut targets = Vec::new();
     for name in &arguments.nodes {
@@ -99,7 +99,7 @@ pub(in crate::repair) async fn run_meet(session: &mut Session, arguments: &Meet)
     .await
 }
 
-pub(in crate::repair) async fn run_resync(session: &mut Session, arguments: &Resync) -> Result<()> {
+pub(crate) async fn run_resync(session: &mut Session, arguments: &Resync) -> Result<()> {
     let id = session.wait_for_node(&arguments.node).await?;
     let target = find_target(&session.view, &id.to_string())?;
     let decide = async |session: &Session| {

@@ -4,6 +4,10 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::servers::read_port;
+use crate::connection::{Connection, LONG_REPLY_TIMEOUT};
+use crate::error::{RepairError, Result};
+use crate::key_file::batch::SavedKey;
+use crate::keys::scanner::{call_for_keys, expect_size, read_keys};
 use crate::model::address::Address;
 use crate::model::cluster_nodes::NodeId;
 use crate::model::info::Info;
@@ -12,11 +16,7 @@ use crate::model::slots::SlotSet;
 use crate::operations::key_access::{BATCH_BYTES, choose_batch_bytes};
 use crate::operations::topology::close_slots::compute_migrate_timeout;
 use crate::operations::topology::plan::NodeCommand;
-use crate::repair::connection::{Connection, LONG_REPLY_TIMEOUT};
-use crate::repair::error::{RepairError, Result};
-use crate::repair::key_file::batch::SavedKey;
-use crate::repair::keys::scanner::{call_for_keys, expect_size, read_keys};
-use crate::repair::session::Session;
+use crate::session::Session;
 
 /// The most keys in one `MIGRATE`.
 pub(super) const BATCH_KEYS: usize = 100;

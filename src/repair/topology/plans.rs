@@ -7,14 +7,14 @@ use std::time::{Duration, Instant};
 use itertools::Itertools;
 use tokio::time::sleep;
 
+use crate::error::{RepairError, Result};
 use crate::model::cluster_nodes::NodeId;
 use crate::model::formats::format_seconds;
 use crate::operations::server_state::Reliance;
 use crate::operations::topology::addresses::find_former_holder;
 use crate::operations::topology::plan::{Decision, NodeCommand, Plan, Stop};
-use crate::repair::error::{RepairError, Result};
-use crate::repair::session::{PAUSE, Session};
-use crate::repair::terminal::Progress;
+use crate::session::{PAUSE, Session};
+use crate::terminal::Progress;
 
 /// Time after which the commands of a plan are sent again. A request for a failover lasts five seconds.
 pub(super) const REPEAT: Duration = Duration::from_secs(3);

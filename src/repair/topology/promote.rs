@@ -4,6 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::plans::{Attempts, REPEAT, agree, carry_out, find_absent};
+use crate::error::{RepairError, Result};
+use crate::hold::{ask_and_release, hold, release};
 use crate::model::address::{Address, Target};
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::Member;
@@ -14,12 +16,10 @@ use crate::operations::nodes::parse_target;
 use crate::operations::server_state::Reliance;
 use crate::operations::topology::plan::{Decision, NodeCommand, Plan};
 use crate::operations::topology::promote::{self, Method, Promotion, Request, Threat, require_votes};
-use crate::repair::error::{RepairError, Result};
-use crate::repair::hold::{ask_and_release, hold, release};
-use crate::repair::rejoin;
-use crate::repair::session::{NODE_WAIT, Session};
+use crate::rejoin;
+use crate::session::{NODE_WAIT, Session};
 
-pub(in crate::repair) async fn run(session: &mut Session, arguments: &Promote) -> Result<()> {
+pub(crate) async fn run(session: &mut Session, arguments: &Promote) -> Result<()> {
     let id = session.wait_for_node(&arguments.node).await?;
     let request = read_request(session, arguments, id).await?;
     let view = Arc::clone(&session.view);

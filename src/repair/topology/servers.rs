@@ -2,12 +2,12 @@
 
 use std::net::IpAddr;
 
+use crate::connection::Connection;
+use crate::error::{RepairError, Result};
 use crate::model::address::{Address, Target, is_loopback};
 use crate::model::cluster_nodes::NodeRow;
 use crate::operations::topology::meet::Server;
-use crate::repair::connection::Connection;
-use crate::repair::error::{RepairError, Result};
-use crate::repair::session::Session;
+use crate::session::Session;
 
 /// Reads the node table and the address of a server, which need not be a member.
 pub(super) async fn read_server(session: &Session, target: &Target) -> Result<Server> {

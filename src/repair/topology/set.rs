@@ -3,16 +3,16 @@
 use std::collections::BTreeMap;
 
 use super::plans::{agree, send_to_each, wait_for_nodes, watch_receivers};
+use crate::error::{RepairError, Result};
 use crate::model::address::Target;
 use crate::model::plural::format_count;
 use crate::operations::arguments::Set;
 use crate::operations::server_state::Reliance;
 use crate::operations::topology::plan::{NodeCommand, Stop, list_nodes};
 use crate::operations::topology::set::{decide, is_secret};
-use crate::repair::error::{RepairError, Result};
-use crate::repair::session::Session;
+use crate::session::Session;
 
-pub(in crate::repair) async fn run(session: &mut Session, arguments: &Set) -> Result<()> {
+pub(crate) async fn run(session: &mut Session, arguments: &Set) -> Result<()> {
     let (name, value) = (&arguments.name.to_ascii_lowercase(), &arguments.value);
     if is_secret(name) {
         return Err(RepairError::Invalid(format!(

@@ -16,7 +16,7 @@ use crate::model::cluster_view::{ClusterView, HostName, Member, find_pod};
 const MAX_LENGTH: usize = 253;
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(crate) struct HostNameTracker {
+pub struct HostNameTracker {
     names: BTreeMap<NodeId, Arc<str>>,
     /// The results of lookups since the last poll; empty where an address has no name.
     #[serde(skip)]
@@ -24,12 +24,12 @@ pub(crate) struct HostNameTracker {
 }
 
 impl HostNameTracker {
-    pub(crate) fn add_lookup(&mut self, node: NodeId, names: Vec<String>) {
+    pub fn add_lookup(&mut self, node: NodeId, names: Vec<String>) {
         self.found.insert(node, names);
     }
 
     /// Adds a view, and returns the names of its members and of the empty servers outside the cluster.
-    pub(crate) fn update(&mut self, view: &ClusterView) -> BTreeMap<NodeId, HostName> {
+    pub fn update(&mut self, view: &ClusterView) -> BTreeMap<NodeId, HostName> {
         self.names.retain(|id, _| view.members.is_empty() || view.can_have_name(*id));
         let mut found = std::mem::take(&mut self.found);
         // The nodes that reply come first: their names tell which others are credible.

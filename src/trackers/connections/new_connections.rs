@@ -3,13 +3,13 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
+use crate::MIN_RATE_WINDOW;
+use crate::counters::{Continuity, Readings, Span, Window, count_growth};
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::ClusterView;
 use crate::model::node_snapshot::NodeSnapshot;
 use crate::model::time::MonotonicTime;
-use crate::trackers::MIN_RATE_WINDOW;
-use crate::trackers::counters::{Continuity, Readings, Span, Window, count_growth};
-use crate::trackers::statistics::lower_median;
+use crate::statistics::lower_median;
 
 /// Shortest time between two samples that are kept, in seconds: a little less than five, because polls start early or late.
 const SAMPLE_INTERVAL: f64 = 4.5;
@@ -51,13 +51,13 @@ struct Series {
 
 /// The connection counters of all nodes of a cluster.
 #[derive(Clone, Debug, Default)]
-pub(in crate::trackers) struct NewConnectionTracker {
+pub(crate) struct NewConnectionTracker {
     nodes: BTreeMap<NodeId, Series>,
 }
 
 impl NewConnectionTracker {
     /// Adds a view, and returns the summaries of the nodes to which a probe or the query has failed.
-    pub(in crate::trackers) fn update(&mut self, view: &ClusterView) -> BTreeMap<NodeId, NewConnections> {
+    pub(crate) fn update(&mut self, view: &ClusterView) -> BTreeMap<NodeId, NewConnections> {
         // The last reply of a node no longer explains its silence once its peers miss it, too.
         self.nodes.retain(|id, _| view.member(*id).is_some_and(|node| node.is_up() || node.flagged_by == 0));
         let mut summaries = BTreeMap::new();
@@ -153,7 +153,7 @@ impl Series {
 }
 
 /// Number of other exporters that may watch the same cluster. Their connections are not those of applications.
-pub(crate) const OTHER_EXPORTERS: u64 = 2;
+pub const OTHER_EXPORTERS: u64 = 2;
 
 /// What the counters of a node show about the connections of other clients. It is that of its last reply while it is silent.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]

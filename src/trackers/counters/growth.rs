@@ -5,19 +5,19 @@ use std::ops::Sub;
 use crate::model::node_snapshot::NodeSnapshot;
 
 /// The growth of a counter; `None` if it has gone down.
-pub(crate) fn measure_growth<T: PartialOrd + Sub<Output = T>>(now: T, before: T) -> Option<T> {
+pub fn measure_growth<T: PartialOrd + Sub<Output = T>>(now: T, before: T) -> Option<T> {
     (now >= before).then(|| now - before)
 }
 
 /// The growth of a counter, or all of it if it has gone down: it has then begun again at zero. This is for the exporter's own
 /// counters, which `CONFIG RESETSTAT` does not touch.
-pub(crate) fn count_growth(now: u64, before: u64) -> u64 {
+pub fn count_growth(now: u64, before: u64) -> u64 {
     measure_growth(now, before).unwrap_or(now)
 }
 
 /// The counters that show a `CONFIG RESETSTAT`, because they go down only then.
 #[derive(Clone, Copy, Debug, Default)]
-pub(in crate::trackers) struct Totals {
+pub(crate) struct Totals {
     commands: Option<u64>,
     errors: Option<u64>,
 }
@@ -28,11 +28,11 @@ impl Totals {
     }
 
     /// Creates them from the number of commands, which is all that state files have.
-    pub(in crate::trackers) fn from_commands(commands: u64) -> Self {
+    pub(crate) fn from_commands(commands: u64) -> Self {
         Self { commands: Some(commands), errors: None }
     }
 
-    pub(in crate::trackers) fn were_reset_since(self, earlier: Self) -> bool {
+    pub(crate) fn were_reset_since(self, earlier: Self) -> bool {
         let pairs = [self.commands.zip(earlier.commands), self.errors.zip(earlier.errors)];
         pairs.into_iter().flatten().any(|(now, before)| measure_growth(now, before).is_none())
     }
@@ -48,7 +48,7 @@ pub(crate) struct Span {
 
 impl Span {
     /// The time between two queries of the same process.
-    pub(in crate::trackers) fn between(earlier: &NodeSnapshot, now: &NodeSnapshot) -> Self {
+    pub(crate) fn between(earlier: &NodeSnapshot, now: &NodeSnapshot) -> Self {
         let was_reset = Totals::from_snapshot(now).were_reset_since(Totals::from_snapshot(earlier));
         Self { seconds: now.queried_at.seconds_since(earlier.queried_at), was_reset }
     }

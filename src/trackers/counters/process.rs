@@ -8,25 +8,25 @@ use crate::model::node_snapshot::NodeSnapshot;
 
 /// The process of a server at one of its replies.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(in crate::trackers) struct Process {
+pub(crate) struct Process {
     run_id: Option<Arc<str>>,
     uptime: u64,
 }
 
 impl Process {
-    pub(in crate::trackers) fn from_snapshot(snapshot: &NodeSnapshot) -> Self {
+    pub(crate) fn from_snapshot(snapshot: &NodeSnapshot) -> Self {
         Self { run_id: snapshot.shared_run_id().cloned(), uptime: read_uptime(snapshot) }
     }
 
     /// Whether a later reply to INFO is from this process. The uptime decides only where servers report no run id: it becomes
     /// smaller if the clock of the server is set back, too.
-    pub(in crate::trackers) fn has_sent(&self, snapshot: &NodeSnapshot) -> bool {
+    pub(crate) fn has_sent(&self, snapshot: &NodeSnapshot) -> bool {
         let run_id = snapshot.run_id();
         self.run_id.as_deref() == run_id && (run_id.is_some() || self.uptime <= read_uptime(snapshot))
     }
 
     /// Becomes the process of a later reply to INFO, and returns whether that is the same one.
-    pub(in crate::trackers) fn follow(&mut self, snapshot: &NodeSnapshot) -> bool {
+    pub(crate) fn follow(&mut self, snapshot: &NodeSnapshot) -> bool {
         let is_same = self.has_sent(snapshot);
         match is_same {
             true => self.uptime = read_uptime(snapshot),
@@ -36,7 +36,7 @@ impl Process {
     }
 
     /// Whether the process is known by its run id. Otherwise a restart can look like a reset of its counters.
-    pub(in crate::trackers) fn has_run_id(&self) -> bool {
+    pub(crate) fn has_run_id(&self) -> bool {
         self.run_id.is_some()
     }
 }
@@ -46,31 +46,31 @@ fn read_uptime(snapshot: &NodeSnapshot) -> u64 {
 }
 
 /// Stores a process as its run id, or as null.
-pub(in crate::trackers) mod as_run_id {
+pub(crate) mod as_run_id {
     use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
     use super::Process;
 
-    pub(in crate::trackers) fn serialize<S: Serializer>(process: &Process, to: S) -> Result<S::Ok, S::Error> {
+    pub(crate) fn serialize<S: Serializer>(process: &Process, to: S) -> Result<S::Ok, S::Error> {
         process.run_id.serialize(to)
     }
 
-    pub(in crate::trackers) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<Process, D::Error> {
+    pub(crate) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<Process, D::Error> {
         Ok(Process { run_id: Option::deserialize(from)?, uptime: 0 })
     }
 }
 
 /// Stores a process as its run id, or as an empty text.
-pub(in crate::trackers) mod as_run_id_text {
+pub(crate) mod as_run_id_text {
     use serde::{Deserialize, Deserializer, Serializer};
 
     use super::Process;
 
-    pub(in crate::trackers) fn serialize<S: Serializer>(process: &Process, to: S) -> Result<S::Ok, S::Error> {
+    pub(crate) fn serialize<S: Serializer>(process: &Process, to: S) -> Result<S::Ok, S::Error> {
         to.serialize_str(process.run_id.as_deref().unwrap_or_default())
     }
 
-    pub(in crate::trackers) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<Process, D::Error> {
+    pub(crate) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<Process, D::Error> {
         Ok(Process {
             run_id: Some(String::deserialize(from)?).filter(|id| !id.is_empty()).map(Into::into),
             uptime: 0,

@@ -9,22 +9,22 @@ use crate::model::time::MonotonicTime;
 
 /// Which readings are kept.
 #[derive(Clone, Copy, Debug)]
-pub(in crate::trackers) struct Window {
+pub(crate) struct Window {
     /// The oldest reading is at least so old, once there is such a one.
-    pub(in crate::trackers) seconds: f64,
+    pub(crate) seconds: f64,
     /// Shortest time between two readings, in seconds. It limits their number, whatever the poll interval. The newest reading is
     /// always kept.
-    pub(in crate::trackers) spacing: f64,
+    pub(crate) spacing: f64,
 }
 
 impl Window {
     /// Keeps no more than a comparison with the previous reading needs.
-    pub(in crate::trackers) const PREVIOUS: Self = Self { seconds: 0.0, spacing: 0.0 };
+    pub(crate) const PREVIOUS: Self = Self { seconds: 0.0, spacing: 0.0 };
 }
 
 /// What has happened to the counters of a node since its previous reply.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::trackers) enum Continuity {
+pub(crate) enum Continuity {
     Continued,
     Reset,
     /// The reply is from another process.
@@ -33,7 +33,7 @@ pub(in crate::trackers) enum Continuity {
 
 /// Readings of one process, oldest first, without a reset between them. A poll without a reply changes nothing.
 #[derive(Clone, Debug)]
-pub(in crate::trackers) struct Readings<T> {
+pub(crate) struct Readings<T> {
     process: Process,
     totals: Totals,
     exporter_commands: u64,
@@ -57,7 +57,7 @@ impl<T> Default for Readings<T> {
 impl<T> Readings<T> {
     /// Compares a reply to INFO with the previous one, and drops the readings of another process. Call it also for replies that
     /// give no reading: a counter can pass its old value soon after a reset.
-    pub(in crate::trackers) fn follow(&mut self, snapshot: &NodeSnapshot) -> Continuity {
+    pub(crate) fn follow(&mut self, snapshot: &NodeSnapshot) -> Continuity {
         let earlier = std::mem::replace(&mut self.totals, Totals::from_snapshot(snapshot));
         let own_before = std::mem::replace(&mut self.exporter_commands, snapshot.exporter_commands);
         if !self.process.follow(snapshot) {
@@ -75,13 +75,13 @@ impl<T> Readings<T> {
     }
 
     /// The newest reading, and the span from it to a reply that [`Self::follow`] has seen.
-    pub(in crate::trackers) fn since_last(&self, at: MonotonicTime) -> Option<(Span, &T)> {
+    pub(crate) fn since_last(&self, at: MonotonicTime) -> Option<(Span, &T)> {
         let (last_at, last) = self.all.back()?;
         Some((Span { seconds: at.seconds_since(*last_at), was_reset: self.was_reset }, last))
     }
 
     /// Adds the reading of a reply to INFO, made at this time. Returns the previous reading, and the span since then.
-    pub(in crate::trackers) fn add(
+    pub(crate) fn add(
         &mut self,
         snapshot: &NodeSnapshot,
         at: MonotonicTime,
@@ -114,14 +114,14 @@ impl<T> Readings<T> {
     }
 
     /// The oldest reading, and the span from it to the newest; `None` unless there are two.
-    pub(in crate::trackers) fn since_first(&self) -> Option<(Span, &T)> {
+    pub(crate) fn since_first(&self) -> Option<(Span, &T)> {
         let ((first_at, first), (last_at, _)) =
             self.all.front().zip(self.all.back()).filter(|_| self.all.len() > 1)?;
         Some((Span { seconds: last_at.seconds_since(*first_at), was_reset: false }, first))
     }
 
     /// Each reading with the one before it, and the span between them.
-    pub(in crate::trackers) fn list_steps(&self) -> impl Iterator<Item = (Span, &T, &T)> {
+    pub(crate) fn list_steps(&self) -> impl Iterator<Item = (Span, &T, &T)> {
         let pairs = self.all.iter().skip(1).zip(&self.all);
         pairs.map(|((at, now), (before_at, before))| {
             (Span { seconds: at.seconds_since(*before_at), was_reset: false }, now, before)
@@ -129,12 +129,12 @@ impl<T> Readings<T> {
     }
 
     /// The newest reading.
-    pub(in crate::trackers) fn last(&self) -> Option<&T> {
+    pub(crate) fn last(&self) -> Option<&T> {
         self.all.back().map(|(_, last)| last)
     }
 
     /// Drops all readings, because later ones count something else.
-    pub(in crate::trackers) fn clear(&mut self) {
+    pub(crate) fn clear(&mut self) {
         self.all.clear();
         self.was_reset = false;
     }

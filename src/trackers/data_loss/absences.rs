@@ -24,32 +24,32 @@ use crate::shard::DELETING_COMMANDS;
 use dataset::Dataset;
 
 /// The commands that a source runs when slots leave it with their keys.
-pub(crate) const MIGRATING_COMMANDS: [&str; 3] = ["migrate", "cluster|migrateslots", "cluster|syncslots"];
+pub const MIGRATING_COMMANDS: [&str; 3] = ["migrate", "cluster|migrateslots", "cluster|syncslots"];
 
 /// What has happened since a node last had the keys of its shard.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Absence {
-    pub(crate) successor: NodeId,
+pub struct Absence {
+    pub successor: NodeId,
     /// Whether the exporter has seen it begin, and has polled since. Only then is a loss known not to have happened.
-    pub(crate) is_observed: bool,
+    pub is_observed: bool,
     /// The node has writes that its successor never got.
-    pub(crate) has_own_writes: bool,
+    pub has_own_writes: bool,
     /// The successor has lost keys.
-    pub(crate) has_missed_loss: bool,
+    pub has_missed_loss: bool,
     /// Slots have left the successor without a migration.
-    pub(crate) has_missed_loss_of_slots: bool,
+    pub has_missed_loss_of_slots: bool,
     /// The calls of [`DELETING_COMMANDS`] that the successor was seen to run.
-    pub(crate) missed_deletes: u64,
+    pub missed_deletes: u64,
 }
 
 /// What other trackers have found in the same poll.
-pub(in crate::trackers) struct LossFacts<'a> {
-    pub(in crate::trackers) changes: &'a [NodeChange],
-    pub(in crate::trackers) data_losses: &'a BTreeMap<NodeId, DataLoss>,
-    pub(in crate::trackers) moved_losses: &'a [MovedLoss],
-    pub(in crate::trackers) flushes: &'a Flushes,
-    pub(in crate::trackers) replicated: &'a BTreeMap<NodeId, Replicated>,
-    pub(in crate::trackers) writes: &'a ClientWrites,
+pub(crate) struct LossFacts<'a> {
+    pub(crate) changes: &'a [NodeChange],
+    pub(crate) data_losses: &'a BTreeMap<NodeId, DataLoss>,
+    pub(crate) moved_losses: &'a [MovedLoss],
+    pub(crate) flushes: &'a Flushes,
+    pub(crate) replicated: &'a BTreeMap<NodeId, Replicated>,
+    pub(crate) writes: &'a ClientWrites,
 }
 
 /// The place of a node in the replication stream of its shard.
@@ -124,17 +124,13 @@ struct SinceApplied {
 
 /// The copies of all nodes.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(in crate::trackers) struct AbsenceTracker {
+pub(crate) struct AbsenceTracker {
     nodes: BTreeMap<NodeId, NodeCopy>,
 }
 
 impl AbsenceTracker {
     /// Adds a view. Returns the absences of the nodes that neither own slots nor receive the writes of an owner.
-    pub(in crate::trackers) fn update(
-        &mut self,
-        view: &ClusterView,
-        facts: &LossFacts<'_>,
-    ) -> BTreeMap<NodeId, Absence> {
+    pub(crate) fn update(&mut self, view: &ClusterView, facts: &LossFacts<'_>) -> BTreeMap<NodeId, Absence> {
         if !view.members.is_empty() {
             self.nodes.retain(|id, _| view.member(*id).is_some());
         }
@@ -161,7 +157,7 @@ impl AbsenceTracker {
     }
 
     /// Notes that the exporter was away for long, so that it may have missed a loss.
-    pub(in crate::trackers) fn mark_unobserved(&mut self) {
+    pub(crate) fn mark_unobserved(&mut self) {
         self.nodes.values_mut().for_each(|node| node.since_applied.is_unobserved = true);
     }
 

@@ -10,19 +10,19 @@ use std::sync::Arc;
 use crate::model::cluster_nodes::{NodeId, Role};
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::node_snapshot::NodeSnapshot;
-use crate::trackers::previous_poll::PreviousPoll;
+use crate::previous_poll::PreviousPoll;
 
 /// The field of INFO that each write raises, and that pings, expiries and evictions on a primary do not.
 pub(super) const CHANGES: &str = "rdb_changes_since_last_save";
 
 /// For each node, its replication id and the latest offsets between which no client has written.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct ClientWrites {
+pub struct ClientWrites {
     without_writes: BTreeMap<NodeId, (Arc<str>, RangeInclusive<u64>)>,
 }
 
 impl ClientWrites {
-    pub(in crate::trackers) fn update(&mut self, view: &ClusterView, previous: &PreviousPoll) {
+    pub(crate) fn update(&mut self, view: &ClusterView, previous: &PreviousPoll) {
         self.without_writes.retain(|id, _| view.member(*id).is_some());
         for (member, before) in view.members.iter().zip(&previous.snapshots) {
             let Some((before, now)) = before.as_deref().zip(member.snapshot_with_info()) else { continue };
@@ -44,7 +44,7 @@ impl ClientWrites {
     }
 
     /// The bytes up to the last write of a client that `node` has and `other` lacks; `None` if their replies do not show that.
-    pub(crate) fn measure_own_writes(&self, node: &Member, other: &Member) -> Option<u64> {
+    pub fn measure_own_writes(&self, node: &Member, other: &Member) -> Option<u64> {
         let own = node.replication()?;
         other.measure_missing(&own.replid, self.find_last_write(&own.replid, own.offset?))
     }

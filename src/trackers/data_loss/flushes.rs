@@ -14,6 +14,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use crate::counters::{Process, Span, Totals, as_run_id};
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::event_log::Event;
@@ -22,7 +23,6 @@ use crate::model::node_snapshot::NodeSnapshot;
 use crate::model::node_snapshot::command_counts::{CallField, CommandCounts};
 use crate::model::time::MonotonicTime;
 use crate::shard::is_most_lost;
-use crate::trackers::counters::{Process, Span, Totals, as_run_id};
 use aof::AofState;
 use facts::{Flush, Flushes};
 use removed_keys::{Reading, Removal};
@@ -81,18 +81,18 @@ struct NodeState {
 
 /// The flushes of a cluster, and what detects the next.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(in crate::trackers) struct FlushTracker {
+pub(crate) struct FlushTracker {
     nodes: BTreeMap<NodeId, NodeState>,
     aofs: BTreeMap<NodeId, AofState>,
     recent: Vec<Flush>,
     /// New events, until they are taken.
     #[serde(skip)]
-    pub(in crate::trackers) events: Vec<Event>,
+    pub(crate) events: Vec<Event>,
 }
 
 impl FlushTracker {
     /// Adds a view. A flush is kept for so many seconds.
-    pub(in crate::trackers) fn update(&mut self, view: &ClusterView, seconds: f64) -> Flushes {
+    pub(crate) fn update(&mut self, view: &ClusterView, seconds: f64) -> Flushes {
         self.nodes.retain(|id, _| view.member(*id).is_some());
         self.aofs.retain(|id, _| view.member(*id).is_some());
         self.recent.retain(|flush| view.polled_at.seconds_since(flush.seen_at) < seconds);
@@ -108,7 +108,7 @@ impl FlushTracker {
     }
 
     /// Forgets how many keys the nodes had.
-    pub(in crate::trackers) fn forget_keys(&mut self) {
+    pub(crate) fn forget_keys(&mut self) {
         self.nodes.clear();
     }
 

@@ -21,7 +21,7 @@ const RECOUNT_SECONDS: f64 = 20.0;
 
 /// The keys that a node has kept from its time as a replica, and that are not known to be served.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum KeptKeys {
+pub enum KeptKeys {
     /// It may have some, and a count is missing.
     Uncounted,
     /// The owners of their slots may lack some of them.
@@ -47,13 +47,13 @@ struct Counted {
 
 /// The nodes that were counted because they had more keys than their primaries.
 #[derive(Clone, Debug, Default)]
-pub(in crate::trackers) struct KeptKeyTracker {
+pub(crate) struct KeptKeyTracker {
     nodes: BTreeMap<NodeId, Counted>,
 }
 
 impl KeptKeyTracker {
     /// Adds a view. Returns the kept keys by node, and the nodes whose keys are to be counted now.
-    pub(in crate::trackers) fn update(
+    pub(crate) fn update(
         &mut self,
         view: &ClusterView,
         orphaned: &BTreeMap<NodeId, OrphanedKeys>,

@@ -17,7 +17,7 @@ use crate::shard::{Presence, find_winner};
 
 /// The last writes of a primary.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(in crate::trackers) struct LastWrites {
+pub(crate) struct LastWrites {
     /// The offset that a replica must reach, with the time of its last reply; `None` if it has never replied.
     offset: Option<(u64, MonotonicTime)>,
     /// The replicas that may have all of them.
@@ -28,7 +28,7 @@ pub(in crate::trackers) struct LastWrites {
 
 /// Whether the last writes of a primary that does not reply are on another node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Replicated {
+pub enum Replicated {
     /// A replica has the writes up to the poll at this time.
     UpTo(MonotonicTime),
     /// Each replica lagged, had no link, or was away.
@@ -37,7 +37,7 @@ pub(crate) enum Replicated {
 
 impl LastWrites {
     /// `None` if no poll has shown the primary, and nothing speaks against its replicas.
-    pub(in crate::trackers) fn judge(&self) -> Option<Replicated> {
+    pub(crate) fn judge(&self) -> Option<Replicated> {
         match self.offset {
             _ if self.receivers.is_empty() && !self.is_idle => Some(Replicated::Incompletely),
             Some((_, at)) => Some(Replicated::UpTo(at)),
@@ -58,7 +58,7 @@ impl LastWrites {
 }
 
 /// Adds what a poll shows about a node.
-pub(in crate::trackers) fn update_last_writes(
+pub(crate) fn update_last_writes(
     known: &mut Option<LastWrites>,
     member: &Member,
     view: &ClusterView,

@@ -16,6 +16,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use crate::counters::Process;
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::event_log::{NodeChange, TopologyChange};
@@ -23,9 +24,8 @@ use crate::model::eviction::Eviction;
 use crate::model::node_snapshot::NodeSnapshot;
 use crate::model::slots::SlotSet;
 use crate::model::time::MonotonicTime;
+use crate::previous_poll::PreviousPoll;
 use crate::shard::{DELETING_COMMANDS, is_loss, is_most_lost};
-use crate::trackers::counters::Process;
-use crate::trackers::previous_poll::PreviousPoll;
 use facts::{DataLoss, KeyHistory, KeyLoss, LossCause};
 
 /// How long a loss is reported, in seconds, if the keys do not return. After a day they have been restored from a backup or
@@ -99,13 +99,13 @@ enum Holder {
 
 /// The owners of slots, with the losses that are not restored yet.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(in crate::trackers) struct DataLossTracker {
+pub(crate) struct DataLossTracker {
     owners: BTreeMap<NodeId, SlotOwner>,
 }
 
 impl DataLossTracker {
     /// Adds a view with its topology changes. Returns the losses by slot owner.
-    pub(in crate::trackers) fn update(
+    pub(crate) fn update(
         &mut self,
         view: &ClusterView,
         previous: &PreviousPoll,
@@ -137,7 +137,7 @@ impl DataLossTracker {
     }
 
     /// Forgets how many keys the owners had. Their losses stay.
-    pub(in crate::trackers) fn forget_keys(&mut self) {
+    pub(crate) fn forget_keys(&mut self) {
         self.owners.retain(|_, owner| owner.loss.is_some());
     }
 
@@ -268,10 +268,7 @@ fn keys_on_cut_off_replica(view: &ClusterView, primary: &Member, own: &NodeSnaps
 
 /// Updates the number of keys of each node, whatever its role. A primary that has lost its files, and the replicas that then
 /// copied it, show only their present keys, so the number before the loss is kept as evidence.
-pub(in crate::trackers) fn update_key_histories(
-    histories: &mut BTreeMap<NodeId, KeyHistory>,
-    view: &ClusterView,
-) {
+pub(crate) fn update_key_histories(histories: &mut BTreeMap<NodeId, KeyHistory>, view: &ClusterView) {
     histories.retain(|id, _| view.member(*id).is_some());
     for member in &view.members {
         if let Some(keys) = count_keys(member) {

@@ -10,12 +10,12 @@
 use serde::{Deserialize, Serialize};
 
 use super::client_writes::{CHANGES, count_write_calls};
+use crate::counters::{Readings, Window};
 use crate::model::cluster_nodes::{NodeId, Role};
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::node_snapshot::{NodeSnapshot, Replication};
 use crate::model::time::MonotonicTime;
 use crate::shard::Histories;
-use crate::trackers::counters::{Readings, Window};
 
 /// Number of marks that are kept. Older ones lie further apart, which only lowers the proven number of writes.
 const MAX_MARKS: usize = 24;
@@ -25,18 +25,18 @@ const SAVING_COMMANDS: [&str; 2] = ["dump", "bgsave"];
 
 /// Writes that are gone.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct LostWrites {
+pub struct LostWrites {
     /// The primary that the node has copied.
-    pub(crate) new_primary: NodeId,
+    pub new_primary: NodeId,
     /// The lowest number of write commands.
-    pub(crate) commands: u64,
+    pub commands: u64,
     /// Their lowest size in the replication stream.
-    pub(crate) bytes: u64,
+    pub bytes: u64,
     /// A time before the first of them, and the last poll that showed the node as a primary.
-    pub(crate) after: MonotonicTime,
-    pub(crate) until: MonotonicTime,
+    pub after: MonotonicTime,
+    pub until: MonotonicTime,
     /// The first poll that showed the loss.
-    pub(crate) seen_at: MonotonicTime,
+    pub seen_at: MonotonicTime,
 }
 
 /// The successful calls of a node.
@@ -56,7 +56,7 @@ struct Mark {
 
 /// The writes of a node in its last time as a primary.
 #[derive(Clone, Debug, Default)]
-pub(in crate::trackers) struct WriteHistory {
+pub(crate) struct WriteHistory {
     /// Its replication id, and that of the primary which it replaced, with the offset at which it left that history.
     replid: String,
     parent: Option<(String, u64)>,
@@ -72,7 +72,7 @@ pub(in crate::trackers) struct WriteHistory {
 
 impl WriteHistory {
     /// Adds a poll, and returns a loss in the poll that proves it.
-    pub(in crate::trackers) fn update(&mut self, view: &ClusterView, member: &Member) -> Option<LostWrites> {
+    pub(crate) fn update(&mut self, view: &ClusterView, member: &Member) -> Option<LostWrites> {
         let (snapshot, own) = member.snapshot_with_info().zip(member.replication())?;
         if own.role == Role::Primary {
             // A replaced primary that was restarted is a primary for a moment, and serves nobody.

@@ -13,10 +13,7 @@ use crate::model::slots::SlotSet;
 use crate::model::time::MonotonicTime;
 
 /// Adds the key counts that finished before this poll; most polls have none.
-pub(in crate::trackers) fn update_orphaned_keys(
-    orphans: &mut BTreeMap<NodeId, OrphanedKeys>,
-    view: &ClusterView,
-) {
+pub(crate) fn update_orphaned_keys(orphans: &mut BTreeMap<NodeId, OrphanedKeys>, view: &ClusterView) {
     orphans.retain(|id, _| view.member(*id).is_some());
     for snapshot in view.snapshots() {
         let (Ok(count), Ok(reply)) = (&snapshot.full_key_count, &snapshot.cluster_nodes) else { continue };

@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use crate::counters::{Readings, Window};
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::time::MonotonicTime;
-use crate::trackers::counters::{Readings, Window};
 
 const MAX_AGE: Duration = Duration::from_secs(600);
 /// Time after which the servers give up a handover by default.
@@ -17,10 +17,10 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The failed handovers of one primary.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct FailedHandovers {
-    pub(crate) count: u64,
-    pub(crate) first_at: MonotonicTime,
-    pub(crate) last_at: MonotonicTime,
+pub struct FailedHandovers {
+    pub count: u64,
+    pub first_at: MonotonicTime,
+    pub last_at: MonotonicTime,
 }
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -33,7 +33,7 @@ struct Requests {
 
 /// The requests that the owners of slots have received.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(in crate::trackers) struct FailedHandoverTracker {
+pub(crate) struct FailedHandoverTracker {
     requests: BTreeMap<NodeId, Requests>,
     #[serde(skip)]
     readings: BTreeMap<NodeId, Readings<(u64, u64)>>,
@@ -41,7 +41,7 @@ pub(in crate::trackers) struct FailedHandoverTracker {
 
 impl FailedHandoverTracker {
     /// Adds a view, and returns the failed handovers of the last ten minutes.
-    pub(in crate::trackers) fn update(&mut self, view: &ClusterView) -> BTreeMap<NodeId, FailedHandovers> {
+    pub(crate) fn update(&mut self, view: &ClusterView) -> BTreeMap<NodeId, FailedHandovers> {
         let now = view.polled_at;
         self.readings.retain(|id, _| view.member(*id).is_some_and(Member::owns_slots));
         for owner in view.owners() {

@@ -34,7 +34,7 @@ struct LastKnownNode {
 
 /// Last known topology, and the changes that were seen.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(in crate::trackers) struct TopologyTracker {
+pub(crate) struct TopologyTracker {
     known: BTreeMap<NodeId, LastKnownNode>,
     #[serde(skip)]
     totals: ChangeTotals,
@@ -49,11 +49,11 @@ pub(in crate::trackers) struct TopologyTracker {
     handovers: HandoverTracker,
     /// Whether the known topology is so old that a failover since then need not be recent.
     #[serde(skip)]
-    pub(in crate::trackers) is_outdated: bool,
+    pub(crate) is_outdated: bool,
 }
 
 /// Maximum number of failovers that are kept.
-pub(in crate::trackers) const MAX_FAILOVERS: usize = 64;
+pub(crate) const MAX_FAILOVERS: usize = 64;
 
 /// How long a failover is kept, in seconds.
 const MAX_FAILOVER_AGE: f64 = 86_400.0;
@@ -62,23 +62,23 @@ const MAX_FAILOVER_AGE: f64 = 86_400.0;
 const MAX_UNSEEN_FAILOVERS: usize = 8;
 
 /// What is known about the topology after a poll.
-pub(in crate::trackers) struct Topology {
+pub(crate) struct Topology {
     /// The changes since the previous poll.
-    pub(in crate::trackers) changes: Vec<NodeChange>,
-    pub(in crate::trackers) totals: ChangeTotals,
-    pub(in crate::trackers) changed_at: Option<MonotonicTime>,
-    pub(in crate::trackers) failovers: Vec<Failover>,
-    pub(in crate::trackers) failed_since: BTreeMap<NodeId, MonotonicTime>,
-    pub(in crate::trackers) removed: BTreeSet<NodeId>,
+    pub(crate) changes: Vec<NodeChange>,
+    pub(crate) totals: ChangeTotals,
+    pub(crate) changed_at: Option<MonotonicTime>,
+    pub(crate) failovers: Vec<Failover>,
+    pub(crate) failed_since: BTreeMap<NodeId, MonotonicTime>,
+    pub(crate) removed: BTreeSet<NodeId>,
     /// The last poll in which a node served slots.
-    pub(in crate::trackers) slots_served_at: Option<MonotonicTime>,
+    pub(crate) slots_served_at: Option<MonotonicTime>,
     /// The last known owners, while some slots are unassigned.
-    pub(in crate::trackers) owned_slots: BTreeMap<NodeId, (SlotSet, MonotonicTime)>,
+    pub(crate) owned_slots: BTreeMap<NodeId, (SlotSet, MonotonicTime)>,
 }
 
 impl TopologyTracker {
     /// Adds a view. `last` is that of the previous poll, and `interval` the configured time between polls.
-    pub(in crate::trackers) fn update(
+    pub(crate) fn update(
         &mut self,
         view: &ClusterView,
         last: Option<&ClusterView>,

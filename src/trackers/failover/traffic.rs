@@ -11,14 +11,14 @@ use std::collections::{BTreeMap, VecDeque};
 use serde::{Deserialize, Serialize};
 
 use super::topology::Failover;
+use crate::counters::{Readings, Window};
 use crate::model::check_limits::Limits;
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::event_log::{Event, NodeChange, TopologyChange};
 use crate::model::time::MonotonicTime;
-use crate::trackers::counters::{Readings, Window};
-use crate::trackers::requests::NodeRequests;
-use crate::trackers::statistics::lower_median;
+use crate::requests::NodeRequests;
+use crate::statistics::lower_median;
 use facts::{ClientListResult, FailoverTraffic};
 use reading::{Rates, Reading};
 
@@ -82,19 +82,19 @@ struct WatchedFailover {
 
 /// The traffic of all nodes, and the recent failovers.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(in crate::trackers) struct TrafficTracker {
+pub(crate) struct TrafficTracker {
     sampled_at: Option<MonotonicTime>,
     nodes: BTreeMap<NodeId, NodeTraffic>,
     /// By new primary.
     failovers: BTreeMap<NodeId, WatchedFailover>,
     /// Events that are not in the log yet.
     #[serde(skip)]
-    pub(in crate::trackers) events: Vec<Event>,
+    pub(crate) events: Vec<Event>,
 }
 
 impl TrafficTracker {
     /// Adds a view, and returns the traffic of the shards that have failed over lately.
-    pub(in crate::trackers) fn update(
+    pub(crate) fn update(
         &mut self,
         view: &ClusterView,
         changes: &[NodeChange],
@@ -140,21 +140,17 @@ impl TrafficTracker {
     }
 
     /// Whether further polls must show that the missing commands of a shard are back.
-    pub(in crate::trackers) fn is_any_returning(&self) -> bool {
+    pub(crate) fn is_any_returning(&self) -> bool {
         self.failovers.values().any(|failover| failover.is_returning)
     }
 
     /// The new primaries that lack the commands of clients which have not found them yet.
-    pub(in crate::trackers) fn list_unfound_primaries(&self) -> Vec<NodeId> {
+    pub(crate) fn list_unfound_primaries(&self) -> Vec<NodeId> {
         self.failovers.iter().filter(|(_, it)| it.awaits_clients()).map(|(id, _)| *id).collect()
     }
 
     /// The same, and the new primaries of which it is too early to tell.
-    pub(in crate::trackers) fn list_possibly_unfound_primaries(
-        &self,
-        now: MonotonicTime,
-        limits: &Limits,
-    ) -> Vec<NodeId> {
+    pub(crate) fn list_possibly_unfound_primaries(&self, now: MonotonicTime, limits: &Limits) -> Vec<NodeId> {
         let is_undecided = |failover: &WatchedFailover| {
             let age = now.seconds_since(failover.traffic.promoted_at);
             let has_enough = failover.has_returned || failover.enough_since.is_some();
@@ -167,7 +163,7 @@ impl TrafficTracker {
     }
 
     /// Stores the clients that a previous primary redirects.
-    pub(in crate::trackers) fn add_clients(&mut self, old_primary: NodeId, clients: ClientListResult) {
+    pub(crate) fn add_clients(&mut self, old_primary: NodeId, clients: ClientListResult) {
         if let Some(failover) = self.failovers.values_mut().find(|it| it.traffic.old_primary == old_primary) {
             failover.traffic.clients = Some(clients);
         }

@@ -57,6 +57,6 @@ impl BufferGrowth {
 /// One kind of buffer on one node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct NodeBuffer {
-    pub(crate) node: NodeId,
-    pub(crate) kind: BufferKind,
+    pub node: NodeId,
+    pub kind: BufferKind,
 }

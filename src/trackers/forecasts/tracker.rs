@@ -13,13 +13,13 @@ use super::facts::{Forecast, Resource, Usage, UsageDetail};
 use super::sync_durations::SyncDurations;
 use super::usage::measure_usage;
 use super::usage_series::{SAMPLE_SECONDS, Trend, UsageSeries};
+use crate::load::NodeLoad;
 use crate::model::check_limits::Limits;
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::hosts::Hosts;
 use crate::model::replying_node::buffer_kinds::BufferKind;
 use crate::model::time::MonotonicTime;
-use crate::trackers::load::NodeLoad;
 
 /// Samples that may be missed at once, a day of them. After a longer pause the history begins again.
 const MAX_MISSED: u64 = 1440;
@@ -42,7 +42,7 @@ struct ResourceHistory {
 
 /// The history of all resources of a cluster.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(in crate::trackers) struct ForecastTracker {
+pub(crate) struct ForecastTracker {
     started_at: Option<MonotonicTime>,
     samples: u64,
     syncs: SyncDurations,
@@ -52,7 +52,7 @@ pub(in crate::trackers) struct ForecastTracker {
     buffers: BufferGrowth,
     /// The buffers that cause forecasts, by the node of the forecast.
     #[serde(skip)]
-    pub(in crate::trackers) growing_buffers: BTreeMap<NodeId, NodeBuffer>,
+    pub(crate) growing_buffers: BTreeMap<NodeId, NodeBuffer>,
     #[serde(skip)]
     forecasts: Arc<[Forecast]>,
     /// The first poll of this process.
@@ -63,7 +63,7 @@ pub(in crate::trackers) struct ForecastTracker {
 impl ForecastTracker {
     /// Adds a poll, and returns the forecasts of the last sample, the earliest first. `loads` and `write_rates` are by index of
     /// the member.
-    pub(in crate::trackers) fn update(
+    pub(crate) fn update(
         &mut self,
         view: &ClusterView,
         limits: &Limits,

@@ -2,12 +2,12 @@
 
 use super::facts::{Resource, Usage, UsageDetail};
 use super::sync_durations::SyncDurations;
+use crate::load::NodeLoad;
 use crate::model::check_limits::Limits;
 use crate::model::cluster_view::ClusterView;
 use crate::model::hosts::Hosts;
 use crate::model::replying_node::Node;
 use crate::model::replying_node::buffer_kinds::BufferKind;
-use crate::trackers::load::NodeLoad;
 
 /// Busy share below which a main thread is not sampled. That saves the memory for the samples of idle nodes.
 const MIN_BUSY: f64 = 0.05;

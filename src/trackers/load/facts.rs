@@ -11,7 +11,7 @@ use crate::parse::slow_log::SlowLog;
 
 /// Seconds for which the main thread of a server has worked since the server started.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(crate) struct ThreadTime {
+pub struct ThreadTime {
     /// Time on a processor. Valkey's main thread also spends it while it waits for I/O threads.
     pub(crate) cpu: Option<f64>,
     /// Time outside of waiting for clients. It includes waiting for the disk or for a processor.
@@ -22,7 +22,7 @@ pub(crate) struct ThreadTime {
 
 impl ThreadTime {
     /// `None` if the node has not replied, or reports neither time.
-    pub(crate) fn from_snapshot(snapshot: &NodeSnapshot) -> Option<Self> {
+    pub fn from_snapshot(snapshot: &NodeSnapshot) -> Option<Self> {
         let info = snapshot.info.as_ref().ok()?;
         let number = |field| info.number(field).map(Number::as_f64);
         let cpu = number("used_cpu_user_main_thread").zip(number("used_cpu_sys_main_thread"));
@@ -36,20 +36,20 @@ impl ThreadTime {
     }
 
     /// The seconds of work by the better source.
-    pub(crate) fn seconds(&self) -> f64 {
+    pub fn seconds(&self) -> f64 {
         self.elapsed.or(self.cpu).unwrap_or(0.0)
     }
 }
 
 /// How busy a main thread was within some time.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
-pub(crate) struct Busy {
+pub struct Busy {
     /// The share in which it could not have served another client, from 0 to 1.
-    pub(crate) share: f64,
+    pub share: f64,
     /// The share in which it ran on a processor; `None` if that is not reported.
-    pub(crate) cpu: Option<f64>,
+    pub cpu: Option<f64>,
     /// Whether `share` includes time in which it only waited for I/O threads.
-    pub(crate) is_overstated: bool,
+    pub is_overstated: bool,
 }
 
 impl Busy {
@@ -64,22 +64,22 @@ impl Busy {
 
 /// The time of one command.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) struct CommandTime {
-    pub(crate) name: CommandName,
+pub struct CommandTime {
+    pub name: CommandName,
     /// The share of a script includes that of the commands which it calls.
-    pub(crate) share: f64,
-    pub(crate) calls_per_second: f64,
+    pub share: f64,
+    pub calls_per_second: f64,
 }
 
 impl CommandTime {
-    pub(crate) fn seconds_per_call(&self) -> f64 {
+    pub fn seconds_per_call(&self) -> f64 {
         self.share / self.calls_per_second
     }
 }
 
 /// What a main thread does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Activity {
+pub enum Activity {
     /// It runs commands.
     Commands,
     /// It looks for expired keys and removes them.
@@ -99,7 +99,7 @@ pub(crate) enum Activity {
 }
 
 impl Activity {
-    pub(crate) const ALL: [Self; 8] = [
+    pub const ALL: [Self; 8] = [
         Self::Commands,
         Self::Expiry,
         Self::Eviction,
@@ -111,7 +111,7 @@ impl Activity {
     ];
 
     /// Value of the label `activity`.
-    pub(crate) fn as_str(self) -> &'static str {
+    pub fn as_str(self) -> &'static str {
         match self {
             Self::Commands => "commands",
             Self::Expiry => "expiry",
@@ -127,48 +127,48 @@ impl Activity {
 
 /// What a node handles per second.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
-pub(crate) struct Traffic {
-    pub(crate) commands: f64,
-    pub(crate) connections: f64,
+pub struct Traffic {
+    pub commands: f64,
+    pub connections: f64,
     /// Reads from clients, and writes to them.
-    pub(crate) reads: f64,
-    pub(crate) writes: f64,
-    pub(crate) bytes_received: f64,
-    pub(crate) bytes_sent: f64,
-    pub(crate) expired_keys: f64,
-    pub(crate) evicted_keys: f64,
+    pub reads: f64,
+    pub writes: f64,
+    pub bytes_received: f64,
+    pub bytes_sent: f64,
+    pub expired_keys: f64,
+    pub evicted_keys: f64,
 }
 
 /// What a main thread has spent its time on, within the last 15 to 45 seconds.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(crate) struct TimeUse {
-    pub(crate) busy: Busy,
+pub struct TimeUse {
+    pub busy: Busy,
     /// The shares in the order of [`Activity::ALL`]. They do not overlap.
     pub(crate) activities: [f64; Activity::ALL.len()],
     /// The commands that take most time, at most [`TimeUse::MAX_COMMANDS`], in that order. Commands that are no requests, such as
     /// those of this exporter, are only listed if they take a notable share.
-    pub(crate) commands: Vec<CommandTime>,
-    pub(crate) traffic: Traffic,
+    pub commands: Vec<CommandTime>,
+    pub traffic: Traffic,
 }
 
 impl TimeUse {
     pub(crate) const MAX_COMMANDS: usize = 12;
 
-    pub(crate) fn share_of(&self, activity: Activity) -> f64 {
+    pub fn share_of(&self, activity: Activity) -> f64 {
         self.activities[activity as usize]
     }
 
     /// The share of all activities. It exceeds the busy share where only CPU time is reported and commands wait.
-    pub(crate) fn total(&self) -> f64 {
+    pub fn total(&self) -> f64 {
         self.activities.iter().sum()
     }
 
-    pub(crate) fn find_command(&self, name: &str) -> Option<&CommandTime> {
+    pub fn find_command(&self, name: &str) -> Option<&CommandTime> {
         self.commands.iter().find(|command| *command.name == *name)
     }
 
     /// The calls of a command per second; `None` if it may have been left out of the list.
-    pub(crate) fn count_calls(&self, name: &str) -> Option<f64> {
+    pub fn count_calls(&self, name: &str) -> Option<f64> {
         let is_complete = self.commands.len() < Self::MAX_COMMANDS;
         self.find_command(name).map(|command| command.calls_per_second).or(is_complete.then_some(0.0))
     }
@@ -176,30 +176,37 @@ impl TimeUse {
 
 /// Replies of a node that are much slower than usual.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(crate) struct SlowReplies {
+pub struct SlowReplies {
     /// Their share of the replies since the first of them.
-    pub(crate) share: f64,
+    pub share: f64,
     /// Their median time.
-    pub(crate) seconds: f64,
+    pub seconds: f64,
     /// The time of the node's fast replies; that of its peers if it has had none.
-    pub(crate) usual_seconds: f64,
+    pub usual_seconds: f64,
     /// When the first one came.
-    pub(crate) since: MonotonicTime,
+    pub since: MonotonicTime,
 }
 
 /// The load of one node.
 #[derive(Clone, Debug, Default)]
 pub struct NodeLoad {
     /// Of the last 15 seconds; `None` until the node has replied twice, and while it loads its data.
-    pub(crate) busy: Option<Busy>,
-    pub(crate) time_use: Option<Arc<TimeUse>>,
+    #[doc(hidden)]
+    pub busy: Option<Busy>,
+    #[doc(hidden)]
+    pub time_use: Option<Arc<TimeUse>>,
     /// The same when the node was neither saturated nor slow, up to ten minutes before it became so.
-    pub(crate) usual_time_use: Option<Arc<TimeUse>>,
+    #[doc(hidden)]
+    pub usual_time_use: Option<Arc<TimeUse>>,
     /// Whether the main thread has no time left.
-    pub(crate) is_saturated: bool,
-    pub(crate) slow_replies: Option<SlowReplies>,
+    #[doc(hidden)]
+    pub is_saturated: bool,
+    #[doc(hidden)]
+    pub slow_replies: Option<SlowReplies>,
     /// Whether its slow log is to be read now.
-    pub(crate) needs_slow_log: bool,
+    #[doc(hidden)]
+    pub needs_slow_log: bool,
     /// `None` if it was not read.
-    pub(crate) slow_log: Option<SlowLog>,
+    #[doc(hidden)]
+    pub slow_log: Option<SlowLog>,
 }

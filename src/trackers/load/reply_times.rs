@@ -16,7 +16,7 @@ use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::errors::{ErrorCause, QueryError};
 use crate::model::node_snapshot::NodeSnapshot;
 use crate::model::time::MonotonicTime;
-use crate::trackers::statistics::lower_median;
+use crate::statistics::lower_median;
 
 /// Number of the last queries that are judged.
 const WINDOW: u64 = 40;

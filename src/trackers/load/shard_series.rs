@@ -9,7 +9,7 @@ use std::time::Duration;
 use super::facts::NodeLoad;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::time::MonotonicTime;
-use crate::trackers::requests::NodeRequests;
+use crate::requests::NodeRequests;
 use facts::{Column, Figure, MAX_STEPS, Point, ShardSeries};
 
 /// Poll intervals between two polls above which the time between them was not observed.
@@ -17,14 +17,14 @@ const MAX_PAUSE_INTERVALS: f64 = 1.5;
 
 /// The series of all shards.
 #[derive(Clone, Debug, Default)]
-pub(in crate::trackers) struct SeriesTracker {
+pub(crate) struct SeriesTracker {
     series: ShardSeries,
     polled_at: Option<MonotonicTime>,
 }
 
 impl SeriesTracker {
     /// Adds a view. `requests` and `loads` are by index of the member.
-    pub(in crate::trackers) fn update(
+    pub(crate) fn update(
         &mut self,
         view: &ClusterView,
         last: Option<&ClusterView>,

@@ -11,13 +11,13 @@ use serde::{Deserialize, Serialize};
 use super::background_flush::has_run_in_background;
 use super::busy_time::{Calls, CommandReading, Counter};
 use super::facts::{NodeLoad, TimeUse};
+use crate::counters::Span;
 use crate::model::check_limits::Limits;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::event_log::Event;
 use crate::model::event_log::stall::{Stall, StallCause};
 use crate::model::node_snapshot::NodeSnapshot;
 use crate::model::time::MonotonicTime;
-use crate::trackers::counters::Span;
 
 /// Seconds in which further stalls of a node with the same cause are no new event, unless they are twice as long.
 const EVENT_INTERVAL: f64 = 60.0;
@@ -129,12 +129,12 @@ fn measure_blocking(
 
 /// The stalls of the last `stall_recent_seconds`.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(in crate::trackers) struct RecentStalls {
+pub(crate) struct RecentStalls {
     /// Oldest first.
-    pub(in crate::trackers) all: Vec<Stall>,
+    pub(crate) all: Vec<Stall>,
     /// New events, until they are taken.
     #[serde(skip)]
-    pub(in crate::trackers) events: Vec<Event>,
+    pub(crate) events: Vec<Event>,
     /// The stalls of the events within [`EVENT_INTERVAL`].
     #[serde(skip)]
     logged: Vec<Stall>,

@@ -8,7 +8,7 @@
 
 use super::busy_time::{Calls, CommandReading, Counter};
 use super::facts::{Activity, CommandTime, TimeUse, Traffic};
-use crate::trackers::counters::Span;
+use crate::counters::Span;
 
 /// Microseconds for each of these.
 const PER_EVICTED_KEY: f64 = 2.5;

@@ -13,6 +13,7 @@ use super::reply_times::{ReplyTimes, Surroundings};
 use super::saturation::{find_busy_limit, is_saturated};
 use super::stalls::{RecentStalls, Wait, find_stall};
 use super::time_use::measure_time_use;
+use crate::counters::{Continuity, Readings, Window};
 use crate::model::check_limits::Limits;
 use crate::model::clock_offset::ClockOffset;
 use crate::model::cluster_nodes::NodeId;
@@ -21,7 +22,6 @@ use crate::model::event_log::stall::Stall;
 use crate::model::node_snapshot::NodeSnapshot;
 use crate::model::time::MonotonicTime;
 use crate::parse::slow_log::SlowLog;
-use crate::trackers::counters::{Continuity, Readings, Window};
 
 /// The load is measured over 15 seconds. Polls start a little early or late.
 const WINDOW: Window = Window { seconds: 14.7, spacing: 3.0 };
@@ -48,8 +48,8 @@ struct Process {
 
 /// The load of all nodes. Only stalls are stored: reply times depend on where this process runs.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(in crate::trackers) struct LoadTracker {
-    pub(in crate::trackers) stalls: RecentStalls,
+pub(crate) struct LoadTracker {
+    pub(crate) stalls: RecentStalls,
     #[serde(skip)]
     processes: BTreeMap<NodeId, Box<Process>>,
 }
@@ -57,7 +57,7 @@ pub(in crate::trackers) struct LoadTracker {
 impl LoadTracker {
     /// Adds a view, and returns the load of each member, by its index. `clocks` has the same order. The counters of the `blocked`
     /// nodes confirm that their last late reply was no delay on the exporter's path.
-    pub(in crate::trackers) fn update(
+    pub(crate) fn update(
         &mut self,
         view: &ClusterView,
         clocks: &[Option<ClockOffset>],
@@ -96,7 +96,7 @@ impl LoadTracker {
     }
 
     /// Stores the slow log of a node, for the next polls.
-    pub(in crate::trackers) fn add_slow_log(&mut self, node: NodeId, log: SlowLog) {
+    pub(crate) fn add_slow_log(&mut self, node: NodeId, log: SlowLog) {
         if let Some(process) = self.processes.get_mut(&node) {
             process.load.slow_log = Some(log);
             process.has_new_slow_log = true;

@@ -20,14 +20,14 @@ const MAX_AGE: f64 = 7200.0;
 
 /// The nodes that have left the reference table lately.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(in crate::trackers) struct ForgottenNodes {
-    pub(in crate::trackers) forgotten_at: BTreeMap<NodeId, MonotonicTime>,
-    pub(in crate::trackers) returned_at: BTreeMap<NodeId, MonotonicTime>,
+pub(crate) struct ForgottenNodes {
+    pub(crate) forgotten_at: BTreeMap<NodeId, MonotonicTime>,
+    pub(crate) returned_at: BTreeMap<NodeId, MonotonicTime>,
 }
 
 impl ForgottenNodes {
     /// Compares a view with that of the `last` poll.
-    pub(in crate::trackers) fn update(&mut self, view: &ClusterView, last: &ClusterView) {
+    pub(crate) fn update(&mut self, view: &ClusterView, last: &ClusterView) {
         let (Some(table), Some(before)) = (&view.reference_table, &last.reference_table) else { return };
         let (Self { forgotten_at, returned_at }, now) = (self, view.polled_at);
         if table.fingerprint != before.fingerprint {

@@ -13,14 +13,14 @@ use crate::model::time::MonotonicTime;
 const MAX_AWAITED_SECONDS: f64 = 86_400.0;
 
 /// Node ids of other clusters, by cluster.
-pub(crate) type IdsByCluster = BTreeMap<Arc<str>, Arc<BTreeSet<NodeId>>>;
+pub type IdsByCluster = BTreeMap<Arc<str>, Arc<BTreeSet<NodeId>>>;
 
 /// The other clusters as they were when they last shared no node with this one.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(crate) struct SeparateClusters {
+pub struct SeparateClusters {
     /// Not stored: the file of each cluster would list the nodes of all others.
     #[serde(skip)]
-    pub(crate) ids: Arc<IdsByCluster>,
+    pub ids: Arc<IdsByCluster>,
     /// The nodes of this cluster when it last shared none with any other. After a restart they show which nodes are foreign.
     own_ids: BTreeSet<NodeId>,
     pub(crate) seen_at: Arc<BTreeMap<Arc<str>, MonotonicTime>>,
@@ -28,7 +28,7 @@ pub(crate) struct SeparateClusters {
 
 impl SeparateClusters {
     /// Stores the nodes of each other cluster that shares none with this one.
-    pub(crate) fn update(&mut self, view: &ClusterView, others: &[(Arc<str>, Arc<BTreeSet<NodeId>>)]) {
+    pub fn update(&mut self, view: &ClusterView, others: &[(Arc<str>, Arc<BTreeSet<NodeId>>)]) {
         let mut known =
             others.iter().filter(|(_, ids)| !ids.is_empty() && !view.members.is_empty()).peekable();
         let mut are_all_separate = known.peek().is_some();

@@ -5,10 +5,10 @@
 
 use std::collections::BTreeMap;
 
+use crate::counters::{Readings, Window};
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::ClusterView;
 use crate::model::replying_node::Node;
-use crate::trackers::counters::{Readings, Window};
 
 const WINDOW: Window = Window { seconds: 300.0, spacing: 14.7 };
 /// Time of work over which the effect is measured, in seconds. Polls start a little early or late.
@@ -20,24 +20,24 @@ const MIN_CHILD_SECONDS: f64 = 119.0;
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Defragmentation {
     /// Whether the node was observed for long enough to measure `work`.
-    pub(crate) is_measured: bool,
+    pub is_measured: bool,
     /// Whether it has worked since one of the last two readings.
-    pub(crate) is_active: bool,
+    pub is_active: bool,
     /// Its last minute of work; `None` if it has worked for less.
-    pub(crate) work: Option<DefragmentationWork>,
+    pub work: Option<DefragmentationWork>,
     /// The share of the time with a child process, during which it pauses; 0 until minutes were observed.
-    pub(crate) paused_share: f64,
+    pub paused_share: f64,
 }
 
 /// The work of active defragmentation in some time.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct DefragmentationWork {
-    pub(crate) seconds: f64,
+pub struct DefragmentationWork {
+    pub seconds: f64,
     /// The objects that it has moved, and those that it has left in place.
-    pub(crate) hits: u64,
-    pub(crate) misses: u64,
+    pub hits: u64,
+    pub misses: u64,
     /// Bytes by which the gaps have shrunk; negative if they have grown.
-    pub(crate) closed: f64,
+    pub closed: f64,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -51,13 +51,13 @@ struct Reading {
 
 /// The readings of the nodes that use active defragmentation.
 #[derive(Clone, Debug, Default)]
-pub(in crate::trackers) struct DefragmentationTracker {
+pub(crate) struct DefragmentationTracker {
     nodes: BTreeMap<NodeId, Readings<Reading>>,
 }
 
 impl DefragmentationTracker {
     /// Adds a view, and returns the result for each replying node that uses active defragmentation.
-    pub(in crate::trackers) fn update(&mut self, view: &ClusterView) -> BTreeMap<NodeId, Defragmentation> {
+    pub(crate) fn update(&mut self, view: &ClusterView) -> BTreeMap<NodeId, Defragmentation> {
         self.nodes.retain(|id, _| view.member(*id).is_some());
         let mut results = BTreeMap::new();
         for node in view.replying_nodes() {

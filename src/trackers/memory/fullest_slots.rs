@@ -16,12 +16,12 @@ const SECONDS_BETWEEN_COUNTS: f64 = 30.0;
 
 /// The last key count of each node, with its time. The slot is `None` if the node had no keys.
 #[derive(Clone, Debug, Default)]
-pub(in crate::trackers) struct FullestSlotTracker(BTreeMap<NodeId, (Option<FullestSlot>, MonotonicTime)>);
+pub(crate) struct FullestSlotTracker(BTreeMap<NodeId, (Option<FullestSlot>, MonotonicTime)>);
 
 impl FullestSlotTracker {
     /// Adds a poll. Returns the fullest slots, and the nodes whose keys are to be counted: their memory is almost full, and their
     /// fullest slot is not known.
-    pub(in crate::trackers) fn update(
+    pub(crate) fn update(
         &mut self,
         view: &ClusterView,
         limits: &Limits,
@@ -87,9 +87,9 @@ fn is_almost_full(node: Node<'_>, limits: &Limits) -> bool {
 /// The slot of a node that has most keys.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FullestSlot {
-    pub(crate) slot: u16,
+    pub slot: u16,
     /// Number of its keys.
-    pub(crate) keys: u64,
+    pub keys: u64,
     /// Number of all keys of the node at that time.
-    pub(crate) node_keys: u64,
+    pub node_keys: u64,
 }

@@ -18,24 +18,24 @@ use crate::model::cluster_view::ClusterView;
 use crate::model::event_log::Event;
 use crate::model::grouping::group_by;
 use crate::model::replying_node::Node;
-use crate::trackers::previous_poll::PreviousPoll;
+use crate::previous_poll::PreviousPoll;
 use counts::Counts;
 use series::Series;
 
-pub(crate) use series::HitRate;
+pub use series::HitRate;
 
 /// The reads of all shards.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(in crate::trackers) struct HitRateTracker {
+pub(crate) struct HitRateTracker {
     shards: BTreeMap<Arc<str>, Series>,
     /// New events, until they are taken.
     #[serde(skip)]
-    pub(in crate::trackers) events: Vec<Event>,
+    pub(crate) events: Vec<Event>,
 }
 
 impl HitRateTracker {
     /// Adds a view, and returns the hit rate of each shard.
-    pub(in crate::trackers) fn update(
+    pub(crate) fn update(
         &mut self,
         view: &ClusterView,
         previous: &PreviousPoll,

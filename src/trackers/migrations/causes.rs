@@ -18,7 +18,7 @@ use crate::model::time::MonotonicTime;
 /// Why `MIGRATE` has failed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum MigrateError {
+pub enum MigrateError {
     TimedOut,
     NotConnected,
     /// One of these two.

@@ -21,19 +21,19 @@ const SETTLING_SECONDS: f64 = 30.0;
 
 /// The last failed `MIGRATE` from one node to another.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct FailedMigrate {
-    pub(crate) error: MigrateError,
+pub struct FailedMigrate {
+    pub error: MigrateError,
     /// The poll that has shown it.
-    pub(crate) at: MonotonicTime,
+    pub at: MonotonicTime,
     /// Whether it has happened shortly before that poll. Otherwise it can be from an earlier migration.
-    pub(crate) is_dated: bool,
+    pub is_dated: bool,
     /// Whether later counts of the target are about other calls.
     is_settled: bool,
 }
 
 /// What `MIGRATE` has done since the slots of a migration were opened.
 #[derive(Clone, Debug)]
-pub(crate) enum MigrateCalls {
+pub enum MigrateCalls {
     Failed(FailedMigrate),
     /// Calls have succeeded since the last key has left the slots.
     Succeeding,
@@ -42,10 +42,10 @@ pub(crate) enum MigrateCalls {
 
 /// The calls of the open migrations by source and target. A migration is missing if the counters of its source are unknown.
 #[derive(Clone, Debug, Default)]
-pub struct CallsByMigration(pub(crate) BTreeMap<Ends, MigrateCalls>);
+pub struct CallsByMigration(pub BTreeMap<Ends, MigrateCalls>);
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(in crate::trackers) struct MigrateTracker {
+pub(crate) struct MigrateTracker {
     #[serde(with = "crate::model::stored::pairs")]
     failures: BTreeMap<Ends, FailedMigrate>,
     #[serde(skip)]
@@ -54,11 +54,7 @@ pub(in crate::trackers) struct MigrateTracker {
 
 impl MigrateTracker {
     /// Adds a view with its open migrations.
-    pub(in crate::trackers) fn update(
-        &mut self,
-        view: &ClusterView,
-        open: &[OpenMigration],
-    ) -> CallsByMigration {
+    pub(crate) fn update(&mut self, view: &ClusterView, open: &[OpenMigration]) -> CallsByMigration {
         self.nodes.retain(|id, _| view.member(*id).is_some());
         for node in view.replying_nodes() {
             self.nodes.entry(node.member.id).or_default().update(node.snapshot, view.polled_at);

@@ -8,11 +8,11 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use crate::counters::measure_growth;
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::ClusterView;
 use crate::model::migration::{MigrationMechanism, MigrationStatus, OpenMigration};
 use crate::model::time::MonotonicTime;
-use crate::trackers::counters::measure_growth;
 
 /// Identifies a migration by mechanism, first slot and source, because one by `CLUSTER SETSLOT` has no name. If the slots are
 /// not known: by the target, or else by the source.
@@ -77,7 +77,7 @@ impl MigrationProgress {
 
 /// The migrations that were open in the last poll, and those that may still be.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(in crate::trackers) struct MigrationTracker {
+pub(crate) struct MigrationTracker {
     #[serde(with = "crate::model::stored::pairs")]
     open: BTreeMap<MigrationKey, MigrationProgress>,
 }
@@ -85,7 +85,7 @@ pub(in crate::trackers) struct MigrationTracker {
 impl MigrationTracker {
     /// Adds a view and returns its open migrations. Each has the start time that the server reports, else the time of the
     /// first poll that showed it, and the last poll in which keys had left the source or bytes had reached the target.
-    pub(in crate::trackers) fn update(&mut self, view: &ClusterView) -> Vec<OpenMigration> {
+    pub(crate) fn update(&mut self, view: &ClusterView) -> Vec<OpenMigration> {
         let mut open = view.open_migrations();
         let previous = std::mem::take(&mut self.open);
         for migration in &mut open {
@@ -147,10 +147,7 @@ fn has_decreased(first: Option<u64>, second: Option<u64>) -> bool {
 
 /// Updates the last status of each atomic migration that is in any log, by name, as reported by the node that knows why it
 /// ended. That node loses its log when it is restarted.
-pub(in crate::trackers) fn update_statuses(
-    statuses: &mut BTreeMap<String, MigrationStatus>,
-    view: &ClusterView,
-) {
+pub(crate) fn update_statuses(statuses: &mut BTreeMap<String, MigrationStatus>, view: &ClusterView) {
     let mut previous = std::mem::take(statuses);
     for entry in view.snapshots().flat_map(|snapshot| snapshot.migration_log.iter().flatten()) {
         statuses.extend(previous.remove_entry(&entry.name));

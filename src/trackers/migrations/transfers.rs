@@ -16,8 +16,8 @@ use crate::model::migration::{MigrationMechanism, OpenMigration};
 use crate::model::node_snapshot::NodeSnapshot;
 use crate::model::slots::SlotSet;
 use crate::model::time::MonotonicTime;
-use crate::trackers::previous_poll::PreviousPoll;
-use crate::trackers::{MIN_RATE_WINDOW, RATE_WINDOW};
+use crate::previous_poll::PreviousPoll;
+use crate::{MIN_RATE_WINDOW, RATE_WINDOW};
 use facts::{Reshard, SlotTransfer, TransferTotals};
 
 /// Largest share that is shown as done while slots are still open: the total is an estimate.
@@ -51,18 +51,18 @@ struct RunningTransfer {
 
 /// The transfers of one cluster.
 #[derive(Clone, Debug, Default)]
-pub(in crate::trackers) struct SlotTransferTracker {
+pub(crate) struct SlotTransferTracker {
     running: BTreeMap<(NodeId, NodeId), RunningTransfer>,
     /// Keys and bytes that have moved since the exporter started.
-    pub(in crate::trackers) totals: TransferTotals,
+    pub(crate) totals: TransferTotals,
     /// The latest reshards, oldest first.
-    pub(in crate::trackers) reshards: Arc<Vec<Reshard>>,
+    pub(crate) reshards: Arc<Vec<Reshard>>,
 }
 
 impl SlotTransferTracker {
     /// Adds a view and returns the transfers that are in progress: between nodes with open slots, or with slots that changed
     /// their owner since the previous view.
-    pub(in crate::trackers) fn update(
+    pub(crate) fn update(
         &mut self,
         view: &ClusterView,
         replies: &PreviousPoll,

@@ -7,26 +7,26 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use crate::counters::Process;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::node_snapshot::NodeSnapshot;
 use crate::model::time::MonotonicTime;
-use crate::trackers::counters::Process;
 
 /// The keys of a shard at one moment.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-pub(crate) struct KeyCopy {
-    pub(crate) at: MonotonicTime,
-    pub(crate) keys: u64,
+pub struct KeyCopy {
+    pub at: MonotonicTime,
+    pub keys: u64,
     /// Whether the node was only seen to load these keys at that time, and not to save them.
-    pub(crate) is_estimate: bool,
+    pub is_estimate: bool,
 }
 
 /// The copies of a node at its last reply. A copy is `None` if the polls do not show how new it is.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
-pub(crate) struct KeyCopies {
-    pub(crate) memory: Option<KeyCopy>,
+pub struct KeyCopies {
+    pub memory: Option<KeyCopy>,
     /// What the node loads at its next start.
-    pub(crate) file: Option<KeyCopy>,
+    pub file: Option<KeyCopy>,
 }
 
 /// The copies of a node, with the values of its last reply that show when they change.

@@ -3,9 +3,9 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::counters::Process;
 use crate::model::address::Address;
 use crate::model::cluster_view::Member;
-use crate::trackers::counters::Process;
 
 /// A confirmed own address.
 #[derive(Clone, Debug, Serialize, Deserialize)]

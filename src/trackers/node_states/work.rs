@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::load::NodeLoad;
 use crate::model::child_process::ChildProcess;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::command_kinds::format_command;
@@ -9,8 +10,7 @@ use crate::model::event_log::stall::Stall;
 use crate::model::migration::OpenMigration;
 use crate::model::replying_node::Node;
 use crate::model::time::MonotonicTime;
-use crate::trackers::load::NodeLoad;
-use crate::trackers::previous_poll::PreviousPoll;
+use crate::previous_poll::PreviousPoll;
 
 /// Seconds from which a call is long.
 const LONG_CALL: f64 = 0.5;
@@ -21,7 +21,7 @@ const RECENT_STALL: f64 = 60.0;
 /// Something that a node does, and that can explain why it stops replying, or what it loses then.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum Work {
+pub enum Work {
     ReceivingSync,
     /// It loads its keys from its files.
     Loading,
@@ -37,7 +37,7 @@ pub(crate) enum Work {
 
 impl Work {
     /// The work that a single reply shows.
-    pub(in crate::trackers) fn from_reply(node: Node<'_>) -> Option<Self> {
+    pub(crate) fn from_reply(node: Node<'_>) -> Option<Self> {
         if node.text("master_sync_in_progress") == Some("1") {
             return Some(Self::ReceivingSync);
         }
@@ -49,12 +49,12 @@ impl Work {
 }
 
 /// What other trackers have found in a poll.
-pub(in crate::trackers) struct WorkFacts<'a> {
-    pub(in crate::trackers) previous: &'a PreviousPoll,
-    pub(in crate::trackers) migrations: &'a [OpenMigration],
+pub(crate) struct WorkFacts<'a> {
+    pub(crate) previous: &'a PreviousPoll,
+    pub(crate) migrations: &'a [OpenMigration],
     /// By index of the member.
-    pub(in crate::trackers) loads: &'a [NodeLoad],
-    pub(in crate::trackers) stalls: &'a [Stall],
+    pub(crate) loads: &'a [NodeLoad],
+    pub(crate) stalls: &'a [Stall],
 }
 
 /// The work of one node, each with the time of the poll that showed it.

@@ -5,44 +5,44 @@
 pub struct LagDetails {
     /// Bytes that the replica has not received, and bytes that it has received and not applied. Their sum is the lag. `None` if
     /// the replica does not reply, or does not report `slave_read_repl_offset`.
-    pub(crate) unreceived: Option<u64>,
-    pub(crate) unapplied: Option<u64>,
+    pub unreceived: Option<u64>,
+    pub unapplied: Option<u64>,
     /// Seconds for which a write has certainly been missing while the link was up. The age of a lag is an estimate, which is
     /// too high by up to the time between two polls.
-    pub(crate) min_seconds: f64,
+    pub min_seconds: f64,
     /// Bytes from the offset of the replica to the next offset that a poll has read on the primary. That offset is the end of a
     /// write, so the first missing write is no larger than this.
-    pub(crate) max_next_write: u64,
+    pub max_next_write: u64,
     /// Whether the replica has applied nothing since the previous poll, although a write was missing then.
-    pub(crate) has_stopped_applying: bool,
+    pub has_stopped_applying: bool,
     /// Whether it has received nothing since the previous poll.
-    pub(crate) has_stopped_receiving: bool,
+    pub has_stopped_receiving: bool,
     /// Whether it has not caught up since its link was down.
-    pub(crate) is_after_link_loss: bool,
+    pub is_after_link_loss: bool,
     /// `None` in the first poll.
-    pub(crate) rates: Option<StreamRates>,
+    pub rates: Option<StreamRates>,
     /// Bytes per second that were written when the replica last kept up.
-    pub(crate) written_before: Option<f64>,
+    pub written_before: Option<f64>,
     /// Seconds of its fastest reply in the time of `rates`, and of the fastest reply of its primary.
-    pub(crate) fastest_replies: Option<(f64, f64)>,
+    pub fastest_replies: Option<(f64, f64)>,
     /// Whether it has waited more than 2 s for the disk of its AOF in that time.
-    pub(crate) has_delayed_fsyncs: bool,
+    pub has_delayed_fsyncs: bool,
 }
 
 impl LagDetails {
     /// Whether the replica has received a whole write that it has not applied.
-    pub(crate) fn has_complete_write(&self) -> bool {
+    pub fn has_complete_write(&self) -> bool {
         self.max_next_write > 0 && self.unapplied >= Some(self.max_next_write)
     }
 }
 
 /// Bytes per second of the replication stream, over the last 20 seconds.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(crate) struct StreamRates {
+pub struct StreamRates {
     /// What the primary has added.
-    pub(crate) written: f64,
+    pub written: f64,
     /// What the replica has read; the same as `applied` if that is not known.
-    pub(crate) received: f64,
+    pub received: f64,
     pub(crate) applied: f64,
 }
 
@@ -51,12 +51,12 @@ impl StreamRates {
     const NOISE: f64 = 0.03;
 
     /// Growth of the lag; negative if it shrinks.
-    pub(crate) fn lag_growth(&self) -> f64 {
+    pub fn lag_growth(&self) -> f64 {
         self.excess_over(self.applied)
     }
 
     /// Growth of what waits on the primary; negative if it shrinks.
-    pub(crate) fn queue_growth(&self) -> f64 {
+    pub fn queue_growth(&self) -> f64 {
         self.excess_over(self.received)
     }
 

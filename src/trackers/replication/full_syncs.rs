@@ -9,18 +9,18 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use crate::counters::{Process, Readings, Span, Window, as_run_id_text};
 use crate::model::cluster_nodes::{NodeId, Role};
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::event_log::restart::Restart;
 use crate::model::time::MonotonicTime;
-use crate::trackers::counters::{Process, Readings, Span, Window, as_run_id_text};
 
 /// How long a full sync is kept, in seconds. In this time, restarts of a replica can explain only one.
 const MAX_SYNC_AGE: f64 = 3600.0;
 
 /// Full syncs of the last hour, and the state of each replica.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(in crate::trackers) struct FullSyncTracker {
+pub(crate) struct FullSyncTracker {
     full_syncs: Vec<FullSyncs>,
     replicas: BTreeMap<NodeId, ReplicaState>,
     #[serde(skip)]
@@ -87,7 +87,7 @@ impl ReplicaState {
 impl FullSyncTracker {
     /// Adds the full syncs since the previous reply of each node, and returns those of the last hour. `restarts` are all
     /// recent ones, with the `new` ones of this poll.
-    pub(in crate::trackers) fn update(
+    pub(crate) fn update(
         &mut self,
         view: &ClusterView,
         previous: Option<&ClusterView>,

@@ -22,7 +22,7 @@ type Measured = (ReplicationLag, OffsetSample);
 
 /// Offsets and clock offsets of all nodes of a cluster.
 #[derive(Clone, Debug, Default)]
-pub(in crate::trackers) struct ReplicationTracker {
+pub(crate) struct ReplicationTracker {
     offsets: BTreeMap<NodeId, OffsetSeries>,
     clocks: BTreeMap<NodeId, ClockOffset>,
     progress: BTreeMap<NodeId, ReplicaProgress>,
@@ -30,7 +30,7 @@ pub(in crate::trackers) struct ReplicationTracker {
 
 impl ReplicationTracker {
     /// Adds a view and returns the lag of each member and its details, by its index; `None` for primaries and where it is unknown.
-    pub(in crate::trackers) fn update(
+    pub(crate) fn update(
         &mut self,
         view: &ClusterView,
     ) -> (Vec<Option<ReplicationLag>>, Vec<Option<LagDetails>>) {
@@ -54,18 +54,18 @@ impl ReplicationTracker {
     }
 
     /// Offset of each member's clock from the exporter's, by index of the member; `None` if it did not reply.
-    pub(in crate::trackers) fn clocks(&self, view: &ClusterView) -> Vec<Option<ClockOffset>> {
+    pub(crate) fn clocks(&self, view: &ClusterView) -> Vec<Option<ClockOffset>> {
         let clocks = view.members.iter().map(|member| member.info().and(self.clocks.get(&member.id)));
         clocks.map(|clock| Some(clock?.with_drift(view.polled_at))).collect()
     }
 
     /// Bytes per second of each member's replication stream, over the last minute; by index of the member.
-    pub(in crate::trackers) fn write_rates(&self, view: &ClusterView) -> Vec<Option<f64>> {
+    pub(crate) fn write_rates(&self, view: &ClusterView) -> Vec<Option<f64>> {
         view.members.iter().map(|member| self.offsets.get(&member.id)?.rate()).collect()
     }
 
     /// The same, without small changes.
-    pub(in crate::trackers) fn settled_write_rates(&self, view: &ClusterView) -> Vec<Option<f64>> {
+    pub(crate) fn settled_write_rates(&self, view: &ClusterView) -> Vec<Option<f64>> {
         view.members.iter().map(|member| self.offsets.get(&member.id)?.settled_rate).collect()
     }
 
@@ -176,7 +176,8 @@ pub struct ReplicationLag {
 
 impl ReplicationLag {
     /// The age; `None` if the polls show nothing about it yet.
-    pub(crate) fn known_seconds(&self) -> Option<f64> {
+    #[doc(hidden)]
+    pub fn known_seconds(&self) -> Option<f64> {
         (!self.is_older || self.seconds >= 1.0).then_some(self.seconds)
     }
 

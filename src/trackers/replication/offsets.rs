@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 
 use crate::model::time::MonotonicTime;
-use crate::trackers::{MIN_RATE_WINDOW, RATE_WINDOW};
+use crate::{MIN_RATE_WINDOW, RATE_WINDOW};
 
 /// Samples kept per node: enough for the age of a lag of up to ten minutes at the default poll interval.
 const MAX_SAMPLES: usize = 120;

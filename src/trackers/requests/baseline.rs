@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::facts::RequestRates;
 use crate::model::command_kinds::CommandName;
 use crate::model::time::MonotonicTime;
-use crate::trackers::statistics::lower_median;
+use crate::statistics::lower_median;
 
 /// Seconds after the first reply in which errors may be older than the exporter's knowledge.
 const LEARNING_SECONDS: f64 = 10.0;

@@ -11,11 +11,11 @@ use super::ignored_commands::remove_ignored_errors;
 use super::poll_requests::PollRequests;
 use super::rate_before_fault::Step;
 use super::reading::{Processed, Reading};
+use crate::counters::{Continuity, Readings, Span, Window};
 use crate::model::check_limits::Limits;
 use crate::model::error_codes::WRONGPASS;
 use crate::model::node_snapshot::NodeSnapshot;
 use crate::model::time::MonotonicTime;
-use crate::trackers::counters::{Continuity, Readings, Span, Window};
 
 /// Requests are judged over 15 seconds, at least. Without errors, the counts by command are read only by slow polls.
 const WINDOW: Window = Window { seconds: 15.0, spacing: 3.0 };

@@ -19,27 +19,27 @@ pub(super) const MIN_STOPPED_REQUESTS: f64 = 10.0;
 
 /// What a node did per second within some time.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(crate) struct RequestRates {
+pub struct RequestRates {
     /// Length of that time.
-    pub(crate) seconds: f64,
+    pub seconds: f64,
     /// Requests that got no error.
-    pub(crate) successful: f64,
+    pub successful: f64,
     /// Failed requests by the code of their error, most first. Errors that are part of normal operation are left out.
-    pub(crate) errors: Vec<(&'static str, f64)>,
+    pub errors: Vec<(&'static str, f64)>,
     /// The part of the code `ERR` that answered commands which the server does not have.
-    pub(crate) unknown_commands: f64,
+    pub unknown_commands: f64,
     /// The part of the code `ERR` that answered calls of functions, on a node that lacks a function library.
     pub(crate) missing_functions: f64,
     /// The requests by command; empty if the node does not report them.
-    pub(crate) commands: Vec<CommandRates>,
+    pub commands: Vec<CommandRates>,
     /// Redirects of the commands that copy keys, at most.
-    pub(crate) redirected_copies: f64,
+    pub redirected_copies: f64,
     /// Logins that succeeded.
     pub(crate) logins: f64,
     /// Logins with a wrong user or password, without those of this exporter.
-    pub(crate) wrong_logins: f64,
+    pub wrong_logins: f64,
     /// Errors of which it is not known whether they are failed requests.
-    pub(crate) unattributed_errors: f64,
+    pub unattributed_errors: f64,
     /// Reads from the network. They grow with the commands that clients send, and not with those inside scripts.
     pub(crate) reads: f64,
     /// Calls of `CLUSTER SLOTS` and `CLUSTER SHARDS`. Monitoring tools send `CLUSTER NODES`, so that command is left out.
@@ -49,16 +49,16 @@ pub(crate) struct RequestRates {
     /// How many of the successful commands are whole requests at least. The others may be parts of scripts or transactions.
     pub(crate) whole_requests: f64,
     /// Transactions of which a command was refused.
-    pub(crate) aborted_transactions: f64,
+    pub aborted_transactions: f64,
 }
 
 /// The calls of one command per second.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) struct CommandRates {
-    pub(crate) name: CommandName,
+pub struct CommandRates {
+    pub name: CommandName,
     pub(crate) successful: f64,
     /// Those that have certainly failed with one of the [`RequestRates::own_errors`].
-    pub(crate) failed: f64,
+    pub failed: f64,
     /// Those that ran and returned an error, except for a missing script or function. Some may be no failed requests.
     pub(crate) failed_calls: f64,
     /// Whether any call has succeeded since the server started.
@@ -67,24 +67,24 @@ pub(crate) struct CommandRates {
 
 /// The calls of all scripts and functions per second.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct ScriptRates {
+pub struct ScriptRates {
     pub(crate) successful: f64,
-    pub(crate) failed: f64,
+    pub failed: f64,
 }
 
 impl ScriptRates {
-    pub(crate) fn failed_share(self) -> f64 {
+    pub fn failed_share(self) -> f64 {
         divide(self.failed, self.failed + self.successful)
     }
 }
 
 impl CommandRates {
-    pub(crate) fn failed_share(&self) -> f64 {
+    pub fn failed_share(&self) -> f64 {
         divide(self.failed, self.failed + self.successful)
     }
 
     /// All scripts and functions among some commands together.
-    pub(crate) fn sum_scripts(commands: &[Self]) -> ScriptRates {
+    pub fn sum_scripts(commands: &[Self]) -> ScriptRates {
         let mut sum = ScriptRates::default();
         for script in commands.iter().filter(|command| command.name.is_script()) {
             sum.successful += script.successful;
@@ -96,7 +96,7 @@ impl CommandRates {
 
 impl RequestRates {
     /// Requests that failed.
-    pub(crate) fn failed(&self) -> f64 {
+    pub fn failed(&self) -> f64 {
         self.errors.iter().fold(0.0, |sum, (_, rate)| sum + rate)
     }
 
@@ -106,22 +106,22 @@ impl RequestRates {
     }
 
     /// A rate as a share of all requests.
-    pub(crate) fn share(&self, rate: f64) -> f64 {
+    pub fn share(&self, rate: f64) -> f64 {
         divide(rate, self.total())
     }
 
     /// Requests that failed with this code.
-    pub(crate) fn failed_with(&self, code: &str) -> f64 {
+    pub fn failed_with(&self, code: &str) -> f64 {
         self.errors.iter().find(|(name, _)| *name == code).map_or(0.0, |(_, rate)| *rate)
     }
 
     /// The errors that concern the request itself, and neither the state of the server nor the login.
-    pub(crate) fn own_errors(&self) -> impl Iterator<Item = (&'static str, f64)> + Clone {
+    pub fn own_errors(&self) -> impl Iterator<Item = (&'static str, f64)> + Clone {
         self.errors.iter().copied().filter(|(code, _)| is_own_error(code))
     }
 
     /// The sum of the [`Self::own_errors`].
-    pub(crate) fn sum_own_errors(&self) -> f64 {
+    pub fn sum_own_errors(&self) -> f64 {
         self.own_errors().map(|(_, rate)| rate).sum()
     }
 
@@ -139,12 +139,12 @@ impl RequestRates {
     }
 
     /// Requests that the node refused because of its state, such as full memory.
-    pub(crate) fn refused_by_state(&self) -> f64 {
+    pub fn refused_by_state(&self) -> f64 {
         REPORTED_ELSEWHERE.iter().map(|code| self.failed_with(code)).sum()
     }
 
     /// Wrong logins, and requests without a login.
-    pub(crate) fn refused_logins(&self) -> f64 {
+    pub fn refused_logins(&self) -> f64 {
         self.wrong_logins + self.failed_with(NOAUTH)
     }
 }
@@ -155,13 +155,13 @@ pub(crate) fn is_own_error(code: &str) -> bool {
 }
 
 /// A share; 0 of nothing.
-pub(crate) fn divide(part: f64, whole: f64) -> f64 {
+pub fn divide(part: f64, whole: f64) -> f64 {
     if whole > 0.0 { part / whole } else { 0.0 }
 }
 
 /// How much applications suffer from the errors of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum ErrorLevel {
+pub enum ErrorLevel {
     /// The errors may be normal for this application, or those of one forgotten client.
     Tolerated,
     /// A notable share of the requests fails, or a command that worked.
@@ -172,7 +172,7 @@ pub(crate) enum ErrorLevel {
 
 /// What fails on a node.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) enum Failure {
+pub enum Failure {
     /// A share of all requests.
     Requests,
     /// A share of the scripts and functions.
@@ -185,71 +185,71 @@ pub(crate) enum Failure {
 
 /// Errors of a node that are worth a finding.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) struct RequestErrors {
-    pub(crate) level: ErrorLevel,
-    pub(crate) failure: Failure,
+pub struct RequestErrors {
+    pub level: ErrorLevel,
+    pub failure: Failure,
     /// The first poll that showed it; `None` if it may be older than the first reply of the node.
-    pub(crate) since: Option<MonotonicTime>,
+    pub since: Option<MonotonicTime>,
 }
 
 /// Successful requests have almost stopped.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
-pub(crate) struct TrafficStop {
+pub struct TrafficStop {
     /// The first poll that showed it.
-    pub(crate) seen_at: MonotonicTime,
+    pub seen_at: MonotonicTime,
     /// The usual requests per second before.
-    pub(crate) before: f64,
+    pub before: f64,
 }
 
 /// Redirects that clients do not follow with success.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(crate) struct FailingRedirects {
+pub struct FailingRedirects {
     /// `MOVED` or `TRYAGAIN`.
-    pub(crate) code: &'static str,
+    pub code: &'static str,
     /// The last poll before them.
-    pub(crate) since: MonotonicTime,
+    pub since: MonotonicTime,
     /// Per second since then.
-    pub(crate) mean_rate: f64,
+    pub mean_rate: f64,
     /// Per second since the previous reply, and the seconds since then.
-    pub(crate) rate: f64,
-    pub(crate) seconds: f64,
+    pub rate: f64,
+    pub seconds: f64,
     /// Their number before the previous reply, in the first poll that has them as failures; else 0.
-    pub(crate) earlier: f64,
+    pub earlier: f64,
     /// The number of further `MOVED` replies in these times. The requests on other nodes may be their repetitions, or other requests.
-    pub(crate) doubtful: f64,
+    pub doubtful: f64,
 }
 
 /// The requests of one node.
 #[derive(Clone, Debug, Default)]
 pub struct NodeRequests {
     /// The rates of the last 15 to 45 seconds; `None` until the node has replied twice.
-    pub(crate) recent: Option<Arc<RequestRates>>,
+    pub recent: Option<Arc<RequestRates>>,
     /// The rates between the last two replies with counts by command, if the later one is from this poll. They do not list the
     /// commands.
-    pub(crate) latest: Option<Arc<RequestRates>>,
+    pub latest: Option<Arc<RequestRates>>,
     /// Its usual successful requests per second, and when they were last measured.
-    pub(crate) usual: Option<(f64, MonotonicTime)>,
+    pub usual: Option<(f64, MonotonicTime)>,
     /// Its usual errors per second.
-    pub(crate) usual_errors: f64,
+    pub usual_errors: f64,
     /// The successful requests per second since its previous reply, and the seconds since then; `None` without a reply now.
-    pub(crate) since_last_reply: Option<(f64, f64)>,
-    pub(crate) errors: Option<RequestErrors>,
-    pub(crate) stop: Option<TrafficStop>,
-    pub(crate) before_fault: Option<RateBeforeFault>,
-    pub(crate) redirects: Option<FailingRedirects>,
+    pub since_last_reply: Option<(f64, f64)>,
+    pub errors: Option<RequestErrors>,
+    pub stop: Option<TrafficStop>,
+    pub before_fault: Option<RateBeforeFault>,
+    pub redirects: Option<FailingRedirects>,
     /// The last poll before redirects that have not lasted long enough to be failures.
-    pub(crate) doubtful_redirects_since: Option<MonotonicTime>,
+    pub doubtful_redirects_since: Option<MonotonicTime>,
     /// Whether some clients wait for it or do not reach it, so that its requests do not show what applications want.
-    pub(crate) is_impaired: bool,
+    pub is_impaired: bool,
     /// Whether there is a sign that requests hang or do not arrive, so that missing ones count as failed. Slow replies are none.
-    pub(crate) loses_requests: bool,
+    pub loses_requests: bool,
     /// Since when the recent rates have requests that it refused because of its state, by the code of the error.
-    pub(crate) refusing_since: Vec<(&'static str, MonotonicTime)>,
+    pub refusing_since: Vec<(&'static str, MonotonicTime)>,
     /// Requests since the exporter started. Between two replies with counts by command, their growth is estimated.
-    pub(crate) successful_total: f64,
-    pub(crate) failed_total: f64,
+    pub successful_total: f64,
+    pub failed_total: f64,
     /// Failed requests and refused logins since the exporter started, by the code of their error.
-    pub(crate) error_totals: Vec<(&'static str, f64)>,
+    pub error_totals: Vec<(&'static str, f64)>,
 }
 
 impl NodeRequests {
@@ -265,29 +265,29 @@ impl NodeRequests {
     }
 
     /// All requests per second; `None` until they were measured for some seconds.
-    pub(crate) fn load(&self) -> Option<f64> {
+    pub fn load(&self) -> Option<f64> {
         self.recent.as_ref().filter(|rates| rates.seconds >= MIN_LOAD_SECONDS).map(|rates| rates.total())
     }
 
     /// The requests per second that get an error at these rates, without the errors that are too few for a finding.
-    pub(crate) fn measure_counted_failures(&self, rates: &RequestRates) -> f64 {
+    pub fn measure_counted_failures(&self, rates: &RequestRates) -> f64 {
         let errors = if self.errors.is_some() { rates.failed() } else { rates.refused_by_state() };
         errors + self.redirects.map_or(0.0, |redirects| redirects.rate)
     }
 
     /// Whether applications suffer from errors that concern their requests or logins.
-    pub(crate) fn has_notable_errors(&self) -> bool {
+    pub fn has_notable_errors(&self) -> bool {
         self.errors.as_ref().is_some_and(|errors| errors.level > ErrorLevel::Tolerated)
     }
 
     /// Whether they suffer because their logins fail.
-    pub(crate) fn is_locked_out(&self) -> bool {
+    pub fn is_locked_out(&self) -> bool {
         self.has_notable_errors()
             && self.errors.as_ref().is_some_and(|errors| errors.failure == Failure::Logins)
     }
 
     /// The wrong logins in these rates that stand for a failed request each: all of them while applications are locked out.
-    pub(crate) fn count_failed_logins(&self, rates: &RequestRates) -> f64 {
+    pub fn count_failed_logins(&self, rates: &RequestRates) -> f64 {
         if self.is_locked_out() { rates.wrong_logins } else { 0.0 }
     }
 

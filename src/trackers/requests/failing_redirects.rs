@@ -127,7 +127,7 @@ impl Streak {
 }
 
 /// Whether no key of an open slot has moved for a minute. Keys of other databases are not counted, so they may have.
-pub(crate) fn is_idle(migration: &OpenMigration, view: &ClusterView) -> bool {
+pub fn is_idle(migration: &OpenMigration, view: &ClusterView) -> bool {
     let source = migration.source.and_then(|id| view.member(id)?.snapshot_with_info());
     migration.mechanism == MigrationMechanism::SetSlot
         && migration.keys_remaining.is_some()
@@ -136,7 +136,7 @@ pub(crate) fn is_idle(migration: &OpenMigration, view: &ClusterView) -> bool {
 }
 
 /// The sources and targets of the idle migrations.
-pub(in crate::trackers) fn list_idle_ends(migrations: &[OpenMigration], view: &ClusterView) -> Vec<NodeId> {
+pub(crate) fn list_idle_ends(migrations: &[OpenMigration], view: &ClusterView) -> Vec<NodeId> {
     let idle = migrations.iter().filter(|open| !open.is_left_over && is_idle(open, view));
     idle.flat_map(|open| [open.source, open.target]).flatten().collect()
 }

@@ -11,14 +11,14 @@ use crate::model::time::MonotonicTime;
 
 /// The rates of the last healthy poll.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(in crate::trackers) struct HealthyRates {
-    pub(in crate::trackers) owners: Arc<[OwnerRate]>,
-    pub(in crate::trackers) seen_at: Option<MonotonicTime>,
+pub(crate) struct HealthyRates {
+    pub(crate) owners: Arc<[OwnerRate]>,
+    pub(crate) seen_at: Option<MonotonicTime>,
 }
 
 impl HealthyRates {
     /// Replaces the rates by those of this view, if it is healthy.
-    pub(in crate::trackers) fn update(&mut self, view: &ClusterView, rates: &[NodeRequests]) {
+    pub(crate) fn update(&mut self, view: &ClusterView, rates: &[NodeRequests]) {
         let is_healthy = view.coverage.count_uncovered() == 0 && view.coverage.conflicting.is_empty();
         let owners = view.members.iter().zip(rates).filter(|(member, _)| member.owns_slots());
         if is_healthy

@@ -25,13 +25,13 @@ const CHANCE_DEVIATIONS: f64 = 3.0;
 
 /// Successful commands of applications per second.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(crate) struct RateBeforeFault {
-    pub(crate) low: f64,
-    pub(crate) likely: f64,
-    pub(crate) high: f64,
+pub struct RateBeforeFault {
+    pub low: f64,
+    pub likely: f64,
+    pub high: f64,
     /// The share of these commands that are certainly whole requests. The others may be parts of scripts or transactions.
-    pub(crate) request_share: f64,
-    pub(crate) measured_at: MonotonicTime,
+    pub request_share: f64,
+    pub measured_at: MonotonicTime,
 }
 
 impl RateBeforeFault {
@@ -148,12 +148,12 @@ fn join_steps(steps: &mut impl Iterator<Item = Step>, wanted: f64) -> Option<(f6
 }
 
 /// The standard deviation of a rate of independent requests that was measured for some seconds.
-pub(crate) fn compute_deviation(rate: f64, seconds: f64) -> f64 {
+pub fn compute_deviation(rate: f64, seconds: f64) -> f64 {
     super::divide(rate, seconds).sqrt()
 }
 
 /// Whether a rate that was measured for some seconds differs from an earlier one by more than chance.
-pub(crate) fn has_changed(earlier: f64, now: f64, seconds: f64) -> bool {
+pub fn has_changed(earlier: f64, now: f64, seconds: f64) -> bool {
     let chance = CHANCE_DEVIATIONS * compute_deviation(earlier.max(now), seconds);
     (now - earlier).abs() > chance.max(MIN_CHANGE * earlier)
 }

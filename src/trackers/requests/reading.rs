@@ -6,13 +6,13 @@ use std::sync::Arc;
 use super::facts::divide;
 use super::failing_redirects::Activity;
 use crate::commands::CommandId;
+use crate::counters::{Span, count_growth};
 use crate::model::cluster_view::Member;
 use crate::model::command_kinds::CommandName;
 use crate::model::error_codes::{MOVED, TRYAGAIN, to_public_code};
 use crate::model::impact::COMMANDS_OF_REPLICA;
 use crate::model::node_snapshot::command_counts::{CallField, CommandCounts};
 use crate::model::node_snapshot::error_counts::ErrorCounts;
-use crate::trackers::counters::{Span, count_growth};
 
 /// Stands for the codes that the configuration ignores.
 pub(super) const IGNORED: &str = "ignored";

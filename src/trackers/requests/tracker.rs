@@ -28,22 +28,22 @@ use crate::model::time::MonotonicTime;
 const MAX_WAITING_SECONDS: f64 = 600.0;
 
 /// What other trackers show about the members.
-pub(in crate::trackers) struct Conditions<'a> {
+pub(crate) struct Conditions<'a> {
     /// By index of the member.
-    pub(in crate::trackers) signs: &'a [ServiceSigns],
+    pub(crate) signs: &'a [ServiceSigns],
     /// The owners whose requests hang or do not arrive, and the nodes that reply slowly.
-    pub(in crate::trackers) losing: BTreeSet<NodeId>,
-    pub(in crate::trackers) slow: BTreeSet<NodeId>,
-    pub(in crate::trackers) pauses: &'a WritePauses,
+    pub(crate) losing: BTreeSet<NodeId>,
+    pub(crate) slow: BTreeSet<NodeId>,
+    pub(crate) pauses: &'a WritePauses,
     /// The sources and targets of migrations that make no progress.
-    pub(in crate::trackers) idle_migration_ends: Vec<NodeId>,
+    pub(crate) idle_migration_ends: Vec<NodeId>,
     /// The new primaries whose clients may not have followed the failover yet.
-    pub(in crate::trackers) awaiting_clients: Vec<NodeId>,
+    pub(crate) awaiting_clients: Vec<NodeId>,
 }
 
 /// The requests of all nodes.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(in crate::trackers) struct RequestTracker {
+pub(crate) struct RequestTracker {
     roles: BTreeMap<NodeId, RoleHistory>,
     #[serde(default)]
     old_errors: OldErrors,
@@ -56,7 +56,7 @@ pub(in crate::trackers) struct RequestTracker {
 
 impl RequestTracker {
     /// Adds a view, and returns the requests of each member, by its index.
-    pub(in crate::trackers) fn update(
+    pub(crate) fn update(
         &mut self,
         view: &ClusterView,
         changes: &[NodeChange],
@@ -207,7 +207,7 @@ impl RequestTracker {
     }
 
     /// Forgets the load before a long absence of the exporter. Errors that began in the absence can become old.
-    pub(in crate::trackers) fn forget_levels(&mut self) {
+    pub(crate) fn forget_levels(&mut self) {
         self.old_errors.read_again();
         for role in self.roles.values_mut() {
             role.baseline.forget_levels();

@@ -16,11 +16,11 @@ pub(super) mod facts;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use crate::counters::{Continuity, Readings, Span, Window};
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::time::MonotonicTime;
 use crate::parse::blocked_clients::{BlockedClients, ListFailure};
-use crate::trackers::counters::{Continuity, Readings, Span, Window};
 use facts::{Suspicion, WritePauses};
 
 /// How long a number of workers counts as usual.
@@ -101,20 +101,20 @@ struct OwnerState {
 
 /// The blocked clients of the owners of slots.
 #[derive(Clone, Debug, Default)]
-pub(in crate::trackers) struct PauseTracker {
+pub(crate) struct PauseTracker {
     owners: BTreeMap<NodeId, OwnerState>,
 }
 
 impl PauseTracker {
     /// Stores the list that [`WritePauses::to_list`] asked for, until the next poll.
-    pub(in crate::trackers) fn add_list(&mut self, id: NodeId, list: Result<BlockedClients, ListFailure>) {
+    pub(crate) fn add_list(&mut self, id: NodeId, list: Result<BlockedClients, ListFailure>) {
         if let Some(state) = self.owners.get_mut(&id) {
             state.new_list = Some(list);
         }
     }
 
     /// Adds a view.
-    pub(in crate::trackers) fn update(&mut self, view: &ClusterView) -> WritePauses {
+    pub(crate) fn update(&mut self, view: &ClusterView) -> WritePauses {
         let (mut pauses, mut known) = (WritePauses::default(), std::mem::take(&mut self.owners));
         for owner in view.owners() {
             let Some(snapshot) = owner.snapshot_with_info() else {

@@ -13,15 +13,15 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use crate::counters::{Process, Readings, Window};
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::errors::ErrorCause;
 use crate::model::event_log::restart::{LastSeen, Restart, RestartSign};
 use crate::model::node_snapshot::NodeSnapshot;
 use crate::model::time::MonotonicTime;
-use crate::trackers::counters::{Process, Readings, Window};
-use crate::trackers::node_states::Work;
-use crate::trackers::{MAX_POLL_INTERVALS, RATE_WINDOW};
+use crate::node_states::Work;
+use crate::{MAX_POLL_INTERVALS, RATE_WINDOW};
 
 /// The readings in which the growth of the memory shows.
 const MEMORY_WINDOW: Window = Window { seconds: RATE_WINDOW, spacing: 10.0 };

@@ -7,8 +7,8 @@ use crate::model::finding::ChangeUnit;
 
 /// How a number is measured.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Scale {
-    pub(crate) unit: ChangeUnit,
+pub struct Scale {
+    pub unit: ChangeUnit,
     /// It is added to the earlier value, so that a rise from almost nothing to little does not count.
     pub(crate) floor: f32,
 }
@@ -23,7 +23,7 @@ const OBJECTS: Scale = Scale { unit: ChangeUnit::Count, floor: 200.0 };
 
 /// Numbers that rise together. A family gives one line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Family<'a> {
+pub enum Family<'a> {
     Evictions,
     Expiry,
     Misses,
@@ -106,7 +106,7 @@ pub(super) static FIELDS: [Field; 31] = [
 
 /// A number that is compared.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Signal {
+pub enum Signal {
     /// By its index in the table.
     Field(usize),
     /// By the code that may be shown.
@@ -116,7 +116,7 @@ pub(crate) enum Signal {
 }
 
 impl Signal {
-    pub(crate) fn scale(&self) -> Scale {
+    pub fn scale(&self) -> Scale {
         match self {
             Self::Field(index) => FIELDS[*index].scale,
             Self::Error(_) => EVENTS,
@@ -125,7 +125,7 @@ impl Signal {
         }
     }
 
-    pub(crate) fn family(&self) -> Family<'_> {
+    pub fn family(&self) -> Family<'_> {
         match self {
             Self::Field(index) => FIELDS[*index].family,
             Self::Error(NOAUTH | WRONGPASS) => Family::Logins,
@@ -148,7 +148,7 @@ impl Signal {
     }
 
     /// Its field, and its name within a sentence.
-    pub(crate) fn describe(&self) -> (String, String) {
+    pub fn describe(&self) -> (String, String) {
         match self {
             Self::Field(index) => (FIELDS[*index].name.to_owned(), FIELDS[*index].words.to_owned()),
             Self::Error(code) => {

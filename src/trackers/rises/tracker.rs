@@ -7,14 +7,14 @@ use std::time::Duration;
 use super::measure::{Reading, Sample, measure_commands};
 use super::peaks::Peaks;
 use super::signals::Signal;
+use crate::counters::{Continuity, Readings, Span, Window};
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member, ServiceSigns};
 use crate::model::node_snapshot::command_counts::CommandCounts;
 use crate::model::time::MonotonicTime;
-use crate::trackers::counters::{Continuity, Readings, Span, Window};
 
 /// How long before and after the opening of a finding a rise belongs to it.
-pub(crate) const SAME_TIME: Duration = Duration::from_secs(60);
+pub const SAME_TIME: Duration = Duration::from_secs(60);
 /// The score from which a value is a rise.
 const MIN_SCORE: f32 = 2.5;
 /// How long a node that goes or returns disturbs its shard. By then, the earlier values include the consequences.
@@ -22,19 +22,19 @@ const DISTURBANCE: Duration = Duration::from_secs(360);
 
 /// A value far above its earlier peak, in one poll.
 #[derive(Clone, Debug)]
-pub(crate) struct Rise {
-    pub(crate) signal: Signal,
-    pub(crate) before: f32,
-    pub(crate) now: f32,
+pub struct Rise {
+    pub signal: Signal,
+    pub before: f32,
+    pub now: f32,
     /// The share of the time that a command takes; `None` for other numbers.
-    pub(crate) time_ratio: Option<f32>,
-    pub(crate) at: MonotonicTime,
+    pub time_ratio: Option<f32>,
+    pub at: MonotonicTime,
     /// Since when there is an earlier peak. A finding that is older has nothing to be compared with.
-    pub(crate) compared_since: MonotonicTime,
+    pub compared_since: MonotonicTime,
 }
 
 impl Rise {
-    pub(crate) fn score(&self) -> f32 {
+    pub fn score(&self) -> f32 {
         self.now / (self.before + self.signal.scale().floor)
     }
 }
@@ -55,14 +55,14 @@ struct NodeNumbers {
 
 /// The numbers of all nodes.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct RiseTracker {
+pub struct RiseTracker {
     /// Shared, because each save copies all trackers.
     nodes: BTreeMap<NodeId, Arc<NodeNumbers>>,
 }
 
 impl RiseTracker {
     /// Adds a view. `signs` is by index of the member.
-    pub(in crate::trackers) fn update(&mut self, view: &ClusterView, signs: &[ServiceSigns]) {
+    pub(crate) fn update(&mut self, view: &ClusterView, signs: &[ServiceSigns]) {
         let (now, mut disturbed, mut samples) = (view.polled_at, BTreeSet::new(), Vec::new());
         self.nodes.retain(|id, _| view.member(*id).is_some());
         for (member, signs) in view.members.iter().zip(signs) {
@@ -85,7 +85,7 @@ impl RiseTracker {
     }
 
     /// The nodes with rises in the last minute.
-    pub(crate) fn list(&self) -> impl Iterator<Item = (NodeId, &[Rise])> {
+    pub fn list(&self) -> impl Iterator<Item = (NodeId, &[Rise])> {
         self.nodes.iter().map(|(id, node)| (*id, &node.rises[..])).filter(|(_, rises)| !rises.is_empty())
     }
 }

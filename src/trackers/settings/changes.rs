@@ -17,16 +17,16 @@ const MAX_VALUE_LENGTH: usize = 120;
 
 /// The last settings of each node.
 #[derive(Clone, Debug, Default)]
-pub(in crate::trackers) struct SettingTracker {
+pub(crate) struct SettingTracker {
     known: BTreeMap<NodeId, Arc<Settings>>,
-    pub(in crate::trackers) events: Vec<Event>,
+    pub(crate) events: Vec<Event>,
     /// When the replication buffers of a node were last seen to be enlarged.
-    pub(in crate::trackers) enlarged_buffers: BTreeMap<NodeId, MonotonicTime>,
+    pub(crate) enlarged_buffers: BTreeMap<NodeId, MonotonicTime>,
 }
 
 impl SettingTracker {
     /// Adds a view. A change is one event, however many nodes it concerns.
-    pub(in crate::trackers) fn update(&mut self, view: &ClusterView) {
+    pub(crate) fn update(&mut self, view: &ClusterView) {
         let mut changes: BTreeMap<[String; 3], Vec<Arc<str>>> = BTreeMap::new();
         for member in &view.members {
             let Some(snapshot) = member.snapshot_with_info() else { continue };

@@ -1,23 +1,23 @@
 //! The values that steps ask for during an outage, and that must not stay afterwards. Reported by `config_drift`.
 
+use crate::data_loss::Flushes;
 use crate::model::cluster_view::{ClusterView, Member};
-use crate::trackers::data_loss::Flushes;
 
 /// A value that gives up some safety, to keep a cluster serving or to protect a file.
-pub(crate) struct EmergencyValue {
-    pub(crate) setting: &'static str,
-    pub(crate) value: &'static str,
+pub struct EmergencyValue {
+    pub setting: &'static str,
+    pub value: &'static str,
     /// What it costs while it stays, as a sentence.
-    pub(crate) risk: &'static str,
+    pub risk: &'static str,
     /// Whether servers have it unless they are configured otherwise. Then it is no sign of an outage.
-    pub(crate) is_default: bool,
+    pub is_default: bool,
     /// Whether the usual value lets the server replace a file that may have lost keys.
-    pub(crate) protects_file: bool,
+    pub protects_file: bool,
     /// Whether a node has the outage that it is for. The last argument is the usual value.
-    pub(crate) is_needed: fn(&Outages, &Member, &str) -> bool,
+    pub is_needed: fn(&Outages, &Member, &str) -> bool,
 }
 
-pub(crate) static EMERGENCY_VALUES: [EmergencyValue; 5] = [
+pub static EMERGENCY_VALUES: [EmergencyValue; 5] = [
     EmergencyValue {
         setting: "auto-aof-rewrite-percentage",
         value: "0",
@@ -61,14 +61,14 @@ pub(crate) static EMERGENCY_VALUES: [EmergencyValue; 5] = [
 ];
 
 /// The outages of one poll that concern the whole cluster.
-pub(crate) struct Outages {
+pub struct Outages {
     are_slots_uncovered: bool,
     are_keys_lost: bool,
 }
 
 impl Outages {
     /// `has_data_loss`: whether a shard has lost keys in a restart or a failover.
-    pub(crate) fn new(view: &ClusterView, flushes: &Flushes, has_data_loss: bool) -> Self {
+    pub fn new(view: &ClusterView, flushes: &Flushes, has_data_loss: bool) -> Self {
         Self {
             are_slots_uncovered: view.coverage.count_uncovered() > 0,
             are_keys_lost: has_data_loss || flushes.recent.iter().any(|flush| flush.is_loss),
@@ -81,20 +81,4 @@ fn lacks_replicas(node: &Member, wanted: &str) -> bool {
     let replicas = node.replication().into_iter().flat_map(|replication| &replication.replicas);
     let online = replicas.filter(|replica| replica.state == "online").count();
     node.owns_slots() && wanted.parse().is_ok_and(|wanted: usize| online < wanted)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::checks::CHECKS;
-
-    #[test]
-    fn table_has_every_setting_that_a_runbook_changes_for_a_while() {
-        let calls = CHECKS.iter().flat_map(|check| check.runbook.split("#change-a-setting) `").skip(1));
-        let settings = Vec::from_iter(calls.filter_map(|call| call.split('`').next()));
-        assert!(!settings.is_empty());
-        for setting in settings {
-            assert!(EMERGENCY_VALUES.iter().any(|row| row.setting == setting), "{setting}");
-        }
-    }
 }

@@ -14,7 +14,7 @@ use crate::model::slots::SlotSet;
 const MAX_POLLS: usize = 100;
 
 /// Adds the pairs of primaries that claim the same slots, each in its own node table, and removes those that no longer do.
-pub(in crate::trackers) fn update_conflicts(conflicts: &mut SlotConflicts, view: &ClusterView) {
+pub(crate) fn update_conflicts(conflicts: &mut SlotConflicts, view: &ClusterView) {
     conflicts.polls = (conflicts.polls + 1).min(MAX_POLLS);
     let mut previous = std::mem::take(&mut conflicts.pairs);
     let claims = view.members.iter().filter_map(|member| Some((member.id, member.claimed_slots()?)));
@@ -52,7 +52,8 @@ pub struct SlotConflicts {
 
 impl SlotConflicts {
     /// The slots for which so many polls have shown two primaries.
-    pub(crate) fn find_confirmed(&self, polls: usize) -> SlotSet {
+    #[doc(hidden)]
+    pub fn find_confirmed(&self, polls: usize) -> SlotSet {
         let confirmed = self.lasting_for(polls).filter(|(.., seen)| *seen >= polls.min(MAX_POLLS));
         SlotSet::union_of(confirmed.map(|(_, slots, _)| slots))
     }

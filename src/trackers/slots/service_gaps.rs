@@ -22,9 +22,9 @@ use crate::model::event_log::restart::Restart;
 use crate::model::gap_reason::GapReason;
 use crate::model::slots::{SLOT_COUNT, SlotSet};
 use crate::model::time::MonotonicTime;
-use crate::trackers::requests::WritePauses;
-use crate::trackers::service_signs::is_late;
-use crate::trackers::{MAX_POLL_INTERVALS, RATE_WINDOW};
+use crate::requests::WritePauses;
+use crate::service_signs::is_late;
+use crate::{MAX_POLL_INTERVALS, RATE_WINDOW};
 use facts::{Gap, MAX_GAP_AGE, ServiceRecord};
 use stalls::StallTracker;
 
@@ -32,15 +32,15 @@ use stalls::StallTracker;
 const MIN_RESTART_GAP: f64 = 2.0;
 
 /// What other trackers show about the members. The lists are by index of the member.
-pub(in crate::trackers) struct MemberFacts<'a> {
-    pub(in crate::trackers) signs: &'a [ServiceSigns],
-    pub(in crate::trackers) clocks: &'a [Option<ClockOffset>],
-    pub(in crate::trackers) pauses: &'a WritePauses,
+pub(crate) struct MemberFacts<'a> {
+    pub(crate) signs: &'a [ServiceSigns],
+    pub(crate) clocks: &'a [Option<ClockOffset>],
+    pub(crate) pauses: &'a WritePauses,
 }
 
 /// The gaps in service.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(in crate::trackers) struct GapTracker {
+pub(crate) struct GapTracker {
     record: ServiceRecord,
     /// The gaps that have not ended.
     open: Vec<OpenGap>,
@@ -58,7 +58,7 @@ struct OpenGap {
 
 impl GapTracker {
     /// Adds the time from the `last` poll to this one. A PING may take `max_response` seconds. Returns the owners whose counters show that they were blocked.
-    pub(in crate::trackers) fn update(
+    pub(crate) fn update(
         &mut self,
         view: &ClusterView,
         last: &ClusterView,
@@ -85,12 +85,7 @@ impl GapTracker {
     }
 
     /// Adds a gap for each of the `new` restarts that has interrupted an owner between two polls.
-    pub(in crate::trackers) fn add_restarts(
-        &mut self,
-        view: &ClusterView,
-        new: &[Restart],
-        interval: Duration,
-    ) {
+    pub(crate) fn add_restarts(&mut self, view: &ClusterView, new: &[Restart], interval: Duration) {
         for restart in new.iter().filter(|restart| restart.last_seen.was_owner) {
             let Some(owner) = view.member(restart.node) else { continue };
             let is_observed =
@@ -204,7 +199,7 @@ impl GapTracker {
     }
 
     /// Returns the gaps for the result of this poll.
-    pub(in crate::trackers) fn finish_poll(&mut self) -> ServiceRecord {
+    pub(crate) fn finish_poll(&mut self) -> ServiceRecord {
         let mut brief_gaps = Vec::new();
         for gap in self.select_gaps(|gap| gap.is_confirmed && gap.brief_seconds > 0.0) {
             brief_gaps.push(gap.clone());
@@ -214,7 +209,7 @@ impl GapTracker {
     }
 
     /// The owners whose slots have had more than one gap in the last minute.
-    pub(in crate::trackers) fn find_interrupted_owners(&self, view: &ClusterView) -> Vec<NodeId> {
+    pub(crate) fn find_interrupted_owners(&self, view: &ClusterView) -> Vec<NodeId> {
         let gaps = self.record.gaps.iter().chain(self.open.iter().map(|open| &open.gap));
         let recent =
             Vec::from_iter(gaps.filter(|gap| view.polled_at.seconds_since(gap.began_at) <= RATE_WINDOW));
@@ -224,7 +219,7 @@ impl GapTracker {
     }
 
     /// Forgets the gaps whose end was not observed.
-    pub(in crate::trackers) fn forget_open_gaps(&mut self) {
+    pub(crate) fn forget_open_gaps(&mut self) {
         self.open.clear();
     }
 

@@ -1,4 +1,4 @@
-//! Tests of the checks with simulated and recorded clusters, by the subjects of `src/checks`.
+//! Tests of the checks with simulated and recorded clusters, by the subjects of `src/diagnosis/checks`.
 
 mod addresses;
 mod alerts;

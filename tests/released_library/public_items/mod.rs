@@ -44,7 +44,7 @@ fn library_has_no_new_public_item() {
     let new = Vec::from_iter(now.difference(&released).filter(|item| !ADDED.contains(&item.as_str())));
     assert!(
         new.is_empty(),
-        "new public items: make them `pub(crate)`, or `#[doc(hidden)]` if tests need them, or list them in ADDED: {new:#?}"
+        "new public items: make them `pub(crate)`, or `#[doc(hidden)]` if another crate or a test needs them: {new:#?}"
     );
 }
 

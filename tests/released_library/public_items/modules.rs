@@ -1,4 +1,4 @@
-//! Reads the modules of a crate from its source files, and finds the item that a path names.
+//! Reads the modules of the library and of its internal crates from their source files, and finds the item that a path names.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -6,8 +6,11 @@ use std::path::Path;
 
 use syn::{Attribute, Ident, Item, UseTree, Visibility};
 
-/// The names of a module or an item, from the root of the crate.
+/// The names of a module or an item, from the root of the library. A path in an internal crate begins with its name.
 pub(super) type ItemPath = Vec<String>;
+
+/// What the name of an internal crate has before the name of its folder.
+const INTERNAL: &str = "rce_";
 
 /// How many `use` declarations are followed in a row. Modules may import each other with `*`.
 const MAX_DEPTH: usize = 8;
@@ -22,10 +25,17 @@ pub(super) struct Import {
 }
 
 impl Modules {
-    /// Reads `lib.rs` in this directory, and all modules below it except those of tests.
+    /// Reads `lib.rs` in this directory and in its folders, and all their modules except those of tests.
     pub(super) fn read(source: &Path) -> Self {
         let mut modules = Self(BTreeMap::new());
         modules.add(source, Vec::new(), parse_file(&source.join("lib.rs")));
+        for entry in fs::read_dir(source).unwrap().map(Result::unwrap) {
+            let (root, name) =
+                (entry.path().join("lib.rs"), format!("{INTERNAL}{}", entry.file_name().display()));
+            if root.exists() {
+                modules.add(&entry.path(), vec![name], parse_file(&root));
+            }
+        }
         modules
     }
 
@@ -52,7 +62,7 @@ impl Modules {
         items.filter(|item| describe_item(item).is_some_and(|(ident, ..)| ident == name)).collect()
     }
 
-    /// Where the item is defined that a path names inside a module; `None` for an item of another crate.
+    /// Where the item is defined that a path names inside a module; `None` for an item of a third party.
     pub(super) fn resolve(&self, module: &[String], path: &[String]) -> Option<ItemPath> {
         self.resolve_within(module, path, MAX_DEPTH)
     }
@@ -61,7 +71,8 @@ impl Modules {
         let mut found = module.to_vec();
         for name in path {
             match name.as_str() {
-                "crate" => found.clear(),
+                "crate" => found.retain(|name| name.starts_with(INTERNAL)),
+                _ if name.starts_with(INTERNAL) => found = vec![name.clone()],
                 "super" => found.truncate(found.len() - 1),
                 "self" => {}
                 _ => found = self.resolve_name(&found, name, depth.checked_sub(1)?)?,

@@ -57,7 +57,7 @@ fn set_has_every_metric_that_a_rule_reads() {
         let lacking = metrics.iter().filter(|name| !name.ends_with('_') && !SeriesSet::Rules.contains(name));
         missing.extend(lacking.map(|name| format!("{path}: {name}")));
     }
-    assert!(missing.is_empty(), "add these to src/metrics/series_set.rs: {missing:#?}");
+    assert!(missing.is_empty(), "add these to src/output/metrics/series_set.rs: {missing:#?}");
 }
 
 #[test]

@@ -1,6 +1,8 @@
 //! Checks the release profile, and the sources in `Cargo.lock`. cargo-deny accepts a library from a local path or without a checksum, and with `deny.toml`
 //! it leaves out the libraries of the tests and of other platforms.
 
+use super::links_and_commands::reader::absolute;
+
 #[test]
 fn every_library_comes_from_the_registry() {
     let deny: toml::Value = toml::from_str(include_str!("../../../deny.toml")).unwrap();
@@ -19,6 +21,7 @@ fn every_library_comes_from_the_registry() {
             }
         }
     }
+    own.retain(|name| !name.strip_prefix("rce_").is_some_and(|folder| absolute("src").join(folder).is_dir()));
     assert_eq!(own, [env!("CARGO_PKG_NAME")]);
 }
 

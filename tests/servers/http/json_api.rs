@@ -192,7 +192,7 @@ async fn documented_paths_are_the_served_routes() {
         schemas.assert_conforms(&path, &served, "served");
     }
     // The module documentation of http.rs lists the routes.
-    let table = include_str!("../../../src/http.rs");
+    let table = include_str!("../../../src/daemon/http.rs");
     let routes =
         table.split('`').filter(|word| word.starts_with("/api/")).map(|path| path.replace("NAME", "{name}"));
     assert_eq!(routes.collect::<BTreeSet<_>>(), schemas.paths());

@@ -184,7 +184,7 @@ impl AuthenticatedClient<'_> {
                 }
             }
         }
-        let table = include_str!("../../../src/http/routes.rs");
+        let table = include_str!("../../../src/daemon/http/routes.rs");
         let routes = table.lines().filter_map(|line| line.trim().strip_prefix(".route(")?.split_once(", "));
         let routes: BTreeSet<_> = routes.map(|(route, _)| route.trim_matches('"')).chain([""]).collect();
         assert_eq!(asked, routes, "the test must request every route");

@@ -3,14 +3,14 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use crate::error::{RepairError, Result};
+use crate::key_file::batch::{SavedKey, quote_key};
 use crate::model::address::Target;
 use crate::model::slots::SlotSet;
 use crate::operations::routes::{Route, Routes};
 use crate::operations::server_state::Reliance;
-use crate::repair::error::{RepairError, Result};
-use crate::repair::key_file::batch::{SavedKey, quote_key};
-use crate::repair::replicas::Replicas;
-use crate::repair::session::Session;
+use crate::replicas::Replicas;
+use crate::session::Session;
 
 /// How long the end of a restore waits for replicas. It has deleted nothing, so it does not depend on them.
 const REPLICA_WAIT: Duration = Duration::from_secs(5);

@@ -2,18 +2,18 @@
 
 use std::fmt;
 
+use crate::error::{RepairError, Result};
+use crate::key_file::batch::{SavedKey, describe_vanished, quote_key};
+use crate::keys::owner::Outcome;
 use crate::model::formats::{format_keys, format_with_commas};
 use crate::model::plural::format_count_with;
 use crate::operations::decision::Refusal;
-use crate::repair::error::{RepairError, Result};
-use crate::repair::key_file::batch::{SavedKey, describe_vanished, quote_key};
-use crate::repair::keys::owner::Outcome;
 
 /// The outcomes so far.
 #[derive(Default)]
-pub(in crate::repair) struct Tally {
-    pub(in crate::repair) restored: u64,
-    pub(in crate::repair) existing: u64,
+pub(crate) struct Tally {
+    pub(crate) restored: u64,
+    pub(crate) existing: u64,
     expired: u64,
     pub(super) libraries: u64,
     rejected: u64,
@@ -71,17 +71,17 @@ impl Tally {
     }
 
     /// The keys with an outcome.
-    pub(in crate::repair) fn count(&self) -> u64 {
+    pub(crate) fn count(&self) -> u64 {
         self.restored + self.existing + self.expired
     }
 
     /// The sentence about those of so many announced keys that a running server no longer had; empty if there are none.
-    pub(in crate::repair) fn describe_rest(&self, announced: u64) -> String {
+    pub(crate) fn describe_rest(&self, announced: u64) -> String {
         describe_vanished(announced, self.count())
     }
 
     /// Fails if anything was rejected.
-    pub(in crate::repair) fn check(&self) -> Result<()> {
+    pub(crate) fn check(&self) -> Result<()> {
         let Some(first) = &self.first_rejection else { return Ok(()) };
         Err(RepairError::Failed(format!(
             "{} not restored, such as {first}.",

@@ -2,11 +2,11 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::counters::Process;
 use crate::model::cluster_view::Member;
 use crate::model::node_snapshot::NodeSnapshot;
 use crate::model::time::MonotonicTime;
 use crate::shard::{DELETING_COMMANDS, MIN_LOST_KEYS, is_most_lost};
-use crate::trackers::counters::Process;
 
 /// The keys of a node at its last reply.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]

@@ -11,28 +11,28 @@ use crate::model::time::MonotonicTime;
 
 /// A flush of one primary.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct Flush {
-    pub(crate) node: NodeId,
-    pub(crate) shard: Arc<str>,
-    pub(crate) command: FlushCommand,
+pub struct Flush {
+    pub node: NodeId,
+    pub shard: Arc<str>,
+    pub command: FlushCommand,
     /// The keys that it removed, as counted by the last poll before it.
-    pub(crate) keys: u64,
+    pub keys: u64,
     /// Whether it emptied an owner of slots that is no cache.
-    pub(crate) is_loss: bool,
+    pub is_loss: bool,
     /// The polls between which it happened.
-    pub(crate) held_until: MonotonicTime,
-    pub(crate) emptied_at: MonotonicTime,
+    pub held_until: MonotonicTime,
+    pub emptied_at: MonotonicTime,
     /// The poll that showed the command.
-    pub(crate) seen_at: MonotonicTime,
+    pub seen_at: MonotonicTime,
     /// Number of flush commands in its shard since `held_until`. An AOF has all of them.
-    pub(crate) calls: u64,
+    pub calls: u64,
 }
 
 /// What is known about the flushes of the last `flush_recent_seconds`.
 #[derive(Clone, Debug, Default)]
 pub struct Flushes {
     /// Oldest first. A flush is left out if a later one of its shard removed as many keys.
-    pub(crate) recent: Vec<Flush>,
+    pub recent: Vec<Flush>,
     /// The poll that showed the beginning of a node's present AOF; missing if that is older than the polls.
-    pub(crate) aof_begun_at: BTreeMap<NodeId, MonotonicTime>,
+    pub aof_begun_at: BTreeMap<NodeId, MonotonicTime>,
 }

@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 use super::facts::MovedLoss;
 use super::restored_slots::OpenLoss;
 use super::{KeyCounts, count_keys};
+use crate::data_loss::orphaned_keys::OrphanedKeys;
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::event_log::{NodeChange, TopologyChange};
@@ -20,7 +21,6 @@ use crate::model::node_snapshot::NodeSnapshot;
 use crate::model::slots::{SLOT_COUNT, SlotSet};
 use crate::model::time::MonotonicTime;
 use crate::shard::{MIN_LOST_KEYS, is_loss, is_most_lost};
-use crate::trackers::data_loss::orphaned_keys::OrphanedKeys;
 
 /// Polls after which moved slots are counted, if no more have followed.
 const SETTLED_POLLS: u32 = 2;
@@ -74,7 +74,7 @@ struct Move {
 
 /// The keys of all slots, and the moves that are not judged or not restored yet.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(in crate::trackers) struct MoveTracker {
+pub(crate) struct MoveTracker {
     /// Keys by slot, as last counted; empty until a count finds some.
     counts: Vec<u32>,
     /// The keys of each node when it was last counted.
@@ -86,7 +86,7 @@ pub(in crate::trackers) struct MoveTracker {
 
 impl MoveTracker {
     /// Adds a view with its topology changes and open migrations. Returns the losses, and the nodes whose keys are to be counted now.
-    pub(in crate::trackers) fn update(
+    pub(crate) fn update(
         &mut self,
         view: &ClusterView,
         changes: &[NodeChange],
@@ -132,7 +132,7 @@ impl MoveTracker {
     }
 
     /// Forgets how many keys the slots had. The losses stay.
-    pub(in crate::trackers) fn forget_keys(&mut self) {
+    pub(crate) fn forget_keys(&mut self) {
         *self = Self { losses: std::mem::take(&mut self.losses), ..Self::default() };
     }
 

@@ -2,11 +2,11 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::counters::{Span, count_growth};
 use crate::model::cluster_view::Member;
 use crate::model::impact::COMMANDS_OF_REPLICA;
 use crate::model::time::MonotonicTime;
-use crate::trackers::counters::{Span, count_growth};
-use crate::trackers::requests::NodeRequests;
+use crate::requests::NodeRequests;
 
 /// The counters of a node.
 #[derive(Clone, Copy, Debug)]

@@ -9,14 +9,14 @@ use std::sync::Arc;
 use crate::model::time::MonotonicTime;
 
 /// Length of a step, in seconds.
-pub(crate) const STEP_SECONDS: u64 = 15;
+pub const STEP_SECONDS: u64 = 15;
 
 /// Number of steps that are kept, the current one included.
 pub(crate) const MAX_STEPS: usize = 120;
 
 /// What is measured of a shard.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Figure {
+pub enum Figure {
     /// Requests per second to all its nodes.
     Requests,
     /// The share of these that fails.
@@ -28,12 +28,12 @@ pub(crate) enum Figure {
 }
 
 impl Figure {
-    pub(crate) const ALL: [Self; 4] = [Self::Requests, Self::Failed, Self::Response, Self::Busy];
+    pub const ALL: [Self; 4] = [Self::Requests, Self::Failed, Self::Response, Self::Busy];
 }
 
 /// The figures of a shard at one time. Each is stored as its logarithm, exact to three digits. A higher value has a higher code.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Point([u16; Figure::ALL.len()]);
+pub struct Point([u16; Figure::ALL.len()]);
 
 const UNKNOWN: u16 = 0;
 const ZERO: u16 = 1;
@@ -55,7 +55,7 @@ impl Point {
     }
 
     /// A figure; `None` if it is not known.
-    pub(crate) fn get(self, figure: Figure) -> Option<f64> {
+    pub fn get(self, figure: Figure) -> Option<f64> {
         match self.0[figure as usize] {
             UNKNOWN | UNREACHABLE => None,
             ZERO => Some(0.0),
@@ -77,18 +77,18 @@ impl Point {
     }
 
     /// Whether the primary has replied; `None` if it was not queried.
-    pub(crate) fn is_up(self) -> Option<bool> {
+    pub fn is_up(self) -> Option<bool> {
         let code = self.0[Figure::Response as usize];
         (code != UNKNOWN).then_some(code != UNREACHABLE)
     }
 
     /// The higher value of each figure. A primary that was unreachable in one of the points stays so.
-    pub(crate) fn merge(self, other: Self) -> Self {
+    pub fn merge(self, other: Self) -> Self {
         Self(std::array::from_fn(|index| self.0[index].max(other.0[index])))
     }
 
     /// The highest value of a figure in some points.
-    pub(crate) fn find_peak(points: &[Self], figure: Figure) -> Option<f64> {
+    pub fn find_peak(points: &[Self], figure: Figure) -> Option<f64> {
         let codes = points.iter().map(|point| point.0[figure as usize]);
         Self([codes.filter(|code| *code != UNREACHABLE).max()?; Figure::ALL.len()]).get(figure)
     }
@@ -124,22 +124,22 @@ impl ShardSeries {
     }
 
     /// Number of steps since the first poll, up to [`MAX_STEPS`].
-    pub(crate) fn count_steps(&self) -> usize {
+    pub fn count_steps(&self) -> usize {
         self.finished.len() + 1
     }
 
     /// When the first of the last `steps` steps began.
-    pub(crate) fn find_start(&self, steps: usize) -> MonotonicTime {
+    pub fn find_start(&self, steps: usize) -> MonotonicTime {
         MonotonicTime((self.step + 1).saturating_sub(steps as u64) * STEP_SECONDS * 1_000_000)
     }
 
     /// The figures of a shard in the last poll.
-    pub(crate) fn find_latest(&self, shard: &str) -> Point {
+    pub fn find_latest(&self, shard: &str) -> Point {
         self.columns.get(shard).and_then(|column| self.latest.get(column.index)).copied().unwrap_or_default()
     }
 
     /// The points of a shard in the last `steps` steps, oldest first.
-    pub(crate) fn list_points(&self, shard: &str, steps: usize) -> Vec<Point> {
+    pub fn list_points(&self, shard: &str, steps: usize) -> Vec<Point> {
         let mut points = Vec::with_capacity(steps);
         if let Some(column) = self.columns.get(shard) {
             let finished = self.finished.iter().rev().map(|step| &step[..]);

@@ -2,7 +2,7 @@
 //! collapse is found soon, and a small decrease once there are enough reads.
 
 use super::counts::Counts;
-use crate::trackers::statistics::lower_median;
+use crate::statistics::lower_median;
 
 /// Shortest time over which a hit rate is judged, in seconds.
 pub(super) const MIN_SECONDS: f32 = 120.0;

@@ -29,31 +29,31 @@ const MAX_RECENT_SECONDS: f32 = 1200.0;
 #[derive(Clone, Copy, Debug)]
 pub struct HitRate {
     /// Evicted keys per second; `None` before the second poll.
-    pub(crate) evicted: Option<f64>,
+    pub evicted: Option<f64>,
     /// The share of the reads that found their key; `None` without reads.
-    pub(crate) share: Option<f64>,
+    pub share: Option<f64>,
     /// The number of these reads.
-    pub(crate) reads: f32,
+    pub reads: f32,
     /// Whether the shard was observed for long enough to show a decrease, or its end.
-    pub(crate) is_measured: bool,
+    pub is_measured: bool,
     /// A decrease that has come with evictions. It lasts even if the evictions have ended.
-    pub(crate) decrease: Option<Decrease>,
+    pub decrease: Option<Decrease>,
 }
 
 /// A hit rate that is lower than it was in the recent past.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-pub(crate) struct Decrease {
+pub struct Decrease {
     /// When it has fallen.
-    pub(crate) since: MonotonicTime,
+    pub since: MonotonicTime,
     /// The hit rate before that. It does not change while the decrease lasts.
-    pub(crate) usual: f32,
+    pub usual: f32,
     /// The hit rate of the last minutes with reads.
-    pub(crate) hit_rate: f32,
+    pub hit_rate: f32,
     /// The share of the keys that a mass eviction has removed when it fell, or since; `None` without one.
-    pub(crate) lost_keys: Option<f32>,
+    pub lost_keys: Option<f32>,
     /// The cause of that mass eviction.
     #[serde(default)]
-    pub(crate) cause: EvictionCause,
+    pub cause: EvictionCause,
     /// Number of reads whose hit rate varies by only an eighth of the decrease, so that chance does not end it.
     min_reads: f32,
 }

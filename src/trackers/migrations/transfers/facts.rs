@@ -70,7 +70,8 @@ impl Reshard {
     }
 
     /// Whether an event is the change of slots that one of its nodes has reported.
-    pub(crate) fn includes(&self, record: &LoggedEvent) -> bool {
+    #[doc(hidden)]
+    pub fn includes(&self, record: &LoggedEvent) -> bool {
         let Event::TopologyChanged(event) = &record.event else { return false };
         matches!(event.change, TopologyChange::SlotsMoved { .. })
             && record.seen_at >= self.started_at
@@ -79,7 +80,8 @@ impl Reshard {
     }
 
     /// Returns `from a:1 to b:1: 477 slots moved in 9 s`.
-    pub(crate) fn describe(&self) -> String {
+    #[doc(hidden)]
+    pub fn describe(&self) -> String {
         let [sources, targets] = [&self.sources, &self.targets].map(|nodes| join_first(nodes, 3));
         let duration = format_seconds(self.progressed_at.seconds_since(self.started_at));
         format!("from {sources} to {targets}: {} moved in {duration}", format_count(self.moved_slots, "slot"))

@@ -44,11 +44,13 @@ pub struct Gap {
 
 impl Gap {
     /// Whether an owner of slots may have been down for a restart during this gap.
-    pub(crate) fn overlaps(&self, restart: &Restart) -> bool {
+    #[doc(hidden)]
+    pub fn overlaps(&self, restart: &Restart) -> bool {
         restart.last_seen.was_owner && restart.overlaps(self.began_at, self.began_at.plus(self.duration()))
     }
 
-    pub(crate) fn duration(&self) -> Duration {
+    #[doc(hidden)]
+    pub fn duration(&self) -> Duration {
         Duration::try_from_secs_f64(self.seconds).unwrap_or_default()
     }
 }

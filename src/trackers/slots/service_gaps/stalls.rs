@@ -10,14 +10,14 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
+use crate::counters::{Continuity, Readings, Window, count_growth};
+use crate::load::ThreadTime;
 use crate::model::clock_offset::ClockOffset;
 use crate::model::cluster_nodes::NodeId;
 use crate::model::cluster_view::{ClusterView, Member};
 use crate::model::info::Number;
 use crate::model::node_snapshot::NodeSnapshot;
 use crate::model::time::MonotonicTime;
-use crate::trackers::counters::{Continuity, Readings, Window, count_growth};
-use crate::trackers::load::ThreadTime;
 
 /// Number of times between two polls that show what is usual: at least, and at most.
 const MIN_USUAL: usize = 2;

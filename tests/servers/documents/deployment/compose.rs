@@ -127,7 +127,7 @@ fn build_context_contains_all_files_of_the_image() {
     for path in &kept {
         assert!(absolute(path).exists(), "{path}");
     }
-    for included in text("src/main.rs").split("include_str!(\"../").skip(1) {
+    for included in text("src/program.rs").split("include_str!(\"../").skip(1) {
         assert!(kept.iter().any(|path| included.starts_with(path)), "not in the context: {included:.40}");
     }
     let dockerfile = text("deploy/docker/Dockerfile");

@@ -29,7 +29,7 @@ fn unit_starts_the_program_with_valid_arguments() {
             assert!(text("deploy/debian/postinst").contains(&format!("config={}\n", file.display())));
         }
     }
-    // Must match src/systemd.rs, which sends readiness and watchdog messages.
+    // Must match src/daemon/systemd.rs, which sends readiness and watchdog messages.
     assert_eq!(unit_values("Type"), ["notify"]);
     assert_eq!(unit_values("WatchdogSec").len(), 1);
     assert_eq!(unit_values("ExecReload"), ["/bin/sh -c \"kill -HUP $MAINPID\""]);

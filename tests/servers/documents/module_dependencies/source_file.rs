@@ -7,9 +7,9 @@ use proc_macro2::{Delimiter, TokenStream, TokenTree};
 
 /// The code of one file that is a part of the program.
 pub(super) struct SourceFile {
-    /// Such as `src/parse/info.rs`.
+    /// Such as `src/cluster/parse/info.rs`.
     pub(super) name: String,
-    /// Such as `["parse", "info"]`.
+    /// The folder of the crate, and the path in it, such as `["cluster", "parse", "info"]`.
     pub(super) module: Vec<String>,
     /// Each name or path with its line. A `use` with braces gives one path for each item.
     pub(super) paths: Vec<(usize, Vec<String>)>,
@@ -21,20 +21,25 @@ pub(super) struct SourceFile {
 
 impl SourceFile {
     pub(super) fn parse(name: &str, source: &str) -> Self {
-        let module = name.trim_start_matches("src/").trim_end_matches(".rs").split('/').map(str::to_owned);
+        let module = name
+            .trim_start_matches("src/")
+            .trim_end_matches(".rs")
+            .split('/')
+            .filter(|name| *name != "lib")
+            .map(str::to_owned);
         let (paths, texts, code) = Default::default();
         let mut file = Self { name: name.to_owned(), module: module.collect(), paths, texts, code };
         file.add_tokens(source.parse().unwrap_or_else(|error| panic!("{name}: {error}")), &[]);
         file
     }
 
-    /// The paths into this crate, each from its root.
+    /// The paths into the crate of this file, each beginning with the folder of that crate.
     pub(super) fn list_own_paths(&self) -> Vec<(usize, Vec<String>)> {
         let mut own = Vec::new();
         for (line, path) in &self.paths {
             let levels = path.iter().take_while(|name| *name == "super").count();
             let absolute = match path[0].as_str() {
-                "crate" | "redis_cluster_exporter" => path[1..].to_vec(),
+                "crate" => self.module.iter().take(1).chain(&path[1..]).cloned().collect(),
                 "super" => {
                     [&self.module[..self.module.len().saturating_sub(levels)], &path[levels..]].concat()
                 }

@@ -1,0 +1,85 @@
+//! Follows the results of the checks over time: which findings are confirmed and open, which are carried for nodes that do not
+//! reply, which alerts are due, and the texts of their notifications. No check reads any of it.
+
+mod alert;
+mod carried_findings;
+mod changed_limits;
+mod changes;
+mod description;
+mod due_alerts;
+mod ending;
+mod fluctuating_findings;
+mod former_labels;
+mod lasting;
+mod open_findings;
+mod reported_nodes;
+mod text;
+mod text_format;
+mod text_limit;
+
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use crate::checks::CheckResult;
+use crate::model::cluster_labels::ClusterLabels;
+use crate::model::cluster_view::ClusterView;
+use crate::model::time::MonotonicTime;
+
+pub use alert::{Alert, AlertPlace};
+pub use ending::{ENDED, NOT_REPORTED, RECORD};
+pub(crate) use ending::{Record, RecordQuery};
+pub(crate) use former_labels::FormerAlert;
+pub use text_format::{FIRST_STEP, MORE_STEPS, NEXT_STEP};
+
+/// The findings and alerts of one cluster.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Alerts {
+    #[serde(skip)]
+    pub(crate) carried: carried_findings::CarriedFindings,
+    #[serde(skip)]
+    pub(crate) fluctuating: fluctuating_findings::FluctuatingFindings,
+    #[serde(skip)]
+    pub(crate) limits: changed_limits::ChangedLimits,
+    pub(crate) open: open_findings::FindingTracker,
+    #[serde(default)]
+    pub(crate) changes: changes::FindingChanges,
+    due: due_alerts::AlertTracker,
+    #[serde(default)]
+    labels: former_labels::FormerLabels,
+}
+
+impl Alerts {
+    /// Adds the results of a poll. Returns the alerts about which there is a decision, the most urgent first.
+    pub(crate) fn decide(
+        &mut self,
+        results: &[CheckResult],
+        view: &ClusterView,
+        interval: Duration,
+        find_record: &dyn Fn(RecordQuery<'_>) -> Option<Record>,
+    ) -> Vec<Alert> {
+        let poll = description::TextSources::new(results, view, &self.limits, find_record);
+        self.due.update(&poll, &self.carried, interval)
+    }
+
+    /// Sets the owner and the environment for the next decision.
+    pub(crate) fn set_labels(&mut self, labels: &ClusterLabels, now: MonotonicTime) {
+        self.labels.update(labels, self.due.list_due_as_ended(), now);
+    }
+
+    /// The alerts that have ended under former labels, to be reported next to these.
+    pub(crate) fn list_former(&self, alerts: &[Alert]) -> Vec<FormerAlert> {
+        self.labels.list_ended(alerts)
+    }
+
+    /// Prepares what was stored for the first poll after an absence of the exporter.
+    pub(crate) fn resume(&mut self, absence: Duration) {
+        self.open.resume();
+        self.due.resume(absence);
+    }
+
+    /// Forgets the alerts of the previous cluster. Its open findings stay, so that the next poll reports their end.
+    pub(crate) fn forget_cluster(&mut self) {
+        *self = Self { open: std::mem::take(&mut self.open), ..Self::default() };
+    }
+}

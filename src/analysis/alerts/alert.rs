@@ -1,0 +1,58 @@
+//! Whether the alert of a check is due: the decision that Prometheus reports.
+
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use crate::checks::Check;
+use crate::model::cluster_view::ClusterView;
+use crate::model::finding::{Finding, Severity};
+
+/// The state of one alert. There is none while the problem has not lasted for long enough, and while the result is unknown.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Alert {
+    /// Code of the check.
+    pub check: &'static str,
+    /// Its configured severity.
+    pub severity: Severity,
+    /// Where the problem is.
+    pub place: AlertPlace,
+    /// Whether somebody must be notified; `false` if the problem is over, or there is none.
+    pub is_due: bool,
+    /// What is wrong and what to do. Only an alert that is due can have it. Steps that do not fit into one label of a
+    /// metric are a second line.
+    pub text: Option<Arc<str>>,
+    /// Whether it is due for nothing but planned work; `None` if its check never reports such work.
+    #[doc(hidden)]
+    pub is_planned: Option<bool>,
+}
+
+impl Alert {
+    /// The two labels of its text: the finding with its first steps, and the further steps.
+    #[doc(hidden)]
+    pub fn text_labels(&self) -> Option<(&str, &str)> {
+        let text = self.text.as_deref()?;
+        Some(text.split_once('\n').unwrap_or((text, "")))
+    }
+}
+
+/// Where the problem of an alert is. Parts that are not a single one are empty.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct AlertPlace {
+    /// The shard.
+    pub shard: Arc<str>,
+    /// The label of the node. Checks that are P1 by default have one alert for all nodes of a shard.
+    pub node: Arc<str>,
+}
+
+impl AlertPlace {
+    /// The place of the alert that a finding of this check causes.
+    pub(crate) fn from_finding(check: &Check, finding: &Finding, view: &ClusterView) -> Self {
+        let subject = &finding.subject;
+        let node = match &subject.nodes[..] {
+            [node] if check.severity != Severity::P1 => Arc::clone(node),
+            _ => Arc::default(),
+        };
+        Self { shard: Arc::from(subject.shard_in(view).unwrap_or_default()), node }
+    }
+}

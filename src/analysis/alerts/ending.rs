@@ -1,0 +1,179 @@
+//! The text of an alert that outlasts its problem: what has ended, for how long clients were affected, and what is still open.
+//!
+//! A resolved message has the last text of its alert. A message can also be sent while the alert still fires, so the text does not call it
+//! resolved.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::changed_limits::ChangedLimits;
+use crate::advice::Causes;
+use crate::checks::{Check, CheckResult};
+use crate::model::cluster_nodes::NodeId;
+use crate::model::cluster_view::ClusterView;
+use crate::model::finding::{Finding, NodeGroup, Severity, Subject};
+use crate::model::formats::join_first;
+use crate::model::time::MonotonicTime;
+
+/// Begins the text if the replies show the end, and if they do not. Notification templates rely on both.
+pub const ENDED: &str = "Ended at ";
+pub const NOT_REPORTED: &str = "No longer reported since ";
+
+/// Begins the last sentence, which has the id of the record. Notification templates make a link of it.
+pub const RECORD: &str = " Record of the incident: ";
+
+/// The most problems or nodes that a sentence names.
+const MAX_NAMED: usize = 2;
+
+/// Which record an alert belongs to.
+#[derive(Clone, Copy)]
+pub(crate) struct RecordQuery<'a> {
+    /// Its id, if it was found before.
+    pub(crate) id: Option<u64>,
+    pub(crate) check: &'a str,
+    /// Empty if the problem was in no single shard.
+    pub(crate) shard: &'a str,
+    pub(crate) last_seen: MonotonicTime,
+}
+
+/// What the text takes from the record of an incident.
+pub(crate) struct Record {
+    pub(crate) id: u64,
+    /// A sentence about the time for which clients were affected.
+    pub(crate) clients: String,
+    pub(crate) has_remaining_steps: bool,
+}
+
+/// What an alert has reported.
+#[derive(Clone, Debug)]
+pub(super) struct Problem {
+    check: &'static Check,
+    title: String,
+    subject: Subject,
+    shard: String,
+    nodes: Vec<NodeId>,
+    /// The largest group that it was a part of. A group shrinks while its nodes return.
+    group: Option<Arc<NodeGroup>>,
+    last_seen: MonotonicTime,
+    /// The first poll since then that did not show it.
+    ended_at: Option<MonotonicTime>,
+    record: Option<u64>,
+}
+
+impl Problem {
+    pub(super) fn new(check: &'static Check, finding: &Finding, view: &ClusterView) -> Self {
+        Self {
+            check,
+            title: check.write_title(finding, view),
+            subject: finding.subject.clone(),
+            shard: finding.subject.shard_in(view).unwrap_or_default().to_owned(),
+            nodes: finding.list_members(view).map(|node| node.id).collect(),
+            group: finding.group.clone(),
+            last_seen: view.polled_at,
+            ended_at: None,
+            record: None,
+        }
+    }
+
+    /// Adds a poll that shows it. It keeps its title, because the last polls show only what is left during a repair.
+    pub(super) fn follow(&mut self, finding: &Finding, view: &ClusterView) {
+        let group =
+            [finding.group.clone(), self.group.take()].into_iter().flatten().max_by_key(|it| it.nodes.len());
+        if self.subject.nodes != finding.subject.nodes {
+            *self = Self::new(self.check, finding, view);
+        }
+        (self.group, self.last_seen, self.ended_at, self.record) = (group, view.polled_at, None, None);
+    }
+
+    /// Adds a poll that does not show it, and returns the time since it was last seen.
+    pub(super) fn add_poll_without(&mut self, now: MonotonicTime) -> Duration {
+        self.ended_at.get_or_insert(now);
+        now.duration_since(self.last_seen)
+    }
+
+    /// `open` is the result of [`describe_open`].
+    pub(super) fn describe_end(
+        &mut self,
+        results: &[CheckResult],
+        open: &str,
+        view: &ClusterView,
+        limits: &ChangedLimits,
+        find_record: &dyn Fn(RecordQuery<'_>) -> Option<Record>,
+    ) -> String {
+        let own = results.iter().filter(|result| result.check.is(self.check));
+        let findings = Vec::from_iter(own.flat_map(|result| result.state.findings()));
+        // The name of a shard can change while its problem lasts.
+        let has_moved =
+            findings.iter().any(|it| it.list_members(view).any(|node| self.nodes.contains(&node.id)));
+        let silent = self.list_silent_nodes(view);
+        let ended_at = self.ended_at.unwrap_or(view.polled_at);
+        let changed_key = limits.find_key(self.check, ended_at);
+        let may_go_on = self.check.expires || has_moved || !silent.is_empty() || changed_key.is_some();
+        let start = if may_go_on { NOT_REPORTED } else { ENDED };
+        let when = view.format_time(ended_at);
+        let mut text = format!("{start}{when}: {}.", self.choose_title(&findings, view));
+        if let Some(key) = changed_key {
+            text += &format!(" It may go on, because {key} was changed in the exporter's configuration.");
+        } else if !silent.is_empty() {
+            text += &format!(
+                " It may go on, because the exporter gets no reply from {}.",
+                join_first(silent, MAX_NAMED)
+            );
+        }
+        let query = RecordQuery {
+            id: self.record,
+            check: self.check.code,
+            shard: &self.shard,
+            last_seen: self.last_seen,
+        };
+        let Some(record) = find_record(query) else { return text + open };
+        self.record = Some(record.id);
+        let steps = if record.has_remaining_steps { " Steps may remain: see the record." } else { "" };
+        format!("{text} {}{open}{steps}{RECORD}{}.", record.clients, record.id)
+    }
+
+    /// The nodes whose silence may only hide the problem. Whether slots are served shows without their former owner.
+    fn list_silent_nodes<'a>(&self, view: &'a ClusterView) -> Vec<&'a str> {
+        let is_served = self
+            .subject
+            .slots
+            .as_ref()
+            .is_some_and(|slots| slots.difference(&view.coverage.covered).is_empty());
+        let nodes = self
+            .nodes
+            .iter()
+            .filter(|_| self.check.ends_split_brain || !is_served)
+            .filter_map(|id| view.member(*id));
+        nodes.filter(|node| !node.is_up()).map(|node| &*node.label).collect()
+    }
+
+    /// The title of the group if the problem has ended for all its nodes. `findings` are the present ones of the check.
+    fn choose_title(&self, findings: &[&Finding], view: &ClusterView) -> String {
+        let Some(group) = &self.group else { return self.title.clone() };
+        let is_left =
+            findings.iter().any(|it| it.list_members(view).any(|node| group.nodes.contains(&node.id)));
+        let mut nodes = group.nodes.iter().filter_map(|id| view.member(*id));
+        let are_back = nodes.all(|node| node.is_up() && !node.is_failed);
+        if is_left || (!are_back && self.check.severity != Severity::P1) {
+            self.title.clone()
+        } else if are_back && !self.check.ends_split_brain {
+            group.title.clone()
+        } else {
+            format!("{} ({})", self.check.name_problem(), group.name)
+        }
+    }
+}
+
+/// A sentence about the P1 and P2 problems of this poll, with a space before it.
+pub(super) fn describe_open(causes: &Causes<'_>, view: &ClusterView) -> String {
+    let open = Vec::from_iter(
+        causes.list_problems().into_iter().filter(|(result, _)| result.severity <= Severity::P2),
+    );
+    if open.is_empty() {
+        return " No P1 or P2 finding is open.".to_owned();
+    }
+    let titles = open.iter().map(|(result, finding)| {
+        format!("{} {}", result.severity.as_str(), result.check.write_title_of_group(finding, view))
+    });
+    format!(" Still open: {}.", join_first(titles, MAX_NAMED))
+}

@@ -1,0 +1,49 @@
+//! Remembers the alerts that were due when the owner or the environment of their cluster changed. With other labels an alert is
+//! another series, and the rules would keep the former one firing unless it is reported as ended.
+
+use serde::{Deserialize, Serialize};
+
+use super::alert::Alert;
+use super::due_alerts::REPORTED_AFTER_END;
+use crate::model::cluster_labels::ClusterLabels;
+use crate::model::time::MonotonicTime;
+
+/// An alert that has ended under these labels.
+#[derive(Clone, Debug)]
+pub struct FormerAlert {
+    pub labels: ClusterLabels,
+    pub alert: Alert,
+    ended_at: MonotonicTime,
+}
+
+/// Follows the labels of one cluster.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(super) struct FormerLabels {
+    /// Those of the last poll.
+    current: ClusterLabels,
+    #[serde(skip)]
+    ended: Vec<FormerAlert>,
+}
+
+impl FormerLabels {
+    /// Adds the labels of a poll. `due` are the alerts that were due before it.
+    pub(super) fn update(
+        &mut self,
+        labels: &ClusterLabels,
+        due: impl Iterator<Item = Alert>,
+        now: MonotonicTime,
+    ) {
+        if *labels != self.current {
+            let former = std::mem::replace(&mut self.current, labels.clone());
+            self.ended.extend(due.map(|alert| FormerAlert { labels: former.clone(), alert, ended_at: now }));
+        }
+        self.ended.retain(|it| it.labels != *labels && now.duration_since(it.ended_at) < REPORTED_AFTER_END);
+    }
+
+    /// The former alerts to report next to these. Those of a check without a decision wait, because the rules would read them as
+    /// the end of the problem.
+    pub(super) fn list_ended(&self, alerts: &[Alert]) -> Vec<FormerAlert> {
+        let ended = self.ended.iter();
+        ended.filter(|former| alerts.iter().any(|alert| alert.check == former.alert.check)).cloned().collect()
+    }
+}

@@ -1,0 +1,224 @@
+//! The format of the text of a notification: what is wrong, where, and the steps to take.
+//!
+//! Notification templates rely on its format: only a step begins with [`FIRST_STEP`] or [`NEXT_STEP`], and backquotes enclose code.
+//! Names from servers cannot imitate either.
+//!
+//! The alert rule reads it from two labels of `rediscluster_alert_text`. The label `text` has the finding and the first steps,
+//! and `more_steps` has the next steps. Each label has as many whole steps as fit into 1000 bytes. The templates show only the
+//! first step, and shorten a message from the end of its summary.
+
+use std::sync::Arc;
+
+use itertools::Itertools;
+
+use crate::advice::{self, Step};
+use crate::model::control_characters::replace_control_characters;
+
+/// Maximum length of each of its two labels, in bytes. A longer label than the limit of a Prometheus server fails the whole scrape,
+/// and the limit of Azure's is 1023.
+const MAX_LENGTH: usize = 1000;
+/// Maximum length of the part before the steps.
+const MAX_SUMMARY_LENGTH: usize = 700;
+/// Length to which that part is cut if the first step fits only then.
+const MIN_SUMMARY_LENGTH: usize = 300;
+const SENTENCE_END: &str = ". ";
+/// Begins the first step.
+pub const FIRST_STEP: &str = " First: ";
+/// Begins each further step, followed by its number and a colon.
+pub const NEXT_STEP: &str = " Step ";
+/// Ends a label that has no room for all steps.
+pub const MORE_STEPS: &str = " The status page has the remaining steps.";
+
+/// Length to which a first step is cut if it has no room with its commands.
+const SHORT_STEP_LENGTH: usize = 200;
+
+/// The two parts of a text. Its second label begins with a line end in the steps.
+#[derive(Clone, Debug)]
+pub(super) struct Parts {
+    summary: String,
+    steps: String,
+}
+
+impl Parts {
+    /// Keeps as many whole steps as fit: half a command, or half of the commands of a step, can do harm.
+    pub(super) fn new(summary: &str, steps: &[Step]) -> Self {
+        let first = steps.first();
+        let steps = steps.iter().zip(1..).map(|(step, number)| format_step(number, step));
+        let steps = steps.take_while_inclusive(|step| step.len() <= MAX_LENGTH).collect_vec();
+        let summary = hide_step_marks(&summary.replace('`', "'"));
+        let room =
+            MAX_LENGTH.saturating_sub(steps.first().map_or(0, |first| measure(first)) + MORE_STEPS.len());
+        let limit = if room < MIN_SUMMARY_LENGTH { MAX_SUMMARY_LENGTH } else { room.min(MAX_SUMMARY_LENGTH) };
+        let summary = shorten(&replace_control_characters(&summary), limit);
+        let (mut text, count) = take_steps(&steps, MAX_LENGTH - measure(&summary));
+        if let (more, 1..) = take_steps(&steps[count..], MAX_LENGTH) {
+            text += &format!("\n{more}");
+        } else if let Some(first) = first.filter(|_| count == 0) {
+            let words =
+                format_step(1, &Step { text: first.text.clone(), commands: Vec::new() }).replace('`', "");
+            text = shorten(&words, SHORT_STEP_LENGTH) + MORE_STEPS;
+        }
+        Self { summary, steps: text }
+    }
+
+    /// Whether they differ in nothing but quantities in the summary. Addresses and ids are no quantities.
+    pub(super) fn is_like(&self, other: &Self) -> bool {
+        let is_no_quantity = |word: &&str| {
+            let word = word.trim_matches(|c: char| c.is_ascii_punctuation());
+            !word.replacen('.', "", 1).bytes().all(|c| c.is_ascii_digit())
+        };
+        let [ours, theirs] = [self, other].map(|parts| parts.summary.split(' ').filter(is_no_quantity));
+        self.steps == other.steps && ours.eq(theirs)
+    }
+
+    pub(super) fn join(&self) -> Arc<str> {
+        format!("{}{}", self.summary, self.steps).into()
+    }
+}
+
+/// The first sentence of a summary, and the rest with the space before it.
+pub(super) fn split_first_sentence(summary: &str) -> (&str, &str) {
+    summary.split_at(summary.find(SENTENCE_END).map_or(summary.len(), |end| end + 1))
+}
+
+/// A step with a command that would break the format is only on the status page: to change the command would make it wrong.
+fn format_step(number: usize, step: &Step) -> String {
+    let mut text = if number == 1 { FIRST_STEP.to_owned() } else { format!("{NEXT_STEP}{number}: ") };
+    text += &hide_step_marks(&advice::to_plain_text(&step.text));
+    if step.commands.iter().any(|it| it.line.contains('`') || hide_step_marks(&it.line) != it.line) {
+        return replace_control_characters(&text).into_owned() + " The status page has its commands.";
+    }
+    // After a command, the host of the step would read as the place to run it.
+    let has_line = step.commands.iter().any(|command| !command.line.is_empty());
+    for command in step.commands.iter().filter(|command| !has_line || !command.line.is_empty()) {
+        if !command.line.is_empty() {
+            text += &format!(" `{}`", command.line);
+        }
+        if !command.comment.is_empty() {
+            text += &format!(" ({})", hide_step_marks(&command.comment));
+        }
+    }
+    replace_control_characters(&text).into_owned()
+}
+
+/// Writes a no-break space into what looks like the beginning of a step.
+fn hide_step_marks(text: &str) -> String {
+    let mut words = text.split(' ').peekable();
+    let mut hidden = String::with_capacity(text.len());
+    while let Some(word) = words.next() {
+        hidden += word;
+        let number = words.peek().and_then(|next| next.strip_suffix(':'));
+        let is_numbered =
+            word == NEXT_STEP.trim() && number.is_some_and(|it| it.bytes().all(|c| c.is_ascii_digit()));
+        if word == FIRST_STEP.trim() || is_numbered {
+            hidden.push('\u{a0}');
+        } else if words.peek().is_some() {
+            hidden.push(' ');
+        }
+    }
+    hidden
+}
+
+/// Joins the first steps that fit into so many bytes. Also returns their number.
+fn take_steps(steps: &[String], room: usize) -> (String, usize) {
+    let mut text = String::new();
+    for (count, step) in steps.iter().enumerate() {
+        let end = if count + 1 == steps.len() { 0 } else { MORE_STEPS.len() };
+        if measure(&text) + measure(step) + end > room {
+            return (text + MORE_STEPS, count);
+        }
+        text += step;
+    }
+    (text, steps.len())
+}
+
+/// The length of a text as a label value, where a backslash precedes quotes and backslashes.
+fn measure(text: &str) -> usize {
+    text.len() + memchr::memchr2_iter(b'"', b'\\', text.as_bytes()).count()
+}
+
+/// Cuts a summary to so many bytes, after a sentence. A longer first sentence is cut after a word, so that no address turns into another one.
+fn shorten(summary: &str, limit: usize) -> String {
+    const CUT: &str = "…";
+    if measure(summary) <= limit {
+        return summary.to_owned();
+    }
+    let (mut text, mut length) = (String::new(), CUT.len());
+    for word in summary.split_inclusive(' ') {
+        length += measure(word);
+        if length > limit {
+            break;
+        }
+        text += word;
+    }
+    match text.rsplit_once(SENTENCE_END) {
+        Some((sentences, _)) => format!("{sentences}."),
+        None => text + CUT,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::advice::ShellCommand;
+
+    fn step(line: &str) -> Step {
+        Step {
+            text: "Run:".into(),
+            commands: vec![ShellCommand { line: line.into(), comment: String::new() }],
+        }
+    }
+
+    #[test]
+    fn only_quantities_of_the_summary_are_no_difference() {
+        let first = Parts::new("10.0.0.1:6379 on 10.0.0.1 uses 1.5 GB (81 %).", &[step("SETSLOT 5")]);
+        for (summary, command, is_like) in [
+            ("10.0.0.1:6379 on 10.0.0.1 uses 12.0 GB (99 %).", "SETSLOT 5", true),
+            ("10.0.0.1:6380 on 10.0.0.1 uses 1.5 GB (81 %).", "SETSLOT 5", false),
+            ("10.0.0.1:6379 on 10.0.0.2 uses 1.5 GB (81 %).", "SETSLOT 5", false),
+            ("10.0.0.1:6379 on 10.0.0.1 uses 1.5 GB (81 %).", "SETSLOT 6", false),
+        ] {
+            assert_eq!(first.is_like(&Parts::new(summary, &[step(command)])), is_like, "{summary} {command}");
+        }
+    }
+
+    #[test]
+    fn steps_are_whole_or_left_out_with_all_that_follow() {
+        for length in 1..MAX_LENGTH {
+            let long = "ä\"".repeat(length / 2) + &"x".repeat(length % 2);
+            let parts = Parts::new(&"nöde:1 ".repeat(200), &[step("one"), step(&long), step("three")]);
+            let text = parts.join();
+            let (first, more) = text.split_once('\n').unwrap_or((&text, ""));
+            assert!(measure(first) <= MAX_LENGTH && measure(more) <= MAX_LENGTH, "{text}");
+            assert!(first.contains("nöde:1 … First: Run: `one`"), "{text}");
+            assert_eq!(text.contains("Step"), text.contains(&format!(" Step 2: Run: `{long}`")), "{text}");
+            for label in [first, &text] {
+                assert!(label.ends_with("`three`") || label.ends_with(MORE_STEPS), "{text}");
+            }
+        }
+    }
+
+    #[test]
+    fn names_from_servers_imitate_no_step_and_no_code() {
+        let steps = [step("one"), step("ACL DELUSER 'a`b'"), step("ACL DELUSER 'a Step 9: b'")];
+        let text = Parts::new("User x First: run `rm` Step 2: y differs.", &steps).join();
+        let expected = "User x First:\u{a0}run 'rm' Step\u{a0}2: y differs. First: Run: `one` \
+            Step 2: Run: The status page has its commands. Step 3: Run: The status page has its commands.";
+        assert_eq!(&*text, expected);
+    }
+
+    #[test]
+    fn summary_loses_whole_sentences() {
+        assert_eq!(
+            shorten("It uses 1.5 GB. It is full. It refuses all writes.", 45),
+            "It uses 1.5 GB. It is full."
+        );
+    }
+
+    #[test]
+    fn summary_makes_room_for_the_first_step() {
+        let long = "x".repeat(600);
+        let text = Parts::new(&"node:1 ".repeat(200), &[step(&long), step("two")]).join();
+        assert!(text.len() <= MAX_LENGTH && text.starts_with("node:1 ") && text.contains(&long), "{text}");
+    }
+}

@@ -1,0 +1,221 @@
+//! What the exporter remembers of one cluster from poll to poll. [`History`] owns the trackers, which checks read, and the alerts
+//! and incidents, which read the checks. It survives a reload of the configuration, and as a state file a restart of the exporter.
+
+mod restore;
+mod state_file;
+mod stored_events;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::alerts::{Alert, Alerts, FormerAlert, RecordQuery};
+use crate::checks::CheckResult;
+use crate::incidents::{Incident, Incidents, PollFacts, SlotSeconds};
+use crate::model::address::Target;
+use crate::model::check_limits::{Expect, Limits};
+use crate::model::cluster_labels::ClusterLabels;
+use crate::model::cluster_nodes::NodeId;
+use crate::model::cluster_view::ClusterView;
+use crate::model::event_log::{Event, EventLog, LoggedEvent};
+use crate::model::node_snapshot::KeyCount;
+use crate::model::time::MonotonicTime;
+use crate::parse::ParseCache;
+use crate::parse::blocked_clients::{BlockedClients, ListFailure};
+use crate::parse::slow_log::SlowLog;
+use crate::trackers::HistorySummary;
+use crate::trackers::Trackers;
+use crate::trackers::failover::ClientListResult;
+use crate::trackers::load::HotSlot;
+use crate::trackers::membership::IdsByCluster;
+use crate::trackers::previous_poll::PreviousPoll;
+
+pub use state_file::StateIdentity;
+#[doc(hidden)]
+pub use state_file::{SavedState, StateError};
+
+/// What the exporter remembers of one cluster from poll to poll.
+#[derive(Clone, Debug, Default)]
+pub struct History {
+    /// Parsed replies of the last poll, so that identical replies are not parsed again.
+    pub parse_cache: ParseCache,
+    /// The view of the last poll.
+    pub last_view: Option<Arc<ClusterView>>,
+    /// Key counts that are not complete yet, by node address. `total_keys` is the smallest DBSIZE so far.
+    pub partial_key_counts: BTreeMap<Target, KeyCount>,
+    /// The slots that keep busy nodes busy, by node address.
+    pub hot_slots: BTreeMap<Target, Vec<HotSlot>>,
+    /// Whether the host names to which clients are directed resolve.
+    pub resolved_names: BTreeMap<Arc<str>, bool>,
+    trackers: Trackers,
+    alerts: Alerts,
+    event_log: Arc<EventLog>,
+    /// They belong to the configured cluster, whichever nodes it has.
+    incidents: Incidents,
+    /// Time between polls.
+    interval: Duration,
+    /// Whether the polls are read from captures, so that no further poll can follow.
+    is_from_captures: bool,
+    /// What is left to do with a state file.
+    restore: restore::Progress,
+}
+
+impl History {
+    /// Creates the history for polls that are read from captures.
+    #[doc(hidden)]
+    pub fn for_captures() -> Self {
+        Self { is_from_captures: true, ..Self::default() }
+    }
+
+    /// Adds the view of a new poll. Returns the previous poll, and what the checks need to know of all earlier ones.
+    pub fn add_view(
+        &mut self,
+        view: &Arc<ClusterView>,
+        interval: Duration,
+        limits: &Limits,
+    ) -> (PreviousPoll, HistorySummary) {
+        self.parse_cache.remove_unused();
+        self.interval = interval;
+        let last = self.last_poll().cloned().filter(|_| !view.is_other_cluster);
+        self.continue_restore(view);
+        if view.is_other_cluster {
+            self.forget_cluster();
+        }
+        self.last_view = Some(Arc::clone(view));
+        let previous = self.trackers.last_replies.find_previous_poll(view, last);
+        let mut summary = self.trackers.update(view, &previous, &self.resolved_names, interval, limits);
+        summary.hot_slots.clone_from(&self.hot_slots);
+        summary.is_from_captures = self.is_from_captures;
+        (previous, summary)
+    }
+
+    /// Forgets what was read of the previous cluster, and its alerts. The events stay.
+    fn forget_cluster(&mut self) {
+        self.partial_key_counts.clear();
+        self.hot_slots.clear();
+        self.resolved_names.clear();
+        self.alerts.forget_cluster();
+    }
+
+    /// Stores the nodes of each other cluster that shares none with this one. Returns those of all, as they were when they last
+    /// did not.
+    pub fn add_other_clusters(
+        &mut self,
+        view: &ClusterView,
+        others: &[(Arc<str>, Arc<BTreeSet<NodeId>>)],
+    ) -> Arc<IdsByCluster> {
+        self.trackers.separate_clusters.update(view, others);
+        Arc::clone(&self.trackers.separate_clusters.ids)
+    }
+
+    /// Adds the last findings about nodes that do not reply now.
+    pub fn add_last_findings(&mut self, check_results: &mut [CheckResult], view: &ClusterView) {
+        self.alerts.carried.complete(check_results, view, self.trackers.reset_nodes());
+    }
+
+    /// Adds to each finding what has changed at the same time.
+    pub(crate) fn add_changes(&mut self, check_results: &mut [CheckResult], view: &ClusterView) {
+        self.alerts.changes.add_to_findings(check_results, view, &self.trackers.rises);
+    }
+
+    /// Stores the clients that a previous primary redirects, for the next polls.
+    pub fn add_redirected_clients(&mut self, old_primary: NodeId, clients: ClientListResult) {
+        self.trackers.add_redirected_clients(old_primary, clients);
+    }
+
+    /// Stores the blocked clients of an owner of slots, for the next poll.
+    #[doc(hidden)]
+    pub fn add_blocked_clients(&mut self, owner: NodeId, list: Result<BlockedClients, ListFailure>) {
+        self.trackers.add_blocked_clients(owner, list);
+    }
+
+    /// Stores the slow log of a node, for the next polls.
+    #[doc(hidden)]
+    pub fn add_slow_log(&mut self, node: NodeId, log: SlowLog) {
+        self.trackers.add_slow_log(node, log);
+    }
+
+    /// Stores the names that DNS has for the address of a node, for the next poll.
+    #[doc(hidden)]
+    pub fn add_host_names(&mut self, node: NodeId, names: Vec<String>) {
+        self.trackers.host_names.add_lookup(node, names);
+    }
+
+    /// Gives the members of a new view the names of their pods or hosts.
+    pub(crate) fn name_hosts(&mut self, view: &mut ClusterView) {
+        view.host_names = self.trackers.host_names.update(view);
+    }
+
+    /// Stores the limits of a poll, so that the end of an alert can name a changed limit.
+    pub(crate) fn add_limits(&mut self, limits: &Limits, expect: &Expect, now: MonotonicTime) {
+        self.alerts.limits.update(limits, expect, now);
+    }
+
+    /// Decides which alerts are due.
+    pub fn decide_alerts(&mut self, check_results: &[CheckResult], view: &ClusterView) -> Vec<Alert> {
+        let find_record = |query: RecordQuery<'_>| self.incidents.find_record(query);
+        self.alerts.decide(check_results, view, self.interval, &find_record)
+    }
+
+    /// Decides which alerts of a cluster with these labels are due. Also returns those that have ended under its former labels.
+    pub(crate) fn decide_labelled_alerts(
+        &mut self,
+        check_results: &[CheckResult],
+        view: &ClusterView,
+        labels: &ClusterLabels,
+    ) -> (Vec<Alert>, Vec<FormerAlert>) {
+        self.alerts.set_labels(labels, view.polled_at);
+        let alerts = self.decide_alerts(check_results, view);
+        let former = self.alerts.list_former(&alerts);
+        (alerts, former)
+    }
+
+    /// Holds back the findings about fluctuating values until several polls confirm them, and keeps those open that keep returning.
+    pub(crate) fn smooth_findings(
+        &mut self,
+        check_results: &mut [CheckResult],
+        alerts: &[Alert],
+        view: &ClusterView,
+    ) {
+        if !self.is_from_captures {
+            self.alerts.fluctuating.smooth(check_results, alerts, view);
+        }
+    }
+
+    /// Sets since when each finding has been open. Adds the topology changes in `summary`, and the findings that opened or
+    /// closed, to the event log, and returns the log.
+    pub fn record_findings(
+        &mut self,
+        check_results: &mut [CheckResult],
+        summary: &HistorySummary,
+        now: MonotonicTime,
+    ) -> Arc<EventLog> {
+        let changes = summary.changes.iter().map(|event| Event::TopologyChanged(event.clone()));
+        let changes = changes.chain(self.trackers.take_events());
+        for event in changes.chain(self.alerts.open.update(check_results, now)) {
+            Arc::make_mut(&mut self.event_log).push(LoggedEvent { seen_at: now, event });
+        }
+        Arc::clone(&self.event_log)
+    }
+
+    /// Whether the next poll is one of the first after a start with a state, in which stored findings may still be missing.
+    pub(crate) fn is_resuming(&self) -> bool {
+        self.alerts.open.is_resuming()
+    }
+
+    /// The incidents with steps that still help, newest first.
+    pub(crate) fn list_remaining_work(&self, now: MonotonicTime) -> Vec<Arc<Incident>> {
+        self.incidents.list_with_work(now)
+    }
+
+    /// The primaries whose holds a step on the status page sets or ends.
+    #[doc(hidden)]
+    pub fn list_possible_holders(&self) -> impl Iterator<Item = NodeId> {
+        self.incidents.list_possible_holders()
+    }
+
+    /// Adds a poll to the incidents. Returns them, newest first, and the time with and without service since the exporter started.
+    pub(crate) fn record_incidents(&mut self, poll: &PollFacts<'_>) -> (Vec<Arc<Incident>>, SlotSeconds) {
+        (self.incidents.update(poll), self.incidents.service_totals())
+    }
+}

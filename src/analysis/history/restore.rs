@@ -1,0 +1,142 @@
+//! Turns a history into a [`SavedState`], and continues with one.
+//!
+//! A state belongs to the cluster with its node ids, whatever that is called. It is used when nodes with most of these ids reply,
+//! and dropped when others do. After a short absence with the same seeds it is used at once, because the nodes may all be down,
+//! or may have lost their ids. Its incidents are always used, unless it was saved under another name: nothing of such a state is used
+//! before the ids match.
+//!
+//! A state is from the future if the wall clock is behind, as on another host. Its times are then moved back, as if its last poll had
+//! just ended. Its real age is not known, so it loses what a state loses that is as old as the clock is behind.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::History;
+use super::state_file::SavedState;
+use super::stored_events::{restore_events, store_events};
+use crate::model::address::Target;
+use crate::model::cluster_nodes::NodeId;
+use crate::model::cluster_view::{ClusterView, is_same_cluster};
+use crate::model::time::MonotonicTime;
+use crate::trackers::SHORT_ABSENCE;
+
+/// Age above which only the events of a state are used.
+const MAX_AGE: Duration = Duration::from_secs(86_400);
+
+/// What is left to do with a state.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Progress {
+    /// Whether the last view only lists the members of the state.
+    is_view_stored: bool,
+    /// The node ids of the state, ascending, until the nodes that reply show whether it is theirs.
+    unconfirmed_ids: Option<Vec<NodeId>>,
+    /// The state, if it is not used before that.
+    waiting: Option<Box<SavedState>>,
+    /// How far the last poll of the state was in the future.
+    clock_error: Duration,
+}
+
+impl History {
+    /// The state after the last poll. `None` if a file must not be replaced by it: nothing is known yet, or the state of the
+    /// file still waits for the nodes to reply.
+    #[doc(hidden)]
+    pub fn to_state(&self, seeds: &[Target]) -> Option<SavedState> {
+        let view = self.last_poll().filter(|_| self.restore.waiting.is_none())?;
+        let (events, added_events) = store_events(&self.event_log);
+        Some(SavedState {
+            polled_at: view.polled_at,
+            wall_clock_ahead: view.wall_clock.micros_ahead(),
+            seeds: seeds.to_vec(),
+            members: view.members.clone(),
+            trackers: self.trackers.clone(),
+            alerts: self.alerts.clone(),
+            events,
+            added_events,
+            incidents: self.incidents.clone(),
+        })
+    }
+
+    /// A history that continues with a state. `seeds` are those that are configured now.
+    #[doc(hidden)]
+    pub fn from_state(state: SavedState, seeds: &[Target], now: MonotonicTime) -> Self {
+        let mut history = Self::from_state_of_other_name(state, seeds, now);
+        let Some(mut state) = history.restore.waiting.take() else { return history };
+        history.incidents = std::mem::take(&mut state.incidents);
+        let absence = now.duration_since(state.polled_at);
+        if history.restore.is_view_stored && absence.max(history.restore.clock_error) <= SHORT_ABSENCE {
+            history.resume(*state, absence);
+        } else {
+            history.restore.waiting = Some(state);
+        }
+        history
+    }
+
+    /// A history that continues with a state as soon as nodes reply with its ids. Until then it has only their addresses.
+    #[doc(hidden)]
+    pub fn from_state_of_other_name(mut state: SavedState, seeds: &[Target], now: MonotonicTime) -> Self {
+        let mut history = Self::default();
+        let (absence, clock_error) =
+            (now.duration_since(state.polled_at), state.polled_at.duration_since(now));
+        if !clock_error.is_zero() {
+            let Ok(moved) = state.move_back(clock_error) else { return history };
+            state = moved;
+        }
+        history.restore.clock_error = clock_error;
+        let age = absence.max(clock_error);
+        history.restore.unconfirmed_ids = Some(state.list_node_ids());
+        let members = std::mem::take(&mut state.members);
+        // Otherwise the old addresses may lead to a cluster that is no longer meant.
+        let has_same_seeds = seeds.iter().any(|seed| state.seeds.contains(seed));
+        if has_same_seeds && age <= MAX_AGE {
+            history.last_view = Some(Arc::new(ClusterView::from_members(members, state.polled_at)));
+            history.restore.is_view_stored = true;
+        }
+        history.restore.waiting = Some(Box::new(state));
+        history
+    }
+
+    /// A history that has only the addresses and the ids of the members in a state.
+    #[doc(hidden)]
+    pub fn from_saved_addresses(state: SavedState, seeds: &[Target], now: MonotonicTime) -> Self {
+        let mut history = Self::from_state_of_other_name(state, seeds, now);
+        history.restore.waiting = None;
+        history
+    }
+
+    /// The view of the last poll of this process.
+    #[doc(hidden)]
+    pub fn last_poll(&self) -> Option<&Arc<ClusterView>> {
+        self.last_view.as_ref().filter(|_| !self.restore.is_view_stored)
+    }
+
+    /// Uses or drops the state when the first view shows which nodes the cluster has.
+    pub(super) fn continue_restore(&mut self, view: &ClusterView) {
+        self.restore.is_view_stored = false;
+        let Some(ids) = self.restore.unconfirmed_ids.take_if(|_| !view.node_tables.is_empty()) else {
+            return;
+        };
+        let is_same = !view.is_other_cluster && is_same_cluster(ids.iter().copied(), view.ids());
+        match self.restore.waiting.take() {
+            Some(state) if is_same => {
+                let absence = view.polled_at.duration_since(state.polled_at);
+                self.resume(*state, absence);
+            }
+            // A state without ids was saved while no node was known, and says nothing about another cluster.
+            None if !is_same && !ids.is_empty() => {
+                (self.trackers, self.alerts, self.event_log) = Default::default();
+            }
+            _ => {}
+        }
+    }
+
+    fn resume(&mut self, state: SavedState, absence: Duration) {
+        self.incidents.add_earlier(state.incidents);
+        self.event_log = Arc::new(restore_events(state.events, state.added_events, &self.event_log));
+        let age = absence.max(self.restore.clock_error);
+        if age <= MAX_AGE {
+            (self.trackers, self.alerts) = (state.trackers, state.alerts);
+            self.trackers.resume(age);
+            self.alerts.resume(absence);
+        }
+    }
+}

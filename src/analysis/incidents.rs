@@ -1,0 +1,251 @@
+//! Joins the P1 and P2 findings of a cluster into incidents, and keeps a record of each. No check and no alert reads them.
+//!
+//! A new finding belongs to an incident that it is related to: see `joining`. Otherwise it begins a new one, which counts
+//! as soon as one of its alerts is due, or its harm has lasted for 15 seconds. Several incidents can be open, because a finding may last for days.
+
+mod chart;
+mod check_part;
+mod events;
+mod follow_up;
+mod follow_ups;
+mod harm;
+mod incident;
+mod joining;
+mod request_sum;
+mod samples;
+mod service_totals;
+mod timeline;
+mod title;
+mod words;
+
+use std::cmp::Reverse;
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use crate::alerts::{Alert, Record, RecordQuery};
+use crate::checks::CheckResult;
+use crate::model::client_failures::ClientFailures;
+use crate::model::cluster_nodes::NodeId;
+use crate::model::cluster_view::ClusterView;
+use crate::model::finding::Finding;
+use crate::model::time::MonotonicTime;
+use crate::trackers::{HistorySummary, MAX_POLL_INTERVALS};
+use samples::{LOOKBACK, Samples};
+use service_totals::ServiceTotals;
+
+pub use follow_up::FollowUp;
+pub use harm::Period;
+pub use incident::Incident;
+pub use request_sum::Basis;
+pub(crate) use service_totals::SlotSeconds;
+pub use timeline::Timeline;
+
+/// How long an incident is kept after its end.
+pub const MAX_AGE: Duration = Duration::from_secs(30 * 86_400);
+
+/// Number of incidents that are kept after their end.
+const MAX_ENDED: usize = 30;
+
+/// Number of incidents that can be open. Further findings belong to the newest of them.
+const MAX_OPEN: usize = 10;
+
+/// What incidents need of one poll.
+pub(crate) struct PollFacts<'a> {
+    pub(crate) view: &'a ClusterView,
+    pub(crate) summary: &'a HistorySummary,
+    pub(crate) check_results: &'a [CheckResult],
+    pub(crate) alerts: &'a [Alert],
+    pub(crate) failures: Option<ClientFailures>,
+    pub(crate) interval: Duration,
+    /// Number of polls that must show a slot conflict.
+    pub(crate) split_brain_polls: usize,
+    /// Whether the exporter has just started, so that checks may not have found their stored findings again.
+    pub(crate) is_resuming: bool,
+}
+
+/// A P1 or P2 finding of the present poll.
+#[derive(Clone, Copy)]
+struct UrgentFinding<'a> {
+    result: &'a CheckResult,
+    finding: &'a Finding,
+    since: MonotonicTime,
+}
+
+impl UrgentFinding<'_> {
+    fn shares_group(&self, other: &UrgentFinding<'_>) -> bool {
+        matches!((&self.finding.group, &other.finding.group), (Some(own), Some(other)) if Arc::ptr_eq(own, other))
+    }
+}
+
+/// The incidents of one cluster.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Incidents {
+    /// Oldest first. It includes the periods with findings whose alerts are not due yet.
+    all: Vec<Arc<Incident>>,
+    samples: Samples,
+    last_poll: Option<MonotonicTime>,
+    /// The first poll since the start of the exporter, or since its last pause.
+    #[serde(skip)]
+    watching_since: Option<MonotonicTime>,
+    #[serde(skip)]
+    totals: ServiceTotals,
+}
+
+impl Incidents {
+    /// Adds a poll, and returns the incidents, newest first.
+    pub(crate) fn update(&mut self, poll: &PollFacts<'_>) -> Vec<Arc<Incident>> {
+        let now = poll.view.polled_at;
+        let elapsed = self.last_poll.map_or(0.0, |last| now.seconds_since(last).max(0.0));
+        let absence = self.find_absence(now, poll.interval);
+        let findings = list_urgent_findings(poll.check_results);
+        // Peers flag a silent node after one and a half node timeouts at most.
+        let max_silence = Duration::try_from_secs_f64(1.5 * poll.view.node_timeout()).unwrap_or_default();
+        let max_silence = max_silence.saturating_add(poll.interval * 2).min(LOOKBACK);
+        self.samples.add(now, poll.failures, max_silence);
+        self.totals.add_poll(poll, if absence.is_some() { 0.0 } else { elapsed }, max_silence);
+        for urgent in &findings {
+            if !self.all.iter().any(|incident| incident.has(urgent)) {
+                self.assign(urgent, &findings, poll);
+                self.include_first_event(urgent, poll.interval);
+            }
+        }
+        joining::gather_groups(&mut self.all, &findings, poll);
+        for incident in self.all.iter_mut().filter(|incident| !incident.is_final) {
+            Arc::make_mut(incident).follow_findings(&findings, absence, poll);
+        }
+        self.distribute_samples(poll);
+        for incident in self.all.iter_mut().filter(|incident| !incident.is_final) {
+            Arc::make_mut(incident).finish_poll(&findings, poll);
+        }
+        for incident in self.all.iter_mut().filter(|it| it.is_final && it.follow_ups.needs_polls(now)) {
+            Arc::make_mut(incident).follow_ups.follow_servers(poll.view);
+        }
+        self.remove_old(now);
+        self.all.iter().rev().filter(|incident| incident.is_recorded()).cloned().collect()
+    }
+
+    /// The time with and without service since the exporter started.
+    pub(crate) fn service_totals(&self) -> SlotSeconds {
+        self.totals.proven
+    }
+
+    /// What the text of an alert takes from its record, as of the previous poll.
+    pub(crate) fn find_record(&self, query: RecordQuery<'_>) -> Option<Record> {
+        let mut records = self.all.iter().rev().filter(|incident| incident.is_recorded());
+        let incident = records.find(|it| query.id.map_or_else(|| it.had_finding(query), |id| id == it.id))?;
+        let has_remaining_steps = incident.follow_ups.has_work();
+        Some(Record { id: incident.id, clients: incident.describe_affected_time(), has_remaining_steps })
+    }
+
+    /// The incidents with steps that still help, newest first. A quick repair leaves no record, and can leave steps all the same.
+    pub(crate) fn list_with_work(&self, now: MonotonicTime) -> Vec<Arc<Incident>> {
+        self.all.iter().rev().filter(|it| !it.follow_ups.list_helpful(now).is_empty()).cloned().collect()
+    }
+
+    /// The primaries whose holds a step of an open incident sets or ends.
+    pub(crate) fn list_possible_holders(&self) -> impl Iterator<Item = NodeId> {
+        self.all.iter().filter(|it| !it.is_final).flat_map(|incident| incident.follow_ups.list_holders())
+    }
+
+    /// Adds the incidents of a state that is used only after some polls. Its open incidents go on.
+    pub(crate) fn add_earlier(&mut self, earlier: Self) {
+        if earlier.last_poll.is_some() {
+            let later = std::mem::replace(self, earlier);
+            self.all.extend(later.all);
+            self.totals = later.totals;
+        }
+    }
+
+    /// The time before this poll in which the exporter did not poll.
+    fn find_absence(&mut self, now: MonotonicTime, interval: Duration) -> Option<Period> {
+        let last = self.last_poll.replace(now);
+        let is_late = last.is_some_and(|last| now.duration_since(last) > interval * MAX_POLL_INTERVALS);
+        if self.watching_since.is_some() && !is_late {
+            return None;
+        }
+        self.watching_since = Some(now);
+        last.map(|from| Period { from, until: now })
+    }
+
+    /// Gives one of `all` findings to an incident.
+    fn assign(&mut self, urgent: &UrgentFinding<'_>, all: &[UrgentFinding<'_>], poll: &PollFacts<'_>) {
+        let open = self.all.iter().filter(|incident| !incident.is_final);
+        let is_full = open.count() >= MAX_OPEN;
+        let open = self.all.iter_mut().filter(|incident| !incident.is_final);
+        let closest =
+            open.map(|incident| (incident.find_relation(urgent, all, poll), incident)).max_by_key(|it| it.0);
+        if let Some((_, incident)) = closest.filter(|(relation, _)| is_full || relation.is_some()) {
+            return Arc::make_mut(incident).add_finding(urgent, poll);
+        }
+        // The first polls show what is wrong, and not since when.
+        let is_start_known =
+            self.watching_since.is_some_and(|first| urgent.since > first.plus(poll.interval * 2));
+        let started_at = poll.view.wall_clock.to_wall_time(urgent.since).as_seconds() as u64;
+        let id = self.all.iter().map(|incident| incident.id + 1).fold(started_at, u64::max);
+        self.all.push(Arc::new(Incident::new(id, urgent, is_start_known, poll)));
+    }
+
+    /// Lets the incident of a finding begin at the first event that the finding sums up. It replaces the records of these events,
+    /// unless one of them has an alert.
+    fn include_first_event(&mut self, urgent: &UrgentFinding<'_>, interval: Duration) {
+        let Some(at) = urgent.finding.first_event_at else { return };
+        let is_later = |incident: &Incident| incident.last_seen >= at.minus(interval * 2);
+        let has_alert = self.all.iter().any(|incident| is_later(incident) && incident.first_alert.is_some());
+        if has_alert || self.all.iter().any(|incident| incident.has(urgent) && incident.started_at <= at) {
+            return;
+        }
+        self.all.retain(|incident| incident.has(urgent) || !is_later(incident));
+        if let Some(incident) = self.all.iter_mut().find(|incident| incident.has(urgent)) {
+            Arc::make_mut(incident).begin_earlier(at, &mut self.samples, interval);
+        }
+    }
+
+    /// Gives each failure to one incident: to the most urgent, or else to the one that had the failures before. Within a priority,
+    /// slots without service belong to the incident whose nodes have just gone.
+    fn distribute_samples(&mut self, poll: &PollFacts<'_>) {
+        let mut open = Vec::from_iter(self.all.iter_mut().rev().filter(|incident| !incident.is_final));
+        let lacks_service = poll.failures.is_some_and(|all| all.down.slots + all.silent.slots > 0);
+        open.sort_by_key(|incident| {
+            let is_cause = lacks_service && incident.has_new_absence(poll);
+            let rank = incident.rank.map(|(severity, is_harmless)| (severity, !is_cause, is_harmless));
+            (rank.is_none(), rank, !incident.harm.is_ongoing())
+        });
+        for incident in open {
+            Arc::make_mut(incident).take_samples(&mut self.samples, poll);
+        }
+        self.samples.remove_old(poll.view.polled_at);
+    }
+
+    /// Removes what has ended without a record, or long ago. Beyond the limit, those without an alert go first, and then those that
+    /// did not affect clients.
+    fn remove_old(&mut self, now: MonotonicTime) {
+        self.all.retain(|incident| {
+            !incident.is_final
+                || (incident.is_recorded() && now.duration_since(incident.last_seen) <= MAX_AGE)
+        });
+        let ended = self.all.iter().enumerate().filter(|(_, incident)| incident.is_final);
+        if ended.clone().count() <= MAX_ENDED {
+            return;
+        }
+        let without_alert = ended.clone().find(|(_, incident)| incident.first_alert.is_none());
+        // Of the others, the newer half always stays.
+        let older = ended.take(MAX_ENDED / 2);
+        let least =
+            older.min_by_key(|(_, incident)| (incident.harm.affected.is_some(), Reverse(incident.severity)));
+        if let Some((index, _)) = without_alert.or(least) {
+            self.all.remove(index);
+        }
+    }
+}
+
+fn list_urgent_findings(check_results: &[CheckResult]) -> Vec<UrgentFinding<'_>> {
+    let mut all = Vec::new();
+    for result in check_results.iter().filter(|result| Incident::is_caused_by(result.severity)) {
+        for (finding, since) in result.state.findings().iter().zip(&result.since) {
+            all.push(UrgentFinding { result, finding, since: *since });
+        }
+    }
+    all
+}

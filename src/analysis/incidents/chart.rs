@@ -1,0 +1,74 @@
+//! The share of failing requests during an incident. The longer it lasts, the more time each point stands for.
+
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use crate::model::time::MonotonicTime;
+use crate::trackers::MAX_POLL_INTERVALS;
+
+const MAX_POINTS: usize = 120;
+
+/// Points of equal length.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Chart {
+    pub start: MonotonicTime,
+    pub step: Duration,
+    /// The highest share within each step; `None` if it is unknown.
+    pub points: Vec<Option<f32>>,
+    /// The last poll that was added.
+    pub(super) until: MonotonicTime,
+}
+
+impl Chart {
+    pub(super) fn new(start: MonotonicTime, interval: Duration) -> Self {
+        Self { start, step: interval.max(Duration::from_secs(1)), points: Vec::new(), until: start }
+    }
+
+    /// The end of the last point.
+    pub fn end(&self) -> MonotonicTime {
+        self.start.plus(self.step * self.points.len() as u32)
+    }
+
+    /// Adds the share of a poll. Polls start early or late, so it also fills a point that the previous poll has left empty.
+    pub(super) fn add(&mut self, at: MonotonicTime, share: Option<f64>, interval: Duration) {
+        while self.find_index(at) >= MAX_POINTS {
+            self.points =
+                self.points.chunks(2).map(|pair| pair.iter().copied().fold(None, find_higher)).collect();
+            self.step *= 2;
+        }
+        let follows = at.duration_since(self.until) <= interval * MAX_POLL_INTERVALS;
+        let (index, share) = (self.find_index(at), share.map(|share| share as f32));
+        if index >= self.points.len() {
+            self.points.resize(index, share.filter(|_| follows));
+            self.points.push(None);
+        }
+        self.points[index] = find_higher(self.points[index], share);
+        self.until = at;
+    }
+
+    /// Gives the points from a time up to the last poll at least this share.
+    pub(super) fn raise_since(&mut self, at: MonotonicTime, share: f64) {
+        let first = self.find_index(at);
+        self.points.iter_mut().skip(first).for_each(|point| *point = find_higher(*point, Some(share as f32)));
+    }
+
+    /// Makes the points from a time on unknown.
+    pub(super) fn forget_since(&mut self, at: MonotonicTime) {
+        let first = self.find_index(at);
+        self.points.iter_mut().skip(first).for_each(|point| *point = None);
+    }
+
+    /// Removes the points that begin after a time.
+    pub(super) fn cut_after(&mut self, at: MonotonicTime) {
+        self.points.truncate(self.find_index(at).saturating_add(1));
+    }
+
+    fn find_index(&self, at: MonotonicTime) -> usize {
+        (at.duration_since(self.start).as_micros() / self.step.as_micros().max(1)) as usize
+    }
+}
+
+fn find_higher(one: Option<f32>, other: Option<f32>) -> Option<f32> {
+    one.into_iter().chain(other).reduce(f32::max)
+}

@@ -1,0 +1,64 @@
+//! One step that the record of an incident keeps after its finding.
+
+use serde::{Deserialize, Serialize};
+
+use super::UrgentFinding;
+use super::timeline::shorten;
+use crate::advice::{self, EffectKind, MarkedStep, StepEffect};
+use crate::model::control_characters::replace_control_characters;
+use crate::model::time::MonotonicTime;
+
+/// Bytes of the commands of one step.
+const MAX_COMMAND_BYTES: usize = 10_000;
+
+/// One step.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct FollowUp {
+    /// The check of its finding, and since when that finding was open.
+    pub check: Box<str>,
+    pub(super) since: MonotonicTime,
+    /// The last poll in which it was read.
+    pub at: MonotonicTime,
+    /// Whether no open finding has it any more.
+    pub(super) is_due: bool,
+    /// Plain text, with the comments of its commands.
+    pub text: Box<str>,
+    /// As people read them.
+    pub commands: Vec<Box<str>>,
+    #[serde(default)]
+    pub(crate) effect: StepEffect,
+    /// Whether the servers show that it is done, or that nothing is left to do.
+    #[serde(default)]
+    pub is_done: bool,
+}
+
+impl FollowUp {
+    /// Keeps all commands of a step or none, because a part of them can do harm.
+    pub(super) fn new(urgent: &UrgentFinding<'_>, marked: &MarkedStep, at: MonotonicTime) -> Self {
+        let step = &marked.step;
+        let mut text = shorten(&advice::to_plain_text(&step.text).replace('`', "")).into_string();
+        if let Some(caution) = step.commands.iter().find(|command| advice::is_caution(&command.comment)) {
+            text += &format!(" ({})", shorten(&caution.comment));
+        }
+        let lines = step.commands.iter().filter(|command| !command.line.is_empty());
+        let mut commands: Vec<Box<str>> =
+            lines.map(|it| replace_control_characters(&it.line).into()).collect();
+        if commands.iter().map(|line| line.len()).sum::<usize>() > MAX_COMMAND_BYTES {
+            commands.clear();
+            text += " Its commands are too long for this record: see the runbook.";
+        }
+        let check = urgent.result.check.code.into();
+        let effect = marked.effect.clone();
+        Self { check, since: urgent.since, at, text: text.into(), commands, effect, ..Self::default() }
+    }
+
+    /// Whether it makes another step needless.
+    pub(super) fn includes(&self, other: &Self) -> bool {
+        self.effect.includes(&other.effect) || (self.text == other.text && self.commands == other.commands)
+    }
+
+    /// Whether a person must decide on it, because it brings deleted keys back.
+    pub fn is_restore(&self) -> bool {
+        self.effect.kind == EffectKind::Restore
+    }
+}

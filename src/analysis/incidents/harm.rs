@@ -1,0 +1,262 @@
+//! Adds up what an incident has cost clients, from poll to poll.
+//!
+//! Servers count the requests that get an error. Those to an owner that is down are estimated from its rate before the fault.
+//! Such an outage begins and ends at any time between two polls, and the load may change meanwhile. So the sum has a lower and an upper
+//! limit. A time in which the exporter saw nothing raises only the upper limit.
+
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::request_sum::RequestSum;
+use crate::model::client_failures::{ClientFailures, Limited};
+use crate::model::time::MonotonicTime;
+use crate::trackers::MAX_POLL_INTERVALS;
+use crate::trackers::requests::{compute_deviation, has_changed};
+
+/// The longest time without samples for which the rates before and after it stand.
+const MAX_BRIDGED: Duration = Duration::from_secs(120);
+
+/// Seconds for which clients may go on failing until they have found a node that serves again.
+const RECONNECT_SECONDS: f64 = 2.0;
+
+/// How long after the last failure the load is compared with that before the first, and the seconds that a rate covers.
+const COMPARED_TIME: Duration = Duration::from_secs(60);
+const RATE_SECONDS: f64 = 15.0;
+
+/// Number of unobserved times that are kept.
+const MAX_UNOBSERVED: usize = 10;
+
+/// A time with its beginning and its end.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Period {
+    pub from: MonotonicTime,
+    pub until: MonotonicTime,
+}
+
+impl Period {
+    pub fn seconds(self) -> f64 {
+        self.until.seconds_since(self.from).max(0.0)
+    }
+}
+
+/// The highest share of failing requests.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(crate) struct Peak {
+    pub(crate) share: f64,
+    pub(crate) is_estimated: bool,
+}
+
+/// What an incident has cost clients so far.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Harm {
+    /// From the first failure to the last. Slots without service count, also if no application uses them.
+    pub affected: Option<Period>,
+    /// The seconds with failures within that time.
+    pub affected_seconds: f64,
+    /// Those of them in which only reads on replicas failed during a restart.
+    #[serde(default)]
+    passing_seconds: f64,
+    pub requests: RequestSum,
+    pub(crate) peak: Option<Peak>,
+    /// The seconds in which some slots were not served, and the highest share of such slots.
+    pub unserved_seconds: f64,
+    pub unserved_share: f64,
+    /// Whether some time of the incident has no samples.
+    pub(super) has_gaps: bool,
+    /// Whether later polls must show what the last ones mean.
+    pub(super) is_undecided: bool,
+    /// The times in which polls showed nothing about the service.
+    #[serde(default)]
+    pub unobserved: Vec<Period>,
+    /// The commands per second of the cluster on which the estimate rests; `None` if nothing is estimated.
+    #[serde(default)]
+    assumed_load: Option<f64>,
+    last: Option<(MonotonicTime, ClientFailures)>,
+}
+
+impl Harm {
+    /// Whether the last sample has shown failures.
+    pub fn is_ongoing(&self) -> bool {
+        self.last.is_some_and(|(_, failures)| failures.is_harmful())
+    }
+
+    /// Whether a poll has shown that the failures are over.
+    pub(super) fn has_ended(&self) -> bool {
+        let is_unobserved = self
+            .affected
+            .is_some_and(|it| self.unobserved.iter().any(|gap| gap.from <= it.until && it.until < gap.until));
+        !self.is_ongoing() && !self.is_undecided && !is_unobserved
+    }
+
+    /// The seconds of harm, without the reads that replicas refuse during a restart.
+    pub(super) fn count_serious_seconds(&self) -> f64 {
+        self.affected_seconds - self.passing_seconds
+    }
+
+    /// The time in which clients were affected; `None` also if no application has sent requests then.
+    pub fn find_affected_clients(&self) -> Option<Period> {
+        self.affected.filter(|_| self.requests.is_any_likely())
+    }
+
+    /// Widens the estimate if the load at a time after the failures differs from that before them. It has changed in between.
+    pub(super) fn compare_load(&mut self, at: MonotonicTime, now: &ClientFailures) {
+        let is_after =
+            self.affected.is_some_and(|it| it.until < at && at.duration_since(it.until) <= COMPARED_TIME);
+        let Some(before) = self.assumed_load.filter(|_| is_after && !now.is_harmful()) else { return };
+        self.requests.widen(match has_changed(before, now.wanted, RATE_SECONDS) {
+            false => 0.0,
+            true if before > 0.0 => self.requests.assumed * (now.wanted / before - 1.0),
+            true => now.wanted * self.affected_seconds,
+        });
+    }
+
+    /// The share of failing requests in the last sample.
+    pub(super) fn last_share(&self) -> f64 {
+        let last = self.last.map(|(_, failures)| failures).unwrap_or_default();
+        last.share_of_requests().unwrap_or_else(|| last.share_of_slots())
+    }
+
+    /// Continues at a poll whose failures do not belong to the incident.
+    pub(super) fn skip_to(&mut self, at: MonotonicTime) {
+        self.last = Some((at, ClientFailures::default()));
+    }
+
+    /// The time of the last sample.
+    pub(super) fn last_at(&self) -> Option<MonotonicTime> {
+        self.last.map(|(at, _)| at)
+    }
+
+    /// Adds a poll that shows nothing about failures.
+    pub(super) fn add_unknown(&mut self, at: MonotonicTime, interval: Duration) {
+        let unseen = self.last.map_or(Duration::MAX, |(last, _)| at.duration_since(last));
+        if unseen > interval * MAX_POLL_INTERVALS {
+            self.has_gaps = true;
+            self.add_unobserved(at);
+        }
+        self.requests.is_incomplete |=
+            self.last.is_some() && unseen > MAX_BRIDGED.max(interval * MAX_POLL_INTERVALS);
+    }
+
+    /// Adds the time since the last sample. Beyond the limit, the last time is extended.
+    fn add_unobserved(&mut self, until: MonotonicTime) {
+        let (from, is_full) = (self.last_at(), self.unobserved.len() >= MAX_UNOBSERVED);
+        match self.unobserved.last_mut() {
+            Some(last) if is_full || from.is_none_or(|from| from <= last.from) => last.until = until,
+            _ => self.unobserved.push(Period { from: from.unwrap_or(until), until }),
+        }
+    }
+
+    /// Adds the time from the last sample to this one.
+    pub(super) fn add(&mut self, at: MonotonicTime, now: ClientFailures, interval: Duration) {
+        self.add_peak(&now);
+        self.add_counts(&now);
+        let was_blind =
+            self.unobserved.last().is_some_and(|blind| self.last_at().is_none_or(|last| last < blind.until));
+        if was_blind {
+            self.add_unobserved(at);
+        }
+        let longest = MAX_BRIDGED.max(interval * MAX_POLL_INTERVALS);
+        let last = self.last.replace((at, now));
+        let Some((last_at, before)) = last.filter(|(last_at, _)| at.duration_since(*last_at) <= longest)
+        else {
+            let is_unseen = last.is_some() || now.is_harmful();
+            self.has_gaps |= is_unseen;
+            self.requests.is_incomplete |= is_unseen;
+            if now.is_harmful() {
+                self.add_affected(Period { from: at, until: at });
+            }
+            return;
+        };
+        let span = at.duration_since(last_at);
+        let seconds = span.as_secs_f64();
+        self.has_gaps |= span > interval * MAX_POLL_INTERVALS;
+        if was_blind {
+            self.requests.most += before.wanted.max(now.wanted) * seconds;
+            if now.is_harmful() {
+                self.add_affected(Period { from: at, until: at });
+            }
+            return;
+        }
+        let [was_down, is_down] = [before, now].map(|failures| failures.down.to_limited());
+        self.requests.add_change(was_down, is_down, seconds);
+        self.requests.most += before.silent.to_limited().most.max(now.silent.to_limited().most) * seconds;
+        self.requests.most += (was_down.most - is_down.most).max(0.0) * RECONNECT_SECONDS;
+        self.requests.assumed += before.assumed.max(now.assumed) * seconds;
+        // The counters of the replies cover only the last part of a longer time.
+        let covered = (now.failed.counted + now.failed.missing) / now.failed.rate.max(f64::MIN_POSITIVE);
+        let is_after_start = span > interval * 2 && covered > 0.0;
+        let uncovered = seconds - if is_after_start { covered } else { covered.max(interval.as_secs_f64()) };
+        if uncovered > interval.as_secs_f64() / 2.0 {
+            let [earlier, later] = [before, now].map(|it| limit_by_chance(it.failed.rate, interval));
+            self.requests.add_change(earlier, later, uncovered);
+        }
+        let unserved_ends = [before, now].iter().filter(|failures| failures.down.slots > 0).count();
+        self.unserved_seconds += (seconds * unserved_ends as f64 / 2.0).max(now.brief.seconds);
+        let earlier_seconds = self.affected_seconds;
+        self.add_time(last_at, &before, at, &now, interval);
+        if before.is_passing() && now.is_passing() {
+            self.passing_seconds += self.affected_seconds - earlier_seconds;
+        }
+    }
+
+    /// Extends the time in which clients were affected. A change is placed halfway between the two samples that show it.
+    fn add_time(
+        &mut self,
+        last_at: MonotonicTime,
+        before: &ClientFailures,
+        at: MonotonicTime,
+        now: &ClientFailures,
+        interval: Duration,
+    ) {
+        let middle = last_at.plus(at.duration_since(last_at) / 2);
+        let from = match self.affected {
+            Some(affected) if before.is_harmful() => affected.until,
+            _ if now.failed.earlier_seconds > 0.0 => middle.minus(now.failed.earlier_time()),
+            _ if now.failed.is_late && !now.is_ongoing() => middle.minus(interval),
+            _ => middle,
+        };
+        let has_paused = at.duration_since(last_at) > interval * 2;
+        if now.is_ongoing() {
+            self.add_affected(Period { from, until: at });
+        } else if now.is_harmful() {
+            // Its errors may have ended at any time since the previous poll.
+            self.add_affected(Period { from, until: at.minus(interval / 2).max(middle) });
+        } else if before.is_ongoing() || (before.is_harmful() && has_paused) {
+            self.add_affected(Period { from, until: middle });
+        }
+    }
+
+    fn add_affected(&mut self, new: Period) {
+        let from = self.affected.map_or(new.from, |affected| affected.until.max(new.from));
+        self.affected_seconds += Period { from, ..new }.seconds();
+        self.affected = Some(Period { from: self.affected.unwrap_or(new).from, until: new.until });
+    }
+
+    fn add_counts(&mut self, now: &ClientFailures) {
+        self.requests.add_failed(&now.failed);
+        self.requests.is_incomplete |= now.is_uncounted;
+        if now.is_harmful() {
+            self.requests.keep_widening();
+            self.requests.has_scripts |= now.has_scripts;
+        }
+        if now.down.slots > 0 || now.failed.missing > 0.0 {
+            self.assumed_load = Some(now.wanted);
+        }
+    }
+
+    fn add_peak(&mut self, now: &ClientFailures) {
+        self.unserved_share = self.unserved_share.max(now.share_of_slots());
+        let highest = self.peak.map_or(0.0, |peak| peak.share);
+        if let Some(share) = now.share_of_requests().filter(|share| *share > highest) {
+            let is_estimated = !now.is_total && (now.is_ongoing() || now.failed.missing > 0.0);
+            self.peak = Some(Peak { share, is_estimated });
+        }
+    }
+}
+
+/// The limits of a rate that a single poll has shown: two standard deviations of its count.
+fn limit_by_chance(rate: f64, interval: Duration) -> Limited {
+    let chance = 2.0 * compute_deviation(rate, interval.as_secs_f64());
+    Limited { least: (rate - chance).max(0.0), likely: rate, most: rate + chance }
+}

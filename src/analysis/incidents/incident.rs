@@ -1,0 +1,369 @@
+//! The record of one incident, and which findings belong to it.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::chart::Chart;
+use super::check_part::CheckPart;
+use super::follow_ups::FollowUps;
+use super::harm::{Harm, Period};
+use super::samples::{LOOKBACK, Sample, Samples};
+use super::timeline::{Entry, Timeline, shorten};
+use super::{PollFacts, UrgentFinding};
+use crate::model::client_failures::ClientFailures;
+use crate::model::finding::{Change, Severity};
+use crate::model::time::MonotonicTime;
+use crate::trackers::MAX_POLL_INTERVALS;
+
+/// How long after its last finding a new one belongs to an incident: with an alert, and without.
+const RELAPSE: Duration = Duration::from_secs(300);
+const RELAPSE_BEFORE_ALERT: Duration = Duration::from_secs(60);
+
+/// How long before the first finding changes are listed, and how long after the last one events are.
+const TIME_BEFORE: Duration = Duration::from_secs(900);
+const TIME_AFTER: Duration = Duration::from_secs(30);
+
+/// Number of changes before the start, of events and of absences that are kept.
+pub(super) const MAX_CHANGES: usize = 15;
+pub(super) const MAX_EVENTS: usize = 60;
+const MAX_ABSENCES: usize = 10;
+
+/// Seconds of harm that are recorded without an alert: 15, although polls start slightly early or late.
+const MIN_HARM_SECONDS: f64 = 14.5;
+
+/// The most urgent finding at the worst moment.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct WorstMoment {
+    pub at: MonotonicTime,
+    pub check: Box<str>,
+    pub summary: Box<str>,
+    /// The share of failing requests; negative until a poll is added.
+    pub(super) share: f64,
+    pub(super) is_alert_due: bool,
+    /// The priority of the finding. Older records have only that of the incident.
+    #[serde(default)]
+    pub(super) severity: Option<Severity>,
+}
+
+/// The cause of an incident.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct Title {
+    pub(super) text: Box<str>,
+    /// What a finding must exceed to replace it.
+    pub(super) weight: [u64; 4],
+}
+
+/// The first alert that became due.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct FirstAlert {
+    pub at: MonotonicTime,
+    pub check: Box<str>,
+    pub severity: Severity,
+}
+
+/// A period in which a cluster had P1 or P2 findings.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Incident {
+    /// The Unix time of its start, unless another incident has that number.
+    pub id: u64,
+    /// The highest priority of its alerts, or of its findings until an alert is due.
+    pub severity: Severity,
+    pub started_at: MonotonicTime,
+    /// The last poll that showed a finding.
+    pub(crate) last_seen: MonotonicTime,
+    /// The first poll without findings, or the last with one if the exporter has missed the end.
+    pub ended_at: Option<MonotonicTime>,
+    /// Whether the exporter was polling at these times.
+    pub is_start_known: bool,
+    pub is_end_known: bool,
+    pub first_alert: Option<FirstAlert>,
+    pub worst: WorstMoment,
+    #[serde(default)]
+    pub(super) title: Option<Title>,
+    /// What has changed together with the finding of the worst moment, or else with another one.
+    #[serde(default)]
+    pub changes: Vec<Change>,
+    pub harm: Harm,
+    pub(crate) chart: Chart,
+    /// The keys that shards have lost, and whether the exporter would have seen a loss.
+    pub(crate) lost_keys: u64,
+    pub(crate) are_keys_compared: bool,
+    /// Whether two primaries took writes for the same slots. Those of one of them are lost, and nothing counts them.
+    pub(crate) had_split_brain: bool,
+    /// The write commands that former primaries are proven to have lost.
+    #[serde(default)]
+    pub lost_writes: u64,
+    pub changes_before: Timeline,
+    pub events: Timeline,
+    #[serde(default)]
+    pub follow_ups: FollowUps,
+    /// The times in which the exporter did not poll.
+    pub absences: Vec<Period>,
+    /// Whether it is too late for a relapse, so that the record no longer changes.
+    pub(super) is_final: bool,
+    /// The rank of its most urgent finding now.
+    pub(super) rank: Option<(Severity, bool)>,
+    pub(super) parts: BTreeMap<Box<str>, CheckPart>,
+    /// The first poll in which no node replied, and the harm before it, until nodes reply again.
+    unreachable: Option<(MonotonicTime, Box<Harm>)>,
+    /// The time up to which it has the events of the log.
+    pub(super) events_until: MonotonicTime,
+}
+
+impl Incident {
+    /// Creates an incident that begins with this finding.
+    pub(super) fn new(
+        id: u64,
+        first: &UrgentFinding<'_>,
+        is_start_known: bool,
+        poll: &PollFacts<'_>,
+    ) -> Self {
+        let (check, summary) = (first.result.check.code.into(), shorten(&first.finding.summary));
+        let mut incident = Self {
+            id,
+            severity: first.result.severity,
+            started_at: first.since,
+            last_seen: first.since,
+            ended_at: None,
+            is_start_known,
+            is_end_known: true,
+            first_alert: None,
+            worst: WorstMoment {
+                at: first.since,
+                check,
+                summary,
+                share: -1.0,
+                is_alert_due: false,
+                severity: Some(first.result.severity),
+            },
+            title: None,
+            changes: Vec::new(),
+            harm: Harm::default(),
+            chart: Chart::new(first.since.minus(LOOKBACK.max(poll.interval * 2)), poll.interval),
+            lost_keys: 0,
+            lost_writes: 0,
+            are_keys_compared: false,
+            had_split_brain: false,
+            changes_before: Timeline::default(),
+            events: Timeline::default(),
+            follow_ups: FollowUps::default(),
+            absences: Vec::new(),
+            is_final: false,
+            rank: None,
+            parts: BTreeMap::new(),
+            unreachable: None,
+            events_until: first.since.minus(TIME_BEFORE),
+        };
+        incident.harm.has_gaps = !is_start_known;
+        incident.add_finding(first, poll);
+        incident
+    }
+
+    /// Whether findings of this priority belong to incidents.
+    pub fn is_caused_by(severity: Severity) -> bool {
+        severity <= Severity::P2
+    }
+
+    pub(super) fn has(&self, urgent: &UrgentFinding<'_>) -> bool {
+        self.parts.get(urgent.result.check.code).is_some_and(|part| part.open.contains(&urgent.since))
+    }
+
+    pub(super) fn add_finding(&mut self, urgent: &UrgentFinding<'_>, poll: &PollFacts<'_>) {
+        let part =
+            self.parts.entry(urgent.result.check.code.into()).or_insert_with(|| CheckPart::new(urgent));
+        part.add(urgent, poll.view);
+    }
+
+    /// Follows its own findings among those of a poll, with their alerts.
+    pub(super) fn follow_findings(
+        &mut self,
+        findings: &[UrgentFinding<'_>],
+        absence: Option<Period>,
+        poll: &PollFacts<'_>,
+    ) {
+        let (now, own) = (poll.view.polled_at, self.select_own(findings));
+        if let Some(absence) = absence.filter(|_| self.ended_at.is_none() || !own.is_empty()) {
+            self.add_absence(absence);
+        }
+        for (code, part) in &mut self.parts {
+            let present = Vec::from_iter(own.iter().filter(|urgent| urgent.result.check.code == &**code));
+            for (at, kind, text) in part.follow(&present, poll) {
+                let (check, text) = (Some((code.clone(), part.severity)), shorten(&text));
+                self.events.add(Entry { at, kind: kind.into(), check, text }, MAX_EVENTS);
+            }
+            let is_first = self
+                .first_alert
+                .as_ref()
+                .is_none_or(|first| first.at == now && part.severity < first.severity);
+            if part.is_alert_listed && (is_first || part.severity < self.severity) {
+                self.severity = part.severity;
+            }
+            if part.is_alert_listed && is_first {
+                self.first_alert = Some(FirstAlert { at: now, check: code.clone(), severity: part.severity });
+            }
+        }
+        self.rank = own.iter().map(|urgent| urgent.result.rank()).min();
+        if !own.is_empty() {
+            (self.last_seen, self.ended_at, self.is_end_known) = (now, None, true);
+        } else if self.ended_at.is_none() && !poll.is_resuming {
+            self.is_end_known = now.duration_since(self.last_seen) <= poll.interval * MAX_POLL_INTERVALS;
+            self.ended_at = Some(if self.is_end_known { now } else { self.last_seen });
+        }
+    }
+
+    /// Counts the failures that no other incident has. Unless it has recent findings, it waits whether a new incident takes them.
+    pub(super) fn take_samples(&mut self, samples: &mut Samples, poll: &PollFacts<'_>) {
+        let now = poll.view.polled_at;
+        let may_hurt =
+            self.rank.is_some_and(|(severity, is_harmless)| severity == Severity::P1 || !is_harmless);
+        // Failures during a harmless finding are those of another problem, whose finding may follow.
+        let is_current = self.is_current(now) && self.may_cause_failures(poll);
+        self.verify_outage(poll);
+        for sample in &mut samples.0 {
+            if sample.at <= self.chart.until {
+                continue;
+            }
+            let is_prompt =
+                is_current || self.harm.is_ongoing() || self.ended_at.is_some_and(|end| sample.at <= end);
+            if sample.is_in_doubt() || (!is_prompt && now.duration_since(sample.at) < LOOKBACK) {
+                break;
+            }
+            self.take_sample(sample, is_prompt || may_hurt, poll.interval);
+        }
+        if let Some(failures) = &poll.failures {
+            self.harm.compare_load(now, failures);
+        }
+        self.harm.is_undecided =
+            is_current && now.duration_since(self.chart.until) > poll.interval * MAX_POLL_INTERVALS;
+    }
+
+    /// Adds a sample to the chart, and to the harm if its failures can be those of this incident.
+    fn take_sample(&mut self, sample: &mut Sample, is_own: bool, interval: Duration) {
+        let before = self.chart.until;
+        let is_after_quiet_time =
+            sample.follows_quiet_time && sample.at.duration_since(before) > interval * MAX_POLL_INTERVALS;
+        let own = sample.failures.map(|all| if sample.is_taken { ClientFailures::default() } else { all });
+        let share = match own {
+            _ if !is_own || is_after_quiet_time => {
+                self.harm.skip_to(sample.at);
+                own.map(|_| 0.0)
+            }
+            Some(failures) => {
+                self.harm.add(sample.at, failures, interval);
+                sample.is_taken = true;
+                failures.share_of_requests()
+            }
+            None => {
+                // The first poll after an absence has no rates. The samples around the absence stand for that time.
+                let is_return = self.absences.last().is_some_and(|absence| absence.until == sample.at);
+                if sample.at >= self.started_at && !is_return {
+                    self.harm.add_unknown(sample.at, interval);
+                }
+                None
+            }
+        };
+        self.chart.add(sample.at, share, interval);
+        let earlier = own.map(|own| own.failed.earlier_time()).filter(|time| !time.is_zero());
+        if let Some(since) =
+            earlier.map(|time| sample.at.minus(time)).or(is_after_quiet_time.then_some(before))
+        {
+            self.chart.raise_since(since, share.unwrap_or(0.0));
+        }
+    }
+
+    /// Lets it begin at the first of the events that a finding sums up, and count the failures since then again.
+    pub(super) fn begin_earlier(&mut self, at: MonotonicTime, samples: &mut Samples, interval: Duration) {
+        let has_first_failures = samples.release_since(at, interval * 2);
+        (self.started_at, self.chart) = (at, Chart::new(at.minus(LOOKBACK), interval));
+        self.harm = Harm::default();
+        self.harm.has_gaps = !has_first_failures;
+        for entry in self.changes_before.take_since(at) {
+            self.events.add(entry, MAX_EVENTS);
+        }
+    }
+
+    /// Whether people get its record: one of its alerts became due, or its harm has lasted.
+    pub(super) fn is_recorded(&self) -> bool {
+        self.first_alert.is_some() || self.harm.count_serious_seconds() >= MIN_HARM_SECONDS
+    }
+
+    /// Takes back the harm of a time in which all hosts refused the exporter's connections, if a node has kept running.
+    fn verify_outage(&mut self, poll: &PollFacts<'_>) {
+        let PollFacts { view, interval, .. } = *poll;
+        if view.is_blind() {
+            return;
+        }
+        if view.count_reachable() == 0 {
+            self.unreachable.get_or_insert_with(|| (view.polled_at, Box::new(self.harm.clone())));
+            return;
+        }
+        let Some((since, before)) = self.unreachable.take() else { return };
+        if view.has_kept_running(since) {
+            self.harm = *before;
+            if self.harm.last_at().is_none() {
+                self.harm.skip_to(since.minus(interval));
+            }
+            self.harm.add_unknown(view.polled_at, interval);
+            self.chart.forget_since(since);
+        }
+    }
+
+    /// Adds the rest of a poll, when the failures of that poll are counted.
+    pub(super) fn finish_poll(&mut self, findings: &[UrgentFinding<'_>], poll: &PollFacts<'_>) {
+        let (now, own) = (poll.view.polled_at, self.select_own(findings));
+        self.update_worst_moment(&own, poll);
+        self.update_title(&own, poll);
+        self.update_changes(&own);
+        self.follow_ups.update(&own, poll);
+        let has_just_ended = self.ended_at.is_some_and(|end| now.duration_since(end) <= TIME_AFTER);
+        if self.is_current(now) || self.harm.is_ongoing() || has_just_ended {
+            self.add_events(poll);
+            self.count_lost_keys(poll);
+        }
+        let relapse = self.relapse_time(poll);
+        self.parts.retain(|_, part| !part.open.is_empty() || now.duration_since(part.seen.until) <= relapse);
+        self.is_final = self.parts.is_empty();
+        if self.is_final {
+            self.chart.cut_after(self.find_chart_end());
+        }
+    }
+
+    /// The chart up to shortly after the end.
+    pub fn to_shown_chart(&self) -> Chart {
+        let mut chart = self.chart.clone();
+        chart.cut_after(self.find_chart_end());
+        chart
+    }
+
+    fn find_chart_end(&self) -> MonotonicTime {
+        self.harm
+            .affected
+            .map_or(self.last_seen, |affected| affected.until.max(self.last_seen))
+            .plus(TIME_AFTER)
+    }
+
+    pub(super) fn relapse_time(&self, poll: &PollFacts<'_>) -> Duration {
+        let time = if self.first_alert.is_some() { RELAPSE } else { RELAPSE_BEFORE_ALERT };
+        time.max(poll.interval * MAX_POLL_INTERVALS)
+    }
+
+    /// Whether it has a finding now that is not old.
+    fn is_current(&self, now: MonotonicTime) -> bool {
+        self.parts.values().any(|part| !part.open.is_empty() && part.is_young(now))
+    }
+
+    fn select_own<'a>(&self, findings: &[UrgentFinding<'a>]) -> Vec<UrgentFinding<'a>> {
+        findings.iter().copied().filter(|urgent| self.has(urgent)).collect()
+    }
+
+    /// Adds an absence of the exporter. Beyond the limit, the last one is extended.
+    fn add_absence(&mut self, absence: Period) {
+        let is_full = self.absences.len() >= MAX_ABSENCES;
+        match self.absences.last_mut() {
+            Some(last) if is_full => last.until = absence.until,
+            _ => self.absences.push(absence),
+        }
+    }
+}

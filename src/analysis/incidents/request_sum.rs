@@ -1,0 +1,125 @@
+//! The number of requests that have failed in an incident, with its limits.
+
+use serde::{Deserialize, Serialize};
+
+use crate::model::client_failures::{FailedRequests, Limited};
+
+/// Share by which a stated number of requests may be wrong.
+const MAX_ERROR: f64 = 0.2;
+
+/// How a figure was found.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Basis {
+    Measured,
+    Estimated,
+    Unknown,
+}
+
+impl Basis {
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Measured => "measured",
+            Self::Estimated => "estimated",
+            Self::Unknown => "unknown",
+        }
+    }
+}
+
+/// The number of failed requests.
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+pub struct RequestSum {
+    pub least: f64,
+    likely: f64,
+    pub(super) most: f64,
+    /// The errors that servers have counted.
+    pub counted: f64,
+    /// Those of them that may belong to the same request as another one.
+    #[serde(default)]
+    pub(crate) repeats: f64,
+    /// The commands that applications would have sent at the rate before the fault, where the sum is estimated.
+    #[serde(default)]
+    pub(super) assumed: f64,
+    /// Whether further requests may have failed.
+    pub(super) is_incomplete: bool,
+    /// Whether the limits are wide because servers count the commands inside scripts and transactions.
+    #[serde(default)]
+    pub(crate) has_scripts: bool,
+    /// What the load after the last failures has added to `least`, `likely` and `most`.
+    #[serde(default)]
+    widening: Option<[f64; 3]>,
+    #[serde(default)]
+    had_other_load: bool,
+}
+
+impl RequestSum {
+    /// The number; `None` if it may be wrong by more than a fifth.
+    pub(crate) fn count(&self) -> Option<f64> {
+        let is_close =
+            self.likely <= self.least * (1.0 + MAX_ERROR) && self.likely >= self.most()? * (1.0 - MAX_ERROR);
+        is_close.then_some(self.likely)
+    }
+
+    /// The upper limit; `None` if there is none.
+    pub fn most(&self) -> Option<f64> {
+        (!self.is_incomplete).then_some(self.most)
+    }
+
+    /// Whether requests have probably failed.
+    pub(super) fn is_any_likely(&self) -> bool {
+        self.is_incomplete || self.likely >= 1.0 || self.counted >= 1.0
+    }
+
+    /// The limits of the part that no server has counted.
+    pub fn limit_estimate(&self) -> (f64, Option<f64>) {
+        let least = self.least - self.counted + self.repeats;
+        (least.max(0.0), self.most().map(|most| (most - self.counted).max(0.0)))
+    }
+
+    pub(crate) fn basis(&self) -> Basis {
+        match self.most() {
+            None => Basis::Unknown,
+            Some(most) if most - self.counted + self.repeats < 1.0 => Basis::Measured,
+            Some(_) => Basis::Estimated,
+        }
+    }
+
+    /// Adds the requests that have failed on nodes that reply.
+    pub(super) fn add_failed(&mut self, failed: &FailedRequests) {
+        let distinct = failed.counted - failed.repeats;
+        self.counted += failed.counted;
+        self.repeats += failed.repeats;
+        self.least += distinct + failed.certain;
+        self.likely += distinct + failed.missing;
+        self.most += failed.counted + failed.missing + failed.margin;
+    }
+
+    /// Adds the requests of some seconds, at a rate that has changed at some moment within them.
+    pub(super) fn add_change(&mut self, before: Limited, after: Limited, seconds: f64) {
+        self.least += before.least.min(after.least) * seconds;
+        self.likely += (before.likely + after.likely) / 2.0 * seconds;
+        self.most += before.most.max(after.most) * seconds;
+    }
+
+    /// Widens the limits, because applications may have sent so many more commands than were assumed, or fewer if that is negative.
+    /// That replaces the widening since the last failures: the load can be unusual while clients return.
+    pub(super) fn widen(&mut self, difference: f64) {
+        let [least, likely, most] = self.widening.take().unwrap_or_default();
+        let plain = [self.least - least, self.likely - likely, self.most - most];
+        let floor = self.counted - self.repeats;
+        self.least = (plain[0] + difference.min(0.0)).max(floor);
+        self.likely = (plain[1] + difference / 2.0).max(floor);
+        self.most = plain[2] + difference.max(0.0);
+        let added = [self.least - plain[0], self.likely - plain[1], self.most - plain[2]];
+        self.widening = (difference != 0.0).then_some(added);
+    }
+
+    /// Keeps the widening, because further failures follow.
+    pub(super) fn keep_widening(&mut self) {
+        self.had_other_load |= self.widening.take().is_some();
+    }
+
+    /// Whether the limits are wide because applications sent more or less after a fault than before it.
+    pub(crate) fn has_other_load(&self) -> bool {
+        self.had_other_load || self.widening.is_some()
+    }
+}

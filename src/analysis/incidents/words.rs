@@ -1,0 +1,255 @@
+//! The sentences about an incident. Pages, Markdown, JSON and the log have the same ones.
+
+use super::harm::Period;
+use super::incident::Incident;
+use super::request_sum::Basis;
+use crate::model::formats::{
+    format_exact_duration, format_percent, format_rounded_count, format_with_commas,
+};
+use crate::model::plural::choose_form;
+use crate::model::time::{MonotonicTime, WallClock};
+
+/// Share of the time of an incident below which its line states for how long clients were affected.
+const SHORTER_HARM: f64 = 0.75;
+
+/// Factor between two limits beyond which they stand only among the figures of a record.
+const MAX_FACTOR: f64 = 4.0;
+
+impl Incident {
+    /// Its time: `2026-11-22, 03:14:58 to 03:17:10 UTC (2 min 12 s)`.
+    pub fn describe_time(&self, clock: WallClock) -> String {
+        let Some(until) = self.ended_at else {
+            let (date, time) = clock.to_wall_time(self.started_at).to_date_and_time();
+            return format!("since {date}, {time} UTC");
+        };
+        let period = Period { from: self.started_at, until };
+        let at_least = if self.is_start_known && self.is_end_known { "" } else { "at least " };
+        let (date, _) = clock.to_wall_time(period.from).to_date_and_time();
+        format!(
+            "{date}, {} ({at_least}{})",
+            self.describe_period(period, clock),
+            format_exact_duration(period.seconds())
+        )
+    }
+
+    /// A time of day in UTC, with its date if that is not the one of the start.
+    pub fn describe_moment(&self, at: MonotonicTime, clock: WallClock) -> String {
+        let ((date, time), (first_date, _)) = (
+            clock.to_wall_time(at).to_date_and_time(),
+            clock.to_wall_time(self.started_at).to_date_and_time(),
+        );
+        if date == first_date { time } else { format!("{date} {time}") }
+    }
+
+    /// `03:14:58 to 03:17:10 UTC`.
+    pub fn describe_period(&self, period: Period, clock: WallClock) -> String {
+        format!(
+            "{} to {} UTC",
+            self.describe_moment(period.from, clock),
+            self.describe_moment(period.until, clock)
+        )
+    }
+
+    /// What it has cost: the requests and the keys.
+    pub fn describe_cost(&self) -> String {
+        let sum = &self.harm.requests;
+        let is_vague = sum.count().is_none() && sum.most().is_some_and(|most| most > sum.least * MAX_FACTOR);
+        let requests = match (self.harm.peak, self.describe_failed_requests().filter(|_| !is_vague)) {
+            (Some(peak), count) => {
+                let total = count.map(|count| format!("; {count} in total")).unwrap_or_default();
+                format!("At worst {} commands failed{total}.", describe_share(peak.share))
+            }
+            (None, _) => match self.find_basis_of_time() {
+                Basis::Unknown => "It is not known whether clients were affected.".to_owned(),
+                _ if self.harm.affected.is_some() => self.describe_unserved_slots(),
+                _ => "No failed requests were seen.".to_owned(),
+            },
+        };
+        format!("{}{requests} {}", self.describe_shorter_harm(), self.describe_lost_keys())
+    }
+
+    /// The sentences about harm without a known share of requests.
+    fn describe_unserved_slots(&self) -> String {
+        let harm = &self.harm;
+        let clients = match harm.requests.most() {
+            None => return "Clients were affected, but the servers do not show how much.".to_owned(),
+            Some(1.0..) => "Applications sent no requests just before that, but may have begun meanwhile.",
+            Some(_) => "No application was sending requests.",
+        };
+        let slots = describe_share(harm.unserved_share);
+        format!(
+            "At worst {slots} slots had no service, for {}. {clients}",
+            format_exact_duration(harm.unserved_seconds)
+        )
+    }
+
+    /// A sentence with a space after it if clients were affected for much less than the whole time; else empty.
+    fn describe_shorter_harm(&self) -> String {
+        let (seconds, whole) = (self.harm.affected_seconds, self.last_seen.seconds_since(self.started_at));
+        match self.harm.peak.is_some() && seconds < SHORTER_HARM * whole {
+            true => format!("Clients were affected for {}. ", format_exact_duration(seconds)),
+            false => String::new(),
+        }
+    }
+
+    /// `about 16,000 requests`, or the limits of that number; `None` if nothing is known about it.
+    pub fn describe_failed_requests(&self) -> Option<String> {
+        let sum = &self.harm.requests;
+        let count_requests =
+            |text: String| format!("{text} {}", choose_form(u8::from(text == "1"), "request", "requests"));
+        let least = format_rounded_count(sum.least);
+        match (sum.count(), sum.most()) {
+            (Some(count), _) if sum.basis() == Basis::Measured => {
+                Some(count_requests(format_with_commas(count.round() as u64)))
+            }
+            (Some(count), _) => Some(format!("about {}", count_requests(format_rounded_count(count)))),
+            (None, Some(most)) => {
+                Some(format!("between {least} and {}", count_requests(format_rounded_count(most))))
+            }
+            (None, None) => (sum.least >= 1.0).then(|| format!("at least {}", count_requests(least))),
+        }
+    }
+
+    /// Why the limits of the failed requests are wider than the times of the polls make them: a name for JSON, and a sentence.
+    pub fn list_reasons_for_limits(&self) -> Vec<(&'static str, &'static str)> {
+        let (sum, is_unobserved) = (&self.harm.requests, !self.harm.unobserved.is_empty());
+        let all = [
+            (
+                sum.has_scripts,
+                "scripts",
+                "Servers count each command inside a script or transaction, and not the requests.",
+            ),
+            (
+                sum.repeats >= 1.0 && !sum.has_scripts,
+                "repeats",
+                "Clients may have repeated a request after its error.",
+            ),
+            (
+                sum.has_other_load(),
+                "load_changed",
+                "The load after the fault differs from the load before it.",
+            ),
+            (is_unobserved, "not_observed", "Requests may have failed while the exporter saw nothing."),
+        ];
+        let reasons = all.into_iter().filter(|(applies, ..)| *applies && sum.count().is_none());
+        reasons.map(|(_, name, sentence)| (name, sentence)).collect()
+    }
+
+    pub fn describe_lost_keys(&self) -> String {
+        match self.lost_keys {
+            0 if self.lost_writes > 0 => {
+                let verb = choose_form(self.lost_writes, "write was", "writes were");
+                format!("At least {} confirmed {verb} lost.", format_with_commas(self.lost_writes))
+            }
+            0 if self.had_split_brain => {
+                "Writes to one of two primaries are lost, unless somebody has restored them.".to_owned()
+            }
+            0 if self.are_keys_compared => "No shard lost its keys.".to_owned(),
+            0 => "It is not known whether keys were lost.".to_owned(),
+            1 => "1 key was lost.".to_owned(),
+            keys => format!("About {} keys were lost.", format_rounded_count(keys as f64)),
+        }
+    }
+
+    /// How the times of failures and of slots without service were found.
+    pub fn find_basis_of_time(&self) -> Basis {
+        match (self.harm.has_gaps || self.harm.is_undecided, self.harm.affected) {
+            (false, _) => Basis::Measured,
+            (true, Some(_)) => Basis::Estimated,
+            (true, None) => Basis::Unknown,
+        }
+    }
+
+    pub fn find_basis_of_requests(&self) -> Basis {
+        if self.find_basis_of_time() == Basis::Unknown { Basis::Unknown } else { self.harm.requests.basis() }
+    }
+
+    /// The number of failed requests; `None` unless it is known to within a fifth.
+    pub fn count_failed_requests(&self) -> Option<u64> {
+        let count = self.harm.requests.count().filter(|_| self.find_basis_of_requests() != Basis::Unknown);
+        count.map(|count| count.round() as u64)
+    }
+
+    /// The highest share of failing requests, and how it was found.
+    pub fn find_peak(&self) -> (Option<f64>, Basis) {
+        match self.harm.peak {
+            Some(peak) => {
+                (Some(peak.share), if peak.is_estimated { Basis::Estimated } else { Basis::Measured })
+            }
+            None if self.find_basis_of_time() == Basis::Unknown
+                || self.harm.find_affected_clients().is_some() =>
+            {
+                (None, Basis::Unknown)
+            }
+            None => (Some(0.0), Basis::Measured),
+        }
+    }
+
+    /// The number of lost keys, and how it was found.
+    pub fn find_lost_keys(&self) -> (Option<u64>, Basis) {
+        match self.lost_keys {
+            0 if self.had_split_brain || self.lost_writes > 0 || !self.are_keys_compared => {
+                (None, Basis::Unknown)
+            }
+            0 => (Some(0), Basis::Measured),
+            keys => (Some(keys), Basis::Estimated),
+        }
+    }
+
+    /// The whole incident in one line.
+    pub fn describe(&self, clock: WallClock) -> String {
+        format!(
+            "{}, {}. {} {}",
+            self.severity.as_str(),
+            self.describe_time(clock),
+            self.describe_cause(clock),
+            self.describe_cost()
+        )
+    }
+
+    /// Its cause. Older records have only the first sentence of their worst moment.
+    pub fn name_cause(&self) -> &str {
+        match &self.title {
+            Some(title) => &title.text,
+            None => self.worst.summary.split(". ").next().unwrap_or_default().trim_end_matches('.'),
+        }
+    }
+
+    /// Its cause, and when clients were served again.
+    pub fn describe_cause(&self, clock: WallClock) -> String {
+        let cause = format!("{}.", self.name_cause());
+        let who = if self.harm.find_affected_clients().is_some() { "Clients" } else { "All slots" };
+        match self.harm.affected.filter(|_| self.is_end_known && self.harm.has_ended()) {
+            Some(period) => format!(
+                "{cause} {who} were served again at {} UTC.",
+                self.describe_moment(period.until, clock)
+            ),
+            None => cause,
+        }
+    }
+
+    /// A sentence about the time for which clients were affected, for a notification.
+    pub(super) fn describe_affected_time(&self) -> String {
+        let (harm, basis) = (&self.harm, self.find_basis_of_time());
+        let is_partial = basis != Basis::Measured || !harm.has_ended();
+        let time = format!(
+            "{}{}",
+            if is_partial { "at least " } else { "" },
+            format_exact_duration(harm.affected_seconds)
+        );
+        match (harm.find_affected_clients(), harm.affected) {
+            // The number would change in every poll.
+            (_, Some(_)) if harm.is_ongoing() => "Clients may still be affected.".to_owned(),
+            (Some(_), _) => format!("Clients were affected for {time}."),
+            (None, Some(_)) => format!("Slots had no service for {time}, and no failed requests were seen."),
+            (None, None) if basis == Basis::Unknown => {
+                "It is not known whether clients were affected.".to_owned()
+            }
+            (None, None) => "No failed requests were seen.".to_owned(),
+        }
+    }
+}
+
+fn describe_share(share: f64) -> String {
+    if share >= 1.0 { "all".to_owned() } else { format!("{} of the", format_percent(share)) }
+}

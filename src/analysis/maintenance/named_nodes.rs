@@ -1,0 +1,60 @@
+//! Rewrites the commands of a plan for nodes that get new addresses when they restart. These commands name a node by its pod or its id,
+//! and need neither a shell nor `redis-cli`.
+
+use super::node_selection::{NodeNames, select_nodes};
+use super::ok_to_stop::{Handover, StopAnswer};
+use super::restart_plan::{RestartPlan, RestartStep, find_run_id};
+use crate::advice::{Reader, write_planned_repair};
+use crate::model::cluster_view::{ClusterView, Member};
+
+/// Whether the commands for this reader must name nodes. A pod always returns at a new address, and another container may. Elsewhere
+/// the commands stay as scripts know them.
+pub fn needs_names(view: &ClusterView, reader: Reader) -> bool {
+    view.has_pods()
+        || (reader == Reader::Person && (view.operator.exporter.is_some() || view.has_containers()))
+}
+
+/// The same plan with commands that name the nodes, if the reader needs them.
+pub fn name_nodes_in_plan(mut plan: RestartPlan, view: &ClusterView, reader: Reader) -> RestartPlan {
+    for step in plan.steps.iter_mut().filter(|_| needs_names(view, reader)) {
+        match step {
+            RestartStep::HandOver(handover) => {
+                // `repair promote` waits for its result.
+                (handover.command, handover.wait_command) =
+                    (write_handover(handover, view, reader), String::new());
+            }
+            RestartStep::Restart(nodes) => {
+                for node in nodes {
+                    let Some(member) = view.member_by_label(&node.node) else { continue };
+                    let old =
+                        find_run_id(member).map(|id| format!(" --old-process {id}")).unwrap_or_default();
+                    let arguments = format!("wait {}{old}", write_name(view, member));
+                    node.wait_command = write_planned_repair(view, reader, &arguments);
+                }
+            }
+        }
+    }
+    plan
+}
+
+/// The handovers of an answer for a person who has no shell; empty if its own commands are enough. These stay, because hooks read them.
+pub fn list_named_handovers(answer: &StopAnswer, view: &ClusterView) -> Vec<String> {
+    let handovers = answer.handovers.iter().filter(|_| needs_names(view, Reader::Person));
+    handovers.map(|handover| write_handover(handover, view, Reader::Person)).collect()
+}
+
+fn write_handover(handover: &Handover, view: &ClusterView, reader: Reader) -> String {
+    write_planned_repair(
+        view,
+        reader,
+        &format!("promote {}", write_name(view, &view.members[handover.replica])),
+    )
+}
+
+/// The name of its pod, if that selects no other node; else the beginning of its id. A pod without a volume returns with a new id.
+fn write_name(view: &ClusterView, member: &Member) -> String {
+    let pod = view.pod_of(member).map(|pod| pod.name.to_owned());
+    let names = NodeNames { nodes: Vec::from_iter(pod.clone()), zones: Vec::new() };
+    let is_unique = select_nodes(view, &names).members == Vec::from_iter(view.index_of(member.id));
+    pod.filter(|_| is_unique).unwrap_or_else(|| format!("{:.8}", member.id.to_string()))
+}

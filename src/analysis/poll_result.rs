@@ -1,0 +1,292 @@
+//! Turns the replies of all nodes of a cluster into a [`PollResult`]: [`parse_all_nodes`] makes snapshots of them, and
+//! [`analyze_snapshots`] does the rest, for live and recorded polls alike. These are pure functions of the replies, the history
+//! and the time; all I/O is done by other modules.
+
+mod released;
+
+use std::cell::LazyCell;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::alerts::{Alert, FormerAlert};
+use crate::checks::Note;
+use crate::checks::failover::count_survived_failures;
+use crate::checks::{self, CheckResult, CheckSettings, Context};
+use crate::commands::{CommandId, Replies};
+use crate::history::History;
+use crate::incidents::{Incident, PollFacts};
+use crate::model::address::AddressTranslator;
+use crate::model::check_limits::{Expect, Limits};
+use crate::model::cluster_labels::ClusterLabels;
+use crate::model::cluster_nodes::NodeId;
+use crate::model::cluster_view::{ClusterSeeds, ClusterView, SeedAddress, build_view};
+use crate::model::errors::ErrorCause;
+use crate::model::finding::CheckState;
+use crate::model::impact::{Effect, Impact};
+use crate::model::node_snapshot::NodeSnapshot;
+use crate::model::service::ServiceSettings;
+use crate::model::slots::{SLOT_COUNT, SlotSet};
+use crate::model::time::{MonotonicTime, OwnPause, WallClock};
+use crate::parse::{self, ParseCache};
+use crate::trackers::HistorySummary;
+#[doc(hidden)]
+pub use released::{OtherClusterIds, run_checks, view_from_replies};
+
+/// Settings of one cluster that parsing and checks need.
+#[derive(Clone, Debug, Default)]
+pub struct AnalysisSettings {
+    /// The configured name.
+    pub cluster: Arc<str>,
+    /// How to connect to announced addresses, and how to show them.
+    pub naming: AddressTranslator,
+    /// What is configured about the service that runs the cluster.
+    pub service: ServiceSettings,
+    /// Time between polls.
+    pub interval: Duration,
+    /// Thresholds of the checks.
+    pub limits: Limits,
+    /// Expected size and shape of the cluster.
+    pub expect: Expect,
+    /// Changed severities and disabled checks, by code of the check.
+    pub overrides: BTreeMap<String, CheckSettings>,
+    /// Whether the series by command are left out of the metrics.
+    #[doc(hidden)]
+    pub hides_command_stats: bool,
+}
+
+/// One poll of one cluster, with the results of all checks. It never changes once published, so readers need no lock.
+#[derive(Clone, Debug)]
+pub struct PollResult {
+    /// The configured name.
+    pub cluster: Arc<str>,
+    /// The configured time between polls; see [`PollResult::is_stale`].
+    pub interval: Duration,
+    /// The joined snapshots of all nodes, with time and duration of the poll.
+    pub view: Arc<ClusterView>,
+    /// What is known from earlier polls.
+    pub history: HistorySummary,
+    /// Result of every enabled check, in the order of [`checks::CHECKS`].
+    pub check_results: Vec<CheckResult>,
+    /// The alerts about which there is a decision.
+    pub alerts: Vec<Alert>,
+    /// What clients notice now, by effect; `None` if too few nodes replied to tell.
+    pub impact: Option<[Impact; Effect::EXPORTED.len()]>,
+    /// The slots without a live owner, by reason; `None` if the replies do not show whether there are any.
+    #[doc(hidden)]
+    pub uncovered: Option<[(&'static str, SlotSet); 6]>,
+    /// Whether enough voting primaries replied to state that a fault is absent from the whole cluster.
+    #[doc(hidden)]
+    pub has_majority: bool,
+    /// How many failures each shard survives.
+    pub redundancy: Vec<checks::Redundancy>,
+    /// Remarks about this poll that are no findings and affect no check.
+    pub notes: Vec<Note>,
+    /// The incidents of the last 30 days, newest first.
+    #[doc(hidden)]
+    pub incidents: Vec<Arc<Incident>>,
+    /// The incidents with steps that still help, also those without a record.
+    #[doc(hidden)]
+    pub remaining_work: Vec<Arc<Incident>>,
+    /// Whether the series by command are left out of the metrics.
+    #[doc(hidden)]
+    pub hides_command_stats: bool,
+    /// The configured owner and environment.
+    #[doc(hidden)]
+    pub labels: ClusterLabels,
+    /// The alerts that were due when these labels changed.
+    #[doc(hidden)]
+    pub former_alerts: Vec<FormerAlert>,
+    /// Whether the cluster is unreachable together with many others. It is set when the result is published; see
+    /// [`UnreachableClusters::update`](crate::unreachable_together::UnreachableClusters::update).
+    #[doc(hidden)]
+    pub is_unreachable_together: Option<bool>,
+}
+
+/// A result older than this many poll intervals is stale.
+const STALE_AFTER_INTERVALS: u32 = 3;
+
+impl PollResult {
+    /// Whether the result is older than three poll intervals, so that the nodes may have changed a lot since.
+    pub fn is_stale(&self, now: MonotonicTime) -> bool {
+        now.duration_since(self.view.polled_at) > self.interval * STALE_AFTER_INTERVALS
+    }
+
+    /// The number of slots with a live owner, if it is known.
+    #[doc(hidden)]
+    pub fn count_covered_slots(&self) -> Option<u32> {
+        let uncovered: u32 = self.uncovered.as_ref()?.iter().map(|(_, slots)| slots.len()).sum();
+        Some(u32::from(SLOT_COUNT).saturating_sub(uncovered))
+    }
+
+    /// Returns the result as it counts at this time: once it is stale, all its checks are unknown. Otherwise an exporter
+    /// that no longer polls would keep an alert firing that another exporter knows to be over.
+    pub fn with_stale_checks_unknown(self: &Arc<Self>, now: MonotonicTime) -> Arc<Self> {
+        if !self.is_stale(now) {
+            return Arc::clone(self);
+        }
+        let mut stale = Self::clone(self);
+        stale.impact = None;
+        stale.alerts.clear();
+        stale.former_alerts.clear();
+        stale.is_unreachable_together = None;
+        stale.redundancy.clear();
+        for check_result in &mut stale.check_results {
+            check_result.state = CheckState::Unknown("the last poll is too long ago".to_owned());
+            check_result.since.clear();
+        }
+        Arc::new(stale)
+    }
+}
+
+/// Parses the replies of all nodes. The commands of [`CommandId::KEPT_PARSED`] are not sent with every poll: where they were
+/// not, the results are taken from the `previous` view.
+pub fn parse_all_nodes(
+    replies: &[Replies],
+    cache: &mut ParseCache,
+    previous: Option<&ClusterView>,
+) -> Vec<Arc<NodeSnapshot>> {
+    parse_all_nodes_with_causes(replies.iter().map(|replies| (replies, None)), cache, previous)
+}
+
+/// Like [`parse_all_nodes`], with the cause of each error.
+#[doc(hidden)]
+pub fn parse_all_nodes_with_causes<'a>(
+    nodes: impl ExactSizeIterator<Item = (&'a Replies, Option<ErrorCause>)>,
+    cache: &mut ParseCache,
+    previous: Option<&ClusterView>,
+) -> Vec<Arc<NodeSnapshot>> {
+    let previous = LazyCell::new(|| previous.map(ClusterView::snapshots_by_target).unwrap_or_default());
+    let mut snapshots = Vec::with_capacity(nodes.len());
+    for (replies, error_cause) in nodes {
+        let is_complete = replies.error.is_some()
+            || CommandId::KEPT_PARSED.iter().all(|command| replies.reply_to(*command).is_some());
+        let previous = if is_complete { None } else { previous.get(&replies.target).copied() };
+        snapshots.push(Arc::new(parse::parse_replies_with_cause(replies, error_cause, cache, previous)));
+    }
+    snapshots
+}
+
+/// The snapshots of one poll, and when and where they were taken.
+#[derive(Debug, Default)]
+pub struct Snapshots {
+    /// One for each node that was queried.
+    pub nodes: Vec<Arc<NodeSnapshot>>,
+    /// Addresses of the seeds; `None` for recorded replies.
+    pub seeds: Option<Vec<SeedAddress>>,
+    /// Node ids of the other configured clusters, by cluster. Unchanged clusters that have no node of this poll may be left out.
+    pub other_clusters: Vec<(Arc<str>, Arc<BTreeSet<NodeId>>)>,
+    /// Start of the poll.
+    pub polled_at: MonotonicTime,
+    /// How long the queries took.
+    pub duration: Duration,
+    /// Converts times of this poll for people.
+    pub wall_clock: WallClock,
+    /// The result of [`Self::join`], if the caller has it already: a live poll needs it to find new nodes.
+    pub joined: Option<ClusterView>,
+    /// The times in which the exporter did not run while it waited for replies.
+    #[doc(hidden)]
+    pub own_pauses: Vec<OwnPause>,
+}
+
+impl Snapshots {
+    /// Joins the snapshots into one view. A node for which the exporter had no file descriptor counts as not queried.
+    pub fn join(&self, settings: &AnalysisSettings, previous: Option<&ClusterView>) -> ClusterView {
+        let other_clusters = self.other_clusters.iter().map(|(_, ids)| Arc::clone(ids)).collect();
+        let seeds = self.seeds.clone().map(|addresses| ClusterSeeds { addresses, other_clusters });
+        let (skipped, nodes): (Vec<_>, Vec<_>) =
+            self.nodes.iter().cloned().partition(|node| node.error_cause == Some(ErrorCause::OutOfFiles));
+        let (naming, service) = (&settings.naming, &settings.service);
+        let mut view =
+            build_view(naming, service, nodes, seeds.as_ref(), previous, self.polled_at, self.duration);
+        view.memory_used_ratio = Some(settings.limits.memory_used_ratio);
+        view.out_of_files = skipped.iter().filter_map(|node| node.query_result.clone().err()).collect();
+        view
+    }
+}
+
+/// Turns the snapshots of one poll into its result: joins them, adds them to the history, runs the checks and decides the alerts.
+pub fn analyze_snapshots(
+    settings: &AnalysisSettings,
+    mut poll: Snapshots,
+    history: &mut History,
+) -> PollResult {
+    let mut view = poll.joined.take().unwrap_or_else(|| poll.join(settings, history.last_view.as_deref()));
+    (view.wall_clock, view.own_pauses) = (poll.wall_clock, poll.own_pauses);
+    history.name_hosts(&mut view);
+    let other_clusters = &poll.other_clusters;
+    let AnalysisSettings { cluster, interval, limits, expect, overrides, .. } = settings;
+    let view = Arc::new(view);
+    let (previous, mut summary) = history.add_view(&view, *interval, limits);
+    summary.separate_clusters = history.add_other_clusters(&view, other_clusters);
+    let context = Context::new(&view, &previous, &summary, limits, expect, *interval, other_clusters)
+        .with_overrides(overrides);
+    let mut check_results = checks::evaluate_all(&context, overrides);
+    add_host_names(&mut check_results, &view);
+    history.add_last_findings(&mut check_results, &view);
+    let redundancy = count_survived_failures(&context);
+    let (impact, notes) = (context.cluster_impact(), checks::notes(&context));
+    let (uncovered, has_majority) =
+        (checks::find_uncovered_slots(&context), context.find_no_majority().is_none());
+    checks::group_findings(&context, &mut check_results, impact.as_ref().map(|all| &all[..]));
+    history.add_changes(&mut check_results, &view);
+    let (failures, is_resuming) = (checks::measure_failures(&context), history.is_resuming());
+    let labels = settings.service.labels.clone();
+    history.add_limits(&settings.limits, &settings.expect, view.polled_at);
+    let (alerts, former_alerts) = history.decide_labelled_alerts(&check_results, &view, &labels);
+    history.smooth_findings(&mut check_results, &alerts, &view);
+    summary.event_log = history.record_findings(&mut check_results, &summary, view.polled_at);
+    let (incidents, totals) = history.record_incidents(&PollFacts {
+        view: &view,
+        summary: &summary,
+        check_results: &check_results,
+        alerts: &alerts,
+        failures,
+        interval: *interval,
+        split_brain_polls: limits.split_brain_polls as usize,
+        is_resuming,
+    });
+    (summary.service.observed, summary.service.unserved) = (totals.observed, totals.unserved);
+    PollResult {
+        cluster: cluster.clone(),
+        interval: *interval,
+        remaining_work: history.list_remaining_work(view.polled_at),
+        view,
+        history: summary,
+        check_results,
+        alerts,
+        impact,
+        uncovered,
+        has_majority,
+        redundancy,
+        notes,
+        incidents,
+        hides_command_stats: settings.hides_command_stats,
+        labels,
+        former_alerts,
+        is_unreachable_together: None,
+    }
+}
+
+fn add_host_names(check_results: &mut [CheckResult], view: &ClusterView) {
+    let has_remarks =
+        !view.host_names.is_empty() || view.members.iter().any(|it| it.find_new_address().is_some());
+    for result in check_results.iter_mut().filter(|_| has_remarks) {
+        let CheckState::Firing(findings) = &mut result.state else { continue };
+        for finding in findings {
+            finding.summary = view.add_host_names(&finding.summary);
+        }
+    }
+}
+
+/// Parses recorded replies and passes them to [`analyze_snapshots`].
+pub fn analyze(
+    settings: &AnalysisSettings,
+    replies: &[Replies],
+    history: &mut History,
+    polled_at: MonotonicTime,
+    duration: Duration,
+) -> PollResult {
+    let nodes = parse_all_nodes(replies, &mut history.parse_cache, history.last_view.as_deref());
+    analyze_snapshots(settings, Snapshots { nodes, polled_at, duration, ..Snapshots::default() }, history)
+}

@@ -1,0 +1,95 @@
+//! What the child process of a server is for. A server has one child at a time, and counts three kinds as a background save.
+
+use serde::{Deserialize, Serialize};
+
+use super::cluster_view::{ClusterView, Member};
+use super::migration::{MigrationMechanism, OpenMigration};
+use super::replying_node::Node;
+
+/// Seconds by which the child of a migration can seem older than the migration. Without its log, a migration begins with the
+/// first poll that shows it.
+const MAX_LEAD: f64 = 60.0;
+
+/// The purpose of a child process.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum ChildProcess {
+    /// It writes an RDB file, to the disk or to a backup tool.
+    Save,
+    AofRewrite,
+    FullSync,
+    /// It sends the keys of an atomic slot migration.
+    Migration,
+    Module,
+}
+
+/// INFO fields that are 1 while the node has a child process.
+const CHILD_PROCESSES: [(&str, ChildProcess); 4] = [
+    ("rdb_bgsave_in_progress", ChildProcess::Save),
+    ("aof_rewrite_in_progress", ChildProcess::AofRewrite),
+    ("module_fork_in_progress", ChildProcess::Module),
+    ("slot_migration_fork_in_progress", ChildProcess::Migration),
+];
+
+impl Node<'_> {
+    /// Its child process, as INFO names it. [`ChildProcess::find`] tells the kinds of saves apart.
+    pub fn find_child_process(&self) -> Option<ChildProcess> {
+        CHILD_PROCESSES.iter().find(|(field, _)| self.text(field) == Some("1")).map(|(_, child)| *child)
+    }
+
+    /// Whether it has a child process, which shares its memory to write a file or to feed another node.
+    pub fn has_child_process(&self) -> bool {
+        self.find_child_process().is_some()
+    }
+}
+
+impl ChildProcess {
+    /// `None` if the node has no child. `migrations` are all that are open.
+    pub fn find(view: &ClusterView, node: Node<'_>, migrations: &[OpenMigration]) -> Option<Self> {
+        Some(match node.find_child_process()? {
+            Self::Save if migrations.iter().any(|open| is_sending_slots(view, node, open)) => Self::Migration,
+            Self::Save if list_replicas(view, node).any(is_in_full_sync) => Self::FullSync,
+            reported => reported,
+        })
+    }
+
+    /// The words that follow "it is" or "it was".
+    pub fn describe(self) -> &'static str {
+        match self {
+            Self::Save => "saving its keys",
+            Self::AofRewrite => "rewriting its AOF",
+            Self::FullSync => "sending a full sync",
+            Self::Migration => "sending slots to another shard",
+            Self::Module => "running the child process of a module",
+        }
+    }
+}
+
+/// The nodes that may be replicas of a node. Pasted INFO does not show whose replica a node is.
+pub fn list_replicas<'a>(view: &'a ClusterView, node: Node<'_>) -> impl Iterator<Item = &'a Member> {
+    let id = node.member.id;
+    let pasted = view.members.iter().take_while(|_| view.is_pasted);
+    view.followers(id).chain(pasted.filter(move |other| other.id != id && other.primary.is_none()))
+}
+
+/// Only the replica shows that a child sends a full sync.
+fn is_in_full_sync(replica: &Member) -> bool {
+    replica.link().is_some_and(|link| link.sync_in_progress)
+}
+
+/// Redis sends slots from an RDB child that reports no progress. Valkey has a field for that child. A migration waits for a save
+/// that began before it.
+fn is_sending_slots(view: &ClusterView, node: Node<'_>, open: &OpenMigration) -> bool {
+    let takes_part = node.member.cluster_info().is_some_and(|info| info.active_migrations > Some(0));
+    let is_source = match open.source {
+        Some(source) => source == node.member.id,
+        None => takes_part && open.target != Some(node.member.id),
+    };
+    let age = open.started_at.map_or(0.0, |at| view.polled_at.seconds_since(at));
+    let has_sent = open.slots.is_empty() && open.progressed_at > open.started_at;
+    open.mechanism == MigrationMechanism::Atomic
+        && is_source
+        && node.text("slot_migration_fork_in_progress").is_none()
+        && node.amount("current_save_keys_processed") == 0
+        && (has_sent || node.amount("rdb_current_bgsave_time_sec") as f64 <= age + MAX_LEAD)
+}

@@ -1,0 +1,216 @@
+//! What one poll shows about the requests that clients do not get served.
+
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::gap_reason::{ByReason, GapReason};
+use super::slots::{SLOT_COUNT, SlotSet};
+
+/// An estimate with its limits.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub struct Limited {
+    pub least: f64,
+    pub likely: f64,
+    pub most: f64,
+}
+
+/// Slots that are not served at the moment of a poll.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Outage {
+    pub slots: u32,
+    #[serde(skip)]
+    pub slots_by_reason: ByReason<u32>,
+    /// The requests per second that their nodes got before the fault. No server counts them now.
+    pub(crate) rate: f64,
+    /// By how much that rate may be too high, and too low.
+    #[serde(default)]
+    below: f64,
+    #[serde(default)]
+    above: f64,
+}
+
+impl Outage {
+    pub fn add_slots(&mut self, reason: GapReason, slots: u32) {
+        self.slots += slots;
+        self.slots_by_reason[reason as usize] += slots;
+    }
+
+    pub fn add_rate(&mut self, rate: Limited) {
+        self.rate += rate.likely;
+        self.below += rate.likely - rate.least;
+        self.above += rate.most - rate.likely;
+    }
+
+    pub fn to_limited(self) -> Limited {
+        Limited { least: self.rate - self.below, likely: self.rate, most: self.rate + self.above }
+    }
+}
+
+/// The gaps that were over when their owners replied: stalls, short pauses and quick restarts.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub struct BriefGaps {
+    pub slots: u32,
+    /// The length of the longest.
+    pub seconds: f64,
+    /// Slots times seconds.
+    pub unserved: ByReason<f64>,
+}
+
+/// Some shards, each as the sixty-fourth of all slots in which its first slot lies. A failover does not change that.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Shards(u64);
+
+impl Shards {
+    pub fn add_if(&mut self, is_added: bool, slots: &SlotSet) {
+        if is_added && let Some(first) = slots.iter().next() {
+            self.0 |= 1 << (first / (SLOT_COUNT / 64));
+        }
+    }
+
+    pub fn extend(&mut self, other: Self) {
+        self.0 |= other.0;
+    }
+}
+
+/// The requests that have failed on nodes that reply, since their previous replies.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct FailedRequests {
+    pub rate: f64,
+    /// The part of that rate with which replicas refuse reads during a restart.
+    #[serde(default)]
+    pub passing_rate: f64,
+    /// The errors that servers have counted.
+    pub counted: f64,
+    /// Those of them that may belong to the same request as another one.
+    #[serde(default)]
+    pub repeats: f64,
+    /// The requests that hang or do not arrive, by comparison with the rate before the fault.
+    pub missing: f64,
+    /// How many of them are missing at least.
+    #[serde(default)]
+    pub certain: f64,
+    /// How many more may be missing.
+    pub margin: f64,
+    /// Whether the errors began before the previous poll. The counts by command are read one poll after the first error.
+    pub is_late: bool,
+    /// For how long before the previous poll the counted errors have gone on, if only this poll proves them to be failures.
+    #[serde(default)]
+    pub earlier_seconds: f64,
+}
+
+impl FailedRequests {
+    /// Adds errors per second. At least the share `distinct` of them are different requests.
+    pub fn add_counted(&mut self, rate: f64, seconds: f64, distinct: f64) {
+        self.rate += rate;
+        self.counted += rate * seconds;
+        self.repeats += rate * seconds * (1.0 - distinct);
+    }
+
+    pub fn earlier_time(&self) -> Duration {
+        Duration::try_from_secs_f64(self.earlier_seconds).unwrap_or_default()
+    }
+
+    /// Adds missing requests per second.
+    pub fn add_missing(&mut self, rate: Limited, seconds: f64) {
+        self.rate += rate.likely;
+        self.missing += rate.likely * seconds;
+        self.certain += rate.least * seconds;
+        self.margin += (rate.most - rate.likely) * seconds;
+    }
+}
+
+/// The failures in a whole cluster, in one poll.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct ClientFailures {
+    pub down: Outage,
+    /// The slots of owners that only the exporter misses so far, and the reads of replicas that are down.
+    pub silent: Outage,
+    pub failed: FailedRequests,
+    /// Requests per second that succeed.
+    pub successful: f64,
+    /// Whether no owner serves any command.
+    pub is_total: bool,
+    /// Whether requests fail whose number nothing shows, such as those of clients that cannot connect.
+    pub is_uncounted: bool,
+    /// Whether more than chance or a late reply explains the failures.
+    pub is_confirmed: bool,
+    /// The commands per second of all nodes before the fault, or now if there is none.
+    #[serde(default)]
+    pub wanted: f64,
+    /// The part of them on which the estimates rest.
+    #[serde(default)]
+    pub assumed: f64,
+    /// Whether many of these commands may be parts of scripts or transactions.
+    #[serde(default)]
+    pub has_scripts: bool,
+    /// The shards of the silent owners.
+    #[serde(default)]
+    pub silent_shards: Shards,
+    /// The shards whose owner is now known to have served nobody while it was silent.
+    #[serde(skip)]
+    pub blocked: Shards,
+    /// The shards whose silent owner has taken writes since the previous poll.
+    #[serde(skip)]
+    pub working: Shards,
+    /// The earlier gaps that this poll proves.
+    #[serde(skip)]
+    pub brief: BriefGaps,
+}
+
+impl ClientFailures {
+    /// Whether slots or clients are without service at the moment of the poll, and not only before it.
+    pub fn is_ongoing(&self) -> bool {
+        self.down.slots > 0 || self.is_uncounted
+    }
+
+    pub fn is_harmful(&self) -> bool {
+        self.is_ongoing() || self.failed.rate > 0.0
+    }
+
+    /// Whether nothing fails but reads on replicas during a restart.
+    pub fn is_passing(&self) -> bool {
+        !self.is_ongoing() && self.failed.passing_rate >= 0.99 * self.failed.rate
+    }
+
+    /// Whether a later poll must show what these failures mean.
+    pub fn is_in_doubt(&self) -> bool {
+        !self.is_confirmed && (self.is_harmful() || self.silent.slots > 0)
+    }
+
+    /// Whether a `later` poll proves that the silent owners have served nobody.
+    pub fn was_blocked(&self, later: &Self) -> bool {
+        let (silent, blocked) = (self.silent_shards.0, later.blocked.0);
+        silent & blocked != 0 && silent & !(blocked | later.silent_shards.0) == 0
+    }
+
+    /// Whether a `later` poll proves that they have served their clients.
+    pub fn was_working(&self, later: &Self) -> bool {
+        self.silent_shards.0 != 0 && self.silent_shards.0 & !later.working.0 == 0
+    }
+
+    /// Counts the silent owners as down.
+    pub fn confirm_silence(&mut self) {
+        let silent = std::mem::take(&mut self.silent);
+        self.down.slots += silent.slots;
+        self.down.add_rate(silent.to_limited());
+        self.is_confirmed = true;
+    }
+
+    /// The share of the slots that are not served.
+    pub fn share_of_slots(&self) -> f64 {
+        (f64::from(self.down.slots.max(self.brief.slots)) / f64::from(SLOT_COUNT)).min(1.0)
+    }
+
+    /// The share of all requests that fail; `None` if requests fail and none of them is counted.
+    pub fn share_of_requests(&self) -> Option<f64> {
+        let failing = self.down.rate + self.failed.rate;
+        if failing <= 0.0 && !self.is_uncounted {
+            Some(0.0)
+        } else if self.is_total {
+            Some(1.0)
+        } else {
+            (failing > 0.0).then(|| failing / (failing + self.successful + self.silent.rate))
+        }
+    }
+}

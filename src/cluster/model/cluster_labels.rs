@@ -1,0 +1,32 @@
+//! The owner and the environment of a cluster, by which its alerts are routed.
+
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+/// The keys `owner` and `environment` of a cluster.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ClusterLabels {
+    /// The team that gets its alerts.
+    pub owner: Option<Arc<str>>,
+    /// Such as `production`.
+    pub environment: Option<Arc<str>>,
+}
+
+impl ClusterLabels {
+    /// Their names in the configuration, in JSON and in URLs.
+    pub const KEYS: [&str; 2] = ["owner", "environment"];
+
+    /// Their names in metrics and alerts.
+    pub const NAMES: [&str; 2] = ["redis_owner", "redis_environment"];
+
+    /// The values, in the order of [`Self::KEYS`].
+    pub fn values(&self) -> [Option<&str>; 2] {
+        [self.owner.as_deref(), self.environment.as_deref()]
+    }
+
+    /// The values that are set, each with its name in `names`.
+    pub fn pair_with(&self, names: [&'static str; 2]) -> impl Iterator<Item = (&'static str, &str)> {
+        names.into_iter().zip(self.values()).filter_map(|(name, value)| Some((name, value?)))
+    }
+}

@@ -1,0 +1,386 @@
+//! [`ClusterView`]: the replies of all nodes in one poll, joined. It combines what each node reports about itself with
+//! what its peers report about it. All lists have a fixed order, so that the same replies always give the same view.
+
+mod build;
+mod cache;
+mod endpoints;
+mod failed_seeds;
+mod foreign_keys;
+mod former_addresses;
+mod host_names;
+mod member;
+mod membership;
+mod migrations;
+mod partitions;
+mod pasted;
+mod peer_rows;
+mod response_times;
+mod service_facts;
+mod service_signs;
+mod shard_names;
+mod slot_coverage;
+mod sync_fallback;
+pub mod tls_options;
+mod unlisted_migrations;
+
+use std::collections::BTreeMap;
+use std::net::IpAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use itertools::Itertools;
+
+use super::address::Target;
+use super::cluster_nodes::{NodeId, NodeRow, NodeTable, Role};
+use super::errors::{ErrorCause, QueryError};
+use super::node_snapshot::{ConnectedReplica, NodeSnapshot};
+use super::operator::Operator;
+use super::service::ServiceFacts;
+use super::time::{MonotonicTime, OwnPause, WallClock, WallTime};
+use tls_options::TlsOptions;
+
+pub use build::build_pasted_view;
+pub use build::build_view;
+pub use endpoints::{DeadEnd, ENDPOINT_TYPE};
+pub use host_names::{HostName, find_pod};
+pub use member::Member;
+pub use membership::is_same_cluster;
+pub use membership::{ClusterSeeds, NonMember, SeedAddress};
+pub use service_signs::{OutageReason, ServiceSigns};
+pub use slot_coverage::Coverage;
+
+/// Default of `cluster-node-timeout`, in seconds.
+pub const DEFAULT_NODE_TIMEOUT: f64 = 15.0;
+
+/// State of one cluster in one poll, as reported by all of its nodes.
+#[derive(Clone, Debug, Default)]
+pub struct ClusterView {
+    /// When the poll began.
+    pub polled_at: MonotonicTime,
+    /// The exporter's wall clock at that time.
+    pub wall_clock: WallClock,
+    /// Duration of the poll.
+    pub duration: Duration,
+    /// All nodes that are in any node table, ascending by label.
+    pub members: Vec<Member>,
+    /// Seeds that could not be queried, while no member is known yet.
+    pub failed_seeds: Vec<FailedSeed>,
+    /// Nodes that reply but do not belong to the cluster.
+    pub non_members: Vec<NonMember>,
+    /// Whether this is the first view of another cluster, because the seeds no longer lead to the previous one.
+    pub is_other_cluster: bool,
+    /// The node table that most voting primaries report. While no node replies: the last known one.
+    pub reference_table: Option<Arc<NodeTable>>,
+    /// The distinct node tables of this poll, with the members that report them; the reference table comes first.
+    pub node_tables: Vec<ReportedTable>,
+    /// Which slots have a working owner, and why the others have none.
+    pub coverage: Coverage,
+    /// Network partitions: groups of members that reach each other, as indices into `members`; largest first. There is
+    /// one group if the network is not partitioned.
+    pub partitions: Vec<Vec<usize>>,
+    /// Errors of all failed queries, of nodes and of seeds.
+    pub query_errors: Vec<QueryError>,
+    /// Highest `cluster_current_epoch` of all nodes; the last known one while no node reports it.
+    pub current_epoch: Option<u64>,
+    /// What holds for the servers of the cluster, by their service.
+    pub facts: ServiceFacts,
+    /// The signs of each member, by its index.
+    #[doc(hidden)]
+    pub signs: Vec<ServiceSigns>,
+    /// The times in which the exporter did not run while it waited for replies.
+    #[doc(hidden)]
+    pub own_pauses: Vec<OwnPause>,
+    /// The names of the pods or hosts of the members.
+    #[doc(hidden)]
+    pub host_names: BTreeMap<NodeId, HostName>,
+    /// For each address that was not queried because the exporter may open no more files, the error.
+    #[doc(hidden)]
+    pub out_of_files: Vec<QueryError>,
+    /// `limits.memory_used_ratio`, so that steps and `repair` judge a full node as the checks do; `None` for the default.
+    #[doc(hidden)]
+    pub memory_used_ratio: Option<f64>,
+    /// What printed commands need for TLS.
+    #[doc(hidden)]
+    pub tls_options: TlsOptions,
+    /// How people run printed commands.
+    #[doc(hidden)]
+    pub operator: Arc<Operator>,
+    /// Whether the replies are from pasted text. A member without a snapshot has not failed to reply then.
+    #[doc(hidden)]
+    pub is_pasted: bool,
+    /// The ids, ascending, with their indices in `members`.
+    by_id: Vec<(NodeId, usize)>,
+    /// Indices into `members` of nodes that have a primary, ascending by its id.
+    by_primary: Vec<(NodeId, usize)>,
+    rows: peer_rows::RowIndex,
+    pub(crate) cache: cache::ViewCache,
+}
+
+/// A seed that could not be queried, while no member is known yet.
+#[derive(Clone, Debug, PartialEq)]
+pub struct FailedSeed {
+    /// Where the exporter connected.
+    pub target: Target,
+    /// Why it failed.
+    pub error: QueryError,
+    /// The cause of that error.
+    #[doc(hidden)]
+    pub cause: ErrorCause,
+}
+
+/// A distinct node table, with the members that report it.
+#[derive(Clone, Debug)]
+pub struct ReportedTable {
+    /// The table.
+    pub table: Arc<NodeTable>,
+    /// Indices into `members`, ascending.
+    pub reported_by: Vec<usize>,
+}
+
+impl ClusterView {
+    /// Why a result about all nodes is unknown, if the exporter had no file descriptors for some.
+    #[doc(hidden)]
+    pub fn find_lack_of_files(&self) -> Option<String> {
+        self.out_of_files.first().map(|error| format!("not all nodes were queried ({error})"))
+    }
+
+    /// The beginning of a `redis-cli` command line for the nodes, with the options for TLS.
+    #[doc(hidden)]
+    pub fn redis_cli(&self) -> String {
+        format!("redis-cli{}", self.redis_cli_options())
+    }
+
+    /// The options of `redis-cli` for TLS, each after a space; empty without TLS.
+    #[doc(hidden)]
+    pub fn redis_cli_options(&self) -> String {
+        if self.facts.uses_tls { format!(" --tls{}", self.tls_options.redis_cli) } else { String::new() }
+    }
+
+    /// A view without any node, for the time before the first poll.
+    pub fn empty(polled_at: MonotonicTime) -> Self {
+        Self { polled_at, coverage: Coverage::unknown(), ..Self::default() }
+    }
+
+    /// The exporter's wall-clock time of the poll.
+    pub fn wall_time(&self) -> WallTime {
+        self.wall_clock.to_wall_time(self.polled_at)
+    }
+
+    /// The member with this id.
+    pub fn member(&self, id: NodeId) -> Option<&Member> {
+        self.members.get(self.index_of(id)?)
+    }
+
+    /// The members with these indices.
+    pub fn members_at(&self, indices: &[usize]) -> Vec<&Member> {
+        indices.iter().map(|index| &self.members[*index]).collect()
+    }
+
+    /// The primaries, with or without slots.
+    pub fn primaries(&self) -> impl Iterator<Item = &Member> + Clone {
+        self.members.iter().filter(|member| member.is_primary())
+    }
+
+    /// The primaries that own slots.
+    pub fn owners(&self) -> impl Iterator<Item = &Member> + Clone {
+        self.members.iter().filter(|member| member.owns_slots())
+    }
+
+    /// The node that a member replicates.
+    pub fn primary_of(&self, member: &Member) -> Option<&Member> {
+        self.member(member.primary?)
+    }
+
+    /// The node that serves the slots of a failed primary now. Without a shard id, it is a guess: the replica that was promoted last.
+    #[doc(hidden)]
+    pub fn find_successor(&self, failed: &Member) -> Option<&Member> {
+        if !failed.is_primary() || failed.owns_slots() {
+            return None;
+        }
+        let successors = self.cache.successors.get_or_init(|| self.list_successors());
+        self.members.get((*successors.get(self.index_of(failed.id)?)?)?)
+    }
+
+    fn list_successors(&self) -> Vec<Option<usize>> {
+        let serving = self
+            .members
+            .iter()
+            .enumerate()
+            .filter(|(_, it)| it.owns_slots() && self.is_running(it) && !it.is_failed);
+        let latest =
+            serving.clone().filter(|(_, it)| it.was_promoted()).max_by_key(|(_, it)| it.config_epoch);
+        let by_shard = BTreeMap::from_iter(serving.rev().map(|(index, owner)| (&owner.shard, index)));
+        let mut successors = Vec::with_capacity(self.members.len());
+        for failed in &self.members {
+            let guess = latest.filter(|(_, owner)| (1..owner.config_epoch).contains(&failed.config_epoch));
+            successors.push(by_shard.get(&failed.shard).copied().or(guess.map(|(index, _)| index)));
+        }
+        successors
+    }
+
+    /// Whether a replica has the new address of its primary in its node table, but still calls another one.
+    #[doc(hidden)]
+    pub fn calls_old_address(&self, replica: &Member, primary: &Member) -> bool {
+        let row = replica
+            .row_of(primary.id)
+            .filter(|row| !row.is_flagged() && !replica.is_disconnected_from(primary.id));
+        let Some((listed, called)) = row.and_then(|row| row.address.as_ref()).zip(replica.called_address())
+        else {
+            return false;
+        };
+        let are_ips = [&listed.host, &called.host].iter().all(|host| host.parse::<IpAddr>().is_ok());
+        // With TLS, replication can use another port than the node table shows.
+        let has_one_port = !self.facts.uses_tls
+            && ["tls-cluster", "tls-replication"].iter().all(|name| replica.setting(name) != Some("yes"));
+        let is_syncing = replica.link().is_some_and(|link| link.sync_in_progress)
+            || primary.has_replica_waiting_for_sync();
+        are_ips && !is_syncing && (listed.host != called.host || (has_one_port && listed.port != called.port))
+    }
+
+    /// The primary's view of the connection to a replica: the `slaveN` line with the replica's announced address.
+    #[doc(hidden)]
+    pub fn connection_at_primary(&self, replica: &Member) -> Option<&ConnectedReplica> {
+        let address = replica.announced_address.as_ref()?;
+        self.primary_of(replica)?.replication()?.replicas.iter().find(|line| line.has_address(address))
+    }
+
+    /// The snapshots of all members that were queried.
+    pub fn snapshots(&self) -> impl Iterator<Item = &NodeSnapshot> {
+        self.members.iter().filter_map(|member| member.snapshot.as_deref())
+    }
+
+    /// The row of a node in the reference table.
+    pub fn reference_row(&self, id: NodeId) -> Option<&NodeRow> {
+        self.reference_table.as_ref()?.row(id)
+    }
+
+    /// The member to which metrics with this label belong.
+    pub fn member_by_label(&self, label: &str) -> Option<&Member> {
+        let first = self.members.partition_point(|member| *member.label < *label);
+        self.members[first..]
+            .iter()
+            .take_while(|member| *member.label == *label)
+            .find(|member| member.owns_label)
+    }
+
+    /// A time of day for a summary, such as `03:14:58 UTC`. A message can arrive late, so it has no time like "2 min ago".
+    #[doc(hidden)]
+    pub fn format_time(&self, at: MonotonicTime) -> String {
+        format!("{} UTC", self.wall_clock.to_wall_time(at).to_date_and_time().1)
+    }
+
+    /// A member for commands that any node can run: a primary that replies if possible.
+    pub fn any_replying_member(&self) -> Option<&Member> {
+        let reachable = self.members.iter().filter(|member| member.target.is_some());
+        reachable.min_by_key(|member| (!member.is_up(), member.is_failed, !member.is_primary()))
+    }
+
+    /// The index of the member with this id in `members`.
+    pub fn index_of(&self, id: NodeId) -> Option<usize> {
+        let position = self.by_id.binary_search_by_key(&id, |(id, _)| *id).ok()?;
+        Some(self.by_id[position].1)
+    }
+
+    /// The ids of all members, ascending.
+    pub fn ids(&self) -> impl Iterator<Item = NodeId> + Clone {
+        self.by_id.iter().map(|(id, _)| *id)
+    }
+
+    /// The members that replicate this one, whatever role they have.
+    pub fn followers(&self, id: NodeId) -> impl Iterator<Item = &Member> + Clone {
+        let first = self.by_primary.partition_point(|(primary, _)| *primary < id);
+        let from_first = self.by_primary[first..].iter().take_while(move |(primary, _)| *primary == id);
+        from_first.map(|(_, index)| &self.members[*index])
+    }
+
+    /// Whether no cluster was found, only single nodes without slots.
+    pub fn has_only_single_nodes(&self) -> bool {
+        self.members.is_empty() && self.non_members.iter().any(|node| node.is_alone)
+    }
+
+    /// Whether any node replied: a member, or a single node without a cluster.
+    pub fn has_reply(&self) -> bool {
+        self.count_reachable() > 0 || self.has_only_single_nodes()
+    }
+
+    /// Number of members that replied to every required command.
+    pub fn count_reachable(&self) -> usize {
+        self.members.iter().filter(|member| member.is_up()).count()
+    }
+
+    /// Number of members with this role.
+    pub fn count_by_role(&self, role: Role) -> usize {
+        self.members.iter().filter(|member| member.role == Some(role)).count()
+    }
+
+    /// Number of shards that own slots.
+    pub fn count_shards(&self) -> usize {
+        self.owners().map(|owner| &owner.shard).sorted().dedup().count()
+    }
+
+    /// Number of different slot maps that members report.
+    pub fn count_slot_maps(&self) -> usize {
+        self.node_tables.iter().map(|reported| reported.table.slot_map_hash).sorted().dedup().count()
+    }
+
+    /// The snapshots of all members, by where the exporter connected.
+    pub fn snapshots_by_target(&self) -> BTreeMap<&Target, &NodeSnapshot> {
+        self.snapshots().map(|snapshot| (&snapshot.target, snapshot)).collect()
+    }
+
+    /// Age of the oldest node table in use; zero if all are of this poll.
+    pub fn max_table_age(&self) -> Duration {
+        let replies = self.members.iter().filter_map(Member::cluster_nodes);
+        replies.map(|reply| self.polled_at.duration_since(reply.queried_at)).max().unwrap_or_default()
+    }
+
+    /// Voting primaries: those that own slots in the reference table. They decide on failovers.
+    pub fn voting_primaries(&self) -> impl Iterator<Item = &NodeRow> {
+        self.reference_table.iter().flat_map(|table| table.rows.iter().filter(|row| row.is_voting_primary()))
+    }
+
+    /// Whether a node is a voting primary.
+    pub fn is_voting_primary(&self, id: NodeId) -> bool {
+        self.reference_row(id).is_some_and(NodeRow::is_voting_primary)
+    }
+
+    /// The members that are voting primaries, ascending by id.
+    pub fn voting_members(&self) -> impl Iterator<Item = &Member> {
+        self.voting_primaries().filter_map(|row| self.member(row.id))
+    }
+
+    /// Number of voting primaries among the members with these indices.
+    pub fn count_votes(&self, indices: &[usize]) -> usize {
+        indices.iter().filter(|index| self.is_voting_primary(self.members[**index].id)).count()
+    }
+
+    /// Number of voting primaries in the network partition that has most of them.
+    pub fn count_reachable_voting_primaries(&self) -> usize {
+        self.partitions.iter().map(|group| self.count_votes(group)).max().unwrap_or(0)
+    }
+
+    /// Votes that a failover needs: a majority of the voting primaries.
+    pub fn quorum(&self) -> usize {
+        *self.cache.quorum.get_or_init(|| self.voting_primaries().count() / 2 + 1)
+    }
+
+    /// Shortest `cluster-node-timeout` of all nodes, in seconds; the default of Redis if it is not known.
+    pub fn node_timeout(&self) -> f64 {
+        self.known_node_timeout().unwrap_or(DEFAULT_NODE_TIMEOUT)
+    }
+
+    /// As [`Self::node_timeout`]; `None` if no node reports it and none is configured.
+    pub fn known_node_timeout(&self) -> Option<f64> {
+        let timeouts =
+            self.snapshots().filter_map(|snapshot| snapshot.unsigned_setting("cluster-node-timeout"));
+        timeouts.min().map(|millis| millis as f64 / 1e3).or(self.facts.node_timeout_seconds)
+    }
+
+    /// Upper bound of the bus messages per second that a healthy node sends in a cluster of this size. `timeout` is the
+    /// node timeout in seconds. A node pings one random peer per second, and each peer whose last pong is older than
+    /// half of the timeout; every ping is answered. The real number is smaller, because gossip also spreads pong times.
+    pub fn max_bus_message_rate(&self, timeout: f64) -> f64 {
+        let peers = self.members.len().saturating_sub(1) as f64;
+        2.0 * (1.0 + 2.0 * peers / timeout.max(0.001))
+    }
+}

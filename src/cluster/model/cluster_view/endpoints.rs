@@ -1,0 +1,97 @@
+//! A client that follows the cluster's directions arrives. Each node directs clients to the owner of a slot by its own
+//! `cluster-preferred-endpoint-type` and the owner's row in the node table. Reported by `address_lost` and
+//! `hostname_unresolved`; `clients_rejected` reports clients that arrive and are not served.
+
+use std::sync::Arc;
+
+use super::{ClusterView, Member};
+use crate::model::address::{Address, Target};
+use crate::model::cluster_nodes::NodeRow;
+use crate::model::server_version::Feature;
+
+/// The setting that selects what clients are sent: `ip`, `hostname` or `unknown-endpoint`.
+pub const ENDPOINT_TYPE: &str = "cluster-preferred-endpoint-type";
+
+/// Directions that no client can follow, wherever it runs.
+pub struct DeadEnd<'a> {
+    /// The nodes that give them.
+    pub directing: Vec<&'a Member>,
+    /// The owners of slots to which they should lead.
+    pub owners: Vec<&'a Member>,
+    /// Where they lead instead, and why.
+    pub description: &'static str,
+}
+
+impl ClusterView {
+    /// The nodes with this endpoint type.
+    pub fn directing_by(&self, endpoint_type: &str) -> Vec<&Member> {
+        self.members.iter().filter(|member| member.setting(ENDPOINT_TYPE) == Some(endpoint_type)).collect()
+    }
+
+    /// The owners to which some node directs clients by a host name, each with that name.
+    pub fn named_endpoints(&self) -> Vec<(&Member, &Arc<str>)> {
+        if self.directing_by("hostname").is_empty() {
+            return Vec::new();
+        }
+        self.owners().filter_map(|owner| Some((owner, self.hostname_of(owner)?))).collect()
+    }
+
+    /// Finds endpoints `?`, and empty ones that lead back to the node that was queried.
+    pub fn find_dead_ends(&self) -> Vec<DeadEnd<'_>> {
+        let mut found = Vec::new();
+        if let directing @ [_, ..] = &self.directing_by("hostname")[..] {
+            let owners = self.owners().filter(|owner| self.hostname_of(owner).is_none()).collect();
+            let description = "the host \"?\", since no cluster-announce-hostname is set";
+            found.push(DeadEnd { directing: directing.to_vec(), owners, description });
+        }
+        if let directing @ [_, ..] = &self.directing_by("unknown-endpoint")[..] {
+            let by_port = crate::model::grouping::group_by(self.voting_members(), |owner| {
+                Some(owner.announced_address.as_ref()?.port)
+            });
+            let owners = by_port
+                .into_iter()
+                .filter(|(port, owners)| port.is_some() && owners.len() > 1)
+                .flat_map(|(_, owners)| owners)
+                .collect();
+            let description = "the host that they came from, although several owners have the same port";
+            found.push(DeadEnd { directing: directing.to_vec(), owners, description });
+        }
+        found.retain(|dead_end| !dead_end.owners.is_empty());
+        found
+    }
+
+    /// The peers that redirect the clients of an owner to port 0, each with its row of the owner. From 7.2 on, that port also means
+    /// that the owner has none for the exporter's protocol, with or without TLS. Clients with the other protocol arrive then.
+    #[doc(hidden)]
+    pub fn find_port_zero(&self, owner: &Member) -> Vec<(&Member, &NodeRow)> {
+        let rows =
+            self.matching_peer_rows(owner.id, |row| row.address.as_ref().is_some_and(|it| it.port == 0));
+        rows.filter(|(peer, _)| has_one_port(peer) || (replies_over_tcp(peer) && replies_over_tcp(owner)))
+            .collect()
+    }
+
+    /// Where replicas are connected to an owner that the exporter cannot connect to, if that is not the address for clients. Only
+    /// Valkey announces two addresses.
+    #[doc(hidden)]
+    pub fn find_replication_address(&self, owner: &Member) -> Option<Address> {
+        let announced = owner.announced_address.as_ref().filter(|_| owner.has_connect_failure())?;
+        let info = self.followers(owner.id).find(|replica| replica.is_link_up())?.info()?;
+        let address = Address::new(info.text("master_host")?, info.text("master_port")?.parse().ok()?);
+        (info.text("valkey_version").is_some() && address != *announced).then_some(address)
+    }
+
+    /// The host name that an owner announces.
+    #[doc(hidden)]
+    pub fn hostname_of<'a>(&'a self, owner: &'a Member) -> Option<&'a Arc<str>> {
+        self.reference_row(owner.id).or(owner.own_row())?.hostname.as_ref()
+    }
+}
+
+fn replies_over_tcp(member: &Member) -> bool {
+    member.is_up() && matches!(member.replies_at(), Some(Target::Tcp(_)))
+}
+
+/// Whether a node lists one port of each peer for all clients, as servers before 7.2 do.
+fn has_one_port(member: &Member) -> bool {
+    member.has_feature(Feature::PortForEachProtocol) == Some(false)
+}

@@ -1,0 +1,29 @@
+//! Why a command has no view of a cluster.
+
+use super::ClusterView;
+use crate::model::errors::QueryError;
+use crate::model::formats::join_first;
+
+/// For a seed on the command line whose server demands a login.
+const NO_LOGIN: &str = "Add --cluster.username and --cluster.password-file, or give --config.file without a seed: a seed never gets \
+                        the login of a configured cluster";
+
+impl ClusterView {
+    /// Why no node is known, with the errors of the seeds; `None` if one is.
+    #[doc(hidden)]
+    pub fn explain_missing_cluster(&self) -> Option<String> {
+        if !self.members.is_empty() {
+            return None;
+        }
+        let mut text = "no node of the cluster replies".to_owned();
+        if !self.failed_seeds.is_empty() {
+            let errors = self.failed_seeds.iter().map(|seed| format!("{}: {}", seed.target, seed.error));
+            text += &format!(" ({})", join_first(errors, 3));
+        }
+        let is_refused = self.failed_seeds.iter().any(|seed| matches!(seed.error, QueryError::Auth(_)));
+        if is_refused && !self.operator.needs_login && self.operator.configuration.is_none() {
+            text += &format!(". {NO_LOGIN}");
+        }
+        Some(self.find_lack_of_files().unwrap_or(text))
+    }
+}

@@ -1,0 +1,70 @@
+//! Whose keys a node holds. A replica that comes from another shard keeps the keys of that shard until its first sync, and the
+//! servers can elect it meanwhile. Its replication id shows that: it is still the id of its former primary.
+
+use itertools::Itertools;
+
+use super::member::ForeignKeys;
+use super::{ClusterView, Member};
+use crate::model::cluster_nodes::Role;
+
+impl Member {
+    /// Number of its keys, without those that are known to be from another shard.
+    #[doc(hidden)]
+    pub fn count_shard_keys(&self) -> Option<u64> {
+        Some(self.keys()?.saturating_sub(self.foreign_keys.as_ref().map_or(0, |foreign| foreign.count)))
+    }
+
+    /// Whether it has come from another shard, and has never copied its present one.
+    #[doc(hidden)]
+    pub fn has_foreign_keys(&self) -> bool {
+        self.foreign_keys.is_some()
+    }
+}
+
+/// Finds the foreign keys of all members. A node that does not reply keeps what is known of it.
+pub(super) fn assign_foreign_keys(view: &mut ClusterView, previous: Option<&ClusterView>) {
+    for index in 0..view.members.len() {
+        let member = &view.members[index];
+        view.members[index].foreign_keys = match member.replication() {
+            Some(_) if member.is_link_up() => None,
+            Some(_) => find_foreign_keys(view, previous, member),
+            None => previous.and_then(|previous| previous.member(member.id)?.foreign_keys.clone()),
+        };
+    }
+}
+
+fn find_foreign_keys(
+    view: &ClusterView,
+    previous: Option<&ClusterView>,
+    member: &Member,
+) -> Option<Box<ForeignKeys>> {
+    let (own, keys) = member.replication().zip(member.keys())?;
+    let before = previous.and_then(|previous| previous.member(member.id));
+    let known = before.and_then(|before| before.foreign_keys.as_deref());
+    // A replica that was reset and then got slots has the same ids as one that was elected. So the promotion must have been seen.
+    if member.is_primary() && known.is_none() && before.is_none_or(Member::is_primary) {
+        return None;
+    }
+    let replid = if own.role == Role::Primary { &own.replid2 } else { &own.replid };
+    let known = known.filter(|known| known.replid == *replid);
+    let owner = view.primary_of(member).unwrap_or(member);
+    let slots = match known {
+        Some(known) => &known.slots,
+        None => {
+            &find_writer(view, replid)
+                .or_else(|| find_writer(previous?, replid))
+                .filter(|it| it.id != owner.id)?
+                .slots
+        }
+    };
+    let count = known.filter(|_| member.is_primary()).map_or(keys, |known| known.count.min(keys));
+    // Around an election, the node that it follows can be without slots for a moment.
+    let is_foreign = (owner.owns_slots() || known.is_some()) && owner.slots.is_disjoint(slots);
+    is_foreign.then(|| Box::new(ForeignKeys { replid: replid.clone(), slots: slots.clone(), count }))
+}
+
+/// The one owner of slots that writes a replication history. An id that several owners report proves nothing.
+fn find_writer<'a>(view: &'a ClusterView, replid: &str) -> Option<&'a Member> {
+    let writers = view.owners().filter(|owner| owner.replication().is_some_and(|own| own.replid == replid));
+    writers.exactly_one().ok().filter(|_| !replid.is_empty())
+}

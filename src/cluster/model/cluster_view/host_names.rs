@@ -1,0 +1,202 @@
+//! The names of the pods or hosts of the nodes, which texts show next to addresses.
+
+use std::collections::BTreeMap;
+use std::net::IpAddr;
+use std::sync::Arc;
+
+use super::{ClusterView, Member, NonMember};
+use crate::model::address::Target;
+use crate::model::cluster_nodes::NodeId;
+
+/// The name of the pod or host of a node.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct HostName {
+    /// The name in DNS, or the one that the node announces.
+    pub full: Arc<str>,
+    /// What texts add to its label; `None` if the label has the name already.
+    pub shown: Option<Arc<str>>,
+}
+
+/// A pod behind a headless Service of Kubernetes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Pod<'a> {
+    pub name: &'a str,
+    pub namespace: &'a str,
+    /// The host name of the Service.
+    pub service: &'a str,
+}
+
+impl<'a> Pod<'a> {
+    /// The name of its StatefulSet, and its number in that; `None` if its name has another form.
+    pub fn split_name(&self) -> Option<(&'a str, usize)> {
+        let (set, number) = self.name.rsplit_once('-')?;
+        Some((set, number.parse::<u16>().ok()?.into()))
+    }
+}
+
+/// Reads a name of the form `POD.SERVICE.NAMESPACE.svc`, which the domain of the cluster may follow.
+pub fn find_pod(host_name: &str) -> Option<Pod<'_>> {
+    let (name, service) = host_name.split_once('.')?;
+    let mut parts = service.split('.').skip(1);
+    let namespace = parts.next()?;
+    (parts.next() == Some("svc")).then_some(Pod { name, namespace, service })
+}
+
+impl Target {
+    /// Whether its host is a name in the DNS of Kubernetes.
+    #[doc(hidden)]
+    pub fn is_service(&self) -> bool {
+        self.host().is_some_and(|host| host.split('.').skip(2).any(|part| part == "svc"))
+    }
+
+    /// Its IP address; `None` for a host name or a socket.
+    #[doc(hidden)]
+    pub fn ip(&self) -> Option<IpAddr> {
+        self.host()?.parse().ok()
+    }
+}
+
+impl Member {
+    /// The IP address at which the exporter connects; `None` for a host name or a socket.
+    #[doc(hidden)]
+    pub fn ip(&self) -> Option<IpAddr> {
+        self.replies_at()?.ip()
+    }
+
+    /// Where it replies, if that is not the address in its label. After a restart, a node can list its former address.
+    #[doc(hidden)]
+    pub fn find_new_address(&self) -> Option<&Target> {
+        self.replies_at().filter(|target| self.target.as_ref().is_some_and(|own| own != *target))
+    }
+}
+
+impl ClusterView {
+    /// The short name of the pod or host of a node, if one is known.
+    #[doc(hidden)]
+    pub fn host_name(&self, member: &Member) -> Option<&str> {
+        self.host_names.get(&member.id)?.shown.as_deref()
+    }
+
+    /// The pod of a node, if its name shows one.
+    #[doc(hidden)]
+    pub fn pod_of(&self, member: &Member) -> Option<Pod<'_>> {
+        self.pod_of_server(member.id)
+    }
+
+    /// The same for any server.
+    #[doc(hidden)]
+    pub fn pod_of_server(&self, id: NodeId) -> Option<Pod<'_>> {
+        find_pod(&self.host_names.get(&id)?.full)
+    }
+
+    /// The servers that are in no cluster and claim no slots, at their own addresses. The name of a Service can lead to any pod.
+    #[doc(hidden)]
+    pub fn list_empty_servers(&self) -> impl Iterator<Item = &NonMember> {
+        self.non_members.iter().filter(|server| server.is_alone && server.target.ip().is_some())
+    }
+
+    /// Whether the name of this server is looked up and remembered.
+    #[doc(hidden)]
+    pub fn can_have_name(&self, id: NodeId) -> bool {
+        self.member(id).is_some() || self.list_empty_servers().any(|server| server.id == id)
+    }
+
+    /// The server that runs in the pod of a missing node now. That pod has lost its volume, so the node does not return by itself. A
+    /// pod in which several servers run proves nothing, so the port must be the same.
+    #[doc(hidden)]
+    pub fn find_successor_in_pod(&self, member: &Member) -> Option<NodeId> {
+        let pod = self.pod_of(member).filter(|_| !self.is_running(member))?;
+        let port = |target: &Target| match target {
+            Target::Tcp(address) => Some(address.port),
+            Target::Unix(_) => None,
+        };
+        let running = self
+            .members
+            .iter()
+            .filter(|other| other.is_up())
+            .filter_map(|other| Some((other.id, other.replies_at()?)));
+        let mut servers = running.chain(self.list_empty_servers().map(|server| (server.id, &server.target)));
+        let (id, _) = servers.find(|(id, target)| {
+            self.pod_of_server(*id)
+                .is_some_and(|other| (other.name, other.namespace) == (pod.name, pod.namespace))
+                && member.last_target().is_none_or(|own| port(own) == port(target))
+        })?;
+        Some(id)
+    }
+
+    /// Whether the nodes run in Kubernetes, by their names or by the seed.
+    #[doc(hidden)]
+    pub fn has_pods(&self) -> bool {
+        let seed = self.operator.named_seed.as_ref();
+        !self.facts.has_provider()
+            && (seed.is_some_and(Target::is_service)
+                || self.host_names.values().any(|name| find_pod(&name.full).is_some()))
+    }
+
+    /// Whether the nodes run in pods or in other containers, where a server is usually process 1.
+    #[doc(hidden)]
+    pub fn has_containers(&self) -> bool {
+        self.has_pods()
+            || (!self.facts.has_provider()
+                && self.snapshots().any(|node| node.unsigned("process_id") == Some(1)))
+    }
+
+    /// Adds names from elsewhere for the members that have none. DNS has no name for a pod that is gone.
+    #[doc(hidden)]
+    pub fn add_known_names(&mut self, names: &BTreeMap<NodeId, HostName>) {
+        for member in &self.members {
+            let Some(name) = names.get(&member.id).filter(|_| !self.host_names.contains_key(&member.id))
+            else {
+                continue;
+            };
+            let full = self.complete_pod_name(&name.full).map_or_else(|| Arc::clone(&name.full), Arc::from);
+            self.host_names.insert(member.id, HostName { full, shown: name.shown.clone() });
+        }
+    }
+
+    /// Adds the Service to the short name of a pod, if another pod of its StatefulSet is known.
+    fn complete_pod_name(&self, name: &str) -> Option<String> {
+        let (set, _) = name.rsplit_once('-')?;
+        let mut pods = self.host_names.values().filter_map(|other| find_pod(&other.full));
+        let sibling = pods.find(|pod| pod.split_name().is_some_and(|(other, _)| other == set))?;
+        Some(format!("{name}.{}", sibling.service))
+    }
+
+    /// Adds the name to the first mention of each node in a text. It joins a remark that follows: `10.0.0.1:6379 (redis-0, epoch 7)`.
+    #[doc(hidden)]
+    pub fn add_host_names(&self, text: &str) -> String {
+        let (mut named, mut done, mut rest) = (String::new(), Vec::new(), text);
+        while let Some(word) = rest.split_inclusive(' ').next() {
+            let start = word.trim_end_matches([' ', '.', ',', ':', ';', ')', '}', '\n']);
+            let member = self
+                .member_by_label(start.trim_start_matches(['(', '{']))
+                .filter(|it| !done.contains(&it.id));
+            let Some((member, name)) =
+                member.and_then(|member| Some((member, self.write_remark(member, text)?)))
+            else {
+                named += word;
+                rest = rest.strip_prefix(word).unwrap_or_default();
+                continue;
+            };
+            done.push(member.id);
+            rest = rest.strip_prefix(start).unwrap_or_default();
+            match rest.strip_prefix(" (") {
+                Some(remark) => (named, rest) = (format!("{named}{start} ({name}, "), remark),
+                None => named += &format!("{start} ({name})"),
+            }
+        }
+        named
+    }
+
+    /// What follows the label of a node in a text: its name, and its new address unless the text has that.
+    #[doc(hidden)]
+    pub fn write_remark(&self, member: &Member, text: &str) -> Option<String> {
+        let address =
+            member.find_new_address().map(Target::to_string).filter(|address| !text.contains(address));
+        match (self.host_name(member), address) {
+            (Some(name), Some(address)) => Some(format!("{name}, replies at {address}")),
+            (None, Some(address)) => Some(format!("replies at {address}")),
+            (name, None) => name.map(str::to_owned),
+        }
+    }
+}

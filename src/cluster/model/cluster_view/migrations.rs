@@ -1,0 +1,119 @@
+//! Finds the slot migrations in progress, from what both source and target report.
+
+use std::collections::BTreeMap;
+
+use super::{ClusterView, Member};
+use crate::model::cluster_nodes::{NodeId, OpenSlot, SlotDirection};
+use crate::model::migration::{MigrationMechanism, OpenMigration};
+use crate::model::slots::SlotSet;
+
+impl ClusterView {
+    /// All open migrations: those by SETSLOT, by slot; then atomic migrations, by name.
+    pub fn open_migrations(&self) -> Vec<OpenMigration> {
+        let mut open = self.setslot_migrations();
+        open.extend(self.atomic_migrations());
+        for migration in &mut open {
+            migration.keys_remaining =
+                migration.source.and_then(|id| self.count_keys_at(id, &migration.slots));
+            migration.received_bytes = self.received_bytes(migration);
+        }
+        open
+    }
+
+    /// Whether a node shows a slot as open although nothing moves it any more: the slot has already left this node, or has
+    /// arrived, or the node is a replica whose primary does not show it.
+    pub fn is_left_over(&self, member: &Member, open: &OpenSlot) -> bool {
+        if member.is_primary() {
+            return member.slots.contains(open.slot) == (open.direction == SlotDirection::Importing);
+        }
+        // Since Valkey 8, replicas repeat the open slots of their primary.
+        let primary = member.primary.and_then(|id| self.member(id)?.cluster_nodes());
+        primary.is_some_and(|reply| reply.open_slots.iter().all(|other| other.slot != open.slot))
+    }
+
+    /// The slots that a primary imports, and whose present owner it has missed, each with that owner. A node ignores what its peers
+    /// report about a slot that it imports. So after a failover of the source, it lists the former primary as the owner, or none.
+    #[doc(hidden)]
+    pub fn find_hidden_owners(&self, target: &Member) -> Vec<(u16, &Member)> {
+        let Some(reply) = target.cluster_nodes().filter(|_| target.is_primary()) else { return Vec::new() };
+        let mut hidden = Vec::new();
+        for open in reply.open_slots.iter().filter(|open| open.direction == SlotDirection::Importing) {
+            let mut owners = self.owners().filter(|owner| owner.slots.contains(open.slot));
+            let (Some(owner), None) = (owners.next(), owners.next()) else { continue };
+            let row = target.row_of(owner.id).filter(|row| row.primary.is_none() && !row.is_flagged());
+            if owner.is_up() && row.is_some_and(|row| !row.slots.contains(open.slot)) {
+                hidden.push((open.slot, owner));
+            }
+        }
+        hidden
+    }
+
+    /// Migrations by SETSLOT. Source and target report the slot, since Valkey 8 their replicas too.
+    fn setslot_migrations(&self) -> Vec<OpenMigration> {
+        let mut slots: BTreeMap<u16, OpenMigration> = BTreeMap::new();
+        for member in &self.members {
+            let Some(cluster_nodes) = member.cluster_nodes() else { continue };
+            // An entry of a replica is about its primary.
+            let node = if member.is_primary() { Some(member.id) } else { member.primary };
+            for open in &cluster_nodes.open_slots {
+                let migration = slots.entry(open.slot).or_insert_with(|| OpenMigration {
+                    is_left_over: true,
+                    ..OpenMigration::new(MigrationMechanism::SetSlot, SlotSet::from_slots([open.slot]))
+                });
+                let (source, target) = match open.direction {
+                    SlotDirection::Migrating => (node, Some(open.peer)),
+                    SlotDirection::Importing => (Some(open.peer), node),
+                };
+                migration.source = migration.source.or(source);
+                migration.target = migration.target.or(target);
+                migration.is_left_over &= self.is_left_over(member, open);
+            }
+        }
+        slots.into_values().collect()
+    }
+
+    fn atomic_migrations(&self) -> Vec<OpenMigration> {
+        let mut by_name: BTreeMap<&str, OpenMigration> = BTreeMap::new();
+        for snapshot in self.snapshots() {
+            for entry in snapshot.migration_log.iter().flatten().filter(|entry| entry.is_open()) {
+                let open = by_name.entry(&entry.name).or_insert_with(|| OpenMigration {
+                    started_at: entry.requested_at.map(|created| self.wall_clock.to_monotonic(created)),
+                    ..OpenMigration::new(MigrationMechanism::Atomic, entry.slots.clone())
+                });
+                // Replicas running Valkey list the migrations of their primary without source and target.
+                open.source = open.source.or(entry.source);
+                open.target = open.target.or(entry.target);
+            }
+        }
+        let mut open: Vec<OpenMigration> = by_name.into_values().collect();
+        open.extend(self.unlisted_migrations(&open));
+        open
+    }
+
+    fn received_bytes(&self, migration: &OpenMigration) -> Option<u64> {
+        let target = migration.target.filter(|_| migration.mechanism == MigrationMechanism::Atomic)?;
+        self.migration_bytes_received(target)
+    }
+
+    /// Bytes that a primary has received by atomic migrations since it was started. Redis counts them as replication, of
+    /// which a primary receives nothing else; Valkey on their own.
+    pub fn migration_bytes_received(&self, target: NodeId) -> Option<u64> {
+        self.member(target)?.snapshot.as_ref()?.count_imported_bytes()
+    }
+
+    /// Number of keys in these slots on a node; `None` if none of the slots was counted there, or not in all databases: slots
+    /// that seem empty may be closed, which deletes what they hold.
+    pub fn count_keys_at(&self, id: NodeId, slots: &SlotSet) -> Option<u64> {
+        let snapshot = self.member(id)?.snapshot.as_ref()?;
+        snapshot.count_keys_in(slots).filter(|_| !snapshot.has_keys_in_other_databases())
+    }
+
+    /// Slots whose keys should be counted on a node in the next poll, at most `limit`: those that it is giving away,
+    /// and on every primary the slots without owner, because the node that holds their keys should get them.
+    pub fn slots_to_count(&self, open: &[OpenMigration], member: &Member, limit: usize) -> Vec<u16> {
+        let migrating = open.iter().filter(|migration| migration.source == Some(member.id));
+        let unassigned = member.is_primary().then_some(&self.coverage.unassigned);
+        let unassigned = unassigned.into_iter().flat_map(SlotSet::iter);
+        migrating.flat_map(|migration| migration.slots.iter()).chain(unassigned).take(limit).collect()
+    }
+}

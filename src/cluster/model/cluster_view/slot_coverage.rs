@@ -1,0 +1,158 @@
+//! Which slots have a working owner, and why the others have none. Calculated from all replies, without the
+//! `cluster_state` that nodes report.
+
+use super::service_signs::OutageReason;
+use super::{ClusterView, Member};
+use crate::model::grouping::group_by;
+use crate::model::slots::SlotSet;
+
+/// The 16384 slots by the state of their owner. Each slot is either in `covered` or in one of the next six sets.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Coverage {
+    /// The owner works.
+    pub covered: SlotSet,
+    /// No owner, according to most node tables.
+    pub unassigned: SlotSet,
+    /// The owner does not reply, and its peers have lost its address or another node replies there. It does not return
+    /// without help, and on some servers no replica takes over.
+    pub owner_gone: SlotSet,
+    /// A majority flags the owner FAIL.
+    pub owner_failed: SlotSet,
+    /// The owner does not reply, and a peer flags it or no peer reports it as healthy. Where nodes do not observe each other:
+    /// it has not replied in this poll and the previous one.
+    pub owner_unreachable: SlotSet,
+    /// The owner has accepted connections and has not replied in this poll and the previous one, although no peer flags it: a
+    /// stopped or blocked process, `CLIENT PAUSE`, or a long script.
+    pub owner_unresponsive: SlotSet,
+    /// The owner is loading its dataset.
+    pub owner_loading: SlotSet,
+    /// Slot conflicts: slots that two or more primaries claim. They are covered if one of these works.
+    pub conflicting: SlotSet,
+}
+
+impl Coverage {
+    /// Coverage before any node has replied: all owners are unreachable.
+    pub(super) fn unknown() -> Self {
+        Self { owner_unreachable: SlotSet::all(), ..Self::default() }
+    }
+
+    /// Number of slots without a working owner.
+    pub fn count_uncovered(&self) -> u32 {
+        u32::from(crate::model::slots::SLOT_COUNT) - self.covered.len()
+    }
+
+    /// The slots without a working owner by reason, which is a label value.
+    pub fn uncovered_by_reason(&self) -> [(&'static str, &SlotSet); 6] {
+        [
+            ("unassigned", &self.unassigned),
+            ("owner_gone", &self.owner_gone),
+            ("owner_failed", &self.owner_failed),
+            ("owner_unreachable", &self.owner_unreachable),
+            ("owner_unresponsive", &self.owner_unresponsive),
+            ("owner_loading", &self.owner_loading),
+        ]
+    }
+
+    /// Calculates the coverage of a view that already has its members, their signs, and the node tables.
+    pub(super) fn from_view(view: &ClusterView) -> Self {
+        if view.has_only_single_nodes() {
+            return Self { unassigned: SlotSet::all(), ..Self::default() };
+        }
+        if view.node_tables.is_empty() && view.members.is_empty() {
+            return Self::unknown();
+        }
+        let (mut coverage, mut claimed) = (Self::default(), SlotSet::new());
+        for claim in view.members.iter().filter_map(Member::claimed_slots) {
+            if !claimed.is_disjoint(claim) {
+                coverage.conflicting = coverage.conflicting.union(&claimed.intersection(claim));
+            }
+            claimed.insert_all(claim);
+        }
+        let unassigned_by_most = find_unassigned_by_most(view);
+        for (owner, signs) in view.members.iter().zip(&view.signs).filter(|(member, _)| member.owns_slots()) {
+            coverage.select_set(signs.outage).insert_all(&owner.slots.difference(&unassigned_by_most));
+        }
+        // A slot with several owners counts for the first of their states.
+        let mut known = coverage.covered.clone();
+        for slots in [
+            &mut coverage.owner_loading,
+            &mut coverage.owner_gone,
+            &mut coverage.owner_failed,
+            &mut coverage.owner_unreachable,
+            &mut coverage.owner_unresponsive,
+        ] {
+            *slots = slots.difference(&known);
+            known = known.union(slots);
+        }
+        Self { unassigned: SlotSet::all().difference(&known), ..coverage }
+    }
+
+    /// Selects the set to which the slots of an owner belong, by its state.
+    fn select_set(&mut self, outage: Option<OutageReason>) -> &mut SlotSet {
+        match outage {
+            None => &mut self.covered,
+            Some(OutageReason::Loading) => &mut self.owner_loading,
+            Some(OutageReason::Gone) => &mut self.owner_gone,
+            Some(OutageReason::Failed) => &mut self.owner_failed,
+            Some(OutageReason::Unreachable) => &mut self.owner_unreachable,
+            Some(OutageReason::Unresponsive) => &mut self.owner_unresponsive,
+        }
+    }
+}
+
+/// Slots that have an owner, but not in most node tables: most nodes refuse their commands. Either the owner does not reply,
+/// and only few tables still have it, or it does and the others have forgotten it.
+fn find_unassigned_by_most(view: &ClusterView) -> SlotSet {
+    if view.count_slot_maps() < 2 && view.primaries().all(|primary| primary.cluster_nodes().is_some()) {
+        return SlotSet::new();
+    }
+    let claimed = SlotSet::union_of(view.primaries().map(|primary| &primary.slots));
+    let (mut unassigned, mut all_reports) = (Vec::new(), 0);
+    // Many tables differ only in their flags, and have the same slot map.
+    for tables in group_by(&view.node_tables, |reported| reported.table.slot_map_hash).values() {
+        let assigned = SlotSet::union_of(tables[0].table.rows.iter().map(|row| &row.slots));
+        let reports: usize = tables.iter().map(|reported| reported.reported_by.len()).sum();
+        unassigned.extend(claimed.difference(&assigned).non_empty().map(|slots| (slots, reports)));
+        all_reports += reports;
+    }
+    let mut by_most = SlotSet::new();
+    for slot in SlotSet::union_of(unassigned.iter().map(|(slots, _)| slots)).iter() {
+        let without = unassigned.iter().filter(|(slots, _)| slots.contains(slot));
+        if without.map(|(_, reports)| reports).sum::<usize>() * 2 > all_reports {
+            by_most.insert(slot);
+        }
+    }
+    by_most
+}
+
+impl ClusterView {
+    /// The slots of the node ids under which two servers reply.
+    #[doc(hidden)]
+    pub fn find_duplicated_slots(&self) -> SlotSet {
+        SlotSet::union_of(self.owners().filter(|owner| owner.duplicate.is_some()).map(|owner| &owner.slots))
+    }
+
+    /// The number of slots that two servers claim, with different node ids or with the same one.
+    #[doc(hidden)]
+    pub fn count_contested_slots(&self) -> u32 {
+        self.coverage.conflicting.union(&self.find_duplicated_slots()).len()
+    }
+
+    /// The owner whose share these unassigned slots complete: it owns a slot next to each of their ranges, and with them it has
+    /// no more slots than another owner. The slots of a node that was removed would give its neighbour twice as many.
+    #[doc(hidden)]
+    pub fn find_owner_that_lacks(&self, slots: &SlotSet) -> Option<&Member> {
+        let mut found = Vec::new();
+        for owner in self.owners() {
+            let is_next_to = |(first, last): &(u16, u16)| {
+                [first.saturating_sub(1), last + 1].into_iter().any(|slot| owner.slots.contains(slot))
+            };
+            let largest = self.owners().filter(|it| it.id != owner.id).map(|it| it.slots.len()).max();
+            // Equal shares differ by one slot.
+            let fits = largest.is_some_and(|largest| owner.slots.len() + slots.len() <= largest + 1);
+            found.extend((fits && slots.ranges().iter().all(is_next_to)).then_some(owner));
+        }
+        // A single slot between two owners fits both.
+        found.into_iter().min_by_key(|owner| owner.slots.len()).filter(|owner| owner.is_up())
+    }
+}

@@ -1,0 +1,53 @@
+//! Replicas that use the old command `SYNC`, because their primary refused `PSYNC`, for example by an ACL rule.
+//!
+//! Such a replica counts its offset from the sync, often under the replication id of its primary, and it never acknowledges a write.
+//! So its lag is not known, a handover to it times out, and `min-replicas-to-write` does not count it. After a diskless sync it may
+//! receive no write at all, because the primary begins the stream at the next acknowledgement.
+
+use super::{ClusterView, Member};
+use crate::model::node_snapshot::Replication;
+
+/// Seconds without an acknowledgement after which one is missing. Replicas acknowledge once a second.
+const MIN_UNACKNOWLEDGED_SECONDS: u64 = 3;
+
+impl Replication {
+    /// The replicas of a primary that have just acknowledged data.
+    #[doc(hidden)]
+    pub fn count_acknowledging_replicas(&self) -> usize {
+        let lines = self.replicas.iter();
+        lines
+            .filter(|line| line.acked_offset > 0 && line.ack_age_seconds < MIN_UNACKNOWLEDGED_SECONDS)
+            .count()
+    }
+}
+
+impl ClusterView {
+    /// Whether the link of a replica has been up for some seconds without any acknowledgement.
+    #[doc(hidden)]
+    pub fn has_never_acknowledged(&self, replica: &Member) -> bool {
+        self.measure_unacknowledged_seconds(replica) >= Some(MIN_UNACKNOWLEDGED_SECONDS)
+    }
+
+    /// Whether a replica has also received data in that time, as it does with `SYNC`.
+    #[doc(hidden)]
+    pub fn has_fallen_back_to_sync(&self, replica: &Member) -> bool {
+        let silence = replica.link().and_then(|link| link.last_io_seconds);
+        let seconds = self.measure_unacknowledged_seconds(replica).zip(silence);
+        seconds
+            .is_some_and(|(seconds, silence)| seconds.saturating_sub(silence) >= MIN_UNACKNOWLEDGED_SECONDS)
+    }
+
+    /// The time since the sync of a replica whose link is up; 0 once it has acknowledged some data.
+    fn measure_unacknowledged_seconds(&self, replica: &Member) -> Option<u64> {
+        let address = replica.announced_address.as_ref().filter(|_| replica.is_link_up())?;
+        let lines = &self.primary_of(replica)?.replication()?.replicas;
+        // Behind a NAT, any line can be that of the replica. After a reconnect, it can have two lines.
+        let is_listed = lines.iter().any(|line| line.has_address(address));
+        let own_lines = lines.iter().filter(|line| !is_listed || line.has_address(address));
+        let seconds = own_lines.map(|line| match line.acked_offset == 0 && line.state == "online" {
+            true => line.ack_age_seconds,
+            false => 0,
+        });
+        seconds.min()
+    }
+}

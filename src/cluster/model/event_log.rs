@@ -1,0 +1,320 @@
+//! Log of the latest events of a cluster: topology changes, changed settings, and findings that were opened or closed.
+
+pub mod flush_command;
+pub mod mass_eviction;
+pub mod phrase;
+pub mod restart;
+pub mod setting_event;
+pub mod stall;
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use super::cluster_nodes::{NodeId, Role};
+use super::cluster_view::Member;
+use super::finding::{Severity, Subject};
+use super::time::MonotonicTime;
+use flush_command::FlushCommand;
+use mass_eviction::MassEviction;
+use restart::Restart;
+use setting_event::SettingEvent;
+use stall::{Stall, StallCause};
+
+/// Seconds around a failover, a reshard or a change of a setting in which its nodes report their parts of it.
+pub const REPORTING_SECONDS: f64 = 15.0;
+
+/// An event, and when it was seen.
+#[derive(Clone, Debug, PartialEq)]
+pub struct LoggedEvent {
+    /// Time of the poll that showed it.
+    pub seen_at: MonotonicTime,
+    /// The event.
+    pub event: Event,
+}
+
+/// What can happen to a cluster.
+#[derive(Clone, Debug, PartialEq)]
+pub enum Event {
+    /// The topology changed.
+    TopologyChanged(NodeChange),
+    /// The commands of a shard are back after its failover.
+    TrafficReturned {
+        /// Label of the new primary.
+        node: Arc<str>,
+        /// Its id.
+        id: NodeId,
+        /// Seconds from the poll that showed the failover to the one that showed the commands.
+        seconds: f64,
+    },
+    /// A finding is new in this poll.
+    FindingOpened {
+        /// Code of the check.
+        check: &'static str,
+        /// Severity of the finding.
+        severity: Severity,
+        /// What the finding is about.
+        subject: Subject,
+        /// Summary when it was first seen.
+        summary: String,
+    },
+    /// A finding of the previous poll is gone.
+    FindingClosed {
+        /// Code of the check.
+        check: &'static str,
+        /// Severity when the finding was opened.
+        severity: Severity,
+        /// Subject when the finding was opened.
+        subject: Subject,
+        /// When the finding was opened.
+        since: MonotonicTime,
+        /// Why it is gone.
+        reason: CloseReason,
+    },
+    /// FLUSHALL or FLUSHDB removed keys from a primary.
+    KeysFlushed {
+        /// Label of the primary.
+        node: Arc<str>,
+        /// Its id.
+        id: NodeId,
+        /// The command.
+        command: FlushCommand,
+        /// Number of keys in the last poll before it.
+        keys: u64,
+    },
+    /// A primary has evicted a large share of its keys at once.
+    #[doc(hidden)]
+    KeysEvicted(MassEviction),
+    /// A setting has another value on some nodes.
+    #[doc(hidden)]
+    SettingChanged(SettingEvent),
+    /// A node was blocked.
+    #[doc(hidden)]
+    NodeStalled(Stall),
+    /// A node is another process than at its previous reply.
+    #[doc(hidden)]
+    NodeRestarted(Restart),
+}
+
+impl Event {
+    /// Stable short name: one of [`TopologyChange::kind`], `traffic_returned`, `keys_flushed`, `keys_evicted`, `node_stalled`,
+    /// `node_restarted`, `setting_changed`, `finding_opened` or `finding_closed`.
+    pub fn kind(&self) -> &'static str {
+        match self {
+            Self::TopologyChanged(event) => event.change.kind(),
+            Self::TrafficReturned { .. } => "traffic_returned",
+            Self::KeysFlushed { .. } => "keys_flushed",
+            Self::KeysEvicted(_) => "keys_evicted",
+            Self::SettingChanged(_) => "setting_changed",
+            Self::NodeStalled(_) => "node_stalled",
+            Self::NodeRestarted(_) => "node_restarted",
+            Self::FindingOpened { .. } => "finding_opened",
+            Self::FindingClosed { .. } => "finding_closed",
+        }
+    }
+}
+
+/// Why a finding was closed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum CloseReason {
+    /// The check ran and no longer finds it.
+    Clear,
+    /// The check has no result any more.
+    Unknown,
+    /// The servers turned out to lack what the check needs.
+    NotApplicable,
+    /// The check was disabled.
+    Disabled,
+}
+
+impl CloseReason {
+    /// `clear`, `unknown`, `not_applicable`, `disabled`.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Clear => "clear",
+            Self::Unknown => "unknown",
+            Self::NotApplicable => "not_applicable",
+            Self::Disabled => "disabled",
+        }
+    }
+}
+
+/// The latest events. Findings, slot moves with incidents of single nodes, settings, and all other events have separate limits, so
+/// that neither a finding that toggles in every poll nor a long resharding removes the last failover from the log.
+#[derive(Clone, Debug, Default)]
+pub struct EventLog {
+    rings: [VecDeque<Arc<LoggedEvent>>; 4],
+    dropped: u64,
+}
+
+impl EventLog {
+    /// Maximum number of events in each of these four groups.
+    pub const MAX_PER_GROUP: usize = 256;
+
+    /// Adds an event that is not older than those in the log.
+    pub fn push(&mut self, record: LoggedEvent) {
+        let ring = &mut self.rings[ring_index(&record.event)];
+        if ring.len() == Self::MAX_PER_GROUP {
+            ring.pop_front();
+            self.dropped += 1;
+        }
+        ring.push_back(Arc::new(record));
+    }
+
+    /// All events, newest first.
+    pub fn newest_first(&self) -> Vec<&LoggedEvent> {
+        let mut all: Vec<&LoggedEvent> = self.rings.iter().flatten().map(|record| &**record).collect();
+        all.sort_by_key(|record| record.seen_at);
+        all.reverse();
+        all
+    }
+
+    /// The longest stall with a known cause that a node had when a poll showed its failover.
+    fn find_stall(&self, node: NodeId, failover_seen_at: MonotonicTime) -> Option<&Stall> {
+        let stalls = self.rings.iter().flatten().filter_map(|record| match &record.event {
+            Event::NodeStalled(stall) if stall.node == node && stall.cause != StallCause::Unknown => {
+                Some(stall)
+            }
+            _ => None,
+        });
+        stalls.filter(|stall| stall.explains(failover_seen_at)).max_by(|a, b| a.seconds.total_cmp(&b.seconds))
+    }
+
+    /// The same for the event of a failover; `None` for other events.
+    #[doc(hidden)]
+    pub fn find_cause_of_failover(&self, record: &LoggedEvent) -> Option<&Stall> {
+        let Event::TopologyChanged(NodeChange { change: TopologyChange::Failover { before_id, .. }, .. }) =
+            record.event
+        else {
+            return None;
+        };
+        self.find_stall(before_id, record.seen_at)
+    }
+
+    /// Whether an event is the change of role or slots of one of the two nodes of a failover.
+    #[doc(hidden)]
+    pub fn is_part_of_failover(&self, record: &LoggedEvent) -> bool {
+        let Event::TopologyChanged(event) = &record.event else { return false };
+        let is_its_failover = |other: &Arc<LoggedEvent>| match &other.event {
+            Event::TopologyChanged(NodeChange {
+                id,
+                change: TopologyChange::Failover { before_id, .. },
+                ..
+            }) => {
+                [id, before_id].contains(&&event.id)
+                    && record.seen_at.seconds_since(other.seen_at).abs() <= REPORTING_SECONDS
+            }
+            _ => false,
+        };
+        matches!(event.change, TopologyChange::SlotsMoved { .. } | TopologyChange::RoleChanged { .. })
+            && self.rings.iter().flatten().any(is_its_failover)
+    }
+
+    /// The events that one poll has shown, if it is the last one.
+    #[doc(hidden)]
+    pub fn list_seen_at(&self, at: MonotonicTime) -> Vec<&LoggedEvent> {
+        let mut all = Vec::new();
+        for ring in self.rings.iter().rev() {
+            let first = ring.partition_point(|record| record.seen_at < at);
+            all.extend(ring.range(first..).map(|record| &**record));
+        }
+        all
+    }
+
+    /// Number of events that were removed for newer ones.
+    pub fn dropped(&self) -> u64 {
+        self.dropped
+    }
+}
+
+/// Index of the ring buffer for this event.
+fn ring_index(what: &Event) -> usize {
+    match what {
+        Event::FindingOpened { .. } | Event::FindingClosed { .. } => 0,
+        Event::TopologyChanged(NodeChange { change: TopologyChange::SlotsMoved { .. }, .. })
+        | Event::KeysEvicted(_)
+        | Event::KeysFlushed { .. }
+        | Event::NodeStalled(_)
+        | Event::NodeRestarted(_) => 1,
+        Event::TopologyChanged(_) | Event::TrafficReturned { .. } => 2,
+        Event::SettingChanged(_) => 3,
+    }
+}
+
+/// A change of the topology: the kinds of `rediscluster_topology_changes_total`, and failovers.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum TopologyChange {
+    /// The node is new in the node tables.
+    Joined,
+    /// The node is in no node table any more.
+    Left,
+    /// The node announces another address than before.
+    AddressChanged {
+        /// Its previous label.
+        before: Arc<str>,
+    },
+    /// A primary became a replica, or a replica a primary.
+    RoleChanged {
+        /// The new role.
+        now: Role,
+    },
+    /// The node reports that it owns other slots than before.
+    SlotsMoved {
+        /// Number of slots that it did not own before.
+        gained: u32,
+        /// Number of slots that it does not own any more.
+        lost: u32,
+    },
+    /// The seeds lead to another cluster, to which this node belongs.
+    ClusterReplaced {
+        /// Label of a node of the previous cluster.
+        before: Arc<str>,
+    },
+    /// A replica became a primary and took over slots of its primary.
+    Failover {
+        /// Label of the previous primary.
+        before: Arc<str>,
+        /// Id of the previous primary.
+        before_id: NodeId,
+    },
+}
+
+impl TopologyChange {
+    /// Values of the label `kind`; failovers have their own metric.
+    pub const KINDS: [&str; 6] =
+        ["joined", "left", "address_changed", "role_changed", "slots_moved", "cluster_replaced"];
+
+    /// Stable short name.
+    pub fn kind(&self) -> &'static str {
+        match self {
+            Self::Joined => "joined",
+            Self::Left => "left",
+            Self::AddressChanged { .. } => "address_changed",
+            Self::RoleChanged { .. } => "role_changed",
+            Self::SlotsMoved { .. } => "slots_moved",
+            Self::ClusterReplaced { .. } => "cluster_replaced",
+            Self::Failover { .. } => "failover",
+        }
+    }
+}
+
+/// A topology change of one node.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct NodeChange {
+    /// Label of the node.
+    pub node: Arc<str>,
+    /// Its id.
+    pub id: NodeId,
+    /// What changed.
+    pub change: TopologyChange,
+}
+
+impl NodeChange {
+    /// Creates a change of this member.
+    pub fn new(member: &Member, change: TopologyChange) -> Self {
+        Self { node: member.label.clone(), id: member.id, change }
+    }
+}

@@ -1,0 +1,31 @@
+//! The command of a flush.
+
+use serde::{Deserialize, Serialize};
+
+/// The command that removed the keys.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum FlushCommand {
+    /// FLUSHALL, which also overwrites the RDB file of a server with save points.
+    FlushAll,
+    /// FLUSHDB.
+    FlushDb,
+    /// CONFIG RESETSTAT has erased which of them it was.
+    Unknown,
+}
+
+impl FlushCommand {
+    /// Its name; `None` if it is not known.
+    pub fn name(self) -> Option<&'static str> {
+        match self {
+            Self::FlushAll => Some("FLUSHALL"),
+            Self::FlushDb => Some("FLUSHDB"),
+            Self::Unknown => None,
+        }
+    }
+
+    /// The command as a part of a sentence.
+    pub fn describe(self) -> &'static str {
+        self.name().unwrap_or("a probable FLUSHALL or FLUSHDB")
+    }
+}

@@ -1,0 +1,129 @@
+//! The restart of a server, with what its previous process last showed. A server does not know why its previous process ended, so
+//! these signs make a cause probable and prove none.
+
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use crate::model::cluster_nodes::NodeId;
+use crate::model::formats::{format_bytes, format_seconds};
+use crate::model::time::MonotonicTime;
+
+/// What points to the cause of a restart.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum RestartSign {
+    /// The memory of the process had grown within a minute, from so many bytes.
+    MemoryGrew(u64),
+    /// It used most of the memory of its host, which has so many bytes.
+    HostMemoryFull(u64),
+    /// It had a child process, which needs a copy of each page that is written.
+    Fork,
+    /// It was loading its dataset, or receiving it in a full sync.
+    Loading,
+    /// It accepted connections, and did not reply.
+    Blocked,
+    /// Its host neither accepted nor refused connections, and its peers flagged it.
+    HostSilent,
+    /// The new process has another address. A container that is restarted within its pod keeps its address.
+    NewAddress,
+    /// The new process has another version.
+    NewVersion,
+}
+
+impl RestartSign {
+    /// Stable short name.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::MemoryGrew(_) => "memory_grew",
+            Self::HostMemoryFull(_) => "host_memory_full",
+            Self::Fork => "fork",
+            Self::Loading => "loading",
+            Self::Blocked => "blocked",
+            Self::HostSilent => "host_silent",
+            Self::NewAddress => "new_address",
+            Self::NewVersion => "new_version",
+        }
+    }
+}
+
+/// What a process showed at its last reply.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+pub struct LastSeen {
+    /// Time of that poll.
+    pub at: MonotonicTime,
+    pub was_owner: bool,
+    /// Seconds for which it had run.
+    pub uptime: Option<u64>,
+    /// Its resident memory in bytes, which is what the kernel counts.
+    pub memory: Option<u64>,
+    /// Its `maxmemory` in bytes; 0 if it had no limit.
+    pub maxmemory: Option<u64>,
+}
+
+/// A restart of one node.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Restart {
+    pub node: NodeId,
+    pub label: Arc<str>,
+    /// The id of the new process, if it has lost its `nodes.conf`.
+    pub new_id: Option<NodeId>,
+    /// Time of the first poll that showed the new process.
+    pub seen_at: MonotonicTime,
+    pub last_seen: LastSeen,
+    pub sign: Option<RestartSign>,
+}
+
+impl Restart {
+    /// Whether the node may have been down at some time from the `first` poll of an outage until the poll that showed its `end`.
+    pub fn overlaps(&self, first: MonotonicTime, end: MonotonicTime) -> bool {
+        // The end of an outage is a sum of rounded times.
+        self.seen_at >= first && end.seconds_since(self.last_seen.at) > 0.001
+    }
+
+    /// The words that follow "restarted"; none if nothing points to a cause.
+    pub fn describe_cause(&self) -> &'static str {
+        match self.sign {
+            Some(RestartSign::MemoryGrew(_) | RestartSign::HostMemoryFull(_) | RestartSign::Fork) => {
+                ", probably killed for lack of memory"
+            }
+            Some(RestartSign::Loading) => {
+                " while loading data, probably killed by a liveness probe or for lack of memory"
+            }
+            Some(RestartSign::Blocked) => " after being blocked, probably killed by a liveness probe",
+            Some(RestartSign::HostSilent) => " after its host had stopped replying",
+            Some(RestartSign::NewAddress) => " at a new address, probably in a new pod",
+            Some(RestartSign::NewVersion) => " with another version",
+            None => "",
+        }
+    }
+
+    /// A sentence about the memory of the previous process, with a space before it; empty if it did not report its memory.
+    pub fn describe_memory(&self) -> String {
+        let LastSeen { memory: Some(memory), uptime, maxmemory, .. } = self.last_seen else {
+            return String::new();
+        };
+        let age = uptime.map(|uptime| format!(", {} after its start", format_seconds(uptime as f64)));
+        let sign = match self.sign {
+            Some(RestartSign::MemoryGrew(from)) => {
+                format!(", up from {} within a minute", format_bytes(from))
+            }
+            Some(RestartSign::HostMemoryFull(host)) => format!(" on a host with {}", format_bytes(host)),
+            Some(RestartSign::Fork) => ", and a fork for a snapshot needed more".to_owned(),
+            _ => String::new(),
+        };
+        let limit = match maxmemory {
+            Some(0) => " It had no maxmemory.".to_owned(),
+            Some(limit) => format!(" Its maxmemory was {}.", format_bytes(limit)),
+            None => String::new(),
+        };
+        let (age, memory) = (age.unwrap_or_default(), format_bytes(memory));
+        format!(" When last seen{age}, the process used {memory} of memory{sign}.{limit}")
+    }
+
+    /// The sentences for the list of events.
+    pub(crate) fn describe(&self) -> String {
+        let id = if self.new_id.is_some() { " with a new id" } else { "" };
+        format!("{} restarted{id}{}.{}", self.label, self.describe_cause(), self.describe_memory())
+    }
+}

@@ -1,0 +1,53 @@
+//! Which keys a server may evict at its `maxmemory`.
+
+use super::info::Info;
+use super::node_snapshot::NodeSnapshot;
+
+/// The kind of a `maxmemory-policy`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Eviction {
+    /// `noeviction`, or an unknown policy
+    NoKeys,
+    /// `volatile-*`
+    KeysWithTtl,
+    /// `allkeys-*`
+    AllKeys,
+}
+
+impl Eviction {
+    pub fn parse(policy: &str) -> Self {
+        match policy {
+            _ if policy.starts_with("allkeys-") => Self::AllKeys,
+            _ if policy.starts_with("volatile-") => Self::KeysWithTtl,
+            _ => Self::NoKeys,
+        }
+    }
+
+    /// `None` if the server does not report its policy.
+    pub fn from_info(info: &Info) -> Option<Self> {
+        info.text("maxmemory_policy").map(Self::parse)
+    }
+
+    /// The share of these keys that can be evicted. That is also about their share of the memory.
+    pub(crate) fn measure_share(self, (keys, with_ttl): (u64, u64)) -> f64 {
+        match self {
+            Self::NoKeys => 0.0,
+            Self::KeysWithTtl => with_ttl as f64 / keys.max(1) as f64,
+            Self::AllKeys => 1.0,
+        }
+    }
+}
+
+impl NodeSnapshot {
+    /// Which keys the server may evict; `None` if it does not report its policy.
+    #[doc(hidden)]
+    pub fn eviction(&self) -> Option<Eviction> {
+        Eviction::from_info(self.info.as_deref().ok()?)
+    }
+
+    /// Whether the server may evict any key.
+    #[doc(hidden)]
+    pub fn is_cache(&self) -> bool {
+        self.eviction() == Some(Eviction::AllKeys)
+    }
+}

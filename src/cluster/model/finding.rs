@@ -1,0 +1,356 @@
+//! Results of checks. They are typed: text, JSON and metrics are generated from them and never parsed again.
+
+mod change;
+mod evidence;
+mod fluctuation;
+mod group;
+mod placeholder;
+pub mod role;
+pub mod situation;
+
+use std::fmt;
+use std::sync::Arc;
+
+use itertools::Itertools;
+use serde::{Deserialize, Serialize};
+
+use super::address::Target;
+use super::cluster_nodes::NodeId;
+use super::cluster_view::{ClusterView, Member};
+use super::impact::Impact;
+use super::slots::SlotSet;
+use super::time::MonotonicTime;
+
+pub use super::formats::{format_bytes, format_seconds};
+pub use super::severity::Severity;
+#[doc(hidden)]
+pub use change::Change;
+pub use change::{CHANGED_AT_SAME_TIME, ChangeUnit};
+pub use evidence::EvidenceValue;
+#[doc(hidden)]
+pub use fluctuation::Fluctuation;
+#[doc(hidden)]
+pub use group::NodeGroup;
+pub use placeholder::Placeholder;
+
+/// Result of one check in one poll. A check cannot fail, and *unknown* is never treated as *clear*.
+#[derive(Clone, Debug, PartialEq)]
+pub enum CheckState {
+    /// The check ran and found nothing.
+    Clear,
+    /// The check found problems; there is at least one finding.
+    Firing(Vec<Finding>),
+    /// The check could not run, for this reason.
+    Unknown(String),
+    /// What the check needs does not exist on these servers, for this reason. Unlike an unknown result, it is no gap in the
+    /// monitoring.
+    NotApplicable(String),
+}
+
+impl CheckState {
+    /// Firing with these findings, or clear if there are none.
+    pub fn from_findings(findings: impl IntoIterator<Item = Finding>) -> Self {
+        let findings = Vec::from_iter(findings);
+        if findings.is_empty() { Self::Clear } else { Self::Firing(findings) }
+    }
+
+    /// Combines the results of several nodes: firing if there is any finding, unknown if no node could be evaluated.
+    pub fn combine(states: impl IntoIterator<Item = Self>) -> Self {
+        let (mut findings, mut without_result, mut is_any_clear) = (Vec::new(), None, false);
+        for state in states {
+            match state {
+                Self::Clear => is_any_clear = true,
+                Self::Firing(found) => findings.extend(found),
+                Self::Unknown(_) | Self::NotApplicable(_) => without_result = without_result.or(Some(state)),
+            }
+        }
+        match without_result {
+            Some(state) if findings.is_empty() && !is_any_clear => state,
+            _ => Self::from_findings(findings),
+        }
+    }
+
+    /// Unknown instead of clear, if there is a reason. Findings count whatever else is not known.
+    #[must_use]
+    pub fn or_unknown(self, reason: Option<impl Into<String>>) -> Self {
+        match (self, reason) {
+            (Self::Clear, Some(reason)) => Self::Unknown(reason.into()),
+            (state, _) => state,
+        }
+    }
+
+    /// The findings; empty unless firing.
+    pub fn findings(&self) -> &[Finding] {
+        match self {
+            Self::Firing(findings) => findings,
+            _ => &[],
+        }
+    }
+}
+
+impl From<Finding> for CheckState {
+    fn from(finding: Finding) -> Self {
+        Self::Firing(vec![finding])
+    }
+}
+
+/// A problem that a check reports, with its evidence.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Finding {
+    /// The nodes, shard or slots that are affected.
+    pub subject: Subject,
+    /// One sentence with the values.
+    pub summary: String,
+    /// What it costs clients now; only findings about slots have it.
+    pub impact: Option<Impact>,
+    /// Observed values by name, in a fixed order.
+    pub evidence: Vec<(&'static str, EvidenceValue)>,
+    /// The situation that it describes: the section of the check's runbook with the steps. Empty if the runbook has the same
+    /// steps for all findings.
+    pub situation: &'static str,
+    /// What the steps of the runbook name: nodes by role, and values.
+    pub placeholders: Vec<(&'static str, Placeholder)>,
+    /// Whether the keys of its shard may exist in one place only. Until that is resolved, other findings lack the
+    /// steps that can delete that copy.
+    pub guards_last_copy: bool,
+    /// The check that explains this finding if it fires in the same shard, although it does not explain all findings of this
+    /// check. Its steps are shown. Alertmanager does not inhibit the alert, but a P2 or P3 does not begin while the
+    /// alert of the cause is due.
+    pub caused_by: Option<&'static str>,
+    /// How its value fluctuates, if a healthy cluster can cross the limit for a moment. Several polls must then confirm it.
+    #[doc(hidden)]
+    pub fluctuation: Option<Fluctuation>,
+    /// Whether it reports nothing but planned work.
+    #[doc(hidden)]
+    pub planning: Planning,
+    /// When the first of the events began that it sums up. The record of its incident begins there.
+    #[doc(hidden)]
+    pub first_event_at: Option<MonotonicTime>,
+    /// The name of its problem, if that of its check is too general.
+    #[doc(hidden)]
+    pub title: Option<&'static str>,
+    /// The label of a node and a time, if it only reports what the failure of that node has led to then.
+    #[doc(hidden)]
+    pub after_failure: Option<(Arc<str>, MonotonicTime)>,
+    /// The larger problem that it is a part of.
+    #[doc(hidden)]
+    pub group: Option<Arc<NodeGroup>>,
+    /// Whether it has the summary and the steps of its group.
+    #[doc(hidden)]
+    pub carries_group: bool,
+    /// The numbers of its nodes that rose when it opened, the largest rise first.
+    #[doc(hidden)]
+    pub changes: Vec<Change>,
+    /// Whether its summary admits that no cause is known. It then gets the first of the changes.
+    #[doc(hidden)]
+    pub lacks_cause: bool,
+}
+
+/// Whether a finding reports nothing but planned work, for which nobody needs a notification.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Planning {
+    /// It reports a problem, or may do so.
+    #[default]
+    Unplanned,
+    /// One of the next polls decides that. Until then its alert neither begins nor changes.
+    Undecided,
+    /// It reports only work that is confirmed as planned.
+    Planned,
+}
+
+impl Finding {
+    /// Creates a finding without evidence and commands.
+    pub fn new(subject: Subject, summary: impl Into<String>) -> Self {
+        Self { subject, summary: summary.into(), ..Self::default() }
+    }
+
+    /// Sets what it costs clients now.
+    #[must_use]
+    pub fn with_impact(mut self, impact: Impact) -> Self {
+        self.impact = Some(impact);
+        self
+    }
+
+    /// Adds a piece of evidence.
+    #[must_use]
+    pub fn with_evidence(mut self, name: &'static str, value: impl Into<EvidenceValue>) -> Self {
+        self.evidence.push((name, value.into()));
+        self
+    }
+
+    /// Adds a piece of evidence if it has a value.
+    #[must_use]
+    pub fn with_optional_evidence(self, name: &'static str, value: Option<impl Into<EvidenceValue>>) -> Self {
+        match value {
+            Some(value) => self.with_evidence(name, value),
+            None => self,
+        }
+    }
+
+    /// Adds a list of texts as evidence, such as nodes.
+    #[must_use]
+    pub fn with_list(self, name: &'static str, items: impl IntoIterator<Item: ToString>) -> Self {
+        self.with_evidence(name, EvidenceValue::list(items))
+    }
+
+    /// Adds values with names as evidence, for example one for each node.
+    #[must_use]
+    pub fn with_map(
+        self,
+        name: &'static str,
+        entries: impl IntoIterator<Item = (impl ToString, impl Into<EvidenceValue>)>,
+    ) -> Self {
+        self.with_evidence(name, EvidenceValue::map(entries))
+    }
+
+    /// The evidence that people are shown: all but empty lists and texts. JSON has these, too.
+    #[doc(hidden)]
+    pub fn shown_evidence(&self) -> impl Iterator<Item = &(&'static str, EvidenceValue)> {
+        self.evidence.iter().filter(|(_, value)| !value.to_string().is_empty())
+    }
+
+    /// Marks it as a finding about a fluctuating value, which several polls must confirm.
+    #[must_use]
+    #[doc(hidden)]
+    pub fn with_fluctuation(self, fluctuation: impl Into<Option<Fluctuation>>) -> Self {
+        Self { fluctuation: fluctuation.into(), ..self }
+    }
+
+    /// Sets the situation, which selects the steps of the runbook.
+    #[must_use]
+    pub fn in_situation(mut self, situation: &'static str) -> Self {
+        self.situation = situation;
+        self
+    }
+
+    /// Sets the nodes that a role in the steps of the runbook stands for, in place of those set before.
+    #[must_use]
+    pub fn with_nodes<'a>(mut self, role: &'static str, nodes: impl IntoIterator<Item = &'a Member>) -> Self {
+        let ids = nodes.into_iter().map(|member| member.id).collect();
+        self.placeholders.retain(|(name, _)| *name != role);
+        self.placeholders.push((role, Placeholder::Nodes(ids)));
+        self
+    }
+
+    /// As [`Self::with_nodes`], for servers that are not in the cluster.
+    #[must_use]
+    pub fn with_servers(mut self, role: &'static str, servers: Vec<Target>) -> Self {
+        self.placeholders.push((role, Placeholder::Servers(servers)));
+        self
+    }
+
+    /// Sets a word in the commands of the runbook. It must be quoted for the shell, unless it has no special characters.
+    #[must_use]
+    pub fn with_word(self, name: &'static str, word: impl ToString) -> Self {
+        self.with_words(name, vec![word.to_string()])
+    }
+
+    /// Sets a word that differs in each repetition of a command.
+    #[must_use]
+    pub fn with_words(mut self, name: &'static str, words: Vec<String>) -> Self {
+        self.placeholders.push((name, Placeholder::Words(words)));
+        self
+    }
+
+    /// The nodes that have a role.
+    #[doc(hidden)]
+    pub fn nodes_with_role(&self, role: &str) -> &[NodeId] {
+        match self.placeholders.iter().find(|(name, _)| *name == role) {
+            Some((_, Placeholder::Nodes(ids))) => ids,
+            _ => &[],
+        }
+    }
+
+    /// Makes these findings one problem, which the first of them carries. Its own summary becomes evidence.
+    #[doc(hidden)]
+    pub fn join(findings: Vec<&mut Self>, group: NodeGroup, summary: &str, view: &ClusterView) {
+        let group = Arc::new(group);
+        for (position, finding) in findings.into_iter().enumerate() {
+            (finding.group, finding.carries_group) = (Some(Arc::clone(&group)), position == 0);
+            if finding.carries_group {
+                let own = std::mem::replace(&mut finding.summary, view.add_host_names(summary));
+                let nodes = view.members.iter().filter(|node| group.nodes.contains(&node.id));
+                finding.evidence.extend([("own_summary", own.into()), ("group", EvidenceValue::list(nodes))]);
+            }
+        }
+    }
+
+    /// The members in its subject.
+    #[doc(hidden)]
+    pub fn list_members<'a>(&self, view: &'a ClusterView) -> impl Iterator<Item = &'a Member> {
+        self.subject.nodes.iter().filter_map(|label| view.member_by_label(label))
+    }
+
+    /// States that the keys of its shard may exist in one place only.
+    #[must_use]
+    pub fn guarding_last_copy(mut self) -> Self {
+        self.guards_last_copy = true;
+        self
+    }
+}
+
+/// What a finding is about. Only the parts that apply are set; without any it is the whole cluster.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Subject {
+    /// Shard.
+    pub shard: Option<Arc<str>>,
+    /// Labels of the nodes.
+    pub nodes: Vec<Arc<str>>,
+    /// Slots.
+    pub slots: Option<SlotSet>,
+}
+
+impl Subject {
+    /// The whole cluster.
+    pub fn cluster() -> Self {
+        Self::default()
+    }
+
+    /// One node, and its shard.
+    pub fn node(member: &Member) -> Self {
+        Self { shard: Some(member.shard.clone()), nodes: vec![member.label.clone()], slots: None }
+    }
+
+    /// Several nodes.
+    pub fn nodes(nodes: impl IntoIterator<Item: ToString>) -> Self {
+        Self { nodes: nodes.into_iter().map(|node| node.to_string().into()).collect(), ..Self::default() }
+    }
+
+    /// One shard.
+    pub fn shard(shard: &Arc<str>) -> Self {
+        Self { shard: Some(shard.clone()), ..Self::default() }
+    }
+
+    /// Slots, with the nodes that they concern.
+    pub fn slots(slots: SlotSet, nodes: impl IntoIterator<Item: ToString>) -> Self {
+        Self { slots: Some(slots), ..Self::nodes(nodes) }
+    }
+
+    /// The one shard that is affected: its own, else that of all its nodes. `None` if there are several, or none.
+    pub fn shard_in<'a>(&'a self, view: &'a ClusterView) -> Option<&'a str> {
+        if let Some(shard) = &self.shard {
+            return Some(shard);
+        }
+        let shards = self.nodes.iter().map(|label| Some(&*view.member_by_label(label)?.shard));
+        shards.dedup().exactly_one().ok()?
+    }
+
+    /// Identifies the subject from poll to poll: by shard and nodes, but not by slots, whose ranges can change while
+    /// the problem lasts.
+    pub fn key(&self) -> String {
+        let nodes = self.nodes.join(",");
+        format!("{}|{nodes}", self.shard.as_deref().unwrap_or_default())
+    }
+}
+
+impl fmt::Display for Subject {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut parts = Vec::from_iter(self.slots.as_ref().map(|slots| format!("slots {slots}")));
+        match &self.shard {
+            Some(shard) if self.nodes.is_empty() => parts.push(format!("shard {shard}")),
+            _ => parts.extend(self.nodes.iter().map(ToString::to_string)),
+        }
+        if parts.is_empty() { f.write_str("cluster") } else { f.write_str(&parts.join(", ")) }
+    }
+}

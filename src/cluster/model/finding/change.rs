@@ -1,0 +1,59 @@
+//! A number of a server that rose when a finding opened. It is an observation, and need not be the cause.
+
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use crate::model::formats::{
+    capitalize, format_busy, format_byte_rate, format_bytes, format_number, format_rounded_count,
+};
+
+/// The heading of the changes on pages and in records.
+pub const CHANGED_AT_SAME_TIME: &str = "Changed at the same time";
+
+/// The unit of the two values of a change.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum ChangeUnit {
+    PerSecond,
+    BytesPerSecond,
+    /// A share of the elapsed time.
+    TimeRatio,
+    Bytes,
+    Count,
+}
+
+/// A number of one node, five to ten minutes before a finding and when it opened.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Change {
+    /// The label of the node.
+    pub node: Arc<str>,
+    /// The field of INFO or CLUSTER INFO.
+    pub field: String,
+    /// The name of the number within a sentence: `evictions`.
+    pub words: String,
+    pub unit: ChangeUnit,
+    pub before: f64,
+    pub now: f64,
+}
+
+impl Change {
+    /// A sentence: `Evictions rose from 4,200 to 30,000 a second on 10.0.0.1:6379.`
+    pub fn describe(&self) -> String {
+        capitalize(&self.describe_as_clause())
+    }
+
+    /// The same as the end of a sentence.
+    pub fn describe_as_clause(&self) -> String {
+        let [before, now] = [self.before, self.now].map(|value| match self.unit {
+            ChangeUnit::PerSecond if value > 0.0 && value < 0.1 => format!("{value:.2}"),
+            ChangeUnit::PerSecond if value > 0.0 && value < 10.0 => format_number(value),
+            ChangeUnit::PerSecond | ChangeUnit::Count => format_rounded_count(value),
+            ChangeUnit::BytesPerSecond => format_byte_rate(value),
+            ChangeUnit::TimeRatio => format_busy(value.min(1.0)),
+            ChangeUnit::Bytes => format_bytes(value as u64),
+        });
+        let unit = if self.unit == ChangeUnit::PerSecond { " a second" } else { "" };
+        format!("{} rose from {before} to {now}{unit} on {}.", self.words, self.node)
+    }
+}

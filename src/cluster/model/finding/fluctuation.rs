@@ -1,0 +1,41 @@
+//! How a value behaves that can cross its limit for a moment in a healthy cluster.
+
+/// The kind of a value that can cross its limit for a moment in a healthy cluster. It decides how many polls must confirm a finding.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Fluctuation {
+    /// A value that needs no confirmation, because clients notice it: errors, which a job or a tool may cause at intervals.
+    Errors,
+    /// A value that needs no confirmation, because it is the time for which a problem has lasted.
+    Age,
+    /// A value of one poll, or of a few seconds.
+    Gauge,
+    /// A rate over the last minute. One burst keeps it high for that minute.
+    MinuteRate,
+    /// A rate over the last minute that has gone on since the previous poll, so it is not the trace of an earlier burst.
+    OngoingRate,
+}
+
+impl Fluctuation {
+    /// The kind of a rate over the last minute, by the same rate since the previous reply.
+    pub fn from_rates(last_minute: f64, latest: Option<f64>) -> Self {
+        if latest.is_some_and(|latest| latest >= last_minute / 2.0) {
+            Self::OngoingRate
+        } else {
+            Self::MinuteRate
+        }
+    }
+
+    /// Whether the value needs two replies.
+    pub fn is_rate(self) -> bool {
+        matches!(self, Self::MinuteRate | Self::OngoingRate)
+    }
+
+    /// The number of polls in a row that must show the problem.
+    pub fn polls_to_confirm(self) -> u32 {
+        match self {
+            Self::Errors | Self::Age => 1,
+            Self::Gauge | Self::OngoingRate => 6,
+            Self::MinuteRate => 18,
+        }
+    }
+}

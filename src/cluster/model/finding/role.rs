@@ -1,0 +1,172 @@
+//! The roles that code reads, as opposed to those that only the templates of steps read.
+
+/// The role of failed primaries whose slots are served without them, and that must not start with their old files.
+pub const ABANDONED: &str = "ABANDONED";
+
+/// The role of the replicas that the steps promote.
+pub const CHOSEN: &str = "CHOSEN";
+
+/// The role of nodes that run, but are cut off from their peers.
+pub const CUTOFF: &str = "CUTOFF";
+
+/// The role of primaries that lose all their slots when a split brain ends.
+pub const DEMOTED: &str = "DEMOTED";
+
+/// The role of nodes that do not reply, and whose disk may be full although no save of theirs was seen to fail.
+pub const DOUBTFUL_DISK: &str = "DOUBTFUL_DISK";
+
+/// The role of nodes that have lost their keys.
+pub const EMPTIED: &str = "EMPTIED";
+
+/// The role of nodes whose keys are saved before any step reconnects them.
+pub const ENDANGERED: &str = "ENDANGERED";
+
+/// The role of nodes that do not reply, and whose last save was seen to fail. They may not start until their disk is repaired.
+pub const FAILED_SAVE: &str = "FAILED_SAVE";
+
+/// The role of nodes that cannot save to disk.
+pub const FAILING: &str = "FAILING";
+
+/// The role of nodes that the steps treat as permanently lost.
+pub const GONE: &str = "GONE";
+
+/// The role of a node whose memory has filled within minutes.
+pub const GROWN: &str = "GROWN";
+
+/// The role of primaries that hold back full syncs.
+pub const HOLDING: &str = "HOLDING";
+
+/// The role of primaries that allow full syncs again without a rejoin of any node.
+pub const IDLE: &str = "IDLE";
+
+/// The role of nodes that the steps bring back into the cluster.
+pub const JOINING: &str = "JOINING";
+
+/// The role of nodes that may still have the keys that their primary lacks.
+pub const KEEPER: &str = "KEEPER";
+
+/// The role of the primary that loses the disputed slots when a split brain ends.
+pub const LOSER: &str = "LOSER";
+
+/// The role of nodes that have lost most of their keys. They are never saved, because their old file may still have the keys.
+pub const LOST_KEYS: &str = "LOST_KEYS";
+
+/// The role of replicas whose keys seem to be older than the RDB file of their stopped primary, although that is not certain.
+pub const MAYBE_NEWER: &str = "MAYBE_NEWER";
+
+/// The role of replicas whose keys seem to be newer than the RDB file of their stopped primary, although that is not certain.
+pub const MAYBE_OLDER: &str = "MAYBE_OLDER";
+
+/// The role of nodes that may have missed a flush, or the loss of slots. No hold prevents that they delete their keys when they return.
+pub const MISSED_DELETION: &str = "MISSED_DELETION";
+
+/// The role of nodes whose shard has lost its data. Their saved keys are restored without a decision.
+pub const MISSED_LOSS: &str = "MISSED_LOSS";
+
+/// The role of the node that a finding is about, by default the first of its subject.
+pub const NODE: &str = "NODE";
+
+/// The role of a fragmented node on which active defragmentation is turned off.
+pub const OFF: &str = "OFF";
+
+/// The role of a node that has lost memory outside the allocator.
+pub const OUTSIDE: &str = "OUTSIDE";
+
+/// The role of the primaries that own the slots of a finding, or have owned them.
+pub const OWNER: &str = "OWNER";
+
+/// The word for the new pod of a node, which is not in the cluster yet.
+pub const POD: &str = "POD";
+
+/// The role of the primaries that the steps name, such as the primary of a replica.
+pub const PRIMARY: &str = "PRIMARY";
+
+/// The role of nodes that refuse commands, or the keys of a migration.
+pub const REFUSING: &str = "REFUSING";
+
+/// The role of nodes on which the steps turn `cluster-require-full-coverage` back on.
+pub const RELAXED: &str = "RELAXED";
+
+/// The role of nodes that are replaced by a new server in their pod.
+pub const RENEWED: &str = "RENEWED";
+
+/// The role of the replicas that the steps name, such as a failover candidate.
+pub const REPLICA: &str = "REPLICA";
+
+/// The role of nodes whose keys a rejoin saves before a full sync deletes them.
+pub const RESCUED: &str = "RESCUED";
+
+/// The role of nodes whose shard can lose its data during the steps. Their saved keys are restored if that happens.
+pub const RESTORED_IF_LOST: &str = "RESTORED_IF_LOST";
+
+/// The role of nodes whose server runs or, in a finding about fragmentation, whose active defragmentation runs.
+pub const RUNNING: &str = "RUNNING";
+
+/// The role of nodes whose saved keys are restored without a decision.
+pub const SAVED: &str = "SAVED";
+
+/// The role of those nodes with the role [`UNSAVED`] for which there is no evidence, because the exporter has seen too little.
+pub const SAVED_IN_DOUBT: &str = "SAVED_IN_DOUBT";
+
+/// The role of the servers through which a command of the exporter finds the cluster.
+pub const SEED: &str = "SEED";
+
+/// The role of nodes that do not reply.
+pub const SILENT: &str = "SILENT";
+
+/// The role of nodes from which something is copied or moved.
+pub const SOURCE: &str = "SOURCE";
+
+/// For each node with the role [`UNSAVED`], the figures by which a person decides on its restore. They follow the name of the node.
+pub const STAKES: &str = "STAKES";
+
+/// The role of stopped replicas that may have keys, and whose primary starts first from its RDB file.
+pub const STARTED_LATER: &str = "STARTED_LATER";
+
+/// The role of stopped primaries that start from their own files.
+pub const STARTING: &str = "STARTING";
+
+/// The role of primaries that receive slots or restored keys.
+pub const TARGET: &str = "TARGET";
+
+/// The role of nodes whose free disk space must be checked before they return.
+pub const UNCHECKED: &str = "UNCHECKED";
+
+/// The role of a node that has allocated memory which the server does not count.
+pub const UNCOUNTED: &str = "UNCOUNTED";
+
+/// The role of nodes whose saved keys are restored only if a person decides so.
+pub const UNDECIDED: &str = "UNDECIDED";
+
+/// The role of replicas for which the primaries do not vote, although they reach them.
+pub const UNELECTABLE: &str = "UNELECTABLE";
+
+/// The role of a node that does not report where its lost memory is.
+pub const UNLOCATED: &str = "UNLOCATED";
+
+/// The role of a node with memory that active defragmentation cannot move.
+pub const UNMOVED: &str = "UNMOVED";
+
+/// The role of a fragmented node whose settings for active defragmentation are not known.
+pub const UNREAD: &str = "UNREAD";
+
+/// The role of nodes that may have keys that no other node has. A step that saves them precedes one that can delete them.
+pub const UNSAVED: &str = "UNSAVED";
+
+/// The role of a failed owner whose persistence settings were never seen, and that may have an AOF.
+pub const UNSEEN: &str = "UNSEEN";
+
+/// The role of nodes that are away, and whose return depends on other steps.
+pub const WAITING: &str = "WAITING";
+
+/// The role of the primary that keeps the disputed slots when a split brain ends.
+pub const WINNER: &str = "WINNER";
+
+/// The role of the nodes of a guarded shard that are known not to have its last copy.
+pub const WITHOUT_COPY: &str = "WITHOUT_COPY";
+
+/// The role of a failed node that seems to be blocked by its own work.
+pub const WORKING: &str = "WORKING";
+
+/// The role of nodes with a wrong announced bus port or a wrong clock.
+pub const WRONG: &str = "WRONG";

@@ -1,0 +1,131 @@
+//! Which nodes run on the same machine, and its memory.
+//!
+//! Nodes that announce the same address need not share a machine: several machines can be behind one NAT address, with a port
+//! each, and INFO shows no difference. It is certain for loopback addresses, and for an address that a node found on a network
+//! interface of its own machine, which it announces if `cluster-announce-ip` is not set.
+
+use super::address::is_loopback;
+use super::check_limits::Limits;
+use super::cluster_view::{ClusterView, Member};
+use super::grouping::group_by;
+use super::replying_node::Node;
+use super::service::ServiceFacts;
+
+/// The replying nodes by the address that they announce.
+pub struct Hosts<'a> {
+    facts: &'a ServiceFacts,
+    /// The configured `host_memory_bytes`.
+    configured_memory: Option<u64>,
+    /// Ascending by name.
+    pub all: Vec<Host<'a>>,
+}
+
+/// The replying nodes that announce one address.
+pub struct Host<'a> {
+    /// The address; `localhost` for all loopback addresses. The label of the node if it announces none.
+    pub name: &'a str,
+    /// The nodes.
+    pub nodes: Vec<Node<'a>>,
+    /// Whether all nodes with this address certainly run on the same machine.
+    pub is_machine: bool,
+    /// See [`Hosts::host_memory`]; only if all nodes run on the same machine.
+    memory: Option<(u64, u64)>,
+    /// The sum of `maxmemory`; `None` if a node has no limit.
+    maxmemory: Option<u64>,
+}
+
+/// Sum or maximum of a field of INFO over some nodes.
+fn fold_field(nodes: &[Node<'_>], field: &str, fold: fn(u64, u64) -> u64) -> Option<u64> {
+    nodes.iter().filter_map(|node| node.unsigned(field)).reduce(fold)
+}
+
+/// The name of the host that a member announces; the label of the node where addresses are not those of hosts.
+fn host_name<'a>(facts: &ServiceFacts, member: &'a Member) -> &'a str {
+    match &member.announced_address {
+        _ if !facts.addresses_are_hosts => &member.label,
+        Some(address) if is_loopback(&address.host) => "localhost",
+        Some(address) => &address.host,
+        None => &member.label,
+    }
+}
+
+impl ClusterView {
+    /// The address of the host of a member, also if it does not reply; `None` where addresses are not those of hosts.
+    #[doc(hidden)]
+    pub fn find_host<'a>(&self, member: &'a Member) -> Option<&'a str> {
+        member
+            .announced_address
+            .as_ref()
+            .filter(|_| self.facts.addresses_are_hosts)
+            .map(|address| &*address.host)
+    }
+}
+
+impl<'a> Hosts<'a> {
+    pub fn new(view: &'a ClusterView, limits: &Limits) -> Self {
+        let mut hosts =
+            Self { facts: &view.facts, configured_memory: limits.host_memory_bytes, all: Vec::new() };
+        for (name, nodes) in group_by(view.replying_nodes(), |node| host_name(&view.facts, node.member)) {
+            let is_machine =
+                is_loopback(name) || nodes.iter().any(|node| node.setting("cluster-announce-ip") == Some(""));
+            let memory = is_machine.then(|| hosts.memory_of_machine(&nodes)).flatten();
+            let maxmemory =
+                nodes.iter().try_fold(0u64, |sum, node| Some(sum.saturating_add(node.maxmemory()?)));
+            hosts.all.push(Host { name, nodes, is_machine, memory, maxmemory });
+        }
+        hosts
+    }
+
+    /// The host of a member; `None` if no node replies there.
+    pub fn host(&self, member: &Member) -> Option<&Host<'a>> {
+        let name = host_name(self.facts, member);
+        self.all.get(self.all.binary_search_by_key(&name, |host| host.name).ok()?)
+    }
+
+    /// The replying nodes that certainly share the machine of a member, including itself.
+    pub fn nodes_of_machine(&self, member: &Member) -> &[Node<'a>] {
+        let Some(host) = self.host(member) else { return &[] };
+        if host.is_machine {
+            return &host.nodes;
+        }
+        host.nodes.iter().find(|node| node.member.id == member.id).map_or(&[], std::slice::from_ref)
+    }
+
+    /// The memory that nodes on one machine can use together, in bytes: the configured `host_memory_bytes`, else the memory
+    /// of the machine, else what follows from their `maxmemory` on a managed service. In a container, servers report the
+    /// memory of the machine, too.
+    pub fn memory_size(&self, nodes: &[Node<'_>]) -> Option<u64> {
+        let known = self.configured_memory.or_else(|| fold_field(nodes, "total_system_memory", u64::max));
+        if known > Some(0) {
+            return known;
+        }
+        let maxmemory = fold_field(nodes, "maxmemory", u64::saturating_add)?;
+        Some((maxmemory as f64 / self.facts.maxmemory_ratio?) as u64).filter(|memory| *memory > 0)
+    }
+
+    /// Resident memory on the machine of a member, and the memory that may be used there, both in bytes. Only its own memory
+    /// counts unless the other nodes of its host certainly share the machine.
+    pub fn host_memory(&self, member: &Member) -> Option<(u64, u64)> {
+        let host = self.host(member)?;
+        if host.is_machine {
+            return host.memory;
+        }
+        let own = host.nodes.iter().find(|node| node.member.id == member.id)?;
+        self.memory_of_machine(std::slice::from_ref(own))
+    }
+
+    /// The sum of `maxmemory` on the machine of a member, as in [`Hosts::host_memory`]; `None` if a node there has no limit.
+    pub fn maxmemory_on_host(&self, member: &Member) -> Option<u64> {
+        let host = self.host(member)?;
+        if host.is_machine {
+            return host.maxmemory;
+        }
+        let mut nodes = host.nodes.iter().filter(|node| node.member.id == member.id);
+        nodes.try_fold(0u64, |sum, node| Some(sum.saturating_add(node.maxmemory()?)))
+    }
+
+    fn memory_of_machine(&self, nodes: &[Node<'_>]) -> Option<(u64, u64)> {
+        let resident = fold_field(nodes, "used_memory_rss", u64::saturating_add)?;
+        Some((resident, self.memory_size(nodes)?))
+    }
+}

@@ -1,0 +1,16 @@
+//! Keeps a name from becoming markup in Markdown.
+
+/// Puts a backslash before each mark. An underscore within a word is no markup, and stays as it is.
+pub fn escape_markdown(word: &str) -> String {
+    let (chars, mut escaped) = (Vec::from_iter(word.chars()), String::new());
+    for (index, c) in chars.iter().enumerate() {
+        let is_inside = index > 0
+            && chars[index - 1].is_alphanumeric()
+            && chars.get(index + 1).is_some_and(|next| next.is_alphanumeric());
+        if "\\`*[]<>&|~$".contains(*c) || (*c == '_' && !is_inside) {
+            escaped.push('\\');
+        }
+        escaped.push(*c);
+    }
+    escaped
+}

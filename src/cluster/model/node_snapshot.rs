@@ -1,0 +1,395 @@
+//! [`NodeSnapshot`]: all parsed replies of one node in one poll. Where a result is missing, the reason is stored.
+
+mod alternative_sources;
+pub mod command_counts;
+pub mod error_counts;
+pub mod new_connections;
+pub(crate) mod setting_index;
+mod values;
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::address::{Address, Target};
+use super::clock_offset::ClockReading;
+use super::cluster_nodes::{ClusterNodes, NodeId, Role};
+use super::errors::{CommandResult, ErrorCause, QueryError};
+use super::info::Info;
+use super::migration::MigrationLogEntry;
+use super::slots::SlotSet;
+use super::time::{MonotonicTime, WallTime};
+use command_counts::CommandCounts;
+use error_counts::ErrorCounts;
+use new_connections::ConnectionProbe;
+use setting_index::SettingIndex;
+
+/// All parsed replies of one node in one poll.
+#[derive(Clone, Debug)]
+pub struct NodeSnapshot {
+    /// Where the exporter connected.
+    pub target: Target,
+    /// When the pipeline was sent.
+    pub queried_at: MonotonicTime,
+    /// Time to the first byte of the first reply (PING, first in the pipeline) on an open connection; `None` without a
+    /// reply.
+    pub response_time: Option<Duration>,
+    /// Time to the last reply.
+    pub duration: Duration,
+    /// `Ok` if every required command succeeded.
+    pub query_result: Result<(), QueryError>,
+    /// The cause of that error.
+    #[doc(hidden)]
+    pub error_cause: Option<ErrorCause>,
+    /// `INFO`
+    pub info: CommandResult<Arc<Info>>,
+    /// The databases that have keys (keyspace section of `INFO`)
+    pub databases: Vec<Database>,
+    /// Errorstats section of `INFO`
+    #[doc(hidden)]
+    pub error_counts: ErrorCounts,
+    /// Replication section of `INFO`
+    pub replication: CommandResult<Replication>,
+    /// `CLUSTER INFO`
+    pub cluster_info: CommandResult<ClusterInfo>,
+    /// `CLUSTER NODES`
+    pub cluster_nodes: CommandResult<ClusterNodes>,
+    /// Whether that table has probably changed, and the poll had no time to read it again.
+    #[doc(hidden)]
+    pub is_table_outdated: bool,
+    /// The last pongs of its node table, after the daemon has taken them out of that.
+    #[doc(hidden)]
+    pub shared_pongs: Option<Arc<[(NodeId, WallTime)]>>,
+    /// `CLUSTER MYSHARDID` (Redis 7.2, Valkey 7.2 and later)
+    pub shard_id: CommandResult<Arc<str>>,
+    /// `CLUSTER LINKS` (7.0 and later)
+    pub bus_links: CommandResult<BusLinks>,
+    /// `CONFIG GET` of selected settings
+    pub settings: CommandResult<Arc<Settings>>,
+    /// Lets [`Self::setting`] find them faster. It is ignored if `settings` was replaced.
+    #[doc(hidden)]
+    pub setting_index: Option<Arc<SettingIndex>>,
+    /// `CLUSTER GETSLOTMIGRATIONS` (Valkey 9) or `CLUSTER MIGRATION STATUS ALL` (Redis 8.4 and later)
+    pub migration_log: CommandResult<Vec<MigrationLogEntry>>,
+    /// `LASTSAVE`, by the server's clock
+    pub last_save: CommandResult<WallTime>,
+    /// `TIME`; not queried with every poll
+    pub clock_reading: CommandResult<ClockReading>,
+    /// `SLOWLOG LEN`
+    pub slowlog_length: CommandResult<u64>,
+    /// `LATENCY LATEST`
+    pub latency_events: CommandResult<Vec<LatencyEvent>>,
+    /// `INFO commandstats`; not queried with every poll
+    pub command_stats: CommandResult<Arc<Info>>,
+    /// The numbers in them; `None` if they are missing.
+    #[doc(hidden)]
+    pub command_counts: Option<Arc<CommandCounts>>,
+    /// `queried_at` of the poll that read them; `None` if they are missing.
+    #[doc(hidden)]
+    pub command_stats_at: Option<MonotonicTime>,
+    /// `INFO latencystats` (opt-in; 7.0 and later)
+    pub latency_stats: CommandResult<Arc<Info>>,
+    /// `CLUSTER COUNTKEYSINSLOT` of slots that were migrating or unassigned in the previous poll: slot and keys
+    pub slot_key_counts: Vec<(u16, u64)>,
+    /// Complete key count of the node, if one was finished since the previous poll
+    pub full_key_count: CommandResult<KeyCount>,
+    /// `CLUSTER SLOT-STATS ORDERBY key-count`: the slots with the most keys (Redis 8.2, Valkey 8.0 and later)
+    pub slot_stats: CommandResult<Vec<SlotStat>>,
+    /// `HOTKEYS GET` (opt-in; Redis 8.6, Valkey 9.2 and later)
+    pub hot_keys: CommandResult<Vec<HotKey>>,
+    /// `ACL USERS`; unsupported, too, if the exporter's user may not run it
+    #[doc(hidden)]
+    pub user_names: CommandResult<Arc<BTreeSet<String>>>,
+    /// When the certificates of the newest TLS handshake with the node expire.
+    pub certificate_expiry: CertificateExpiry,
+    /// Number of commands from this exporter that the node has replied to since the first connection, this poll
+    /// included. They are part of the commands that the node has processed.
+    pub exporter_commands: u64,
+    /// Number of connections that this exporter has opened to the node, those that it rejected included.
+    #[doc(hidden)]
+    pub exporter_connections: u64,
+    /// Number of connections of this exporter whose login the node has refused, or from which it demanded one.
+    #[doc(hidden)]
+    pub exporter_failed_logins: u64,
+    /// Number of commands of this exporter to which the node has replied with `NOPERM`.
+    #[doc(hidden)]
+    pub exporter_denials: u64,
+    /// The result of the newest probe with a new connection.
+    #[doc(hidden)]
+    pub connection_probe: ConnectionProbe,
+    /// Whether the replies were pasted, so that sections of INFO may be missing.
+    #[doc(hidden)]
+    pub is_excerpt: bool,
+    /// Success and duration of each command that was sent.
+    pub executed_commands: Vec<CommandExecution>,
+    /// Commands that the exporter's ACL user may not run (`NOPERM`).
+    pub denied_commands: Vec<DeniedCommand>,
+}
+
+/// The keys in one database.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Database {
+    /// Number of the database.
+    pub number: u32,
+    /// Number of keys.
+    pub keys: u64,
+    /// Number of keys with a time to live.
+    pub expiring_keys: u64,
+    /// Average time to live of these, in milliseconds.
+    pub average_ttl_ms: u64,
+}
+
+/// Expiry of the certificates presented in the TLS handshake; `None` without TLS or without a certificate.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct CertificateExpiry {
+    /// Certificate of the server.
+    pub server: Option<WallTime>,
+    /// Certificate of the exporter: the first one in `tls.cert_file`.
+    pub exporter: Option<WallTime>,
+}
+
+/// A complete key count of one node, slot by slot. It takes many requests, and keys can change in between.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct KeyCount {
+    /// Smallest `DBSIZE`; it is queried before and after the slots of each request.
+    pub total_keys: u64,
+    /// The counted slots: those that the node owned or imported when the count began, or all.
+    pub slots: SlotSet,
+    /// Keys by slot (`CLUSTER COUNTKEYSINSLOT`); slots without keys may be missing.
+    pub keys_by_slot: Vec<(u16, u64)>,
+}
+
+/// One slot in the reply to `CLUSTER SLOT-STATS`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct SlotStat {
+    /// The slot.
+    pub slot: u16,
+    /// `key-count`
+    pub keys: u64,
+    /// `cpu-usec`; `None` if the server does not measure it.
+    pub cpu_micros: Option<u64>,
+    /// `network-bytes-in` plus `network-bytes-out`; `None` if the server does not measure it.
+    pub network_bytes: Option<u64>,
+    /// `memory-bytes` (Redis 8.2 and later); `None` if the server does not measure it.
+    pub memory_bytes: Option<u64>,
+}
+
+/// Success and duration of one command on one node.
+#[derive(Clone, Debug, PartialEq)]
+pub struct CommandExecution {
+    /// Name of the command in the command table: value of the label `probe`.
+    pub command: &'static str,
+    /// Whether the reply could be parsed. `None` if the server does not have the command.
+    pub succeeded: Option<bool>,
+    /// Time from sending the pipeline to its last reply.
+    pub duration: Duration,
+}
+
+/// A command that the exporter's ACL user may not run.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct DeniedCommand {
+    /// Name of the command in the command table.
+    pub command: &'static str,
+    /// The error reply, `NOPERM …`. Since Redis 7.2 it contains the user name.
+    pub text: String,
+}
+
+/// Replication section of INFO.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Replication {
+    /// `role`
+    pub role: Role,
+    /// `master_replid`
+    pub replid: String,
+    /// `master_replid2`: the replication id before the last promotion.
+    pub replid2: String,
+    /// Replication offset in bytes: `slave_repl_offset` of a replica, `master_repl_offset` of a primary. A replica that
+    /// has never synced reports -1 (here `None`), 0 or 1, depending on its version.
+    pub offset: Option<u64>,
+    /// `second_repl_offset`: up to where `replid2` is valid; `None` if -1.
+    pub second_offset: Option<u64>,
+    /// `server_time_usec`: the server's clock when it wrote this.
+    pub server_time: Option<WallTime>,
+    /// Link to the primary. Only replicas have one, and some services do not report its status.
+    pub link: Option<PrimaryLink>,
+    /// Connected replicas: the `slaveN` lines.
+    pub replicas: Vec<ConnectedReplica>,
+}
+
+/// A replica's link to its primary.
+#[derive(Clone, Debug, PartialEq)]
+pub struct PrimaryLink {
+    /// `master_link_status` is `up`.
+    pub up: bool,
+    /// `master_sync_in_progress` is 1: a full sync, or an attempt at one. Toggles while authentication at the primary
+    /// fails.
+    pub sync_in_progress: bool,
+    /// `master_sync_read_bytes`: bytes received of a full sync; 0 without one.
+    pub sync_read_bytes: u64,
+    /// `master_last_io_seconds_ago`; `None` if -1.
+    pub last_io_seconds: Option<u64>,
+    /// `master_link_down_since_seconds`; `None` while the link is up, and if it has never been up.
+    pub down_seconds: Option<u64>,
+    /// `master_link_down_since_seconds` is -1: the link has not been up since the node was started or became a replica.
+    pub has_never_been_up: bool,
+}
+
+/// A `slaveN` line of a primary. It has the peer's real address, not the announced one, so the node cannot always be
+/// found by it in `CLUSTER NODES`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ConnectedReplica {
+    /// `ip`
+    pub ip: String,
+    /// `port`
+    pub port: u16,
+    /// `state`: `online`, `wait_bgsave`, `send_bulk`, …
+    pub state: String,
+    /// `offset`: last offset that the replica acknowledged, up to one second old.
+    pub acked_offset: u64,
+    /// `lag`: seconds since that acknowledgement.
+    pub ack_age_seconds: u64,
+}
+
+impl ConnectedReplica {
+    /// Whether the line is that of a replica which announces this address.
+    pub fn has_address(&self, address: &Address) -> bool {
+        *self.ip == *address.host && self.port == address.port
+    }
+}
+
+/// Parsed reply to `CLUSTER INFO`.
+#[derive(Clone, Debug, PartialEq)]
+pub struct ClusterInfo {
+    /// `cluster_state` is `ok`: only the view of this node.
+    pub state_ok: bool,
+    /// `cluster_known_nodes`
+    pub known_nodes: u64,
+    /// `cluster_size`: primaries with slots.
+    pub size: u64,
+    /// `cluster_current_epoch`
+    pub current_epoch: u64,
+    /// `cluster_my_epoch`: the configuration epoch of the node, or of its primary.
+    pub my_epoch: u64,
+    /// `cluster_slot_migration_active_tasks` (Redis 8.4 and later)
+    pub active_migrations: Option<u64>,
+    /// All lines.
+    pub lines: Info,
+}
+
+impl ClusterInfo {
+    /// Number of bus messages by type and direction. Types that never occurred have no line.
+    pub fn bus_messages(&self) -> impl Iterator<Item = (&str, BusDirection, u64)> {
+        self.lines.with_prefix("cluster_stats_messages_").filter_map(|(key, count)| {
+            let (kind, direction) = key.rsplit_once('_')?;
+            let direction = match direction {
+                "sent" => BusDirection::Sent,
+                "received" => BusDirection::Received,
+                _ => return None,
+            };
+            Some((kind, direction, count.parse().ok()?))
+        })
+    }
+
+    /// Lines that count the messages published by applications.
+    pub const PUBLISHED_MESSAGES: [&str; 2] =
+        ["cluster_stats_messages_publish_sent", "cluster_stats_messages_publishshard_sent"];
+
+    /// Sum of these lines. Servers write no line for messages that were never sent.
+    pub fn sum_lines(&self, lines: &[&str]) -> u64 {
+        lines.iter().filter_map(|line| self.lines.unsigned(line)).fold(0, u64::saturating_add)
+    }
+
+    /// Handovers that the node has requested from its primary. `FORCE` and `TAKEOVER` send no request.
+    #[doc(hidden)]
+    pub fn count_handover_requests(&self) -> u64 {
+        self.sum_lines(&["cluster_stats_messages_mfstart_sent"])
+    }
+
+    /// Handovers that its replicas have requested.
+    #[doc(hidden)]
+    pub fn count_received_handover_requests(&self) -> u64 {
+        self.sum_lines(&["cluster_stats_messages_mfstart_received"])
+    }
+
+    /// Bus messages sent since the server started, without those published by applications.
+    pub fn gossip_messages_sent(&self) -> Option<u64> {
+        Some(
+            self.lines
+                .unsigned("cluster_stats_messages_sent")?
+                .saturating_sub(self.sum_lines(&Self::PUBLISHED_MESSAGES)),
+        )
+    }
+}
+
+/// Direction of a bus message.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum BusDirection {
+    /// Counted when queued.
+    Sent,
+    /// Counted when processed.
+    Received,
+}
+
+/// Sums over the reply to `CLUSTER LINKS`. A node has two links to each peer, one per direction.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct BusLinks {
+    /// Links in direction `to`.
+    pub outbound: u64,
+    /// Links in direction `from`.
+    pub inbound: u64,
+    /// Sum of `send-buffer-allocated`, bytes.
+    pub buffer_allocated: u64,
+    /// Sum of `send-buffer-used`, bytes.
+    pub buffer_used: u64,
+    /// Largest `send-buffer-used` of one link, bytes.
+    pub buffer_used_max: u64,
+    /// The peer of that link; `None` if all buffers are empty.
+    pub slowest_peer: Option<NodeId>,
+}
+
+/// Settings in the reply to `CONFIG GET`. Settings that the server does not have are missing.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Settings(pub Vec<(String, String)>);
+
+impl Settings {
+    /// The value of a setting.
+    pub fn get(&self, name: &str) -> Option<&str> {
+        self.0.iter().find(|(key, _)| key == name).map(|(_, value)| value.as_str())
+    }
+
+    /// The value as an unsigned integer.
+    pub fn unsigned(&self, name: &str) -> Option<u64> {
+        self.get(name)?.parse().ok()
+    }
+}
+
+/// One event in the reply to `LATENCY LATEST`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct LatencyEvent {
+    /// Event name: `command`, `fork`, `aof-write`, …
+    pub event: String,
+    /// When it last happened, by the server's clock.
+    pub happened_at: WallTime,
+    /// Duration of that event, milliseconds.
+    pub latest_ms: u64,
+    /// Longest duration since the last reset, milliseconds.
+    pub max_ms: u64,
+}
+
+/// A key that keeps its node busy, as found by the server.
+#[derive(Clone, Debug, PartialEq)]
+pub struct HotKey {
+    /// Its name, without control characters.
+    pub name: String,
+    /// How busy it is.
+    pub load: KeyLoad,
+}
+
+/// How busy a key is. Servers measure it in different ways.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum KeyLoad {
+    /// Share of the CPU time of all commands (Redis).
+    CpuRatio(f64),
+    /// Accesses per second (Valkey).
+    PerSecond(f64),
+}

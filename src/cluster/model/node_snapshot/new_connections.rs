@@ -1,0 +1,52 @@
+//! What the replies of a node show about its ability to take new connections.
+
+use std::time::Duration;
+
+use super::NodeSnapshot;
+use crate::model::errors::{ErrorCause, QueryError};
+
+/// INFO fields of the listeners. Servers number them without gaps: TCP, Unix socket, TLS, RDMA.
+const LISTENERS: [&str; 4] = ["listener0", "listener1", "listener2", "listener3"];
+
+impl NodeSnapshot {
+    /// The lines of INFO about the sockets on which the server listens (7.2 and later).
+    #[doc(hidden)]
+    pub fn listeners(&self) -> impl Iterator<Item = &str> {
+        LISTENERS.iter().map_while(|field| self.text(field))
+    }
+
+    /// Whether the server reports no resident memory. On Linux it reads that from a file, so it has none while it can open no file.
+    #[doc(hidden)]
+    pub fn lacks_resident_memory(&self) -> bool {
+        self.unsigned("used_memory_rss") == Some(0)
+    }
+
+    /// Whether the newest probe has failed.
+    #[doc(hidden)]
+    pub fn has_failed_probe(&self) -> bool {
+        matches!(self.connection_probe, ConnectionProbe::Failed { .. })
+    }
+}
+
+/// The result of the newest probe of a node: a new connection with TLS handshake, login and PING.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub enum ConnectionProbe {
+    /// Recorded replies have no probes.
+    #[default]
+    NotRecorded,
+    /// The configuration turns probes off.
+    Off,
+    /// The node did not reply to INFO, and is not probed. If the connection was lost, polls open new ones themselves.
+    NoReply,
+    /// The node took the connection. It has no duration if it was that of a poll, which replaces the first probe.
+    Succeeded(Option<Duration>),
+    /// The node did not take the connection.
+    Failed {
+        /// Why not.
+        error: QueryError,
+        /// The cause of that error.
+        cause: ErrorCause,
+        /// Number of probes that have failed in a row.
+        failures: u32,
+    },
+}

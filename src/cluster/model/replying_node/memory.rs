@@ -1,0 +1,61 @@
+//! The memory of a node: its limit, and the parts that eviction cannot free.
+
+use super::Node;
+use super::buffer_kinds::BufferKind;
+use crate::model::eviction::Eviction;
+
+impl Node<'_> {
+    /// The `maxmemory` of the node, in bytes; `None` if it has no limit.
+    pub fn maxmemory(&self) -> Option<u64> {
+        self.unsigned("maxmemory").filter(|limit| *limit > 0)
+    }
+
+    /// The memory that the server compares with `maxmemory`, in bytes.
+    pub fn counted_memory(&self) -> Option<u64> {
+        let not_counted = self.amount("mem_not_counted_for_evict");
+        Some(self.unsigned("used_memory")?.saturating_sub(not_counted))
+    }
+
+    /// The share of its `maxmemory` that the node uses; `None` if it has no limit.
+    pub fn used_memory_share(&self) -> Option<f64> {
+        Some(self.counted_memory()? as f64 / self.maxmemory()? as f64)
+    }
+
+    /// Memory of the engines that run scripts, in bytes: all of it, and the part that `used_memory` does not contain. That part
+    /// is outside of what the server allocated itself. It is everything on Valkey and before Redis 7.4, else nothing.
+    pub fn script_engine_memory(&self) -> (u64, u64) {
+        let engines = self.unsigned("used_memory_vm_total").unwrap_or_else(|| self.amount("used_memory_lua"));
+        let unknown = self.amount("allocator_allocated").saturating_sub(self.amount("used_memory"));
+        let outside = unknown.saturating_add(self.amount("rss_overhead_bytes"));
+        (engines, engines.min(outside))
+    }
+
+    /// Bytes of one kind of buffer.
+    pub fn measure_buffer(&self, kind: BufferKind) -> u64 {
+        // Valkey 9 counts a value for each reply that refers to it, although it keeps no copy.
+        self.amount(kind.field()).min(self.unsigned("used_memory").unwrap_or(u64::MAX))
+    }
+
+    /// The same, and for scripts also the part of their engines that counts towards `maxmemory`.
+    pub fn measure_counted_buffer(&self, kind: BufferKind) -> u64 {
+        let (engines, outside) =
+            if kind == BufferKind::Scripts { self.script_engine_memory() } else { (0, 0) };
+        self.measure_buffer(kind).saturating_add(engines - outside)
+    }
+
+    /// Bytes of these kinds of buffers together.
+    pub fn sum_buffers(&self, kinds: &[BufferKind]) -> u64 {
+        kinds.iter().map(|kind| self.measure_buffer(*kind)).fold(0, u64::saturating_add)
+    }
+
+    /// The bytes of `used` that eviction cannot free: buffers, and keys.
+    pub fn measure_kept_memory(&self, used: u64, evictable: f64) -> (u64, f64) {
+        let buffers = self.sum_buffers(&BufferKind::IN_MAXMEMORY).min(used);
+        (buffers, (used - buffers) as f64 * (1.0 - evictable))
+    }
+
+    /// Share of its keys that the node can evict.
+    pub fn evictable_share(&self, policy: &str) -> f64 {
+        Eviction::parse(policy).measure_share(self.snapshot.count_keys().unwrap_or_default())
+    }
+}

@@ -1,0 +1,93 @@
+//! Versions of servers, and the few features that only the version shows.
+
+use std::fmt;
+use std::str::FromStr;
+
+use super::info::Info;
+
+/// A version such as 8.6.3. Numbers that are left out count as 0.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct ServerVersion([u32; 3]);
+
+/// A feature that no reply to the exporter shows. All others are learned from replies, and do not belong here.
+#[derive(Clone, Copy, Debug)]
+pub enum Feature {
+    /// `CONFIG GET` takes several names.
+    SeveralSettings,
+    /// `PEXPIRETIME`.
+    ExpiryTimes,
+    /// `CLUSTER ADDSLOTSRANGE` and `CLUSTER DELSLOTSRANGE`.
+    SlotRanges,
+    /// `CLUSTER MYSHARDID`. `repair` must not find that out by an error reply.
+    ShardIds,
+    /// `SPUBLISH` and `SSUBSCRIBE`.
+    ShardedChannels,
+    /// A node table has the port of each peer for the protocol of the client, and 0 if the peer has none for it.
+    PortForEachProtocol,
+    /// A published message has a short header on the cluster bus.
+    LightPublishMessages,
+    /// No command shows the keys of slots that the node neither owns nor imports.
+    HiddenForeignKeys,
+    /// `cluster-slot-stats-enabled` names what is measured. Its value `yes` includes memory.
+    KindsOfSlotStats,
+}
+
+impl Feature {
+    /// Whether the server of this reply has the feature; `None` if it reports no version.
+    pub fn is_in(self, info: &Info) -> Option<bool> {
+        let (since_redis, since_valkey) = match self {
+            Self::SeveralSettings | Self::ExpiryTimes | Self::SlotRanges | Self::ShardedChannels => {
+                (Some((7, 0)), Some((7, 2)))
+            }
+            Self::ShardIds | Self::PortForEachProtocol => (Some((7, 2)), Some((7, 2))),
+            Self::LightPublishMessages => (None, Some((8, 0))),
+            Self::HiddenForeignKeys => (Some((8, 4)), None),
+            Self::KindsOfSlotStats => (Some((8, 6)), None),
+        };
+        let (version, since) = match info.text("valkey_version") {
+            Some(version) => (version, since_valkey),
+            None => (info.text("redis_version")?, since_redis),
+        };
+        let version: ServerVersion = version.parse().ok()?;
+        Some(since.is_some_and(|(major, minor)| version >= ServerVersion([major, minor, 0])))
+    }
+}
+
+/// The text is not a version.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("wanted one to three numbers with dots between them, such as 8.6.3")]
+pub struct VersionError;
+
+impl FromStr for ServerVersion {
+    type Err = VersionError;
+
+    fn from_str(text: &str) -> Result<Self, VersionError> {
+        let mut numbers = [0; 3];
+        for (place, part) in text.split('.').enumerate() {
+            *numbers.get_mut(place).ok_or(VersionError)? = part.parse().map_err(|_| VersionError)?;
+        }
+        Ok(Self(numbers))
+    }
+}
+
+impl fmt::Display for ServerVersion {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let [major, minor, patch] = self.0;
+        write!(f, "{major}.{minor}.{patch}")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn compares_numbers_and_not_digits() {
+        let version = |text: &str| text.parse::<ServerVersion>().unwrap();
+        assert!(version("7.0.15") > version("7.0.9"));
+        assert!(version("8.6") == version("8.6.0"));
+        for text in ["", "8.", "8.6.3.1", "redis 8", "-1"] {
+            assert_eq!(text.parse::<ServerVersion>(), Err(VersionError), "{text}");
+        }
+    }
+}

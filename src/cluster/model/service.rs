@@ -1,0 +1,263 @@
+//! What managed services and related servers do differently from a cluster on servers of one's own.
+//!
+//! [`SERVICES`] has one row for each service. [`ServiceFacts`] is what holds for one cluster: replies show some of it, the
+//! row of its service has the rest, and the configuration can set each fact.
+
+mod refused_commands;
+mod released;
+pub(crate) mod replacements;
+mod table;
+
+#[doc(hidden)]
+pub use released::{Action, find_action};
+pub use replacements::Replacement;
+pub use table::{SELF_HOSTED, SERVICES};
+
+use std::sync::Arc;
+
+use super::cluster_labels::ClusterLabels;
+use super::operator::Operator;
+use super::units;
+
+/// A managed service, or a server that is not Redis or Valkey: a row of [`SERVICES`].
+#[derive(Debug, PartialEq)]
+pub struct Service {
+    /// Value of the configuration key `service`.
+    pub name: &'static str,
+    /// Its name for people: "AWS ElastiCache".
+    pub title: &'static str,
+    /// Endings of the host names that the service gives to its clusters; `*` is a region.
+    pub domains: &'static [&'static str],
+    /// What the service refuses although Redis has it, in groups: commands, with a subcommand if only that is refused.
+    pub refused_commands: &'static [&'static [&'static str]],
+    /// Whether a user can be given the right to run a command that the service refuses with `NOPERM`.
+    pub can_grant_rights: bool,
+    /// Whether nodes that announce different addresses run on different machines, and those with one address on one.
+    pub addresses_are_hosts: bool,
+    /// Whether nodes observe each other and decide on failovers by votes, as nodes of Redis Cluster do.
+    pub has_gossip: bool,
+    /// Whether `CLUSTER NODES` contains the replicas.
+    pub shows_replicas: bool,
+    /// `maxmemory` as a share of the memory of a node; `None` if it is not known.
+    pub maxmemory_ratio: Option<f64>,
+    /// What to use instead of CONFIG SET.
+    pub change_setting: Instruction,
+    /// What to use instead of CLUSTER FAILOVER.
+    pub start_failover: Instruction,
+    /// How to add or remove shards and replicas, and to choose larger nodes.
+    pub change_size: Instruction,
+    /// What to use instead of ACL SETUSER.
+    pub change_user: Instruction,
+    /// What to use instead of BGSAVE.
+    pub save_data: Instruction,
+    /// Who repairs roles, addresses and slots of nodes, for which the commands are refused.
+    pub repair_cluster: Instruction,
+}
+
+/// How a user does something that has no command of the server there.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Instruction {
+    /// A sentence.
+    pub text: &'static str,
+    /// A command line of the provider, with names to fill in as capitals; `None` if there is none.
+    pub shell_command: Option<&'static str>,
+}
+
+/// The facts that hold for the servers of one cluster.
+#[derive(Clone, Debug, PartialEq)]
+pub struct ServiceFacts {
+    /// The service; [`SELF_HOSTED`] if none was configured or recognised.
+    pub service: &'static Service,
+    /// As in [`Service`], unless replies show or the configuration sets something else. So are the next ones.
+    pub can_grant_rights: bool,
+    /// As in [`Service`].
+    pub addresses_are_hosts: bool,
+    /// As in [`Service`].
+    pub has_gossip: bool,
+    /// As in [`Service`].
+    pub shows_replicas: bool,
+    /// As in [`Service`].
+    pub maxmemory_ratio: Option<f64>,
+    /// The configured `cluster-node-timeout`, for nodes that do not report it.
+    pub node_timeout_seconds: Option<f64>,
+    /// Commands that every node which replied refuses as unknown, in the form of [`Service::refused_commands`].
+    pub absent_commands: Vec<&'static str>,
+    /// Whether connections to the nodes use TLS.
+    pub uses_tls: bool,
+}
+
+/// What the configuration sets about the service of a cluster.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct ServiceSettings {
+    /// Key `service`; `None` for `auto`: the service is recognised by host names and replies.
+    pub service: Option<&'static Service>,
+    /// Key `service_facts`.
+    pub facts: FactSettings,
+    /// Host names of the configured seeds. They can show the service.
+    pub seed_hosts: Vec<String>,
+    /// Whether connections to the nodes use TLS.
+    pub uses_tls: bool,
+    /// Key `connection_probes` is `false`: some services limit new connections, or charge for them.
+    #[doc(hidden)]
+    pub skips_probes: bool,
+    /// Key `name_lookups` is `false`.
+    #[doc(hidden)]
+    pub skips_name_lookups: bool,
+    /// Keys `owner` and `environment`: who runs the cluster, and for what.
+    #[doc(hidden)]
+    pub labels: ClusterLabels,
+    /// Key `operator`: how people run printed commands.
+    #[doc(hidden)]
+    pub operator: Arc<Operator>,
+}
+
+/// Facts about the servers of a cluster. Keys of `service_facts:`; an absent key has the value that holds for the service.
+#[derive(Clone, Copy, Debug, Default, PartialEq, serde::Deserialize, serde::Serialize)]
+#[serde(deny_unknown_fields, default)]
+pub struct FactSettings {
+    /// Whether a user can be given the right to run a command that is refused with NOPERM.
+    #[serde(deserialize_with = "units::switch")]
+    pub can_grant_rights: Option<bool>,
+    /// Whether an announced address is a machine: `memory_exhaustion` and `failure_domain_risk` then add up its nodes.
+    #[serde(deserialize_with = "units::switch")]
+    pub addresses_are_hosts: Option<bool>,
+    /// Whether nodes observe each other over the cluster bus. If not, an owner that does not reply to two polls leaves its
+    /// slots uncovered.
+    #[serde(deserialize_with = "units::switch")]
+    pub has_gossip: Option<bool>,
+    /// Whether `CLUSTER NODES` contains the replicas. If not, those that primaries report are not unknown.
+    #[serde(deserialize_with = "units::switch")]
+    pub shows_replicas: Option<bool>,
+    /// `maxmemory` as a share of the memory of a node, where INFO does not report that memory.
+    #[serde(deserialize_with = "units::number")]
+    pub maxmemory_ratio: Option<f64>,
+    /// `cluster-node-timeout`, if nodes do not report it.
+    #[serde(deserialize_with = "units::seconds")]
+    pub node_timeout_seconds: Option<f64>,
+}
+
+impl Service {
+    /// The service with this name.
+    pub fn find(name: &str) -> Option<&'static Self> {
+        SERVICES.into_iter().find(|service| service.name == name)
+    }
+
+    /// The service whose clusters have such host names.
+    pub fn find_by_host(host: &str) -> Option<&'static Self> {
+        let host = host.to_ascii_lowercase();
+        let matches = |domain: &&str| match domain.split_once('*') {
+            Some((before, end)) => host.strip_suffix(end).is_some_and(|start| start.contains(before)),
+            None => host.ends_with(domain),
+        };
+        SERVICES.into_iter().find(|service| service.domains.iter().any(matches))
+    }
+}
+
+impl ServiceFacts {
+    /// What holds for a service if nothing else is known.
+    pub fn from_service(service: &'static Service) -> Self {
+        Self {
+            service,
+            can_grant_rights: service.can_grant_rights,
+            addresses_are_hosts: service.addresses_are_hosts,
+            has_gossip: service.has_gossip,
+            shows_replicas: service.shows_replicas,
+            maxmemory_ratio: service.maxmemory_ratio,
+            node_timeout_seconds: None,
+            absent_commands: Vec::new(),
+            uses_tls: false,
+        }
+    }
+
+    /// The beginning of a `redis-cli` command line for these servers. Without `--tls` it would get no reply.
+    pub fn redis_cli(&self) -> &'static str {
+        if self.uses_tls { "redis-cli --tls" } else { "redis-cli" }
+    }
+
+    /// The servers as the subject of a sentence.
+    pub fn server_name(&self) -> &'static str {
+        if self.service.name == SELF_HOSTED.name { "this server" } else { self.service.title }
+    }
+
+    /// Whether a provider runs the servers, so that their users have no access to hosts and files.
+    #[doc(hidden)]
+    pub fn is_managed(&self) -> bool {
+        self.refuses("SHUTDOWN")
+    }
+
+    /// Whether the servers refuse a command to everybody. `command` begins with the words of the command, in any case, and
+    /// can have arguments: `CONFIG SET maxmemory 1gb`.
+    pub fn refuses(&self, command: &str) -> bool {
+        let is_part = |refused: &&str| {
+            let mut words = command.split_ascii_whitespace();
+            refused.split(' ').all(|part| words.next().is_some_and(|word| word.eq_ignore_ascii_case(part)))
+        };
+        self.service.refused_commands.iter().copied().flatten().chain(&self.absent_commands).any(is_part)
+    }
+}
+
+impl Default for ServiceFacts {
+    fn default() -> Self {
+        Self::from_service(&SELF_HOSTED)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn find(name: &str) -> &'static Service {
+        Service::find(name).unwrap()
+    }
+
+    #[test]
+    fn names_are_unique_and_in_snake_case() {
+        let mut names: Vec<_> = SERVICES.iter().map(|service| service.name).collect();
+        assert!(names.iter().all(|name| name.bytes().all(|c| c.is_ascii_lowercase() || c == b'_')));
+        names.sort_unstable();
+        names.dedup();
+        assert_eq!(names.len(), SERVICES.len());
+        assert!(!names.contains(&"auto"), "the configuration uses it for no service");
+    }
+
+    #[test]
+    fn host_names_show_the_service() {
+        for (host, service) in [
+            ("clustercfg.orders.abc123.use1.cache.amazonaws.com", Some("elasticache")),
+            ("orders-abc123.serverless.use1.cache.amazonaws.com", Some("elasticache_serverless")),
+            ("clustercfg.orders.abc123.memorydb.us-east-1.amazonaws.com", Some("memorydb")),
+            ("orders.redis.cache.windows.net", Some("azure_cache")),
+            ("Orders.WestEurope.Redis.Azure.net", Some("azure_managed")),
+            ("redis-12000.c1.eu-west-1-3.ec2.redns.redis-cloud.com", Some("redis_enterprise")),
+            ("orders-project.aivencloud.com", Some("aiven")),
+            ("r-abc123.redis.rds.aliyuncs.com", Some("tair")),
+            ("redis-0.redis.default.svc.cluster.local", None),
+            ("10.0.0.1", None),
+            ("ü", None),
+        ] {
+            assert_eq!(Service::find_by_host(host).map(|service| service.name), service, "{host}");
+        }
+    }
+
+    #[test]
+    fn refuses_commands_by_their_first_words() {
+        let facts = ServiceFacts::from_service(find("elasticache"));
+        assert!(facts.refuses("CONFIG SET maxmemory 1gb") && facts.refuses("config get save"));
+        assert!(facts.refuses("CLUSTER FAILOVER") && !facts.refuses("CLUSTER NODES"));
+        assert!(!facts.refuses("CLUSTER") && !facts.refuses(""));
+        let plain = ServiceFacts::default();
+        assert!(!plain.refuses("CONFIG SET maxmemory 1gb"));
+        let renamed = ServiceFacts { absent_commands: vec!["CONFIG"], ..plain };
+        assert!(renamed.refuses("CONFIG SET maxmemory 1gb") && !renamed.refuses("CLUSTER FAILOVER"));
+    }
+
+    #[test]
+    fn refused_commands_are_written_in_capitals_with_one_space() {
+        for service in SERVICES {
+            for command in service.refused_commands.iter().copied().flatten() {
+                assert!(command.split(' ').all(|word| !word.is_empty()), "{command:?}");
+                assert_eq!(*command, command.to_uppercase());
+            }
+        }
+    }
+}

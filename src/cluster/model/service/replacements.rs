@@ -1,0 +1,152 @@
+//! What to do on a service instead of running a command that it refuses. Runbooks and findings recommend commands; each
+//! belongs to a kind of action, and the table of services has a column for each kind.
+
+use super::{Instruction, Service, ServiceFacts};
+
+/// A kind of action. A service that refuses the commands for it offers another way, or does it itself.
+pub(crate) struct ActionRow {
+    /// Value of the label `action`.
+    pub(crate) name: &'static str,
+    pub(crate) instruction: fn(&Service) -> Instruction,
+    /// First words of its commands, or of the arguments of `redis-cli`. Of several that fit, the longest applies.
+    pub(crate) commands: &'static [&'static str],
+}
+
+/// What is not here needs no replacement: a service keeps its settings and users without `CONFIG REWRITE` and `ACL SAVE`.
+pub(crate) static ACTIONS: [ActionRow; 6] = [
+    ActionRow { name: "change_setting", instruction: |row| row.change_setting, commands: &["CONFIG SET"] },
+    ActionRow {
+        name: "change_size",
+        instruction: |row| row.change_size,
+        commands: &["CONFIG SET maxmemory", "--cluster add-node"],
+    },
+    ActionRow {
+        name: "start_failover",
+        instruction: |row| row.start_failover,
+        commands: &["CLUSTER FAILOVER"],
+    },
+    ActionRow { name: "change_user", instruction: |row| row.change_user, commands: &["ACL SETUSER"] },
+    ActionRow { name: "save_data", instruction: |row| row.save_data, commands: &["BGREWRITEAOF", "BGSAVE"] },
+    ActionRow {
+        name: "repair_cluster",
+        instruction: |row| row.repair_cluster,
+        commands: &[
+            "--cluster create",
+            "--cluster fix",
+            "CLUSTER ADDSLOTS",
+            "CLUSTER ADDSLOTSRANGE",
+            "CLUSTER BUMPEPOCH",
+            "CLUSTER CANCELSLOTMIGRATIONS",
+            "CLUSTER FAILOVER FORCE",
+            "CLUSTER FAILOVER TAKEOVER",
+            "CLUSTER FORGET",
+            "CLUSTER MEET",
+            "CLUSTER MIGRATESLOTS",
+            "CLUSTER MIGRATION",
+            "CLUSTER REPLICATE",
+            "CLUSTER RESET",
+            "CLUSTER SETSLOT",
+            "MIGRATE",
+            "SHUTDOWN",
+        ],
+    },
+];
+
+/// What to do instead of a command.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Replacement {
+    /// A sentence.
+    pub text: &'static str,
+    /// A command line of the provider, with what is known filled in.
+    pub shell_command: Option<String>,
+}
+
+impl Replacement {
+    /// Its command with its text as a comment; only the comment if it has no command.
+    #[doc(hidden)]
+    pub fn to_line(&self) -> String {
+        match &self.shell_command {
+            Some(line) => format!("{line}  # {}", self.text),
+            None => format!("# {}", self.text),
+        }
+    }
+}
+
+impl ServiceFacts {
+    /// Whether the servers refuse a recommended command, such as `CONFIG SET maxmemory 1gb` or `--cluster add-node`.
+    #[doc(hidden)]
+    pub fn refuses_command(&self, command: &str) -> bool {
+        // Who may not assign slots may not change the cluster in any other way, whatever the documentation lists.
+        let changes_cluster = find_row(command)
+            .is_some_and(|(words, _)| words.starts_with("--cluster") || words.starts_with("CLUSTER"));
+        self.refuses(command) || (changes_cluster && self.refuses("CLUSTER SETSLOT"))
+    }
+
+    /// Whether the service has its own ways for what it refuses. Otherwise a missing command was renamed or removed.
+    #[doc(hidden)]
+    pub fn has_provider(&self) -> bool {
+        !self.service.refused_commands.is_empty()
+    }
+
+    /// Whether a setting can be changed only in the configuration file.
+    #[doc(hidden)]
+    pub fn lacks_config_set(&self) -> bool {
+        !self.has_provider() && self.refuses("CONFIG SET")
+    }
+
+    /// The actions whose commands the servers refuse, each with what to do instead.
+    pub fn instructions(&self) -> impl Iterator<Item = (&'static str, Instruction)> {
+        let refused =
+            ACTIONS.iter().filter(|action| action.commands.iter().any(|words| self.refuses_command(words)));
+        refused.map(|action| (action.name, (action.instruction)(self.service)))
+    }
+
+    /// What to do instead of a command that the servers refuse. `None` if nothing replaces it.
+    #[doc(hidden)]
+    pub fn replace_command(&self, command: &str) -> Option<Replacement> {
+        let (_, action) = find_row(command)?;
+        let Instruction { text, shell_command } = (action.instruction)(self.service);
+        Some(Replacement { text, shell_command: shell_command.map(|line| fill_in(line, command)) })
+    }
+}
+
+/// The action of a command, with the words by which it was found.
+pub(crate) fn find_row(command: &str) -> Option<(&'static str, &'static ActionRow)> {
+    let is_start =
+        |words| command.strip_prefix(words).is_some_and(|rest| rest.is_empty() || rest.starts_with(' '));
+    let rows = ACTIONS.iter().flat_map(|action| action.commands.iter().map(move |words| (*words, action)));
+    rows.filter(|(words, _)| is_start(*words)).max_by_key(|(words, _)| words.len())
+}
+
+/// Replaces the names in a provider's command line by what a command contains.
+fn fill_in(line: &str, command: &str) -> String {
+    let arguments = command.splitn(4, ' ').collect::<Vec<_>>();
+    match arguments.as_slice() {
+        ["CONFIG", "SET", setting, value] => {
+            line.replace("SETTING", setting).replace("VALUE", value.trim_matches(['\'', '"']))
+        }
+        ["ACL", "SETUSER", user, rules] => {
+            line.replace("USER", user).replace("RULES", &rules.replace('\'', ""))
+        }
+        _ => line.to_owned(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::model::service::SERVICES;
+
+    #[test]
+    fn every_service_has_an_instruction_for_each_action() {
+        for (service, action) in
+            SERVICES.iter().flat_map(|service| ACTIONS.each_ref().map(|action| (service, action)))
+        {
+            let Instruction { text, shell_command } = (action.instruction)(service);
+            assert!(text.ends_with('.') && !text.contains('`'), "{}: {text}", service.name);
+            let is_own_command = shell_command.is_some_and(|line| line.starts_with("redis-cli"));
+            let is_server = ["self_hosted", "dragonfly"].contains(&service.name);
+            assert!(is_server || !is_own_command, "{} {}", service.name, action.name);
+        }
+    }
+}

@@ -1,0 +1,357 @@
+//! Parses the replies of a node into a snapshot, with one file per command. Unknown fields, sections, flags and keys
+//! are not an error, because servers add them in any version. Errors are stored in the snapshot: no module after this
+//! one returns a `Result`.
+
+mod acl_users;
+pub mod blocked_clients;
+mod cache;
+pub mod client_list;
+mod cluster_info;
+mod cluster_links;
+mod cluster_nodes;
+mod config_get;
+mod hot_keys;
+mod info;
+mod latency_latest;
+mod scalars;
+mod server_kind;
+mod slot_migrations;
+mod slot_stats;
+pub mod slow_log;
+
+#[doc(hidden)]
+pub use blocked_clients::parse_blocked_clients;
+pub use cache::ParseCache;
+pub use client_list::parse_redirected_clients;
+pub use cluster_nodes::{parse_node_row, parse_single_table};
+pub use scalars::{is_slot_range, parse_slot_range};
+use slot_migrations::{REDIS, VALKEY, parse_log};
+pub use slot_stats::parse_slot_stats;
+pub use slow_log::parse_slow_log;
+
+use std::sync::Arc;
+
+use crate::commands::{CommandId, CommandReply, Need, Replies};
+use crate::model::cluster_nodes::ClusterNodes;
+use crate::model::errors::{
+    ClassifiedError, CommandError, CommandResult, ErrorCause, ParseError, QueryError, released_texts,
+};
+use crate::model::info::Info;
+use crate::model::migration::MigrationLogEntry;
+use crate::model::node_snapshot::command_counts::CommandCounts;
+use crate::model::node_snapshot::error_counts::ErrorCounts;
+use crate::model::node_snapshot::new_connections::ConnectionProbe;
+use crate::model::node_snapshot::{CommandExecution, DeniedCommand, NodeSnapshot};
+use crate::model::reply::Reply;
+use crate::model::time::MonotonicTime;
+
+/// Parses all replies of one node. What is in `cache` is not parsed again.
+pub fn parse_replies(replies: &Replies, cache: &mut ParseCache) -> NodeSnapshot {
+    parse_replies_with_previous(replies, cache, None)
+}
+
+/// Like [`parse_replies`], with the snapshot of the node in the previous poll. Results of [`CommandId::KEPT_PARSED`]
+/// are taken from it if these commands were not sent this time.
+pub fn parse_replies_with_previous(
+    replies: &Replies,
+    cache: &mut ParseCache,
+    previous: Option<&NodeSnapshot>,
+) -> NodeSnapshot {
+    parse_replies_with_cause(replies, None, cache, previous)
+}
+
+/// Like [`parse_replies_with_previous`], with the cause of the error in `replies`.
+pub fn parse_replies_with_cause(
+    replies: &Replies,
+    error_cause: Option<ErrorCause>,
+    cache: &mut ParseCache,
+    previous: Option<&NodeSnapshot>,
+) -> NodeSnapshot {
+    let (target, mut parser) = (&replies.target, Parser { replies, malformed: Vec::new() });
+    let info = parser.parse(CommandId::Info, |reply| {
+        info::parse_info(reply, |text| cache.info_layouts.parse_info(target, text))
+    });
+    let replication = info.clone().and_then(|info| Ok(info::parse_replication(&info)?));
+    let command_stats = parse_command_stats(&mut parser, &info, previous);
+    let setting_index = parser.parse(CommandId::ConfigGet, |reply| {
+        config_get::parse_settings(reply, &mut cache.settings, |text| {
+            cache.setting_layouts.parse_info(target, text)
+        })
+    });
+    let counts = replies.slot_key_counts.iter();
+    let mut snapshot = NodeSnapshot {
+        target: replies.target.clone(),
+        queried_at: replies.queried_at,
+        response_time: replies.response_time,
+        duration: replies.duration,
+        query_result: Ok(()),
+        error_cause: None,
+        databases: info.as_deref().map(info::parse_databases).unwrap_or_default(),
+        error_counts: info.as_deref().map(ErrorCounts::from_info).unwrap_or_default(),
+        replication,
+        cluster_info: parser.parse(CommandId::ClusterInfo, |reply| {
+            cluster_info::parse_cluster_info(reply, |text| {
+                cache.cluster_info_layouts.parse_info(target, text)
+            })
+        }),
+        cluster_nodes: parse_node_table(&mut parser, cache),
+        shard_id: parser.parse(CommandId::ShardId, scalars::parse_text),
+        bus_links: parser.parse(CommandId::ClusterLinks, cluster_links::parse_bus_links),
+        setting_index: setting_index.as_ref().ok().cloned(),
+        settings: setting_index.map(|index| Arc::clone(&index.settings)),
+        migration_log: parse_migration_log(&mut parser),
+        last_save: parser.parse(CommandId::LastSave, scalars::parse_unix_seconds),
+        clock_reading: parser.parse(CommandId::Time, |reply| {
+            scalars::parse_time(reply, exchange_times(replies, CommandId::Time))
+        }),
+        slowlog_length: parser.parse(CommandId::SlowlogLen, scalars::parse_count),
+        latency_events: parser.parse(CommandId::LatencyLatest, latency_latest::parse_latency_events),
+        command_stats_at: command_stats.is_ok().then_some(replies.queried_at),
+        command_counts: command_stats.as_deref().ok().map(|stats| {
+            let previous = previous.and_then(|previous| previous.command_counts.as_deref());
+            Arc::new(CommandCounts::from_info(stats, previous, |text| cache.find_command_name(text)))
+        }),
+        command_stats,
+        latency_stats: parser.parse(CommandId::LatencyStats, |reply| info::parse_info(reply, Info::parse)),
+        slot_key_counts: counts.filter_map(|(slot, reply)| Some((*slot, reply.unsigned()?))).collect(),
+        full_key_count: replies.full_key_count.clone(),
+        slot_stats: parser.parse(CommandId::SlotStats, parse_slot_stats),
+        hot_keys: parser.parse(CommandId::HotKeys, hot_keys::parse_hot_keys),
+        user_names: parser
+            .parse(CommandId::AclUsers, |reply| acl_users::parse_user_names(reply, &mut cache.user_names)),
+        certificate_expiry: replies.certificate_expiry,
+        exporter_commands: replies.exporter_commands,
+        exporter_connections: 0,
+        exporter_failed_logins: 0,
+        exporter_denials: 0,
+        connection_probe: ConnectionProbe::NotRecorded,
+        is_excerpt: false,
+        is_table_outdated: false,
+        shared_pongs: None,
+        executed_commands: parser.list_executed_commands(),
+        denied_commands: list_denied_commands(replies),
+        info,
+    };
+    if let Some(previous) = previous {
+        add_previous_results(&mut snapshot, previous);
+    }
+    if let Some(ClassifiedError { error, cause }) =
+        find_query_error(replies, error_cause, &snapshot, previous)
+    {
+        (snapshot.query_result, snapshot.error_cause) = (Err(error), Some(cause));
+    }
+    snapshot
+}
+
+/// Adds the replies to [`CommandId::GROWING_REPLIES`] to the snapshot of the other replies of the same poll.
+pub fn add_growing_replies(
+    first: &NodeSnapshot,
+    replies: &Replies,
+    error_cause: Option<ErrorCause>,
+    cache: &mut ParseCache,
+) -> NodeSnapshot {
+    let mut parser = Parser { replies, malformed: Vec::new() };
+    let mut snapshot = NodeSnapshot {
+        cluster_nodes: parse_node_table(&mut parser, cache),
+        bus_links: parser.parse(CommandId::ClusterLinks, cluster_links::parse_bus_links),
+        ..first.clone()
+    };
+    let are_reused = [reuse_table(&mut snapshot, first), reuse(&mut snapshot.bus_links, &first.bus_links)];
+    let (executed, denied) = (parser.list_executed_commands(), list_denied_commands(replies));
+    for (command, _) in
+        CommandId::GROWING_REPLIES.into_iter().zip(are_reused).filter(|(_, is_reused)| !is_reused)
+    {
+        let name = command.definition().name;
+        snapshot.executed_commands.retain(|it| it.command != name);
+        snapshot.executed_commands.extend(executed.iter().filter(|it| it.command == name).cloned());
+        snapshot.denied_commands.retain(|it| it.command != name);
+        snapshot.denied_commands.extend(denied.iter().filter(|it| it.command == name).cloned());
+    }
+    let error = find_query_error(replies, error_cause, &snapshot, Some(first));
+    snapshot.error_cause = error.as_ref().map(|it| it.cause);
+    snapshot.query_result = error.map_or(Ok(()), |it| Err(it.error));
+    snapshot
+}
+
+fn parse_node_table(parser: &mut Parser<'_>, cache: &mut ParseCache) -> CommandResult<ClusterNodes> {
+    let (sent, _) = exchange_times(parser.replies, CommandId::ClusterNodes);
+    parser.parse(CommandId::ClusterNodes, |reply| {
+        cluster_nodes::parse_cluster_nodes(reply, sent, &mut cache.node_tables)
+    })
+}
+
+/// Parses INFO commandstats, fast if it lists the same commands as before. Recorded replies to INFO may contain that section.
+fn parse_command_stats(
+    parser: &mut Parser<'_>,
+    info: &CommandResult<Arc<Info>>,
+    previous: Option<&NodeSnapshot>,
+) -> CommandResult<Arc<Info>> {
+    let layout = previous.and_then(|previous| previous.command_stats.as_deref().ok()).map(Info::layout);
+    let parse = |text: &str| {
+        layout.and_then(|layout| Info::parse_with_layout(layout, text)).unwrap_or_else(|| Info::parse(text))
+    };
+    let own = parser.parse(CommandId::CommandStats, |reply| info::parse_info(reply, parse));
+    match info {
+        Ok(info) if info.with_prefix("cmdstat_").next().is_some() => Ok(Arc::clone(info)),
+        _ => own,
+    }
+}
+
+/// Takes the results of commands that were not sent in this poll from the `previous` snapshot.
+fn add_previous_results(snapshot: &mut NodeSnapshot, previous: &NodeSnapshot) {
+    let table = reuse_table(snapshot, previous);
+    let links = are_links_valid(previous, snapshot) && reuse(&mut snapshot.bus_links, &previous.bus_links);
+    let settings = reuse(&mut snapshot.settings, &previous.settings);
+    if settings {
+        snapshot.setting_index.clone_from(&previous.setting_index);
+    }
+    let stats = reuse(&mut snapshot.command_stats, &previous.command_stats);
+    if stats {
+        snapshot.command_stats_at = previous.command_stats_at;
+        snapshot.command_counts.clone_from(&previous.command_counts);
+    }
+    let users = reuse(&mut snapshot.user_names, &previous.user_names);
+    let reused = [table, links, settings, stats, users];
+    for (command, is_reused) in CommandId::KEPT_PARSED.into_iter().zip(reused) {
+        if is_reused {
+            let name = command.definition().name;
+            let (executed, denied) = (previous.executed_commands.iter(), previous.denied_commands.iter());
+            snapshot.executed_commands.extend(executed.filter(|it| it.command == name).cloned());
+            snapshot.denied_commands.extend(denied.filter(|it| it.command == name).cloned());
+        }
+    }
+}
+
+/// Whether the previous result of CLUSTER LINKS is still valid: the server was not restarted. Of errors only a missing permission
+/// is kept, because others concern just the previous poll.
+fn are_links_valid(previous: &NodeSnapshot, now: &NodeSnapshot) -> bool {
+    match &previous.bus_links {
+        Err(CommandError::Failed(error)) if !matches!(error, QueryError::Denied(_)) => false,
+        _ => previous.run_id() == now.run_id(),
+    }
+}
+
+/// Replaces the result of a command that was not sent by the previous one. Returns whether it did.
+fn reuse<T: Clone>(result: &mut CommandResult<T>, previous: &CommandResult<T>) -> bool {
+    let is_missing = matches!(result, Err(CommandError::NotQueried));
+    if is_missing {
+        result.clone_from(previous);
+    }
+    is_missing
+}
+
+fn reuse_table(snapshot: &mut NodeSnapshot, previous: &NodeSnapshot) -> bool {
+    let is_reused = reuse(&mut snapshot.cluster_nodes, &previous.cluster_nodes);
+    snapshot.shared_pongs = previous.shared_pongs.clone().filter(|_| is_reused);
+    is_reused
+}
+
+/// Finds the replies of one node, and remembers those that could not be parsed.
+struct Parser<'a> {
+    replies: &'a Replies,
+    malformed: Vec<CommandId>,
+}
+
+impl Parser<'_> {
+    /// Parses the reply to a command, or returns why there is none to parse.
+    fn parse<T>(
+        &mut self,
+        command: CommandId,
+        parse: impl FnOnce(&Reply) -> Result<T, ParseError>,
+    ) -> CommandResult<T> {
+        let Some(found) = self.replies.reply_to(command) else {
+            return Err(self.replies.error.clone().map_or(CommandError::NotQueried, CommandError::Failed));
+        };
+        match &*found.reply {
+            // This is the normal reply of a server without the command, in every poll: no text is created for it.
+            _ if is_unsupported(found) => Err(CommandError::Unsupported),
+            Reply::Error { code, text } => {
+                Err(CommandError::Failed(QueryError::from_error_reply(code, text)))
+            }
+            reply => Ok(parse(reply).inspect_err(|_| self.malformed.push(command))?),
+        }
+    }
+
+    /// All commands that have a reply, and whether it could be used.
+    fn list_executed_commands(&self) -> Vec<CommandExecution> {
+        let replies = &self.replies.command_replies;
+        // With room for those that are taken from the previous poll.
+        let mut executions = Vec::with_capacity(replies.len() + CommandId::KEPT_PARSED.len());
+        for reply in replies {
+            let failed =
+                matches!(*reply.reply, Reply::Error { .. }) || self.malformed.contains(&reply.command);
+            executions.push(CommandExecution {
+                command: reply.command.definition().name,
+                succeeded: (!is_unsupported(reply)).then_some(!failed),
+                duration: reply.duration,
+            });
+        }
+        executions
+    }
+}
+
+/// Whether the server does not have this optional command. Every refusal of ACL USERS counts as that: the recommended user lacks
+/// the permission, which must not look like a fault.
+fn is_unsupported(reply: &CommandReply) -> bool {
+    let Reply::Error { code, text } = &*reply.reply else { return false };
+    reply.command == CommandId::AclUsers
+        || (reply.command.definition().need == Need::Optional && QueryError::is_unsupported_reply(code, text))
+}
+
+/// When the pipeline with a command was sent, and when its last reply came.
+fn exchange_times(replies: &Replies, command: CommandId) -> (MonotonicTime, MonotonicTime) {
+    let reply = replies.reply_to(command);
+    reply.map(|reply| (reply.sent_at, reply.sent_at.plus(reply.duration))).unwrap_or_default()
+}
+
+/// Servers have one of these commands or none: uses the reply of the one that succeeds.
+fn parse_migration_log(parser: &mut Parser<'_>) -> CommandResult<Vec<MigrationLogEntry>> {
+    let from_valkey = parser.parse(CommandId::SlotMigrations, |reply| parse_log(reply, &VALKEY));
+    let from_redis = parser.parse(CommandId::MigrationStatus, |reply| parse_log(reply, &REDIS));
+    match (from_valkey, from_redis) {
+        (Ok(log), _) | (_, Ok(log)) => Ok(log),
+        (Err(CommandError::Unsupported), other) | (other, _) => other,
+    }
+}
+
+/// Why the query failed; `None` if every required command succeeded.
+fn find_query_error(
+    replies: &Replies,
+    error_cause: Option<ErrorCause>,
+    snapshot: &NodeSnapshot,
+    previous: Option<&NodeSnapshot>,
+) -> Option<ClassifiedError> {
+    if let Some(error) = &replies.error {
+        return Some(error.clone().with_cause(released_texts::find_cause(error, error_cause)));
+    }
+    let required = [
+        (CommandId::Info, snapshot.info.as_ref().err()),
+        (CommandId::ClusterInfo, snapshot.cluster_info.as_ref().err()),
+        (CommandId::ClusterNodes, snapshot.cluster_nodes.as_ref().err()),
+    ];
+    let (command, error) = required.into_iter().find_map(|(command, error)| Some((command, error?)))?;
+    let CommandError::Failed(error) = error else {
+        let command = command.definition().args.join(" ");
+        return Some(QueryError::Protocol(format!("{command}: {error}")).into());
+    };
+    let error = match replies.reply_to(command).map(|found| &*found.reply) {
+        Some(Reply::Error { code, text }) => ClassifiedError::from_error_reply(code, text),
+        // The command was not sent this time, and its error is that of the previous poll.
+        _ => match previous.filter(|previous| previous.query_result.as_ref() == Err(error)) {
+            Some(NodeSnapshot { error_cause: Some(cause), .. }) => error.clone().with_cause(*cause),
+            _ => error.clone().into(),
+        },
+    };
+    Some(server_kind::explain_error(error, snapshot))
+}
+
+/// Commands with the reply `NOPERM`.
+fn list_denied_commands(replies: &Replies) -> Vec<DeniedCommand> {
+    let denied = replies.command_replies.iter().filter_map(|denied| match &*denied.reply {
+        Reply::Error { code, text } if code == "NOPERM" && !is_unsupported(denied) => {
+            Some(DeniedCommand { command: denied.command.definition().name, text: format!("{code} {text}") })
+        }
+        _ => None,
+    });
+    denied.collect()
+}

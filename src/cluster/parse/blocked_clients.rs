@@ -1,0 +1,63 @@
+//! Counts the blocked clients in CLIENT LIST. Only `flags` and `cmd` are read.
+
+/// Commands that a pause of writes holds up, and that never block otherwise. Any other command proves nothing: those of modules
+/// and of later versions may block by design, and so do FLUSHALL and SHUTDOWN.
+const NEVER_BLOCKING: &str = "append bitfield bitop copy decr decrby del delex eval evalsha exec expire expireat fcall \
+    geoadd georadius georadiusbymember geosearchstore getdel getex getset hdel hexpire hexpireat hgetdel hgetex hincrby \
+    hincrbyfloat hmset hpersist hpexpire hpexpireat hset hsetex hsetnx incr incrby incrbyfloat linsert lmove lmpop lpop \
+    lpush lpushx lrem lset ltrim mset msetex msetnx persist pexpire pexpireat pfadd pfcount pfmerge psetex publish rename \
+    renamenx restore rpop rpoplpush rpush rpushx sadd sdiffstore set setbit setex setnx setrange sinterstore smove sort spop \
+    spublish srem sunionstore unlink xack xackdel xadd xautoclaim xclaim xdel xdelex xgroup xsetid xtrim zadd zdiffstore \
+    zincrby zinterstore zmpop zpopmax zpopmin zrangestore zrem zremrangebylex zremrangebyrank zremrangebyscore zunionstore";
+
+/// Counts the blocked clients by whether only a pause explains them.
+pub fn parse_blocked_clients(reply: &[u8]) -> BlockedClients {
+    let mut clients = BlockedClients::default();
+    for line in String::from_utf8_lossy(reply).lines() {
+        let field = |key: &str| line.split(' ').find_map(|pair| pair.strip_prefix(key)).unwrap_or_default();
+        let flags = field("flags=");
+        if !flags.contains('b') {
+            continue;
+        }
+        let command = field("cmd=").split('|').next();
+        // No command blocks inside MULTI.
+        match flags.contains('x') || NEVER_BLOCKING.split(' ').any(|name| Some(name) == command) {
+            true => clients.paused += 1,
+            false => clients.waiting += 1,
+        }
+    }
+    clients
+}
+
+/// The clients with the flag `b` in CLIENT LIST.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct BlockedClients {
+    /// Those in commands that only a pause holds up.
+    pub paused: u64,
+    /// Those in other commands, which may block by design.
+    pub waiting: u64,
+}
+
+/// Why the clients of a node were not listed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ListFailure {
+    /// The node has too many.
+    TooManyClients,
+    /// The permission is missing.
+    Denied,
+    /// The server does not have the command.
+    Unsupported,
+    /// There was no usable reply.
+    Failed,
+}
+
+impl ListFailure {
+    /// The reason as a part of a sentence.
+    pub fn describe(self) -> &'static str {
+        match self {
+            Self::TooManyClients => "CLIENT LIST could block the server for too long",
+            Self::Denied => "the exporter's user lacks +client|list",
+            Self::Unsupported | Self::Failed => "CLIENT LIST failed",
+        }
+    }
+}

@@ -1,0 +1,42 @@
+//! Judges a shard: who works, whose copy is newest, whether there are enough votes, and whether a replica can take the role of its
+//! primary. Checks, steps, `ok-to-stop` and `repair` all read these answers, so they cannot contradict each other.
+//!
+//! | file | question |
+//! |---|---|
+//! | `presence.rs`, `liveness.rs` | Who reaches a node, and does it still work? |
+//! | `copies.rs`, `loss_threshold.rs` | Which copy of the keys is newer? Has a primary lost its keys? |
+//! | `histories.rs` | Has a history writes that a node lacks? |
+//! | `votes.rs` | Do enough primaries vote? |
+//! | `election.rs` | Would a replica be elected if its primary failed? |
+//! | `capacity.rs`, `handover.rs` | Would it serve as well as its primary, and may that hand over now? |
+//! | `ranking.rs` | Which replica is the best one? |
+
+mod capacity;
+mod copies;
+mod election;
+mod handover;
+mod histories;
+mod liveness;
+mod loss_threshold;
+mod presence;
+mod ranking;
+mod votes;
+
+pub use capacity::{MemoryUse, list_weaknesses};
+pub use copies::{
+    FLUSHES, KeyShortage, compare_copies, find_key_shortage, find_root, find_winner, is_claimant,
+    is_spare_copy, list_replicas,
+};
+pub use election::{
+    Promotion, PromotionBlocker, check_promotion, describe_missing_votes, describe_outdated_epoch,
+    failover_candidates, find_promotion_blocker, is_missed_by_primary, link_down_reason, replicas_in_sync,
+    replicas_of,
+};
+pub use handover::{HandoverObstacle, find_handover_obstacle, measure_lag};
+pub use histories::Histories;
+pub use liveness::{Liveness, find_liveness, is_serving};
+pub use loss_threshold::DELETING_COMMANDS;
+pub use loss_threshold::{MIN_LOST_KEYS, is_loss, is_most_lost};
+pub use presence::Presence;
+pub use ranking::{is_better_copy, rank_for_handover, rank_replicas};
+pub use votes::{Votes, is_working};

@@ -1,0 +1,158 @@
+//! Whether a replica would serve as well as its primary. A replica ignores limits that apply as soon as it is promoted.
+
+use super::election::replicas_in_sync;
+use super::liveness::is_serving;
+use crate::model::check_limits::Limits;
+use crate::model::cluster_view::{ClusterView, Member};
+use crate::model::eviction::Eviction;
+use crate::model::formats::{format_bytes, format_keys};
+use crate::model::info::Info;
+use crate::model::plural::format_count;
+
+/// The memory of a full cache differs from its limit by up to this part of it, also on its replicas.
+const FULL_MARGIN: u64 = 20;
+
+/// The memory of a server, as it compares that with its limit.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct MemoryUse {
+    /// The bytes that count towards the limit.
+    pub used: u64,
+    /// `maxmemory`; `None` without a limit.
+    pub limit: Option<u64>,
+    pub eviction: Eviction,
+    /// All its keys, and those with a TTL.
+    pub keys: (u64, u64),
+    /// The configured `limits.memory_used_ratio`; `None` for the default.
+    pub allowed_ratio: Option<f64>,
+}
+
+impl MemoryUse {
+    pub fn from_info(info: &Info) -> Option<Self> {
+        let not_counted = info.unsigned("mem_not_counted_for_evict").unwrap_or(0);
+        Some(Self {
+            used: info.unsigned("used_memory")?.saturating_sub(not_counted),
+            limit: info.unsigned("maxmemory").filter(|limit| *limit > 0),
+            eviction: Eviction::from_info(info).unwrap_or(Eviction::NoKeys),
+            keys: (info.sum_databases("keys"), info.sum_databases("expires")),
+            allowed_ratio: None,
+        })
+    }
+
+    pub fn from_member(view: &ClusterView, member: &Member) -> Option<Self> {
+        Some(Self { allowed_ratio: view.memory_used_ratio, ..Self::from_info(member.info()?)? })
+    }
+
+    /// Whether it deletes any key at its limit.
+    pub fn can_evict(self) -> bool {
+        self.eviction.measure_share(self.keys) > 0.0
+    }
+
+    /// Whether eviction frees too little at its limit, as `memory_exhaustion` judges that.
+    pub fn refuses_when_full(self) -> bool {
+        let allowed = self.allowed_ratio.unwrap_or_else(|| Limits::default().memory_used_ratio);
+        !self.can_evict() || 1.0 - self.eviction.measure_share(self.keys) > allowed
+    }
+
+    /// The bytes that it can store before it reaches its limit; `None` without a limit.
+    pub fn measure_room(self) -> Option<u64> {
+        Some(self.limit?.saturating_sub(self.used))
+    }
+
+    /// Whether it is at its limit, or above it.
+    pub fn is_full(self) -> bool {
+        self.limit.is_some_and(|limit| self.used >= limit - limit / FULL_MARGIN)
+    }
+
+    /// Whether its keys do not fit. `earlier` is the limit under which they were stored, if that is known: they fit into the same one.
+    pub fn is_overfull(self, earlier: Option<Self>) -> bool {
+        let Some(limit) = self.limit else { return false };
+        match earlier {
+            Some(earlier) => self.used > limit && earlier.limit.is_none_or(|earlier| earlier > limit),
+            None => self.used > limit + limit / FULL_MARGIN,
+        }
+    }
+
+    /// What a primary with this memory and so many keys does at its limit, as the words after "would".
+    pub fn describe_effect(self, info: &Info, keys: u64) -> String {
+        let Some(limit) = self.limit.filter(|_| !self.refuses_when_full()) else {
+            return "refuse writes".to_owned();
+        };
+        let without_keys = info.unsigned("used_memory_startup").unwrap_or(0).min(self.used);
+        let share = self.used.saturating_sub(limit) as f64 / (self.used - without_keys).max(1) as f64;
+        match (share * keys as f64).ceil() as u64 {
+            0 => format!("begin to evict its {}", format_keys(keys)),
+            evicted if evicted >= keys => format!("evict all {}", format_keys(keys)),
+            evicted => format!("evict about {} of {}", format_keys(evicted), format_keys(keys)),
+        }
+    }
+}
+
+/// A way in which a replica would serve worse than its primary.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Weakness {
+    /// Whether it would delete keys. Otherwise it would refuse clients.
+    pub(crate) loses_keys: bool,
+    /// One sentence with the node and the values.
+    pub text: String,
+}
+
+/// The weaknesses of a replica, the worst first. Its primary need not reply.
+pub fn list_weaknesses(view: &ClusterView, replica: &Member) -> Vec<Weakness> {
+    let primary = view.primary_of(replica).filter(|primary| primary.is_up() && primary.is_primary());
+    let mut weaknesses = Vec::from_iter(find_lack_of_memory(view, replica, primary));
+    let mut texts = Vec::new();
+    if replica.has_failed_to_save() && !primary.is_some_and(Member::has_failed_to_save) {
+        texts.push(format!("The last save of {replica} has failed, so it can refuse writes as a primary."));
+    }
+    if let Some(primary) = primary {
+        texts.extend(find_lack_of_replicas(view, replica, primary));
+        texts.extend(find_lack_of_connections(view, replica, primary));
+        if is_serving(primary) && !is_serving(replica) && view.coverage.count_uncovered() > 0 {
+            texts.push(format!("{replica} would refuse all keys until all slots are served."));
+        }
+    }
+    weaknesses.extend(texts.into_iter().map(|text| Weakness { loses_keys: false, text }));
+    weaknesses
+}
+
+fn find_lack_of_connections(view: &ClusterView, replica: &Member, primary: &Member) -> Option<String> {
+    let [own, usual] = [replica, primary].map(|node| view.replying_node(node.id)?.count_connections());
+    let (limit, usual) = (own?.limit, usual?);
+    (limit <= usual.in_use && limit < usual.limit).then(|| {
+        format!(
+            "{replica} accepts {}, and {primary} has {}.",
+            format_count(limit, "connection"),
+            usual.in_use
+        )
+    })
+}
+
+fn find_lack_of_memory(view: &ClusterView, replica: &Member, primary: Option<&Member>) -> Option<Weakness> {
+    let (own, usual) = (
+        MemoryUse::from_member(view, replica)?,
+        primary.and_then(|primary| MemoryUse::from_member(view, primary)),
+    );
+    let as_usual = MemoryUse { eviction: usual.unwrap_or(own).eviction, ..own };
+    let has_other_policy = own.is_full()
+        && (own.can_evict(), own.refuses_when_full()) != (as_usual.can_evict(), as_usual.refuses_when_full());
+    if !own.is_overfull(usual) && !has_other_policy {
+        return None;
+    }
+    let text = format!(
+        "{replica} uses {} and has a maxmemory of {}, so as a primary it would {}.",
+        format_bytes(own.used),
+        format_bytes(own.limit?),
+        own.describe_effect(replica.info()?, replica.keys()?)
+    );
+    Some(Weakness { loses_keys: own.can_evict(), text })
+}
+
+/// After a handover the shard has as many replicas as before.
+fn find_lack_of_replicas(view: &ClusterView, replica: &Member, primary: &Member) -> Option<String> {
+    let wanted = replica.snapshot.as_ref()?.required_replicas()?;
+    let linked = replicas_in_sync(view, primary).count();
+    (wanted > linked as u64 && Some(wanted) > primary.snapshot.as_ref()?.required_replicas()).then(|| {
+        let replicas = format_count(linked, "replica");
+        format!("{replica} has min-replicas-to-write {wanted}, so with {replicas} it would refuse writes.")
+    })
+}

@@ -1,0 +1,130 @@
+//! How the nodes of a shard are related, and how their copies of the keys compare.
+
+use std::cmp::Ordering;
+
+use crate::model::cluster_view::{ClusterView, Member};
+use crate::model::node_snapshot::Replication;
+use crate::shard::{Histories, is_most_lost};
+
+/// The commands that delete all keys.
+pub const FLUSHES: [&str; 2] = ["flushall", "flushdb"];
+
+impl Member {
+    /// Whether it is known to have all keys of a replica that replies. Equal numbers of keys do not show that. A replica whose
+    /// link is broken may have keys that were deleted since, perhaps by mistake.
+    #[doc(hidden)]
+    pub fn has_keys_of(&self, replica: &Self) -> bool {
+        let is_in_sync = replica.is_link_up() && replica.flagged_by == 0;
+        self.is_up()
+            && self.has_history_of(replica)
+            && (is_in_sync || (replica.keys() <= self.keys() && !self.has_run_flush()))
+    }
+
+    /// Whether a replica receives its writes. One that was cut off still reports its link to a process that has ended since.
+    #[doc(hidden)]
+    pub fn is_replicated_by(&self, replica: &Self) -> bool {
+        replica.is_link_up() && self.has_history_of(replica)
+    }
+
+    /// Whether a replica receives its writes, and no peer flags that replica.
+    #[doc(hidden)]
+    pub fn is_followed_by(&self, replica: &Self) -> bool {
+        self.is_replicated_by(replica) && replica.flagged_by == 0
+    }
+
+    /// How many more keys a replica has that receives its writes. Before Redis 7.2, a replica keeps the keys of slots that its primary
+    /// has lost.
+    #[doc(hidden)]
+    pub fn count_extra_keys_of(&self, replica: &Self) -> u64 {
+        let keys = replica.keys().zip(self.keys()).filter(|_| self.is_followed_by(replica));
+        keys.map_or(0, |(copied, own)| copied.saturating_sub(own))
+    }
+
+    /// Whether all writes that a replica has applied are a part of its replication history.
+    #[doc(hidden)]
+    pub fn has_history_of(&self, replica: &Self) -> bool {
+        let (Some(own), Some(replica)) = (self.replication(), replica.replication()) else { return false };
+        let offset = replica.offset.unwrap_or(0);
+        // Two nodes of one history reply at different moments, so their offsets are not compared.
+        let has = |id: &str| id == own.replid || reaches(own, id, offset);
+        // A primary that starts from an RDB file takes a new id. Until its first write, it is at the place of that file.
+        has(&replica.replid) || (reaches(replica, &replica.replid2, offset) && has(&replica.replid2))
+    }
+
+    /// Whether it has run a flush since it was started.
+    #[doc(hidden)]
+    pub fn has_run_flush(&self) -> bool {
+        self.count_calls(&FLUSHES) > 0
+    }
+}
+
+/// Whether a replica has only keys of another shard, whose primary still has all of these writes.
+pub fn is_spare_copy(view: &ClusterView, replica: &Member) -> bool {
+    replica.has_foreign_keys()
+        && !replica.is_primary()
+        && view.owners().any(|owner| owner.has_history_of(replica) && !owner.has_run_flush())
+}
+
+/// The primary at the end of the chain that a node replicates. `None` for a primary, and for replicas of each other.
+pub fn find_root<'a>(view: &'a ClusterView, member: &'a Member) -> Option<&'a Member> {
+    let chain = std::iter::successors(view.primary_of(member), |node| view.primary_of(node));
+    chain.take(view.members.len()).find(|node| node.is_primary())
+}
+
+/// The direct and indirect replicas of a primary.
+pub fn list_replicas<'a>(view: &'a ClusterView, primary: &Member) -> impl Iterator<Item = &'a Member> {
+    let id = primary.id;
+    view.members.iter().filter(move |member| find_root(view, member).is_some_and(|root| root.id == id))
+}
+
+/// The primary that takes slots away from this one as soon as they reach each other: it claims them with a higher epoch.
+pub fn find_winner<'a>(view: &'a ClusterView, primary: &Member) -> Option<&'a Member> {
+    let mut others = view.owners().filter(|other| other.id != primary.id);
+    others.find(|other| other.config_epoch > primary.config_epoch && !other.slots.is_disjoint(&primary.slots))
+}
+
+/// Whether a node claims slots that another primary claims, too.
+pub fn is_claimant(view: &ClusterView, node: &Member) -> bool {
+    node.is_up() && !node.slots.is_disjoint(&view.coverage.conflicting)
+}
+
+/// Which of two copies has the later writes; `None` if they are not comparable.
+///
+/// Only the offsets within one replication history prove that. A node that has loaded an AOF has no offset, and one that has copied
+/// a restarted primary has another history. The number of keys proves nothing, because writes also delete keys.
+pub fn compare_copies(one: &Member, other: &Member) -> Option<Ordering> {
+    let (one, other) = one.replication().zip(other.replication())?;
+    // Before its first sync a replica reports -1, 0 or 1.
+    let offsets = one.offset.zip(other.offset).filter(|(one, other)| *one > 1 && *other > 1)?;
+    (one.replid == other.replid
+        || reaches(one, &other.replid, offsets.1)
+        || reaches(other, &one.replid, offsets.0))
+    .then(|| offsets.0.cmp(&offsets.1))
+}
+
+/// Whether a node has a history up to an offset.
+fn reaches(node: &Replication, id: &str, offset: u64) -> bool {
+    Histories::from_replication(node).measure_missing(id, offset) == Some(0)
+}
+
+/// Why a primary has fewer than half of the keys of a replica that does not receive its writes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum KeyShortage {
+    /// It has another replication history, or no key at all.
+    Emptied,
+    /// It has all writes of the replica, so clients have deleted the keys since. Only a person knows whether that was a mistake.
+    Deleted,
+}
+
+/// Whether a primary lacks most of the keys of a replica. Both must reply.
+pub fn find_key_shortage(primary: &Member, replica: &Member) -> Option<KeyShortage> {
+    let (left, copied) = primary.keys().zip(replica.count_shard_keys())?;
+    if primary.is_replicated_by(replica) || !is_most_lost(copied, left) {
+        return None;
+    }
+    Some(if left > 0 && primary.has_history_of(replica) {
+        KeyShortage::Deleted
+    } else {
+        KeyShortage::Emptied
+    })
+}

@@ -1,0 +1,196 @@
+//! Whether a replica would be elected if its primary failed.
+
+use super::votes::Votes;
+use crate::model::cluster_view::{ClusterView, Member};
+use crate::model::finding::situation;
+use crate::model::formats::format_seconds;
+use crate::model::node_snapshot::PrimaryLink;
+use crate::model::plural::{format_count, format_count_with};
+
+/// Whether a replica can be promoted.
+pub enum Promotion {
+    /// Nothing known prevents it.
+    Possible,
+    /// It is not possible.
+    Blocked(PromotionBlocker),
+    /// The replica does not reply to this exporter, and no peer flags it.
+    Unknown,
+}
+
+/// Why a replica cannot be promoted.
+pub struct PromotionBlocker {
+    /// Its kind: a situation in the runbook of `failover_not_ready`.
+    pub situation: &'static str,
+    /// The reason, with its values.
+    pub why: String,
+}
+
+impl PromotionBlocker {
+    fn new(situation: &'static str, why: impl Into<String>) -> Self {
+        Self { situation, why: why.into() }
+    }
+}
+
+/// Replicas of a primary that have an address, whether they reply or not.
+pub fn replicas_of<'a>(view: &'a ClusterView, primary: &Member) -> impl Iterator<Item = &'a Member> {
+    view.followers(primary.id).filter(|member| !member.is_primary() && member.announced_address.is_some())
+}
+
+/// Failover candidates of a primary: its replicas that reply.
+pub fn failover_candidates<'a>(view: &'a ClusterView, primary: &Member) -> impl Iterator<Item = &'a Member> {
+    view.followers(primary.id).filter(|member| member.is_up() && !member.is_primary())
+}
+
+/// The replicas that receive and acknowledge the writes of a primary that works.
+pub fn replicas_in_sync<'a>(view: &'a ClusterView, primary: &Member) -> impl Iterator<Item = &'a Member> {
+    failover_candidates(view, primary)
+        .filter(|replica| !view.is_flagged(replica) && link_down_reason(replica).is_none())
+        .filter(|replica| !view.has_never_acknowledged(replica))
+}
+
+/// Whether a replica does not report its link, and its primary reports too few replicas online for it to be one of them. The numbers
+/// decide, because a primary can know a replica by another address.
+pub fn is_missed_by_primary(view: &ClusterView, replica: &Member) -> bool {
+    let primary = view.primary_of(replica).filter(|_| replica.link().is_none() && !replica.is_up());
+    let Some((primary, replication)) = primary.zip(primary.and_then(Member::replication)) else {
+        return false;
+    };
+    // Some services hide the lines of the replicas.
+    let connected = primary.info().and_then(|info| info.unsigned("connected_slaves"));
+    if !view.facts.shows_replicas || connected != Some(replication.replicas.len() as u64) {
+        return false;
+    }
+    let online = replication.replicas.iter().filter(|line| line.state == "online").count();
+    let mut likely =
+        Vec::from_iter(replicas_of(view, primary).filter(|node| node.link().is_none_or(|link| link.up)));
+    likely.sort_by_key(|node| {
+        let is_listed = view.connection_at_primary(node).is_some_and(|line| line.state == "online");
+        (!node.is_link_up(), !is_listed, node.flagged_by)
+    });
+    likely.iter().take(online).all(|node| node.id != replica.id)
+}
+
+/// Whether a replica could be promoted if its primary failed. A link that is down prevents that only once the data is
+/// older than the validity factor allows, which is the rule of the servers.
+pub fn check_promotion(view: &ClusterView, replica: &Member) -> Promotion {
+    match find_promotion_blocker(view, replica) {
+        Some(why) => Promotion::Blocked(why),
+        None if replica.is_up() => Promotion::Possible,
+        None => Promotion::Unknown,
+    }
+}
+
+/// What is known to prevent the promotion of a replica.
+pub fn find_promotion_blocker(view: &ClusterView, replica: &Member) -> Option<PromotionBlocker> {
+    let row = replica.own_row().or_else(|| view.reference_row(replica.id));
+    // `if-empty` (Valkey 9.2) prevents only the promotion of a replica without data.
+    let no_failover = replica.setting("cluster-replica-no-failover");
+    if no_failover != Some("if-empty") && row.is_some_and(|row| row.nofailover) {
+        let why = "cluster-replica-no-failover is set";
+        return Some(PromotionBlocker::new(situation::FAILOVER_IS_DISABLED, why));
+    }
+    if replica.is_failed {
+        let why = match replica.is_up() {
+            true => "its peers cannot reach it",
+            false => "it is failed by quorum itself",
+        };
+        return Some(PromotionBlocker::new("replica_gets_no_votes", why));
+    }
+    if replica.is_loading() {
+        return Some(PromotionBlocker::new("replica_is_loading", "it is loading its dataset"));
+    }
+    if !replica.is_up() {
+        let suspects = replica.flagged_by;
+        let peers = format_count_with(suspects, "peer suspects", "peers suspect");
+        let why = format!("it does not answer and {peers} it");
+        return (suspects > 0).then(|| PromotionBlocker::new("replica_does_not_reply", why));
+    }
+    let has_failed = view.primary_of(replica).is_some_and(|primary| primary.is_failed);
+    let outdated_epoch = has_failed.then(|| describe_outdated_epoch(view, replica)).flatten();
+    if let Some(why) = describe_missing_votes(view, replica).or(outdated_epoch) {
+        return Some(PromotionBlocker::new("replica_gets_no_votes", why));
+    }
+    let replication = replica.replication()?;
+    let link = replication.link.as_ref()?;
+    // The servers can elect it, but that loses all keys.
+    if replica.has_foreign_keys() {
+        return Some(PromotionBlocker::new(
+            "link_is_down",
+            "it has not synced since it came from another shard",
+        ));
+    }
+    // Before its first sync a replica reports an offset of -1, 0 or 1, depending on the version. So does a replica that
+    // synced an empty primary, but it also reports since when its link has been down.
+    if !link.up && link.down_seconds.is_none() && replication.offset.is_none_or(|offset| offset <= 1) {
+        return Some(PromotionBlocker::new("link_is_down", "it has never synced"));
+    }
+    Some(PromotionBlocker::new("link_is_down", stale_data_reason(view, replica, link)?))
+}
+
+/// Why the data is too old for a promotion, if it is. The rule of the servers: the time since the last data from the
+/// primary, minus the node timeout, must not exceed node timeout × validity factor + ping period. A factor of 0 allows
+/// data of any age. Without a connection since the replica was started or demoted, its data counts as infinitely old.
+fn stale_data_reason(view: &ClusterView, replica: &Member, link: &PrimaryLink) -> Option<String> {
+    let setting = |name| replica.setting(name)?.parse::<f64>().ok();
+    let factor = setting("cluster-replica-validity-factor").unwrap_or(10.0);
+    if factor > 0.0 && link.has_never_been_up {
+        return Some("it has not synced with its primary since it was started or demoted".to_owned());
+    }
+    let ping_period = setting("repl-ping-replica-period").unwrap_or(10.0);
+    let since_last_io = if link.up { link.last_io_seconds } else { link.down_seconds };
+    let age = Some(since_last_io? as f64).filter(|age| *age > ping_period)?;
+    let timeout = setting("cluster-node-timeout").map_or_else(|| view.node_timeout(), |millis| millis / 1e3);
+    let allowed = timeout * factor + ping_period;
+    (factor > 0.0 && age - timeout > allowed).then(|| {
+        let (age, limit) = (format_seconds(age), format_seconds(allowed + timeout));
+        format!("its data is {age} old, and validity factor {factor} allows {limit}")
+    })
+}
+
+/// Why a replica would not get the votes of a majority, if its bus links show that.
+pub fn describe_missing_votes(view: &ClusterView, replica: &Member) -> Option<String> {
+    let lost = Some(&replica.cluster_nodes()?.disconnected_peers).filter(|lost| !lost.is_empty())?;
+    // Its own primary has no vote when it has failed.
+    let votes = Votes::from_all(view).without(|id| Some(id) == replica.primary);
+    let linked = votes.count() - votes.count_among(lost);
+    // A voter that is down is a finding of its own.
+    let mut lost_voters = lost.iter().filter(|id| votes.contains(**id)).filter_map(|id| view.member(*id));
+    (linked < votes.count_needed() && lost_voters.any(|peer| peer.is_up() && !peer.is_failed)).then(|| {
+        let voters = format_count_with(linked, "voting primary", "voting primaries");
+        format!(
+            "it has cluster bus links to {voters}, and needs {}",
+            format_count(votes.count_needed(), "vote")
+        )
+    })
+}
+
+/// Why a replica of a primary that is down is denied the votes of a majority; `None` if its epoch is not the reason.
+///
+/// A primary denies its vote to a replica that claims slots with a lower epoch than the one that it knows. Only the failed primary
+/// could send the new one to the replica. Voters of Valkey 9.1 send it with their denial, which ends this state.
+pub fn describe_outdated_epoch(view: &ClusterView, replica: &Member) -> Option<String> {
+    let primary = view.primary_of(replica).filter(|primary| !primary.is_up())?;
+    let own = replica.row_of(primary.id)?.config_epoch;
+    view.matching_peer_rows(primary.id, |row| row.config_epoch > own).next()?;
+    let read_epoch = |voter: &Member| Some(voter.row_of(primary.id)?.config_epoch);
+    let newest = view.voting_members().filter_map(read_epoch).max().filter(|newest| *newest > own)?;
+    let willing =
+        view.voting_members().filter(|voter| voter.id != primary.id && read_epoch(voter) <= Some(own));
+    (!Votes::from_nodes(view, willing).has_quorum()).then(|| {
+        format!(
+            "it has the outdated epoch {own} for its primary, and the voting primaries have {newest}, so they deny their votes"
+        )
+    })
+}
+
+/// Why a replica does not receive the writes of its primary; `None` if it does, and for a primary.
+pub fn link_down_reason(replica: &Member) -> Option<String> {
+    let link = replica.link()?;
+    if link.up {
+        return None;
+    }
+    let down =
+        link.down_seconds.map(|down| format!(" for {}", format_seconds(down as f64))).unwrap_or_default();
+    let doing = if link.sync_in_progress { ", in full sync" } else { "" };
+    Some(format!("its link is down{down}{doing}"))
+}

@@ -1,0 +1,45 @@
+//! Whether a node has the writes of a replication history. No other code compares an offset with the offset of a promotion.
+
+use crate::model::cluster_view::Member;
+use crate::model::info::Info;
+use crate::model::node_snapshot::Replication;
+
+/// The present and the former replication id of a server, each with the last offset that the server has of that history.
+#[derive(Clone, Copy, Debug)]
+pub struct Histories<'a>([(&'a str, Option<u64>); 2]);
+
+impl<'a> Histories<'a> {
+    /// Servers report the first offset that they lack of their former history.
+    fn new(present: (&'a str, Option<u64>), former_id: &'a str, next: Option<u64>) -> Self {
+        Self([present, (former_id, next.and_then(|next| next.checked_sub(1)))])
+    }
+
+    pub fn from_replication(own: &'a Replication) -> Self {
+        Self::new((&own.replid, own.offset), &own.replid2, own.second_offset)
+    }
+
+    pub fn from_info(info: &'a Info) -> Self {
+        let [id, former_id] = ["master_replid", "master_replid2"].map(|it| info.text(it).unwrap_or_default());
+        Self::new((id, info.unsigned("master_repl_offset")), former_id, info.unsigned("second_repl_offset"))
+    }
+
+    /// The last offset that the server has of a history; `None` if its ids do not show that.
+    pub fn find_end(self, id: &str) -> Option<u64> {
+        self.0.into_iter().find(|(own, _)| *own == id && !id.is_empty())?.1
+    }
+
+    /// The bytes of a history up to an offset that the server lacks; `None` if its ids do not show that.
+    ///
+    /// Pings and expiries are such bytes, too. To ask for the writes of clients, pass the offset of the last one.
+    pub fn measure_missing(self, id: &str, offset: u64) -> Option<u64> {
+        Some(offset.saturating_sub(self.find_end(id)?))
+    }
+}
+
+impl Member {
+    /// [`Histories::measure_missing`] for a node; `None` also if it does not reply.
+    #[doc(hidden)]
+    pub fn measure_missing(&self, id: &str, offset: u64) -> Option<u64> {
+        Histories::from_replication(self.replication()?).measure_missing(id, offset)
+    }
+}

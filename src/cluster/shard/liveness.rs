@@ -1,0 +1,64 @@
+//! Whether a node still works.
+
+use super::presence::Presence;
+use crate::model::cluster_nodes::NodeRow;
+use crate::model::cluster_view::{ClusterView, Member};
+use crate::model::errors::QueryError;
+
+/// What is known about a node that would be replaced.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Liveness {
+    /// It replies.
+    Replying,
+    /// It replies, but has lost the majority, and refuses clients.
+    CutOff,
+    /// A script blocks it.
+    Busy,
+    /// It runs, but cannot be examined: it loads its data, or refuses the connection or the login.
+    Unreadable,
+    /// It does not reply here, but other nodes have not lost it.
+    SeenByPeers,
+    /// It replies to nobody, and may still run.
+    Silent,
+    /// No process with its id is at its address.
+    Stopped,
+}
+
+pub fn find_liveness(view: &ClusterView, member: &Member) -> Liveness {
+    match member.query_error() {
+        _ if member.is_loading() => Liveness::Unreadable,
+        None if member.is_up() && has_lost_majority(view, member) => Liveness::CutOff,
+        None if member.is_up() => Liveness::Replying,
+        Some(QueryError::Busy(_)) => Liveness::Busy,
+        None | Some(QueryError::Connect(_) | QueryError::Timeout { .. } | QueryError::Resolve { .. }) => {
+            let is_stopped = view.find_presence(member) == Presence::Stopped;
+            match (is_seen_by_peers(view, member, is_stopped), is_stopped) {
+                (true, _) => Liveness::SeenByPeers,
+                (false, true) => Liveness::Stopped,
+                (false, false) => Liveness::Silent,
+            }
+        }
+        Some(_) => Liveness::Unreadable,
+    }
+}
+
+/// The flag FAIL is no proof: it stays for a while after a primary has returned. So the node must itself miss a peer that runs.
+fn has_lost_majority(view: &ClusterView, member: &Member) -> bool {
+    let mut running = view.members.iter().filter(|peer| peer.is_up());
+    view.find_presence(member) == Presence::CutOff
+        && !is_serving(member)
+        && running.any(|peer| member.row_of(peer.id).is_some_and(NodeRow::is_flagged))
+}
+
+/// A bus link to a silent host looks connected, so a closed link counts only if the host refuses connections.
+fn is_seen_by_peers(view: &ClusterView, member: &Member, is_stopped: bool) -> bool {
+    let mut rows = view.matching_peer_rows(member.id, |row| !row.is_flagged() && row.address.is_some());
+    !member.is_failed
+        && member.replaced_by.is_none()
+        && rows.any(|(peer, _)| !(peer.is_failed || is_stopped && peer.is_disconnected_from(member.id)))
+}
+
+/// Whether a node reports `cluster_state:ok`.
+pub fn is_serving(member: &Member) -> bool {
+    member.cluster_info().is_some_and(|info| info.state_ok)
+}

@@ -1,0 +1,18 @@
+//! How many keys must be missing for a loss.
+
+/// Whether fewer than half of the keys are left. This one rule decides when a loss begins, when it is restored, and which node
+/// still has a copy.
+pub fn is_most_lost(keys_before: u64, keys_now: u64) -> bool {
+    keys_now < keys_before.div_ceil(2)
+}
+
+/// Fewer missing keys are no loss: clients delete as many between two polls.
+pub const MIN_LOST_KEYS: u64 = 100;
+
+/// Whether so few keys after a change of their holder are a loss.
+pub fn is_loss(keys_before: u64, keys_now: u64) -> bool {
+    is_most_lost(keys_before, keys_now) && keys_before - keys_now >= MIN_LOST_KEYS
+}
+
+/// The commands with which clients usually delete keys.
+pub const DELETING_COMMANDS: [&str; 3] = ["del", "unlink", "getdel"];

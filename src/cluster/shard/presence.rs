@@ -1,0 +1,65 @@
+//! Whether a node can be reached, and by whom. That decides how it is brought back, and which keys it may still have.
+
+use itertools::Itertools;
+
+use super::votes::Votes;
+use crate::model::cluster_view::{ClusterView, Member};
+
+/// How far a node can be reached.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Presence {
+    /// It replies, and reaches its peers.
+    Connected,
+    /// It replies to the exporter, but it does not reach most of its peers.
+    CutOff,
+    /// It does not reply, and may still run: frozen, blocked, or behind a network that drops packets.
+    Silent,
+    /// Its host refuses the connection, or another server has its address. Only its files are left.
+    Stopped,
+}
+
+impl ClusterView {
+    /// Finds out how far a node can be reached.
+    #[doc(hidden)]
+    pub fn find_presence(&self, member: &Member) -> Presence {
+        if self.is_running(member) {
+            let cut_off = self
+                .cache
+                .cut_off
+                .get_or_init(|| self.members.iter().map(|it| self.is_cut_off(it)).collect());
+            return if self.index_of(member.id).is_some_and(|index| cut_off[index]) {
+                Presence::CutOff
+            } else {
+                Presence::Connected
+            };
+        }
+        if self.is_stopped(member) { Presence::Stopped } else { Presence::Silent }
+    }
+
+    fn is_cut_off(&self, member: &Member) -> bool {
+        if self.is_outside(member, self.find_main_group()) {
+            return true;
+        }
+        let lost = member.cluster_nodes().map_or(&[][..], |reply| &reply.disconnected_peers);
+        if member.is_primary() || lost.is_empty() {
+            return false;
+        }
+        let votes = Votes::from_working(self);
+        votes.has_quorum() && votes.count_among(lost) > votes.count_spare()
+    }
+
+    /// The side of a partition with most votes, and then with most nodes; `None` without a partition.
+    #[doc(hidden)]
+    pub fn find_main_group(&self) -> Option<&[usize]> {
+        let index = self.cache.main_group.get_or_init(|| {
+            let groups = self.partitions.iter().filter(|_| self.partitions.len() > 1);
+            groups.position_max_by_key(|group| (self.count_votes(group), group.len()))
+        });
+        Some(&self.partitions[(*index)?])
+    }
+
+    pub(super) fn is_outside(&self, member: &Member, group: Option<&[usize]>) -> bool {
+        let position = group.zip(self.index_of(member.id)).filter(|_| member.cluster_nodes().is_some());
+        member.is_failed || position.is_some_and(|(group, index)| group.binary_search(&index).is_err())
+    }
+}

@@ -1,0 +1,61 @@
+//! Ranks the replicas that could take over. A step names the first one, and `repair promote` never refuses that for another one.
+
+use std::cmp::{Ordering, Reverse};
+
+use super::capacity::list_weaknesses;
+use super::copies::compare_copies;
+use crate::model::cluster_view::{ClusterView, Member};
+
+/// Whether `other` has provably later writes than `node`, and would keep them as a primary. A copy without keys is never better.
+pub fn is_better_copy(view: &ClusterView, other: &Member, node: &Member) -> bool {
+    other.count_shard_keys() > Some(0)
+        && compare_copies(other, node) == Some(Ordering::Greater)
+        && (!would_evict(view, other) || would_evict(view, node))
+}
+
+fn would_evict(view: &ClusterView, replica: &Member) -> bool {
+    list_weaknesses(view, replica).iter().any(|weakness| weakness.loses_keys)
+}
+
+/// Sorts nodes by how well they would replace a primary that has failed or lost its keys, the best first.
+///
+/// No node comes before a better copy. Where the copies are equal or not comparable, the order is a guess: a node that can serve comes
+/// first, then the one whose link was up last, and then the one with more keys.
+pub fn rank_replicas<'a>(view: &ClusterView, nodes: impl IntoIterator<Item = &'a Member>) -> Vec<&'a Member> {
+    let mut rest = Vec::from_iter(nodes);
+    rest.sort_by_cached_key(|node| {
+        let weaknesses = list_weaknesses(view, node);
+        let harm = (weaknesses.iter().any(|it| it.loses_keys), !weaknesses.is_empty());
+        (
+            node.count_shard_keys().is_none(),
+            node.count_shard_keys() == Some(0),
+            harm,
+            measure_missed_seconds(node),
+            Reverse(node.count_shard_keys()),
+        )
+    });
+    let mut ranked = Vec::with_capacity(rest.len());
+    while !rest.is_empty() {
+        let best = rest.iter().position(|node| !rest.iter().any(|other| is_better_copy(view, other, node)));
+        ranked.push(rest.remove(best.unwrap_or(0)));
+    }
+    ranked
+}
+
+/// For how long a replica has received nothing. One that has had no link since its start may have keys of any age.
+fn measure_missed_seconds(node: &Member) -> u64 {
+    match node.link() {
+        Some(link) if link.up => 0,
+        link => link.and_then(|link| link.down_seconds).unwrap_or(u64::MAX),
+    }
+}
+
+/// Sorts replicas that may get a handover, the best first. None of them loses a write, but the least lag makes the shortest pause.
+pub fn rank_for_handover<'a>(
+    replicas: impl IntoIterator<Item = &'a Member>,
+    measure_lag: impl Fn(&Member) -> u64,
+) -> Vec<&'a Member> {
+    let mut replicas = Vec::from_iter(replicas);
+    replicas.sort_by_key(|replica| measure_lag(replica));
+    replicas
+}

@@ -1,0 +1,277 @@
+//! Decides after each poll whether the state is saved. It reads no clock.
+//!
+//! A poll is compared with the last one that was saved, not with the previous one. So a change that has to wait is not forgotten.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::alerts::{Alert, AlertPlace};
+use crate::incidents::Incident;
+use crate::model::cluster_nodes::NodeId;
+use crate::model::event_log::EventLog;
+use crate::model::finding::Severity;
+use crate::model::persistence::Persistence;
+use crate::model::time::MonotonicTime;
+use crate::shard::is_loss;
+use crate::trackers::HistorySummary;
+use crate::trackers::node_states::ChangedSetting;
+
+/// Shortest time between two saves. It is a little less than the default poll interval, because polls start early or late.
+const MIN_PAUSE: Duration = Duration::from_millis(4500);
+
+/// The same for each node of a large cluster, whose file is larger and changes more often.
+const PAUSE_PER_NODE: Duration = Duration::from_millis(30);
+
+/// Longest time between two saves, unless the poll interval is longer.
+const MAX_PAUSE: Duration = Duration::from_secs(180);
+
+/// Time between two saves while requests fail, so that a killed exporter loses little of their record.
+const PAUSE_DURING_HARM: Duration = Duration::from_secs(15);
+
+/// A save that still runs counts as failed each time that this has passed.
+const MAX_SAVE_TIME: Duration = Duration::from_secs(30);
+
+/// How the last save has ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Outcome {
+    Running,
+    Saved,
+    Failed,
+}
+
+/// What to do after a poll.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Action {
+    Wait,
+    Save,
+    /// Report that the last save does not end.
+    ReportHang,
+}
+
+/// The parts of a poll that must not be minutes old in the file when the exporter is killed.
+#[derive(Clone, Debug)]
+pub(super) struct Facts {
+    events: Arc<EventLog>,
+    due_alerts: Vec<(&'static str, Severity, AlertPlace)>,
+    /// Outdated numbers would hide a loss, or report one that did not happen.
+    keys: BTreeMap<NodeId, u64>,
+    persistence: BTreeMap<NodeId, Persistence>,
+    changed_settings: BTreeMap<(NodeId, String), ChangedSetting>,
+    /// Whether the requests of an incident fail now.
+    has_failures: bool,
+}
+
+impl Facts {
+    pub(super) fn new(history: &HistorySummary, alerts: &[Alert], incidents: &[Arc<Incident>]) -> Self {
+        let due = alerts.iter().filter(|alert| alert.is_due);
+        Self {
+            events: Arc::clone(&history.event_log),
+            due_alerts: due.map(|alert| (alert.check, alert.severity, alert.place.clone())).collect(),
+            keys: history.key_histories.iter().map(|(id, history)| (*id, history.keys)).collect(),
+            persistence: history.persistence.clone(),
+            changed_settings: history.times.changed_settings.clone(),
+            has_failures: incidents.iter().any(|incident| incident.harm.is_ongoing()),
+        }
+    }
+
+    fn differ_from(&self, saved: &Self) -> bool {
+        // The log is copied when it changes, because `saved` shares it.
+        !Arc::ptr_eq(&self.events, &saved.events)
+            || self.due_alerts != saved.due_alerts
+            || self.has_failures != saved.has_failures
+            || self.persistence != saved.persistence
+            || self.changed_settings != saved.changed_settings
+            || self.keys.iter().any(|(id, keys)| {
+                let before = saved.keys.get(id).copied().unwrap_or(0);
+                is_loss(before, *keys) || is_loss(*keys, before)
+            })
+    }
+
+    fn min_pause(&self) -> Duration {
+        (PAUSE_PER_NODE * self.keys.len() as u32).clamp(MIN_PAUSE, MAX_PAUSE)
+    }
+}
+
+/// When the state of one cluster is saved.
+#[derive(Debug, Default)]
+pub(super) struct SaveSchedule {
+    /// The last poll that was saved.
+    last: Option<(MonotonicTime, Facts)>,
+    /// When that save began, or was last reported as hanging.
+    waiting_since: MonotonicTime,
+}
+
+impl SaveSchedule {
+    /// Decides for the poll at `now`. The next one follows after `interval`.
+    pub(super) fn decide(
+        &mut self,
+        now: MonotonicTime,
+        interval: Duration,
+        facts: &Facts,
+        outcome: Outcome,
+    ) -> Action {
+        let Some((saved_at, saved)) = &self.last else { return Action::Save };
+        let age = now.duration_since(*saved_at);
+        match outcome {
+            Outcome::Running if now.duration_since(self.waiting_since) >= MAX_SAVE_TIME => {
+                self.waiting_since = now;
+                Action::ReportHang
+            }
+            Outcome::Running => Action::Wait,
+            _ if age < facts.min_pause() => Action::Wait,
+            _ if facts.has_failures && age >= PAUSE_DURING_HARM => Action::Save,
+            Outcome::Saved if age + interval <= MAX_PAUSE && !facts.differ_from(saved) => Action::Wait,
+            Outcome::Saved | Outcome::Failed => Action::Save,
+        }
+    }
+
+    /// Records that the save of the poll at `now` has begun.
+    pub(super) fn record_save(&mut self, now: MonotonicTime, facts: Facts) {
+        *self = Self { last: Some((now, facts)), waiting_since: now };
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::trackers::data_loss::KeyHistory;
+
+    fn id(node: u16) -> NodeId {
+        NodeId::parse(format!("{node:040x}").as_bytes()).unwrap()
+    }
+
+    fn set_keys(history: &mut HistorySummary, node: u16, keys: u64) {
+        let keys = KeyHistory { keys, replied_at: MonotonicTime::default(), loss: None };
+        history.key_histories.insert(id(node), keys);
+    }
+
+    fn alert(is_due: bool, text: &str) -> Alert {
+        let (place, text) = (AlertPlace::default(), Some(text.into()));
+        Alert { check: "data_lost", severity: Severity::P1, place, is_due, text, is_planned: None }
+    }
+
+    /// Polls once a second for 400 s. `change` gets the second before each poll. Returns the seconds with this action.
+    fn run(
+        wanted: Action,
+        outcome: impl Fn(u64) -> Outcome,
+        change: impl Fn(u64, &mut HistorySummary, &mut Vec<Alert>),
+    ) -> Vec<u64> {
+        let (mut schedule, mut history, mut alerts) = <(SaveSchedule, HistorySummary, Vec<Alert>)>::default();
+        set_keys(&mut history, 0, 1000);
+        let mut seconds = Vec::new();
+        for second in 0..400 {
+            change(second, &mut history, &mut alerts);
+            let (now, facts) =
+                (MonotonicTime::from_seconds(second as f64), Facts::new(&history, &alerts, &[]));
+            let action = schedule.decide(now, Duration::from_secs(1), &facts, outcome(second));
+            if action == Action::Save {
+                schedule.record_save(now, facts);
+            }
+            seconds.extend((action == wanted).then_some(second));
+        }
+        seconds
+    }
+
+    fn saves(change: impl Fn(u64, &mut HistorySummary, &mut Vec<Alert>)) -> Vec<u64> {
+        run(Action::Save, |_| Outcome::Saved, change)
+    }
+
+    type Change = fn(&mut HistorySummary, &mut Vec<Alert>);
+
+    fn saves_with_change_at(at: u64, change: Change) -> Vec<u64> {
+        saves(|second, history, alerts| {
+            if second == at {
+                change(history, alerts);
+            }
+        })
+    }
+
+    #[test]
+    fn saves_after_the_first_poll_and_every_three_minutes() {
+        assert_eq!(saves(|_, _, _| {}), [0, 180, 360]);
+    }
+
+    #[test]
+    fn saves_each_kind_of_change_at_once_or_after_the_pause() {
+        let changes: [Change; 7] = [
+            |history, _| _ = Arc::make_mut(&mut history.event_log),
+            |_, alerts| alerts.push(alert(true, "")),
+            |history, _| set_keys(history, 0, 499),
+            |history, _| set_keys(history, 0, 2001),
+            |history, _| set_keys(history, 1, 100),
+            |history, _| _ = history.persistence.insert(id(0), Persistence::Nothing),
+            |history, _| {
+                let setting = ChangedSetting {
+                    before: "yes".to_owned(),
+                    seen_at: MonotonicTime::default(),
+                    is_in_outage: false,
+                };
+                history.times.changed_settings.insert((id(0), "appendonly".to_owned()), setting);
+            },
+        ];
+        for (index, change) in changes.into_iter().enumerate() {
+            assert_eq!(saves_with_change_at(60, change), [0, 60, 240], "change {index}");
+            assert_eq!(saves_with_change_at(1, change), [0, 5, 185, 365], "change {index}");
+        }
+    }
+
+    #[test]
+    fn ignores_small_changes_of_keys_and_alerts_that_are_not_due() {
+        let changes: [Change; 4] = [
+            |history, _| set_keys(history, 0, 500),
+            |history, _| set_keys(history, 0, 2000),
+            |history, _| set_keys(history, 1, 99),
+            |_, alerts| alerts.push(alert(false, "")),
+        ];
+        for (index, change) in changes.into_iter().enumerate() {
+            assert_eq!(saves_with_change_at(60, change), [0, 180, 360], "change {index}");
+        }
+        assert_eq!(
+            saves(|second, _, alerts| *alerts = vec![alert(true, &second.to_string())]),
+            [0, 180, 360]
+        );
+    }
+
+    #[test]
+    fn saves_every_fifteen_seconds_while_requests_fail() {
+        let facts = Facts { has_failures: true, ..Facts::new(&HistorySummary::default(), &[], &[]) };
+        let mut schedule = SaveSchedule::default();
+        schedule.record_save(MonotonicTime::default(), facts.clone());
+        let actions = [14.0, 15.0]
+            .map(MonotonicTime::from_seconds)
+            .map(|now| schedule.decide(now, Duration::from_secs(1), &facts, Outcome::Saved));
+        assert_eq!(actions, [Action::Wait, Action::Save]);
+    }
+
+    #[test]
+    fn saves_keys_that_double_over_many_polls() {
+        assert_eq!(saves(|second, history, _| set_keys(history, 0, 1000 + 10 * second))[..2], [0, 101]);
+    }
+
+    #[test]
+    fn saves_large_clusters_less_often() {
+        for (nodes, expected) in [(6, [0, 5, 10]), (100, [0, 5, 10]), (1000, [0, 30, 60])] {
+            let seconds = saves(|_, history, _| {
+                (history.key_histories.len() as u16..nodes).for_each(|node| set_keys(history, node, 0));
+                history.event_log = Arc::default();
+            });
+            assert_eq!(seconds[..3], expected, "{nodes} nodes");
+        }
+    }
+
+    #[test]
+    fn repeats_a_failed_save_without_a_change() {
+        let outcome = |second| if second <= 12 { Outcome::Failed } else { Outcome::Saved };
+        assert_eq!(run(Action::Save, outcome, |_, _, _| {}), [0, 5, 10, 190, 370]);
+    }
+
+    #[test]
+    fn reports_a_save_that_hangs_and_saves_the_change_afterwards() {
+        let outcome = |second| if second < 100 { Outcome::Running } else { Outcome::Saved };
+        let change =
+            |second, history: &mut _, _: &mut _| set_keys(history, 0, if second < 9 { 1000 } else { 0 });
+        assert_eq!(run(Action::ReportHang, outcome, change), [30, 60, 90]);
+        assert_eq!(run(Action::Save, outcome, change), [0, 100, 280]);
+    }
+}

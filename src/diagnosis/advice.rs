@@ -1,0 +1,60 @@
+//! What to do about a finding: the steps that the templates of its check have for its situation, with the hosts, ports and ids of
+//! the cluster. Pages, the command `check`, the JSON API and notifications show the same steps.
+//!
+//! A finding that is the consequence of another one has no steps, since those of the cause repair both, and two sets of steps
+//! for one shard could contradict each other. While the keys of a shard may exist in one place only, other findings lack the
+//! steps that can delete that copy.
+
+mod causes;
+mod command_lines;
+mod effects;
+mod placeholders;
+mod pods;
+mod procedures;
+mod replacements;
+mod runbooks;
+mod step;
+mod step_list;
+mod steps;
+mod templates;
+
+use pulldown_cmark::{Event, Parser};
+
+use crate::checks::CheckResult;
+use crate::model::cluster_view::ClusterView;
+use crate::model::finding::Finding;
+
+pub use causes::{Causes, RootCause};
+pub use command_lines::{Reader, write_planned_repair};
+pub use effects::{EffectKind, StepEffect};
+pub use procedures::to_anchor;
+pub use runbooks::{write_procedures, write_runbook};
+pub use step::is_caution;
+pub use step::{ShellCommand, Step};
+#[doc(hidden)]
+pub use {
+    procedures::PROCEDURES_PAGE,
+    step::{LastResort, MarkedStep},
+    steps::{find_last_resort, find_marked_steps},
+    templates::AT_THE_END,
+};
+
+/// Returns the steps for a finding, whether another one explains it or not. Their commands are those of the JSON API.
+pub fn find_steps(check_result: &CheckResult, finding: &Finding, view: &ClusterView) -> Vec<Step> {
+    find_marked_steps(check_result, finding, view).into_iter().map(|marked| marked.step).collect()
+}
+
+/// Returns the text of a step without its markup. Commands stay in backquotes; of links only the text remains.
+pub fn to_plain_text(markdown: &str) -> String {
+    let texts = Parser::new(markdown).map(|event| match event {
+        Event::Text(text) => text.into_string(),
+        Event::Code(code) => format!("`{code}`"),
+        _ => String::new(),
+    });
+    texts.collect()
+}
+
+/// Whether any of these steps has a command to run.
+pub fn has_commands(steps: &[MarkedStep]) -> bool {
+    steps.iter().flat_map(|marked| &marked.step.commands).any(|command| !command.line.is_empty())
+}

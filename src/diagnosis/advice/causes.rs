@@ -1,0 +1,311 @@
+//! Finds out which findings are consequences of others: by the same rule by which Alertmanager inhibits their alerts, by the
+//! cause that a finding names itself, and by its group. Withholds the steps that can delete a copy which another finding guards.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use super::command_lines::Reader;
+use super::step::{LastResort, MarkedStep, Step};
+use super::steps::{build_last_resort, build_steps, find_marked_steps};
+use crate::checks::CheckResult;
+use crate::model::cluster_nodes::NodeId;
+use crate::model::cluster_view::ClusterView;
+use crate::model::finding::{Finding, role};
+
+/// The firing checks of a poll, worst first.
+pub struct Causes<'a> {
+    view: &'a ClusterView,
+    firing: Vec<FiringCheck<'a>>,
+    /// The findings that carry a group.
+    carriers: Vec<(&'a CheckResult, &'a Finding)>,
+}
+
+/// A firing check, with the shards of its findings. The shard is empty if a finding concerns no single one.
+struct FiringCheck<'a> {
+    check_result: &'a CheckResult,
+    shards: BTreeSet<&'a str>,
+    /// The shards whose last copy of the keys it guards; an empty name stands for all of them.
+    guarded_shards: BTreeSet<&'a str>,
+    /// The nodes of these shards that may have that copy.
+    guarded_nodes: BTreeSet<NodeId>,
+}
+
+/// A firing check that is not a consequence of another, with its consequences.
+pub struct RootCause<'a> {
+    /// The root cause.
+    pub check_result: &'a CheckResult,
+    /// The firing checks that it explains, directly or through others.
+    pub consequences: Vec<&'a CheckResult>,
+}
+
+impl FiringCheck<'_> {
+    /// Whether it explains a finding of `effect` in this shard, and is at least as severe.
+    fn explains(&self, effect: &CheckResult, finding: &Finding, effect_shard: &str) -> bool {
+        let check = self.check_result.check;
+        let is_named = finding.caused_by == Some(check.code) && self.shards.contains(effect_shard);
+        self.check_result.severity <= effect.severity
+            && (is_named
+                || (check.explains_from(&self.shards, effect.check, effect_shard)
+                    && !(effect.check.has_own_cause)(finding, check)))
+    }
+
+    /// Whether a node of this shard may have the last copy of some keys.
+    fn guards(&self, shard: &str) -> bool {
+        self.guarded_shards.contains("") || (!shard.is_empty() && self.guarded_shards.contains(shard))
+    }
+}
+
+impl<'a> Causes<'a> {
+    /// Collects the firing checks of a poll.
+    pub fn new(results: &'a [CheckResult], view: &'a ClusterView) -> Self {
+        let (mut firing, mut carriers) = (Vec::new(), Vec::new());
+        for check_result in results {
+            let findings = check_result.state.findings();
+            if findings.is_empty() {
+                continue;
+            }
+            carriers.extend(findings.iter().filter(|it| it.carries_group).map(|it| (check_result, it)));
+            let guarded = findings.iter().filter(|finding| finding.guards_last_copy);
+            firing.push(FiringCheck {
+                check_result,
+                shards: findings.iter().map(|finding| shard_of(finding, view)).collect(),
+                guarded_shards: guarded.clone().flat_map(|finding| list_shards(finding, view)).collect(),
+                guarded_nodes: guarded.flat_map(|finding| list_guarded_nodes(finding, view)).collect(),
+            });
+        }
+        firing.sort_by_key(|check| check.check_result.position());
+        Self { view, firing, carriers }
+    }
+
+    /// Returns the check whose steps come first, if those of a finding must not be followed: the one that explains it, or that
+    /// guards a copy of the keys which one of its steps can delete.
+    pub fn find(&self, check_result: &CheckResult, finding: &Finding) -> Option<&'a CheckResult> {
+        self.find_explanation(check_result, finding).or_else(|| self.find_withholding(check_result, finding))
+    }
+
+    /// Returns the check whose steps are shown in place of those of a finding: the one that explains it, or for which all of its
+    /// steps are withheld.
+    #[doc(hidden)]
+    pub fn find_replacement(&self, check_result: &CheckResult, finding: &Finding) -> Option<&'a CheckResult> {
+        self.find_explanation(check_result, finding).or_else(|| {
+            let guard = self.find_withholding(check_result, finding)?;
+            let steps = find_marked_steps(check_result, finding, self.view);
+            let withheld = self.find_withheld_operations(&steps, check_result);
+            steps.iter().all(|step| withheld.contains_key(&step.operation)).then_some(guard)
+        })
+    }
+
+    /// Returns the check for which steps of a finding are withheld, if there is one.
+    #[doc(hidden)]
+    pub fn find_withholding(&self, check_result: &CheckResult, finding: &Finding) -> Option<&'a CheckResult> {
+        if is_never_withheld(check_result, finding)
+            || self.firing.iter().all(|check| check.guarded_nodes.is_empty())
+        {
+            return None;
+        }
+        let steps = find_marked_steps(check_result, finding, self.view);
+        steps.iter().find_map(|step| self.find_guard_of(step, check_result))
+    }
+
+    /// Returns the steps for a finding as people read them.
+    #[doc(hidden)]
+    pub fn find_safe_steps(&self, check_result: &CheckResult, finding: &Finding) -> Vec<MarkedStep> {
+        self.find_steps_for(Reader::Person, check_result, finding)
+    }
+
+    /// Returns the steps for a finding. A warning stands in place of those that can delete a copy which another check guards.
+    #[doc(hidden)]
+    pub fn find_steps_for(
+        &self,
+        reader: Reader,
+        check_result: &CheckResult,
+        finding: &Finding,
+    ) -> Vec<MarkedStep> {
+        let steps = build_steps(check_result.check, finding, self.view, reader);
+        if is_never_withheld(check_result, finding) {
+            return steps;
+        }
+        let (withheld, mut safe) = (self.find_withheld_operations(&steps, check_result), Vec::new());
+        for marked in steps {
+            let Some(code) = withheld.get(&marked.operation) else {
+                safe.push(marked);
+                continue;
+            };
+            let text = format!(
+                "Follow [{code}]({code}.md) first. A step is left out here, because it can delete the last copy of some keys. \
+                 The runbook has that step."
+            );
+            if safe.iter().all(|shown| shown.step.text != text) {
+                safe.push(MarkedStep::new(Step { text, commands: Vec::new() }, marked.operation));
+            }
+        }
+        safe
+    }
+
+    /// The positions of the runbook's steps that can delete a guarded copy, each with the check that guards it.
+    fn find_withheld_operations(
+        &self,
+        steps: &[MarkedStep],
+        own: &CheckResult,
+    ) -> BTreeMap<usize, &'static str> {
+        steps
+            .iter()
+            .filter_map(|step| Some((step.operation, self.find_guard_of(step, own)?.check.code)))
+            .collect()
+    }
+
+    /// Returns the way out if the steps of a finding cannot be followed, as people read it.
+    #[doc(hidden)]
+    pub fn find_last_resort(&self, check_result: &CheckResult, finding: &Finding) -> Option<LastResort> {
+        self.find_last_resort_for(Reader::Person, check_result, finding)
+    }
+
+    /// Returns the way out if the steps of a finding cannot be followed.
+    #[doc(hidden)]
+    pub fn find_last_resort_for(
+        &self,
+        reader: Reader,
+        check_result: &CheckResult,
+        finding: &Finding,
+    ) -> Option<LastResort> {
+        build_last_resort(check_result.check, finding, self.view, reader)
+    }
+
+    /// Returns the finding that carries the group of a finding, which can be that finding itself.
+    pub(crate) fn find_carrier(&self, finding: &Finding) -> Option<(&'a CheckResult, &'a Finding)> {
+        let group = finding.group.as_ref()?;
+        self.carriers
+            .iter()
+            .copied()
+            .find(|(_, it)| it.group.as_ref().is_some_and(|own| Arc::ptr_eq(own, group)))
+    }
+
+    /// Returns the finding whose steps repair a finding: itself, or its root cause.
+    #[doc(hidden)]
+    pub fn find_root(
+        &self,
+        check_result: &'a CheckResult,
+        finding: &'a Finding,
+    ) -> (&'a CheckResult, &'a Finding) {
+        let mut root = (check_result, finding);
+        // The chain ends: no check explains itself through others, and only a guard comes before a guard.
+        while let Some(next) = self.find_replacement(root.0, root.1) {
+            if let Some(carrier) = self.find_carrier(root.1) {
+                return carrier;
+            }
+            let shard = root.1.subject.shard_in(self.view);
+            let rank =
+                |other: &&Finding| (other.subject.shard_in(self.view) != shard, !other.guards_last_copy);
+            let Some(closest) = next.state.findings().iter().min_by_key(rank) else { break };
+            root = (next, closest);
+        }
+        root
+    }
+
+    /// The findings that no other one explains, worst first.
+    #[doc(hidden)]
+    pub fn list_problems(&self) -> Vec<(&'a CheckResult, &'a Finding)> {
+        let results = self.firing.iter().map(|check| check.check_result);
+        let all =
+            results.flat_map(|result| result.state.findings().iter().map(move |finding| (result, finding)));
+        all.filter(|(result, finding)| self.find_explanation(result, finding).is_none()).collect()
+    }
+
+    /// The positions of the findings of a check: those that no other finding explains, and the others.
+    #[doc(hidden)]
+    pub fn separate_consequences(&self, check_result: &CheckResult) -> (Vec<usize>, Vec<usize>) {
+        let findings = check_result.state.findings();
+        (0..findings.len())
+            .partition(|index| self.find_explanation(check_result, &findings[*index]).is_none())
+    }
+
+    /// Returns the check that explains a finding.
+    #[doc(hidden)]
+    pub fn find_explanation(&self, check_result: &CheckResult, finding: &Finding) -> Option<&'a CheckResult> {
+        if let Some((carrier, _)) = self.find_carrier(finding) {
+            return (!finding.carries_group).then_some(carrier);
+        }
+        let shard = shard_of(finding, self.view);
+        for other in
+            self.firing.iter().filter(|other| other.check_result.check.code != check_result.check.code)
+        {
+            // The steps of a cause that does not guard the keys could delete them.
+            let is_safe =
+                !finding.guards_last_copy || (!shard.is_empty() && other.guarded_shards.contains(shard));
+            if is_safe && other.explains(check_result, finding, shard) {
+                return Some(other.check_result);
+            }
+        }
+        None
+    }
+
+    /// Returns another check than that of a step which guards a copy that the step can delete.
+    fn find_guard_of(&self, step: &MarkedStep, own: &CheckResult) -> Option<&'a CheckResult> {
+        let mut others = self.firing.iter().filter(|other| other.check_result.check.code != own.check.code);
+        let guard = others.find(|other| step.endangered.iter().any(|id| other.guarded_nodes.contains(id)))?;
+        Some(guard.check_result)
+    }
+
+    /// Returns the check that reports that a node of this shard may have the last copy of some keys.
+    pub fn find_guard(&self, shard: &str) -> Option<&'a CheckResult> {
+        self.firing.iter().find(|check| check.guards(shard)).map(|check| check.check_result)
+    }
+
+    /// Returns the root causes among the firing checks, worst first. A check counts as a consequence if all its findings are.
+    pub fn group(&self) -> Vec<RootCause<'a>> {
+        let (effects, causes): (Vec<_>, Vec<_>) =
+            self.firing.iter().partition(|check| self.find_cause(check).is_some());
+        let mut causes: Vec<RootCause<'a>> = causes
+            .into_iter()
+            .map(|cause| RootCause { check_result: cause.check_result, consequences: Vec::new() })
+            .collect();
+        for effect in effects {
+            let code = self.find_root_cause(effect).check_result.check.code;
+            let cause = causes.iter_mut().find(|cause| cause.check_result.check.code == code);
+            cause.into_iter().for_each(|cause| cause.consequences.push(effect.check_result));
+        }
+        causes
+    }
+
+    /// Returns the worst firing check that explains findings of `effect`; `None` if one of its findings has no cause.
+    fn find_cause(&self, effect: &FiringCheck<'a>) -> Option<&FiringCheck<'a>> {
+        let mut worst = self.firing.len();
+        for finding in effect.check_result.state.findings() {
+            let cause = self.find_explanation(effect.check_result, finding)?.check;
+            worst = worst.min(self.firing.iter().position(|other| other.check_result.check.is(cause))?);
+        }
+        self.firing.get(worst)
+    }
+
+    /// Follows the chain of causes to its end. It has one: a test ensures that no check explains itself through others.
+    fn find_root_cause<'b>(&'b self, effect: &'b FiringCheck<'a>) -> &'b FiringCheck<'a> {
+        let mut root = effect;
+        while let Some(cause) = self.find_cause(root) {
+            root = cause;
+        }
+        root
+    }
+}
+
+/// Whether the steps of a finding are shown whatever others guard. The steps that protect a copy need votes, so they wait for
+/// those that restore the votes, which save each copy that they endanger. Those of a group leave guarded shards alone.
+fn is_never_withheld(check_result: &CheckResult, finding: &Finding) -> bool {
+    finding.guards_last_copy || finding.carries_group || check_result.check.restores_votes
+}
+
+fn shard_of<'a>(finding: &'a Finding, view: &'a ClusterView) -> &'a str {
+    finding.subject.shard_in(view).unwrap_or_default()
+}
+
+/// The shard of a finding and those of its nodes. Without shard ids, each side of a split brain counts as a shard.
+fn list_shards<'a>(finding: &'a Finding, view: &'a ClusterView) -> impl Iterator<Item = &'a str> {
+    let nodes = finding.subject.nodes.iter().filter_map(|label| view.member_by_label(label));
+    nodes.map(|node| &*node.shard).chain([shard_of(finding, view)])
+}
+
+/// The nodes that may have the copy which a finding guards.
+fn list_guarded_nodes(finding: &Finding, view: &ClusterView) -> Vec<NodeId> {
+    let shards = Vec::from_iter(list_shards(finding, view));
+    let of_shards = view.members.iter().filter(|node| shards.contains(&&*node.shard)).map(|node| node.id);
+    of_shards.filter(|id| !finding.nodes_with_role(role::WITHOUT_COPY).contains(id)).collect()
+}

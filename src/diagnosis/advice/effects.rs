@@ -1,0 +1,64 @@
+//! What a step does to the cluster, and whether the servers show that it is done.
+
+use serde::{Deserialize, Serialize};
+
+use crate::model::cluster_nodes::NodeId;
+use crate::model::cluster_view::{ClusterView, Member};
+
+/// What a step does.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StepEffect {
+    pub kind: EffectKind,
+    /// The nodes that it saves, reconnects, rescues or changes, or whose files it restores.
+    pub nodes: Vec<NodeId>,
+    /// The primaries whose hold it sets or ends.
+    pub holders: Vec<NodeId>,
+    /// The name and the value of the setting that it changes.
+    pub setting: Option<(String, String)>,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum EffectKind {
+    Save,
+    Hold,
+    Reconnect,
+    /// It ends a hold, with or without a rescue.
+    Release,
+    Restore,
+    Setting,
+    #[default]
+    #[serde(other)]
+    Other,
+}
+
+impl StepEffect {
+    /// Whether the servers show its result. Saves and restores leave no trace there, and a hold that has ended looks like none.
+    pub fn is_shown(&self, view: &ClusterView) -> bool {
+        match (&self.setting, self.kind) {
+            (Some((name, value)), _) => {
+                is_true_for_all(&self.nodes, view, |node| node.setting(name) == Some(value))
+            }
+            (None, EffectKind::Hold) => is_true_for_all(&self.holders, view, Member::has_hold),
+            (None, EffectKind::Reconnect) => {
+                view.partitions.len() == 1
+                    && is_true_for_all(&self.nodes, view, |node| node.is_up() && node.flagged_by == 0)
+            }
+            (None, _) => false,
+        }
+    }
+
+    /// Whether it does all that another one does.
+    pub fn includes(&self, other: &Self) -> bool {
+        (self.kind, &self.setting) == (other.kind, &other.setting)
+            && !(other.nodes.is_empty() && other.holders.is_empty())
+            && other.nodes.iter().all(|id| self.nodes.contains(id))
+            && other.holders.iter().all(|id| self.holders.contains(id))
+    }
+}
+
+/// Nodes that have left the cluster do not count.
+fn is_true_for_all(ids: &[NodeId], view: &ClusterView, test: impl Fn(&Member) -> bool) -> bool {
+    let mut nodes = ids.iter().filter_map(|id| view.member(*id)).peekable();
+    nodes.peek().is_some() && nodes.all(test)
+}

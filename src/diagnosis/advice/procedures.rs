@@ -1,0 +1,288 @@
+//! The table of procedures: dangerous operations that several runbooks need. Their steps are in `procedures.steps.md`.
+//! A row decides which nodes get which role in these steps.
+//!
+//! A step calls a procedure if it begins with a link to it: `[Promote](procedures.md#promote-a-replica) REPLICA. Reason.` The
+//! placeholders and the code in the rest of that sentence are the arguments. Nothing is done if the first role has no node.
+
+mod copies;
+mod pods;
+mod promotions;
+mod returns;
+mod settings;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::LazyLock;
+
+use super::effects::{EffectKind, StepEffect};
+use super::placeholders;
+use super::templates::{self, StepTemplate};
+use crate::model::address::Target;
+use crate::model::cluster_nodes::NodeId;
+use crate::model::cluster_view::{ClusterView, Member};
+use crate::model::finding::{Finding, role};
+use crate::shard::{Presence, Votes, find_winner};
+pub(super) use copies::describe_stakes;
+
+/// The page of the procedures in Markdown: the text for people, followed by the templates of the steps.
+#[doc(hidden)]
+pub const PROCEDURES_PAGE: &str =
+    concat!(include_str!("../../../docs/runbooks/procedures.md"), "\n", include_str!("procedures.steps.md"));
+
+/// The procedures that are called without a step of a runbook, or on which later steps depend.
+pub(super) const SAVE_A_COPY: &str = "save-a-copy";
+const HOLD_BACK_SYNCS: &str = "hold-back-full-syncs";
+const ALLOW_SYNCS: &str = "allow-full-syncs";
+pub(super) const CHANGE_SETTING: &str = "change-a-setting";
+pub(super) const REPAIR_DISK: &str = "repair-a-disk";
+pub(super) const REPLACE: &str = "replace-a-node";
+pub(super) const FIND_MISSING_PODS: &str = "find-missing-pods";
+const PROMOTE: &str = "promote-a-replica";
+const TAKE_OVER: &str = "promote-without-an-election";
+const GIVE_UP: &str = "give-up-a-shard";
+pub(super) const RESTORE_KEYS: &str = "restore-keys";
+
+/// A dangerous operation.
+pub(super) struct Procedure {
+    /// The anchor of its heading.
+    pub(super) name: &'static str,
+    /// Returns the roles and words for its steps.
+    pub(super) assign_roles: fn(&Call<'_>) -> Finding,
+}
+
+static PROCEDURES: &[Procedure] = &[
+    Procedure { name: "save-to-disk", assign_roles: |call| call.name_nodes("SAVING") },
+    Procedure { name: SAVE_A_COPY, assign_roles: copies::save_copy },
+    Procedure { name: "save-a-silent-node-on-its-host", assign_roles: copies::save_on_host },
+    Procedure { name: RESTORE_KEYS, assign_roles: copies::restore },
+    Procedure { name: HOLD_BACK_SYNCS, assign_roles: settings::hold_back_syncs },
+    Procedure { name: ALLOW_SYNCS, assign_roles: settings::allow_syncs },
+    Procedure { name: CHANGE_SETTING, assign_roles: settings::change_setting },
+    Procedure { name: REPAIR_DISK, assign_roles: returns::repair_disk },
+    Procedure { name: "resume-a-primary", assign_roles: promotions::resume_primary },
+    Procedure { name: "compare-copies", assign_roles: promotions::compare_copies },
+    Procedure { name: "start-a-primary", assign_roles: returns::start_primary },
+    Procedure { name: "bring-back-a-node", assign_roles: returns::bring_back },
+    Procedure { name: "let-a-node-rejoin", assign_roles: returns::rejoin },
+    Procedure { name: "let-several-nodes-rejoin", assign_roles: returns::rejoin_several },
+    Procedure { name: REPLACE, assign_roles: returns::replace },
+    Procedure { name: FIND_MISSING_PODS, assign_roles: pods::find_missing_pods },
+    Procedure { name: "attach-a-new-pod", assign_roles: pods::attach },
+    Procedure { name: PROMOTE, assign_roles: promotions::promote },
+    Procedure { name: TAKE_OVER, assign_roles: promotions::take_over },
+    Procedure { name: "hand-over", assign_roles: promotions::hand_over },
+    Procedure { name: "take-the-keys-back-from-a-replica", assign_roles: promotions::take_keys_back },
+    Procedure { name: "close-an-open-slot", assign_roles: close_slots },
+    Procedure { name: GIVE_UP, assign_roles: promotions::give_up_shard },
+];
+
+/// The arguments are the owner of the slots, and the primary that gets them.
+fn close_slots(call: &Call<'_>) -> Finding {
+    call.name_nodes(role::OWNER).with_nodes(role::TARGET, call.nodes(1))
+}
+
+/// The steps of each section of the page, by its anchor.
+static STEPS: LazyLock<BTreeMap<String, Vec<StepTemplate<'static>>>> = LazyLock::new(|| {
+    let sections = PROCEDURES_PAGE.split("\n## ").filter_map(|section| section.split_once('\n'));
+    sections.map(|(heading, text)| (to_anchor(heading), templates::parse_steps(text.lines()))).collect()
+});
+
+impl Procedure {
+    pub(super) fn find(name: &str) -> Option<&'static Self> {
+        PROCEDURES.iter().find(|procedure| procedure.name == name)
+    }
+
+    /// What its steps with commands do, with these roles.
+    pub(super) fn find_effect(&self, call: &Call<'_>, roles: &Finding) -> StepEffect {
+        let ids = |role| roles.nodes_with_role(role).to_vec();
+        let (kind, nodes, holders) = match self.name {
+            SAVE_A_COPY => (EffectKind::Save, ids(role::RUNNING), Vec::new()),
+            HOLD_BACK_SYNCS => (EffectKind::Hold, Vec::new(), ids(role::HOLDING)),
+            ALLOW_SYNCS => (
+                EffectKind::Release,
+                [role::KEEPER, role::RESCUED].map(ids).concat(),
+                [role::EMPTIED, role::HOLDING, role::IDLE].map(ids).concat(),
+            ),
+            RESTORE_KEYS => {
+                (EffectKind::Restore, [role::SAVED, role::UNDECIDED].map(ids).concat(), Vec::new())
+            }
+            CHANGE_SETTING => {
+                (EffectKind::Setting, call.nodes(2).iter().map(|node| node.id).collect(), Vec::new())
+            }
+            _ => return StepEffect::default(),
+        };
+        let read_word = |position| shlex::split(call.words(position).first()?)?.pop();
+        let setting = (kind == EffectKind::Setting).then(|| read_word(0).zip(read_word(1))).flatten();
+        StepEffect { kind, nodes, holders, setting }
+    }
+
+    pub(super) fn steps(&self) -> &'static [StepTemplate<'static>] {
+        STEPS.get(self.name).map_or(&[], Vec::as_slice)
+    }
+}
+
+/// Returns the anchor that links use for a heading.
+pub fn to_anchor(heading: &str) -> String {
+    heading.to_lowercase().replace(' ', "-")
+}
+
+/// What the earlier steps of a list have done.
+#[derive(Default)]
+pub(super) struct Progress {
+    /// The nodes of which there is a copy.
+    pub(super) saved: BTreeSet<NodeId>,
+    /// The nodes whose keys are in a file of `repair save` that no step has restored yet.
+    pub(super) files: Vec<NodeId>,
+    /// The nodes whose own files were copied, and that no step has restored yet.
+    pub(super) copied: Vec<NodeId>,
+    /// The nodes whose keys a rejoin has restored.
+    pub(super) restored: BTreeSet<NodeId>,
+    /// The primaries whose slots are served without them.
+    given_up: BTreeSet<NodeId>,
+    /// The primaries that hold back full syncs.
+    pub(super) holding: BTreeSet<NodeId>,
+    /// The nodes whose disk was repaired.
+    pub(super) repaired: BTreeSet<NodeId>,
+    /// The nodes that were resumed, started or reconnected.
+    pub(super) returned: BTreeSet<NodeId>,
+    /// The replicas that were promoted.
+    pub(super) promoted: BTreeSet<NodeId>,
+}
+
+impl Progress {
+    /// Adds what a procedure has done with these roles. `ids` are the nodes of its first argument.
+    pub(super) fn record(&mut self, name: &str, ids: &[NodeId], roles: &Finding) {
+        match name {
+            SAVE_A_COPY => {
+                self.saved.extend(ids);
+                self.files.extend(roles.nodes_with_role(role::RUNNING));
+            }
+            HOLD_BACK_SYNCS => self.holding.extend(roles.nodes_with_role(role::HOLDING)),
+            ALLOW_SYNCS => {
+                self.restored.extend(roles.nodes_with_role(role::KEEPER));
+                for id in roles.nodes_with_role(role::RESCUED) {
+                    self.files.extend((!self.files.contains(id)).then_some(id));
+                }
+            }
+            REPAIR_DISK => {
+                self.repaired
+                    .extend([role::FAILING, role::UNCHECKED].map(|it| roles.nodes_with_role(it)).concat());
+            }
+            PROMOTE | TAKE_OVER => self.promoted.extend(ids),
+            GIVE_UP => self.given_up.extend(ids),
+            RESTORE_KEYS if !roles.nodes_with_role(role::TARGET).is_empty() => {
+                (self.files, self.copied) = Default::default();
+            }
+            _ => {}
+        }
+    }
+
+    /// Returns the primaries that a node may copy when it is back. If the shard of a former primary is not known, as on servers
+    /// without shard ids, it can be any owner that was a replica before.
+    pub(super) fn find_next_primaries<'a>(&self, node: &'a Member, view: &'a ClusterView) -> Vec<&'a Member> {
+        let followed = std::iter::successors(Some(node), |node| view.primary_of(node));
+        let mut candidates = followed.take(view.members.len()).filter(|node| node.owns_slots());
+        let Some(owner) = candidates.next().or_else(|| view.owners().find(|owner| owner.shard == node.shard))
+        else {
+            let (promoted, others): (Vec<_>, Vec<_>) =
+                view.owners().filter(|owner| owner.is_up()).partition(|owner| owner.was_promoted());
+            return if promoted.is_empty() { others } else { promoted };
+        };
+        let successor = view.followers(owner.id).find(|replica| self.promoted.contains(&replica.id));
+        vec![successor.or_else(|| find_winner(view, owner)).unwrap_or(owner)]
+    }
+
+    /// Whether a majority of the voting primaries reaches each other after the earlier steps.
+    pub(super) fn has_quorum(&self, view: &ClusterView) -> bool {
+        let mut votes = Votes::from_working(view);
+        votes.add(view, self.returned.iter().copied());
+        votes.add(view, self.promoted.iter().filter_map(|id| view.member(*id)?.primary));
+        votes.has_quorum() || view.voting_primaries().next().is_none()
+    }
+
+    /// Whether a node replies, or does after the earlier steps.
+    pub(super) fn is_running(&self, node: &Member, view: &ClusterView) -> bool {
+        view.is_running(node) || self.returned.contains(&node.id)
+    }
+}
+
+/// The call of a procedure.
+pub(super) struct Call<'a> {
+    /// Placeholders of the caller, and code between backquotes.
+    pub(super) arguments: &'a [&'a str],
+    /// The roles of the caller, which is a runbook or another procedure.
+    pub(super) caller: &'a Finding,
+    /// The finding that the steps are for.
+    pub(super) finding: &'a Finding,
+    pub(super) view: &'a ClusterView,
+    pub(super) progress: &'a Progress,
+}
+
+impl<'a> Call<'a> {
+    /// The nodes of an argument; none if it is missing.
+    pub(super) fn nodes(&self, position: usize) -> Vec<&'a Member> {
+        let role = self.arguments.get(position);
+        role.map(|role| placeholders::find_nodes(role, self.caller, self.view)).unwrap_or_default()
+    }
+
+    /// Gives the nodes of the first argument a role.
+    fn name_nodes(&self, role: &'static str) -> Finding {
+        Finding::default().with_nodes(role, self.nodes(0))
+    }
+
+    /// The nodes of the first argument that can be reached this far.
+    fn nodes_that_are(&self, presence: &[Presence]) -> Vec<&'a Member> {
+        let mut nodes = self.nodes(0);
+        nodes.retain(|node| presence.contains(&self.view.find_presence(node)));
+        nodes
+    }
+
+    /// The servers of an argument that are not in the cluster.
+    fn servers(&self, position: usize) -> &'a [Target] {
+        self.arguments.get(position).map_or(&[], |role| placeholders::find_servers(role, self.caller))
+    }
+
+    /// The values of an argument that is code, or a word of the caller.
+    fn words(&self, position: usize) -> Vec<String> {
+        let Some(argument) = self.arguments.get(position) else { return Vec::new() };
+        match argument.strip_prefix('`').and_then(|code| code.strip_suffix('`')) {
+            Some(code) => vec![code.to_owned()],
+            None => placeholders::find_values(argument, self.caller, self.view),
+        }
+    }
+
+    /// The primaries that a node may copy, and that run after the earlier steps.
+    fn find_running_primaries(&self, node: &'a Member) -> Vec<&'a Member> {
+        let mut primaries = self.progress.find_next_primaries(node, self.view);
+        primaries.retain(|it| it.id != node.id && self.progress.is_running(it, self.view));
+        primaries
+    }
+
+    /// Whether the finding gives a node this role.
+    fn has_role(&self, node: &Member, role: &str) -> bool {
+        self.finding.nodes_with_role(role).contains(&node.id)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::checks::CHECKS;
+
+    #[test]
+    fn table_and_page_have_the_same_procedures() {
+        let sections = PROCEDURES_PAGE.split("\n## ").skip(1).filter(|section| section.contains("\n1. "));
+        let headings = Vec::from_iter(sections.filter_map(|section| section.lines().next()).map(to_anchor));
+        assert_eq!(headings, Vec::from_iter(PROCEDURES.iter().map(|procedure| procedure.name)));
+    }
+
+    #[test]
+    fn every_call_names_a_procedure_and_has_arguments() {
+        let pages = CHECKS.iter().map(|check| check.step_templates()).chain([PROCEDURES_PAGE]);
+        let steps = pages.flat_map(|page| templates::parse_steps(page.lines()));
+        let calls = Vec::from_iter(steps.filter_map(|step| step.call));
+        assert!(calls.len() > 50);
+        for call in calls {
+            assert!(Procedure::find(call.name).is_some() && !call.arguments.is_empty(), "{call:?}");
+        }
+    }
+}

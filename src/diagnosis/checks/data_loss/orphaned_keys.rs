@@ -1,0 +1,124 @@
+//! A primary holds keys in slots that it neither owns nor imports. No client can read them, they use memory, and their old
+//! values come back if the node gets the slot again. They remain after an aborted migration, or if `SETSLOT NODE` was set
+//! too early.
+//!
+//! The exporter counts from time to time: DBSIZE minus the keys in the node's own and importing slots, which works on every
+//! version. Keys that expire meanwhile distort a count, so several counts in a row must find some; without a previous poll,
+//! a single count is enough. Redis deletes the keys of slots that it gave away in the background, which takes less than the
+//! hold. A replica is checked only if it has more keys than its primary: see `kept_by_replica`. Keys in a slot that no node owns
+//! are found as soon as that slot is counted, without a count of all keys.
+
+mod kept_by_replica;
+
+use super::former_owner::slots_to_give_back;
+use crate::checks::prelude::*;
+use crate::commands::CommandId;
+use crate::model::errors::CommandError;
+use crate::trackers::data_loss::OrphanedKeys;
+
+pub static CHECK: Check = check! {
+    code: "orphaned_keys",
+    severity: Severity::P2,
+    hold: minutes(30),
+    summary: "Orphaned keys: a node holds keys of slots that it does not own. Clients cannot read them.",
+    evaluate: evaluate,
+    sources: &[Source::Command(CommandId::CountKeysInSlot), Source::Command(CommandId::DbSize)],
+    hurts_clients: true,
+    limits: &["orphaned_keys_confirmations"],
+};
+
+fn evaluate(context: &Context<'_>) -> CheckState {
+    let confirmations = if context.is_first_poll() { 1 } else { context.limits.orphaned_keys_confirmations };
+    let mut findings: Vec<Finding> = context
+        .replying_primaries()
+        .filter_map(|node| find_keys_of_unassigned_slots(context, node))
+        .collect();
+    let (mut unconfirmed, mut has_count) = (None, false);
+    for (id, orphans) in &context.history.orphaned_keys {
+        let Some(member) = context.view.member(*id).filter(|member| member.is_primary()) else { continue };
+        has_count = true;
+        match orphans {
+            _ if findings.iter().any(|finding| finding.subject.nodes == [member.label.clone()]) => {}
+            OrphanedKeys { keys: 1.., confirmations: seen, .. } if *seen >= confirmations => {
+                findings.extend(build_finding(context, member, orphans));
+            }
+            OrphanedKeys { keys: 1.., .. } => unconfirmed = Some(&member.label),
+            _ => {}
+        }
+    }
+    let uncounted_replica = kept_by_replica::add_findings(context, &mut findings);
+    CheckState::from_findings(findings)
+        .or_unknown(context.replying_primaries().find_map(describe_count_error))
+        .or_unknown((!has_count).then_some("no node's keys have been counted yet"))
+        .or_unknown(unconfirmed.map(|node| format!("another count must confirm the keys found on {node}")))
+        .or_unknown(uncounted_replica)
+        .or_unknown(find_uncounted_databases(context))
+}
+
+/// Why the keys of a primary are not all counted: DBSIZE and COUNTKEYSINSLOT count one database.
+fn find_uncounted_databases(context: &Context<'_>) -> Option<String> {
+    let node = context.replying_primaries().find(|node| node.snapshot.has_keys_in_other_databases())?;
+    Some(format!("{node} has keys outside the first database, and only that one is counted"))
+}
+
+/// Why the keys of a primary could not be counted; `None` if no count failed.
+fn describe_count_error(node: Node<'_>) -> Option<String> {
+    let Err(CommandError::Failed(error)) = &node.snapshot.full_key_count else { return None };
+    Some(format!("the keys of {node} were not counted: {error}"))
+}
+
+/// The finding for keys of a primary in slots that no node owns. If several nodes have such keys, only the one with most gets
+/// the slots: the keys of the others are then found as those of another owner.
+fn find_keys_of_unassigned_slots(context: &Context<'_>, node: Node<'_>) -> Option<Finding> {
+    let (view, id) = (context.view, node.member.id);
+    let held = SlotSet::with_keys(&node.snapshot.slot_key_counts).non_empty()?;
+    let rows = view.node_tables.iter().flat_map(|entry| &entry.table.rows);
+    // An owner that only some nodes know may come back, and two owners of a slot would delete the keys of one.
+    let claimed = rows.filter(|row| row.id != id).fold(SlotSet::new(), |all, row| all.union(&row.slots));
+    let unassigned = view.coverage.unassigned.difference(&node.member.slots).difference(&claimed);
+    let slots = held.intersection(&unassigned);
+    let keys = node.snapshot.count_keys_in(&slots)?;
+    let mut primaries = context.replying_primaries();
+    if primaries.any(|other| (other.snapshot.count_keys_in(&slots), other.member.id) > (Some(keys), id)) {
+        return None;
+    }
+    let given_back = slots_to_give_back(context, node).unwrap_or_default().union(&slots);
+    let summary = format!(
+        "{} on {node}: no node owns {} {} {slots}.",
+        format_count(keys, "orphaned key"),
+        choose_form(keys, "its", "their"),
+        choose_form(slots.len(), "slot", "slots")
+    );
+    let finding = Finding::new(Subject::node(node.member), summary)
+        .with_evidence("keys", Count(keys))
+        .with_evidence("found_in", slots)
+        .with_evidence("slots_have_owner", false)
+        .with_word("SLOTS", given_back.to_argument());
+    Some(finding.in_situation("no_node_owns_the_slots"))
+}
+
+/// The finding for keys of a primary in slots of others. `None` if their owner is not known: `slots_uncovered` reports that.
+fn build_finding(context: &Context<'_>, member: &Member, orphans: &OrphanedKeys) -> Option<Finding> {
+    let (keys, found_in) = (orphans.keys, &orphans.slots);
+    let mut primaries = context.view.primaries().filter(|other| other.id != member.id);
+    let summary = format!(
+        "{} on {member}: it neither owns nor imports {}.",
+        format_count(keys, "orphaned key"),
+        choose_form(keys, "the slot of this key", "their slots")
+    );
+    let finding = Finding::new(Subject::node(member), summary)
+        .with_evidence("keys", Count(keys))
+        .with_evidence("counts_in_a_row", Count(orphans.confirmations.into()))
+        .with_evidence("last_counted", context.time(orphans.counted_at))
+        .with_evidence("owned", member.slots.clone())
+        .with_optional_evidence("found_in", found_in.non_empty())
+        .with_evidence("slots_have_owner", true);
+    if member.has_foreign_keys() {
+        return Some(finding.in_situation("keys_of_a_former_shard"));
+    }
+    if found_in.is_empty() {
+        return Some(finding.in_situation("server_hides_the_keys"));
+    }
+    let has_owner = primaries.any(|other| !other.slots.is_disjoint(found_in));
+    has_owner.then(|| finding.in_situation("another_node_owns_the_slots"))
+}

@@ -1,0 +1,133 @@
+//! The replicas that a finding offers in place of a primary. `shard` judges and ranks them; here the history is added.
+
+use crate::checks::node_states::{seconds_since_last_pong, seconds_since_last_reply};
+use crate::checks::prelude::*;
+use crate::model::server_version::ServerVersion;
+use crate::shard::{
+    describe_missing_votes, failover_candidates, find_handover_obstacle, find_promotion_blocker,
+    is_better_copy, rank_for_handover, rank_replicas,
+};
+
+/// How long the link of a replica may have been down before its primary failed, in seconds, for its keys to count as current.
+const MAX_MISSED_WRITES: f64 = 60.0;
+
+/// The replicas of a failed primary that reply and could be promoted. Promoting one without keys would lose those of its
+/// primary: these are left out.
+#[derive(Default)]
+pub(in crate::checks) struct Candidates<'a> {
+    /// They followed the primary until it failed.
+    pub(in crate::checks) with_keys: Vec<&'a Member>,
+    /// They had no link to the primary when it failed: what it has on disk may be newer.
+    pub(in crate::checks) with_old_keys: Vec<&'a Member>,
+    /// The other nodes cannot reach them, so they are not elected.
+    pub(in crate::checks) without_votes: Vec<&'a Member>,
+    /// They have keys and follow another replica, so they are no candidates until they follow the primary itself.
+    pub(in crate::checks) indirect: Vec<&'a Member>,
+}
+
+impl Candidates<'_> {
+    /// Adds the lists as evidence.
+    pub(in crate::checks) fn add_evidence(&self, finding: Finding) -> Finding {
+        finding
+            .with_list("replicas_with_keys", self.with_keys.iter().chain(&self.indirect))
+            .with_list("replicas_with_old_keys", &self.with_old_keys)
+            .with_list("replicas_cut_off", &self.without_votes)
+    }
+}
+
+/// The replicas to which a step may hand a primary over, the best first. A replica that must not be elected is no choice.
+pub(in crate::checks) fn replicas_for_handover<'a>(
+    context: &Context<'a>,
+    primary: &Member,
+) -> impl Iterator<Item = &'a Member> {
+    let (view, migrations) = (context.view, &context.history.migrations);
+    let replicas = failover_candidates(view, primary).filter(|replica| {
+        find_handover_obstacle(view, replica, migrations, find_lag(context, replica)).is_none()
+            && find_promotion_blocker(view, replica).is_none()
+    });
+    rank_for_handover(replicas, |replica| find_lag(context, replica)).into_iter()
+}
+
+/// The bytes by which a replica is behind; 0 if that is not known.
+pub fn find_lag(context: &Context<'_>, replica: &Member) -> u64 {
+    let lag =
+        context.view.index_of(replica.id).and_then(|index| *context.history.replication_lags.get(index)?);
+    lag.map_or(0, |lag| lag.bytes)
+}
+
+/// The failover candidates of a failed primary, by what they could do; in each list the best replica comes first.
+pub(in crate::checks) fn group_candidates<'a>(context: &Context<'a>, primary: &Member) -> Candidates<'a> {
+    let mut candidates = Candidates::default();
+    for replica in failover_candidates(context.view, primary) {
+        let has_keys = replica.count_shard_keys().is_some_and(|keys| keys > 0);
+        if replica.is_failed || describe_missing_votes(context.view, replica).is_some() {
+            candidates.without_votes.push(replica);
+        } else if has_keys && has_missed_writes(context, replica, primary) {
+            candidates.with_old_keys.push(replica);
+        } else if has_keys {
+            candidates.with_keys.push(replica);
+        }
+    }
+    candidates.indirect = find_indirect_replicas(context, primary);
+    let Candidates { with_keys, with_old_keys, without_votes, indirect } = &mut candidates;
+    // The offsets prove more than the age of a link, which a restart resets.
+    let is_newer = |old: &mut &Member| with_keys.iter().any(|other| is_better_copy(context.view, old, other));
+    let newer = Vec::from_iter(with_old_keys.extract_if(.., is_newer));
+    with_keys.extend(newer);
+    for list in [with_keys, with_old_keys, without_votes, indirect] {
+        *list = rank_replicas(context.view, list.iter().copied());
+    }
+    candidates
+}
+
+/// Nodes with keys that reply and follow a primary through other replicas.
+fn find_indirect_replicas<'a>(context: &Context<'a>, primary: &Member) -> Vec<&'a Member> {
+    let view = context.view;
+    let mut followers: Vec<&Member> = view.followers(primary.id).collect();
+    let direct = followers.len();
+    let mut next = 0;
+    while let Some(replica) = followers.get(next).copied() {
+        next += 1;
+        for indirect in view.followers(replica.id) {
+            if indirect.id != primary.id && !followers.iter().any(|known| known.id == indirect.id) {
+                followers.push(indirect);
+            }
+        }
+    }
+    let replying = followers.into_iter().skip(direct).filter(|member| member.is_up());
+    replying.filter(|member| member.count_shard_keys() > Some(0)).collect()
+}
+
+/// Whether a replica had no link to its primary for some time before that failed, or has been started or demoted since.
+pub(in crate::checks) fn has_missed_writes(
+    context: &Context<'_>,
+    replica: &Member,
+    primary: &Member,
+) -> bool {
+    let Some(link) = replica.link() else { return false };
+    let Some(down) = link.down_seconds else { return link.has_never_been_up };
+    let since_failure = match primary.is_up() {
+        true => seconds_since_last_pong(context, primary.id, NodeRow::is_flagged),
+        false => seconds_since_last_reply(context, primary.id),
+    };
+    since_failure.is_some_and(|since| down as f64 - since > MAX_MISSED_WRITES)
+}
+
+/// The versions of a replica and its primary, if the replica may be unable to load the data: it is older, or another product.
+/// The format of the data does not change with the last number of a version.
+pub(in crate::checks) fn describe_incompatible_versions(
+    replica: Node<'_>,
+    primary: Node<'_>,
+) -> Option<String> {
+    let (own, newer) = (replica.version()?, primary.version()?);
+    let ((product, number), (primary_product, primary_number)) =
+        (parse_release(&own)?, parse_release(&newer)?);
+    let is_incompatible = product != primary_product || number < primary_number;
+    is_incompatible.then(|| format!("{own} on {replica}, {newer} on its primary {primary}"))
+}
+
+/// Parses `valkey 9.1.2` into the product, and the version without its last number.
+fn parse_release(version: &str) -> Option<(&str, ServerVersion)> {
+    let (product, number) = version.split_once(' ')?;
+    Some((product, number.rsplit_once('.')?.0.parse().ok()?))
+}

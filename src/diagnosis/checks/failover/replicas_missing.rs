@@ -1,0 +1,174 @@
+//! A primary with slots has too few connected replicas: fewer than `expect.replicas_per_primary` or, without that setting,
+//! none although the cluster has replicas. A cluster without any replica is clear, since that is by design. An entry without
+//! an address can be years old: such entries alone show that replicas are wanted only if most primaries have one.
+//!
+//! Counted are the nodes that follow the primary by id: if they reply, those with their link up; otherwise those that no
+//! peer flags, if the primary reports enough replicas online. `connected_slaves` alone would count a replica twice that syncs on two
+//! channels, and replicas that no node table contains.
+//!
+//! If the primary has failed or does not reply, the lost links are only a consequence: `slots_uncovered`,
+//! `node_failed` and `node_unreachable` report the primary.
+
+use crate::checks::prelude::*;
+use crate::model::address::Target;
+use crate::model::errors::ErrorCause;
+use crate::shard::{is_missed_by_primary, replicas_in_sync};
+
+/// The situation in which a server that could become the missing replica is in no cluster.
+const SERVER_IN_NO_CLUSTER: &str = "server_in_no_cluster";
+
+pub static CHECK: Check = check! {
+    code: "replicas_missing",
+    severity: Severity::P2,
+    hold: minutes(5),
+    summary: "Replicas missing: if the primary fails, its slots may go down and data may be lost.",
+    evaluate: evaluate,
+    explains: &["failover_not_ready"],
+    required_replies: RequiredReplies::Majority,
+    in_paste: Some((Reads::AllRows, Clearing::Always)),
+    is_explained_by: Some(is_explained_by),
+    symptom: Symptom::Replication,
+    limits: &["expect"],
+    metrics: &["node_connected_replicas"],
+};
+
+/// On servers without shard ids, a replaced primary counts as a shard of its own.
+fn is_explained_by(finding: &Finding, away: &AwayNodes<'_>) -> bool {
+    let Some(primary) = finding.list_members(away.view).next() else { return false };
+    let is_predecessor = |node: &Member| {
+        node.is_primary()
+            && (!node.slots.is_disjoint(&primary.slots)
+                || (!node.owns_slots()
+                    && primary.was_promoted()
+                    && away.view.find_successor(node).is_none_or(|owner| owner.shard != node.shard)
+                    && !away.view.owners().any(|owner| owner.shard == node.shard)))
+    };
+    finding.situation != SERVER_IN_NO_CLUSTER
+        && (away.list().any(|node| node.shard == primary.shard) || away.list().any(is_predecessor))
+}
+
+fn evaluate(context: &Context<'_>) -> CheckState {
+    let wanted = context.expect.replicas_per_primary.unwrap_or_else(|| has_replicas(context.view).into());
+    let owners = context.view.owners().filter(|member| context.view.is_running(member) && !member.is_failed);
+    CheckState::from_findings(owners.filter_map(|owner| evaluate_primary(context, owner, wanted as usize)))
+}
+
+/// Whether the cluster is meant to have replicas.
+fn has_replicas(view: &ClusterView) -> bool {
+    let mut replicas = view.members.iter().filter(|member| !member.is_primary() && member.primary.is_some());
+    let with_entry = view.owners().filter(|owner| !view.followers(owner.id).all(Member::is_primary));
+    replicas.any(|replica| replica.announced_address.is_some())
+        || with_entry.count() * 2 > view.owners().count()
+}
+
+fn evaluate_primary(context: &Context<'_>, primary: &Member, wanted: usize) -> Option<Finding> {
+    let followers = context.view.followers(primary.id).filter(|member| !member.is_primary());
+    let (connected, lost): (Vec<&Member>, Vec<&Member>) =
+        followers.partition(|member| is_connected(context, member));
+    if connected.len() >= wanted {
+        return None;
+    }
+    let mut summary = format!(
+        "{} connected to primary {primary}, expected {}{wanted}",
+        format_count(connected.len(), "replica"),
+        if context.expect.replicas_per_primary.is_none() { "at least " } else { "" }
+    );
+    let states: Vec<String> =
+        lost.iter().map(|member| format!("{member} {}", describe_state(member))).collect();
+    if !states.is_empty() {
+        summary.push_str(&format!(": {}", states.join(", ")));
+    }
+    summary.push('.');
+    let alone = context.view.non_members.iter().filter(|node| node.is_alone);
+    let alone = alone.map(|node| &node.target).collect_vec();
+    if !alone.is_empty() {
+        summary.push_str(&format!(" In no cluster: {}.", alone.iter().join(", ")));
+    }
+    let lost_states = lost.iter().map(|member| (member, describe_state(member)));
+    let finding = Finding::new(Subject::node(primary), summary)
+        .with_evidence("connected", Count(connected.len() as u64))
+        .with_evidence("wanted", Count(wanted as u64))
+        .with_list("replicas", &connected)
+        .with_map("missing", lost_states)
+        .with_optional_evidence("in_no_cluster", (!alone.is_empty()).then(|| EvidenceValue::list(&alone)))
+        .with_evidence("slots", primary.slots.clone());
+    Some(add_steps(context, finding, primary, &lost, alone.first().copied(), wanted))
+}
+
+/// Adds the steps for the quickest way to a replica.
+fn add_steps(
+    context: &Context<'_>,
+    finding: Finding,
+    primary: &Member,
+    lost: &[&Member],
+    server: Option<&Target>,
+    wanted: usize,
+) -> Finding {
+    if let Some(server @ Target::Tcp(_)) = server {
+        return finding.with_servers("SERVER", vec![server.clone()]).in_situation(SERVER_IN_NO_CLUSTER);
+    }
+    if let Some(replica) = lost.iter().find(|member| member.is_up() || member.is_loading()) {
+        return finding.with_nodes(role::REPLICA, [*replica]).in_situation("replica_has_no_link");
+    }
+    let is_unflagged = |node: &&&Member| node.flagged_by == 0 && node.announced_address.is_some();
+    if let Some(replica) = lost.iter().find(is_unflagged).filter(|_| context.view.facts.has_gossip) {
+        // Until peers flag a replica that has stopped, the steps for its missing reply come first.
+        let caused_by = (!has_refused_login(replica)).then_some("node_unreachable");
+        return Finding { caused_by, ..finding }
+            .with_nodes(role::REPLICA, [*replica])
+            .in_situation("replica_is_not_online");
+    }
+    // The primary that was replaced follows nobody until it returns.
+    let replaced = context.view.members.iter().filter(|member| {
+        let is_missing = member.is_failed && !context.history.removed.contains(&member.id);
+        is_missing && context.view.find_successor(member).is_some_and(|successor| successor.id == primary.id)
+    });
+    let stopped =
+        lost.iter().copied().chain(replaced).filter(|it| it.announced_address.is_some()).collect_vec();
+    if !stopped.is_empty() {
+        return finding.with_nodes(role::REPLICA, stopped).in_situation("replica_does_not_run");
+    }
+    match find_spare_replica(context, wanted) {
+        Some(replica) => finding.with_nodes(role::REPLICA, [replica]).in_situation("spare_replica"),
+        None => finding.in_situation("no_replica"),
+    }
+}
+
+/// A connected replica of a primary that has more than it needs.
+fn find_spare_replica<'a>(context: &Context<'a>, wanted: usize) -> Option<&'a Member> {
+    let view = context.view;
+    let spare = context.cache.spare_replica.get_or_init(|| {
+        view.primaries().find_map(|primary| Some(replicas_in_sync(view, primary).nth(wanted)?.id))
+    });
+    view.member((*spare)?)
+}
+
+fn is_connected(context: &Context<'_>, member: &Member) -> bool {
+    let is_alive = member.is_up() || (context.view.facts.has_gossip && member.flagged_by == 0);
+    match member.link() {
+        Some(link) => link.up,
+        None => {
+            member.announced_address.is_some()
+                && !member.is_failed
+                && is_alive
+                && !member.is_loading()
+                && !is_missed_by_primary(context.view, member)
+        }
+    }
+}
+
+fn has_refused_login(member: &Member) -> bool {
+    member.error_cause().is_some_and(ErrorCause::is_login_failure)
+}
+
+fn describe_state(member: &Member) -> &'static str {
+    match member.link() {
+        _ if member.is_loading() => "is loading its keys",
+        Some(_) => "has no link to it",
+        None if member.is_failed => "is failed",
+        None if member.announced_address.is_none() => "has no address",
+        None if has_refused_login(member) => "is not online there, and refuses the login of the exporter",
+        None if member.flagged_by == 0 => "does not answer",
+        None => "does not answer and is suspected",
+    }
+}

@@ -1,0 +1,50 @@
+//! What checks do not see if the exporter's user may not run CONFIG GET. Operators leave that permission out on purpose, because
+//! it also reads passwords. These checks still report what other replies show, and are unknown where they would be clear.
+
+use crate::checks::prelude::*;
+use crate::commands::CommandId;
+
+/// What a check does without CONFIG GET, if it needs that command for a part of its condition.
+#[derive(Clone, Copy, Debug)]
+pub struct SettingsUse {
+    /// What it still finds without the command.
+    pub still_finds: &'static str,
+    /// When it is unknown, unless it fires.
+    pub unknown_when: &'static str,
+    /// Whether a clear result would be a guess.
+    pub(in crate::checks) is_clear_a_guess: fn(&ClusterView) -> bool,
+}
+
+impl SettingsUse {
+    /// Describes a check that is unknown whenever it finds nothing.
+    pub(in crate::checks) const fn new(still_finds: &'static str) -> Self {
+        Self { still_finds, unknown_when: "Whenever it finds no problem.", is_clear_a_guess: |_| true }
+    }
+}
+
+/// Whether a node denies CONFIG GET to the exporter's user, and could allow it.
+pub(in crate::checks) fn denies_settings(view: &ClusterView, member: &Member) -> bool {
+    let mut denied = member.snapshot.iter().flat_map(|snapshot| &snapshot.denied_commands);
+    view.facts.can_grant_rights
+        && denied.any(|denied| denied.command == CommandId::ConfigGet.definition().name)
+}
+
+fn find_denying_node(view: &ClusterView) -> Option<&Member> {
+    view.members.iter().find(|member| member.is_up() && denies_settings(view, member))
+}
+
+/// Why a check cannot be clear; `None` if it can.
+pub(in crate::checks) fn find_unseen_settings(check: &Check, view: &ClusterView) -> Option<String> {
+    let row = check.without_settings?;
+    let node = find_denying_node(view).filter(|_| (row.is_clear_a_guess)(view))?;
+    Some(format!("the exporter's user may not read the settings of {node}"))
+}
+
+impl Check {
+    /// Whether an unknown result is what this check has instead of a clear one: nodes reply, but not with their settings. Its
+    /// alerts must then end, and their holds start again, as with a clear result.
+    #[doc(hidden)]
+    pub fn lacks_settings(&self, view: &ClusterView) -> bool {
+        self.without_settings.is_some() && find_denying_node(view).is_some()
+    }
+}

@@ -1,0 +1,310 @@
+//! The row of a check in the table. All that is true of one check stands in its row, and no other module lists checks by their codes.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use super::away_nodes::AwayNodes;
+use super::denied_settings::SettingsUse;
+use super::paste_use::{Clearing, ClusterStateUse, Reads};
+use super::source::Source;
+use crate::checks::Context;
+use crate::model::cluster_view::ClusterView;
+use crate::model::finding::{CheckState, Finding, Severity};
+use crate::model::formats::join_first;
+use crate::model::units;
+
+/// Which nodes must have replied before a check is evaluated; its result is unknown otherwise.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum RequiredReplies {
+    /// None: the check also evaluates missing replies.
+    Nothing,
+    /// At least one node.
+    AnyNode,
+    /// A majority of the voting primaries.
+    Majority,
+}
+
+/// One check: a row of the table.
+#[derive(Debug)]
+pub struct Check {
+    /// Stable name; never reused.
+    pub code: &'static str,
+    /// How soon somebody must act, unless the configuration sets another severity.
+    pub severity: Severity,
+    /// How long the check must fire before its alert is due, unless the configuration sets another hold.
+    pub hold: Duration,
+    /// What is wrong and what that means for clients: the summary of the alert. It contains no values.
+    pub summary: &'static str,
+    /// Codes of the checks that this one explains while it fires: their alerts are inhibited, and the status page folds them
+    /// under this one. This holds within a shard: see [`Check::explains_in_every_shard`].
+    pub explains: &'static [&'static str],
+    /// What to do, in Markdown: the page in `docs/runbooks`, followed by the templates of the steps.
+    pub runbook: &'static str,
+    /// The check whose runbook has the steps for the situations that its own lacks.
+    #[doc(hidden)]
+    pub shares_steps_of: Option<&'static str>,
+    /// Which nodes must have replied.
+    pub required_replies: RequiredReplies,
+    /// What the check reads, if some servers do not have it: the check is not applicable there.
+    pub sources: &'static [Source],
+    /// Evaluates the check.
+    pub evaluate: fn(&Context<'_>) -> CheckState,
+    /// The keys below `limits` that it reads, and `expect` if it reads that section.
+    #[doc(hidden)]
+    pub limits: &'static [&'static str],
+    /// The metrics that show its problem, without the prefix `rediscluster_`.
+    #[doc(hidden)]
+    pub metrics: &'static [&'static str],
+    /// The check that reports the same problem if both have a finding in one shard. Either alert can be the first, so neither can
+    /// inhibit the other. They share a group in Alertmanager.
+    #[doc(hidden)]
+    pub shares_page_with: Option<&'static str>,
+    /// Whether commands of clients fail or wait while it fires. Among checks of one priority, these come first.
+    #[doc(hidden)]
+    pub hurts_clients: bool,
+    /// Whether it explains findings in every shard.
+    #[doc(hidden)]
+    pub is_cluster_wide: bool,
+    /// Whether its findings in a shard are explained only by findings in the same shard, even if their check is cluster-wide.
+    #[doc(hidden)]
+    pub has_local_causes: bool,
+    /// The checks whose alerts Alertmanager inhibits in the same shard, if this check is newer than they are. Alert rules of older
+    /// versions have no alert for it, so the exporter never holds back an alert because of it. Unlike `explains`, this does not
+    /// make its own alert last longer.
+    #[doc(hidden)]
+    pub inhibits: &'static [&'static str],
+    /// How long it must be clear before its alert ends, if its values fluctuate around their limit, or if it cannot evaluate a
+    /// node that saves its dataset.
+    #[doc(hidden)]
+    pub min_clear_time: Duration,
+    /// Whether a problem counts only if two polls in a row show it. The check is unknown if a node has missed the first of them.
+    #[doc(hidden)]
+    pub needs_two_polls: bool,
+    /// Whether its alert fires only while no other exporter finds it clear.
+    #[doc(hidden)]
+    pub needs_all_exporters: bool,
+    /// Whether some of its findings report only planned work. Their alerts have the label `planned`.
+    #[doc(hidden)]
+    pub reports_planned_work: bool,
+    /// Whether it needs no majority once the cluster has dissolved.
+    #[doc(hidden)]
+    pub reports_dissolved_cluster: bool,
+    /// Whether its steps are written for slots with two primaries.
+    #[doc(hidden)]
+    pub ends_split_brain: bool,
+    /// Whether its steps bring back the votes for failovers. They are shown whatever other findings guard.
+    #[doc(hidden)]
+    pub restores_votes: bool,
+    /// Whether these nodes explain a finding, so that the steps for their group repair it.
+    #[doc(hidden)]
+    pub is_explained_by: Option<fn(&Finding, &AwayNodes<'_>) -> bool>,
+    /// Joins those of its findings that are one problem although no node is away.
+    #[doc(hidden)]
+    pub join_findings: Option<fn(&Context<'_>, &mut [Finding])>,
+    /// Whether a finding has a cause of its own, although this other check explains findings of its check.
+    #[doc(hidden)]
+    pub has_own_cause: fn(&Finding, &Check) -> bool,
+    /// Whether its alert tells that the nodes of its findings have failed.
+    #[doc(hidden)]
+    pub reports_failed_nodes: bool,
+    /// Whether its findings can close only because they are old. The problem has not ended then.
+    #[doc(hidden)]
+    pub expires: bool,
+    /// What its findings are about, as far as that limits the changes which are shown with them.
+    #[doc(hidden)]
+    pub symptom: Symptom,
+    /// What polls query only for this check.
+    #[doc(hidden)]
+    pub extra_query: Option<ExtraQuery>,
+    /// What it does if the exporter may not run CONFIG GET.
+    #[doc(hidden)]
+    pub without_settings: Option<SettingsUse>,
+    /// What pasted text can decide; `None` if the check needs a second poll, the settings or all nodes.
+    #[doc(hidden)]
+    pub in_paste: Option<(Reads, Clearing)>,
+    /// What a pasted `cluster_state` shows about it.
+    #[doc(hidden)]
+    pub cluster_state: ClusterStateUse,
+}
+
+/// What the findings of a check are about.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Symptom {
+    /// Clients wait. Work that takes little time is a coincidence then.
+    Slowness,
+    /// A replica lacks data. Forks and syncs follow from that.
+    Replication,
+    Other,
+}
+
+/// A query that polls send only for some checks.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ExtraQuery {
+    /// The statistics of the slots on the nodes of its findings.
+    HotSlots,
+    /// The clients that a previous primary redirects, if the check is enabled.
+    RedirectedClients,
+    /// The names of the users, if the check is enabled.
+    UserNames,
+}
+
+/// Changes to a check by the configuration. Entry of `checks:`.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Deserialize)]
+#[serde(deny_unknown_fields, default)]
+pub struct CheckSettings {
+    /// `false`: the check is neither evaluated nor shown.
+    #[serde(deserialize_with = "units::switch")]
+    pub enabled: Option<bool>,
+    /// Replaces the severity of the table.
+    #[serde(deserialize_with = "units::severity")]
+    pub severity: Option<Severity>,
+    /// Replaces the hold of the table.
+    #[doc(hidden)]
+    #[serde(deserialize_with = "units::hold")]
+    pub hold: Option<Duration>,
+}
+
+/// How much of a hold may be missing. Polls start a little late, so the one that ends a hold would miss it every other time.
+pub const POLL_JITTER: Duration = Duration::from_millis(500);
+
+impl Check {
+    /// The section *Steps* of its runbook, which has the templates of the steps.
+    #[doc(hidden)]
+    pub fn step_templates(&self) -> &'static str {
+        self.runbook.split_once("\n## Steps\n").map_or("", |(_, templates)| templates)
+    }
+
+    /// The part of its runbook that is written for people.
+    pub(crate) fn runbook_without_templates(&self) -> &'static str {
+        self.runbook.split_once("\n## Steps\n").map_or(self.runbook, |(page, _)| page)
+    }
+
+    /// Whether both are the same row.
+    #[doc(hidden)]
+    pub fn is(&self, other: &Self) -> bool {
+        self.code == other.code
+    }
+
+    /// The name of its problem, such as `Split brain`. The summary of each check begins with one.
+    #[doc(hidden)]
+    pub fn name_problem(&self) -> &'static str {
+        self.summary.split(':').next().unwrap_or(self.code)
+    }
+
+    /// The problem of a finding and its nodes, in words that stay true after its end: `Failed node (10.0.0.1:6379)`.
+    #[doc(hidden)]
+    pub fn write_title(&self, finding: &Finding, view: &ClusterView) -> String {
+        let name = finding.title.unwrap_or(self.name_problem());
+        let owners = view.owners().filter(|owner| Some(&owner.shard) == finding.subject.shard.as_ref());
+        let nodes = match &finding.subject.nodes[..] {
+            [] => join_first(owners, 2),
+            labels => join_first(labels, 2),
+        };
+        match view.add_host_names(&nodes) {
+            named if named.is_empty() => name.to_owned(),
+            named if named == nodes => format!("{name} ({nodes})"),
+            named => format!("{name}: {named}"),
+        }
+    }
+
+    /// The same for the group of the finding, if it has one.
+    #[doc(hidden)]
+    pub fn write_title_of_group(&self, finding: &Finding, view: &ClusterView) -> String {
+        finding.group.as_ref().map_or_else(|| self.write_title(finding, view), |group| group.title.clone())
+    }
+
+    /// Whether nodes that are away can cause its findings.
+    #[doc(hidden)]
+    pub fn follows_absences(&self) -> bool {
+        self.is_explained_by.is_some()
+    }
+
+    /// Its configured severity; `None` if it is disabled.
+    #[doc(hidden)]
+    pub fn find_severity(&self, overrides: &BTreeMap<String, CheckSettings>) -> Option<Severity> {
+        let configured = overrides.get(self.code).copied().unwrap_or_default();
+        configured.enabled.unwrap_or(true).then(|| configured.severity.unwrap_or(self.severity))
+    }
+
+    /// Its configured hold.
+    #[doc(hidden)]
+    pub fn find_hold(&self, overrides: &BTreeMap<String, CheckSettings>) -> Duration {
+        overrides.get(self.code).and_then(|configured| configured.hold).unwrap_or(self.hold)
+    }
+
+    /// Whether this check explains findings of `effect` in every shard. All other causes explain only findings in their own
+    /// shard, and those that concern no single shard.
+    pub fn explains_in_every_shard(&self, effect: &Self) -> bool {
+        self.is_cluster_wide && !effect.has_local_causes
+    }
+
+    /// Whether a finding of this check in any of these shards explains one of `effect`.
+    #[doc(hidden)]
+    pub fn explains_from(&self, shards: &BTreeSet<&str>, effect: &Self, effect_shard: &str) -> bool {
+        let closest = shards.get(effect_shard).or(shards.first());
+        closest.is_some_and(|shard| self.explains_finding(shard, effect, effect_shard))
+    }
+
+    /// Whether a finding of this check explains one of `effect`. The shards are empty for findings that concern no single
+    /// shard.
+    pub fn explains_finding(&self, shard: &str, effect: &Self, effect_shard: &str) -> bool {
+        let same_shard = effect_shard.is_empty() || effect_shard == shard;
+        self.explains.contains(&effect.code) && (same_shard || self.explains_in_every_shard(effect))
+    }
+}
+
+/// Creates a row of the table. The first five fields are required. By default, a check explains no
+/// other, needs the reply of any node, and applies to all servers. The build fails without its runbook, or without the
+/// templates of its steps next to its source file.
+macro_rules! check {
+    (
+        code: $code:literal, severity: $severity:expr, hold: $hold:expr, summary: $summary:expr,
+        evaluate: $evaluate:expr, $($field:ident: $value:expr,)*
+    ) => {
+        Check {
+            $($field: $value,)*
+                ..Check {
+                code: $code,
+                severity: $severity,
+                hold: $hold,
+                summary: $summary,
+                evaluate: $evaluate,
+                runbook: concat!(
+                    include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/runbooks/", $code, ".md")),
+                    "\n## Steps\n\nThis section has the details of a finding, and the ",
+                    "[templates](procedures.md#how-to-read-the-steps) from which the exporter writes its steps.\n\n",
+                    include_str!(concat!($code, ".steps.md")),
+                ),
+                explains: &[],
+                limits: &[],
+                metrics: &[],
+                shares_page_with: None,
+                shares_steps_of: None,
+                required_replies: RequiredReplies::AnyNode,
+                sources: &[],
+                hurts_clients: matches!($severity, Severity::P1),
+                is_cluster_wide: false,
+                has_local_causes: false,
+                inhibits: &[],
+                min_clear_time: std::time::Duration::ZERO,
+                needs_two_polls: false,
+                needs_all_exporters: false,
+                reports_planned_work: false,
+                reports_dissolved_cluster: false,
+                ends_split_brain: false,
+                restores_votes: false,
+                is_explained_by: None,
+                join_findings: None,
+                has_own_cause: |_, _| false,
+                reports_failed_nodes: false,
+                expires: false,
+                symptom: Symptom::Other,
+                extra_query: None,
+                without_settings: None,
+                in_paste: None,
+                cluster_state: ClusterStateUse::Unrelated,
+            }
+        }
+    };
+}
+pub(in crate::checks) use check;

@@ -1,0 +1,178 @@
+//! A node uses more than the limit's share of the memory that it may use.
+//!
+//! For a primary this is its `maxmemory`, compared with the memory that it cannot free by evicting keys: all of it under
+//! `noeviction`, under `volatile-*` the share of its keys without a TTL, and always the buffers of clients and other memory
+//! that is no data. Once that reaches 100 %, the server refuses writes. Its used memory counts as the server counts it,
+//! without replica buffers and the AOF buffer.
+//!
+//! All nodes of a machine share its memory: their RSS, and what their child processes copied, is compared with `host_memory_bytes` or with the memory that INFO
+//! reports. Nodes that are full to their `maxmemory` do not grow any more, so they may fill the machine further than others:
+//! a cache that stays at its `maxmemory` and evicts is healthy.
+//!
+//! In a container INFO reports the memory of the machine, so `host_memory_bytes` must be set to the limit of the pod;
+//! `config_risky` reports nodes whose limit is not known.
+
+use super::host_parts::PartKind::CopiedPages;
+use super::large_buffers::LARGE_SHARE;
+use super::steps_for_full_memory::{with_steps_for_full_host, with_steps_for_full_memory};
+use crate::checks::prelude::*;
+use crate::checks::requests::rate_of_refusals;
+use crate::model::eviction::Eviction;
+use crate::model::hosts::Host;
+use crate::model::replying_node::buffer_kinds::BufferKind;
+
+pub static CHECK: Check = check! {
+    code: "memory_exhaustion",
+    severity: Severity::P1,
+    hold: minutes(5),
+    summary: "Memory almost full: a node will soon refuse writes or be killed.",
+    evaluate: evaluate,
+    explains: &["eviction_pressure"],
+    sources: &[Source::Info("used_memory"), Source::Info("total_system_memory")],
+    min_clear_time: minutes(2),
+    in_paste: Some((Reads::Info, Clearing::Always)),
+    limits: &["memory_used_ratio", "host_memory_bytes"],
+    metrics: &["node_memory_used_bytes", "node_memory_limit_bytes"],
+};
+
+/// Share of the machine's memory that nodes may use if their `maxmemory` stops them there. The rest is for the system and for
+/// the pages that a fork copies.
+const MAX_BOUNDED_SHARE: f64 = 0.95;
+
+fn evaluate(context: &Context<'_>) -> CheckState {
+    let primaries = context.replying_nodes().filter(has_limit).map(|node| evaluate_node(context, node));
+    let hosts = context.hosts().all.iter().flat_map(|host| {
+        // Nodes with a limit are evaluated by it: enough memory of the machine does not make them clear.
+        let have_limits = host.nodes.iter().all(has_limit);
+        let results = evaluate_host(context, host).into_iter();
+        results.filter(move |result| !have_limits || is_firing(result))
+    });
+    CheckState::combine(primaries.chain(hosts))
+}
+
+fn has_limit(node: &Node<'_>) -> bool {
+    node.member.is_primary() && node.maxmemory().is_some()
+}
+
+fn is_firing(state: &CheckState) -> bool {
+    !state.findings().is_empty()
+}
+
+fn evaluate_node(context: &Context<'_>, node: Node<'_>) -> CheckState {
+    let (Some(limit), Some(used), Some(policy)) =
+        (node.maxmemory(), node.counted_memory(), node.text("maxmemory_policy"))
+    else {
+        return Unknown(format!("{node} does not report its memory"));
+    };
+    let needs_ttl = Eviction::parse(policy) == Eviction::KeysWithTtl;
+    let evictable = node.evictable_share(policy);
+    let (buffers, keys_to_keep) = node.measure_kept_memory(used, evictable);
+    let (share, allowed) = (used as f64 / limit as f64, context.limits.memory_used_ratio);
+    if (buffers as f64 + keys_to_keep) / limit as f64 <= allowed {
+        return Clear;
+    }
+    if needs_ttl && node.member.keys().is_none() {
+        return Unknown(format!("{node} does not report how many of its keys can be evicted"));
+    }
+    let eviction = if evictable <= 0.0 && needs_ttl {
+        format!("None of its keys has a TTL, so it evicts nothing ({policy}) and refuses writes when full")
+    } else if evictable <= 0.0 {
+        format!("It evicts nothing ({policy}) and refuses writes when full")
+    } else if buffers as f64 > keys_to_keep {
+        "It evicts keys to make room, and refuses writes when none is left".to_owned()
+    } else {
+        let share = evictable * 100.0;
+        format!(
+            "It can evict only the {share:.2} % of its keys that have a TTL ({policy}) and refuses writes when full"
+        )
+    };
+    let client_buffers = Some(node.measure_buffer(BufferKind::Clients));
+    let client_buffers = client_buffers.filter(|size| *size as f64 > limit as f64 * LARGE_SHARE);
+    let refusals = rate_of_refusals(context, node, "OOM").filter(|rate| *rate > 0.0);
+    let state = match refusals {
+        Some(rate) => format!("{node} is out of memory and refuses {rate:.1} writes/s: it"),
+        None => format!("Memory {:.0} % full, more than {:.0} %: {node}", share * 100.0, allowed * 100.0),
+    };
+    let summary = format!(
+        "{state} uses {} of its maxmemory of {}. {eviction}.",
+        format_bytes(used),
+        format_bytes(limit)
+    );
+    let finding = Finding {
+        title: refusals.map(|_| "Full memory"),
+        ..Finding::new(Subject::node(node.member), summary)
+    }
+    .with_fluctuation(Gauge)
+    .with_evidence("used", Bytes(used))
+    .with_evidence("maxmemory", Bytes(limit))
+    .with_evidence("share", Ratio(share))
+    .with_evidence("limit", Ratio(allowed))
+    .with_evidence("policy", policy)
+    .with_evidence("evictable", Ratio(evictable))
+    .with_optional_evidence("client_buffers", client_buffers.map(Bytes));
+    with_steps_for_full_memory(context, finding, node).into()
+}
+
+/// Evaluates the nodes that announce one address: together, or one by one if they may run on different machines.
+fn evaluate_host(context: &Context<'_>, host: &Host<'_>) -> Vec<CheckState> {
+    let together = evaluate_machine(context, host, &host.nodes);
+    if host.is_machine || host.nodes.len() == 1 {
+        return vec![together];
+    }
+    let each = host.nodes.iter().map(|node| evaluate_machine(context, host, &[*node])).collect_vec();
+    let sizes = host.nodes.iter().filter_map(|node| node.unsigned("total_system_memory"));
+    let are_different_machines = sizes.collect::<BTreeSet<_>>().len() > 1;
+    if are_different_machines || each.iter().any(is_firing) || !is_firing(&together) {
+        return each;
+    }
+    vec![Unknown(format!(
+        "the nodes at {} would fill one machine, and may run on several: cluster-announce-ip is set, or not readable",
+        host.name
+    ))]
+}
+
+fn evaluate_machine(context: &Context<'_>, host: &Host<'_>, nodes: &[Node<'_>]) -> CheckState {
+    let resident = nodes.iter().filter_map(|node| Some((*node, node.unsigned("used_memory_rss")?)));
+    let used =
+        resident.map(|(node, rss)| (node, rss.saturating_add(CopiedPages.measure(node)))).collect_vec();
+    let Some(memory) = context.hosts().memory_size(nodes).filter(|_| !used.is_empty()) else {
+        return Unknown(format!("the memory size of {} is not known", host.name));
+    };
+    let total = used.iter().map(|(_, rss)| *rss).fold(0, u64::saturating_add);
+    let (share, allowed) = (total as f64 / memory as f64, context.limits.memory_used_ratio);
+    let growth = nodes.iter().try_fold(0u64, |sum, node| Some(sum.saturating_add(possible_growth(*node)?)));
+    let at_most = growth.map(|growth| total.saturating_add(growth) as f64);
+    if share <= allowed || at_most.is_some_and(|bytes| bytes <= memory as f64 * MAX_BOUNDED_SHARE) {
+        return Clear;
+    }
+    let verb = choose_form(used.len(), "uses", "use");
+    let victim = choose_form(used.len(), "this node", "one of them");
+    let summary = format!(
+        "Memory {:.0} % full, more than {:.0} %: {} on {} {verb} {} of its {}. The kernel may kill {victim}.",
+        share * 100.0,
+        allowed * 100.0,
+        format_count(used.len(), "node"),
+        host.name,
+        format_bytes(total),
+        format_bytes(memory)
+    );
+    let nodes = used.iter().map(|(node, _)| *node).collect_vec();
+    let copied = nodes.iter().map(|node| CopiedPages.measure(*node)).fold(0, u64::saturating_add);
+    let each = used.iter().map(|(node, rss)| (node, Bytes(*rss)));
+    let finding = Finding::new(Subject::nodes(&nodes), summary)
+        .with_fluctuation(Gauge)
+        .with_evidence("host", host.name)
+        .with_evidence("rss", Bytes(total.saturating_sub(copied)))
+        .with_optional_evidence("copied_pages", (copied > 0).then_some(Bytes(copied)))
+        .with_evidence("host_memory", Bytes(memory))
+        .with_evidence("share", Ratio(share))
+        .with_evidence("limit", Ratio(allowed))
+        .with_map("nodes", each);
+    let excess = total.saturating_sub((memory as f64 * allowed) as u64);
+    with_steps_for_full_host(context, finding, &nodes, (memory, excess)).into()
+}
+
+/// Bytes that a node can still use before its `maxmemory` stops it; `None` if it has no limit.
+fn possible_growth(node: Node<'_>) -> Option<u64> {
+    Some(node.maxmemory()?.saturating_sub(node.counted_memory()?))
+}

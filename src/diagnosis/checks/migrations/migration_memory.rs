@@ -1,0 +1,53 @@
+//! The memory of a node that receives slots.
+
+use crate::checks::prelude::*;
+
+/// The memory that counts when a node receives slots.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum MigrationMemory {
+    /// The node may evict any key (`allkeys-*`): it is always at `maxmemory`, and makes space.
+    Evicts,
+    /// Its `maxmemory`, compared with what the server itself counts as used.
+    OfNode {
+        /// Bytes in use.
+        used: u64,
+        /// Bytes that it may use.
+        size: u64,
+    },
+    /// Without `maxmemory`: the memory of its host.
+    OfHost {
+        /// Resident bytes of all nodes there.
+        used: u64,
+        /// Bytes that they may use together.
+        size: u64,
+        /// Number of nodes that share it.
+        nodes: usize,
+    },
+}
+
+impl MigrationMemory {
+    /// Bytes in use, and bytes that may be used; `None` for a node that makes space.
+    pub fn used_and_size(self) -> Option<(u64, u64)> {
+        match self {
+            Self::Evicts => None,
+            Self::OfNode { used, size } | Self::OfHost { used, size, .. } => Some((used, size)),
+        }
+    }
+}
+
+/// The memory that counts when a node receives slots; `None` if it does not report it.
+pub fn estimate_migration_memory(context: &Context<'_>, node: Node<'_>) -> Option<MigrationMemory> {
+    let Some(maxmemory) = node.maxmemory() else {
+        let (used, size) = context.hosts().host_memory(node.member)?;
+        let nodes = context
+            .hosts()
+            .host(node.member)
+            .filter(|host| host.is_machine)
+            .map_or(1, |host| host.nodes.len());
+        return Some(MigrationMemory::OfHost { used, size, nodes });
+    };
+    if node.snapshot.is_cache() {
+        return Some(MigrationMemory::Evicts);
+    }
+    Some(MigrationMemory::OfNode { used: node.counted_memory()?, size: maxmemory })
+}

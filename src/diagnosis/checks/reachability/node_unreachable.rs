@@ -1,0 +1,172 @@
+//! A node does not reply to this exporter, although no majority flags it as FAIL. If no peer flags it, the fault is between
+//! exporter and node: the network, the client port or the credentials. If some peers flag it, the finding contains their
+//! number. A node that replies, but not at the address that it announces, is reported, too. So is a node that replies on
+//! the old connection and has failed two probes with a new one.
+//!
+//! Other checks report failed nodes (`node_failed`), entries of removed nodes (`ghost_nodes`) and nodes that refuse
+//! commands or reply only to a single PING (`view_incomplete`). A node that is loading does reply. A node that died is flagged as
+//! PFAIL after its node timeout and as FAIL soon after, within the hold.
+
+use super::flagged_by::find_flagging_peers;
+use crate::checks::addresses::{InternalAddresses, find_wrong_address};
+use crate::checks::connections::{ConnectFailure, find_failed_probes, is_at_connection_limit};
+use crate::checks::membership::is_forgotten_by_most;
+use crate::checks::node_states::describe_last_work;
+use crate::checks::prelude::*;
+use crate::model::errors::{ErrorCause, QueryError};
+
+/// The situation in which new connections to most nodes fail because of a password or a certificate.
+const CREDENTIALS_OUTDATED: &str = "credentials_outdated";
+
+/// The situation in which a node does not reply to the exporter in time.
+const NO_REPLY: &str = "no_reply";
+
+pub static CHECK: Check = check! {
+    code: "node_unreachable",
+    severity: Severity::P2,
+    hold: minutes(1),
+    summary: "Unreachable node: the exporter gets no reply or no new connection, but no majority flags it as FAIL.",
+    evaluate: evaluate,
+    is_explained_by: Some(is_explained_by),
+    has_own_cause: |finding, cause| {
+        cause.follows_absences()
+            && [situation::LOGIN_REJECTED, CREDENTIALS_OUTDATED].contains(&finding.situation)
+    },
+    symptom: Symptom::Slowness,
+    metrics: &["node_up", "node_connect_up"],
+};
+
+fn is_explained_by(finding: &Finding, away: &AwayNodes<'_>) -> bool {
+    [NO_REPLY, situation::NO_CONNECTION].contains(&finding.situation) && away.has_subject(finding)
+}
+
+fn evaluate(context: &Context<'_>) -> CheckState {
+    let internal = InternalAddresses::find(context).filter(|internal| internal.concerns_all);
+    let (logins, refusing) = find_refused_logins(context).unzip();
+    let refusing = BTreeSet::from_iter(refusing.into_iter().flatten().map(|member| member.id));
+    let (mut findings, mut hidden) = (Vec::from_iter(logins), Vec::new());
+    for member in context.view.members.iter().filter(|member| !refusing.contains(&member.id)) {
+        let Some(finding) = evaluate_member(context, member) else { continue };
+        let is_alive = member.flagged_by == 0 && finding.situation == situation::NO_CONNECTION;
+        if internal.is_some() && is_alive && member.has_connect_failure() {
+            hidden.push(member);
+        } else {
+            findings.push(finding);
+        }
+    }
+    if let (Some(internal), Some(first)) = (internal, hidden.first()) {
+        let summary = format!(
+            "Internal addresses: {} {first} that the exporter cannot connect to, as in Docker \
+             or behind NAT. {} alive: the exporter needs an address_map.",
+            format_count_with(hidden.len(), "node announces the address", "nodes announce addresses such as"),
+            choose_form(hidden.len(), "Its peers see it", "Their peers see them")
+        );
+        // The evidence is that of the node in the summary.
+        let evidence = evaluate_member(context, first).map(|own| own.evidence).unwrap_or_default();
+        let finding = Finding { evidence, ..Finding::new(Subject::nodes(&hidden), summary) };
+        findings.insert(0, internal.describe(finding));
+    }
+    CheckState::from_findings(findings)
+}
+
+fn evaluate_member(context: &Context<'_>, member: &Member) -> Option<Finding> {
+    let wrong_address = find_wrong_address(context, member).filter(|wrong| wrong.error.is_some());
+    let Some(error) = member.query_error().or_else(|| wrong_address.as_ref()?.error) else {
+        return evaluate_probes(context, member);
+    };
+    let has_replied = matches!(error, QueryError::Loading(_) | QueryError::Denied(_))
+        || member.error_cause() == Some(ErrorCause::RepliesCutOff);
+    if has_replied || member.is_failed || is_forgotten_by_most(context, member) || member.is_loading() {
+        return None;
+    }
+    let not_flagging = count_not_flagging(context, member);
+    let flagged = find_flagging_peers(context, member.id, FailureFlag::Pfail).count;
+    let flagging = format_count_with(flagged, "peer flags", "peers flag");
+    let peers = match (not_flagging, flagged) {
+        (alive, 0) => format!("{} it alive", format_count_with(alive, "peer sees", "peers see")),
+        (0, _) => format!("{flagging} it as PFAIL or FAIL, but no majority does"),
+        (alive, _) => {
+            format!("{flagging} it as PFAIL or FAIL, {} it alive", format_count_with(alive, "sees", "see"))
+        }
+    };
+    let cause = member.error_cause().or(member.announced_address_cause);
+    let summary = format!("No reply from {member}: {error}; {peers}.{}", describe_last_work(context, member));
+    let finding = build_finding(context, member, summary, error, cause);
+    Some(match wrong_address {
+        Some(wrong_address) => wrong_address.describe(finding),
+        None if cause.is_some_and(ErrorCause::is_missing_reply) => finding.in_situation(NO_REPLY),
+        None => finding.in_situation(find_situation(error).unwrap_or(situation::NO_CONNECTION)),
+    })
+}
+
+/// The finding for a node that replies on the old connection, and takes no new one.
+fn evaluate_probes(context: &Context<'_>, member: &Member) -> Option<Finding> {
+    let ConnectFailure { error, cause } = find_failed_probes(member).filter(|_| !member.is_failed)?;
+    let reason = error.to_string();
+    let summary = format!(
+        "No new connection to {member}: {}. It still replies on the old one, so only new clients can be affected.",
+        reason.trim_end_matches('.')
+    );
+    let situation = match is_at_connection_limit(context, member) {
+        true => "connections_rejected",
+        false => find_situation(error).unwrap_or("no_new_connection"),
+    };
+    // The advice is for the first attempt to reach a seed, and this address has worked.
+    let cause = Some(cause).filter(|_| situation == situation::LOGIN_REJECTED);
+    Some(build_finding(context, member, summary, error, cause).in_situation(situation))
+}
+
+/// The one finding for all nodes that refuse the login of probes, if most do: the exporter's own credentials are outdated then.
+fn find_refused_logins<'a>(context: &Context<'a>) -> Option<(Finding, Vec<&'a Member>)> {
+    let members = context.view.members.iter();
+    let refusing =
+        members.filter(|node| find_failed_probes(node).is_some_and(|it| it.cause.is_login_failure()));
+    let refusing = refusing.collect_vec();
+    if refusing.len() < 2 || refusing.len() * 2 <= context.view.count_reachable() {
+        return None;
+    }
+    let ConnectFailure { error, cause } = find_failed_probes(refusing[0])?;
+    let summary = format!(
+        "New logins fail on {} nodes ({}). The exporter will be locked out when its old connections end.",
+        refusing.len(),
+        error.to_string().trim_end_matches('.')
+    );
+    let finding = build_finding(context, refusing[0], summary, error, Some(cause));
+    Some((
+        Finding { subject: Subject::nodes(&refusing), ..finding }.in_situation(CREDENTIALS_OUTDATED),
+        refusing,
+    ))
+}
+
+fn count_not_flagging(context: &Context<'_>, member: &Member) -> usize {
+    context.view.peer_rows(member.id).filter(|(_, row)| !row.is_flagged()).count()
+}
+
+fn build_finding(
+    context: &Context<'_>,
+    member: &Member,
+    summary: String,
+    error: &QueryError,
+    cause: Option<ErrorCause>,
+) -> Finding {
+    let flagging = find_flagging_peers(context, member.id, FailureFlag::Pfail);
+    let caused_by = is_at_connection_limit(context, member).then_some("clients_near_limit");
+    Finding { caused_by, ..Finding::new(Subject::node(member), summary) }
+        .with_evidence("error_kind", error.kind())
+        .with_evidence("error", error.to_string())
+        .with_optional_evidence("advice", cause.and_then(ErrorCause::advice))
+        .with_word("KIND", member.find_script_kind())
+        .with_evidence("held_alive_by", Count(count_not_flagging(context, member) as u64))
+        .with_evidence("suspected_by", flagging.labels())
+        .with_optional_evidence("and_more", flagging.unnamed_count())
+}
+
+/// The situation of a node that has replied with this error; `None` for errors without a reply.
+fn find_situation(error: &QueryError) -> Option<&'static str> {
+    match error {
+        QueryError::Busy(_) => Some("busy_script"),
+        QueryError::Auth(_) | QueryError::Tls(_) => Some(situation::LOGIN_REJECTED),
+        QueryError::Rejected(_) => Some("connections_rejected"),
+        _ => None,
+    }
+}

@@ -1,0 +1,160 @@
+//! Fewer voting primaries than a majority are alive and reach each other. A failover needs the votes of a majority, so none
+//! can happen, and the next failed primary has no successor.
+//!
+//! Which nodes reach each other is taken from their node tables. A voter that does not reply to this exporter counts if a
+//! voter of the group sees it alive: then only the exporter's network is at fault. A lost quorum is reported even if only a
+//! minority replies, since a minority is all that is left. The check is clear only if a majority replied. It is unknown while
+//! the voters only have an old address of each other: `address_lost` reports that, with the way back.
+
+use super::bus_links::find_unannounced_bus_port;
+use crate::checks::addresses::find_outdated_addresses;
+use crate::checks::data_loss::{find_silent_copies, is_file_preferred, persistence_at_failure};
+use crate::checks::failover::group_candidates;
+use crate::checks::prelude::*;
+use crate::model::persistence::Persistence;
+use crate::shard::{Presence, Votes};
+
+/// The role of the voting primaries that are down while the quorum is lost.
+const DOWN: &str = "DOWN";
+
+pub static CHECK: Check = check! {
+    code: "quorum_lost",
+    severity: Severity::P1,
+    hold: seconds(15),
+    summary: "Quorum lost: too few voting primaries reach each other, so no failover can happen.",
+    evaluate: evaluate,
+    explains: &["failover_stalled", "view_incomplete", "partitioned", "commands_refused", "node_unreachable"],
+    required_replies: RequiredReplies::Nothing,
+    sources: &[Source::Gossip],
+    is_cluster_wide: true,
+    restores_votes: true,
+    in_paste: Some((Reads::AllSlots, Clearing::Always)),
+    cluster_state: ClusterStateUse::ExplainsFailAndClearedByOk,
+    is_explained_by: Some(is_explained_by),
+    metrics: &["voting_primaries_reachable", "quorum_size"],
+};
+
+/// Its steps become those of the group. In a split brain they cannot, because they do not hold the losers.
+fn is_explained_by(finding: &Finding, away: &AwayNodes<'_>) -> bool {
+    let is_split = !away.view.coverage.conflicting.is_empty();
+    let needs_own_steps = [DOWN, role::WRONG].iter().any(|role| !finding.nodes_with_role(role).is_empty());
+    !(is_split && needs_own_steps) && (away.has_role(finding, DOWN) || away.has_role(finding, role::CUTOFF))
+}
+
+fn evaluate(context: &Context<'_>) -> CheckState {
+    let view = context.view;
+    let voters = view.voting_primaries().count();
+    if view.partitions.is_empty() {
+        return Unknown("no node reported which peers it reaches".to_owned());
+    }
+    if voters == 0 {
+        return Unknown("no primary owns slots, so there are no voters".to_owned());
+    }
+    let reachable = Votes::from_best_side(view);
+    let mut moved = find_outdated_addresses(context);
+    moved.retain(|node| view.is_voting_primary(node.member.id));
+    let missing = moved.iter().filter(|node| !reachable.contains(node.member.id)).count();
+    if (1..=missing).contains(&reachable.count_missing()) {
+        let primaries = format_count_with(
+            moved.len(),
+            "live voting primary has a new address",
+            "live voting primaries have new addresses",
+        );
+        return Unknown(format!("{primaries}: see address_lost"));
+    }
+    let lost = (!reachable.has_quorum()).then(|| build_finding(context, &reachable, voters));
+    context.clear_only_with_majority(lost)
+}
+
+fn describe_state(view: &ClusterView, voter: &Member) -> String {
+    let words = match voter.is_up() {
+        _ if view.is_pasted => "",
+        true => "answers, ",
+        false => "does not answer, ",
+    };
+    format!("{words}suspected by {}", format_count(voter.flagged_by, "peer"))
+}
+
+fn build_finding(context: &Context<'_>, reachable: &Votes, voters: usize) -> Finding {
+    let quorum = reachable.count_needed();
+    let all = context.view.voting_members().sorted_by_key(|voter| &voter.label);
+    let (present, missing): (Vec<_>, Vec<_>) = all.partition(|voter| reachable.contains(voter.id));
+    let primaries = format_count_with(voters, "voting primary", "voting primaries");
+    let verb = choose_form(reachable.count(), "is", "are");
+    let summary = format!(
+        "Quorum lost: only {} of {primaries} {verb} reachable, so no failover can happen. \
+         Required: {quorum}; missing: {}.",
+        reachable.count(),
+        missing.iter().join(", ")
+    );
+    // They run, but the others cannot reach them.
+    let (cut_off, down): (Vec<&Member>, Vec<&Member>) = missing.iter().partition(|member| member.is_up());
+    let (mut wrong, mut ports) = (Vec::new(), Vec::new());
+    for member in &context.view.members {
+        if let Some(port) = find_unannounced_bus_port(context, member, true) {
+            wrong.push(member);
+            ports.push(port.to_string());
+        }
+    }
+    let finding = Finding::new(Subject::cluster(), summary)
+        .with_evidence("voters", Count(voters as u64))
+        .with_evidence("quorum", Count(quorum as u64))
+        .with_list("present", present)
+        .with_map("missing", missing.iter().map(|voter| (voter, describe_state(context.view, voter))))
+        .with_list("missing_that_reply", &cut_off)
+        .with_nodes(
+            role::CUTOFF,
+            context
+                .view
+                .voting_members()
+                .filter(|voter| {
+                    // With as many votes on both sides, the one that counts as reachable may be the one that is cut off.
+                    cut_off.iter().any(|it| it.id == voter.id)
+                        || context.view.find_presence(voter) == Presence::CutOff
+                })
+                .sorted_by_key(|voter| &voter.label),
+        )
+        .with_nodes(role::WRONG, wrong)
+        .with_words("LISTENING_PORT", ports);
+    add_recovery(context, finding, &down)
+}
+
+/// Adds how the primaries that are `down` come back. A silent one may still run, and is resumed. Of the stopped ones, only one that
+/// is known to write an AOF has all of its keys on disk. Any other may come back empty or with old keys, and its replicas would
+/// copy that: so a replica with newer keys takes over first.
+fn add_recovery(context: &Context<'_>, finding: Finding, down: &[&Member]) -> Finding {
+    let (stopped, silent): (Vec<&Member>, Vec<&Member>) =
+        down.iter().partition(|primary| context.view.find_presence(primary) == Presence::Stopped);
+    let (mut to_start, mut to_promote, mut to_bring_back) = (Vec::new(), Vec::new(), Vec::new());
+    for primary in stopped {
+        // Another server has its address, so its files are probably gone.
+        let has_files = primary.has_its_address();
+        if has_files && persistence_at_failure(context, primary) == Some(Persistence::EveryWrite) {
+            to_start.push(primary);
+            continue;
+        }
+        let replicas = group_candidates(context, primary);
+        let cut_off = replicas.without_votes.iter().filter(|replica| replica.count_shard_keys() > Some(0));
+        let best = replicas
+            .with_keys
+            .iter()
+            .chain(cut_off)
+            .chain(&replicas.with_old_keys)
+            .find(|replica| !is_file_preferred(context, primary, replica));
+        match (best, find_silent_copies(context, primary).first()) {
+            (Some(replica), _) => to_promote.push(*replica),
+            (None, Some(replica)) if has_files => to_bring_back.push(*replica),
+            (None, _) => to_start.extend(has_files.then_some(primary)),
+        }
+    }
+    let replaced = to_promote.iter().filter_map(|replica| context.view.primary_of(replica));
+    let indirect = to_start.iter().flat_map(|primary| group_candidates(context, primary).indirect);
+    finding
+        .with_nodes(DOWN, down.iter().copied())
+        .with_nodes("UNRESPONSIVE", silent)
+        .with_nodes(role::UNSAVED, indirect)
+        .with_nodes("MISSING", to_start)
+        .with_nodes("REPLACED", replaced.filter(|primary| primary.has_its_address()))
+        .with_nodes(role::REPLICA, to_promote)
+        .with_nodes(role::SILENT, to_bring_back)
+}

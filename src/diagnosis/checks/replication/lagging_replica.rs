@@ -1,0 +1,74 @@
+//! A replica with its lag, as both checks of the lag see it.
+
+use crate::checks::prelude::*;
+use crate::model::node_snapshot::ConnectedReplica;
+use crate::trackers::replication::{LagDetails, LagSource, ReplicationLag};
+
+/// Seconds without an acknowledgement after which a replica counts as frozen. Replicas acknowledge once a second.
+const FROZEN_AFTER_SECONDS: u64 = 3;
+
+/// A replica whose link is up, and whose offset can be compared with that of its primary.
+#[derive(Clone, Copy)]
+pub(super) struct LaggingReplica<'a> {
+    pub(super) member: &'a Member,
+    /// `None` if it does not reply.
+    pub(super) node: Option<Node<'a>>,
+    pub(super) primary: Node<'a>,
+    /// Its line in INFO of the primary.
+    pub(super) connection: Option<&'a ConnectedReplica>,
+    pub(super) lag: ReplicationLag,
+    pub(super) details: LagDetails,
+}
+
+impl<'a> LaggingReplica<'a> {
+    /// `None` if the lag is not known. The last known lag of a replica that does not reply counts while its primary sends to it.
+    fn from_index(context: &Context<'a>, index: usize) -> Option<Self> {
+        let member = &context.view.members[index];
+        let replica = Self {
+            member,
+            node: context.replying_node(member.id),
+            primary: context.replying_node(member.primary?)?,
+            connection: context.view.connection_at_primary(member),
+            lag: find_replication_lag(context, index)?,
+            details: context.history.lag_details.get(index).copied().flatten().unwrap_or_default(),
+        };
+        (replica.is_exact() || replica.connection.is_some()).then_some(replica)
+    }
+
+    /// Whether the lag is from the replica's own offset. Otherwise it is an upper bound.
+    pub(super) fn is_exact(&self) -> bool {
+        self.lag.source == LagSource::ReplicaOffset
+    }
+
+    /// Whether its primary has had no acknowledgement from it for some seconds.
+    pub(super) fn is_frozen(&self) -> bool {
+        self.connection.is_some_and(|line| line.ack_age_seconds >= FROZEN_AFTER_SECONDS)
+    }
+
+    /// Bytes that wait on the primary or in the network.
+    pub(super) fn queued_bytes(&self) -> u64 {
+        self.details.unreceived.unwrap_or(self.lag.bytes)
+    }
+
+    pub(super) fn is_shrinking(&self) -> bool {
+        self.details.rates.is_some_and(|rates| rates.lag_growth() < 0.0)
+    }
+}
+
+/// Evaluates each replica that has not failed and whose link is not down.
+pub(super) fn evaluate_lags<'a>(
+    context: &Context<'a>,
+    mut evaluate: impl FnMut(&Member, Option<LaggingReplica<'a>>) -> CheckState,
+) -> CheckState {
+    let members = context.view.members.iter().enumerate();
+    let replicas = members.filter(|(_, member)| member.role == Some(Role::Replica) && !member.is_failed);
+    CheckState::combine(replicas.map(|(index, member)| match member.link() {
+        Some(link) if !link.up => Clear,
+        _ => evaluate(member, LaggingReplica::from_index(context, index)),
+    }))
+}
+
+/// The replication lag of a member.
+pub fn find_replication_lag(context: &Context<'_>, index: usize) -> Option<ReplicationLag> {
+    *context.history.replication_lags.get(index)?
+}

@@ -1,0 +1,121 @@
+//! Clients get the errors CLUSTERDOWN, OOM, MISCONF or NOREPLICAS: the error counts of a node (INFO errorstats) grew since
+//! the previous poll. A failover causes CLUSTERDOWN for some seconds, which the hold covers.
+//!
+//! Or about half of the requests of a primary fail with any other error, which explains that fewer succeed than usual: see
+//! `trackers::requests`.
+//!
+//! Or primaries refuse all commands, whether clients try or not: see the module `cluster_state`. Or they have paused writes.
+//!
+//! CLUSTERDOWN is the state of the whole cluster, which any node may report: such a finding concerns no single node. If only
+//! a replica replies so, `requests_failing` reports that.
+//!
+//! OOM, MISCONF and NOREPLICAS refuse writes, which only primaries with slots accept. MISCONF also refuses PINGs, which are no
+//! commands of clients, whoever sends them: exporters, liveness probes and connection pools do. They are subtracted.
+
+mod cluster_state;
+pub(super) mod paused_writes;
+
+use super::failure_causes::{evaluate_requests, find_uncounted_errors};
+use super::refusal_rates::{list_paged_refusals, rate_of_refusals};
+use crate::checks::data_loss::find_replicas_that_cannot_save;
+use crate::checks::migrations::explain_by_import;
+use crate::checks::prelude::*;
+use crate::trackers::requests::ErrorLevel;
+
+pub static CHECK: Check = check! {
+    code: "commands_refused",
+    severity: Severity::P1,
+    hold: minutes(1),
+    summary: "Commands refused: a node refuses writes or all commands, or about half of its requests fail.",
+    evaluate: evaluate,
+    explains: &["requests_failing"],
+    shares_steps_of: Some("requests_failing"),
+    sources: &[Source::Info("total_error_replies")],
+    // A lost quorum makes the whole cluster refuse commands, which is a finding without a shard. If a single node refuses them, it
+    // has a reason of its own, such as full memory.
+    has_local_causes: true,
+    is_explained_by: Some(is_explained_by),
+    has_own_cause: |finding, _| {
+        [situation::MEMORY_IS_FULL, situation::SAVING_FAILS, situation::WRITES_ARE_PAUSED]
+            .contains(&finding.situation)
+    },
+    limits: &["failed_requests_critical_ratio", "fallen_requests_ratio"],
+    metrics: &["node_errors_total", "node_cluster_state_ok"],
+    shares_page_with: Some("memory_exhaustion"),
+};
+
+fn is_explained_by(finding: &Finding, away: &AwayNodes<'_>) -> bool {
+    [situation::SLOTS_HAVE_NO_LIVE_OWNER, situation::PRIMARIES_ARE_CUT_OFF].contains(&finding.situation)
+        && away.list().any(Member::is_primary)
+}
+
+fn evaluate(context: &Context<'_>) -> CheckState {
+    let mut findings = cluster_state::find_refusing_primaries(context);
+    let state = context.evaluate_counters(evaluate_node);
+    findings.extend_from_slice(state.findings());
+    findings.extend(paused_writes::find_paused_owners(context));
+    if !findings.is_empty() {
+        return CheckState::Firing(findings);
+    }
+    state
+        .or_unknown(find_uncounted_errors(context))
+        .or_unknown(cluster_state::find_state_of_unknown_age(context))
+        .or_unknown(paused_writes::find_pending_list(context))
+}
+
+fn evaluate_node<'a>(context: &Context<'a>, node: Node<'a>) -> CheckState {
+    let (mut paged, mut refused) = (list_paged_refusals(context, node).peekable(), Vec::new());
+    if paged.peek().is_none() && context.new_errors(node, "CLUSTERDOWN").is_none() {
+        return Unknown(format!("error counts of {node} cannot be compared with an earlier poll"));
+    }
+    for (kind, situation) in paged {
+        let Some(rate) = rate_of_refusals(context, node, kind) else {
+            return Unknown(format!("error counts of {node} cannot be compared with an earlier poll"));
+        };
+        if rate > 0.0 {
+            refused.push((kind, rate, situation));
+        }
+    }
+    if refused.is_empty() {
+        let state = evaluate_requests(context, node, |level| level == ErrorLevel::Severe);
+        return if node.member.owns_slots() && !state.findings().is_empty() { state } else { Clear };
+    }
+    let rates: Vec<String> = refused.iter().map(|(kind, rate, _)| format!("{rate:.1}/s {kind}")).collect();
+    let summary = match refused[..] {
+        [("OOM", rate, _)] => describe_full_memory(node, rate),
+        _ => format!("Commands refused by {node}: {}.", rates.join(", ")),
+    };
+    let rates = refused.iter().map(|(kind, rate, _)| (kind, PerSecond(*rate)));
+    let subject = match refused[..] {
+        [("CLUSTERDOWN", ..)] => Subject::cluster(),
+        _ => Subject::node(node.member),
+    };
+    let situation = refused.first().map_or("", |(_, _, situation)| situation);
+    // No setting lets it accept writes that its AOF does not take.
+    let stops_writes = node.text("aof_last_write_status") != Some("err");
+    let (title, caused_by) = match refused[..] {
+        [("OOM", ..)] => (Some("Full memory"), Some("memory_exhaustion")),
+        [("MISCONF", ..)] => (Some("Failing saves"), None),
+        [("NOREPLICAS", ..)] => (Some("Too few replicas for writes"), None),
+        _ => (None, None),
+    };
+    let finding = Finding { title, caused_by, ..Finding::new(subject, summary) }
+        .in_situation(situation)
+        .with_nodes(role::NODE, [node.member])
+        .with_nodes(role::FAILING, find_replicas_that_cannot_save(context, node.member))
+        .with_nodes("STOPPING", stops_writes.then_some(node.member))
+        .with_word("MIN_REPLICAS", node.snapshot.required_replicas().unwrap_or(1))
+        .with_map("refused", rates);
+    match refused[..] {
+        [("CLUSTERDOWN", ..), ..] if !context.view.find_hidden_owners(node.member).is_empty() => {
+            explain_by_import(context, &[node.member], &node.member.find_slots_without_live_owner(), finding)
+                .into()
+        }
+        _ => finding.into(),
+    }
+}
+
+fn describe_full_memory(node: Node<'_>, rate: f64) -> String {
+    let limit = node.maxmemory().map(|limit| format!(" of {}", format_bytes(limit))).unwrap_or_default();
+    format!("Memory full: {node} has reached its maxmemory{limit}, and refuses writes ({rate:.1}/s OOM).")
+}

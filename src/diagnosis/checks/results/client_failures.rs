@@ -1,0 +1,205 @@
+//! Measures the slots without service, and the requests that have failed since the previous poll. The records of incidents and the
+//! totals of unserved time add them up. The impact of a finding waits until a fault is certain, and averages over a window. A record
+//! needs the poll in which the failures began and ended.
+
+mod counted;
+
+use super::node_service::{Service, ServingNode, is_any_stuck, list_nodes};
+use crate::checks::addresses::find_wrong_address;
+use crate::checks::connections::find_refusal;
+use crate::checks::framework::remembered::last_owners;
+use crate::checks::impact::{confirmed_uncovered_slots, find_rate_before_fault};
+use crate::checks::prelude::*;
+use crate::model::client_failures::{ClientFailures, Limited, Shards};
+use crate::model::gap_reason::GapReason;
+use crate::trackers::requests::RateBeforeFault;
+
+/// Usual requests between two polls below which chance explains that many of them are missing.
+const MIN_COMPARED_REQUESTS: f64 = 30.0;
+
+/// Share of the commands that must be whole requests, unless the record is to name scripts as the reason for its limits.
+const MIN_REQUEST_SHARE: f64 = 0.85;
+
+/// Returns the failures in this poll; `None` if it shows nothing about them.
+pub fn measure_failures(context: &Context<'_>) -> Option<ClientFailures> {
+    if context.view.is_blind() {
+        return None;
+    }
+    let (owners, replicas) = list_nodes(context);
+    let (mut all, is_any_stuck) = (ClientFailures::default(), is_any_stuck(&owners));
+    for owner in &owners {
+        add_owner(context, &mut all, owner, is_any_stuck);
+    }
+    let down =
+        BTreeSet::from_iter(owners.iter().filter(|it| it.service == Service::Down).map(|it| it.member.id));
+    for replica in &replicas {
+        add_replica(context, &mut all, replica, replica.member.primary.is_some_and(|id| down.contains(&id)));
+    }
+    add_past_gaps(context, &mut all, &owners);
+    let [(_, unassigned), ..] = confirmed_uncovered_slots(context);
+    let is_formed = matches!(last_owners(context), Seen { .. }) && context.view.count_reachable() > 0;
+    all.is_total = down.len() == owners.len() && (is_formed || !owners.is_empty());
+    let unassigned = if is_formed { unassigned } else { SlotSet::new() };
+    add_slots(&mut all, &owners, &unassigned);
+    if !unassigned.is_empty() {
+        // Clients that find no owner for a slot send nothing.
+        all.is_uncounted |= owners.is_empty() || (!all.is_total && all.wanted > 0.0);
+    }
+    all.is_confirmed |= all.is_ongoing() || (!down.is_empty() && all.is_harmful());
+    let shows_nothing = owners.is_empty() || context.is_first_poll();
+    (all.is_confirmed || !shows_nothing).then_some(all)
+}
+
+/// Counts each slot without service once. A slot with two owners is served if one of them runs.
+fn add_slots(all: &mut ClientFailures, owners: &[ServingNode<'_>], unassigned: &SlotSet) {
+    all.down.add_slots(GapReason::NoOwner, unassigned.len());
+    if owners.iter().all(|owner| owner.service == Service::Running) {
+        return;
+    }
+    let mut counted = unassigned.clone();
+    for owner in
+        owners.iter().sorted_by_key(|it| (it.service != Service::Running, it.service != Service::Silent))
+    {
+        let slots = owner.member.slots.difference(&counted).len();
+        counted.insert_all(&owner.member.slots);
+        let reason = owner.signs.find_gap_reason().unwrap_or(GapReason::NoOwner);
+        match owner.service {
+            Service::Running => {}
+            Service::Silent => all.silent.add_slots(reason, slots),
+            Service::Down | Service::Paused => all.down.add_slots(reason, slots),
+        }
+    }
+}
+
+fn add_owner(context: &Context<'_>, all: &mut ClientFailures, owner: &ServingNode<'_>, is_any_stuck: bool) {
+    let (before, slots) = (find_rate_before_fault(context, owner.requests), &owner.member.slots);
+    all.wanted += before.map_or(0.0, |before| before.likely);
+    all.is_uncounted |= before.is_none() && matches!(owner.service, Service::Down | Service::Paused);
+    match owner.service {
+        Service::Down => {
+            let lost = assume(all, before, 0.0);
+            all.down.add_rate(lost);
+            all.blocked.add_if(owner.signs.is_silent, slots);
+            counted::add_unexpected_refusals(all, owner.requests, lost);
+        }
+        Service::Silent => {
+            let doubtful = assume(all, before, 0.0);
+            all.silent.add_rate(doubtful);
+            all.silent_shards.add_if(true, slots);
+            all.working.add_if(owner.signs.feeds_replica, slots);
+        }
+        Service::Paused | Service::Running => add_replying_owner(context, all, owner, is_any_stuck),
+    }
+}
+
+/// Adds the reads on a replica. If only the replica is down, its clients may read from the primary.
+fn add_replica(
+    context: &Context<'_>,
+    all: &mut ClientFailures,
+    replica: &ServingNode<'_>,
+    is_primary_down: bool,
+) {
+    let before = find_rate_before_fault(context, replica.requests);
+    all.wanted += before.map_or(0.0, |before| before.likely);
+    if matches!(replica.service, Service::Running | Service::Paused) {
+        all.successful += measure_successful(replica);
+        return counted::add_errors(context, all, replica);
+    }
+    let lost = assume(all, before, 0.0);
+    match is_primary_down {
+        true => all.down.add_rate(lost),
+        false => all.silent.add_rate(lost),
+    }
+}
+
+/// The requests per second that are missing if so many commands succeed. Records that the figure rests on the rate before the fault.
+fn assume(all: &mut ClientFailures, before: Option<RateBeforeFault>, successful: f64) -> Limited {
+    let Some(RateBeforeFault { low, likely, high, request_share, .. }) = before else {
+        return Limited::default();
+    };
+    all.assumed += likely;
+    all.has_scripts |= likely > 0.0 && request_share < MIN_REQUEST_SHARE;
+    let [low, likely, high] = [low, likely, high].map(|rate| (rate - successful).max(0.0));
+    Limited { least: low * request_share, likely: likely * (1.0 + request_share) / 2.0, most: high }
+}
+
+fn measure_successful(node: &ServingNode<'_>) -> f64 {
+    let recent = node.requests.recent.as_ref().map(|rates| rates.successful);
+    node.requests.since_last_reply.map(|(rate, _)| rate).or(recent).unwrap_or(0.0)
+}
+
+/// Adds the errors of an owner. Requests that hang or do not arrive get no error, so the missing ones count. But they count only
+/// next to a second sign: applications may have less to do.
+fn add_replying_owner(
+    context: &Context<'_>,
+    all: &mut ClientFailures,
+    owner: &ServingNode<'_>,
+    is_any_stuck: bool,
+) {
+    let (ServingNode { member, requests, signs, service }, pauses) = (owner, &context.history.write_pauses);
+    all.successful += measure_successful(owner);
+    let refuses_clients = (requests.is_impaired || !member.is_up()) && refuses_new_clients(context, member);
+    let is_proven = *service == Service::Paused
+        || requests.is_locked_out()
+        || context.history.unfound_primaries.contains(&member.id)
+        || refuses_clients;
+    let wrong_logins = requests.latest.as_ref().map_or(0.0, |latest| latest.wrong_logins);
+    let is_suspected =
+        pauses.to_watch.contains(&member.id) || pauses.ended.contains(&member.id) || wrong_logins > 0.0;
+    if let Some((before, (successful, seconds))) =
+        find_rate_before_fault(context, requests).zip(requests.since_last_reply)
+    {
+        let has_fallen = successful < before.likely * context.limits.fallen_requests_ratio;
+        let may_wait =
+            (is_any_stuck || requests.loses_requests) && before.likely * seconds >= MIN_COMPARED_REQUESTS;
+        if *service == Service::Paused || (has_fallen && (is_proven || is_suspected || may_wait)) {
+            let missing = assume(all, Some(before), successful);
+            all.failed.add_missing(missing, seconds);
+            all.is_confirmed |= is_proven || (requests.is_impaired && signs.is_slow);
+            return;
+        }
+        if may_wait {
+            all.failed.margin += (before.low - successful).max(0.0) * seconds;
+        }
+    }
+    all.is_uncounted |= refuses_clients;
+    counted::add_errors(context, all, owner);
+}
+
+/// Whether an owner refuses new connections, or clients are sent to a wrong address for it.
+fn refuses_new_clients(context: &Context<'_>, owner: &Member) -> bool {
+    find_refusal(context, owner).is_some() || find_wrong_address(context, owner).is_some()
+}
+
+/// Adds what has ended since the previous poll: a failover, a stall that the server confirms, or a restart that no poll has shown.
+fn add_past_gaps(context: &Context<'_>, all: &mut ClientFailures, owners: &[ServingNode<'_>]) {
+    let (history, now) = (context.history, context.view.polled_at);
+    let Some(previous) = context.previous.view.as_ref().map(|view| view.polled_at) else { return };
+    for failover in history.failovers.iter().filter(|it| it.seen_at == now && it.uncovered_seconds > 0.0) {
+        let new = context.view.member_by_label(&failover.new_primary);
+        all.blocked.add_if(true, new.map_or(&SlotSet::new(), |new| &new.slots));
+    }
+    for gap in &history.service.brief_gaps {
+        all.brief.seconds = all.brief.seconds.max(gap.brief_seconds);
+        all.brief.unserved[gap.reason as usize] += f64::from(gap.slots.len()) * gap.brief_seconds;
+        all.is_confirmed = true;
+    }
+    all.brief.slots = SlotSet::union_of(history.service.brief_gaps.iter().map(|gap| &gap.slots)).len();
+    let mut ended = Shards::default();
+    for gap in history.service.gaps.iter().rev().filter(|gap| gap.is_confirmed) {
+        ended.add_if(gap.began_at.plus(gap.duration()) > previous, &gap.slots);
+        if gap.began_at <= previous {
+            continue;
+        }
+        for owner in owners
+            .iter()
+            .filter(|it| it.service == Service::Running && !it.member.slots.is_disjoint(&gap.slots))
+        {
+            let lost = assume(all, find_rate_before_fault(context, owner.requests), 0.0);
+            all.failed.add_missing(lost, gap.seconds);
+            all.failed.margin += lost.most * (now.seconds_since(previous) - gap.seconds).max(0.0);
+            all.is_confirmed = true;
+        }
+    }
+    all.blocked.extend(ended);
+}

@@ -1,0 +1,34 @@
+//! The slots that are known to be uncovered. The coverage of a view also has those whose owners only the exporter may miss.
+
+use super::node_service::{Service, list_nodes};
+use crate::checks::connections::connections_refused;
+use crate::checks::impact::confirmed_uncovered_slots;
+use crate::checks::prelude::*;
+
+/// Returns the slots without a live owner, by reason. Without a majority of the voting primaries, such slots are reported, but
+/// their absence is not.
+pub fn find_uncovered_slots(context: &Context<'_>) -> Option<[(&'static str, SlotSet); 6]> {
+    let mut uncovered = confirmed_uncovered_slots(context);
+    if context.view.coverage.count_uncovered() > 0 {
+        if !context.view.has_reply() && !are_all_down(context.view) {
+            return None;
+        }
+        let (mut owners, _) = list_nodes(context);
+        // A silent owner counts as running if it only takes no new connection. Without a page for that, its slots are reported.
+        let has_own_page = context.pages_for(&connections_refused::CHECK);
+        owners.retain(|it| {
+            it.service == Service::Silent
+                || (it.signs.is_silent && it.service == Service::Running && has_own_page)
+        });
+        let unproven = SlotSet::union_of(owners.iter().map(|owner| &owner.member.slots));
+        let [_unassigned, with_owner @ ..] = &mut uncovered;
+        with_owner.iter_mut().for_each(|(_, slots)| *slots = slots.difference(&unproven));
+    }
+    let has_any = uncovered.iter().any(|(_, slots)| !slots.is_empty());
+    (has_any || context.find_no_majority().is_none()).then_some(uncovered)
+}
+
+/// Whether each node has ended or is loading. A replica that is only silent may have taken over.
+fn are_all_down(view: &ClusterView) -> bool {
+    !view.signs.is_empty() && view.signs.iter().all(|signs| signs.has_ended || signs.is_loading)
+}

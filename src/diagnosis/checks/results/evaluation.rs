@@ -1,0 +1,98 @@
+//! Evaluates the checks of the table as they are configured.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use crate::checks::data_loss::with_unsaved_nodes;
+use crate::checks::framework::{denied_settings, source};
+use crate::checks::membership::has_dissolved;
+use crate::checks::{CHECKS, Check, CheckSettings, Context, RequiredReplies};
+use crate::model::finding::{CheckState, Severity};
+use crate::model::time::MonotonicTime;
+use crate::trackers::previous_poll::PreviousPoll;
+
+/// The result of one check in one poll.
+#[derive(Clone, Debug)]
+pub struct CheckResult {
+    /// The row of the table.
+    pub check: &'static Check,
+    /// The configured severity, else that of the table.
+    pub severity: Severity,
+    /// The configured hold, else that of the table.
+    #[doc(hidden)]
+    pub hold: Duration,
+    /// Its result.
+    pub state: CheckState,
+    /// Since when each finding has been present, in the order of the findings.
+    pub since: Vec<MonotonicTime>,
+}
+
+impl CheckResult {
+    /// A key that sorts the most urgent results first: by priority, and harm to clients before lost redundancy and other risks.
+    #[doc(hidden)]
+    pub fn rank(&self) -> (Severity, bool) {
+        (self.severity, !self.check.hurts_clients)
+    }
+
+    /// The order in which people get the results. Within a rank, keys that may have only one copy come first, and then the
+    /// problems of several nodes.
+    #[doc(hidden)]
+    pub fn position(&self) -> impl Ord + use<> {
+        let findings = self.state.findings();
+        let is_guard =
+            findings.iter().any(|it| it.guards_last_copy && (it.group.is_none() || it.carries_group));
+        (self.rank(), !is_guard, !findings.iter().any(|finding| finding.carries_group))
+    }
+}
+
+/// Evaluates all enabled checks.
+pub fn evaluate_all(context: &Context<'_>, overrides: &BTreeMap<String, CheckSettings>) -> Vec<CheckResult> {
+    let mut results = Vec::with_capacity(CHECKS.len());
+    for check in CHECKS {
+        if let Some(severity) = check.find_severity(overrides) {
+            results.push(CheckResult {
+                check,
+                severity,
+                hold: check.find_hold(overrides),
+                state: evaluate_check(check, context),
+                since: Vec::new(),
+            });
+        }
+    }
+    results
+}
+
+fn evaluate_check(check: &Check, context: &Context<'_>) -> CheckState {
+    if let Some(reason) = source::find_missing_gossip(check, context) {
+        return CheckState::NotApplicable(reason);
+    }
+    let missing_replies = match check.required_replies {
+        RequiredReplies::Nothing => None,
+        RequiredReplies::AnyNode => context.find_no_reply().map(str::to_owned),
+        RequiredReplies::Majority if check.reports_dissolved_cluster && has_dissolved(context) => None,
+        RequiredReplies::Majority => context.find_no_majority(),
+    };
+    let state = missing_replies.map_or_else(|| (check.evaluate)(context), CheckState::Unknown);
+    let state = state.or_unknown(denied_settings::find_unseen_settings(check, context.view));
+    let is_in_doubt = check.needs_two_polls && state == CheckState::Clear;
+    let state = state.or_unknown(is_in_doubt.then(|| find_unconfirmed_problem(check, context)).flatten());
+    match state {
+        CheckState::Unknown(_) => {
+            source::find_missing_source(check, context).map_or(state, CheckState::NotApplicable)
+        }
+        CheckState::Firing(findings) => CheckState::Firing(
+            findings.into_iter().map(|finding| with_unsaved_nodes(context, finding)).collect(),
+        ),
+        _ => state,
+    }
+}
+
+/// Why a check cannot be clear: this poll alone shows a problem, and a node did not reply in the poll that would confirm it.
+fn find_unconfirmed_problem(check: &Check, context: &Context<'_>) -> Option<String> {
+    let last = context.previous.view.as_ref()?;
+    let node = context
+        .replying_nodes()
+        .find(|node| last.member(node.member.id).is_none_or(|before| before.info().is_none()))?;
+    let alone = (check.evaluate)(&context.with_previous(&PreviousPoll::default()));
+    (alone != CheckState::Clear).then(|| format!("{node} did not reply in the previous poll"))
+}

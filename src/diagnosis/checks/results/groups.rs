@@ -1,0 +1,103 @@
+//! Makes one problem of the findings about nodes that are away together. The most urgent finding carries the summary and the steps.
+//!
+//! Each check decides which of its findings these nodes explain. A shard keeps its own steps if it has a further finding that guards a
+//! last copy, or that explains its failed nodes in another way.
+
+mod nodes;
+mod roles;
+mod summary;
+
+use super::evaluation::CheckResult;
+use crate::checks::prelude::*;
+use crate::checks::reachability::partitioned;
+use crate::checks::{
+    NODE_FAILED, NODE_SUSPECTED, NODE_UNREACHABLE, QUORUM_LOST, SLOTS_UNCOVERED, SPLIT_BRAIN,
+};
+use crate::model::impact::Impact;
+
+/// The checks whose findings carry a group, the best first. Another check does only if it is more urgent.
+static CARRIERS: [&Check; 7] = [
+    &SPLIT_BRAIN,
+    &QUORUM_LOST,
+    &SLOTS_UNCOVERED,
+    &partitioned::CHECK,
+    &NODE_FAILED,
+    &NODE_SUSPECTED,
+    &NODE_UNREACHABLE,
+];
+
+/// Joins the findings of a poll. `impact` is what clients notice in the whole cluster.
+pub fn group_findings(context: &Context<'_>, results: &mut [CheckResult], impact: Option<&[Impact]>) {
+    if context.view.is_pasted {
+        return;
+    }
+    for away in nodes::find_groups(context) {
+        join_group(context, results, &away, impact);
+    }
+    for result in results {
+        let CheckState::Firing(findings) = &mut result.state else { continue };
+        if let Some(join) = result.check.join_findings {
+            join(context, findings);
+        }
+        findings.sort_by_key(|finding| !finding.carries_group);
+    }
+}
+
+fn join_group<'a>(
+    context: &Context<'a>,
+    results: &mut [CheckResult],
+    away: &AwayNodes<'a>,
+    impact: Option<&[Impact]>,
+) {
+    let view = context.view;
+    let (mut parts, mut apart) = (Vec::new(), BTreeMap::new());
+    for CheckResult { check, severity, state, .. } in results {
+        let CheckState::Firing(findings) = state else { continue };
+        for finding in findings {
+            if finding.group.is_none() && check.is_explained_by.is_some_and(|test| test(finding, away)) {
+                parts.push((*severity, *check, finding));
+            } else if needs_own_steps(check, finding) {
+                let Some(shard) = finding.subject.shard_in(view) else { return };
+                apart.entry(shard.to_owned()).or_insert(check.code);
+            }
+        }
+    }
+    apart.retain(|shard, _| away.list().any(|node| *node.shard == **shard));
+    parts.retain(|(.., finding)| {
+        finding.subject.shard_in(view).is_none_or(|shard| !apart.contains_key(shard))
+    });
+    let nodes = away.list().filter(|node| !apart.contains_key(&*node.shard)).collect_vec();
+    let find_rank = |check: &Check| CARRIERS.iter().position(|other| other.is(check));
+    if nodes.iter().map(|node| &node.shard).all_equal()
+        || parts.iter().all(|part| find_rank(part.1).is_none())
+    {
+        return;
+    }
+    // A finding about a fluctuating value may be held back later.
+    parts.sort_by_key(|(severity, check, it)| {
+        (it.fluctuation.is_some(), *severity, find_rank(check).unwrap_or(usize::MAX))
+    });
+    let findings = parts.iter().map(|(_, check, finding)| (*check, &**finding)).collect_vec();
+    let (mut group, summary) = summary::describe_group(context, away, &findings, impact);
+    if !has_steps_for_all(findings[0].0, away) {
+        group.roles = roles::assign_roles(context, &nodes, &findings, apart.into_values()).placeholders;
+    }
+    Finding::join(parts.into_iter().map(|(.., finding)| finding).collect(), group, &summary, view);
+}
+
+/// Whether the steps for a group must leave the shard of this finding alone, or the whole cluster if it has none.
+fn needs_own_steps(check: &Check, finding: &Finding) -> bool {
+    let is_other_cause = check.explains.contains(&NODE_FAILED.code)
+        && (!check.follows_absences() || !finding.subject.nodes.is_empty());
+    let is_unreachable = check.explains.contains(&QUORUM_LOST.code);
+    let has_rare_repair =
+        finding.situation == situation::WRONG_BUS_PORT || !finding.nodes_with_role(role::WORKING).is_empty();
+    finding.guards_last_copy || check.ends_split_brain || is_other_cause || is_unreachable || has_rare_repair
+}
+
+/// Whether the steps of the carrier fit the whole group. Those for a lost quorum are about all primaries. While no peer misses the nodes,
+/// it is enough to test one of them.
+fn has_steps_for_all(carrier: &Check, away: &AwayNodes<'_>) -> bool {
+    let is_unnoticed = carrier.is(&NODE_UNREACHABLE) && away.list().all(|node| node.flagged_by == 0);
+    is_unnoticed || (carrier.restores_votes && away.view.coverage.conflicting.is_empty())
+}

@@ -1,0 +1,42 @@
+//! Nodes that delay full syncs for many minutes, as a hold does that nobody has released.
+//!
+//! Replicas count, because a failover makes them primaries.
+
+use crate::checks::prelude::*;
+
+const SETTING: &str = "repl-diskless-sync-delay";
+
+/// Describes the long delay of a node; `None` if it has none.
+pub fn find_long_sync_delay(node: &Member) -> Option<Finding> {
+    let delay = node.hold_seconds()?;
+    let summary = format!(
+        "Full syncs are held back: {SETTING} is {delay} on {node}. A new or restarted replica of this node gets no keys until that \
+         delay has passed."
+    );
+    Some(Finding::new(Subject::node(node), summary).with_evidence("sync_delay", Seconds(delay as f64)))
+}
+
+pub(super) fn find_held_syncs(context: &Context<'_>) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    for Node { member, .. } in context.replying_nodes() {
+        let Some(finding) = find_long_sync_delay(member) else { continue };
+        let waiting =
+            context.view.members.iter().filter(|other| may_wait_for(context, other, member)).collect_vec();
+        let situation = if waiting.is_empty() { "syncs_held_back" } else { "syncs_held_for_a_node" };
+        findings.push(finding.in_situation(situation).with_nodes(role::WAITING, waiting));
+    }
+    findings
+}
+
+/// Whether a node may lose keys in a full sync from the `holding` one. Without shard ids, the shard of a replaced primary is unknown.
+fn may_wait_for(context: &Context<'_>, node: &Member, holding: &Member) -> bool {
+    let is_same_shard = node.shard == holding.shard;
+    match node.is_primary() {
+        _ if node.id == holding.id => false,
+        true if node.owns_slots() => {
+            !node.slots.is_disjoint(&holding.slots) || (is_same_shard && context.view.is_flagged(node))
+        }
+        true => !node.is_up(),
+        false => is_same_shard && !node.is_link_up(),
+    }
+}

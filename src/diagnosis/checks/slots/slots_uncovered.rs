@@ -1,0 +1,262 @@
+//! At least one slot has no live owner: it is unassigned, or its owner was flagged as FAIL by a majority, does not reply and
+//! is flagged by a peer, accepts connections without replying for two polls, is loading, or is gone. This does not depend on
+//! `cluster_state`, which is `ok` under `cluster-require-full-coverage no` and is the opinion of a single node anyway.
+//!
+//! Each owner has its own finding, since its shard has its own cause and consequences.
+//!
+//! An owner that is gone does not come back without help, and Redis promotes no replica for it: see the module `owner_gone`.
+
+mod cluster_dissolved;
+mod full_coverage;
+mod left_behind;
+mod owner_forgotten;
+mod owner_gone;
+mod remedy;
+mod unassigned;
+
+use crate::checks::connections::{connections_refused, find_refusal};
+use crate::checks::failover::group_candidates;
+use crate::checks::impact::{confirmed_uncovered_slots, measure_impact, slots_failing_with};
+use crate::checks::membership::{has_dissolved, has_never_had_slots, is_being_created};
+use crate::checks::node_states::describe_last_work;
+use crate::checks::node_states::{Restarts, list_restarts};
+use crate::checks::prelude::*;
+use crate::model::errors::ErrorCause;
+use crate::model::event_log::restart::RestartSign;
+use crate::model::formats::format_percent;
+use crate::model::impact::Effect;
+use crate::shard::{describe_outdated_epoch, failover_candidates};
+
+pub static CHECK: Check = check! {
+    code: "slots_uncovered",
+    severity: Severity::P1,
+    hold: seconds(30),
+    summary: "Uncovered slots: no live node serves them, and commands on their keys fail.",
+    evaluate: evaluate,
+    explains: &[
+        "failover_stalled",
+        "commands_refused",
+        "node_failed",
+        "replicas_missing",
+        "failover_not_ready",
+        "replica_link_down",
+        "replica_orphaned",
+        "ghost_nodes",
+    ],
+    shares_steps_of: Some("slots_flapping"),
+    required_replies: RequiredReplies::Majority,
+    // Nobody votes in a cluster that has dissolved, and its slots have no owner for certain.
+    reports_dissolved_cluster: true,
+    in_paste: Some((Reads::AllSlots, Clearing::Always)),
+    cluster_state: ClusterStateUse::ExplainsFailAndClearedByOk,
+    is_explained_by: Some(is_explained_by),
+    reports_failed_nodes: true,
+    metrics: &["slots_uncovered"],
+};
+
+/// A shard that needs a rare repair keeps its own steps.
+fn is_explained_by(finding: &Finding, away: &AwayNodes<'_>) -> bool {
+    let has_common_steps = match finding.situation {
+        situation::REPLICA_HAS_OLD_KEYS | situation::SILENT_REPLICA_MAY_HAVE_THE_KEYS => {
+            let mut replicas =
+                finding.nodes_with_role(role::SILENT).iter().filter_map(|id| away.view.member(*id));
+            finding.nodes_with_role(role::UNSEEN).is_empty()
+                && replicas.all(|replica| away.view.is_stopped(replica))
+        }
+        situation::REPLICA_HAS_THE_KEYS
+        | situation::OWNER_HAS_THE_KEYS
+        | situation::ONLY_A_BACKUP_HAS_THE_KEYS
+        | situation::OWNER_IS_CUT_OFF
+        | situation::OWNER_DOES_NOT_REPLY => true,
+        _ => false,
+    };
+    has_common_steps && away.has_role(finding, role::OWNER)
+}
+
+/// Why more commands fail than those on the uncovered slots.
+const ALL_REFUSED: &str = "100 % of commands fail because of cluster-require-full-coverage";
+
+/// Follows the missing slots of a node that is alone.
+pub const KNOWS_NO_OTHER: &str =
+    " The node knows no other node: the cluster was never formed, or the node has forgotten its peers.";
+
+fn evaluate(context: &Context<'_>) -> CheckState {
+    if has_dissolved(context) {
+        return cluster_dissolved::build_finding(context).into();
+    }
+    if has_never_had_slots(context) {
+        return Unknown("no node has owned slots yet: see cluster_not_formed".to_owned());
+    }
+    if is_being_created(context) {
+        return Unknown("the cluster is being created".to_owned());
+    }
+    let uncovered = confirmed_uncovered_slots(context).into_iter();
+    let findings = uncovered.flat_map(|(reason, slots)| build_findings(context, reason, slots));
+    CheckState::from_findings(findings).or_unknown(find_unconfirmed_silence(context))
+}
+
+/// Why the first poll cannot tell: an owner counts as unresponsive only when it has not replied to two.
+fn find_unconfirmed_silence(context: &Context<'_>) -> Option<String> {
+    let waits = |owner: &&Member| {
+        owner.is_busy()
+            || owner.error_cause().is_some_and(ErrorCause::is_missing_reply)
+            || (!context.view.facts.has_gossip
+                && owner.info().is_none()
+                && owner.error_cause().is_some_and(|cause| !cause.is_login_failure()))
+    };
+    let owner = context.view.owners().find(waits).filter(|_| context.is_first_poll())?;
+    Some(format!("{owner} has not replied to the first poll"))
+}
+
+/// One finding for each owner of these slots, and one for the slots without an owner.
+fn build_findings(context: &Context<'_>, reason: &'static str, mut slots: SlotSet) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    for owner in context.view.owners() {
+        let Some(owned) = owner.slots.intersection(&slots).non_empty() else { continue };
+        let finding = match reason {
+            // The exporter has only lost its connection to a node that takes no new one.
+            "owner_unresponsive" | "owner_unreachable"
+                if context.pages_for(&connections_refused::CHECK)
+                    && find_refusal(context, owner).is_some() =>
+            {
+                slots = slots.difference(&owned);
+                continue;
+            }
+            "owner_gone" if !context.view.is_pasted => owner_gone::build_finding(context, owner, &owned),
+            "unassigned" if owner.is_up() && owner_forgotten::is_forgotten(context, owner) => {
+                owner_forgotten::build_finding(context, owner, &owned)
+            }
+            // The node table of a node that does not reply may still have slots that all others have removed.
+            "unassigned" => continue,
+            _ => build_finding(context, reason, &owned, owner),
+        };
+        findings.push(finding);
+        slots = slots.difference(&owned);
+    }
+    if !slots.is_empty() {
+        let mut finding = unassigned::build_finding(context, &slots);
+        finding.summary.extend((context.view.members.len() == 1).then_some(KNOWS_NO_OTHER));
+        findings.push(finding);
+    }
+    findings
+}
+
+/// A finding about uncovered slots, with the parts that all reasons have in common.
+fn start_finding(
+    context: &Context<'_>,
+    reason: &'static str,
+    slots: &SlotSet,
+    owner: Option<&Member>,
+    why: &str,
+) -> Finding {
+    let (count, share) = (slots.len(), slots.share());
+    let noun = if count == 1 { "slot" } else { "slots" };
+    // Another node has the label of an owner that is gone.
+    let shard = owner.filter(|owner| !owner.owns_label).map(|owner| owner.shard.clone());
+    let subject = Subject { shard, ..Subject::slots(slots.clone(), owner) };
+    let failing = slots_failing_with(context, slots);
+    let mut summary = format!("{count} {noun} uncovered ({:.1} %), {slots}: {why}.", share * 100.0);
+    if is_all_refused(context, slots) {
+        summary += &format!(" {ALL_REFUSED}.");
+    }
+    full_coverage::add_roles(
+        context,
+        Finding::new(subject, summary),
+        owner,
+        !failing.difference(slots).is_empty(),
+    )
+    .with_impact(measure_impact(context, Effect::CommandsFail, &failing))
+    .with_evidence("reason", reason)
+    .with_evidence("slots", slots.clone())
+    .with_evidence("count", Count(count.into()))
+    .with_evidence("share", Ratio(share))
+}
+
+fn build_finding(context: &Context<'_>, reason: &'static str, slots: &SlotSet, owner: &Member) -> Finding {
+    let why = describe_owner(context, reason, owner);
+    let replicas = group_candidates(context, owner);
+    let candidates = failover_candidates(context.view, owner).filter(|replica| !replica.is_failed);
+    // The owner runs, but the other nodes cannot reach it.
+    let replying = Some(&owner.label).filter(|_| owner.is_up() && reason != "owner_loading");
+    let mut finding = start_finding(context, reason, slots, Some(owner), &why)
+        .with_list("replicas_that_could_take_over", candidates)
+        .with_list("owners_that_reply", replying)
+        .with_optional_evidence("owners_with_a_script", owner.is_busy().then(|| EvidenceValue::list([owner])))
+        .with_optional_evidence("keys_held_by", unassigned::list_key_holders(context, slots));
+    let effect = match finding.impact.and_then(|impact| impact.commands) {
+        _ if is_all_refused(context, slots) => ALL_REFUSED.to_owned(),
+        Some(commands) => format!("{} of commands fail", format_percent(commands.ratio)),
+        None => "commands on their keys fail".to_owned(),
+    };
+    // The node comes first, since the steps are about it.
+    let share = format_percent(slots.share());
+    finding.summary = format!("{share} of the slots are uncovered, and {effect}.");
+    if context.view.is_flagged(owner) && !owner.is_up() && !owner.is_busy() {
+        let has_replica = context.view.followers(owner.id).any(Member::is_up);
+        finding.title = Some(if has_replica { "Shard without a primary" } else { "Dead shard" });
+    }
+    let finding = replicas.add_evidence(finding);
+    let restarts = find_failed_starts(context, owner);
+    // Waiting does not help an owner that never finishes loading.
+    if let Some(restarts) = restarts.as_ref().filter(|_| reason == "owner_loading") {
+        return restarts.explain(context, finding);
+    }
+    let summary = format!("{owner} {why}: {}{}", finding.summary, describe_last_work(context, owner));
+    let finding = remedy::add_remedy(context, reason, owner, &replicas, Finding { summary, ..finding });
+    match restarts {
+        Some(restarts) => restarts.mention(finding),
+        None => finding,
+    }
+}
+
+/// The latest restarts of an owner, as far as each has ended a process that was still loading, within the last half hour.
+fn find_failed_starts<'a>(context: &Context<'a>, owner: &Member) -> Option<Restarts<'a>> {
+    let mut restarts = list_restarts(context, &owner.shard);
+    restarts
+        .retain(|it| it.node == owner.id && context.view.polled_at.duration_since(it.seen_at) <= minutes(30));
+    let failed = restarts.iter().rev().take_while(|it| it.sign == Some(RestartSign::Loading)).count();
+    Restarts::new(restarts.split_off(restarts.len() - failed))
+}
+
+/// Whether the owners of all covered slots refuse commands because these slots are uncovered.
+fn is_all_refused(context: &Context<'_>, uncovered: &SlotSet) -> bool {
+    let covered = &context.view.coverage.covered;
+    !covered.is_empty() && covered.difference(&slots_failing_with(context, uncovered)).is_empty()
+}
+
+/// Why an owner does not serve its slots, as the words that follow its name.
+fn describe_owner(context: &Context<'_>, reason: &str, owner: &Member) -> String {
+    let state = match reason {
+        "owner_loading" => return "is still loading its dataset".to_owned(),
+        _ if owner.is_busy() => return "runs a script and refuses all other commands (BUSY)".to_owned(),
+        "owner_unresponsive" => {
+            return "accepts connections and does not reply, although no peer flags it".to_owned();
+        }
+        "owner_gone" => "has no address in the node tables",
+        _ if context.view.is_pasted => "is flagged as FAIL",
+        _ if owner.is_up() => "is cut off from its peers",
+        _ if !context.view.facts.has_gossip => "has not replied to two polls",
+        _ => "is down",
+    };
+    if let Some(heir) = left_behind::find_heir(context, owner) {
+        let which = if heir.is_certain { "its former replica" } else { "probably its former replica" };
+        return format!("{state}, and {}, {which}, has taken over only its other slots", heir.member);
+    }
+    let replicas = context.view.followers(owner.id).collect_vec();
+    let outdated =
+        replicas.iter().map(|replica| describe_outdated_epoch(context.view, replica)).collect_vec();
+    if let (Some(replica), Some(Some(why))) = (replicas.first(), outdated.first())
+        && outdated.iter().all(Option::is_some)
+    {
+        return format!("{state}, and its replica {replica} is not elected ({why})");
+    }
+    let is_shard_down =
+        !owner.is_up() && replicas.iter().all(|replica| !replica.is_up() && replica.flagged_by > 0);
+    match replicas[..] {
+        [] if context.view.is_pasted => format!("{state}, and the text lists no replica of it"),
+        [] => format!("{state} and has no replica"),
+        [replica] if is_shard_down => format!("{state}, and its replica {replica} too"),
+        _ if is_shard_down => format!("{state}, and its {} replicas too", replicas.len()),
+        _ => format!("{state}, and no replica has taken over"),
+    }
+}

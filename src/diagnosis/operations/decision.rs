@@ -1,0 +1,92 @@
+//! The result of a decision, and what the person reads before anything changes.
+
+use std::fmt;
+
+use crate::model::formats::join_first;
+
+/// Ends each refusal that a person can override.
+pub const OVERRIDE: &str = "To go on nevertheless, add --accept-risk.";
+
+/// Why an operation does nothing.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Refusal {
+    /// The state of the cluster forbids it. The text has the reason, and what to do instead.
+    #[error("{0}")]
+    Unsafe(String),
+    /// The call would do harm that its flags do not state. The text has the harm, in sentences.
+    #[error("{0} {OVERRIDE}")]
+    Risk(String),
+    /// No node has this name.
+    #[error(
+        "No node of the cluster is called {0}. Wanted host:port, a pod name, a node id, or the beginning of one."
+    )]
+    UnknownNode(String),
+    /// Several nodes have this name.
+    #[error("{0} stands for several nodes. Give host:port or the whole node id.")]
+    AmbiguousNode(String),
+}
+
+/// What an operation will do.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Announcement {
+    /// One sentence.
+    pub summary: String,
+    /// The commands in their order, each with the nodes that get it.
+    pub commands: Vec<(Vec<String>, String)>,
+    /// What holds for every call of the operation, in sentences.
+    pub notes: Vec<String>,
+    /// What this call can lose, computed from the cluster.
+    pub cautions: Vec<String>,
+    /// The cautions that its flags do not state. The call is refused for them, unless the person accepts the risk.
+    pub risks: Vec<String>,
+}
+
+impl Announcement {
+    /// An announcement without commands.
+    pub fn new(summary: impl Into<String>) -> Self {
+        Self { summary: summary.into(), ..Self::default() }
+    }
+
+    /// Adds a command. If it is the same as the previous one, both are printed in one line.
+    #[must_use]
+    pub fn send(mut self, node: impl fmt::Display, command: impl Into<String>) -> Self {
+        let command = command.into();
+        match self.commands.last_mut() {
+            Some((nodes, last)) if *last == command => nodes.push(node.to_string()),
+            _ => self.commands.push((vec![node.to_string()], command)),
+        }
+        self
+    }
+
+    /// Adds what holds for every call.
+    #[must_use]
+    pub fn note(mut self, text: impl Into<String>) -> Self {
+        self.notes.push(text.into());
+        self
+    }
+
+    /// Adds a reason to refuse the call, if there is one.
+    #[must_use]
+    pub fn risk(mut self, text: Option<String>) -> Self {
+        self.risks.extend(text);
+        self
+    }
+
+    /// Adds what this call can lose.
+    #[must_use]
+    pub fn caution(mut self, text: impl Into<String>) -> Self {
+        self.cautions.push(text.into());
+        self
+    }
+}
+
+impl fmt::Display for Announcement {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.summary)?;
+        for (nodes, command) in &self.commands {
+            write!(f, "\n  {}> {command}", join_first(nodes, 6))?;
+        }
+        self.notes.iter().try_for_each(|note| write!(f, "\nNote: {note}"))?;
+        self.risks.iter().chain(&self.cautions).try_for_each(|caution| write!(f, "\nCaution: {caution}"))
+    }
+}

@@ -1,0 +1,78 @@
+//! Decides which keys of a node `DUMP` can read, and how many bytes may be in flight.
+
+use std::collections::BTreeMap;
+
+use crate::model::cluster_nodes::{ClusterNodes, NodeId, SlotDirection};
+use crate::model::cluster_view::{ClusterView, Member};
+use crate::model::info::Info;
+use crate::model::server_version::Feature;
+use crate::model::slots::SlotSet;
+use crate::shard::MemoryUse;
+
+/// The most bytes of keys in one batch.
+pub const BATCH_BYTES: u64 = 1 << 20;
+
+/// The same on a full node. Replies count towards `maxmemory`, so larger batches make it evict keys.
+const FULL_NODE_BATCH_BYTES: u64 = 32 << 10;
+
+/// The slots whose keys a node lets a client read: those that it owns or imports, or on a replica those of its primary.
+pub fn find_readable_slots(table: &ClusterNodes) -> SlotSet {
+    match table.own_row().and_then(|row| row.primary) {
+        Some(primary) => table.table.row(primary).map(|row| row.slots.clone()).unwrap_or_default(),
+        None => table.owned_or_importing_slots(),
+    }
+}
+
+/// The slots that a node imports. Each command for their keys needs `ASKING`.
+pub fn find_importing_slots(table: &ClusterNodes) -> SlotSet {
+    let importing = table.open_slots.iter().filter(|open| open.direction == SlotDirection::Importing);
+    SlotSet::from_slots(importing.map(|open| open.slot))
+}
+
+/// The slots that a node imports although their owner does not migrate them. Clients find no keys there.
+pub fn find_abandoned_imports(view: &ClusterView, table: &ClusterNodes) -> SlotSet {
+    let importing = find_importing_slots(table);
+    let mut abandoned = SlotSet::new();
+    for owner in view.owners().filter(|owner| owner.id != table.myself) {
+        let Some(own) = owner.cluster_nodes() else { continue };
+        let migrating = SlotSet::from_slots(own.open_slots.iter().map(|open| open.slot));
+        abandoned = abandoned.union(&importing.intersection(&owner.slots).difference(&migrating));
+    }
+    abandoned
+}
+
+/// The slots that their owners migrate to a node. Their marks on that node belong to the tool that moves them.
+pub fn find_arriving_slots(view: &ClusterView, node: NodeId) -> SlotSet {
+    let marks = view.owners().filter_map(Member::cluster_nodes).flat_map(|table| &table.open_slots);
+    let arriving = marks.filter(|open| open.direction == SlotDirection::Migrating && open.peer == node);
+    SlotSet::from_slots(arriving.map(|open| open.slot))
+}
+
+/// The owner of each of these slots in the table of a node; or the slots without an owner.
+///
+/// # Errors
+/// Some slots have no owner.
+pub fn find_owners(table: &ClusterNodes, slots: &SlotSet) -> Result<BTreeMap<u16, NodeId>, SlotSet> {
+    let mut owners = BTreeMap::new();
+    for row in &table.table.rows {
+        owners.extend(row.slots.intersection(slots).iter().map(|slot| (slot, row.id)));
+    }
+    slots.difference(&SlotSet::from_slots(owners.keys().copied())).non_empty().map_or(Ok(owners), Err)
+}
+
+/// Whether the server hides the keys of slots that it neither owns nor imports, as Redis does since 8.4.
+pub fn hides_foreign_keys(info: &Info) -> bool {
+    Feature::HiddenForeignKeys.is_in(info) == Some(true)
+}
+
+/// The numbers of the databases that have keys.
+pub fn list_databases(info: &Info) -> Vec<u32> {
+    info.with_prefix("db").filter_map(|(number, _)| number.parse().ok()).collect()
+}
+
+/// How many bytes of keys may be in flight from a server.
+pub fn choose_batch_bytes(info: &Info) -> u64 {
+    MemoryUse::from_info(info)
+        .and_then(MemoryUse::measure_room)
+        .map_or(BATCH_BYTES, |free| (free / 8).clamp(FULL_NODE_BATCH_BYTES, BATCH_BYTES))
+}

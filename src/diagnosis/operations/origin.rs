@@ -1,0 +1,141 @@
+//! Which cluster a server or a file of saved keys belongs to.
+
+mod counters;
+mod losses;
+
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+use super::key_access::find_readable_slots;
+use crate::model::cluster_nodes::{ClusterNodes, NodeId};
+use crate::model::cluster_view::ClusterView;
+use crate::model::formats::join_first;
+use crate::model::info::Info;
+use crate::model::plural::format_count;
+use crate::model::slots::{SLOT_COUNT, SlotSet};
+use crate::model::time::WallTime;
+use crate::shard::Histories;
+use counters::Counters;
+
+/// Where and when keys were saved. A file has it as JSON, and a reader ignores the fields that it does not know.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Origin {
+    /// The address of the server.
+    pub server: String,
+    /// Milliseconds since the Unix epoch.
+    saved_at_ms: u64,
+    /// The name of its cluster, if somebody has configured one.
+    cluster: Option<String>,
+    /// The ids of the nodes of its cluster; empty for a server that is in none.
+    nodes: Vec<String>,
+    /// Its replication id, and its offset in that history.
+    replid: String,
+    offset: u64,
+    /// The first and the last slot of each range of its shard. A file of version 0.7.0 lacks this field and those below.
+    slots: Vec<(u16, u16)>,
+    /// Whether it was a replica with a link.
+    was_linked: bool,
+    /// The counters of the nodes of its history that were not ahead of it.
+    counters: Vec<Counters>,
+}
+
+impl Origin {
+    /// The origin of the keys of a server. `table` is its own node table, and `cluster` the configured name of its cluster.
+    pub fn new(
+        server: String,
+        info: &Info,
+        table: Option<&ClusterNodes>,
+        cluster: Option<&str>,
+        now: WallTime,
+    ) -> Self {
+        // A server that has lost its `nodes.conf` is alone, and claims only the slots of its keys.
+        let is_cluster =
+            |table: &&ClusterNodes| has_peers(table) || count_own_slots(table) == u32::from(SLOT_COUNT);
+        let rows = table.filter(is_cluster).into_iter().flat_map(|table| &table.table.rows);
+        Self {
+            server,
+            saved_at_ms: now.0 / 1000,
+            cluster: cluster.map(str::to_owned),
+            nodes: rows.map(|row| row.id.to_string()).collect(),
+            replid: info.text("master_replid").unwrap_or_default().to_owned(),
+            offset: info.unsigned("master_repl_offset").unwrap_or(0),
+            slots: table.map(|table| find_readable_slots(table).ranges()).unwrap_or_default(),
+            was_linked: info.text("master_link_status") == Some("up"),
+            counters: Vec::new(),
+        }
+    }
+
+    /// Adds the counters of an earlier poll. A node that is ahead is left out: it may have counted a flush that these keys have missed.
+    pub fn with_counters(mut self, view: &ClusterView) -> Self {
+        for member in &view.members {
+            if let Some(info) = member.info()
+                && info.text("master_replid") == Some(&self.replid)
+                && info.unsigned("master_repl_offset") <= Some(self.offset)
+            {
+                self.counters.extend(Counters::from_member(member));
+            }
+        }
+        self
+    }
+
+    /// The slots of the saved shard, as far as the file states them. The only node of a cluster had all.
+    pub fn list_slots(&self) -> SlotSet {
+        if self.nodes.len() == 1 {
+            return SlotSet::all();
+        }
+        self.slots.iter().copied().filter(|(first, last)| first <= last && *last < SLOT_COUNT).collect()
+    }
+
+    pub fn saved_at(&self) -> WallTime {
+        WallTime(self.saved_at_ms.saturating_mul(1000))
+    }
+
+    /// Whether a server has all writes that these keys had. Otherwise it has restarted or copied another server since.
+    pub(crate) fn is_in_history_of(&self, info: &Info) -> bool {
+        Histories::from_info(info).measure_missing(&self.replid, self.offset) == Some(0)
+    }
+
+    /// Whether the keys are from another cluster than this one, which has the configured name `name`.
+    pub fn is_foreign_to(&self, view: &ClusterView, name: Option<&str>) -> bool {
+        let mut ids = self.nodes.iter().filter_map(|id| NodeId::parse(id.as_bytes()));
+        let shares_name = name.is_some() && self.cluster.as_deref() == name;
+        !self.nodes.is_empty() && !shares_name && !ids.any(|id| view.member(id).is_some())
+    }
+}
+
+/// Writes the server, its cluster and the time.
+impl fmt::Display for Origin {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (date, time) = self.saved_at().to_date_and_time();
+        let cluster = self.cluster.as_ref().map(|name| format!(" of the cluster {name}")).unwrap_or_default();
+        write!(f, "{}{cluster} on {date} at {time} UTC", self.server)
+    }
+}
+
+fn has_peers(table: &ClusterNodes) -> bool {
+    table.table.rows.iter().any(|row| row.id != table.myself && !row.handshake)
+}
+
+fn count_own_slots(table: &ClusterNodes) -> u32 {
+    table.own_row().map_or(0, |row| row.slots.len())
+}
+
+/// Whether the server with this node table belongs to another cluster. One without peers does only if it owns slots and `is_seed`:
+/// as the receiver of a command, it is a new server or one that has lost its `nodes.conf`.
+pub fn is_in_other_cluster(view: &ClusterView, table: &ClusterNodes, is_seed: bool) -> bool {
+    let is_cluster = has_peers(table) || (is_seed && count_own_slots(table) > 0);
+    let is_formed = view.members.len() > 1 || view.owners().next().is_some();
+    is_formed && is_cluster && table.table.rows.iter().all(|row| view.member(row.id).is_none())
+}
+
+/// Names a cluster for a person: by its configured name, and by its primaries.
+pub fn describe_cluster(view: &ClusterView, name: Option<&str>) -> String {
+    let name = name.map(|name| format!("{name}, ")).unwrap_or_default();
+    let nodes = format_count(view.members.len(), "node");
+    match join_first(view.owners(), 3) {
+        owners if owners.is_empty() => format!("{name}{nodes}: {}", join_first(&view.members, 3)),
+        owners => format!("{name}{nodes}, with slots on {owners}"),
+    }
+}

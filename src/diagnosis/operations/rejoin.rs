@@ -1,0 +1,93 @@
+//! The decisions of `rejoin`: which servers may hold back a sync for a shard, which nodes must be saved, and when it has ended.
+
+use std::collections::BTreeSet;
+
+use super::holds::{SyncSettings, find_waiting_replicas, is_linked, may_lose_keys};
+use crate::model::address::Target;
+use crate::model::cluster_nodes::NodeId;
+use crate::model::cluster_view::{ClusterView, Member};
+
+/// The servers whose hold can concern this node: those of its shard, and the one that it copies, which may be in another shard or
+/// in no cluster.
+pub fn list_possible_holders(view: &ClusterView, node: &Member) -> BTreeSet<Target> {
+    let own_primary = node.own_row().and_then(|row| view.member(row.primary?));
+    let related = Vec::from_iter([Some(node), view.primary_of(node), own_primary].into_iter().flatten());
+    let is_in_shard = |member: &&Member| {
+        related.iter().any(|other| other.shard == member.shard || member.primary == Some(other.id))
+    };
+    let shard = view.members.iter().filter(is_in_shard).filter(|member| member.is_up());
+    let mut targets = BTreeSet::from_iter(shard.filter_map(Member::replies_at).cloned());
+    targets.extend(
+        node.called_address()
+            .map(Target::Tcp)
+            .filter(|target| view.non_members.iter().any(|server| server.target == *target)),
+    );
+    let replacing = own_primary.and_then(|primary| primary.target.clone());
+    targets.extend(replacing.filter(|target| view.non_members.iter().any(|server| server.target == *target)));
+    targets
+}
+
+/// Whether a node still claims slots that another primary has. It becomes a replica as soon as it learns of that primary.
+pub fn is_outdated_primary(view: &ClusterView, node: &Member) -> bool {
+    let Some(claimed) = node.claimed_slots().filter(|slots| !slots.is_empty()) else { return false };
+    let has_them = |other: &Member| {
+        other.id != node.id && !other.claimed_slots().unwrap_or(&other.slots).is_disjoint(claimed)
+    };
+    view.members.iter().filter(|other| other.is_up() || other.config_epoch > node.config_epoch).any(has_them)
+}
+
+/// The nodes that would delete keys if these servers allowed full syncs.
+pub fn list_endangered_nodes<'a>(view: &'a ClusterView, holders: &[Target]) -> Vec<&'a Member> {
+    let waiting = BTreeSet::from_iter(
+        holders.iter().flat_map(|holder| find_waiting_replicas(view, holder)).map(|node| node.id),
+    );
+    let members = waiting.into_iter().filter_map(|id| view.member(id));
+    members.filter(|node| may_lose_keys(view, node)).collect()
+}
+
+/// Why the holds of a shard have not protected a node that is back: only replicas have one, as after a failover.
+pub fn describe_missed_hold(
+    view: &ClusterView,
+    id: NodeId,
+    held: &[(Target, SyncSettings)],
+) -> Option<String> {
+    let node = view.member(id)?;
+    let primary = view.primary_of(node).filter(|primary| primary.is_up())?;
+    let is_replica = |target| {
+        view.members.iter().any(|it| it.replies_at() == Some(target) && !it.is_primary() && it.id != id)
+    };
+    let (holder, _) = held.first().filter(|_| held.iter().all(|(holder, _)| is_replica(holder)))?;
+    Some(format!(
+        "The hold was on {holder}, which is no primary, and {node} copies {primary}. Keys that only {node} had are not restored."
+    ))
+}
+
+/// Whether each replica without a link has asked its holder for a full sync. Until then it may still get a partial one.
+pub fn have_requested_full_syncs(view: &ClusterView, holders: &[Target]) -> bool {
+    view.members.iter().all(|member| {
+        let Some(holder) = member.replies_at().filter(|target| member.is_up() && holders.contains(target))
+        else {
+            return true;
+        };
+        let replicas = member.replication().into_iter().flat_map(|replication| &replication.replicas);
+        replicas.filter(|replica| replica.state != "online").count()
+            >= find_waiting_replicas(view, holder).len()
+    })
+}
+
+/// Whether a holder refuses writes until its replicas are linked, so that it must be released before keys can be restored.
+pub fn needs_replicas_to_write(view: &ClusterView, holders: &[Target]) -> bool {
+    view.snapshots().any(|node| holders.contains(&node.target) && node.required_replicas().is_some())
+}
+
+/// How a node takes part in the cluster, as the end of a sentence; `None` unless it is a linked replica or serves its slots.
+pub fn describe_membership(view: &ClusterView, id: NodeId) -> Option<String> {
+    let node = view.member(id).filter(|node| node.is_up() && !node.is_loading())?;
+    if is_linked(view, node) {
+        let primary = view.member(node.own_row()?.primary?)?;
+        return Some(format!("{node} is a replica of {primary}, and its link is up."));
+    }
+    let serves = node.claimed_slots().is_some_and(|slots| !slots.is_empty()) && node.cluster_info()?.state_ok;
+    (serves && !is_outdated_primary(view, node))
+        .then(|| format!("{node} is a primary, and serves its slots."))
+}

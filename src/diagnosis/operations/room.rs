@@ -1,0 +1,96 @@
+//! Decides how many keys a server can take. The size of a `DUMP` does not show that: a value is compressed there, and its structures
+//! are flat. So keys go in parts that certainly fit, and the server reports its memory after each part.
+
+use std::fmt::Display;
+
+use super::server_state::count_keys;
+use crate::model::formats::{format_bytes, format_keys};
+use crate::model::info::Info;
+use crate::shard::MemoryUse;
+
+/// The most memory that a byte of a `DUMP` takes: LZF compresses by less than this factor.
+pub const MAX_GROWTH: u64 = 100;
+
+/// The least memory that a byte of a `DUMP` takes while it arrives: the buffer of the connection can have twice its size.
+pub const MIN_GROWTH: u64 = 3;
+
+/// Bytes of memory that a key needs in addition to its name and its value, at most.
+const KEY_OVERHEAD: u64 = 200;
+
+/// The memory that stays free for the writes of applications: this part of the limit, within these bounds.
+const RESERVED_PART: u64 = 16;
+const MIN_RESERVED: u64 = 1 << 20;
+const MAX_RESERVED: u64 = 4 << 20;
+
+/// How many of the next keys may be sent at once. `sizes` are those of their names and values. If not even the first one certainly
+/// fits, it is sent alone as long as it fits with `growth`, the factor that earlier keys have shown.
+pub fn count_fitting(memory: MemoryUse, sizes: &[u64], growth: u64) -> usize {
+    let Some((limit, room)) = memory.limit.zip(memory.measure_room()) else { return sizes.len() };
+    let room = room.saturating_sub((limit / RESERVED_PART).clamp(MIN_RESERVED, MAX_RESERVED));
+    let mut needed = 0;
+    let certain = sizes.iter().take_while(|size| {
+        needed += *size * MAX_GROWTH + KEY_OVERHEAD;
+        needed <= room
+    });
+    certain.count().max(usize::from(sizes.first().is_some_and(|size| size * growth + KEY_OVERHEAD <= room)))
+}
+
+/// What further keys would do to a server that has no room for them.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Overflow {
+    /// It is a cache that evicts keys anyway.
+    Usual(String),
+    /// It would begin to evict keys, or to refuse writes.
+    Harmful(String),
+}
+
+impl Overflow {
+    pub fn from_info(node: impl Display, memory: MemoryUse, info: &Info) -> Self {
+        let (used, limit) = (format_bytes(memory.used), format_bytes(memory.limit.unwrap_or(0)));
+        let full = format!("{node} has no memory for more keys: it uses {used} of {limit}.");
+        if memory.refuses_when_full() {
+            return Self::Harmful(format!(
+                "{full} It would refuse the writes of clients, so raise its maxmemory."
+            ));
+        }
+        let text =
+            format!("{full} It will evict other keys, of which it has {}.", format_keys(count_keys(info)));
+        if info.unsigned("evicted_keys") > Some(0) { Self::Usual(text) } else { Self::Harmful(text) }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::model::eviction::Eviction::NoKeys;
+
+    #[test]
+    fn parts_shrink_with_the_room_and_leave_a_reserve() {
+        let count = |used: u64, growth| {
+            count_fitting(
+                MemoryUse {
+                    used,
+                    limit: Some(16_000_000),
+                    eviction: NoKeys,
+                    keys: (0, 0),
+                    allowed_ratio: None,
+                },
+                &[1000; 50],
+                growth,
+            )
+        };
+        assert_eq!(
+            [0, 14_000_000, 14_940_000, 14_950_000].map(|used| count(used, MIN_GROWTH)),
+            [50, 9, 1, 0]
+        );
+        assert_eq!(count(14_940_000, 20), 0);
+        assert_eq!(
+            count_fitting(
+                MemoryUse { used: 1, limit: None, eviction: NoKeys, keys: (0, 0), allowed_ratio: None },
+                &[1 << 30; 2],
+                3
+            ),
+            2
+        );
+    }
+}

@@ -1,0 +1,143 @@
+//! What a server must keep while an operation runs, so that its earlier replies still hold at the end.
+
+use crate::model::cluster_view::Member;
+use crate::model::formats::format_keys;
+use crate::model::info::{Info, sub_value};
+use crate::shard::{FLUSHES, is_loss};
+
+/// What an operation relies on, in addition to the process of the server.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Reliance {
+    /// Nothing else.
+    Process,
+    /// Its dataset. The operation changes its role.
+    Keys,
+    /// Its role, and that nobody flushes it. The operation takes keys away from it.
+    Role,
+    /// Its role and its dataset.
+    RoleAndKeys,
+}
+
+/// A server at one moment.
+#[derive(Clone, Debug)]
+pub struct ServerState {
+    pub info: Info,
+    /// Its calls of `FLUSHALL` and `FLUSHDB`; `None` if it does not report them.
+    flushes: Option<u64>,
+}
+
+impl ServerState {
+    /// `commands` is the reply to `INFO commandstats`.
+    pub fn new(info: Info, commands: Option<&Info>) -> Self {
+        let counted = commands.filter(|commands| commands.with_prefix("cmdstat_").next().is_some());
+        let flushes = counted.map(|commands| {
+            let lines = FLUSHES.into_iter().filter_map(|name| commands.text(&format!("cmdstat_{name}")));
+            let count =
+                |line, field| sub_value(line, field).and_then(|text| text.parse::<u64>().ok()).unwrap_or(0);
+            lines.map(|line| count(line, "calls").saturating_sub(count(line, "failed_calls"))).sum()
+        });
+        Self { info, flushes }
+    }
+
+    /// A member as a poll has seen it; `None` if it has not replied.
+    pub fn from_member(member: &Member) -> Option<Self> {
+        let is_counted = member.snapshot.as_ref()?.command_counts.is_some();
+        let flushes = is_counted.then(|| member.count_calls(&FLUSHES));
+        Some(Self { info: member.info()?.clone(), flushes })
+    }
+
+    /// Whether it has been flushed since its start.
+    pub fn was_flushed(&self) -> bool {
+        self.flushes > Some(0)
+    }
+
+    /// The keys that it has evicted since an earlier moment.
+    pub fn count_evicted_since(&self, before: &Self) -> u64 {
+        self.measure_growth(before, "evicted_keys")
+    }
+
+    /// What has happened to it since an earlier moment, as the words after its name; `None` if nothing that matters.
+    pub fn find_change_since(&self, before: &Self, reliance: Reliance) -> Option<String> {
+        let differs = |field| self.info.text(field) != before.info.text(field);
+        if differs("run_id")
+            || self.info.unsigned("uptime_in_seconds") < before.info.unsigned("uptime_in_seconds")
+        {
+            return Some("has restarted".to_owned());
+        }
+        if matches!(reliance, Reliance::Role | Reliance::RoleAndKeys) {
+            let is_primary = self.info.text("role") == Some("master");
+            if differs("role") {
+                return Some(format!("has become a {}", if is_primary { "primary" } else { "replica" }));
+            }
+            // A primary takes a new replication id when its first replica connects.
+            if !is_primary && (differs("master_replid") || differs("loading")) {
+                return Some("has begun to copy another server".to_owned());
+            }
+        }
+        if reliance != Reliance::Process && before.flushes.is_some() && self.flushes > before.flushes {
+            return Some("was flushed".to_owned());
+        }
+        matches!(reliance, Reliance::Keys | Reliance::RoleAndKeys)
+            .then(|| self.find_loss_since(before))
+            .flatten()
+    }
+
+    /// Clients may delete many keys, as those of a queue. So without a flush, a dataset has vanished only if nothing is left.
+    fn find_loss_since(&self, before: &Self) -> Option<String> {
+        let removed = self.measure_growth(before, "expired_keys") + self.count_evicted_since(before);
+        let (expected, left) = (count_keys(&before.info).saturating_sub(removed), count_keys(&self.info));
+        (is_loss(expected, left) && (left == 0 || self.flushes.is_none()))
+            .then(|| format!("had {}, and has {left}", format_keys(count_keys(&before.info))))
+    }
+
+    fn measure_growth(&self, before: &Self, field: &str) -> u64 {
+        self.info.unsigned(field).unwrap_or(0).saturating_sub(before.info.unsigned(field).unwrap_or(0))
+    }
+}
+
+/// The keys of a server in all databases.
+pub fn count_keys(info: &Info) -> u64 {
+    info.sum_databases("keys")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Reliance::{Keys, Process, Role, RoleAndKeys};
+    use super::*;
+
+    const PRIMARY: &str =
+        "run_id:a\r\nrole:master\r\nmaster_replid:1\r\nexpired_keys:0\r\ndb0:keys=1000,expires=0\r\n";
+
+    fn read(text: &str, flushes: Option<u64>) -> ServerState {
+        let commands = flushes.map(|calls| Info::parse(&format!("cmdstat_flushdb:calls={calls},usec=1\r\n")));
+        ServerState::new(Info::parse(text), commands.as_ref())
+    }
+
+    #[test]
+    fn change_counts_only_if_the_operation_relies_on_it() {
+        for (old, new, flushes, noticed) in [
+            ("run_id:a", "run_id:b", 1, &[Process, Keys, Role, RoleAndKeys][..]),
+            ("role:master", "role:slave", 1, &[Role, RoleAndKeys]),
+            ("keys=1000", "keys=1000", 2, &[Keys, Role, RoleAndKeys]),
+            ("keys=1000", "keys=0", 1, &[Keys, RoleAndKeys]),
+            ("keys=1000", "keys=10", 1, &[]),
+            ("expired_keys:0\r\ndb0:keys=1000", "expired_keys:1000\r\ndb0:keys=0", 1, &[]),
+            ("master_replid:1", "master_replid:2", 1, &[]),
+        ] {
+            let (before, after) = (read(PRIMARY, Some(1)), read(&PRIMARY.replace(old, new), Some(flushes)));
+            for reliance in [Process, Keys, Role, RoleAndKeys] {
+                let change = after.find_change_since(&before, reliance);
+                assert_eq!(change.is_some(), noticed.contains(&reliance), "{new} {reliance:?}: {change:?}");
+            }
+        }
+    }
+
+    #[test]
+    fn most_keys_must_stay_if_flushes_are_not_counted() {
+        let after = read(&PRIMARY.replace("keys=1000", "keys=10"), None);
+        assert_eq!(
+            after.find_change_since(&read(PRIMARY, None), Keys).unwrap(),
+            "had 1,000 keys, and has 10"
+        );
+    }
+}

@@ -1,0 +1,207 @@
+//! Decides which open slots are finished, and which marks are only removed.
+
+use std::time::Duration;
+
+use super::assign::Census;
+use super::plan::{Decision, NodeCommand, Plan, Stop, find_replying, list_nodes};
+use super::requirements::require_agreement;
+use crate::model::cluster_nodes::{NodeId, OpenSlot, SlotDirection};
+use crate::model::cluster_view::{ClusterView, Member};
+use crate::model::plural::format_count;
+use crate::model::slots::SlotSet;
+use crate::operations::room::Overflow;
+use crate::shard::{MemoryUse, Presence, is_serving};
+
+/// The timeout of `MIGRATE`. The owner is blocked while it waits for the target, and must not be flagged as failed in that time.
+pub fn compute_migrate_timeout(view: &ClusterView) -> Duration {
+    Duration::from_secs_f64((view.node_timeout() * 2.0 / 3.0).clamp(0.1, 60.0))
+}
+
+/// What would happen to a target that has no room for keys which take so many bytes on the owner.
+pub fn find_overflow(view: &ClusterView, target: &Member, bytes: u64) -> Option<Overflow> {
+    let memory = MemoryUse::from_member(view, target).filter(|_| bytes > 0)?;
+    (memory.measure_room()? < bytes).then_some(Overflow::from_info(target, memory, target.info()?))
+}
+
+/// Whether a node has open slots, or is named in those of an owner. [`decide_keep`] needs the keys of these nodes.
+pub fn is_involved(view: &ClusterView, owner: NodeId, node: &Member) -> bool {
+    let mut named = view.member(owner).into_iter().flat_map(list_marks);
+    list_marks(node).next().is_some() || named.any(|mark| mark.peer == node.id)
+}
+
+fn list_marks(member: &Member) -> impl Iterator<Item = &OpenSlot> {
+    member.cluster_nodes().into_iter().flat_map(|reply| &reply.open_slots)
+}
+
+fn find_primary(view: &ClusterView, id: NodeId) -> Result<&Member, Stop> {
+    let (node, _) = find_replying(view, id)?;
+    if !node.is_primary() {
+        return Err(Stop::Refuse(format!("{node} is a replica, and only a primary can close slots.")));
+    }
+    Ok(node)
+}
+
+/// The primary that stands for the node in a mark. After a failover, a mark still names the former primary of the shard.
+fn find_receiver(view: &ClusterView, peer: NodeId) -> Option<&Member> {
+    let peer = view.member(peer)?;
+    view.primary_of(peer).or_else(|| view.find_successor(peer).filter(|_| !peer.is_up())).or(Some(peer))
+}
+
+fn write_setslot(node: &Member, slot: u16, change: &str) -> Option<NodeCommand> {
+    Some(NodeCommand::new(node.replies_at()?, &format!("CLUSTER SETSLOT {slot} {change}")))
+}
+
+/// Whether a node serves again as soon as it learns who owns the slots that it imports.
+fn lacks_only_hidden_owners(view: &ClusterView, node: &Member) -> bool {
+    let hidden = SlotSet::from_slots(view.find_hidden_owners(node).into_iter().map(|(slot, _)| slot));
+    !hidden.is_empty()
+        && node.find_slots_without_live_owner().difference(&hidden).is_empty()
+        && view.find_presence(node) == Presence::Connected
+}
+
+/// Decides how to finish the migration from an owner to a target. The terms are the slots whose keys move. The commands mark these
+/// slots on both nodes, so that clients find all keys, and remove the marks of slots that have arrived. A node that has missed the
+/// failover of a source first learns its new primary.
+pub fn decide_move(view: &ClusterView, owner: NodeId, target: NodeId) -> Decision<SlotSet> {
+    if owner == target {
+        return Err(Stop::Refuse("The owner and the target are the same node.".to_owned()));
+    }
+    let target = find_primary(view, target)?;
+    let owner = match view.member(owner) {
+        // A primary that has given away its last slot follows the target.
+        Some(owner) if owner.primary == Some(target.id) && list_marks(target).next().is_none() => {
+            return Err(Stop::Done(format!("No slot is open on {target}, and {owner} is its replica.")));
+        }
+        _ => find_primary(view, owner)?,
+    };
+    let is_for_target = |peer| find_receiver(view, peer).is_some_and(|it| it.shard == target.shard);
+    let leaving =
+        list_marks(owner).filter(|it| it.direction == SlotDirection::Migrating && is_for_target(it.peer));
+    let arriving = list_marks(target).filter(|it| it.direction == SlotDirection::Importing);
+    let open = SlotSet::from_slots(leaving.chain(arriving).map(|mark| mark.slot));
+    let arrived = open.intersection(&target.slots);
+    let moving = open.intersection(&owner.slots).difference(&arrived);
+    if moving.is_empty() && arrived.is_empty() {
+        if list_marks(owner).any(|mark| mark.peer == target.id)
+            || list_marks(target).any(|mark| mark.peer == owner.id)
+        {
+            return Err(Stop::Refuse(format!(
+                "{owner} does not own the slots that are open. Name their owner first."
+            )));
+        }
+        require_agreement(view, target, &target.slots)?;
+        return Err(Stop::Done(format!("No slot is open between {owner} and {target}.")));
+    }
+    let mut commands = clear_third_nodes(view, [owner.id, target.id], &moving)?;
+    if let Some(node) =
+        [owner, target].into_iter().find(|node| !is_serving(node) && !lacks_only_hidden_owners(view, node))
+    {
+        return Err(Stop::Wait(format!("{node} reports that the cluster is down, so no key can move.")));
+    }
+    // With the id of the target, this command would make the owner delete its keys.
+    for node in [target, owner] {
+        for (slot, hidden) in view.find_hidden_owners(node) {
+            commands.extend(write_setslot(node, slot, &format!("NODE {}", hidden.id)));
+        }
+    }
+    for slot in arrived.iter() {
+        commands.extend(
+            [target, owner]
+                .into_iter()
+                .flat_map(|it| write_setslot(it, slot, &format!("NODE {}", target.id))),
+        );
+    }
+    for slot in moving.iter() {
+        commands.extend(write_setslot(target, slot, &format!("IMPORTING {}", owner.id)));
+        commands.extend(write_setslot(owner, slot, &format!("MIGRATING {}", target.id)));
+    }
+    let open = moving.union(&arrived);
+    let summary = format!("{target} gets {} ({open}) from {owner}.", format_count(open.len(), "slot"));
+    Ok(Plan::new(summary, commands, moving))
+}
+
+/// The commands that remove the marks of other primaries. A source that was replaced can return with its marks, and without keys.
+fn clear_third_nodes(
+    view: &ClusterView,
+    named: [NodeId; 2],
+    slots: &SlotSet,
+) -> Result<Vec<NodeCommand>, Stop> {
+    let mut commands = Vec::new();
+    for third in view.primaries().filter(|it| !named.contains(&it.id)) {
+        for mark in list_marks(third).filter(|mark| slots.contains(mark.slot)) {
+            if third.keys() != Some(0) || third.is_loading() {
+                return Err(Stop::Refuse(format!(
+                    "Slot {} is open on {third}, too, which may have keys of it.",
+                    mark.slot
+                )));
+            }
+            commands.extend(write_setslot(third, mark.slot, "STABLE"));
+        }
+    }
+    Ok(commands)
+}
+
+/// Why a call that finds nothing to do has probably named the wrong target.
+pub fn find_other_target(view: &ClusterView, owner: NodeId) -> Option<String> {
+    let owner = view.member(owner)?;
+    let leaving = list_marks(owner).find(|mark| mark.direction == SlotDirection::Migrating);
+    let importing = || {
+        view.primaries()
+            .find(|node| node.id != owner.id && list_marks(node).any(|it| owner.slots.contains(it.slot)))
+    };
+    let other = leaving.and_then(|mark| find_receiver(view, mark.peer)).or_else(importing)?;
+    Some(format!(
+        "The open slots of {owner} go to {other}. Run `repair close-slots {owner} {other}` instead."
+    ))
+}
+
+/// Decides how to remove the marks of an owner that keeps its slots, and the marks that other nodes have for its slots.
+pub fn decide_keep(view: &ClusterView, owner: NodeId, census: &Census) -> Decision {
+    let owner = find_primary(view, owner)?;
+    let (mut commands, mut cautions, mut open, mut replicas) =
+        (Vec::new(), Vec::new(), SlotSet::new(), Vec::new());
+    let mut risks = Vec::new();
+    for node in &view.members {
+        for mark in list_marks(node).filter(|mark| node.id == owner.id || owner.slots.contains(mark.slot)) {
+            if !node.is_primary() {
+                replicas.push(node);
+                break;
+            }
+            open.insert(mark.slot);
+            commands.extend(write_setslot(node, mark.slot, "STABLE"));
+            let peer = view.member(mark.peer).filter(|peer| peer.is_primary() && !peer.is_up());
+            if let Some(peer) = peer.filter(|_| mark.direction == SlotDirection::Migrating) {
+                let text = format!("Keys that have moved to {peer} do not come back.");
+                // While it owns slots, it can return or be replaced, and then the migration can be finished.
+                *(if peer.owns_slots() { &mut risks } else { &mut cautions }) = vec![text];
+            }
+        }
+    }
+    for node in view.primaries() {
+        let foreign = open.difference(&node.slots);
+        let is_importing = list_marks(node).any(|mark| foreign.contains(mark.slot));
+        let is_named = list_marks(owner).any(|mark| mark.peer == node.id && foreign.contains(mark.slot));
+        let Some(places) = census.get(&node.id).filter(|_| is_importing || is_named) else { continue };
+        if !places.slots.is_disjoint(&foreign) || (places.hidden > 0 && !is_importing) {
+            let from = view.owners().find(|it| !it.slots.is_disjoint(&foreign)).unwrap_or(owner);
+            return Err(Stop::Refuse(format!(
+                "{node} has keys of the open slots, which clients would not find. Run `repair close-slots {from} {node}`."
+            )));
+        }
+    }
+    match (&commands[..], &replicas[..]) {
+        ([], []) => Err(Stop::Done(format!("No slot of {owner} is open."))),
+        // Since Valkey 8, replicas repeat the change of their primary.
+        ([], _) => Err(Stop::Wait(format!(
+            "Only replicas still mark the slots: {}. Redis removes a mark only on a primary, so promote them first.",
+            list_nodes(replicas)
+        ))),
+        _ => {
+            let summary = format!(
+                "The marks of {} ({open}) are removed. No key moves.",
+                format_count(open.len(), "slot")
+            );
+            Ok(Plan { cautions, risks, ..Plan::new(summary, commands, ()) })
+        }
+    }
+}

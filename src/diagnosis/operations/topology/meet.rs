@@ -1,0 +1,210 @@
+//! Decides which nodes are introduced to a guide, and which replicas must call the new address of their primary.
+
+use std::fmt;
+
+use super::plan::{Decision, NodeCommand, Plan, Stop, list_nodes};
+use super::requirements::list_connected;
+use crate::model::address::{Address, Target};
+use crate::model::cluster_nodes::{NodeId, NodeRow};
+use crate::model::cluster_view::{ClusterView, Member};
+use crate::model::formats::format_keys;
+use crate::model::slots::SlotSet;
+use crate::shard::{find_key_shortage, find_winner};
+
+/// A server that replies, and that need not be a member of the cluster.
+#[derive(Clone, Debug)]
+pub struct Server {
+    /// Where it replies.
+    pub target: Target,
+    /// Its id.
+    pub id: NodeId,
+    /// Its node table, without handshakes.
+    pub rows: Vec<NodeRow>,
+    /// The peers to which it has no bus link.
+    pub disconnected: Vec<NodeId>,
+    /// The IP address and client port at which other nodes reach it.
+    pub address: Address,
+    /// Its bus port.
+    pub bus_port: u16,
+}
+
+impl Server {
+    fn row_of(&self, id: NodeId) -> Option<&NodeRow> {
+        self.rows.iter().find(|row| row.id == id)
+    }
+
+    /// Whether it lists another server as healthy and connected. A link to a silent old address looks connected, too.
+    pub(crate) fn reaches(&self, other: &Self) -> bool {
+        let is_current = |row: &NodeRow| row.address.is_some() && row.bus_port == other.bus_port;
+        self.row_of(other.id).is_some_and(|row| is_current(row) && !row.is_flagged())
+            && !self.disconnected.contains(&other.id)
+    }
+
+    fn lists_address_of(&self, other: &Self) -> bool {
+        self.row_of(other.id)
+            .and_then(|row| row.address.as_ref())
+            .is_some_and(|it| it.host == other.address.host)
+    }
+
+    /// Whether its table has another state of a peer than the poll, which is older.
+    fn has_changed_since(&self, polled: &Member, peer: NodeId) -> bool {
+        let [now, before] = [self.row_of(peer), polled.row_of(peer)]
+            .map(|row| row.map(|row| (row.address.as_ref(), row.is_flagged())));
+        now != before || self.disconnected.contains(&peer) != polled.is_disconnected_from(peer)
+    }
+
+    /// The command that introduces it to the server at `to`.
+    pub fn write_meet(&self, to: &Target) -> NodeCommand {
+        let Address { host, port } = &self.address;
+        NodeCommand::new(to, "CLUSTER MEET").with(host).with(port).with(self.bus_port)
+    }
+}
+
+impl fmt::Display for Server {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.target.fmt(f)
+    }
+}
+
+/// Decides how to introduce nodes to a guide. It is done when each node and the guide reach each other, and no replica calls an
+/// old address.
+pub fn decide(view: &ClusterView, guide: &Server, nodes: &[Server]) -> Decision {
+    let (mut commands, mut unmet, mut waiting) = (Vec::new(), Vec::new(), Vec::new());
+    for node in nodes.iter().filter(|node| node.id != guide.id) {
+        require_same_cluster(view, guide, node, nodes)?;
+        if !guide.reaches(node) || !guide.lists_address_of(node) || node.row_of(guide.id).is_none() {
+            commands.push(node.write_meet(&guide.target));
+            unmet.push(node);
+        } else if let Some(peer) =
+            nodes.iter().chain([guide]).find(|it| it.id != node.id && !node.reaches(it))
+        {
+            // Gossip replaces an address only after its node is flagged, which takes a node timeout.
+            commands.push(peer.write_meet(&node.target));
+            waiting.push(node);
+        } else {
+            // Nodes that have forgotten it ignore gossip about it for a minute.
+            let peers = list_connected(view)
+                .filter(|peer| peer.row_of(guide.id).is_some() && peer.row_of(node.id).is_none());
+            let meets =
+                Vec::from_iter(peers.filter_map(Member::replies_at).map(|peer| node.write_meet(peer)));
+            waiting.extend(meets.first().map(|_| node));
+            commands.extend(meets);
+        }
+    }
+    let find_named = |member: &Member| nodes.iter().chain([guide]).find(|node| node.id == member.id);
+    let mut undecided = None;
+    for replica in view.members.iter().filter(|member| member.link().is_some_and(|link| !link.up)) {
+        let Some(primary) = view.primary_of(replica).filter(|it| it.is_up() && !it.is_loading()) else {
+            continue;
+        };
+        if find_named(replica).is_some_and(|server| server.has_changed_since(replica, primary.id)) {
+            undecided = Some(replica);
+        }
+        let is_behind = view.calls_old_address(replica, primary);
+        let is_joined = !unmet.is_empty() && find_named(replica).or(find_named(primary)).is_some();
+        if (is_behind || is_joined) && find_key_shortage(primary, replica).is_some() && !primary.has_hold() {
+            return Err(Stop::Refuse(format!(
+                "{replica} would delete its keys to copy {primary}, which has far fewer. Run `repair hold {primary}` first."
+            )));
+        }
+        if let Some(target) = replica.replies_at().filter(|_| is_behind) {
+            commands.push(NodeCommand::new(target, "CLUSTER REPLICATE").with(primary.id));
+        }
+    }
+    if commands.is_empty() {
+        return Err(match undecided {
+            Some(replica) => Stop::Wait(format!("{replica} has just found its primary.")),
+            None => Stop::Done(format!("{guide} and {} reach each other.", list_nodes(nodes))),
+        });
+    }
+    let summary = match unmet.into_iter().chain(waiting).collect::<Vec<_>>() {
+        unmet if unmet.is_empty() => "Replicas call the new address of their primary.".to_owned(),
+        unmet => format!(
+            "{guide} meets {}. Replicas that call an old address then get the new one.",
+            list_nodes(unmet)
+        ),
+    };
+    let mut plan = Plan::new(summary, commands, ());
+    for (loser, winner) in view.owners().filter_map(|node| Some((node, find_winner(view, node)?))) {
+        let keys = loser.keys().map_or("keys".to_owned(), format_keys);
+        let text = format!(
+            "{loser} and {winner} claim the same slots. When they meet, {loser} deletes its {keys} there."
+        );
+        let is_named = find_named(loser).or(find_named(winner)).is_some();
+        match is_named && loser.keys() > Some(0) && !winner.has_hold() {
+            true => plan
+                .risks
+                .push(format!("{text} Run `repair save {loser} FILE` and `repair hold {winner}` first.")),
+            false => plan.cautions.push(text),
+        }
+    }
+    Ok(plan)
+}
+
+/// Decides how to introduce empty servers to a primary, and to make them its replicas. `filled` are the servers that have keys.
+pub fn decide_as_replicas(
+    view: &ClusterView,
+    primary: &Server,
+    nodes: &[Server],
+    filled: &[NodeId],
+) -> Decision {
+    if primary.row_of(primary.id).is_none_or(|row| row.primary.is_some()) {
+        return Err(Stop::Refuse(format!("{primary} is no primary.")));
+    }
+    let mut commands = Vec::new();
+    for node in nodes {
+        match node.row_of(node.id) {
+            Some(row) if row.primary == Some(primary.id) => continue,
+            Some(row) if row.primary.is_none() && row.slots.is_empty() && !filled.contains(&node.id) => {}
+            _ => {
+                return Err(Stop::Refuse(format!(
+                    "{node} has keys or slots, or is a replica of another primary."
+                )));
+            }
+        }
+        commands.push(NodeCommand::new(&node.target, "CLUSTER REPLICATE").with(primary.id));
+    }
+    let summary = format!("CLUSTER REPLICATE makes {} copy {primary}.", list_nodes(nodes));
+    match decide(view, primary, nodes) {
+        Ok(plan) => Ok(Plan { summary: format!("{} {summary}", plan.summary), ..plan }),
+        Err(Stop::Done(_)) if commands.is_empty() => {
+            Err(Stop::Done(format!("{primary} has {} as a replica.", list_nodes(nodes))))
+        }
+        Err(Stop::Done(_)) => Ok(Plan::new(summary, commands, ())),
+        Err(stop) => Err(stop),
+    }
+}
+
+/// Succeeds unless meeting a node would merge two clusters, or make a primary delete its keys.
+fn require_same_cluster(
+    view: &ClusterView,
+    guide: &Server,
+    node: &Server,
+    nodes: &[Server],
+) -> Result<(), Stop> {
+    // A guide that is alone joins the cluster of the first node that has one.
+    let cluster = nodes.iter().find(|it| guide.rows.len() == 1 && it.rows.len() > 1).unwrap_or(guide);
+    // Nodes that have forgotten each other are still one cluster if each part has the slots that the other one lacks.
+    let [own_slots, other_slots] =
+        [node, cluster].map(|it| SlotSet::union_of(it.rows.iter().map(|row| &row.slots)));
+    let is_missing_part = view.member(node.id).is_some()
+        && !own_slots.is_empty()
+        && !other_slots.is_empty()
+        && own_slots.is_disjoint(&other_slots);
+    if !is_missing_part && node.rows.len() > 1 && node.rows.iter().all(|row| cluster.row_of(row.id).is_none())
+    {
+        return Err(Stop::Refuse(format!(
+            "{node} belongs to another cluster than {cluster}. Meeting it would merge the two."
+        )));
+    }
+    let Some(own) = node.row_of(node.id).filter(|_| guide.row_of(node.id).is_none()) else { return Ok(()) };
+    let claims = guide.rows.iter().chain(nodes.iter().filter_map(|other| other.row_of(other.id)));
+    match claims.filter(|row| row.id != node.id).find(|row| !row.slots.is_disjoint(&own.slots)) {
+        Some(rival) => Err(Stop::Refuse(format!(
+            "{node} and the node {} both claim the slots {}. One of them would delete its keys.",
+            rival.id,
+            rival.slots.intersection(&own.slots)
+        ))),
+        None => Ok(()),
+    }
+}

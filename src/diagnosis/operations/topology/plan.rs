@@ -1,0 +1,110 @@
+//! What a decision returns: a plan, or the reason why nothing is sent.
+
+use std::fmt::Display;
+
+use itertools::Itertools;
+
+use crate::model::address::Target;
+use crate::model::cluster_nodes::NodeId;
+use crate::model::cluster_view::{ClusterView, Member};
+use crate::model::formats::join_first;
+use crate::model::shell_quote::quote_for_shell;
+use crate::operations::decision::Announcement;
+
+/// A plan, or why there is none.
+pub type Decision<T = ()> = Result<Plan<T>, Stop>;
+
+/// Why an operation sends nothing. Each text consists of whole sentences.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Stop {
+    /// The result is there already.
+    Done(String),
+    /// The reason can end within seconds. If it lasts, the operation is refused with this text.
+    Wait(String),
+    /// The operation would do harm, or the poll contradicts its arguments.
+    Refuse(String),
+}
+
+/// What an operation is going to do.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Plan<T = ()> {
+    /// One sentence about the change.
+    pub summary: String,
+    /// The commands, in their order.
+    pub commands: Vec<NodeCommand>,
+    /// What this call can lose, computed from the cluster.
+    pub cautions: Vec<String>,
+    /// The cautions that the flags do not state. The call is refused for them, unless the person accepts the risk.
+    pub risks: Vec<String>,
+    /// What the person agrees to. If a later poll gives other terms, the operation stops.
+    pub terms: T,
+}
+
+impl<T> Plan<T> {
+    /// A plan that can lose nothing.
+    pub(crate) fn new(summary: String, commands: Vec<NodeCommand>, terms: T) -> Self {
+        Self { summary, commands, cautions: Vec::new(), risks: Vec::new(), terms }
+    }
+
+    /// What the person reads, with at most `limit` different commands.
+    #[doc(hidden)]
+    pub fn announce(&self, limit: usize) -> Announcement {
+        let mut announcement = Announcement::new(&self.summary);
+        for command in &self.commands {
+            let shown = command.words.iter().take(limit.saturating_mul(2));
+            let mut line = shown.map(|word| quote_for_shell(word)).join(" ");
+            line += if command.words.len() > limit.saturating_mul(2) { " …" } else { "" };
+            announcement = announcement.send(&command.target, line);
+        }
+        if announcement.commands.len() > limit {
+            announcement.commands.truncate(limit);
+            announcement = announcement.send("…", "--dry-run prints all commands");
+        }
+        Announcement { cautions: self.cautions.clone(), risks: self.risks.clone(), ..announcement }
+    }
+}
+
+/// A command for one server.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct NodeCommand {
+    /// Where the server replies.
+    pub target: Target,
+    /// The command with its arguments.
+    pub words: Vec<String>,
+}
+
+impl NodeCommand {
+    /// Creates a command from words that are separated by spaces.
+    pub fn new(target: &Target, line: &str) -> Self {
+        Self { target: target.clone(), words: line.split(' ').map(str::to_owned).collect() }
+    }
+
+    /// Appends an argument, which may contain spaces.
+    pub fn with(mut self, argument: impl Display) -> Self {
+        self.words.push(argument.to_string());
+        self
+    }
+}
+
+/// The member with this id.
+pub(crate) fn find_member(view: &ClusterView, id: NodeId) -> Result<&Member, Stop> {
+    view.member(id).ok_or_else(|| Stop::Refuse(format!("No node of the cluster lists {id}.")))
+}
+
+/// The member with this id and its address, if it replies and has loaded its data.
+pub(crate) fn find_replying(view: &ClusterView, id: NodeId) -> Result<(&Member, &Target), Stop> {
+    let member = find_member(view, id)?;
+    if member.is_loading() {
+        return Err(Stop::Wait(format!("{member} is loading its data.")));
+    }
+    match (member.query_error(), member.replies_at()) {
+        (None, Some(target)) if member.is_up() => Ok((member, target)),
+        (Some(error), _) => Err(Stop::Wait(format!("{member} cannot be queried ({error})."))),
+        _ => Err(Stop::Wait(format!("{member} does not reply."))),
+    }
+}
+
+/// Names up to five nodes, and counts the others.
+pub fn list_nodes(nodes: impl IntoIterator<Item: Display>) -> String {
+    join_first(nodes, 5)
+}

@@ -1,0 +1,88 @@
+//! Generates alert rules, Alertmanager's configuration and templates, and ACL rules from the tables of checks, services and
+//! commands, so that no fact is written twice.
+
+mod alert_rules;
+mod alertmanager_config;
+mod check_table;
+mod notification_templates;
+mod operator_config;
+mod receivers;
+
+use std::time::Duration;
+
+pub use alert_rules::add_dashboard_links;
+pub use alert_rules::{alert_name, health_rules};
+pub use alertmanager_config::alertmanager_example;
+pub use alertmanager_config::{TEMPLATES_FILE, configure_alertmanager};
+pub use check_table::insert_configured_values;
+#[doc(hidden)]
+pub use check_table::list_default_cells;
+#[doc(hidden)]
+pub use notification_templates::notification_templates;
+#[doc(hidden)]
+pub use operator_config::operator_config;
+#[doc(hidden)]
+pub use receivers::ReceiverChoice;
+pub use receivers::{EMAIL, OPSGENIE, Receivers};
+
+use crate::commands::{COMMANDS, CommandId};
+
+/// Formats a duration like Prometheus: `30s`, `1m30s`, `6h`.
+pub fn format_duration(duration: Duration) -> String {
+    let seconds = duration.as_secs();
+    let parts = [(seconds / 3600, "h"), (seconds / 60 % 60, "m"), (seconds % 60, "s")];
+    parts.iter().filter(|(n, _)| *n > 0).map(|(n, unit)| format!("{n}{unit}")).collect()
+}
+
+/// Turns `split_brain` into `SplitBrain`.
+fn to_pascal_case(name: &str) -> String {
+    let words = name.split('_').filter_map(|word| word.split_at_checked(1));
+    words.map(|(first, rest)| first.to_uppercase() + rest).collect()
+}
+
+/// ACL rule for the client name, under which CLIENT LIST shows the exporter's connections. No row of the command table has
+/// it.
+const CLIENT_NAME_RULE: &str = "+client|setname";
+
+/// The ACL SETUSER command for a user with the minimum permissions, for servers that have all commands of `since`. From
+/// Redis 7.0 on, a server rejects the whole command if it contains an unknown subcommand.
+pub fn acl_line(since: &[&str]) -> String {
+    format_acl_line(&list_acl_rules(since))
+}
+
+/// The same without CONFIG GET, whose permission also reads the servers' passwords.
+#[doc(hidden)]
+pub fn acl_line_without_settings(since: &[&str]) -> String {
+    let mut rules = list_acl_rules(since);
+    rules.retain(|rule| *rule != CommandId::ConfigGet.definition().acl_rule);
+    format_acl_line(&rules)
+}
+
+fn list_acl_rules(since: &[&str]) -> Vec<&'static str> {
+    let mut rules = Vec::new();
+    for probe in COMMANDS.iter().filter(|probe| probe.since == "all" || since.contains(&probe.since)) {
+        if !probe.acl_rule.is_empty() && !rules.contains(&probe.acl_rule) {
+            rules.push(probe.acl_rule);
+        }
+    }
+    rules
+}
+
+fn format_acl_line(rules: &[&str]) -> String {
+    format!(
+        "ACL SETUSER monitor on >PASSWORD resetkeys resetchannels -@all {} {CLIENT_NAME_RULE}",
+        rules.join(" ")
+    )
+}
+
+/// Server versions, oldest first, with the values of [`crate::commands::Command::since`] whose commands they have.
+pub const ACL_SERVERS: [(&str, &[&str]); 5] = [
+    ("Redis 6.2", &[]),
+    ("Redis 7.0", &["Redis 7.0, Valkey 7.2"]),
+    ("Redis 7.2 to 8.0, Valkey 7.2", &["Redis 7.0, Valkey 7.2", "Redis 7.2, Valkey 7.2"]),
+    (
+        "Redis 8.2 and later, Valkey 8.0 and 8.1",
+        &["Redis 7.0, Valkey 7.2", "Redis 7.2, Valkey 7.2", "Redis 8.2, Valkey 8.0"],
+    ),
+    ("Valkey 9", &["Redis 7.0, Valkey 7.2", "Redis 7.2, Valkey 7.2", "Redis 8.2, Valkey 8.0", "Valkey 9.0"]),
+];

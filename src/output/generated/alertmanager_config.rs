@@ -1,0 +1,205 @@
+//! Generates the configuration of Alertmanager: routes by priority, and inhibition of alerts whose cause is known.
+
+use std::path::Path;
+
+use super::alert_rules::alert_name;
+use super::receivers::Receivers;
+use crate::checks::{CHECKS, Check, find_check};
+use crate::model::finding::Severity;
+
+/// The beginning of the example.
+const EXAMPLE_HEADER: &str = "\
+# Example configuration of Alertmanager. It routes by priority: P1 pages at once, P2 must be seen within the hour, P3 is a
+# ticket.
+#
+# `redis-cluster-exporter export DIR --receiver slack` writes this file with receivers that show the finding and its steps.
+# For webhooks, replace the URLs; the rest works unchanged.
+#
+# Every alert has the labels priority, severity and redis_cluster (alerts about the exporter may lack redis_cluster), and the
+# annotations summary, description and runbook_url. Alerts about a cluster also have status_url, and the labels redis_owner
+# and redis_environment if the cluster has the keys owner and environment.
+";
+
+/// The file with the templates, relative to the configuration.
+pub const TEMPLATES_FILE: &str = "templates/redis-cluster.tmpl";
+
+/// The routes, and the first receiver.
+const ROUTES: &str = "\
+route:
+  receiver: default
+  group_by: [redis_cluster]
+  routes:
+    # A confirmed handover needs nobody. Remove this route to get a ticket for each of them.
+    - matchers: [alertname=\"RedisClusterFailoverHappened\", planned=\"true\"]
+      receiver: planned-work
+    - matchers: [priority=\"P1\"]
+      receiver: pager
+      # Pages are not delayed: the alerts that they explain have a lower priority or fire later, and a second problem of a
+      # cluster is a group of its own.
+      group_by: [redis_cluster, alertname]
+      group_wait: 1s
+      # Not shorter: each Alertmanager of a cluster waits 15 s for the one before it, and would send resolved alerts again.
+      group_interval: 1m
+      repeat_interval: 1h
+      routes:
+        # An exporter that is cut off from many clusters sends one page to each owner. The alerts arrive in two evaluations.
+        - matchers: [together=\"true\"]
+          group_by: [redis_owner, alertname]
+          group_wait: 20s
+SHARED_PAGES
+    - matchers: [priority=\"P2\"]
+      receiver: within-the-hour
+      # In a group with other alerts, Alertmanager would send the end of an alert that it has inhibited or silenced.
+      group_by: [redis_cluster, alertname]
+      # Long enough for the cause to fire, too, so that it inhibits its symptoms.
+      group_wait: 30s
+      group_interval: 5m
+      repeat_interval: 4h
+      routes:
+        # An exporter that fails concerns all its clusters.
+        - matchers: [alertname=~\"RedisClusterNotWatched|RedisClusterExportersDisagree|RedisClusterFrameStale|RedisClusterExporterOutdated\"]
+          group_by: [redis_owner, alertname]
+        - matchers: [together=\"true\"]
+          group_by: [redis_owner, alertname]
+SHARED_PAGES
+    - matchers: [priority=\"P3\"]
+      receiver: ticket
+      group_by: [redis_cluster, alertname]
+      group_wait: 5m
+      group_interval: 1h
+      repeat_interval: 72h
+      routes:
+        - matchers: [together=\"true\"]
+          group_by: [redis_owner, alertname]
+
+receivers:
+  # Alerts without a priority do not come from this exporter: route them as before.
+  - name: default
+";
+
+/// The receivers in the order of the priorities: name, purpose, and the webhook of the example.
+const RECEIVERS: [(&str, &str, &str); 3] = [
+    ("pager", "Wakes somebody up: a pager service, a phone.", "http://pager.example/p1"),
+    (
+        "within-the-hour",
+        "Seen by somebody on duty within the hour: a chat room, a pager with low urgency.",
+        "http://chat.example/p2",
+    ),
+    (
+        "ticket",
+        "A ticket queue. It gets tickets at any time: an alert that ends before business hours, such as a failover at night, would\n  \
+         # otherwise never be seen.",
+        "http://tickets.example/p3",
+    ),
+];
+
+/// The last receiver, which has no integration.
+const EMPTY_RECEIVER: &str = "  # Notifies nobody.\n  - name: planned-work\n";
+
+/// The labels that a cause and an inhibited alert have in common.
+const SAME_CLUSTER: &str = "redis_cluster";
+const SAME_SHARD: &str = "redis_cluster, redis_shard";
+
+/// Explains the inhibition rules of the checks.
+const INHIBIT_RULES_COMMENT: &str = "\
+# Alerts whose cause is known are not sent. A cause inhibits alerts about its own shard and alerts without a shard, which are
+# about the whole cluster. Only causes that concern the whole cluster inhibit alerts about every shard. No cause inhibits an
+# alert that is more urgent, whatever priorities the exporter's configuration gives them.
+";
+
+/// Inhibition rules of the alerts that no check makes (`alerts/exporter.rules.yml`).
+const EXPORTER_INHIBIT_RULES: &str = "\
+\x20 # An exporter that is cut off from a cluster has an incomplete view of it.
+  - source_matchers: [alertname=\"RedisClusterExportersDisagree\"]
+    target_matchers: [alertname=\"RedisClusterViewIncomplete\", priority!=\"P1\"]
+    equal: [redis_cluster]
+  - source_matchers: [alertname=~\"RedisClusterMemoryExhaustion|RedisClusterFullWithinHours\", priority!=\"P3\"]
+    target_matchers: [alertname=\"RedisClusterMemoryFullSoon\", priority!=\"P1\"]
+    equal: [redis_cluster, redis_shard]
+";
+
+/// The example configuration of Alertmanager: `alerts/alertmanager.example.yml`.
+pub fn alertmanager_example() -> String {
+    let webhooks = RECEIVERS.map(|(.., url)| format!("    webhook_configs:\n      - url: {url}\n"));
+    format!("{EXAMPLE_HEADER}{}{}{}", format_routes(), format_receivers(webhooks), format_inhibit_rules())
+}
+
+/// The configuration for these receivers, whose secrets are files in `secrets`. Alertmanager needs an absolute path for them.
+pub fn configure_alertmanager(receivers: &Receivers, secrets: &Path, has_dashboard: bool) -> String {
+    let routes = format_routes();
+    let configs = Severity::ALL.map(|priority| receivers.format_configs(priority, secrets, has_dashboard));
+    format!(
+        "# Configuration of Alertmanager. It routes by priority: P1 pages at once, P2 must be seen within the hour, P3 is a ticket.\n\
+         templates: [templates/*.tmpl]\n\n{routes}{}{}",
+        format_receivers(configs),
+        format_inhibit_rules()
+    )
+}
+
+fn format_routes() -> String {
+    let mut shared = String::new();
+    for check in CHECKS {
+        let Some(other) = check.shares_page_with.and_then(find_check) else { continue };
+        let (name, other) = (alert_name(check), alert_name(other));
+        shared += &format!(
+            "        # With the label related_check, these two alerts report one problem, and so open one incident.
+        - matchers: [alertname=\"{name}\", related_check=\"\"]
+        - matchers: [alertname=~\"{name}|{other}\"]
+          group_by: [redis_cluster]\n"
+        );
+    }
+    ROUTES.replace("SHARED_PAGES\n", &shared)
+}
+
+fn format_receivers(configs: [String; 3]) -> String {
+    let receivers = RECEIVERS.iter().zip(configs);
+    receivers
+        .map(|((name, purpose, _), config)| format!("  # {purpose}\n  - name: {name}\n{config}"))
+        .chain([EMPTY_RECEIVER.to_owned()])
+        .collect()
+}
+
+fn format_inhibit_rules() -> String {
+    const NO_TICKET: &str = "priority!=\"P3\"";
+    const NO_PAGE: &str = ", priority!=\"P1\"";
+    let mut text = format!("\n{INHIBIT_RULES_COMMENT}inhibit_rules:\n");
+    for check in CHECKS {
+        let explained = CHECKS.into_iter().filter(|other| check.explains.contains(&other.code));
+        let (pages, others): (Vec<_>, Vec<_>) = explained.partition(|other| other.severity == Severity::P1);
+        text += &inhibit_rules(check, "priority=\"P1\"", &pages, "");
+        text += &inhibit_rules(check, NO_TICKET, &others, NO_PAGE);
+        let older = Vec::from_iter(check.inhibits.iter().filter_map(|code| find_check(code)));
+        text += &inhibit_rule(check, NO_TICKET, &older, NO_PAGE, SAME_SHARD);
+    }
+    text + EXPORTER_INHIBIT_RULES
+}
+
+/// The rules by which a cause inhibits these alerts, with a matcher for the priorities of both sides.
+fn inhibit_rules(source: &Check, of_source: &str, targets: &[&Check], of_targets: &str) -> String {
+    let (everywhere, in_shard): (Vec<&Check>, Vec<&Check>) =
+        targets.iter().partition(|target| source.explains_in_every_shard(target));
+    let without_shard = format!(", redis_shard=\"\"{of_targets}");
+    inhibit_rule(source, of_source, &everywhere, of_targets, SAME_CLUSTER)
+        + &inhibit_rule(source, of_source, &in_shard, of_targets, SAME_SHARD)
+        + &inhibit_rule(source, of_source, &in_shard, &without_shard, SAME_CLUSTER)
+}
+
+/// One rule, for alerts that have the `equal` labels of the cause; nothing without targets.
+fn inhibit_rule(
+    source: &Check,
+    of_source: &str,
+    targets: &[&Check],
+    of_targets: &str,
+    equal: &str,
+) -> String {
+    if targets.is_empty() {
+        return String::new();
+    }
+    let names: Vec<_> = targets.iter().map(|check| alert_name(check)).collect();
+    format!(
+        "  - source_matchers: [alertname=\"{}\", {of_source}]\n    target_matchers: \
+         [alertname=~\"{}\"{of_targets}]\n    equal: [{equal}]\n",
+        alert_name(source),
+        names.join("|")
+    )
+}

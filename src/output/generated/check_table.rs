@@ -1,0 +1,96 @@
+//! The rows of the checks in the reference of the alerts, with their defaults or with the values of a configuration.
+
+use std::collections::BTreeMap;
+
+use itertools::Itertools;
+
+use super::alert_rules::alert_name;
+use crate::checks::{CHECKS, Check};
+use crate::model::formats::join_first;
+use crate::model::grouping::group_by;
+use crate::model::markdown_escape::escape_markdown;
+use crate::model::units::format_duration;
+use crate::poll_result::AnalysisSettings;
+
+/// The most clusters that a cell names for one value. The list at the end has all of them.
+const MAX_NAMED: usize = 5;
+
+/// What the configuration of one cluster sets for the checks.
+struct ClusterValues<'a> {
+    settings: &'a AnalysisSettings,
+    limits: BTreeMap<String, String>,
+}
+
+impl<'a> ClusterValues<'a> {
+    fn new(settings: &'a AnalysisSettings) -> Self {
+        Self { settings, limits: settings.limits.format_values(&settings.expect) }
+    }
+
+    /// The value of `priority`, `hold` or a limit; empty if it is not set.
+    fn format_value(&self, check: &Check, key: &str) -> String {
+        let overrides = &self.settings.overrides;
+        match key {
+            "priority" => check.find_severity(overrides).map_or("disabled", |it| it.as_str()).to_owned(),
+            "hold" => format_duration(check.find_hold(overrides)),
+            _ => self.limits.get(key).cloned().unwrap_or_default(),
+        }
+    }
+}
+
+/// Formats the value of all clusters, or each value with its clusters: `3 (orders) or 1.5 (chat, sessions)`.
+fn format_values(check: &Check, key: &str, clusters: &[ClusterValues<'_>]) -> String {
+    let by_value = group_by(clusters, |cluster| cluster.format_value(check, key));
+    let mut values = by_value.iter().map(|(value, group)| {
+        let names = join_first(group.iter().map(|it| &it.settings.cluster), MAX_NAMED);
+        match value.as_str() {
+            _ if by_value.len() == 1 => value.clone(),
+            "" => format!("not set ({names})"),
+            _ => format!("{value} ({names})"),
+        }
+    });
+    // An empty list is no link.
+    escape_markdown(&values.join(" or ")).replace(r"\[\]", "[]")
+}
+
+fn list_cells(check: &Check, clusters: &[ClusterValues<'_>]) -> [String; 5] {
+    let values = |key| format_values(check, key, clusters);
+    [
+        format!("[{}](../runbooks/{code}.md)<br>`{code}`", alert_name(check), code = check.code),
+        values("priority"),
+        Some(values("hold")).filter(|hold| hold != "0s").unwrap_or_else(|| "-".to_owned()),
+        check.summary.to_owned(),
+        check.limits.iter().map(|key| format!("`{key}` {}", values(key)).trim_end().to_owned()).join(", "),
+    ]
+}
+
+/// The row of a check without a configuration: alert, priority, hold, meaning and thresholds.
+pub fn list_default_cells(check: &Check) -> [String; 5] {
+    list_cells(check, &[ClusterValues::new(&AnalysisSettings::default())])
+}
+
+/// Puts the values of these clusters into the rows of the reference, and appends those that are not the defaults.
+pub fn insert_configured_values(reference: &str, clusters: &[AnalysisSettings]) -> String {
+    let clusters = Vec::from_iter(clusters.iter().map(ClusterValues::new));
+    let unconfigured = AnalysisSettings::default();
+    let defaults = ClusterValues::new(&unconfigured);
+    let (mut text, mut changes) = (reference.to_owned(), String::new());
+    for check in CHECKS {
+        text =
+            text.replace(&list_default_cells(check).join(" | "), &list_cells(check, &clusters).join(" | "));
+        for key in ["priority", "hold"].iter().chain(check.limits) {
+            let mut by_value = group_by(&clusters, |cluster| cluster.format_value(check, key));
+            by_value.remove(&defaults.format_value(check, key));
+            for (value, group) in by_value {
+                let names = match group.len() == clusters.len() {
+                    true => "all clusters".to_owned(),
+                    false => escape_markdown(&group.iter().map(|it| &it.settings.cluster).join(", ")),
+                };
+                changes +=
+                    &format!("- `{}`: `{key}` is {} for {names}.\n", check.code, escape_markdown(&value));
+            }
+        }
+    }
+    let rest =
+        if changes.is_empty() { "All are the defaults.\n" } else { "These differ from the defaults:\n\n" };
+    format!("{text}\n## Your configuration\n\nThe tables above have the values in force. {rest}{changes}")
+}

@@ -1,0 +1,101 @@
+//! Renders poll results: `pages` has the status pages, `json` the replies of `/api/v1` and the JSON of commands, and `terminal` their
+//! text. Everything is rendered per request, without I/O.
+
+mod facts;
+mod json;
+mod pages;
+mod terminal;
+
+pub use json::api;
+pub use pages::cluster_filter::ClusterFilter;
+pub use pages::cluster_page::render_cluster_page;
+pub use pages::html::{FAVICON, SCRIPT, STYLESHEET};
+#[doc(hidden)]
+pub use pages::incidents::{render_incident_markdown, render_incident_page};
+pub use pages::runbook_pages::{render_runbook, render_runbook_index};
+pub use pages::runbook_pages::{render_runbook_page, write_runbook_for_clusters};
+pub use pages::start_page::render_filtered_start_page;
+pub use pages::start_page::render_start_page;
+pub use terminal::markdown::render_plain_text;
+
+/// The report of the command `check`.
+pub mod check_report {
+    #[doc(hidden)]
+    pub use crate::status::facts::verdict::compute_paste_verdict;
+    pub use crate::status::facts::verdict::{Verdict, compute_verdict, worst_verdict};
+    #[doc(hidden)]
+    pub use crate::status::json::check_report::add_labels;
+    pub use crate::status::json::check_report::render_json;
+    #[doc(hidden)]
+    pub use crate::status::json::paste::render_paste_json;
+    pub use crate::status::terminal::check_report::{TextOptions, render_text};
+    #[doc(hidden)]
+    pub use crate::status::terminal::paste::render_paste_text;
+}
+
+/// What `plan rebalance` and `plan drain` print.
+pub mod move_plan {
+    pub use crate::status::json::move_plan::{render_json, render_missing_plan};
+    pub use crate::status::terminal::move_plan::render_text;
+    #[doc(hidden)]
+    pub use crate::status::terminal::move_plan::render_text_with_names;
+}
+
+/// What `plan restart` prints.
+pub mod restart_plan {
+    pub use crate::status::json::restart_plan::render_json;
+    #[doc(hidden)]
+    pub use crate::status::json::restart_plan::render_json_with_names;
+    pub use crate::status::terminal::restart_plan::{render_next_step, render_text};
+}
+
+/// Whether nodes may be stopped: what `ok-to-stop` prints, and what its route returns.
+pub mod stop_answer {
+    pub use crate::status::json::stop_answer::render_json;
+    pub use crate::status::terminal::stop_answer::render_text;
+    #[doc(hidden)]
+    pub use crate::status::terminal::stop_answer::{add_host_names, render_text_with_names};
+}
+
+use std::sync::Arc;
+
+use crate::incidents::Incident;
+use crate::model::time::Now;
+use crate::poll_result::PollResult;
+use facts::verdict::{Verdict, compute_verdict};
+
+/// A configured cluster with its newest poll result at the time of a request.
+#[derive(Clone, Copy, Debug)]
+pub struct ClusterStatus<'a> {
+    /// The configured name.
+    pub name: &'a str,
+    /// The newest result; `None` until the first poll has finished.
+    pub result: Option<&'a PollResult>,
+    /// The exporter's clocks at the time of the request.
+    pub now: Now,
+}
+
+impl ClusterStatus<'_> {
+    /// Whether polling has stopped, so that the result no longer describes the cluster.
+    pub fn is_stale(&self) -> bool {
+        self.result.is_some_and(|result| result.is_stale(self.now.monotonic))
+    }
+
+    /// The incidents, newest first.
+    fn incidents(&self) -> &[Arc<Incident>] {
+        self.result.map_or(&[], |result| &result.incidents)
+    }
+
+    /// The verdict on the cluster; unknown if the result is missing or stale.
+    fn verdict(&self) -> Verdict {
+        match self.result {
+            Some(result) if !self.is_stale() => compute_verdict(result),
+            _ => Verdict::Unknown,
+        }
+    }
+
+    /// Seconds after which its page should be refreshed: the time between polls, at least one second.
+    fn refresh_seconds(&self) -> Option<f64> {
+        self.result.map(|result| result.interval.as_secs_f64().max(1.0))
+    }
+}

@@ -1,0 +1,137 @@
+//! The start page: one row per cluster, worst first.
+
+use std::cmp::Reverse;
+
+use maud::{Markup, html};
+
+use super::cluster_filter::ClusterFilter;
+use super::headline::Headline;
+use super::html::{Page, render_badge, render_name, render_table_head, render_time_ago, verdict_class};
+use super::incidents;
+use crate::advice::Causes;
+use crate::model::cluster_labels::ClusterLabels;
+use crate::model::finding::Severity;
+use crate::model::plural::{choose_form, format_count};
+use crate::poll_result::PollResult;
+use crate::status::ClusterStatus;
+use crate::status::facts::impact::format_impact;
+use crate::status::facts::paths::encode_path_segment;
+use crate::status::facts::text::format_covered_slots;
+use crate::status::facts::verdict::{Verdict, worst_verdict};
+
+/// Seconds between two refreshes until a cluster has a result with its own interval.
+const DEFAULT_REFRESH_SECONDS: f64 = 5.0;
+
+/// Headings of the columns.
+const COLUMNS: [&str; 7] =
+    ["Verdict", "Cluster", "Findings", "Nodes reachable", "Slots covered", "Last poll", "Metrics"];
+
+/// Renders the start page. `reload` is whether `POST /-/reload` is enabled.
+pub fn render_start_page(clusters: &[ClusterStatus<'_>], reload: bool) -> String {
+    let none = ClusterLabels::default();
+    let clusters =
+        clusters.iter().map(|status| (*status, status.result.map_or(&none, |result| &result.labels)));
+    render_filtered_start_page(&Vec::from_iter(clusters), &ClusterFilter::default(), reload)
+}
+
+/// Renders the start page for the clusters that a filter selects.
+pub fn render_filtered_start_page(
+    clusters: &[(ClusterStatus<'_>, &ClusterLabels)],
+    filter: &ClusterFilter,
+    reload: bool,
+) -> String {
+    let selected = clusters.iter().filter(|(_, labels)| filter.matches(labels));
+    let mut rows: Vec<_> = selected.map(|(status, labels)| (status.verdict(), status, *labels)).collect();
+    // A stable sort: clusters with the same verdict keep the order of the configuration.
+    rows.sort_by_key(|(verdict, status, _)| Reverse((verdict.rank(), status.is_stale())));
+    let worst = worst_verdict(rows.iter().map(|(verdict, ..)| *verdict));
+    let unhealthy = rows.iter().filter(|(verdict, ..)| *verdict != Verdict::Ok).count();
+    let refresh = clusters
+        .iter()
+        .filter_map(|(status, _)| status.refresh_seconds())
+        .reduce(f64::min)
+        .unwrap_or(DEFAULT_REFRESH_SECONDS);
+    let content = html! {
+        section.verdict.(verdict_class(worst)) #verdict {
+            h1 {
+                (render_badge(worst))
+                @match (rows.len(), unhealthy) {
+                    (0, _) if !filter.is_empty() => " No cluster matches the filter",
+                    (0, _) => " No clusters configured",
+                    (1, 0) => " Cluster healthy",
+                    (all, 0) => { " All " (all) " clusters healthy" }
+                    (all, some) => { " " (some) " of " (format_count(all, "cluster")) " " (choose_form(some, "needs", "need")) " attention" }
+                }
+            }
+            @if rows.len() < clusters.len() {
+                p { "The filter hides " (clusters.len() - rows.len()) " of " (format_count(clusters.len(), "cluster")) "." }
+            }
+        }
+        section #clusters aria-label="Clusters" {
+            (filter.render_links(&Vec::from_iter(clusters.iter().map(|(_, labels)| *labels))))
+            div.scroll tabindex="0" role="group" aria-label="Clusters" {
+                table.clusters {
+                    (render_table_head(&COLUMNS))
+                    tbody { @for (verdict, status, labels) in &rows { (render_row(*verdict, status, labels)) } }
+                }
+            }
+        }
+        @if reload {
+            p { code { "POST /-/reload" } " reloads the configuration." }
+        }
+    };
+    let title = format!("{} · {unhealthy} of {}", worst.as_str(), format_count(rows.len(), "cluster"));
+    Page { title: &title, verdict: Some(worst), breadcrumb: None, refresh_seconds: Some(refresh), content }
+        .render()
+}
+
+fn render_row(verdict: Verdict, status: &ClusterStatus<'_>, labels: &ClusterLabels) -> Markup {
+    let labels = Vec::from_iter(labels.values().into_iter().flatten());
+    html! {
+        tr {
+            td { (render_badge(verdict)) }
+            th scope="row" {
+                a href={ "/clusters/" (encode_path_segment(status.name)) } { (render_name(status.name)) }
+                @if let [first, others @ ..] = &labels[..] {
+                    div.quiet { (render_name(first)) @for other in others { " · " (render_name(other)) } }
+                }
+            }
+            @match status.result {
+                Some(result) => (render_state(result, status)),
+                None => td colspan="4" { "first poll still running" },
+            }
+            td { a href={ "/metrics?cluster=" (encode_path_segment(status.name)) } { "metrics" span.hidden { " of " (render_name(status.name)) } } }
+        }
+    }
+}
+
+fn render_state(result: &PollResult, status: &ClusterStatus<'_>) -> Markup {
+    let view = &result.view;
+    let (reachable, known) = (view.count_reachable(), view.members.len().max(view.failed_seeds.len()));
+    html! {
+        td { @if status.is_stale() { b { "Stale data, as of the last poll: " } } (render_headline(result)) (incidents::render_last(status)) }
+        td.bad[reachable < known || known == 0] { (reachable) " of " (known) }
+        td.bad[view.coverage.count_uncovered() > 0] { (format_covered_slots(result).as_deref().unwrap_or("unknown")) }
+        td.bad[status.is_stale()] { (render_time_ago(view.polled_at, status.now)) @if status.is_stale() { ", stale" } }
+    }
+}
+
+/// The headline, and the number of findings by severity without those that are consequences of others.
+fn render_headline(result: &PollResult) -> Markup {
+    let all = Causes::new(&result.check_results, &result.view);
+    let causes = all.group();
+    let counts = Severity::ALL.into_iter().filter_map(|severity| {
+        let count = causes.iter().filter(|cause| cause.check_result.severity == severity).count();
+        (count > 0).then(|| format!("{count} {}", severity.as_str()))
+    });
+    let counts: Vec<String> = counts.collect();
+    html! {
+        (Headline::new(result, &all.list_problems()).render())
+        @if let Some(cause) = causes.first() {
+            div.quiet {
+                (cause.check_result.check.code) " · " (counts.join(", "))
+                @if let Some(impact) = format_impact(result) { " · " (impact) }
+            }
+        }
+    }
+}

@@ -1,0 +1,21 @@
+//! Reads the configuration, and queries the nodes of a cluster again and again.
+//!
+//! This crate is internal, and its items can change in any version. Use the library `redis_cluster_exporter` instead.
+
+pub mod bounded_read;
+pub mod capture;
+pub mod config;
+pub mod dns;
+pub mod exporter_metrics;
+#[cfg(debug_assertions)]
+pub mod fault_injection;
+pub mod poll;
+pub mod query;
+pub mod schedule;
+pub mod system_clock;
+
+use rce_analysis::{alerts, history, incidents, poll_result};
+use rce_cluster::{commands, model, parse};
+use rce_diagnosis::checks;
+use rce_output::metrics;
+use rce_trackers as trackers;

@@ -1,0 +1,375 @@
+//! The poll loop of one cluster. Each poll queries all nodes at the same time, then those that the replies name for the
+//! first time, runs the checks and publishes the result.
+//!
+//! Every query has a timeout, so a node that hangs, sends slowly or sends garbage delays no other: the result is published
+//! on time without it.
+
+#![allow(clippy::disallowed_methods, reason = "part of the shell: polls are started by the clock")]
+
+mod blocked_clients;
+mod change_log;
+pub(crate) mod concurrency_limit;
+mod connection_probes;
+mod endpoint_names;
+mod flood_limit;
+mod host_names;
+mod key_counts;
+mod local_commands;
+mod new_addresses;
+mod nodes;
+mod other_clusters;
+mod own_pauses;
+mod probe_runner;
+mod problem_log;
+mod redirected_clients;
+mod seeds;
+mod settings;
+mod single_runs;
+mod slot_move_log;
+mod slot_statistics;
+mod slow_logs;
+mod start_offset;
+pub mod worker;
+
+use std::collections::BTreeSet;
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
+use std::sync::Arc;
+use std::time::Instant;
+
+use tokio::time::{MissedTickBehavior, interval_at};
+
+use crate::commands::{ClassifiedReplies, CommandId, Replies};
+use crate::config::{Cluster, Poll};
+use crate::dns::Resolver;
+use crate::exporter_metrics::ClusterCounters;
+use crate::history::History;
+use crate::model::address::Target;
+use crate::model::cluster_view::ClusterView;
+use crate::model::cluster_view::tls_options::TlsOptions;
+use crate::poll_result::{self, AnalysisSettings, PollResult, Snapshots};
+use crate::query::{Connector, find_hidden_lack_of_files};
+use crate::schedule::Schedule;
+use crate::system_clock::{self, now};
+use blocked_clients::BlockedClientReader;
+pub use concurrency_limit::ConcurrencyLimit;
+#[doc(hidden)]
+pub use concurrency_limit::PERMIT_TIMEOUT_DIVISOR;
+use connection_probes::Prober;
+use endpoint_names::EndpointNames;
+use host_names::HostNameReader;
+use key_counts::KeyCounter;
+use new_addresses::NewAddresses;
+use nodes::{Kept, Nodes};
+use other_clusters::LastCompleteList;
+pub use other_clusters::OtherClusters;
+use own_pauses::record_own_pauses;
+use problem_log::ProblemLog;
+use redirected_clients::ClientListReader;
+use seeds::Seeds;
+pub use settings::analysis_settings;
+use slot_move_log::SlotMoveLog;
+use slot_statistics::HotSlotReader;
+use slow_logs::SlowLogReader;
+use start_offset::time_to_second_poll;
+
+/// What a poller shares with the rest of the exporter.
+#[derive(Clone, Default)]
+pub struct PollerContext {
+    /// The exporter's own metrics about the cluster.
+    pub counters: Arc<ClusterCounters>,
+    /// The node ids of all configured clusters.
+    pub other_clusters: OtherClusters,
+    /// Resolves host names; by default with the system's configuration.
+    pub resolver: Option<Arc<Resolver>>,
+    /// Limits how many clusters have their first poll at the same time.
+    pub first_poll_limit: Option<ConcurrencyLimit>,
+}
+
+/// Polls one cluster.
+pub struct Poller {
+    settings: Arc<AnalysisSettings>,
+    poll_settings: Poll,
+    context: PollerContext,
+    history: History,
+    schedule: Schedule,
+    seeds: Seeds,
+    nodes: Nodes,
+    new_addresses: NewAddresses,
+    last_complete_list: LastCompleteList,
+    key_counter: KeyCounter,
+    prober: Prober,
+    endpoint_names: EndpointNames,
+    host_name_reader: HostNameReader,
+    hot_slot_reader: HotSlotReader,
+    client_list_reader: ClientListReader,
+    blocked_client_reader: BlockedClientReader,
+    slow_log_reader: SlowLogReader,
+    problem_log: ProblemLog,
+    slot_move_log: SlotMoveLog,
+    tls_options: TlsOptions,
+}
+
+impl Poller {
+    /// A poller for `cluster`. `history` is that of the same cluster before a reload, or empty.
+    pub fn new(
+        cluster: &Arc<Cluster>,
+        poll_settings: Poll,
+        mut history: History,
+        context: PollerContext,
+    ) -> Self {
+        let resolver = context.resolver.clone().unwrap_or_else(Resolver::system);
+        let mut connector = Connector::new(Arc::clone(cluster), poll_settings.timeout, Arc::clone(&resolver));
+        // So that a node that is back is connected to by the second poll at the latest.
+        connector.max_backoff = poll_settings.interval + poll_settings.interval / 2;
+        connector.counters = Arc::clone(&context.counters);
+        let connector = Arc::new(connector);
+        let partial_counts = std::mem::take(&mut history.partial_key_counts);
+        Self {
+            settings: Arc::new(analysis_settings(cluster, poll_settings.interval)),
+            poll_settings,
+            context,
+            history,
+            schedule: Schedule::new(poll_settings, cluster.limits.bus_link_buffer_ratio),
+            endpoint_names: EndpointNames::new(Arc::clone(&resolver)),
+            host_name_reader: HostNameReader::new(Arc::clone(&resolver), Arc::clone(cluster)),
+            seeds: Seeds::new(cluster, resolver),
+            nodes: Nodes::new(poll_settings, Arc::clone(&connector)),
+            new_addresses: NewAddresses::default(),
+            last_complete_list: LastCompleteList::default(),
+            key_counter: KeyCounter::new(
+                poll_settings.sweep_interval,
+                Arc::clone(&connector),
+                partial_counts,
+            ),
+            prober: Prober::new(poll_settings, Arc::clone(&connector)),
+            client_list_reader: ClientListReader::default(),
+            blocked_client_reader: BlockedClientReader::default(),
+            slow_log_reader: SlowLogReader::default(),
+            problem_log: ProblemLog::default(),
+            slot_move_log: SlotMoveLog::default(),
+            tls_options: local_commands::list_remote_options(cluster),
+            hot_slot_reader: HotSlotReader::new(poll_settings.slow_interval, connector),
+        }
+    }
+
+    /// For callers that poll once or twice. The first poll waits until all host names of the seeds are resolved, not only one, and
+    /// queries all nodes for CLUSTER LINKS unless the cluster is large.
+    #[must_use]
+    pub fn with_complete_first_poll(mut self) -> Self {
+        self.schedule.queries_all_links = true;
+        self.seeds.waits_for_all_names = true;
+        self
+    }
+
+    /// Leaves out commands that the nodes are known to lack.
+    #[doc(hidden)]
+    pub fn without_commands(mut self, unsupported: Vec<CommandId>) -> Self {
+        self.schedule.unsupported = unsupported;
+        self
+    }
+
+    /// Makes [`Self::query_cluster`] return the replies of all commands. By default they are dropped once they are parsed,
+    /// because those of a thousand nodes need more memory than everything else that is kept.
+    #[must_use]
+    pub fn with_replies(mut self) -> Self {
+        self.nodes.kept = Kept::Replies;
+        self
+    }
+
+    /// Leaves out of the snapshots what the exporter itself does not read.
+    #[doc(hidden)]
+    pub fn with_small_snapshots(mut self) -> Self {
+        self.nodes.kept = Kept::UsedValues;
+        self
+    }
+
+    /// The history of the cluster, for the next poller.
+    pub fn into_history(mut self) -> History {
+        self.history.partial_key_counts = self.key_counter.partial;
+        self.history
+    }
+
+    /// Polls at once and then once per interval, until `shutdown` completes. Calls `publish` with every result.
+    pub async fn run(&mut self, publish: impl Fn(PollResult), shutdown: impl Future<Output = ()>) {
+        self.run_with_history(|result, _| publish(result), shutdown).await;
+    }
+
+    /// The same, and `publish` also gets the history after each poll.
+    #[doc(hidden)]
+    pub async fn run_with_history(
+        &mut self,
+        mut publish: impl FnMut(PollResult, &History),
+        shutdown: impl Future<Output = ()>,
+    ) {
+        let interval = self.poll_settings.interval;
+        let second_poll = Instant::now() + time_to_second_poll(&self.settings.cluster, interval);
+        let mut ticks = interval_at(second_poll.into(), interval);
+        ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
+        let mut shutdown = std::pin::pin!(shutdown);
+        loop {
+            let started = Instant::now();
+            let snapshots = tokio::select! {
+                () = &mut shutdown => break,
+                snapshots = self.query_within_limit() => snapshots,
+            };
+            // Never interrupted: the history is on another thread meanwhile.
+            publish(self.analyze(snapshots).await, &self.history);
+            self.context.counters.polls.inc();
+            if started.elapsed() > interval {
+                self.context.counters.overruns.inc();
+            }
+            tokio::select! {
+                biased;
+                () = self.work_between_polls() => {}
+                () = &mut shutdown => break,
+                _ = ticks.tick() => {}
+            }
+        }
+    }
+
+    /// Starts the probes and counts the keys that are due. Never completes.
+    async fn work_between_polls(&mut self) {
+        if let Some(view) = &self.history.last_view {
+            self.prober.start_due(view);
+            self.key_counter.count_due(view, &mut self.schedule).await;
+        }
+        std::future::pending::<()>().await;
+    }
+
+    async fn query_within_limit(&mut self) -> Snapshots {
+        match self.context.first_poll_limit.take() {
+            Some(limit) => limit.run(Box::pin(self.query_cluster())).await.1,
+            None => self.query_cluster().await.1,
+        }
+    }
+
+    /// Polls once: queries the nodes, runs the checks and logs what has changed. If the future is dropped while the checks of a
+    /// large cluster run, the next poll begins without history.
+    pub async fn poll(&mut self) -> PollResult {
+        let (_, snapshots) = self.query_cluster().await;
+        self.analyze(snapshots).await
+    }
+
+    /// Turns the snapshots into the result of the poll, and prepares the next poll.
+    async fn analyze(&mut self, snapshots: Snapshots) -> PollResult {
+        let previous = self.history.last_poll().cloned();
+        #[cfg(debug_assertions)]
+        crate::fault_injection::panic_on_request(&self.settings.cluster, previous.is_some());
+        self.hot_slot_reader.collect_results(&mut self.history.hot_slots);
+        self.client_list_reader.collect_results(&mut self.history);
+        self.blocked_client_reader.collect_results(&mut self.history);
+        self.slow_log_reader.collect_results(&mut self.history);
+        self.endpoint_names.collect_results(&mut self.history.resolved_names);
+        self.host_name_reader.collect_results(&mut self.history);
+        let result = self.run_checks(snapshots).await;
+
+        self.context.other_clusters.set_ids(&result.cluster, &result.view.ids().collect());
+        self.hot_slot_reader.read_busy_nodes(&result, &mut self.schedule, &mut self.history.hot_slots);
+        self.client_list_reader.read_old_primaries(&result, &self.nodes.connector);
+        self.blocked_client_reader.read_suspects(&result, &self.nodes.connector);
+        self.slow_log_reader.read_due(&result, &self.nodes.connector);
+        self.host_name_reader.look_up_due(&result.view);
+        self.endpoint_names.resolve(
+            &result.view,
+            &mut self.history.resolved_names,
+            self.schedule.is_slow_poll(),
+        );
+        self.schedule.compare_sampled_settings(previous.as_deref(), &result.view);
+        self.schedule.confirmed_conflicts =
+            result.history.slot_conflicts.find_confirmed(self.settings.limits.split_brain_polls as usize);
+        let holders = self.history.list_possible_holders();
+        self.schedule.follow_holds(holders.filter_map(|id| result.view.member(id)?.replies_at()));
+        self.key_counter.prepare_next_poll(&result, &mut self.schedule);
+        result.view.query_errors.iter().for_each(|error| self.context.counters.count_error(error));
+        change_log::log_changes(previous.as_deref(), &result);
+        self.slot_move_log.log_changes(&result.cluster, &result.history.changes, result.view.polled_at);
+        self.problem_log.log_changes(&result);
+        result
+    }
+
+    /// Updates the history, runs the checks and decides the alerts; in a large cluster on another thread. The history comes
+    /// back after a panic, too.
+    async fn run_checks(&mut self, snapshots: Snapshots) -> PollResult {
+        let (settings, mut history) = (Arc::clone(&self.settings), std::mem::take(&mut self.history));
+        let analysis = self.nodes.worker.run(snapshots.nodes.len(), move || {
+            let analyze = || poll_result::analyze_snapshots(&settings, snapshots, &mut history);
+            (catch_unwind(AssertUnwindSafe(analyze)), history)
+        });
+        let (result, history) = analysis.await;
+        self.history = history;
+        result.unwrap_or_else(|panic| resume_unwind(panic))
+    }
+
+    /// Queries all nodes of the cluster. The returned replies are without those of single commands unless [`Self::with_replies`]
+    /// was called. Replies and snapshots are in the same order.
+    pub async fn query_cluster(&mut self) -> (Vec<Replies>, Snapshots) {
+        let mut poll = Snapshots { polled_at: now(), ..Snapshots::default() };
+        let slow = self.schedule.start_poll(poll.polled_at);
+        if slow {
+            self.new_addresses.start_slow_poll();
+        }
+        self.key_counter.collect_results(&mut self.schedule);
+        let last_poll = self.history.last_poll().map(Arc::as_ref);
+        let (mut known, unresolved) = self.seeds.refresh(slow, last_poll, self.poll_settings.timeout).await;
+        let last = self.history.last_view.as_deref();
+        known.extend(last.into_iter().flat_map(ClusterView::known_addresses).cloned());
+        self.nodes.retain(&known);
+        self.schedule.retain(&known);
+        self.prober.retain(&known);
+
+        let members = last.map_or(0, |view| view.members.len());
+        let mut replies = self.query_round(&known, members, unresolved, &mut poll).await;
+        let (mut view, mut poll) = self.join(poll).await;
+        let new = self.new_addresses.find(&view, &known, &self.settings.naming);
+        if !new.is_empty() {
+            let members = members.max(view.members.len());
+            replies.extend(self.query_round(&new, members, Vec::new(), &mut poll).await);
+            (view, poll) = self.join(poll).await;
+        }
+        view.facts.uses_tls = self.nodes.connector.uses_tls();
+        view.tls_options.clone_from(&self.tls_options);
+        self.seeds.record_members(&view);
+        self.host_name_reader.await_names(&view, &mut self.history).await;
+        let (others, last) = (&self.context.other_clusters, &mut self.last_complete_list);
+        poll.other_clusters = others.list_for_checks(&self.settings.cluster, &view, last);
+        (replies, Snapshots { joined: Some(view), wall_clock: system_clock::wall_clock(), ..poll })
+    }
+
+    /// Queries `targets` in a cluster of so many `members`, and adds their snapshots to `poll`, followed by those of `unresolved` seeds.
+    async fn query_round(
+        &mut self,
+        targets: &BTreeSet<Target>,
+        members: usize,
+        unresolved: Vec<ClassifiedReplies>,
+        poll: &mut Snapshots,
+    ) -> Vec<Replies> {
+        let previous = self.history.last_view.as_deref().map(ClusterView::snapshots_by_target);
+        self.schedule.start_round(targets, members, &previous.unwrap_or_default());
+        let complete = |node: &mut ClassifiedReplies| {
+            if let Some(reason) = node.error_cause.and_then(find_hidden_lack_of_files) {
+                (node.replies.error, node.error_cause) = (Some(reason.error), Some(reason.cause));
+            }
+            self.key_counter.add_to_replies(&mut node.replies);
+        };
+        let queries = self.nodes.query(targets, unresolved, &self.schedule, &mut self.history, complete);
+        let arrived = record_own_pauses(queries, &mut poll.own_pauses).await;
+        self.key_counter.schedule_retries(&mut self.schedule);
+        let mut polled = self.nodes.parse_with_tables(arrived, &mut self.schedule, &mut self.history).await;
+        self.prober.add_to_snapshots(&mut polled);
+        poll.nodes.extend(polled.snapshots);
+        polled.replies.into_iter().map(|node| node.replies).collect()
+    }
+
+    /// Joins the snapshots that there are so far.
+    async fn join(&self, mut poll: Snapshots) -> (ClusterView, Snapshots) {
+        poll.duration = now().duration_since(poll.polled_at);
+        poll.seeds = Some(self.seeds.addresses());
+        let (settings, previous) = (Arc::clone(&self.settings), self.history.last_view.clone());
+        let known = previous.iter().flat_map(|view| view.ids());
+        poll.other_clusters = self.context.other_clusters.list_sharing(&settings.cluster, known);
+        self.nodes
+            .worker
+            .run(poll.nodes.len(), move || (poll.join(&settings, previous.as_deref()), poll))
+            .await
+    }
+}

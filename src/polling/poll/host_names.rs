@@ -1,0 +1,154 @@
+//! Looks up the names of the nodes that announce none, in the background between polls: by their address, and else in the SRV records of
+//! the seeds, which a headless Service of Kubernetes has.
+
+use std::collections::BTreeMap;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::{StreamExt, stream};
+use tokio::task::JoinSet;
+
+use super::Poller;
+use crate::config::Cluster;
+use crate::dns::Resolver;
+use crate::history::History;
+use crate::model::address::Address;
+use crate::model::cluster_nodes::NodeId;
+use crate::model::cluster_view::{ClusterView, Member};
+use crate::model::time::MonotonicTime;
+
+/// Lookups of one cluster at the same time.
+const MAX_LOOKUPS: usize = 8;
+
+/// Time until an address is looked up again. It doubles from the first to the last: DNS learns of a new pod only when that is ready.
+const FIRST_PAUSE: Duration = Duration::from_secs(15);
+const LAST_PAUSE: Duration = Duration::from_secs(1800);
+
+/// The names of addresses. An address is missing if no DNS server replied.
+type NamesByAddress = BTreeMap<IpAddr, Vec<String>>;
+
+/// The nodes that were looked up, and the names of their addresses.
+type Found = (Vec<(NodeId, IpAddr)>, NamesByAddress);
+
+/// When the address of a node is looked up next, and the pause after that.
+#[derive(Clone, Copy)]
+struct NextLookup {
+    ip: IpAddr,
+    at: MonotonicTime,
+    pause: Duration,
+}
+
+pub(super) struct HostNameReader {
+    resolver: Arc<Resolver>,
+    cluster: Arc<Cluster>,
+    next: BTreeMap<NodeId, NextLookup>,
+    /// At most one, for all nodes that were due.
+    task: JoinSet<Found>,
+    /// How long a poll waits for names; `None` if a later poll gets them.
+    wait_limit: Option<Duration>,
+}
+
+impl Poller {
+    /// For callers that need the names of the nodes in the first poll.
+    #[doc(hidden)]
+    pub fn with_host_names(mut self) -> Self {
+        self.host_name_reader.wait_limit = Some(self.poll_settings.timeout);
+        self
+    }
+}
+
+impl HostNameReader {
+    pub(super) fn new(resolver: Arc<Resolver>, cluster: Arc<Cluster>) -> Self {
+        Self { resolver, cluster, next: BTreeMap::new(), task: JoinSet::new(), wait_limit: None }
+    }
+
+    /// Adds what was found since the last call.
+    pub(super) fn collect_results(&mut self, history: &mut History) {
+        if let Some(Ok(found)) = self.task.try_join_next() {
+            add_names(found, history);
+        }
+    }
+
+    /// Looks up the nodes that are due, and adds what is found within the limit. Does nothing unless the caller waits for names.
+    pub(super) async fn await_names(&mut self, view: &ClusterView, history: &mut History) {
+        let Some(limit) = self.wait_limit else { return };
+        self.look_up_due(view);
+        if let Ok(Some(Ok(found))) = tokio::time::timeout(limit, self.task.join_next()).await {
+            add_names(found, history);
+        }
+    }
+
+    /// Starts to look up the nodes that are due, unless the last lookups still run.
+    pub(super) fn look_up_due(&mut self, view: &ClusterView) {
+        if !self.task.is_empty() || self.cluster.service.skips_name_lookups {
+            return;
+        }
+        self.next.retain(|id, _| view.can_have_name(*id));
+        let (mut due, now) = (Vec::new(), view.polled_at);
+        let members = view.members.iter().filter(|member| view.hostname_of(member).is_none());
+        let outside = view.list_empty_servers().map(|server| (server.id, server.target.ip()));
+        for (id, ip) in members.map(|member| (member.id, member.ip())).chain(outside) {
+            // These addresses are those of this machine, or of forwarded ports.
+            let Some(ip) = ip.filter(|ip| *ip != Ipv4Addr::LOCALHOST && *ip != Ipv6Addr::LOCALHOST) else {
+                continue;
+            };
+            let known = self.next.get(&id).filter(|next| next.ip == ip).copied();
+            let NextLookup { at, pause, .. } =
+                known.unwrap_or(NextLookup { ip, at: now, pause: FIRST_PAUSE });
+            if at <= now {
+                self.next
+                    .insert(id, NextLookup { ip, at: now.plus(pause), pause: LAST_PAUSE.min(pause * 2) });
+                due.push((id, ip));
+            }
+        }
+        if !due.is_empty() {
+            let (resolver, cluster) = (Arc::clone(&self.resolver), Arc::clone(&self.cluster));
+            let addresses =
+                due.iter().map(|(id, ip)| (*ip, view.member(*id).is_none_or(Member::is_up))).collect();
+            self.task.spawn(async move {
+                (due, find_names(&resolver, addresses, &cluster.service.seed_hosts).await)
+            });
+        }
+    }
+}
+
+fn add_names((nodes, names): Found, history: &mut History) {
+    for (id, ip) in nodes {
+        if let Some(names) = names.get(&ip) {
+            history.add_host_names(id, names.clone());
+        }
+    }
+}
+
+/// Each address comes with whether a server replies there. If DNS has names for all of those, the SRV records know no more.
+async fn find_names(
+    resolver: &Resolver,
+    mut addresses: BTreeMap<IpAddr, bool>,
+    seeds: &[String],
+) -> NamesByAddress {
+    let mut names = NamesByAddress::new();
+    let mut lookups = stream::iter(addresses.clone().into_keys())
+        .map(|ip| async move { (ip, resolver.find_names(ip).await) })
+        .buffer_unordered(MAX_LOOKUPS);
+    while let Some((ip, found)) = lookups.next().await {
+        names.extend(found.map(|found| (ip, found)));
+    }
+    if addresses.values().any(|is_up| *is_up) {
+        addresses.retain(|_, is_up| *is_up);
+    }
+    for seed in seeds {
+        if addresses.keys().all(|ip| names.get(ip).is_some_and(|found| !found.is_empty())) {
+            break;
+        }
+        let mut lookups = stream::iter(resolver.find_service_hosts(seed).await)
+            .map(|host| async move { (resolver.resolve(&Address::new(&host, 0)).await, host) })
+            .buffer_unordered(MAX_LOOKUPS);
+        while let Some((resolved, host)) = lookups.next().await {
+            for address in resolved.unwrap_or_default() {
+                names.entry(address.ip()).or_default().push(host.trim_end_matches('.').to_owned());
+            }
+        }
+    }
+    names
+}

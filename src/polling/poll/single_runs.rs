@@ -1,0 +1,49 @@
+//! What commands such as `check` need of a poller, because they cannot wait for the work between polls.
+
+use std::time::Duration;
+
+use super::slot_statistics::{self, StatisticsByNode};
+use super::{Poller, redirected_clients};
+use crate::model::address::Target;
+use crate::model::cluster_view::ClusterView;
+use crate::model::time::MonotonicTime;
+use crate::poll_result::PollResult;
+
+impl Poller {
+    /// Makes the next key count of a node due now.
+    #[doc(hidden)]
+    pub fn request_key_count(&mut self, node: &Target) {
+        self.schedule.node(node).next_key_count = MonotonicTime::default();
+    }
+
+    /// Sends CLUSTER SLOT-STATS for all slots to every primary of `view`. Nodes that do not have the command, or may not run it,
+    /// are missing in the result.
+    ///
+    /// # Errors
+    /// The first node that did not reply, with the reason.
+    pub async fn query_slot_statistics(&self, view: &ClusterView) -> Result<StatisticsByNode, String> {
+        slot_statistics::read_primaries(view, &self.nodes.connector).await
+    }
+
+    /// Polls a last time, and adds notes that name the clients which replicas redirect. For callers that run too briefly to observe
+    /// a failover. If the clients of a node then show a pause of writes, or its slow log has entries, one more poll reports that.
+    pub async fn poll_and_name_clients(&mut self) -> PollResult {
+        let mut result = self.poll().await;
+        let is_paused = self.blocked_client_reader.await_new_pause(&result, &mut self.history).await;
+        if self.slow_log_reader.await_entries(&mut self.history).await || is_paused {
+            tokio::time::sleep(self.poll_settings.interval).await;
+            result = self.poll().await;
+        }
+        let notes = redirected_clients::note_clients(&result, &self.nodes.connector).await;
+        result.notes.extend(notes);
+        result
+    }
+
+    /// Counts all keys of every primary that is due, for callers that poll only once more. The next poll reports which
+    /// primaries could not be counted within `limit`.
+    pub async fn count_all_keys(&mut self, limit: Duration) {
+        if let Some(view) = &self.history.last_view {
+            self.key_counter.count_all(view, &mut self.schedule, limit).await;
+        }
+    }
+}

@@ -1,0 +1,76 @@
+//! The thread on which a large cluster is parsed, joined and checked, so that scrapes are not delayed.
+//!
+//! It is always the same thread. The allocator keeps memory for each thread, so changing ones would each keep that of a whole poll.
+
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
+use std::sync::OnceLock;
+use std::sync::atomic::AtomicUsize;
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::mpsc::{SendError, Sender, channel};
+use std::thread::Builder;
+
+use tokio::sync::oneshot;
+
+/// Work about more nodes than this runs on the thread; up to here it takes a millisecond or two.
+pub(super) const MAX_NODES_INLINE: usize = 50;
+
+type Job = Box<dyn FnOnce() + Send>;
+
+/// The threads that all large clusters share. Each is started with its first work.
+static THREADS: [OnceLock<Sender<Job>>; 4] = [const { OnceLock::new() }; 4];
+
+/// The thread of one cluster, chosen with its first large work.
+#[derive(Default)]
+pub struct Worker(OnceLock<&'static Sender<Job>>);
+
+impl Worker {
+    /// The one thread for all pages and JSON replies, so that readers delay no poll and no scrape.
+    pub fn for_pages() -> Self {
+        static THREAD: OnceLock<Sender<Job>> = OnceLock::new();
+        Self(THREAD.get_or_init(start_thread).into())
+    }
+
+    /// Runs `work` about so many nodes. A panic in it continues in the caller.
+    pub async fn run<T: Send + 'static>(&self, nodes: usize, work: impl FnOnce() -> T + Send + 'static) -> T {
+        if nodes <= MAX_NODES_INLINE {
+            return work();
+        }
+        let (sender, result) = oneshot::channel();
+        let job: Job = Box::new(move || drop(sender.send(catch_unwind(AssertUnwindSafe(work)))));
+        // The system has refused another thread.
+        if let Err(SendError(job)) = self.0.get_or_init(choose_thread).send(job) {
+            job();
+        }
+        result.await.unwrap_or_else(|error| Err(Box::new(error))).unwrap_or_else(|panic| resume_unwind(panic))
+    }
+}
+
+fn choose_thread() -> &'static Sender<Job> {
+    static CHOSEN: AtomicUsize = AtomicUsize::new(0);
+    THREADS[CHOSEN.fetch_add(1, Relaxed) % THREADS.len()].get_or_init(start_thread)
+}
+
+fn start_thread() -> Sender<Job> {
+    let (sender, jobs) = channel::<Job>();
+    drop(Builder::new().name("analysis".into()).spawn(move || jobs.into_iter().for_each(|job| job())));
+    sender
+}
+
+#[cfg(test)]
+mod tests {
+    use std::thread::current;
+
+    use futures_util::FutureExt;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn large_work_stays_on_one_other_thread_also_after_a_panic() {
+        let worker = Worker::default();
+        assert_eq!(worker.run(MAX_NODES_INLINE, || current().id()).await, current().id());
+        let thread = worker.run(MAX_NODES_INLINE + 1, || current().id()).await;
+        assert_ne!(thread, current().id());
+        assert!(AssertUnwindSafe(worker.run(1000, || panic!("on purpose"))).catch_unwind().await.is_err());
+        assert_eq!(worker.run(1000, || current().id()).await, thread);
+    }
+}

@@ -1,0 +1,43 @@
+//! Queries one node: connects, authenticates, sends all commands in one pipeline and reads their replies, all before one
+//! deadline.
+//!
+//! The `redis` crate packs the commands, and runs the short connections of probes. Those of polls are our own: the crate's have a
+//! task and 30 KB of buffers each, and there are thousands of them, idle most of the time. Nor do they report why one was closed, or
+//! limit what a server sends.
+
+#![allow(clippy::disallowed_methods, reason = "part of the shell: deadlines and response times need a clock")]
+
+mod auth;
+mod backoff;
+mod connect;
+mod connection;
+mod connection_totals;
+mod deadline;
+mod disconnect_reason;
+mod excerpt;
+mod key_count;
+mod last_replies;
+mod limited_stream;
+mod login_stream;
+mod node_client;
+mod open_files;
+mod password_command;
+mod probe;
+mod protocol_detection;
+mod refused_users;
+mod reply_reader;
+mod request;
+mod tls;
+mod tls_fallback;
+
+pub use connect::Connector;
+pub use key_count::KeyCountError;
+pub use node_client::NodeClient;
+pub(crate) use open_files::find_hidden_lack_of_files;
+pub use open_files::is_out_of_files;
+pub(crate) use probe::{Probe, ProbeResult};
+pub use reply_reader::ByteStream;
+pub use tls::TlsClient;
+
+#[doc(hidden)]
+pub use crate::schedule::QueryOptions;

@@ -1,0 +1,379 @@
+//! Compares each poll of a cluster with the earlier ones, for everything that a single poll cannot show: failovers, full
+//! syncs, lost keys, rates. The submodules name the checks that report what they detect. Trackers read only views: what
+//! checks find and which alerts are due has no effect on them.
+//!
+//! This crate is internal, and its items can change in any version. Use the library `redis_cluster_exporter` instead.
+
+pub(crate) mod addresses;
+pub mod bus_counters;
+pub mod connections;
+pub mod counter_rates;
+pub mod counters;
+pub mod data_loss;
+pub mod failover;
+pub mod forecasts;
+pub mod load;
+pub mod membership;
+pub mod memory;
+pub mod migrations;
+pub mod node_states;
+pub mod previous_poll;
+pub mod replication;
+pub mod requests;
+mod restarts;
+mod resume;
+pub mod rises;
+mod service_signs;
+pub mod settings;
+pub mod slots;
+pub mod statistics;
+mod summary;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use rce_cluster::{commands, model, parse, shard};
+
+use crate::model::check_limits::Limits;
+use crate::model::cluster_nodes::NodeId;
+use crate::model::cluster_view::ClusterView;
+use crate::model::event_log::Event;
+use crate::model::migration::MigrationStatus;
+use crate::model::time::MonotonicTime;
+use crate::parse::blocked_clients::{BlockedClients, ListFailure};
+use crate::parse::slow_log::SlowLog;
+use addresses::HostNameTracker;
+use connections::NewConnectionTracker;
+use counter_rates::CounterRateTracker;
+use data_loss::{
+    AbsenceTracker, ClientWrites, DataLossTracker, FlushTracker, KeptKeyTracker, KeyHistory, LossFacts,
+    MoveTracker, OrphanedKeys, update_key_histories, update_orphaned_keys,
+};
+use failover::{ClientListResult, FailedHandoverTracker, TopologyTracker, TrafficTracker};
+use forecasts::ForecastTracker;
+use load::{LoadTracker, SeriesTracker};
+use membership::{ForgottenNodes, SeparateClusters};
+use memory::{DefragmentationTracker, FullestSlotTracker, HitRateTracker};
+use migrations::{MigrateTracker, MigrationTracker, SlotTransferTracker, update_statuses};
+use node_states::{NodeStateTracker, WorkFacts};
+use previous_poll::{LastReplies, PreviousPoll};
+use replication::{FullSyncTracker, ReplicationTracker};
+use requests::{Conditions, HealthyRates, PauseTracker, RequestTracker, list_idle_ends};
+use restarts::RestartTracker;
+pub use resume::SHORT_ABSENCE;
+use rises::RiseTracker;
+use settings::{Outages, SettingTracker};
+use slots::{GapTracker, MemberFacts, SlotConflicts, update_conflicts};
+use summary::FactTimes;
+
+pub use summary::HistorySummary;
+
+/// Length of the window for rates, in seconds. It is fixed because a limit per second must not depend on the poll interval.
+const RATE_WINDOW: f64 = 60.0;
+
+/// Shortest time, in seconds, over which a rate is computed.
+const MIN_RATE_WINDOW: f64 = 3.0;
+
+/// A longer time between two polls, in intervals, is a pause of the exporter.
+pub const MAX_POLL_INTERVALS: u32 = 3;
+
+/// Everything that is tracked over time in one cluster. The fields that serde does not skip are the format of state files.
+/// Totals are not stored: Prometheus expects a counter to begin at 0.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Trackers {
+    topology: TopologyTracker,
+    node_states: NodeStateTracker,
+    key_histories: BTreeMap<NodeId, KeyHistory>,
+    orphaned_keys: BTreeMap<NodeId, OrphanedKeys>,
+    data_loss: DataLossTracker,
+    moves: MoveTracker,
+    migration_progress: MigrationTracker,
+    migration_statuses: BTreeMap<String, MigrationStatus>,
+    #[serde(default)]
+    migrate_calls: MigrateTracker,
+    full_syncs: FullSyncTracker,
+    gaps: GapTracker,
+    healthy_rates: HealthyRates,
+    forgotten_nodes: ForgottenNodes,
+    forecasts: ForecastTracker,
+    traffic: TrafficTracker,
+    #[serde(default)]
+    restarts: RestartTracker,
+    #[serde(default)]
+    requests: RequestTracker,
+    #[serde(default)]
+    flushes: FlushTracker,
+    #[serde(default)]
+    absences: AbsenceTracker,
+    #[serde(default)]
+    load: LoadTracker,
+    #[serde(default)]
+    hit_rates: HitRateTracker,
+    #[serde(default)]
+    pub host_names: HostNameTracker,
+    #[serde(default)]
+    failed_handovers: FailedHandoverTracker,
+    pub separate_clusters: SeparateClusters,
+    #[serde(skip)]
+    pub last_replies: LastReplies,
+    #[serde(skip)]
+    observed_since: Option<MonotonicTime>,
+    #[serde(skip)]
+    unformed_at: Option<MonotonicTime>,
+    #[serde(skip)]
+    settings: SettingTracker,
+    #[serde(skip)]
+    shard_series: SeriesTracker,
+    #[serde(skip)]
+    slot_conflicts: SlotConflicts,
+    #[serde(skip)]
+    counter_rates: CounterRateTracker,
+    #[serde(skip)]
+    new_connections: NewConnectionTracker,
+    #[serde(skip)]
+    kept_keys: KeptKeyTracker,
+    #[serde(skip)]
+    client_writes: ClientWrites,
+    #[serde(skip)]
+    fullest_slots: FullestSlotTracker,
+    #[serde(skip)]
+    defragmentation: DefragmentationTracker,
+    #[serde(skip)]
+    replication: ReplicationTracker,
+    #[serde(skip)]
+    slot_transfers: SlotTransferTracker,
+    #[serde(skip)]
+    write_pauses: PauseTracker,
+    #[serde(skip)]
+    pub rises: RiseTracker,
+}
+
+impl Trackers {
+    /// Adds the view of a new poll, and returns what the checks need to know of all earlier ones. Each tracker gets the results
+    /// of other trackers as arguments, so the compiler checks their order.
+    pub fn update(
+        &mut self,
+        view: &ClusterView,
+        previous: &PreviousPoll,
+        resolved_names: &BTreeMap<Arc<str>, bool>,
+        interval: Duration,
+        limits: &Limits,
+    ) -> HistorySummary {
+        if view.is_other_cluster {
+            // The topology is kept for one more comparison, which reports that the cluster was replaced.
+            let (topology, host_names) =
+                (std::mem::take(&mut self.topology), std::mem::take(&mut self.host_names));
+            *self = Self { topology, host_names, ..Self::default() };
+        }
+        let last = previous.view.as_deref();
+        let replied_at = view.has_reply().then_some(view.polled_at);
+        self.observed_since = self.observed_since.or(replied_at);
+
+        // Nodes, slots and replication.
+        let topology = self.topology.update(view, last, interval);
+        let (changes, had_slots) = (&topology.changes, topology.slots_served_at.is_some());
+        let last_with_slots = last.filter(|_| had_slots);
+        if !had_slots {
+            self.unformed_at = replied_at;
+        }
+        if let Some(last) = last_with_slots {
+            self.forgotten_nodes.update(view, last);
+        }
+        let new_restarts = self.restarts.update(view, interval);
+        self.settings.update(view);
+        update_conflicts(&mut self.slot_conflicts, view);
+        let new_connections = self.new_connections.update(view);
+        let (replication_lags, lag_details) = self.replication.update(view);
+        let (clock_offsets, write_rates) =
+            (self.replication.clocks(view), self.replication.write_rates(view));
+        let full_syncs = self.full_syncs.update(view, last, &new_restarts, &self.restarts.all);
+
+        // Migrations, and where the keys are.
+        let migrations = self.migration_progress.update(view);
+        let migrate_calls = self.migrate_calls.update(view, &migrations);
+        update_statuses(&mut self.migration_statuses, view);
+        let transfers = self.slot_transfers.update(view, previous, &migrations);
+        self.client_writes.update(view, previous);
+        update_key_histories(&mut self.key_histories, view);
+        update_orphaned_keys(&mut self.orphaned_keys, view);
+        let (moved_losses, nodes_with_moves) =
+            self.moves.update(view, changes, &migrations, &self.orphaned_keys);
+        let data_losses = self.data_loss.update(view, previous, changes);
+        let (kept_keys, nodes_with_kept_keys) = self.kept_keys.update(view, &self.orphaned_keys);
+        let (fullest_slots, full_nodes) = self.fullest_slots.update(view, limits);
+        let flushes = self.flushes.update(view, limits.flush_recent_seconds);
+
+        // The service that clients get.
+        let counter_rates = self.counter_rates.update(view);
+        let hit_rates = self.hit_rates.update(view, previous);
+        let write_pauses = self.write_pauses.update(view);
+        let max_response = limits.node_response_seconds;
+        let signs = service_signs::complete_signs(view, &clock_offsets, &write_pauses, max_response);
+        let facts = MemberFacts { signs: &signs, clocks: &clock_offsets, pauses: &write_pauses };
+        let blocked =
+            last_with_slots.map(|last| self.gaps.update(view, last, &facts, interval, max_response));
+        self.gaps.add_restarts(view, &new_restarts, interval);
+        let loads = self.load.update(view, &clock_offsets, &blocked.unwrap_or_default(), limits);
+        let conditions = Conditions {
+            signs: &signs,
+            losing: service_signs::find_losing_owners(
+                view,
+                &signs,
+                &counter_rates,
+                self.gaps.find_interrupted_owners(view),
+            ),
+            slow: view
+                .members
+                .iter()
+                .zip(&loads)
+                .filter_map(|(node, load)| load.slow_replies.map(|_| node.id))
+                .collect(),
+            pauses: &write_pauses,
+            idle_migration_ends: list_idle_ends(&migrations, view),
+            awaiting_clients: self.traffic.list_possibly_unfound_primaries(view.polled_at, limits),
+        };
+        let requests = self.requests.update(view, changes, &conditions, limits);
+        self.healthy_rates.update(view, &requests);
+        let failover_traffic = self.traffic.update(view, changes, &topology.failovers, &requests, limits);
+        let forecasts = self.forecasts.update(view, limits, &loads, &write_rates);
+        let shard_series = self.shard_series.update(view, last, &requests, &loads, interval);
+
+        self.rises.update(view, &signs);
+        let outages = Outages::new(view, &flushes, !data_losses.is_empty());
+        let facts =
+            WorkFacts { previous, migrations: &migrations, loads: &loads, stalls: &self.load.stalls.all };
+        let states = self.node_states.update(view, resolved_names, &outages, &facts, &self.client_writes);
+        let facts = LossFacts {
+            changes,
+            data_losses: &data_losses,
+            moved_losses: &moved_losses,
+            flushes: &flushes,
+            replicated: &states.replicated,
+            writes: &self.client_writes,
+        };
+        let absences = self.absences.update(view, &facts);
+
+        HistorySummary {
+            change_totals: topology.totals,
+            changes: topology.changes,
+            topology_changed_at: topology.changed_at,
+            had_slots,
+            failovers: topology.failovers,
+            restarts: Arc::clone(&self.restarts.all),
+            failed_since: topology.failed_since,
+            removed: topology.removed,
+            unformed_at: self.unformed_at,
+            forgotten_at: self.forgotten_nodes.forgotten_at.clone(),
+            returned_at: self.forgotten_nodes.returned_at.clone(),
+            separate_clusters: Arc::clone(&self.separate_clusters.ids),
+            state_failures: states.state_failures,
+            failed_saves: states.failed_saves,
+            persistence: states.persistence,
+            followed_directions: states.directions_followed_at.keys().copied().collect(),
+            resolved_names: resolved_names.clone(),
+            slot_conflicts: self.slot_conflicts.clone(),
+            new_connections,
+            replication_lags,
+            lag_details,
+            clock_offsets,
+            settled_write_rates: self.replication.settled_write_rates(view),
+            write_rates,
+            full_syncs,
+            migrations,
+            migrate_calls,
+            migration_statuses: self.migration_statuses.clone(),
+            transfers,
+            reshards: Arc::clone(&self.slot_transfers.reshards),
+            transfer_totals: self.slot_transfers.totals,
+            key_histories: self.key_histories.clone(),
+            orphaned_keys: self.orphaned_keys.clone(),
+            moved_losses,
+            data_losses,
+            nodes_to_count: nodes_with_moves
+                .into_iter()
+                .chain(full_nodes)
+                .chain(nodes_with_kept_keys)
+                .collect(),
+            fullest_slots,
+            defragmentation: self.defragmentation.update(view),
+            flushes,
+            counter_rates,
+            hit_rates,
+            write_pauses,
+            signs,
+            service: self.gaps.finish_poll(),
+            loads,
+            stalls: self.load.stalls.all.clone(),
+            requests,
+            healthy_rates: Arc::clone(&self.healthy_rates.owners),
+            failover_traffic,
+            unfound_primaries: self.traffic.list_unfound_primaries(),
+            is_traffic_returning: self.traffic.is_any_returning(),
+            forecasts,
+            growing_buffers: self.forecasts.growing_buffers.clone(),
+            shard_series,
+            times: FactTimes {
+                observed_since: self.observed_since,
+                failed_handovers: self.failed_handovers.update(view),
+                slots_served: topology.slots_served_at,
+                owned_slots: topology.owned_slots,
+                persistence: states.persistence_seen_at,
+                followed_directions: states.directions_followed_at,
+                changed_settings: states.changed_settings,
+                replicated: states.replicated,
+                absences,
+                client_writes: self.client_writes.clone(),
+                kept_keys,
+                work_before_silence: states.work_before_silence,
+                lost_writes: states.lost_writes,
+                last_zones: states.last_zones,
+                key_copies: states.key_copies,
+                memory_before_surge: states.memory_before_surge,
+                with_old_address: states.with_old_address,
+                separate_clusters: Arc::clone(&self.separate_clusters.seen_at),
+                enlarged_buffers: self.settings.enlarged_buffers.clone(),
+                healthy_rates: self.healthy_rates.seen_at,
+            },
+            // `History` has these three.
+            is_from_captures: false,
+            event_log: Arc::default(),
+            hot_slots: BTreeMap::new(),
+        }
+    }
+
+    /// The nodes whose counters were reset a moment ago.
+    pub fn reset_nodes(&self) -> &BTreeSet<NodeId> {
+        &self.counter_rates.reset_nodes
+    }
+
+    /// Stores the clients that a previous primary redirects, for the next polls.
+    pub fn add_redirected_clients(&mut self, old_primary: NodeId, clients: ClientListResult) {
+        self.traffic.add_clients(old_primary, clients);
+    }
+
+    /// Stores the blocked clients of an owner of slots, for the next poll.
+    pub fn add_blocked_clients(&mut self, owner: NodeId, list: Result<BlockedClients, ListFailure>) {
+        self.write_pauses.add_list(owner, list);
+    }
+
+    /// Stores the slow log of a node, for the next polls.
+    pub fn add_slow_log(&mut self, node: NodeId, log: SlowLog) {
+        self.load.add_slow_log(node, log);
+    }
+
+    /// Takes the events that are no changes of the topology.
+    pub fn take_events(&mut self) -> Vec<Event> {
+        let queues = [
+            &mut self.settings.events,
+            &mut self.hit_rates.events,
+            &mut self.traffic.events,
+            &mut self.flushes.events,
+            &mut self.load.stalls.events,
+            &mut self.restarts.events,
+        ];
+        queues.into_iter().flat_map(std::mem::take).collect()
+    }
+}
