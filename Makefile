@@ -81,27 +81,27 @@ docs: ## regenerate documents and golden files; check the diff before you commit
 
 campaign: ## test every fault, its notifications and every procedure on real clusters; ten minutes without a fault; needs root or sudo
 	@scripts/setup
-	CAMPAIGN=full $(CARGO) test --locked --test release campaign_scenes -- --test-threads 1
-	CAMPAIGN=full $(CARGO) test --locked --test release paging_chain
-	ulimit -n 4096 && CAMPAIGN=full $(CARGO) test --locked --release --test release owner_pages -- --include-ignored --nocapture
+	CAMPAIGN=full $(CARGO) test --locked --test long_runs campaign -- --test-threads 1
+	CAMPAIGN=full $(CARGO) test --locked --test long_runs paging_chain
+	ulimit -n 4096 && CAMPAIGN=full $(CARGO) test --locked --release --test long_runs owner_pages -- --include-ignored --nocapture
 	CARGO="$(CARGO)" scripts/witness procedures $(if $(JOBS),--jobs $(JOBS))
 	CARGO="$(CARGO)" scripts/witness regressions $(if $(JOBS),--jobs $(JOBS))
 
 soak: ## run for SOAK_MINUTES=60 with a real cluster, faults, scrapers and slow clients; look for leaks
 	@scripts/setup
-	SOAK_MINUTES=$${SOAK_MINUTES:-60} $(CARGO) test --locked --release --test release soak_run
+	SOAK_MINUTES=$${SOAK_MINUTES:-60} $(CARGO) test --locked --release --test long_runs soak_run
 
 chaos: ## inject many faults at once for CHAOS_MINUTES=10; polls of a healthy cluster must not be affected
 	@scripts/setup
-	CHAOS_MINUTES=$${CHAOS_MINUTES:-10} $(CARGO) test --locked --test release chaos_faults
+	CHAOS_MINUTES=$${CHAOS_MINUTES:-10} $(CARGO) test --locked --test long_runs chaos_faults
 
 kills: ## kill the exporter KILLS=200 times, mostly during a save; it must start again with its last complete state
 	@scripts/setup
-	KILLS=$${KILLS:-200} $(CARGO) test --locked --test release exporter_kills -- --nocapture
+	KILLS=$${KILLS:-200} $(CARGO) test --locked --test long_runs exporter_kills -- --nocapture
 
 managed: ## watch real clusters through proxies that answer like ElastiCache, Memorystore, Redis Enterprise and others
 	@scripts/setup
-	MANAGED=$${MANAGED:-full} $(CARGO) test --locked --test release managed_services
+	MANAGED=$${MANAGED:-full} $(CARGO) test --locked --test long_runs managed_services
 
 trial_arguments = $(if $(SEED),--seed $(SEED)) $(if $(TRIALS),--trials $(TRIALS)) $(if $(JOBS),--jobs $(JOBS)) $(ARGS)
 
@@ -131,7 +131,7 @@ e2e: ## run only the tests with real clusters
 
 maintenance: ## restart and rebalance real clusters by plan, and stop nodes that must not be stopped
 	@scripts/setup
-	MAINTENANCE=full $(CARGO) test --locked --test servers planned_restart_scenes -- --include-ignored --test-threads 2
+	MAINTENANCE=full $(CARGO) test --locked --test servers planned_restarts -- --include-ignored --test-threads 2
 
 redis_6_2 = $(abspath $(or $(CARGO_TARGET_DIR),target)/redis-6.2)
 

@@ -18,5 +18,6 @@ mod common;
 #[allow(unreachable_pub, clippy::duplicate_mod, reason = "a crate of its own elsewhere")]
 mod fuzz;
 mod pastes;
+mod repair_decisions;
 mod replies;
 mod situations;

@@ -1,4 +1,4 @@
-//! Tests of the built program and of everything that is delivered with it, with real and simulated servers.
+//! Tests of the exporter and of `repair` with real and simulated servers.
 #![allow(
     clippy::disallowed_methods,
     clippy::expect_used,
@@ -11,9 +11,9 @@
 )]
 
 /// Parts of the fault campaign.
-#[path = "../release/campaign_scenes"]
+#[path = "../long_runs/campaign"]
 #[allow(dead_code, reason = "the test program `release` uses all")]
-mod campaign_scenes {
+mod campaign {
     pub(crate) mod bus;
     pub(crate) mod load;
 }
@@ -21,18 +21,14 @@ mod campaign_scenes {
 #[allow(dead_code, unreachable_pub, reason = "each test program uses its part")]
 mod common;
 mod daemon_events;
-mod documents;
-mod http;
-#[path = "../release/managed_services"]
+#[path = "../long_runs/managed_services"]
 #[allow(dead_code, reason = "the test program `release` uses all")]
 mod managed_services {
     mod profile;
 }
 mod node_faults;
-mod planned_restart_scenes;
-mod program;
+mod planned_restarts;
 mod queries;
 mod real_cluster;
-mod released;
 mod repair;
 mod state_files;

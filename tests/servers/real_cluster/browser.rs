@@ -5,7 +5,7 @@
 
 use std::path::Path;
 
-use crate::campaign_scenes::bus::BusRelays;
+use crate::campaign::bus::BusRelays;
 use crate::common::browser::Browser;
 use crate::common::exporter::Exporter;
 use crate::common::real_servers::{Cluster, available, await_that, free_port, server};

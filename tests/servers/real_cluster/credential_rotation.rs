@@ -127,27 +127,27 @@ fn certificates_and_password_are_rotated_without_failed_polls() {
     ));
     let nodes = cluster.nodes().len() as f64;
     exporter.until("all nodes reply", |s| s.find("rediscluster_nodes_reachable", &[]) == Some(nodes));
-    let scene = TlsCluster { cluster, exporter, files: home };
+    let scenario = TlsCluster { cluster, exporter, files: home };
 
     // First both sides trust the old and the new authority, then both get certificates of the new one.
-    replace_file(&scene.files.path("trust.pem"), &format!("{old}{new}"));
-    scene.reload_node_certificates();
-    scene.assert_reconnects("with two authorities");
-    scene.replace_certificate(&next, "node", NAME);
-    scene.reload_node_certificates();
-    scene.assert_reconnects("with new certificates of the nodes");
-    scene.replace_certificate(&next, "client", "monitor");
-    scene.assert_reconnects("with a new client certificate");
-    replace_file(&scene.files.path("trust.pem"), &new);
-    scene.reload_node_certificates();
-    scene.assert_reconnects("without the old authority");
+    replace_file(&scenario.files.path("trust.pem"), &format!("{old}{new}"));
+    scenario.reload_node_certificates();
+    scenario.assert_reconnects("with two authorities");
+    scenario.replace_certificate(&next, "node", NAME);
+    scenario.reload_node_certificates();
+    scenario.assert_reconnects("with new certificates of the nodes");
+    scenario.replace_certificate(&next, "client", "monitor");
+    scenario.assert_reconnects("with a new client certificate");
+    replace_file(&scenario.files.path("trust.pem"), &new);
+    scenario.reload_node_certificates();
+    scenario.assert_reconnects("without the old authority");
 
     // First both passwords are valid, then only the new one.
-    scene.cluster.all(&["ACL", "SETUSER", "monitor", ">second"]);
-    replace_file(&scene.files.path("password"), "second\n");
-    scene.assert_reconnects("with two passwords");
-    scene.cluster.all(&["ACL", "SETUSER", "monitor", "<first"]);
-    scene.assert_reconnects("with only the new password");
-    let log = scene.exporter.log();
+    scenario.cluster.all(&["ACL", "SETUSER", "monitor", ">second"]);
+    replace_file(&scenario.files.path("password"), "second\n");
+    scenario.assert_reconnects("with two passwords");
+    scenario.cluster.all(&["ACL", "SETUSER", "monitor", "<first"]);
+    scenario.assert_reconnects("with only the new password");
+    let log = scenario.exporter.log();
     assert!(!log.contains("first") && !log.contains("second"), "the log contains a password:\n{log}");
 }

@@ -9,6 +9,7 @@ mod compared_with_redis_cli;
 mod credential_rotation;
 mod denied_settings;
 mod failing_requests;
+mod first_steps;
 mod harness;
 mod keys_flushed;
 mod kubernetes_recipes;

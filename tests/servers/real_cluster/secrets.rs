@@ -210,23 +210,23 @@ fn no_output_contains_a_secret() {
     if !available(&server()) {
         return;
     }
-    let scene = SecretsTest::start();
-    let outputs = &scene.outputs;
+    let scenario = SecretsTest::start();
+    let outputs = &scenario.outputs;
     // The servers really return their secrets.
     for (setting, secret) in
         [("requirepass", DEFAULT), ("masterauth", REPLICATION), ("tls-key-file-pass", KEY_FILE)]
     {
-        let reply = scene.cluster.cli(scene.cluster.primary(0), &["CONFIG", "GET", setting]);
+        let reply = scenario.cluster.cli(scenario.cluster.primary(0), &["CONFIG", "GET", setting]);
         assert_eq!(reply.lines().nth(1), Some(secret), "{setting}");
     }
-    check_commands(&scene);
-    check_debug_output(&scene);
+    check_commands(&scenario);
+    check_debug_output(&scenario);
 
-    let [in_file, _, in_seed] = scene.configurations();
-    let web = format!("web: {{config_file: {}, enable_lifecycle: true}}\n", scene.path("web.yml"));
+    let [in_file, _, in_seed] = scenario.configurations();
+    let web = format!("web: {{config_file: {}, enable_lifecycle: true}}\n", scenario.path("web.yml"));
     let exporter = Exporter::with_file_and(&format!("{web}{in_file}"), &["--log.level", "trace"]);
     let guarded = AuthenticatedClient(&exporter);
-    await_that("all nodes reply", || scene.all_nodes_reply(&guarded.scrape()));
+    await_that("all nodes reply", || scenario.all_nodes_reply(&guarded.scrape()));
     guarded.assert_no_secret_in_routes(outputs);
     outputs.assert_no_secret("cmdline", &exporter.shown("cmdline"), "--config.file");
     outputs.assert_no_secret("environ", &exporter.shown("environ"), "PATH=");
@@ -239,16 +239,16 @@ fn no_output_contains_a_secret() {
     let response = guarded.request("POST", "/-/reload", "*/*", CLIENT);
     outputs.assert_no_secret("the response to an invalid reload", &response.body, "not reloaded");
     let hash = &outputs.secrets["the hash of a client's password"];
-    fs::write(scene.path("web.yml"), format!("basic_auth_users: {{ alice: {hash}x, bob: {WRONG} }}"))
+    fs::write(scenario.path("web.yml"), format!("basic_auth_users: {{ alice: {hash}x, bob: {WRONG} }}"))
         .expect("written");
     await_that("the second refusal", || {
         guarded.scrape().find("rediscluster_exporter_web_config_last_reload_successful", &[]) == Some(0.0)
     });
 
     // Logins that the servers reject.
-    scene.cluster.all(&["ACL", "SETUSER", "monitor", "resetpass", &format!(">{WRONG}")]);
-    for node in scene.cluster.nodes() {
-        scene.cluster.cli(node, &["CLIENT", "KILL", "TYPE", "normal"]);
+    scenario.cluster.all(&["ACL", "SETUSER", "monitor", "resetpass", &format!(">{WRONG}")]);
+    for node in scenario.cluster.nodes() {
+        scenario.cluster.cli(node, &["CLIENT", "KILL", "TYPE", "normal"]);
     }
     await_that("refused logins", || {
         guarded.scrape().sum("rediscluster_exporter_ask_errors_total", &[("error", "auth")]) > 0.0
@@ -259,61 +259,65 @@ fn no_output_contains_a_secret() {
         assert!(exporter.log().contains(line), "not logged: {line}\n{}", exporter.log());
     }
 
-    scene.cluster.all(&["ACL", "SETUSER", "monitor", &format!(">{IN_SEED}")]);
+    scenario.cluster.all(&["ACL", "SETUSER", "monitor", &format!(">{IN_SEED}")]);
     let flags = ["--log.level", "trace", "--log.format", "json"];
     let exporter = Exporter::with_file_and(&in_seed, &flags);
-    exporter.until("all nodes reply", |samples| scene.all_nodes_reply(samples));
+    exporter.until("all nodes reply", |samples| scenario.all_nodes_reply(samples));
     outputs.assert_no_secret("the log as JSON", &exporter.log(), "\"msg\":\"cluster replies\"");
 }
 
 /// Checks the output of the other commands, with each way to configure the password.
-fn check_commands(scene: &SecretsTest) {
-    let outputs = &scene.outputs;
-    for (number, yaml) in scene.configurations().iter().enumerate() {
-        let (text, code) = scene.run(yaml, &["config", "check"]);
+fn check_commands(scenario: &SecretsTest) {
+    let outputs = &scenario.outputs;
+    for (number, yaml) in scenario.configurations().iter().enumerate() {
+        let (text, code) = scenario.run(yaml, &["config", "check"]);
         assert_eq!(code, 0, "{text}");
         outputs.assert_no_secret("config check", &text, "OK");
         let (format, log) = [("text", "logfmt"), ("json", "json"), ("text", "json")][number];
-        let (text, code) = scene.run(yaml, &["check", "--format", format, "--log.format", log]);
+        let (text, code) = scenario.run(yaml, &["check", "--format", format, "--log.format", log]);
         assert_ne!(code, 3, "nothing could be judged:\n{text}");
         outputs.assert_no_secret(&format!("check as {format}"), &text, CLUSTER);
-        let dir = scene.path(&format!("capture-{number}"));
+        let dir = scenario.path(&format!("capture-{number}"));
         let anonymise = [&[][..], &["--anonymise"], &[]][number];
-        let (text, code) = scene.run(yaml, &[&["capture", "--out", &dir], anonymise].concat());
+        let (text, code) = scenario.run(yaml, &[&["capture", "--out", &dir], anonymise].concat());
         assert_eq!(code, 0, "{text}");
         outputs.assert_no_secret("capture", &text, "6 nodes written");
         outputs.assert_no_secret("a capture", &texts_below(Path::new(&dir)), "maxmemory-policy");
     }
     let bad =
         format!("clusters: [{{name: x, seeds: [\"redis://u:{IN_SEED}@h:port\"], password: [{IN_CONFIG}]}}]");
-    let (text, code) = scene.run(&bad, &["config", "check"]);
+    let (text, code) = scenario.run(&bad, &["config", "check"]);
     assert_eq!(code, 4, "{text}");
     outputs.assert_no_secret("the errors of config check", &text, "clusters[0].seeds[0]");
 }
 
 /// Checks the `Debug` output of configurations, which a panic or a log line could contain.
-fn check_debug_output(scene: &SecretsTest) {
+fn check_debug_output(scenario: &SecretsTest) {
     let text =
-        |file: &str| fs::read_to_string(scene.files.path(file)).expect("a file").replace('\n', "\n    ");
+        |file: &str| fs::read_to_string(scenario.files.path(file)).expect("a file").replace('\n', "\n    ");
     let (certificate, key) = (text("client.pem"), text("client.key"));
-    let hash = &scene.outputs.secrets["the hash of a client's password"];
-    let web = scene.files.path("inline.yml");
+    let hash = &scenario.outputs.secrets["the hash of a client's password"];
+    let web = scenario.files.path("inline.yml");
     let yaml = format!(
         "tls_server_config:\n  cert: |\n    {certificate}\n  key: |\n    {key}\nbasic_auth_users: {{ alice: {hash} }}\n"
     );
     fs::write(&web, yaml).expect("written");
     let reading = web_config::read(&web);
     assert!(reading.outcome.is_ok(), "{:?}", reading.outcome);
-    scene.outputs.assert_no_secret("a web configuration", &format!("{reading:?} {reading:#?}"), "1 users");
-    for yaml in scene.configurations() {
-        let file = scene.files.path("config.yaml");
+    scenario.outputs.assert_no_secret("a web configuration", &format!("{reading:?} {reading:#?}"), "1 users");
+    for yaml in scenario.configurations() {
+        let file = scenario.files.path("config.yaml");
         fs::write(&file, yaml).expect("written");
         let environment =
             [("REDIS_CLUSTER_EXPORTER_CLUSTER__PASSWORD".to_owned(), IN_CONFIG.to_owned())].into();
         let sources = Sources { file: Some(file), ..Sources::default() };
         let config = config::load(&sources).expect("good");
-        scene.outputs.assert_no_secret("a configuration", &format!("{config:?} {config:#?}"), CLUSTER);
+        scenario.outputs.assert_no_secret("a configuration", &format!("{config:?} {config:#?}"), CLUSTER);
         let sources = Sources { environment, seeds: vec![format!("redis://u:{IN_SEED}@h")], ..sources };
-        scene.outputs.assert_no_secret("its sources", &format!("{sources:?} {sources:#?}"), "environment: 1");
+        scenario.outputs.assert_no_secret(
+            "its sources",
+            &format!("{sources:?} {sources:#?}"),
+            "environment: 1",
+        );
     }
 }

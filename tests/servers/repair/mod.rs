@@ -1,4 +1,4 @@
-//! The operations of `repair` on real servers, and their decisions. With `REPAIR=full`, a node is away in each way, and not only in one.
+//! The operations of `repair` on real servers. With `REPAIR=full`, a node is away in each way, and not only in one.
 
 /// Ends a test with a message if no server is installed. In CI, the test fails instead.
 macro_rules! skip_without_server {
@@ -11,7 +11,6 @@ macro_rules! skip_without_server {
 
 mod backups;
 mod cut_aof;
-mod decisions;
 mod disturbances;
 mod each;
 mod files;
@@ -19,7 +18,6 @@ mod guarantees;
 mod harness;
 mod holds;
 mod if_lost;
-mod key_decisions;
 mod logins;
 mod membership;
 mod orphans;

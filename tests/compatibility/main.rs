@@ -1,0 +1,17 @@
+//! Tests that the library and the program keep everything that `tests/released/` records of the released versions.
+#![allow(
+    clippy::disallowed_methods,
+    clippy::expect_used,
+    clippy::indexing_slicing,
+    clippy::print_stderr,
+    clippy::print_stdout,
+    clippy::string_slice,
+    clippy::unwrap_used,
+    reason = "a test fails by panicking, runs programs and reads clocks"
+)]
+
+#[path = "../common/mod.rs"]
+#[allow(dead_code, unreachable_pub, reason = "each test program uses its part")]
+mod common;
+mod library;
+mod program;

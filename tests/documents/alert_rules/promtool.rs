@@ -1,0 +1,36 @@
+//! Writes `alerts/tests/health.test.yml`: every alert of a check fires with its labels and texts, and ends.
+
+use redis_cluster_exporter::checks::CHECKS;
+use redis_cluster_exporter::generated::alert_name;
+
+/// The tests in promtool's format.
+pub(crate) fn health_tests() -> String {
+    let (mut series, mut cases) = (String::new(), String::new());
+    for check in CHECKS {
+        let (name, code, summary) = (alert_name(check), check.code, check.summary);
+        let (priority, severity) = (check.severity.as_str(), check.severity.alert_severity());
+        let labels = format!(r#"instance="rce:19121",redis_cluster="orders",check="{code}""#);
+        series += &format!(
+            r#"
+      - {{ series: 'rediscluster_alert{{{labels},priority="{priority}",severity="{severity}"}}', values: 1 0 }}
+      - {{ series: 'rediscluster_alert_text{{{labels},text="About {code}."}}', values: 1 stale }}"#
+        );
+        cases += &format!(
+            r#"
+      - {{ eval_time: 1m, alertname: {name}, exp_alerts: [] }}
+      - {{ eval_time: 0m, alertname: {name}, exp_alerts: [{{
+          exp_labels: {{ redis_cluster: orders, check: {code}, priority: {priority}, severity: {severity} }},
+          exp_annotations: {{ summary: {summary:?}, description: "orders: About {code}.",
+            runbook_url: "http://rce:19121/runbooks/{code}", status_url: "http://rce:19121/clusters/orders" }} }}] }}"#
+        );
+    }
+    format!(
+        "# Generated from tests/documents/alert_rules/promtool.rs by `make docs`. Do not edit.
+rule_files: [../health.rules.yml]
+evaluation_interval: 1m
+tests:
+  - interval: 1m
+    input_series:{series}
+    alert_rule_test:{cases}\n"
+    )
+}

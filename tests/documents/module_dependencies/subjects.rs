@@ -1,0 +1,233 @@
+//! The subjects of `checks` and `trackers` depend on each other in one direction, and some facts have only one place.
+
+use std::collections::BTreeSet;
+
+use redis_cluster_exporter::checks::CHECKS;
+
+use super::source_file::{SourceFile, read_sources};
+
+const ARCHITECTURE: &str = include_str!("../../../docs/development/architecture.md");
+
+/// The subjects in the table of docs/development/architecture.md, each with its rank. A subject of `checks` may use only those
+/// with a lower rank.
+fn read_ranks() -> Vec<(&'static str, u32)> {
+    let (_, section) = ARCHITECTURE.split_once("## Subjects\n").unwrap();
+    let mut ranks = Vec::new();
+    for row in section.split("\n## ").next().unwrap().lines() {
+        if let [_, rank, subject, ..] =
+            Vec::from_iter(row.split('|').map(|cell| cell.trim_matches([' ', '`'])))[..]
+        {
+            ranks.extend(rank.parse().map(|rank| (subject, rank)));
+        }
+    }
+    ranks
+}
+
+/// The folder of `checks` that asks all subjects.
+const RESULTS: &str = "results";
+
+/// The folder of `checks` that is below all subjects.
+const FRAMEWORK: &str = "framework";
+
+const CHECKS_MODULE: &[&str] = &["diagnosis", "checks"];
+
+/// The rest of a path below a module. It is empty for all other paths.
+fn strip_module<'a>(path: &'a [String], module: &[&str]) -> &'a [String] {
+    path.split_at_checked(module.len()).filter(|(start, _)| *start == module).map_or(&[], |(_, rest)| rest)
+}
+
+fn find_violations(file: &SourceFile) -> Vec<String> {
+    let ranks = read_ranks();
+    let find_rank = |name: &str| match ranks.iter().find(|(subject, _)| *subject == name) {
+        Some((_, rank)) => *rank,
+        None if name == RESULTS => u32::MAX,
+        None => 0,
+    };
+    let [own, ..] = strip_module(&file.module, CHECKS_MODULE) else { return Vec::new() };
+    let mut violations = Vec::new();
+    for (line, path) in file.list_own_paths() {
+        if let Some(used) = strip_module(&path, CHECKS_MODULE)
+            .first()
+            .filter(|used| *used != own && find_rank(used) >= find_rank(own).max(1))
+        {
+            violations.push(format!("{}:{line}: {own} uses {used}, whose rank is not lower", file.name));
+        }
+    }
+    violations
+}
+
+#[test]
+fn subjects_of_checks_use_only_those_of_a_lower_rank() {
+    let violations = Vec::from_iter(read_sources().iter().flat_map(find_violations));
+    assert!(violations.is_empty(), "\n{}", violations.join("\n"));
+    let count = |name, source| find_violations(&SourceFile::parse(name, source)).len();
+    assert_eq!(
+        count(
+            "src/diagnosis/checks/load/a.rs",
+            "use crate::checks::{failover::b, prelude::*};\nuse super::c;"
+        ),
+        0
+    );
+    assert_eq!(
+        count(
+            "src/diagnosis/checks/failover/a.rs",
+            "use crate::checks::load::b;\nuse super::super::migrations::c;"
+        ),
+        2
+    );
+    assert_eq!(count("src/diagnosis/checks/framework/context.rs", "use crate::checks::impact::a;"), 1);
+}
+
+#[test]
+fn table_has_the_folders_of_checks_and_trackers_and_each_check_is_in_one() {
+    let (files, listed) =
+        (read_sources(), BTreeSet::from_iter(read_ranks().into_iter().map(|(subject, _)| subject)));
+    let list_folders = |module: &[&str]| {
+        let paths = files.iter().map(|file| strip_module(&file.module, module));
+        BTreeSet::from_iter(paths.filter(|path| path.len() > 1).map(|path| &*path[0]))
+    };
+    assert_eq!(&list_folders(CHECKS_MODULE) - &BTreeSet::from([FRAMEWORK, RESULTS]), listed);
+    let top_files = files.iter().filter_map(|file| strip_module(&file.module, CHECKS_MODULE).first());
+    assert_eq!(
+        BTreeSet::from_iter(top_files.map(String::as_str)),
+        list_folders(CHECKS_MODULE),
+        "a loose file"
+    );
+    assert!(list_folders(&["trackers"]).difference(&listed).eq(&["counters", "restarts", "rises"]));
+    for check in CHECKS {
+        let has_file = |file: &SourceFile| matches!(strip_module(&file.module, CHECKS_MODULE), [_, name] if name == check.code);
+        assert!(files.iter().any(has_file), "{}", check.code);
+    }
+}
+
+/// The files whose names begin like this, and that match.
+fn list_files(beginning: &str, matches: impl Fn(&SourceFile) -> bool) -> Vec<String> {
+    let files = read_sources().into_iter().filter(|file| file.name.starts_with(beginning) && matches(file));
+    files.map(|file| file.name).collect()
+}
+
+#[test]
+fn helpers_of_subjects_are_no_methods_of_the_context() {
+    // `Context::cluster_impact` is released.
+    let files = list_files("src/", |file| {
+        file.code.contains("implContext<") || file.code.contains("impl<'a>Context<")
+    });
+    assert_eq!(
+        files,
+        ["src/diagnosis/checks/framework/context.rs", "src/diagnosis/checks/results/cluster_impact.rs"]
+    );
+}
+
+#[test]
+fn no_tracker_gets_the_summary() {
+    assert_eq!(
+        list_files("src/trackers/", |file| file.code.contains("HistorySummary")),
+        ["src/trackers/lib.rs", "src/trackers/summary.rs"]
+    );
+}
+
+#[test]
+fn only_the_documented_files_read_run_ids() {
+    let reads = |file: &SourceFile| {
+        // In trackers, that text is a key of the state file.
+        let names_field = !file.name.starts_with("src/trackers/")
+            && file.texts.iter().any(|(_, text)| text == "\"run_id\"");
+        names_field || file.code.contains(".run_id()") || file.code.contains(".shared_run_id()")
+    };
+    let (_, section) = ARCHITECTURE.split_once("## Counters\n").unwrap();
+    let words = section.split("\n## ").next().unwrap().split('`');
+    let documented = words.filter(|word| word.ends_with(".rs")).map(str::to_owned);
+    assert_eq!(BTreeSet::from_iter(list_files("src/", reads)), documented.collect());
+}
+
+#[test]
+fn only_pages_write_html_and_only_json_writes_json() {
+    for (folder, name) in [("src/output/status/pages/", "html!"), ("src/output/status/json/", "json!")] {
+        let files = list_files("src/output/status", |file| file.code.contains(name));
+        assert!(!files.is_empty() && files.iter().all(|file| file.starts_with(folder)), "{files:#?}");
+    }
+}
+
+#[test]
+fn only_checks_quote_the_codes_of_checks() {
+    let is_code = |text: &str| CHECKS.iter().any(|check| text.trim_matches('"') == check.code);
+    let files = list_files("src/", |file| {
+        let is_in_subject = strip_module(&file.module, CHECKS_MODULE).len() > 1;
+        // The reasons of `ok-to-stop` have codes of their own.
+        let has_reasons = file.name.starts_with("src/analysis/maintenance/ok_to_stop");
+        !is_in_subject && !has_reasons && file.texts.iter().any(|(_, text)| is_code(text))
+    });
+    // A metric and two kinds of events, which are logged, have the same names as checks.
+    assert_eq!(
+        files,
+        [
+            "src/cluster/model/event_log.rs",
+            "src/cluster/model/log_message.rs",
+            "src/output/metrics/cluster.rs"
+        ]
+    );
+}
+
+/// Fields of the history that checks may read directly.
+const DIRECT_FIELDS: &[&str] = &[
+    // Measured up to the current poll.
+    "clock_offsets",
+    "counter_rates",
+    "defragmentation",
+    "forecasts",
+    "growing_buffers",
+    "hit_rates",
+    "hot_slots",
+    "is_from_captures",
+    "is_traffic_returning",
+    "lag_details",
+    "loads",
+    "migration_statuses",
+    "replication_lags",
+    "requests",
+    "resolved_names",
+    "settled_write_rates",
+    "signs",
+    "slot_conflicts",
+    "unfound_primaries",
+    "write_pauses",
+    "write_rates",
+    // Events and states that contain their times.
+    "data_losses",
+    "failover_traffic",
+    "failovers",
+    "flushes",
+    "full_syncs",
+    "migrate_calls",
+    "migrations",
+    "moved_losses",
+    "orphaned_keys",
+    "reshards",
+    "restarts",
+    "returned_at",
+    "service",
+    "stalls",
+    "state_failures",
+    // Without it, a failed node is reported.
+    "removed",
+    // Measured up to the last reply of each node. Without it, nothing is confirmed.
+    "new_connections",
+    // Dropped when the number of keys has changed. Without it, no slot is named and no plan is recommended.
+    "fullest_slots",
+];
+
+#[test]
+fn checks_read_remembered_facts_only_with_their_age_or_as_never_seen() {
+    let mut read = BTreeSet::new();
+    for file in read_sources().iter().filter(|file| {
+        file.name.starts_with("src/diagnosis/checks")
+            && file.name != "src/diagnosis/checks/framework/remembered.rs"
+    }) {
+        for ((_, path), (_, field)) in file.paths.iter().zip(&file.paths[1..]) {
+            if *path == ["history"] && file.code.contains(&format!(".history.{}", field[0])) {
+                read.insert(field[0].clone());
+            }
+        }
+    }
+    assert_eq!(read, DIRECT_FIELDS.iter().map(|field| (*field).to_owned()).collect());
+}

@@ -1,0 +1,333 @@
+//! Runbooks: each check has a short one, and templates of steps for each situation that it can find. A real cluster
+//! accepts the commands. That each finding has complete steps is tested by `common/scenario.rs`.
+//!
+//! `UPDATE=1` renews the line with severity, `for` and summary from the table of checks.
+
+use std::collections::BTreeSet;
+use std::fmt::Write as _;
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+use std::time::Duration;
+
+use crate::common::golden::golden;
+use crate::common::real_servers::{Cluster, available, cli_program, server};
+use crate::common::recommended_commands::CHANGING;
+use redis_cluster_exporter::advice::PROCEDURES_PAGE;
+use redis_cluster_exporter::checks::{CHECKS, Check};
+use redis_cluster_exporter::model::finding::Severity;
+
+/// Commands that can interrupt clients, delete data or merge clusters. Each has a comment that says so.
+const DANGEROUS: [&str; 16] = [
+    "CLUSTER BUMPEPOCH",
+    "CLUSTER FAILOVER",
+    "CLUSTER FLUSHSLOT",
+    "CLUSTER FORGET",
+    "CLUSTER MEET",
+    "CLUSTER REPLICATE",
+    "CLUSTER RESET",
+    "SETSLOT SLOT NODE",
+    "--cluster fix",
+    "--cluster del-node",
+    "SCRIPT FLUSH",
+    "SCRIPT KILL",
+    "UNLINK",
+    "CLIENT KILL",
+    "stop-writes-on-bgsave-error no",
+    "min-replicas-to-write 0",
+];
+
+/// Commands that the oldest supported servers lack.
+const NEWER_COMMANDS: [&str; 3] = ["CLUSTER SLOT-STATS", "CLUSTER GETSLOTMIGRATIONS", "CLUSTER MIGRATION"];
+
+fn path(code: &str) -> String {
+    format!("docs/runbooks/{code}.md")
+}
+
+fn absolute(path: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join(path)
+}
+
+fn format_duration(hold: Duration) -> String {
+    match hold.as_secs() {
+        s @ 0..60 => format!("{s}s"),
+        s @ 60..3600 => format!("{}m", s / 60),
+        s => format!("{}h", s / 3600),
+    }
+}
+
+/// Replaces the first line below the title by the one from the table.
+fn with_header(text: &str, check: &Check) -> String {
+    let head =
+        format!("{} · hold {} · {}", check.severity.as_str(), format_duration(check.hold), check.summary);
+    let mut out = format!("# {}\n", check.code);
+    let mut is_done = false;
+    for line in text.lines().skip(1) {
+        let is_head = !is_done && !line.is_empty();
+        writeln!(out, "{}", if is_head { &head } else { line }).unwrap();
+        is_done |= is_head;
+    }
+    out
+}
+
+#[test]
+fn there_is_exactly_one_runbook_for_each_check() {
+    let files = fs::read_dir(absolute("docs/runbooks")).unwrap().map(|entry| entry.unwrap().file_name());
+    let files: BTreeSet<String> = files.map(|name| name.into_string().unwrap()).collect();
+    let names = CHECKS.iter().map(|check| check.code).chain(["procedures"]);
+    let codes: BTreeSet<String> = names.map(|name| format!("{name}.md")).collect();
+    assert_eq!(files, codes);
+}
+
+#[test]
+fn headers_are_up_to_date() {
+    for check in CHECKS {
+        let text = fs::read_to_string(absolute(&path(check.code))).unwrap();
+        golden(&path(check.code), &with_header(&text, check));
+    }
+}
+
+#[test]
+fn runbooks_are_short_pages_for_people() {
+    for check in CHECKS {
+        let page = fs::read_to_string(absolute(&path(check.code))).unwrap();
+        let headings = Vec::from_iter(page.lines().filter(|line| line.starts_with("##")));
+        assert_eq!(headings, ["## Symptoms", "## Impact", "## Diagnose", "## Fix", "## Common mistakes"]);
+        let words = page.split_whitespace().filter(|word| word.contains(char::is_alphabetic)).count();
+        assert!(words <= 400, "{} has {words} words", check.code);
+        assert!(["*[", "*(", "_HOST", "_ADDRESS"].iter().all(|mark| !page.contains(mark)), "{}", check.code);
+    }
+}
+
+fn source_text(dir: &Path) -> String {
+    let mut text = String::new();
+    for entry in fs::read_dir(dir).unwrap() {
+        let path = entry.unwrap().path();
+        if path.is_dir() {
+            text += &source_text(&path);
+        } else if path.extension().is_some_and(|ending| ending == "rs") {
+            text += &fs::read_to_string(path).unwrap();
+        }
+    }
+    text
+}
+
+#[test]
+fn checks_and_runbooks_name_the_same_situations() {
+    let source = source_text(&absolute("src"));
+    let lines = CHECKS.iter().flat_map(|check| check.runbook.lines());
+    let sections: BTreeSet<&str> = lines.filter_map(|line| line.strip_prefix("### ")).collect();
+    for name in &sections {
+        assert!(source.contains(&format!("\"{name}\"")), "no finding is in the situation {name}");
+    }
+    for rest in source.split("in_situation(\"").skip(1) {
+        let (name, _) = rest.split_once('"').unwrap();
+        assert!(name.is_empty() || sections.contains(name), "no runbook has the situation {name}");
+    }
+}
+
+#[test]
+fn dangerous_commands_have_a_caution_and_none_shows_a_password() {
+    for line in CHECKS.iter().map(|check| check.runbook).chain([PROCEDURES_PAGE]).flat_map(str::lines) {
+        let Some(command) = line.trim_start().strip_prefix("$ ") else { continue };
+        let is_dangerous = DANGEROUS.iter().any(|words| command.contains(words));
+        assert!(!is_dangerous || command.contains("  # Caution: "), "{command}");
+        assert!(!command.contains(" -a ") && !command.contains(" --pass "), "{command}");
+    }
+}
+
+/// The steps of all runbooks, each with its commands.
+fn steps() -> Vec<String> {
+    let mut steps: Vec<String> = Vec::new();
+    let fixes = CHECKS.iter().map(|check| check.step_templates());
+    for fix in fixes.chain([PROCEDURES_PAGE]) {
+        for line in fix.lines() {
+            match line.split_once(". ") {
+                Some((number, text)) if number.parse::<u8>().is_ok() => steps.push(text.to_owned()),
+                _ if line.starts_with("   $ ") => *steps.last_mut().unwrap() += line,
+                _ => {}
+            }
+        }
+    }
+    steps
+}
+
+/// The program reads only the marks. This test reads the words, so that a new step does not lack its mark.
+#[test]
+fn steps_that_can_delete_a_copy_or_reconnect_nodes_are_marked() {
+    const DELETING: [&str; 7] = [
+        "CLUSTER RESET",
+        "SHUTDOWN",
+        "TRIMSLOTS",
+        "--cluster fix ",
+        "Caution: the replica deletes",
+        "Restart REPLACED",
+        "Restart NODE",
+    ];
+    const RECONNECTING: [&str; 4] =
+        ["repair meet", "SET cluster-announce-", ": firewall", "Open the cluster bus"];
+    // These start nothing that has keys, or start it where it keeps them.
+    const HARMLESS: [&str; 4] = ["Start a ", "Start an empty", "Start the migration", "It keeps its keys"];
+    for step in steps() {
+        let starts_a_node = step.starts_with("Start ") && !HARMLESS.iter().any(|words| step.contains(words));
+        let deletes = starts_a_node || DELETING.iter().any(|words| step.contains(words));
+        assert!(!deletes || step.contains(" *[can delete a copy"), "{step}");
+        let reconnects =
+            RECONNECTING.iter().any(|words| step.contains(words)) && !step.contains("--as-replica");
+        assert!(!reconnects || step.contains(" *[reconnects nodes]*"), "{step}");
+    }
+}
+
+#[test]
+fn dangerous_operations_are_written_only_in_the_procedures() {
+    const OPERATIONS: [&str; 6] = [
+        "CLUSTER FAILOVER",
+        "BGSAVE",
+        "MIGRATE ",
+        "SET repl-diskless-sync-delay",
+        "--cluster call",
+        " MONITOR",
+    ];
+    let lines = CHECKS.iter().flat_map(|check| check.runbook.lines());
+    for command in lines.filter(|line| line.starts_with("   $ ")) {
+        assert!(OPERATIONS.iter().all(|words| !command.contains(words)), "{command}");
+    }
+}
+
+#[test]
+fn every_command_of_a_procedure_is_an_operation_of_repair_or_has_a_time_limit() {
+    let commands = Vec::from_iter(PROCEDURES_PAGE.lines().filter_map(|line| line.strip_prefix("   $ ")));
+    assert!(commands.len() > 15);
+    for command in commands {
+        let starts = ["redis-cluster-exporter repair ", "timeout "];
+        assert!(starts.iter().any(|start| command.starts_with(start)), "{command}");
+    }
+}
+
+/// JSON names procedures by their anchors, and work on a host by its action.
+#[test]
+fn released_procedures_and_actions_stay() {
+    const HEADINGS: &str = "How to read the steps,Save to disk,Save a copy,Save a silent node on its host,Hold back full syncs,\
+        Allow full syncs,Change a setting,Resume a primary,Start a primary,Bring back a node,Let a node rejoin,Promote a replica,\
+        Promote without an election,Hand over,Take the keys back from a replica,Restore keys,Close an open slot,Give up a shard,\
+        Actions on a host";
+    const ACTIONS: &str = "configure copy_data_directory copy_rdb_file end_child_process find_volume inspect keep_stopped reconnect \
+        repair_disk restart resume resume_or_start save_on_host start start_if_aof start_empty start_temporary_server \
+        start_with_old_volume";
+    let headings = HEADINGS.split(',').map(|heading| format!("\n## {heading}\n"));
+    for text in headings.chain(ACTIONS.split(' ').map(|name| format!("\n| `{name}` | "))) {
+        assert!(PROCEDURES_PAGE.contains(&text), "{text}");
+    }
+}
+
+#[test]
+fn every_step_on_a_host_has_an_action_of_the_table() {
+    for step in steps() {
+        let action = step.split("*[action: ").nth(1).and_then(|rest| rest.split(']').next());
+        assert!(action.is_some() || !step.contains(" *("), "{step}");
+        assert!(action.is_none_or(|name| PROCEDURES_PAGE.contains(&format!("\n| `{name}` | "))), "{step}");
+    }
+}
+
+/// Situations that are repaired in a configuration file or an application, which only the reader knows.
+const OUTSIDE_OF_SERVERS: [&str; 11] = [
+    "authority_as_certificate",
+    "certificate_not_trusted",
+    "client_certificate_rejected",
+    "internal_addresses",
+    "missing_command",
+    "no_cluster_node",
+    "too_few_open_files",
+    "unreadable_login_file",
+    "unusable_tls_file",
+    "wrong_scheme",
+    "writes_were_discarded",
+];
+
+#[test]
+fn every_urgent_situation_has_a_command_or_leads_to_another_finding() {
+    for check in CHECKS.iter().filter(|check| check.severity != Severity::P3) {
+        let fix = check.step_templates();
+        for steps in fix.split("\n### ").filter(|part| part.contains("\n1. ")) {
+            let is_exempt =
+                OUTSIDE_OF_SERVERS.contains(&steps.lines().next().unwrap()) || steps.contains(". Follow ");
+            assert!(
+                is_exempt || steps.contains("\n   $ ") || steps.contains("](procedures.md#"),
+                "{} {steps}",
+                check.code
+            );
+        }
+    }
+}
+
+/// The commands of all runbooks that change nothing, in console blocks and in the text, without filters and comments.
+fn reading_commands() -> BTreeSet<&'static str> {
+    let mut commands = BTreeSet::new();
+    for part in CHECKS.iter().flat_map(|check| check.runbook.split(['\n', '`'])) {
+        let command = part.trim_start_matches([' ', '$']).split(['|', '#', ';']).next().unwrap();
+        let command =
+            command.strip_prefix("timeout ").and_then(|it| it.split_once(' ')).map_or(command, |it| it.1);
+        let is_left_out = CHANGING.iter().chain(&NEWER_COMMANDS).any(|words| part.contains(words));
+        // Without an address it would reach whatever server runs on this machine.
+        if command.starts_with("redis-cli ") && command.contains("PORT") && !is_left_out {
+            commands.insert(command);
+        }
+    }
+    commands
+}
+
+/// Lets the placeholders of a command stand for one node and slot.
+fn fill_in(command: &str, address: &str) -> String {
+    let (host, port) = address.rsplit_once(':').unwrap();
+    let program = cli_program();
+    let words = command.split(' ').map(|word| match word {
+        "redis-cli" => &program,
+        "SLOT" => "0",
+        "KIND" => "SCRIPT",
+        _ if word.contains("HOST:") => address,
+        _ if word.ends_with("HOST") || word.ends_with("_IP") => host,
+        _ if word.ends_with("PORT") => port,
+        _ => word,
+    });
+    words.collect::<Vec<_>>().join(" ")
+}
+
+/// Both outputs of a shell command, and whether it ended within the time limit.
+fn run_shell(command: &str) -> (String, bool) {
+    let output = Command::new("timeout").args(["20", "sh", "-c", command]).stdin(Stdio::null()).output();
+    let output = output.expect("timeout");
+    let output_text =
+        [output.stdout, output.stderr].map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
+    (output_text.concat(), output.status.code() != Some(124))
+}
+
+/// The first line of the output that reports an invalid command.
+fn find_error(output_text: &str) -> Option<&str> {
+    const MISTAKES: [&str; 8] = [
+        "err unknown",
+        "wrong number of arguments",
+        "syntax error",
+        "could not connect",
+        "unrecognized option",
+        "unknown --cluster",
+        "usage: ",
+        "returned an error: moved",
+    ];
+    output_text.lines().find(|line| MISTAKES.iter().any(|mistake| line.to_lowercase().contains(mistake)))
+}
+
+/// `campaign::advice` runs the others, each in its situation.
+#[test]
+fn real_cluster_accepts_every_command_that_changes_nothing() {
+    if !available(&server()) {
+        return;
+    }
+    let cluster = Cluster::of(3, 1).boot();
+    let commands: BTreeSet<_> =
+        reading_commands().iter().map(|command| fill_in(command, cluster.primary(0))).collect();
+    assert!(commands.len() >= 30, "{commands:#?}");
+    for command in commands {
+        let (output, has_ended) = run_shell(&command);
+        assert!(has_ended && find_error(&output).is_none(), "{command}\n{output}");
+    }
+}

@@ -1,0 +1,17 @@
+//! Tests of the ways in which people and programs use the exporter: command line, configuration, log, notifications and HTTP.
+#![allow(
+    clippy::disallowed_methods,
+    clippy::expect_used,
+    clippy::indexing_slicing,
+    clippy::print_stderr,
+    clippy::print_stdout,
+    clippy::string_slice,
+    clippy::unwrap_used,
+    reason = "a test fails by panicking, runs programs and reads clocks"
+)]
+
+#[path = "../common/mod.rs"]
+#[allow(dead_code, unreachable_pub, reason = "each test program uses its part")]
+mod common;
+mod http;
+mod program;

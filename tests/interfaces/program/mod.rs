@@ -1,0 +1,23 @@
+//! Tests of the command line, the configuration and the log.
+
+mod check_command;
+mod command_line;
+mod config;
+mod export;
+mod export_again;
+mod export_scrapes;
+mod exporter_behind_proxy;
+mod from_redis_exporter;
+mod incidents;
+mod log_output;
+mod logins_in_addresses;
+mod notifications;
+mod owners;
+mod pasted_files;
+mod reference;
+mod saved_files;
+mod secrets;
+#[cfg(unix)]
+mod systemd_service;
+mod tls_key;
+mod wrong_seeds;

@@ -1,0 +1,147 @@
+//! Follows the steps of findings on real clusters, with their commands exactly as printed. No command or proof may fail unless the
+//! scenario expects it. Afterwards clients must read and write all keys, replicas must follow, temporary settings must be taken back,
+//! and no P1 or P2 may be open.
+//!
+//! Every situation whose steps change something has a scenario. One in which a node is down is played again with the steps of `check`.
+//! `CAMPAIGN=full` plays all, `CAMPAIGN_ONLY=WORD,WORD` some.
+
+mod client_view;
+mod differences;
+mod faults;
+mod flushes;
+mod fresh_check;
+mod lost_keys;
+mod lost_volumes;
+mod membership;
+mod memory;
+mod migrations;
+mod new_connections;
+mod nodes;
+mod replicas;
+mod requests;
+mod shell;
+mod stage;
+mod uncovered_slots;
+
+use std::collections::BTreeSet;
+use std::panic::catch_unwind;
+use std::sync::Mutex;
+
+use redis_cluster_exporter::advice::{AT_THE_END, PROCEDURES_PAGE};
+use redis_cluster_exporter::checks::CHECKS;
+
+use super::planned_operations::is_full_run;
+use crate::common::real_servers::{available, server};
+use crate::common::recommended_commands::CHANGING;
+use fresh_check::{HAD_NODE_DOWN, IS_FRESH};
+
+/// Number of scenarios that are played at the same time. They mostly wait.
+const MAX_SCENARIOS: usize = 8;
+
+/// The checks whose scenarios the short form plays: wrong steps lose keys there.
+const SHORT_FORM: &str = "data_lost,split_brain,orphaned_keys,quorum_lost";
+
+const HEAD: &str = "| finding and situation | keys readable | keys writable | replicas in sync | P1 and P2 findings |\n\
+                    |---|--:|--:|--:|--:|\n";
+
+/// A situation on real servers: the code of the check with the name of the situation, and the function that plays it.
+struct Scenario(&'static str, fn(&'static str) -> Outcome);
+
+/// The cells of the table; as error, what the server lacks for the scenario.
+type Outcome = Result<String, &'static str>;
+
+fn all_scenarios() -> impl Iterator<Item = &'static Scenario> {
+    let topology = [
+        uncovered_slots::SCENARIOS,
+        lost_volumes::SCENARIOS,
+        lost_keys::SCENARIOS,
+        membership::SCENARIOS,
+        migrations::SCENARIOS,
+    ];
+    let of_nodes = [replicas::SCENARIOS, memory::SCENARIOS, nodes::SCENARIOS, differences::SCENARIOS];
+    let of_clients = [requests::SCENARIOS, new_connections::SCENARIOS, flushes::SCENARIOS];
+    topology.into_iter().chain(of_nodes).chain(of_clients).flatten()
+}
+
+/// Whether a line of a runbook is a changing command, or a step that calls a procedure with one.
+fn is_changing(line: &str) -> bool {
+    if line.starts_with("   $ ") {
+        return CHANGING.iter().any(|words| line.contains(words));
+    }
+    let Some(anchor) = find_called_procedure(line) else { return false };
+    let has_anchor = |section: &&str| section.to_lowercase().replace(' ', "-").lines().next() == Some(anchor);
+    PROCEDURES_PAGE.split("\n## ").find(has_anchor).expect("a procedure").lines().any(is_changing)
+}
+
+/// The anchor of the procedure with whose link a step begins.
+fn find_called_procedure(line: &str) -> Option<&str> {
+    let (number, link) = line.split_once(". [")?;
+    let (page, anchor) = link.split_once("](")?.1.split_once(')')?.0.split_once('#')?;
+    (number.parse::<u8>().is_ok() && ["", "procedures.md"].contains(&page)).then_some(anchor)
+}
+
+#[test]
+fn every_situation_with_a_changing_command_has_a_scenario() {
+    let played: BTreeSet<&str> = all_scenarios().map(|scenario| scenario.0).collect();
+    let mut missing = BTreeSet::new();
+    for check in CHECKS {
+        let (mut name, mut is_closing) = (check.code.to_owned(), false);
+        for line in check.step_templates().lines() {
+            if let Some(situation) = line.strip_prefix("### ") {
+                (name, is_closing) = (format!("{} {situation}", check.code), false);
+            }
+            // The scenarios of the situations play the steps that end all their lists.
+            is_closing |= line.starts_with(AT_THE_END);
+            if !is_closing && is_changing(line) && !played.contains(&*name) {
+                missing.insert(name.clone());
+            }
+        }
+    }
+    assert!(missing.is_empty(), "{missing:#?}");
+}
+
+#[test]
+fn steps_of_findings_make_the_cluster_well_again() {
+    if !available(&server()) {
+        return;
+    }
+    let default = if is_full_run() { "" } else { SHORT_FORM };
+    let only = std::env::var("CAMPAIGN_ONLY").unwrap_or_else(|_| default.to_owned());
+    for word in only.split(',') {
+        assert!(
+            all_scenarios().any(|scenario| scenario.0.contains(word)),
+            "{word} in CAMPAIGN_ONLY selects no scenario"
+        );
+    }
+    let waiting =
+        Mutex::new(all_scenarios().filter(|scenario| only.split(',').any(|word| scenario.0.contains(word))));
+    let (rows, failed) = (Mutex::new(Vec::new()), Mutex::new(Vec::new()));
+    std::thread::scope(|scope| {
+        for _ in 0..MAX_SCENARIOS {
+            scope.spawn(|| {
+                loop {
+                    let Some(Scenario(name, play)) = waiting.lock().unwrap().next() else { return };
+                    for is_fresh in [false, true] {
+                        IS_FRESH.set(is_fresh);
+                        let title = format!("`{name}`{}", if is_fresh { ", by `check`" } else { "" });
+                        match catch_unwind(|| play(name)) {
+                            Ok(Ok(cells)) => rows.lock().unwrap().push(format!("| {title} | {cells} |\n")),
+                            Ok(Err(need)) => {
+                                rows.lock().unwrap().push(format!("| {title} | needs {need} | | | |\n"));
+                            }
+                            Err(_) => failed.lock().unwrap().push(title),
+                        }
+                        if !HAD_NODE_DOWN.take() {
+                            break;
+                        }
+                    }
+                }
+            });
+        }
+    });
+    let (mut rows, failed) = (rows.into_inner().unwrap(), failed.into_inner().unwrap());
+    rows.sort();
+    let table = format!("{HEAD}{}", rows.concat());
+    println!("{table}");
+    assert!(failed.is_empty(), "failed: {failed:#?}");
+}

@@ -1,0 +1,240 @@
+//! Scenarios in which slots do not move, or have moved without their keys.
+
+use std::net::TcpListener;
+
+use super::faults::{in_memory, primaries};
+use super::stage::{Stage, watch};
+use super::{Outcome, Scenario};
+use crate::campaign::load::write_bytes;
+use crate::common::real_servers::Shape;
+
+pub(super) static SCENARIOS: &[Scenario] = &[
+    Scenario("migration_stalled slots_left_open", |name| {
+        let stage = Stage::new(name, primaries());
+        let target = stage.node(1);
+        stage.change(&target, &format!("CLUSTER SETSLOT 0 IMPORTING {}", stage.id(&stage.primary)));
+        stage.finish()
+    }),
+    Scenario("migration_stalled slots_left_open", |name| {
+        let stage = Stage::new(name, primaries());
+        stage.change(&stage.primary, &format!("CLUSTER SETSLOT 0 MIGRATING {}", stage.id(&stage.node(1))));
+        stage.finish()
+    }),
+    Scenario("migration_stalled slots_left_open", close_slot_with_doubled_key),
+    Scenario("migration_stalled migrate_timed_out", |name| {
+        let stage = open_slot(name, in_memory());
+        stage.change(&stage.node(1), "CLIENT PAUSE 1500 WRITE");
+        fail_to_migrate(&stage, &stage.node(1), "IOERR");
+        finish_migration(stage)
+    }),
+    Scenario("migration_stalled migrate_cannot_connect", |name| {
+        let stage = open_slot(name, in_memory());
+        // The port of a listener that is closed again.
+        let closed = TcpListener::bind("127.0.0.1:0").and_then(|it| it.local_addr()).expect("a port");
+        fail_to_migrate(&stage, &closed.to_string(), "IOERR");
+        finish_migration(stage)
+    }),
+    Scenario("migration_stalled target_is_full", |name| {
+        let stage = open_slot(name, in_memory());
+        stage.send(&stage.node(1), "SETRANGE {c}large 12000000 x");
+        stage.change(&stage.node(1), "CONFIG SET maxmemory 10mb");
+        fail_to_migrate(&stage, &stage.node(1), "OOM");
+        finish_migration(stage)
+    }),
+    Scenario("migration_stalled migrate_is_denied", |name| {
+        let mut stage = open_slot(name, in_memory());
+        stage.change(&stage.node(1), "ACL SETUSER default -restore-asking");
+        fail_to_migrate(&stage, &stage.node(1), "NOPERM");
+        stage.fill_in(" USER ", " default ");
+        finish_migration(stage)
+    }),
+    Scenario("migration_stalled target_refuses_keys", |name| {
+        let mut stage = open_slot(name, in_memory());
+        stage.change(&stage.node(1), "CONFIG SET min-replicas-to-write 2");
+        fail_to_migrate(&stage, &stage.node(1), "NOREPLICAS");
+        stage.change(&stage.node(1), "CONFIG SET min-replicas-to-write 0");
+        stage.follow_until("Let ");
+        finish_migration(stage)
+    }),
+    Scenario("migration_stalled migrate_cannot_log_in", |name| {
+        let stage = open_slot(name, in_memory().password("secret"));
+        fail_to_migrate(&stage, &stage.node(1), "NOAUTH");
+        finish_migration(stage)
+    }),
+    Scenario("migration_stalled nothing_moves_the_slots", |name| {
+        let stage = Stage::new(name, in_memory());
+        let source = stage.id(&stage.node(1));
+        stage.cluster.kill(&stage.replica);
+        stage.edit_node_table(&stage.replica, "myself", |line| format!("{line} [0-<-{source}]"));
+        stage.cluster.start(&stage.replica);
+        stage.finish()
+    }),
+    Scenario("migration_stalled atomic_migration_stopped", |name| {
+        let mut stage = Stage::new(
+            name,
+            primaries()
+                .conf("user repl on >secret ~* &* +@all -select")
+                .conf("masteruser repl")
+                .conf("masterauth secret"),
+        );
+        if !is_valkey_9(&stage) {
+            return Err("Valkey 9");
+        }
+        start_atomic_migration(&stage)?;
+        stage.fill_in(" USER ", " repl ");
+        stage.follow_all();
+        stage.await_reply(&stage.primary, "GET {06S}", "MOVED");
+        stage.finish()
+    }),
+    Scenario("migration_stalled atomic_migration_stopped", |name| {
+        let mut stage = Stage::with_config(
+            name,
+            primaries().conf("rdb-key-save-delay 50000"),
+            "limits: {migration_silent_seconds: 3s}",
+        );
+        write_bytes(&stage.primary, 1_000_000, 100);
+        start_atomic_migration(&stage)?;
+        stage.exporter.fresh();
+        stage.restart(&stage.node(1));
+        stage.follow_all();
+        stage.await_reply(&stage.primary, "GET {06S}", "MOVED");
+        stage.finish()
+    }),
+    Scenario("migration_unsafe", |name| {
+        let stage = Stage::with_config(
+            name,
+            primaries().conf("maxmemory 100mb").conf("rdb-key-save-delay 100000"),
+            "limits: {migration_incoming_ratio: 0.000001}",
+        );
+        write_bytes(&stage.primary, 10_000_000, 1000);
+        start_atomic_migration(&stage)?;
+        stage.finish()
+    }),
+    Scenario("orphaned_keys no_node_owns_the_slots", |name| {
+        let stage = Stage::new(name, primaries());
+        stage.unassign_slot("0", false)?;
+        stage.finish()
+    }),
+    Scenario("orphaned_keys another_node_owns_the_slots", move_slot_without_keys),
+    Scenario("orphaned_keys server_hides_the_keys", move_slot_without_keys),
+    Scenario("orphaned_keys replica_keeps_lost_keys", take_slot_by_force),
+    Scenario("commands_refused import_hides_the_owner", fail_source),
+    Scenario("slot_maps_disagree import_hides_the_owner", fail_source),
+];
+
+/// Slot 0 has a key, and is open from the first primary to the second one.
+fn open_slot(name: &'static str, shape: Shape) -> Stage {
+    let limits =
+        "limits: {migration_slow_seconds: 2s, migration_stalled_seconds: 4s, migration_idle_seconds: 4s}";
+    let password = if name.ends_with("log_in") { ", password: secret" } else { "" };
+    let stage = Stage::with_config(name, shape, &format!("{limits}{password}"));
+    stage.change(&stage.primary, "SET {06S}moved value");
+    stage.change(&stage.node(1), &format!("CLUSTER SETSLOT 0 IMPORTING {}", stage.id(&stage.primary)));
+    stage.change(&stage.primary, &format!("CLUSTER SETSLOT 0 MIGRATING {}", stage.id(&stage.node(1))));
+    stage
+}
+
+fn fail_to_migrate(stage: &Stage, address: &str, error: &str) {
+    let reply =
+        stage.send(&stage.primary, &format!("MIGRATE {} {{06S}}moved 0 300", address.replace(':', " ")));
+    assert!(reply.contains(error), "{reply}");
+}
+
+fn finish_migration(mut stage: Stage) -> Outcome {
+    stage.follow_all();
+    assert_eq!(stage.send(&stage.node(1), "GET {06S}moved"), "value");
+    stage.finish()
+}
+
+/// A key is on both nodes, as after a `MIGRATE` that has timed out. The target has more keys of the slot, and an outdated value.
+fn close_slot_with_doubled_key(name: &'static str) -> Outcome {
+    let has_databases = super::super::version().starts_with("Valkey 9");
+    let shape = if has_databases { in_memory().conf("cluster-databases 4") } else { in_memory() };
+    let mut stage = Stage::new(name, shape);
+    let (owner, target) = (stage.node(0), stage.node(1));
+    let address = target.replace(':', " ");
+    stage.change(&target, &format!("CLUSTER SETSLOT 0 IMPORTING {}", stage.id(&owner)));
+    for key in ["doubled", "a", "b", "c"] {
+        stage.change(&owner, &format!("SET {{06S}}{key} old"));
+        let copy = if key == "doubled" { " COPY" } else { "" };
+        stage.change(&owner, &format!("MIGRATE {address} {{06S}}{key} 0 5000{copy}"));
+    }
+    stage.change(&owner, "SET {06S}doubled new");
+    let odd_key = "{06S} \"it's\"\n$(x) \\ ü";
+    stage.cluster.cli(&owner, &["SET", odd_key, "odd"]);
+    if has_databases {
+        stage.change(&owner, "-n 2 SET {06S}doubled second");
+    }
+    stage.follow_all();
+    assert_eq!(stage.send(&target, "MGET {06S}doubled {06S}a"), "new\nold");
+    assert_eq!(stage.cluster.cli(&target, &["GET", odd_key]), "odd");
+    assert!(!has_databases || stage.send(&target, "-n 2 GET {06S}doubled") == "second");
+    stage.finish()
+}
+
+/// The source fails over after a key has moved, and stays down until the slot is closed.
+fn fail_source(name: &'static str) -> Outcome {
+    if super::super::version().starts_with("Valkey") {
+        return Err("Redis");
+    }
+    let mut stage = open_slot(name, in_memory());
+    let target = stage.node(1);
+    stage.change(&stage.primary, &format!("MIGRATE {} {{06S}}moved 0 5000", target.replace(':', " ")));
+    stage.send(&stage.primary, "WAIT 1 1000");
+    stage.cluster.kill(&stage.primary);
+    stage.await_reply(&stage.replica, "ROLE", "master");
+    stage.let_failed_nodes_rejoin();
+    assert_eq!(stage.send(&target, "GET {06S}moved"), "value");
+    stage.finish()
+}
+
+/// Another primary takes slot 0. Its former owner deletes the keys, and the replica keeps them.
+fn take_slot_by_force(name: &'static str) -> Outcome {
+    let mut stage = Stage::new(name, in_memory());
+    let owner = stage.node(1);
+    stage.change(&stage.primary, "SET {06S}kept value");
+    stage.await_reply(&stage.replica, "KEYS {06S}kept", "kept");
+    stage.change(&owner, &format!("CLUSTER SETSLOT 0 IMPORTING {}", stage.id(&stage.primary)));
+    stage.change(&owner, &format!("CLUSTER SETSLOT 0 NODE {}", stage.id(&owner)));
+    stage.await_reply(&stage.primary, "GET {06S}kept", "MOVED");
+    stage.exporter.fresh();
+    if !stage.send(&stage.replica, "KEYS {06S}kept").contains("kept") {
+        return Err("Redis before 7.2");
+    }
+    stage.follow_all();
+    assert_eq!(stage.send(&owner, "GET {06S}kept"), "value");
+    stage.finish()
+}
+
+fn is_valkey_9(stage: &Stage) -> bool {
+    !stage.send(&stage.primary, "CLUSTER GETSLOTMIGRATIONS").starts_with("ERR")
+}
+
+/// Starts to move slot 0 to the second primary.
+fn start_atomic_migration(stage: &Stage) -> Result<(), &'static str> {
+    let target = stage.node(1);
+    if is_valkey_9(stage) {
+        stage.change(
+            &stage.primary,
+            &format!("CLUSTER MIGRATESLOTS SLOTSRANGE 0 0 NODE {}", stage.id(&target)),
+        );
+    } else if stage.send(&target, "CLUSTER MIGRATION IMPORT 0 0").starts_with("ERR unknown") {
+        return Err("Redis 8.4 or Valkey 9");
+    }
+    Ok(())
+}
+
+/// Slot 0 gets another owner, where a client then writes one of its keys again.
+fn move_slot_without_keys(name: &'static str) -> Outcome {
+    let mut stage = Stage::new(name, primaries());
+    let hides_keys = name.ends_with("server_hides_the_keys");
+    let owner = stage.node(1);
+    stage.change(&stage.primary, "SET {06S} old");
+    stage.unassign_slot("0", hides_keys)?;
+    stage.change(&owner, "CLUSTER ADDSLOTS 0");
+    stage.await_reply(&owner, "SET {06S} new", "OK");
+    stage.exporter = watch(stage.cluster.nodes(), "", "sweep_interval: 3s");
+    stage.follow_all();
+    assert_eq!(stage.send(&owner, "GET {06S}"), "new");
+    stage.finish()
+}

@@ -1,0 +1,240 @@
+//! Scenarios in which a shard lacks a replica that could take over.
+
+use super::faults::{in_memory, repeat, without_failover};
+use super::stage::Stage;
+use super::{Outcome, Scenario};
+use crate::campaign::bus::BusRelays;
+use crate::campaign::load::write_bytes;
+use crate::common::real_servers::set;
+
+pub(super) static SCENARIOS: &[Scenario] = &[
+    Scenario("failover_not_ready failover_is_disabled", |name| {
+        let stage = Stage::new(name, in_memory());
+        stage.disable_election();
+        stage.finish()
+    }),
+    Scenario("replica_orphaned another_node_owns_the_slots", |name| {
+        let mut stage = Stage::new(name, in_memory());
+        stage.add_indirect_replica()?;
+        stage.finish()
+    }),
+    Scenario("replica_link_down login_refused", |name| {
+        let mut stage = Stage::with_config(name, in_memory().password("secret"), "password: secret");
+        stage.break_link();
+        stage.follow_up_to("configure");
+        stage.change(&stage.replica, "CONFIG SET masterauth secret");
+        stage.finish()
+    }),
+    Scenario("replica_link_down no_connection", |name| {
+        let mut stage = Stage::new(name, in_memory());
+        stage.break_link();
+        stage.follow_up_to("reconnect");
+        stage.cluster.cli(&stage.replica, &["CONFIG", "SET", "masterauth", ""]);
+        stage.finish()
+    }),
+    Scenario("replica_link_down primary_holds_back_syncs", |name| {
+        let stage = Stage::new(name, without_failover());
+        stage.change(&stage.primary, "CONFIG SET repl-diskless-sync-delay 86400");
+        stage.cluster.kill(&stage.replica);
+        // With the file of its first sync, it would need no full one.
+        drop(std::fs::remove_file(stage.cluster.file(&stage.replica, "dump.rdb")));
+        stage.cluster.start(&stage.replica);
+        stage.finish()
+    }),
+    Scenario("node_failed replaced_or_replica", |name| {
+        let stage = Stage::new(name, in_memory());
+        stage.cluster.kill(&stage.primary);
+        stage.finish_with_takeover()
+    }),
+    Scenario("node_failed replaced_or_replica", |name| {
+        let mut stage = Stage::new(name, in_memory());
+        let id = stage.id(&stage.primary);
+        stage.cluster.kill(&stage.primary);
+        stage.takes_last_resort = true;
+        stage.read_finding();
+        stage.start_new_server();
+        stage.follow_all();
+        assert!(
+            !stage.send(&stage.replica, "CLUSTER NODES").contains(&id),
+            "the old primary is still listed"
+        );
+        stage.finish()
+    }),
+    Scenario("node_failed nodes_are_away_together", |_| {
+        // The finding that has the steps of a group keeps its own situation.
+        let stage = Stage::new("node_failed replaced_or_replica", in_memory());
+        stage.cluster.kill(&stage.primary);
+        stage.cluster.kill(stage.cluster.replica(1));
+        stage.wait_for("one problem", || stage.has_summary("2 of 6 nodes went down"));
+        stage.finish_with_takeover()
+    }),
+    Scenario("node_failed cut_off_from_its_peers", |name| {
+        let mut stage = Stage::new(name, in_memory());
+        let bus = BusRelays::start(&stage.cluster);
+        bus.isolate(&[&stage.replica]);
+        stage.follow_up_to("reconnect");
+        bus.reconnect();
+        stage.finish()
+    }),
+    Scenario("failover_happened old_primary_did_not_reply", |name| {
+        let mut stage = Stage::new(name, in_memory());
+        stage.cluster.kill(&stage.primary);
+        stage.check_without_history = Some("node_failed");
+        stage.remaining_checks = &["failover_happened"];
+        stage.finish_with_takeover()
+    }),
+    Scenario("replicas_missing replica_does_not_run", |name| {
+        let mut stage = Stage::new(name, without_failover().node_timeout_ms(600_000));
+        // Only its primary suspects the replica. If it had failed, `node_failed` would have the steps.
+        stage.change(&stage.primary, "CONFIG SET cluster-node-timeout 3000");
+        stage.cluster.kill(&stage.replica);
+        stage.read_finding();
+        stage
+            .cluster
+            .nodes()
+            .iter()
+            .for_each(|node| _ = stage.send(node, "CONFIG SET cluster-node-timeout 15000"));
+        stage.follow_all();
+        stage.change(&stage.replica, "CONFIG SET cluster-node-timeout 15000");
+        stage.finish()
+    }),
+    Scenario("replication_lag replica_does_not_reply", |name| freeze_replica(name, 15_000_000)),
+    Scenario("replication_lag_critical replica_does_not_reply", |name| freeze_replica(name, 60_000_000)),
+    Scenario("replicas_missing server_in_no_cluster", |name| {
+        let stage = Stage::new(name, in_memory());
+        stage.cluster.lose_volume(&stage.replica);
+        stage.finish()
+    }),
+    Scenario("replicas_missing no_replica", |name| {
+        let mut stage = Stage::new(name, in_memory());
+        let id = stage.id(&stage.replica);
+        stage.cluster.kill(&stage.replica);
+        stage.forget(&id);
+        stage.start_new_server();
+        stage.finish()
+    }),
+    Scenario("replicas_missing spare_replica", |name| {
+        let stage = Stage::new(name, in_memory().conf("cluster-allow-replica-migration no"));
+        stage.change(&stage.replica, &format!("CLUSTER REPLICATE {}", stage.id(&stage.node(1))));
+        stage.finish()
+    }),
+    Scenario("nodes_misplaced empty_primary", |name| {
+        let mut stage = Stage::new(name, in_memory());
+        let idle = stage.cluster.add();
+        stage.cluster.meet(&idle);
+        stage.finish()
+    }),
+    Scenario("nodes_misplaced uneven_replicas", |name| {
+        let mut stage = Stage::new(name, in_memory());
+        stage.add_replica();
+        stage.add_replica();
+        stage.finish()
+    }),
+    Scenario("commands_refused replicas_are_missing", |name| {
+        let mut stage = Stage::new(name, without_failover().conf("min-replicas-to-write 1"));
+        stage.cluster.kill(&stage.replica);
+        let _client = stage.keep_sending("SET {06S} 1");
+        stage.follow_until("Bring");
+        stage.change(&stage.primary, "SET {06S} 1");
+        stage.cluster.start(&stage.replica);
+        stage.await_reply(&stage.primary, "INFO replication", "online");
+        stage.finish()
+    }),
+    Scenario("replication_lag replica_is_paused", |name| {
+        let stage = Stage::with_config(name, without_failover(), "limits: {replication_lag_seconds: 3s}");
+        stage.change(&stage.replica, "CLIENT PAUSE 300000 WRITE");
+        stage.change(&stage.primary, "SET {06S} 1");
+        stage.finish()
+    }),
+    Scenario("replication_lag_critical buffers_too_small", |name| {
+        // A replica of Valkey reads so much between two pauses that it catches up within seconds.
+        if super::super::version().starts_with("Valkey") {
+            return Err("Redis");
+        }
+        let shape = without_failover().conf("client-output-buffer-limit replica 0 2mb 600");
+        let mut stage =
+            Stage::new(name, shape.conf("repl-backlog-size 1mb").conf("enable-debug-command yes"));
+        // The replica reads only a little between two pauses.
+        let mut client = super::client_view::connect(&stage.cluster, &stage.replica).expect("a connection");
+        let pauses = repeat(0, move || drop(redis::cmd("DEBUG").arg("SLEEP").arg(0.3).exec(&mut client)));
+        // The lag must outlast the 20 seconds in which the rates still show this burst.
+        write_bytes(&stage.primary, 250_000_000, 500);
+        stage.follow_until("Let");
+        drop(pauses);
+        stage.finish()
+    }),
+    Scenario("replication_lag_critical psync_refused", |name| {
+        // After a diskless SYNC, Redis 7.0 sometimes sends nothing until `repl-timeout` ends the link. That is another fault.
+        let mut stage = Stage::new(name, without_failover().conf("repl-diskless-sync no"));
+        stage.change(&stage.primary, "ACL SETUSER default -psync");
+        stage.send(&stage.primary, "CLIENT KILL TYPE replica");
+        stage.fill_in(" USER ", " default ");
+        stage.follow_all();
+        // The first sync, that by SYNC, and that of the repair. A partial sync would resume at the wrong offset.
+        stage.await_reply(&stage.primary, "INFO stats", "sync_full:3");
+        assert!(stage.send(&stage.primary, "INFO stats").contains("sync_partial_ok:0"));
+        stage.finish()
+    }),
+    Scenario("replication_lag stream_has_not_begun", |name| {
+        let shape =
+            without_failover().conf("repl-diskless-sync yes\nrepl-diskless-load swapdb\nrepl-timeout 300");
+        let mut stage = Stage::with_config(name, shape, "limits: {replication_lag_seconds: 5s}");
+        stage.change(&stage.primary, "ACL SETUSER default -psync");
+        let _writer = stage.keep_sending("SET {06S} 1");
+        // The only acknowledgement must come before the child process of the primary has ended.
+        let has_missed_stream = |_| {
+            stage.send(&stage.primary, "CLIENT KILL TYPE replica");
+            std::thread::sleep(std::time::Duration::from_secs(5));
+            let info = stage.send(&stage.replica, "INFO replication");
+            let silence = ["2", "3", "4", "5"].map(|seconds| format!("master_last_io_seconds_ago:{seconds}"));
+            silence.iter().any(|line| info.contains(line))
+        };
+        if !(0..15).any(has_missed_stream) {
+            return Err("a primary that misses the acknowledgement");
+        }
+        stage.fill_in(" USER ", " default ");
+        stage.finish()
+    }),
+    Scenario("replica_link_down replconf_refused", |name| {
+        let mut stage = Stage::new(name, without_failover());
+        stage.change(&stage.primary, "ACL SETUSER default -replconf");
+        stage.fill_in(" USER ", " default ");
+        stage.finish()
+    }),
+    Scenario("resync_loop buffers_too_small", |name| {
+        let stage =
+            Stage::with_config(name, without_failover(), "limits: {full_resyncs_window_seconds: 15s}");
+        // Only in one shard: with this limit, Valkey also disconnects the replicas of idle shards.
+        for node in [&stage.primary, &stage.replica] {
+            set(&stage.cluster, node, "repl-backlog-size", "16384");
+            set(&stage.cluster, node, "client-output-buffer-limit", "replica 20000 0 0");
+        }
+        let mut client = super::client_view::connect(&stage.cluster, &stage.primary).expect("a connection");
+        let _writer = repeat(500, move || {
+            drop(redis::cmd("SET").arg("{06S}").arg("x".repeat(200_000)).exec(&mut client));
+        });
+        stage.finish()
+    }),
+    Scenario("failure_domain_risk", |name| {
+        let mut stage = Stage::new(name, in_memory().conf("cluster-allow-replica-migration no"));
+        // Zone a has two of three primaries, and the whole first shard.
+        for (node, zone) in stage.cluster.nodes().iter().zip(["a", "a", "b", "a", "c", "c"]) {
+            if stage.send(node, &format!("CONFIG SET availability-zone {zone}")) != "OK" {
+                return Err("Valkey 8");
+            }
+        }
+        let new = stage.start_new_server();
+        stage.change(&new, "CONFIG SET availability-zone b");
+        stage.finish()
+    }),
+];
+
+/// The first replica is frozen while its primary takes so many bytes of writes.
+fn freeze_replica(name: &'static str, bytes: usize) -> Outcome {
+    let mut stage = Stage::new(name, without_failover().conf("repl-backlog-size 256mb"));
+    // Only the history shows the offset of a replica that does not reply.
+    stage.serves_old_connections = true;
+    stage.cluster.stop(&stage.replica);
+    write_bytes(&stage.primary, bytes, 500);
+    stage.finish()
+}

@@ -1,0 +1,219 @@
+//! Scenarios in which slots have no live owner.
+
+use super::Scenario;
+use super::client_view::KEYS_OF_OTHER_SHARDS;
+use super::faults::{in_memory, primaries, without_failover};
+use super::stage::{Stage, watch};
+use crate::campaign::bus::BusRelays;
+use crate::common::real_servers::Standalone;
+
+pub(super) static SCENARIOS: &[Scenario] = &[
+    Scenario("slots_uncovered replica_has_the_keys", |name| {
+        let stage = Stage::new(name, in_memory());
+        stage.disable_election();
+        stage.cluster.kill(&stage.primary);
+        stage.finish_with_takeover()
+    }),
+    Scenario("slots_uncovered replica_gets_no_votes", |name| {
+        let mut stage = Stage::new(name, in_memory());
+        let bus = BusRelays::start(&stage.cluster);
+        bus.isolate(&[&stage.replica]);
+        stage.cluster.kill(&stage.primary);
+        stage.follow_up_to("reconnect");
+        bus.reconnect();
+        stage.finish_with_takeover()
+    }),
+    Scenario("slots_uncovered replica_has_old_keys", |name| {
+        let stage = Stage::new(
+            name,
+            in_memory().conf("cluster-replica-validity-factor 1").conf("repl-ping-replica-period 1"),
+        );
+        stage.break_link();
+        std::thread::sleep(std::time::Duration::from_secs(65));
+        stage.cluster.kill(&stage.primary);
+        stage.finish_with_takeover()
+    }),
+    Scenario("slots_uncovered indirect_replica_has_the_keys", |name| {
+        let mut stage = Stage::new(name, in_memory());
+        let added = stage.add_indirect_replica()?;
+        stage.cluster.kill(&stage.replica);
+        stage.cluster.kill(&stage.primary);
+        stage.await_reply(&added, "CLUSTER INFO", "cluster_state:fail");
+        // Valkey 9 elects it for a replica without slots, and then deletes its keys.
+        std::thread::sleep(std::time::Duration::from_secs(10));
+        if stage.send(&added, "DBSIZE") == "0" {
+            return Err("a server that does not elect it");
+        }
+        stage.let_failed_nodes_rejoin();
+        // The old replica can go on following the old primary, which is a replica itself now.
+        if stage.cluster.myself(&stage.replica)[3] == stage.id(&stage.primary) {
+            stage.continue_with("replica_orphaned another_node_owns_the_slots");
+        }
+        stage.finish()
+    }),
+    Scenario("slots_uncovered owner_has_the_keys", |name| {
+        let mut stage = Stage::new(name, primaries());
+        stage.cluster.kill(&stage.primary);
+        stage.await_reply(&stage.node(1), "CLUSTER INFO", "cluster_state:fail");
+        stage.follow_up_to("start");
+        stage.await_reply(&stage.node(1), "CLUSTER INFO", "cluster_state:ok");
+        stage.follow_until("Start");
+        stage.await_reply(&stage.node(1), "CLUSTER INFO", "cluster_slots_ok:16384");
+        stage.follow_all();
+        assert_eq!(stage.setting(&stage.node(1), "cluster-require-full-coverage"), "yes");
+        stage.finish()
+    }),
+    Scenario("slots_uncovered only_a_backup_has_the_keys", |name| {
+        let mut stage = Stage::new(name, primaries().conf("appendonly no"));
+        let copy = tempfile::tempdir().expect("a directory");
+        let file = copy.path().join("dump.rdb");
+        stage.cluster.cli(&stage.primary, &["--rdb", file.to_str().expect("UTF-8")]);
+        let backup = Standalone::with_copy_of(copy.path());
+        stage.fill_in_servers("BACKUP", std::slice::from_ref(&backup.address));
+        stage.cluster.kill(&stage.primary);
+        stage.await_reply(&stage.node(1), "CLUSTER INFO", "cluster_state:fail");
+        stage.follow_up_to("start");
+        stage.await_reply(&stage.node(1), "CLUSTER INFO", "cluster_state:ok");
+        stage.follow_until("Start");
+        for node in stage.cluster.nodes() {
+            stage.await_reply(node, "CLUSTER INFO", "cluster_slots_ok:16384");
+        }
+        stage.await_reply(&stage.primary, "CLUSTER INFO", "cluster_state:ok");
+        stage.follow_all();
+        assert_eq!(stage.setting(&stage.node(1), "cluster-require-full-coverage"), "yes");
+        // `check` cannot know that the primary has saved nothing, so it names no backup.
+        if super::IS_FRESH.get() {
+            stage.keys = KEYS_OF_OTHER_SHARDS;
+        }
+        stage.finish()
+    }),
+    Scenario("slots_uncovered owner_does_not_reply", |name| {
+        let mut stage = Stage::new(name, without_failover());
+        stage.cluster.stop(&stage.primary);
+        stage.follow_all();
+        assert!(stage.send(&stage.primary, "ROLE").starts_with("master"), "a failover without need");
+        stage.finish()
+    }),
+    Scenario("slots_uncovered owner_is_cut_off", |name| {
+        let mut stage = Stage::new(name, primaries());
+        let bus = BusRelays::start(&stage.cluster);
+        bus.isolate(&[&stage.primary]);
+        stage.follow_up_to("reconnect");
+        bus.reconnect();
+        stage.finish()
+    }),
+    Scenario("slots_uncovered owner_runs_a_script", |name| {
+        let mut stage = Stage::new(name, without_failover());
+        stage.block_by_script(&stage.primary, "");
+        stage.failing_step = Some("Promote");
+        stage.follow_all();
+        assert!(stage.send(&stage.primary, "ROLE").starts_with("master"), "a failover without need");
+        stage.finish()
+    }),
+    Scenario("slots_uncovered owner_runs_a_script", |name| {
+        let mut stage = Stage::new(name, without_failover());
+        stage.block_by_script(&stage.primary, "redis.call('SET', KEYS[1], 1)");
+        stage.expected_errors = &["UNKILLABLE"];
+        stage.finish_with_takeover()
+    }),
+    Scenario("slots_uncovered owner_was_forgotten", |name| {
+        let stage = Stage::new(name, primaries());
+        stage.forget(&stage.id(&stage.primary));
+        stage.finish()
+    }),
+    Scenario("slots_uncovered former_owner_has_the_keys", |name| {
+        let stage = Stage::new(name, primaries());
+        stage.unassign_slot("0", false)?;
+        stage.finish()
+    }),
+    Scenario("slots_uncovered servers_hide_their_keys", |name| {
+        let mut stage = Stage::new(name, primaries());
+        stage.unassign_slot("0", true)?;
+        stage.read_finding();
+        let listed = stage.send(&stage.primary, "KEYS *").lines().count();
+        assert!(stage.send(&stage.primary, "DBSIZE").parse::<usize>().expect("a number") > listed);
+        stage.finish()
+    }),
+    Scenario("slots_uncovered servers_hide_their_keys", |name| {
+        let mut stage = Stage::new(name, primaries());
+        stage.unassign_slot("0", true)?;
+        // This exporter has not seen the former owner.
+        stage.exporter = watch(stage.cluster.nodes(), "", "");
+        stage.finish()
+    }),
+    Scenario("slots_uncovered no_node_has_keys", |name| {
+        let stage = Stage::new(name, in_memory());
+        stage.unassign_slot("1", false)?;
+        stage.finish()
+    }),
+    Scenario("slots_uncovered replica_of_a_replica_has_the_keys", |name| {
+        let stage = Stage::new(name, in_memory().conf("appendonly yes"));
+        // Redis 8.6.3 hangs in an endless loop when two nodes are replicas of each other.
+        if stage.hides_keys() {
+            return Err("a server that survives such a cycle");
+        }
+        let (own, other) = (stage.id(&stage.primary), stage.id(&stage.replica));
+        stage.cluster.kill(&stage.primary);
+        stage.cluster.kill(&stage.replica);
+        for node in [&stage.primary, &stage.replica] {
+            stage.edit_node_table(node, &format!("{own} {}", stage.primary), |line| {
+                line.replace("master - ", &format!("slave {other} ")).replace(" 0-5460", "")
+            });
+            stage.cluster.start(node);
+        }
+        stage.finish()
+    }),
+    Scenario("quorum_lost", |name| {
+        let stage = Stage::new(name, in_memory());
+        stage.cluster.kill(&stage.primary);
+        stage.cluster.kill(&stage.node(1));
+        stage.finish_with_takeover()
+    }),
+    Scenario("slots_uncovered silent_replica_may_have_the_keys", |name| {
+        let stage = Stage::new(name, in_memory());
+        stage.change(&stage.replica, "SAVE");
+        stage.cluster.kill(&stage.replica);
+        stage.cluster.kill(&stage.primary);
+        stage.await_reply(&stage.node(1), "CLUSTER INFO", "cluster_state:fail");
+        stage.finish_with_takeover()
+    }),
+    Scenario("slots_uncovered replica_has_an_outdated_epoch", |name| {
+        let stage = Stage::new(name, in_memory().conf("cluster-replica-validity-factor 0"));
+        stage.change(&stage.replica, "SAVE");
+        stage.cluster.kill(&stage.replica);
+        // A node that has the highest epoch takes no new one.
+        let other = stage.send(&stage.node(1), "CLUSTER BUMPEPOCH");
+        let highest = other.split(' ').next_back().expect("an epoch");
+        stage.await_reply(&stage.primary, "CLUSTER NODES", &format!(" {highest} connected 5461-"));
+        let bumped = stage.send(&stage.primary, "CLUSTER BUMPEPOCH");
+        let epoch = bumped.strip_prefix("BUMPED ").expect("a new epoch");
+        for voter in [stage.node(1), stage.node(2)] {
+            stage.await_reply(&voter, "CLUSTER NODES", &format!(" {epoch} connected 0-5460"));
+        }
+        stage.cluster.kill(&stage.primary);
+        stage.await_reply(&stage.node(1), "CLUSTER INFO", "cluster_state:fail");
+        stage.cluster.start(&stage.replica);
+        stage.await_reply(&stage.replica, "CLUSTER INFO", "cluster_slots_fail:5461");
+        // Newer servers tell the replica the epoch when they deny their votes.
+        std::thread::sleep(std::time::Duration::from_secs(15));
+        if stage.send(&stage.replica, "ROLE").starts_with("master") {
+            return Err("a server that does not correct the epoch");
+        }
+        stage.finish_with_takeover()
+    }),
+    Scenario("slots_uncovered slots_were_left_behind", |name| {
+        let mut stage = Stage::new(name, in_memory());
+        let dead = stage.id(&stage.primary);
+        stage.cluster.kill(&stage.primary);
+        stage.await_reply(&stage.replica, "ROLE", "master");
+        stage.await_reply(&stage.node(1), "CLUSTER INFO", "cluster_slots_ok:16384");
+        stage.exporter.fresh();
+        // That stands in for a race. The slot has no keys.
+        for node in [stage.replica.clone(), stage.node(1), stage.node(2)] {
+            stage.change(&node, &format!("CLUSTER SETSLOT 1 NODE {dead}"));
+        }
+        stage.follow_up_to("start");
+        stage.await_reply(&stage.node(1), "CLUSTER INFO", "cluster_slots_ok:16384");
+        stage.finish()
+    }),
+];

@@ -1,0 +1,144 @@
+//! Plays every fault on real clusters and checks which findings appear. The right check must report it, with the right
+//! evidence, by the second poll after the servers themselves show the fault; the finding must end by the second poll
+//! after they show that it is over. Planned operations must not page anybody. All limits are numbers of polls, none is
+//! a time. Other checks that may fire as well are listed with each fault, with the reason; any further finding is a
+//! failure.
+//!
+//! The module `advice` runs the commands that findings recommend. Run the two tests one after the other: together they overload two
+//! cores, and healthy servers miss the timeout of a poll.
+//!
+//! `RCE_SERVER` and `RCE_CLI` choose another server than the installed one, `CAMPAIGN=full` watches a healthy cluster
+//! for ten minutes, `CAMPAIGN_ONLY=WORD` plays only the scenarios whose name contains the word, and `UPDATE=1` writes the
+//! results to `docs/development/results.md`.
+//!
+//! | fault or operation | scenario |
+//! |---|---|
+//! | primary killed with and without a replica; replica killed; replica or primary hung; all nodes gone | `deaths`, `bare` |
+//! | two of three voting primaries killed; slot unassigned under full coverage yes and no; one node missing in one node
+//! table | `bare` |
+//! | true split brain with writes on both sides, healed; partition without overlap | `splits` |
+//! | slot opened on one end only, on both ends without progress; keys orphaned | `slots` |
+//! | atomic migration running, done, silent, failed (Valkey 9, Redis 8.4) | `migrations` |
+//! | the same with the recommended rights; cancelled, into a full node, source stopped | `migrations with few rights` |
+//! | two clusters merged by one MEET, what remains, and how they are separated | `merged` |
+//! | replica link down; lag over 10 MB and over 50 MB; full-resync loop by a tiny output buffer | `replication` |
+//! | memory above 80 % with noeviction and with allkeys-lru; fragmentation on an empty node | `resources` |
+//! | bgsave failing; maxclients reached; a setting that differs on one node; an ACL that hides CONFIG | `resources` |
+//! | everything that `redis-cli --cluster check` reports, and what only our `check` reports | `command` |
+//! | clients that stay at the old primary, with and without the right to list them | `stuck clients` |
+//! | memory and connections that grow, until writes are refused | `forecasts` |
+//! | the least rights, on a real server | `access` |
+//! | the commands of findings, run as printed; a primary that lost its volume, and ways to recover | `advice` |
+//! | healthy for ten minutes, planned failover, rolling restart, reshard of 1000 slots with keys, rebalance, node added and removed | `quiet` |
+//! | the same with a cluster that has never received a write | `never written` |
+
+pub(crate) mod access;
+pub(crate) mod advice;
+pub(crate) mod atomic_migrations;
+pub(crate) mod bus;
+pub(crate) mod check_command;
+pub(crate) mod forecasts;
+pub(crate) mod load;
+pub(crate) mod measurement;
+pub(crate) mod merged_clusters;
+pub(crate) mod node_failures;
+pub(crate) mod partitions;
+pub(crate) mod planned_operations;
+pub(crate) mod replication;
+pub(crate) mod resources;
+pub(crate) mod results;
+pub(crate) mod server_state;
+pub(crate) mod slots;
+pub(crate) mod stuck_clients;
+pub(crate) mod watched_clusters;
+
+use std::io::Write;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::process::Command;
+use std::sync::Mutex;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Instant;
+
+use self::planned_operations::is_full_run;
+use self::results::{COMPARED_HEAD, HEAD, Results, summary_cells};
+use crate::common::real_servers::{available, server};
+use crate::results_page::Table;
+
+/// Number of clusters that run at the same time.
+const MAX_CLUSTERS: usize = 4;
+
+type Scenario = fn(&Results);
+
+/// All scenarios, longest first.
+const SCENARIOS: [(&str, Scenario); 16] = [
+    ("quiet", planned_operations::under_load),
+    ("never written", planned_operations::never_written),
+    ("deaths", node_failures::with_replicas),
+    ("bare", node_failures::without_replicas),
+    ("emptied", node_failures::without_persistence),
+    ("splits", partitions::scenario),
+    ("replication", replication::scenario),
+    ("slots", slots::scenario),
+    ("migrations", atomic_migrations::scenario),
+    ("migrations with few rights", atomic_migrations::with_recommended_rights),
+    ("resources", resources::scenario),
+    ("stuck clients", stuck_clients::scenario),
+    ("merged", merged_clusters::scenario),
+    ("command", check_command::scenario),
+    ("bare, without full coverage", node_failures::without_full_coverage),
+    ("forecasts", forecasts::scenario),
+];
+
+#[test]
+fn every_fault_is_reported_and_no_planned_operation_pages() {
+    if !available(&server()) {
+        return;
+    }
+    let only = std::env::var("CAMPAIGN_ONLY").unwrap_or_default();
+    let scenarios: Vec<_> = SCENARIOS.iter().filter(|(name, _)| name.contains(&only)).collect();
+    assert!(!scenarios.is_empty(), "CAMPAIGN_ONLY={only} selects no scenario");
+    let tables: Vec<Results> = scenarios.iter().map(|_| Results::default()).collect();
+    let (next, ended) = (AtomicUsize::new(0), Mutex::new(Vec::new()));
+    let began = Instant::now();
+    std::thread::scope(|scope| {
+        for _ in 0..MAX_CLUSTERS {
+            scope.spawn(|| {
+                while let Some(at) =
+                    Some(next.fetch_add(1, Ordering::Relaxed)).filter(|at| *at < scenarios.len())
+                {
+                    let (name, play) = scenarios[at];
+                    // A scenario that fails ends its own cluster; the others continue.
+                    if catch_unwind(AssertUnwindSafe(|| play(&tables[at]))).is_err() {
+                        ended.lock().expect("no panic while it is held").push(*name);
+                    }
+                }
+            });
+        }
+    });
+    let rows: String = tables.iter().map(Results::text).collect();
+    let how = if is_full_run() { "full" } else { "short" };
+    let took = began.elapsed().as_secs();
+    let compared: String = tables.iter().map(Results::compared).collect();
+    let section = format!(
+        "{} scenarios in {took} s ({how} run).\n\n{HEAD}{rows}\n{COMPARED_HEAD}{compared}",
+        scenarios.len()
+    );
+    let version = version();
+    std::io::stderr().write_all(format!("\n{version}\n\n{section}\n").as_bytes()).expect("stderr");
+    let ended = ended.into_inner().expect("no panic while it was held");
+    let failures: Vec<_> = tables.iter().flat_map(Results::failures).collect();
+    let all = failures.join("\n");
+    assert!(failures.is_empty() && ended.is_empty(), "{all}\nscenarios that panicked: {ended:?}");
+    if is_full_run() && only.is_empty() {
+        Table::Detection.update(&format!("| {version} | {} |", summary_cells(&tables)));
+    }
+}
+
+/// Name and version of the server.
+pub(crate) fn version() -> String {
+    let output = Command::new(server()).arg("--version").output().expect("the server");
+    let text = String::from_utf8_lossy(&output.stdout).into_owned();
+    let name = if text.to_lowercase().contains("valkey") { "Valkey" } else { "Redis" };
+    let number = text.split_whitespace().find_map(|word| word.strip_prefix("v="));
+    format!("{name} {}", number.unwrap_or("of unknown version"))
+}

@@ -1,0 +1,26 @@
+//! Long runs on real servers, which a release needs and a change does not: every fault and its notifications, managed
+//! services, an hour of faults and load.
+//!
+//! `cargo test` leaves them out. Each has a command, such as `make campaign`, and a short form for `cargo test --test long_runs`.
+#![allow(
+    clippy::disallowed_methods,
+    clippy::expect_used,
+    clippy::print_stderr,
+    clippy::print_stdout,
+    clippy::string_slice,
+    clippy::unwrap_used,
+    reason = "a test fails by panicking, runs programs and reads clocks"
+)]
+
+mod campaign;
+#[cfg(debug_assertions)]
+mod chaos_faults;
+#[path = "../common/mod.rs"]
+#[allow(dead_code, unreachable_pub, reason = "each test program uses its part")]
+mod common;
+mod exporter_kills;
+mod managed_services;
+mod owner_pages;
+mod paging_chain;
+mod results_page;
+mod soak_run;

@@ -1,0 +1,205 @@
+//! Runs the scripts of `deploy/scripts` as they are, and as released versions had them.
+
+use std::collections::BTreeSet;
+use std::fs::Permissions;
+use std::io::Write;
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::thread::{JoinHandle, sleep, spawn};
+use std::time::Duration;
+
+use serde_json::Value as Json;
+use tempfile::TempDir;
+
+use crate::campaign::load::LoadGenerator;
+use crate::common::exporter::{CLUSTER, Exporter};
+use crate::common::real_servers::{Cluster, available, await_that, cli_program, server};
+
+/// The scripts that the manual recommends, by name.
+fn list_documented_scripts() -> Vec<(String, String)> {
+    let mut scripts = Vec::new();
+    for entry in
+        std::fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("deploy/scripts")).expect("scripts")
+    {
+        let entry = entry.expect("an entry");
+        let script = std::fs::read_to_string(entry.path()).expect("a script");
+        scripts.push((entry.file_name().into_string().expect("UTF-8"), script));
+    }
+    scripts
+}
+
+/// Each distinct text of a script: the documented one, and those that users have installed from released versions.
+fn list_versions(name: &str) -> BTreeSet<String> {
+    let documented = list_documented_scripts().into_iter().filter(|(other, _)| other == name);
+    let versions = std::fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released"));
+    let paths = versions.expect("versions").map(|it| it.expect("an entry").path().join("scripts").join(name));
+    let released = BTreeSet::from_iter(paths.filter_map(|path| std::fs::read_to_string(path).ok()));
+    assert!(!released.is_empty(), "no released version has {name}");
+    released.into_iter().chain(documented.map(|(_, script)| script)).collect()
+}
+
+/// Whether every case is played, and not only the short form.
+pub(super) fn is_full_run() -> bool {
+    std::env::var("MAINTENANCE").is_ok_and(|how| how == "full")
+}
+
+/// A directory with the programs that the scripts call, and the scripts themselves.
+pub(super) struct Tools {
+    dir: TempDir,
+}
+
+impl Tools {
+    pub(super) fn new(cluster: &Cluster) -> Self {
+        let tools = Self { dir: TempDir::with_prefix("rce-tools-").expect("temporary directory") };
+        // Without this folder in PATH, which would make the script call itself for ever.
+        let cli = format!("#!/bin/sh\nPATH=${{PATH#*:}}\nexec {} \"$@\"\n", cli_program());
+        tools.add("redis-cli", &cli);
+        let program = env!("CARGO_BIN_EXE_redis-cluster-exporter");
+        tools.add("redis-cluster-exporter", &format!("#!/bin/sh\nexec {program} \"$@\"\n"));
+        for (name, script) in list_documented_scripts() {
+            tools.add(&name, &script);
+        }
+        // What `systemctl restart` does on a machine of its own.
+        let nodes =
+            Path::new(&cluster.file(cluster.primary(0), "")).parent().expect("a directory").to_owned();
+        let restart = format!(
+            "#!/bin/bash\nset -e\nport=${{1##*:}}\npid=$(cat {nodes}/$port/pid)\nkill $pid\n\
+             while [[ -e /proc/$pid/exe ]]; do sleep 0.02; done\n\
+             REDIS_SERVER={} REDIS_CLI={} exec {}/scripts/cluster start {nodes} $port\n",
+            server(),
+            cli_program(),
+            env!("CARGO_MANIFEST_DIR"),
+            nodes = nodes.display(),
+        );
+        tools.add("restart-node", &restart);
+        tools
+    }
+
+    pub(super) fn add(&self, name: &str, text: &str) {
+        let path = self.path(name);
+        std::fs::write(&path, text).expect("a script");
+        std::fs::set_permissions(&path, Permissions::from_mode(0o700)).expect("permissions");
+    }
+
+    pub(super) fn path(&self, name: &str) -> PathBuf {
+        self.dir.path().join(name)
+    }
+
+    /// Runs a script, and returns what it printed.
+    fn run(&self, name: &str, arguments: &[&str]) -> String {
+        let path = format!("{}:{}", self.dir.path().display(), std::env::var("PATH").unwrap_or_default());
+        let mut command = Command::new("timeout");
+        let output = command.arg("300").arg(self.path(name)).args(arguments).env("PATH", path).output();
+        let output = output.expect("the script");
+        let text = [output.stdout, output.stderr].map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
+        let text = text.concat();
+        assert!(output.status.success(), "{name} {arguments:?}: {}\n{text}", output.status);
+        text
+    }
+}
+
+/// Reads the newest result of the exporter again and again, and collects what is wrong.
+struct Observer {
+    end: Arc<AtomicBool>,
+    thread: JoinHandle<Vec<String>>,
+}
+
+impl Observer {
+    fn start(exporter: &Arc<Exporter>) -> Self {
+        let (end, exporter) = (Arc::<AtomicBool>::default(), Arc::clone(exporter));
+        let ended = Arc::clone(&end);
+        let thread = spawn(move || {
+            let mut problems = Vec::new();
+            while !ended.load(Ordering::Relaxed) {
+                let response = exporter.get(&format!("/api/v1/clusters/{CLUSTER}"), "").expect("a response");
+                let report: Json = serde_json::from_str(&response.body).expect("JSON");
+                let cluster = &report["clusters"][0];
+                let covered = &cluster["topology"]["slots"]["covered"];
+                if *covered != "0-16383" || cluster["verdict"] == "P1" {
+                    problems.push(format!("covered {covered}: {}", cluster["findings"]));
+                }
+                sleep(Duration::from_millis(200));
+            }
+            problems.dedup();
+            problems
+        });
+        Self { end, thread }
+    }
+
+    fn problems(self) -> Vec<String> {
+        self.end.store(true, Ordering::Relaxed);
+        self.thread.join().expect("the observer")
+    }
+}
+
+/// Prints a result, which the test runner would hide.
+fn report(what: &str, (sent, failures): &(u64, Vec<String>)) {
+    let mut out = std::io::stderr();
+    writeln!(out, "{what}: {} of {sent} commands failed", failures.len()).expect("stderr");
+}
+
+pub(super) fn boot() -> Cluster {
+    Cluster::of(3, 1).conf("appendonly yes").node_timeout_ms(3000).boot()
+}
+
+#[test]
+fn documented_script_restarts_all_nodes_without_a_failed_command() {
+    if !available(&server()) || !available("jq") {
+        return;
+    }
+    list_versions("rolling-restart").iter().for_each(|script| restart_all_nodes(script));
+}
+
+fn restart_all_nodes(script: &str) {
+    let cluster = boot();
+    let tools = Tools::new(&cluster);
+    tools.add("rolling-restart", script);
+    let exporter = Arc::new(Exporter::start(&[cluster.primary(0)]));
+    let pids: Vec<u32> = cluster.nodes().iter().map(|node| cluster.pid(node)).collect();
+    let (observer, load) = (Observer::start(&exporter), LoadGenerator::start(cluster.nodes()));
+    let restart = tools.path("restart-node");
+    let output = tools.run("rolling-restart", &[cluster.primary(0), restart.to_str().expect("UTF-8")]);
+    let result = load.sent_and_failures();
+    report("planned restart", &result);
+    let problems = observer.problems();
+    assert!(problems.is_empty(), "{problems:#?}\n{output}");
+    assert!(result.1.is_empty(), "failed commands: {:#?}\n{output}", result.1);
+    let are_new = cluster.nodes().iter().zip(&pids).all(|(node, pid)| cluster.pid(node) != *pid);
+    assert!(are_new, "not every node was restarted\n{output}");
+    if is_full_run() {
+        let load = LoadGenerator::start(cluster.nodes());
+        for node in cluster.nodes() {
+            tools.run("restart-node", &[node]);
+        }
+        report("restart in the order of the addresses", &load.sent_and_failures());
+    }
+}
+
+#[test]
+fn documented_hook_hands_over_before_a_primary_stops() {
+    if !available(&server()) {
+        return;
+    }
+    list_versions("wait-ok-to-stop").iter().for_each(|script| hand_over_with_hook(script));
+}
+
+fn hand_over_with_hook(script: &str) {
+    let cluster = boot();
+    let tools = Tools::new(&cluster);
+    tools.add("wait-ok-to-stop", script);
+    let exporter = Exporter::start(&[cluster.primary(0)]);
+    let node = cluster.primary(0);
+    let is_replica = || cluster.cli(node, &["INFO", "replication"]).contains("role:slave");
+    let output = tools.run("wait-ok-to-stop", &[&exporter.address, CLUSTER, node]);
+    assert!(is_replica(), "{output}");
+    assert!(output.contains("failover_needed"), "{output}");
+    // Now it may be stopped, and the script returns without a word.
+    assert_eq!(tools.run("wait-ok-to-stop", &[&exporter.address, CLUSTER, node]), "");
+    cluster.kill(node);
+    await_that("the cluster serves all slots", || {
+        cluster.cli(cluster.replica(0), &["CLUSTER", "INFO"]).contains("cluster_state:ok")
+    });
+}
