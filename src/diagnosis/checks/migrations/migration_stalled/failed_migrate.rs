@@ -11,9 +11,6 @@ use crate::trackers::migrations::MigrateError;
 pub(super) fn add_remedy(context: &Context<'_>, error: &MigrateError, finding: Finding) -> Finding {
     let find = |role| finding.nodes_with_role(role).first().and_then(|id| context.replying_node(*id));
     let Some((owner, target)) = find(role::OWNER).zip(find(role::TARGET)) else { return finding };
-    if !finding.nodes_with_role(role::WAITING).is_empty() {
-        return finding;
-    }
     let target_if = |has_role: bool| has_role.then_some(target.member);
     match error {
         MigrateError::KeyExists | MigrateError::NotImporting => finding,
