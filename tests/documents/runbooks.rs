@@ -13,6 +13,7 @@ use std::time::Duration;
 use crate::common::golden::golden;
 use crate::common::real_servers::{Cluster, available, cli_program, server};
 use crate::common::recommended_commands::CHANGING;
+use rce_cluster::model::finding::situation::NO_SITUATION;
 use redis_cluster_exporter::advice::PROCEDURES_PAGE;
 use redis_cluster_exporter::checks::{CHECKS, Check};
 use redis_cluster_exporter::model::finding::Severity;
@@ -120,9 +121,15 @@ fn checks_and_runbooks_name_the_same_situations() {
     for name in &sections {
         assert!(source.contains(&format!("\"{name}\"")), "no finding is in the situation {name}");
     }
-    for rest in source.split("in_situation(\"").skip(1) {
-        let (name, _) = rest.split_once('"').unwrap();
-        assert!(name.is_empty() || sections.contains(name), "no runbook has the situation {name}");
+    for rest in source.split(".in_situation(").skip(1) {
+        let (argument, _) = rest.trim_start_matches("situation::").split_once(')').unwrap();
+        let constant = source.split_once(&format!("const {argument}: &str = "));
+        let Some(text) = constant.map_or(rest, |(_, value)| value).strip_prefix('"') else { continue };
+        let (name, _) = text.split_once('"').unwrap();
+        assert!(
+            ["", NO_SITUATION].contains(&name) || sections.contains(name),
+            "no runbook has the situation {name}"
+        );
     }
 }
 
