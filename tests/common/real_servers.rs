@@ -49,9 +49,10 @@ pub fn skip_for_missing_tool(why: &str) {
     skip(why);
 }
 
-/// Prints why a test is skipped. Not with `eprintln!`, whose output the test runner hides.
+/// Prints which test is skipped, and why. Not with `eprintln!`, whose output the test runner hides.
 pub fn skip(why: &str) {
-    writeln!(std::io::stderr(), "skipped a test: {why}").expect("stderr");
+    let line = format!("skipped {}: {why}\n", std::thread::current().name().unwrap_or("a test"));
+    std::io::stderr().write_all(line.as_bytes()).expect("stderr");
 }
 
 /// Sends a signal (`STOP`, `CONT`, `TERM`, `KILL`) to a process that the test has started.

@@ -4,33 +4,31 @@
 //! a time. Other checks that may fire as well are listed with each fault, with the reason; any further finding is a
 //! failure.
 //!
-//! The module `advice` runs the commands that findings recommend. Run the two tests one after the other: together they overload two
-//! cores, and healthy servers miss the timeout of a poll.
+//! The module `advice` runs the commands that findings recommend. Run it and `detection` one after the other: together they overload
+//! two cores, and healthy servers miss the timeout of a poll.
 //!
 //! `RCE_SERVER` and `RCE_CLI` choose another server than the installed one, `CAMPAIGN=full` watches a healthy cluster
-//! for ten minutes, `CAMPAIGN_ONLY=WORD` plays only the scenarios whose name contains the word, and `UPDATE=1` writes the
-//! results to `docs/development/results.md`.
+//! for ten minutes, and `UPDATE=1` writes the results to `docs/development/results.md`.
 //!
 //! | fault or operation | scenario |
 //! |---|---|
-//! | primary killed with and without a replica; replica killed; replica or primary hung; all nodes gone | `deaths`, `bare` |
-//! | two of three voting primaries killed; slot unassigned under full coverage yes and no; one node missing in one node
-//! table | `bare` |
-//! | true split brain with writes on both sides, healed; partition without overlap | `splits` |
-//! | slot opened on one end only, on both ends without progress; keys orphaned | `slots` |
-//! | atomic migration running, done, silent, failed (Valkey 9, Redis 8.4) | `migrations` |
-//! | the same with the recommended rights; cancelled, into a full node, source stopped | `migrations with few rights` |
-//! | two clusters merged by one MEET, what remains, and how they are separated | `merged` |
-//! | replica link down; lag over 10 MB and over 50 MB; full-resync loop by a tiny output buffer | `replication` |
-//! | memory above 80 % with noeviction and with allkeys-lru; fragmentation on an empty node | `resources` |
-//! | bgsave failing; maxclients reached; a setting that differs on one node; an ACL that hides CONFIG | `resources` |
-//! | everything that `redis-cli --cluster check` reports, and what only our `check` reports | `command` |
-//! | clients that stay at the old primary, with and without the right to list them | `stuck clients` |
+//! | primary killed with and without a replica; replica killed; replica or primary hung; all nodes gone | `failures_with_replicas`, `failures_without_replicas` |
+//! | two of three voting primaries killed; slot unassigned under full coverage yes and no; one node missing in one node table | `failures_without_replicas` |
+//! | true split brain with writes on both sides, healed; partition without overlap | `network_partitions` |
+//! | slot opened on one end only, on both ends without progress; keys orphaned | `open_slots` |
+//! | atomic migration running, done, silent, failed (Valkey 9, Redis 8.4) | `atomic_migrations_with_all_rights` |
+//! | the same with the recommended rights; cancelled, into a full node, source stopped | `atomic_migrations_with_few_rights` |
+//! | two clusters merged by one MEET, what remains, and how they are separated | `merged_clusters` |
+//! | replica link down; lag over 10 MB and over 50 MB; full-resync loop by a tiny output buffer | `replication_faults` |
+//! | memory above 80 % with noeviction and with allkeys-lru; fragmentation on an empty node | `exhausted_resources` |
+//! | bgsave failing; maxclients reached; a setting that differs on one node; an ACL that hides CONFIG | `exhausted_resources` |
+//! | everything that `redis-cli --cluster check` reports, and what only our `check` reports | `check_command` |
+//! | clients that stay at the old primary, with and without the right to list them | `stuck_clients` |
 //! | memory and connections that grow, until writes are refused | `forecasts` |
 //! | the least rights, on a real server | `access` |
 //! | the commands of findings, run as printed; a primary that lost its volume, and ways to recover | `advice` |
-//! | healthy for ten minutes, planned failover, rolling restart, reshard of 1000 slots with keys, rebalance, node added and removed | `quiet` |
-//! | the same with a cluster that has never received a write | `never written` |
+//! | healthy for ten minutes, planned failover, rolling restart, reshard of 1000 slots with keys, rebalance, node added and removed | `planned_operations_under_load` |
+//! | the same with a cluster that has never received a write | `planned_operations_without_writes` |
 
 pub(crate) mod access;
 pub(crate) mod advice;
@@ -69,34 +67,52 @@ const MAX_CLUSTERS: usize = 4;
 
 type Scenario = fn(&Results);
 
-/// All scenarios, longest first.
-const SCENARIOS: [(&str, Scenario); 16] = [
-    ("quiet", planned_operations::under_load),
-    ("never written", planned_operations::never_written),
-    ("deaths", node_failures::with_replicas),
-    ("bare", node_failures::without_replicas),
-    ("emptied", node_failures::without_persistence),
-    ("splits", partitions::scenario),
-    ("replication", replication::scenario),
-    ("slots", slots::scenario),
-    ("migrations", atomic_migrations::scenario),
-    ("migrations with few rights", atomic_migrations::with_recommended_rights),
-    ("resources", resources::scenario),
-    ("stuck clients", stuck_clients::scenario),
-    ("merged", merged_clusters::scenario),
-    ("command", check_command::scenario),
-    ("bare, without full coverage", node_failures::without_full_coverage),
-    ("forecasts", forecasts::scenario),
-];
+/// Defines the list of the scenarios, and a test for each.
+macro_rules! scenarios {
+    ($($name:ident: $run:path,)*) => {
+        const SCENARIOS: &[(&str, Scenario)] = &[$((stringify!($name), $run)),*];
+
+        mod detection {
+            use super::*;
+
+            $(#[test]
+            fn $name() {
+                run_scenarios(&[(stringify!($name), $run)]);
+            })*
+        }
+    };
+}
+
+// The longest come first.
+scenarios! {
+    planned_operations_under_load: planned_operations::under_load,
+    planned_operations_without_writes: planned_operations::never_written,
+    failures_with_replicas: node_failures::with_replicas,
+    failures_without_replicas: node_failures::without_replicas,
+    failures_without_persistence: node_failures::without_persistence,
+    network_partitions: partitions::scenario,
+    replication_faults: replication::scenario,
+    open_slots: slots::scenario,
+    atomic_migrations_with_all_rights: atomic_migrations::scenario,
+    atomic_migrations_with_few_rights: atomic_migrations::with_recommended_rights,
+    exhausted_resources: resources::scenario,
+    stuck_clients: stuck_clients::scenario,
+    merged_clusters: merged_clusters::scenario,
+    check_command: check_command::scenario,
+    failures_without_full_coverage: node_failures::without_full_coverage,
+    forecasts: forecasts::scenario,
+}
 
 #[test]
+#[ignore = "`make campaign` runs it in place of the tests of `detection`, and adds up their results"]
 fn every_fault_is_reported_and_no_planned_operation_pages() {
+    run_scenarios(SCENARIOS);
+}
+
+fn run_scenarios(scenarios: &[(&str, Scenario)]) {
     if !available(&server()) {
         return;
     }
-    let only = std::env::var("CAMPAIGN_ONLY").unwrap_or_default();
-    let scenarios: Vec<_> = SCENARIOS.iter().filter(|(name, _)| name.contains(&only)).collect();
-    assert!(!scenarios.is_empty(), "CAMPAIGN_ONLY={only} selects no scenario");
     let tables: Vec<Results> = scenarios.iter().map(|_| Results::default()).collect();
     let (next, ended) = (AtomicUsize::new(0), Mutex::new(Vec::new()));
     let began = Instant::now();
@@ -109,7 +125,7 @@ fn every_fault_is_reported_and_no_planned_operation_pages() {
                     let (name, play) = scenarios[at];
                     // A scenario that fails ends its own cluster; the others continue.
                     if catch_unwind(AssertUnwindSafe(|| play(&tables[at]))).is_err() {
-                        ended.lock().expect("no panic while it is held").push(*name);
+                        ended.lock().expect("no panic while it is held").push(name);
                     }
                 }
             });
@@ -129,7 +145,7 @@ fn every_fault_is_reported_and_no_planned_operation_pages() {
     let failures: Vec<_> = tables.iter().flat_map(Results::failures).collect();
     let all = failures.join("\n");
     assert!(failures.is_empty() && ended.is_empty(), "{all}\nscenarios that panicked: {ended:?}");
-    if is_full_run() && only.is_empty() {
+    if is_full_run() && scenarios.len() == SCENARIOS.len() {
         Table::Detection.update(&format!("| {version} | {} |", summary_cells(&tables)));
     }
 }
