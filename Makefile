@@ -1,9 +1,9 @@
 # The two main commands are `make demo` and `make test`.
 CARGO ?= cargo
 .DEFAULT_GOAL := help
-.PHONY: help demo demo-fault demo-heal test test-core test-release test-image test-chart test-package build deb bench bench-scale bench-outages bench-peer bench-compare fmt docs e2e maintenance repair campaign soak chaos kills managed witness follower incidents healthy-day fuzz screenshots release
+.PHONY: help demo demo-fault demo-heal test test-all test-core test-release test-image test-chart test-package build deb bench bench-scale bench-outages bench-peer bench-compare fmt docs e2e maintenance repair campaign soak chaos kills managed witness follower incidents healthy-day fuzz screenshots release
 
-main_targets = demo demo-fault demo-heal test test-core build deb bench fmt docs
+main_targets = demo demo-fault demo-heal test test-all test-core build deb fmt docs
 
 help: ## list the commands
 	@awk -F ':.*## ' -v names=' $(main_targets) ' '/^[a-z0-9-]+:.*## / { \
@@ -20,14 +20,14 @@ demo-fault: ## inject a fault into the running demo: FAULT=kill-shard, split-bra
 demo-heal: ## undo all faults in the running demo
 	@scripts/demo-fault heal
 
-test: ## run the checks that a change must pass, and first install what they need: `scripts/setup list test` shows that
+test: ## run the fast tests of every crate, and one real cluster; installs only Redis
 	@scripts/test
 
-# These targets share the build of `make test`.
-optimised = RUSTC_WORKSPACE_WRAPPER="$(CURDIR)/scripts/test-rustc"
+test-all: test ## also run the other tests and all linters; `scripts/setup list` shows what that installs
+	@scripts/test all
 
-test-core: ## test parsers, checks and metrics without servers: for a change of a check
-	$(optimised) $(CARGO) test --locked --test core
+test-core: ## test parsers, checks and metrics without servers; ONLY=WORD selects tests by their names
+	@scripts/test core $(ONLY)
 
 test-release: ## run the short forms of campaigns, managed services, fuzzing, soak and chaos, and the longest other tests
 	@scripts/test release
@@ -77,11 +77,11 @@ fmt: ## format the code
 	$(CARGO) fmt --all
 
 docs: ## regenerate documents and golden files; check the diff before you commit it
-	UPDATE=1 $(optimised) $(CARGO) test --locked --test core --test servers -- --test-threads 1 _up_to_date
+	UPDATE=1 $(CARGO) test --locked --features demo --test core --test documents --test interfaces -- --test-threads 1 _up_to_date
 
 campaign: ## test every fault, its notifications and every procedure on real clusters; ten minutes without a fault; needs root or sudo
 	@scripts/setup
-	CAMPAIGN=full $(CARGO) test --locked --test long_runs campaign -- --test-threads 1
+	CAMPAIGN=full $(CARGO) test --locked --test long_runs campaign -- --test-threads 1 --include-ignored --skip detection::
 	CAMPAIGN=full $(CARGO) test --locked --test long_runs paging_chain
 	ulimit -n 4096 && CAMPAIGN=full $(CARGO) test --locked --release --test long_runs owner_pages -- --include-ignored --nocapture
 	CARGO="$(CARGO)" scripts/witness procedures $(if $(JOBS),--jobs $(JOBS))

@@ -9,7 +9,7 @@ WORKDIR /src
 COPY . .
 RUN --mount=type=cache,target=/usr/local/cargo/registry \
     --mount=type=cache,target=/src/target \
-    cargo build --locked --release && \
+    cargo build --locked -j2 --release && \
     scripts/rootfs target/release/redis-cluster-exporter /rootfs
 
 FROM scratch

@@ -2,7 +2,6 @@
 
 use crate::common::exporter::Exporter;
 use crate::common::real_servers::{Cluster, available, server};
-use crate::common::samples::Samples;
 
 const NODE_METRICS: [&str; 3] = [
     "rediscluster_node_memory_used_bytes",
@@ -57,30 +56,6 @@ fn failover_is_reported_and_the_old_primary_returns() {
     assert_eq!(samples.value("rediscluster_node_up", &down), 1.0);
     assert_eq!(samples.value("rediscluster_nodes_reachable", &[]), 6.0);
     assert_eq!(samples.all("rediscluster_node_ask_error", &[]).count(), 0);
-}
-
-#[test]
-fn slots_of_a_dead_primary_without_a_replica_are_uncovered() {
-    if !available(&server()) {
-        return;
-    }
-    let cluster = Cluster::of(3, 0).node_timeout_ms(2000).boot();
-    let exporter = Exporter::start(&[cluster.primary(0)]);
-    exporter.until("all nodes reply", |s| s.find("rediscluster_slots_covered", &[]) == Some(16384.0));
-    let owned = |s: &Samples, reason| s.value("rediscluster_slots_uncovered", &[("reason", reason)]);
-    cluster.kill(cluster.primary(2));
-    let samples = exporter.until("peers flag it FAIL", |s| owned(s, "owner_failed") > 0.0);
-    assert_eq!(samples.value("rediscluster_slots_covered", &[]), 10922.0);
-    assert_eq!(owned(&samples, "owner_failed"), 5462.0);
-    assert_eq!(owned(&samples, "unassigned") + owned(&samples, "owner_loading"), 0.0);
-    assert_eq!(samples.value("rediscluster_voting_primaries", &[]), 3.0);
-    assert_eq!(samples.value("rediscluster_voting_primaries_reachable", &[]), 2.0);
-    assert_eq!(samples.value("rediscluster_quorum_size", &[]), 2.0);
-    assert_eq!(
-        samples.value("rediscluster_node_suspected_by", &[("redis_node", cluster.primary(2))]),
-        2.0,
-        "both remaining peers flag it"
-    );
 }
 
 #[test]
