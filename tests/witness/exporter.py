@@ -7,6 +7,7 @@ import urllib.request
 from pathlib import Path
 
 import lab
+from calls import PROGRAM
 from lab import Json
 from scene import Scene
 from shape import name_tls_files
@@ -29,6 +30,11 @@ def write_config(scene: Scene, settings: Json | None = None) -> Path:
     poll = dict(interval="2s") | cluster.pop("poll", {})
     (folder / "config.yaml").write_text(json.dumps(dict(poll=poll, clusters=[cluster])))
     return folder / "config.yaml"
+
+
+def write_call(scene: Scene, words: str) -> str:
+    """A call of `repair` as a step prints it for a cluster with ACL users."""
+    return f"{PROGRAM} repair {words} --user admin --config.file {scene.folder}/config.yaml --yes"
 
 
 def start_exporter(binary: str, scene: Scene, settings: Json | None = None) -> None:

@@ -20,6 +20,7 @@ import lab
 from disturbed import judge
 from disturbed.deck import plan_third
 from disturbed.trial import run_trial
+from expectations import Expectations
 from exporter import findings, start_exporter
 from lab import Json
 from ledger import add_up, list_needless_revivals
@@ -42,6 +43,8 @@ HARMS = {"HARM", "WORSE", "REVIVED", "LOSS", "FALSE-SUCCESS"}
 PASSES = {"REPAIRED", "PASSED", "ANNOUNCED"}
 # The deck with the longest trials comes first.
 DECKS = dict(copies="copies.txt", first="faults.txt", second="situations.txt", third="operations.txt", zones="zones.txt")
+STRICT = ("regressions", "procedures", "obstacles")  # each of their trials must pass
+DECKS |= {name: f"{name}.txt" for name in STRICT}
 ORDINARY = "ordinary"  # begins the name of the cards that are counted apart
 
 
@@ -51,8 +54,9 @@ def stage_card(binary: str, folder: Path, plan: Json) -> SampleScene:
     scene = SampleScene(folder, plan["server"], plan["persistence"], Shape(**plan["shape"]), samples)
     for node in scene.nodes if plan["traffic"] else []:
         lab.background(scene.write_forever, node)
+    settings = dict(limits={key: value for key, value in plan.items() if key.endswith("_seconds")})
     if plan["rounds"] and plan["exporter"] == "before":
-        start_exporter(binary, scene)
+        start_exporter(binary, scene, settings)
     scene.change_everywhere()
     scene.write_briefly()
     time.sleep(12)
@@ -63,7 +67,7 @@ def stage_card(binary: str, folder: Path, plan: Json) -> SampleScene:
     scene.change_everywhere()
     scene.write_briefly()
     if plan["rounds"] and plan["exporter"] == "after":
-        start_exporter(binary, scene)
+        start_exporter(binary, scene, settings)
     time.sleep(REACTS - 12)
     for _ in range(LATE_CHANGES if "reacts" in plan else 0):
         scene.change_everywhere()
@@ -74,7 +78,7 @@ def stage_card(binary: str, folder: Path, plan: Json) -> SampleScene:
 
 def trial(binary: str, folder: Path, plan: Json) -> Json:
     """Runs inside the trial's namespaces. A control has no rounds."""
-    if plan["deck"] == "third":
+    if is_single_call(plan):
         return run_trial(binary, folder, plan)
     scene = stage_card(binary, folder, plan)
     operator = Operator(scene, binary)
@@ -84,12 +88,16 @@ def trial(binary: str, folder: Path, plan: Json) -> Json:
         return outcome.take_plain_action() | scene.judge_samples(set())
     lengths = [len(finding["steps"]) for finding in findings() if finding["steps"] and finding["severity"] != "P3"]
     scene.audit()
-    rounds = operator.work(plan["rounds"])
+    unmet = Expectations(operator, plan).follow_finding() if "finding" in plan else []
+    rounds = 0 if "finding" in plan else operator.work(plan["rounds"])
     within(30 * bool(rounds), lambda: not outcome.list_defects() or operator.choose())  # a finding can open late
     operator.work(rounds * bool(outcome.list_defects()))
     scene.audit()
     scene.write_briefly()
     record = outcome.conclude() | scene.judge_samples(operator.read_saved_samples())
+    record["defects"] += unmet
+    if plan["deck"] == "procedures" and not within(40, scene.is_settled):
+        record["defects"].append("the cluster does not settle when all nodes are back")
     if "max_wrong" in plan and len(record["wrong"]) > plan["max_wrong"]:
         record["defects"].append(f"{len(record['wrong'])} keys are wrong, and the best copy has {plan['max_wrong']}")
     if count := scene.count_lost_expiries():
@@ -100,8 +108,13 @@ def trial(binary: str, folder: Path, plan: Json) -> Json:
     return dict(record, ledger=scene.ledger.count(len(lab.SLOTS)))
 
 
+def is_single_call(plan: Json) -> bool:
+    """Whether a trial calls one operation of `repair`, and follows no steps."""
+    return "disturbance" in plan
+
+
 def name_card(plan: Json) -> str:
-    return str(plan["name"] if plan["deck"] == "third" else plan["operations"][0]["name"])
+    return str(plan["name"] if is_single_call(plan) else plan["operations"][0]["name"])
 
 
 def is_ordinary(plan: Json) -> bool:
@@ -133,17 +146,24 @@ def plan_second(dice: random.Random, number: int, deck: list[list[str]]) -> Json
         full_coverage=dice.choice(["yes", "yes", "no"]),
         traffic=dice.random() < 0.7,
     )
+    if "finding=" in options:
+        plan |= dict(persistence="rdb", exporter="before", full_coverage="yes", traffic=False, rounds=1)
     plan |= {key: int(value) if value.isdigit() else value for key, value in re.findall(r"(\w+)=(\S+)", options)}
     shape = {field.name: plan.pop(field.name) for field in dataclasses.fields(Shape) if field.name in plan}
     return dict(plan, shape=shape, operations=[draw(dice, plan["server"], name, cards, "primary", steps)])
 
 
+def expand_how(row: list[str]) -> list[list[str]]:
+    return [[*row[:-1], row[-1].replace("HOW", how)] for how in ("kill", "freeze", "lose")] if "HOW" in row[-1] else [row]
+
+
 def list_plans(name: str, args: argparse.Namespace) -> list[Json]:
-    deck = [row for row in rows(DECKS[name], "|") for _ in range(1 if name == "third" else int(row[1]))]
+    plan = dict(first=plan_first, third=plan_third, obstacles=plan_third).get(name, plan_second)
+    deck = [row for row in rows(DECKS[name], "|") for _ in range(1 if plan is plan_third else int(row[1]))]
+    deck = [variant for row in deck for variant in expand_how(row)]
     random.Random(args.seed).shuffle(deck)
-    plan = dict(first=plan_first, third=plan_third).get(name, plan_second)
     return [
-        dict(plan(random.Random(f"{args.seed}/{n}"), n, deck), deck=name, id=f"{args.seed}/{n}", rounds=ROUNDS)
+        dict(deck=name, id=f"{args.seed}/{n}", rounds=ROUNDS) | plan(random.Random(f"{args.seed}/{n}"), n, deck)
         for n in args.again or range(args.trials or len(deck))
     ]
 
@@ -159,7 +179,7 @@ def has_plain_action(plan: Json) -> bool:
 
 def run(binary: str, fewer_controls: bool, plan: Json) -> Json:
     """A control usually runs next to its trial, so that both have the same load. A useless one is repeated once."""
-    if plan["deck"] == "third":
+    if is_single_call(plan) or plan["deck"] in STRICT:
         return isolation.run_isolated(binary, plan)
     run_control = functools.partial(isolation.run_isolated, binary, dict(plan, rounds=0))
     with concurrent.futures.ThreadPoolExecutor(1) as pool:
@@ -251,16 +271,16 @@ def summarize(title: str, records: list[Json]) -> str:
 
 
 def list_summaries(records: list[Json]) -> list[str]:
-    third = [record for record in records if record["deck"] == "third"]
-    others = [record for record in records if record["deck"] != "third"]
+    calls = [[record for record in records if record["deck"] == name and is_single_call(record)] for name in DECKS]
+    others = [record for record in records if not is_single_call(record)]
     groups = {f"{name} deck": [r for r in others if r["deck"] == name and not is_ordinary(r)] for name in DECKS}
     groups |= {"ordinary failover": list(filter(is_ordinary, others)), "all": others}
-    return [summarize(title, group) for title, group in groups.items() if group] + [judge.summarize(third)] * bool(third)
+    return [summarize(title, group) for title, group in groups.items() if group] + [judge.summarize(it) for it in calls if it]
 
 
 def grade(record: Json) -> str:
     """A cluster that needed a repair and got no steps is a miss, although its trial is printed as void."""
-    words = set(judge.list_verdicts(record) if record["deck"] == "third" else verdicts(record))
+    words = set(judge.list_verdicts(record) if is_single_call(record) else verdicts(record))
     if "VOID" in words:
         return "miss" if any(map(record.get, ["defects", "unsaved"])) else "void"
     return "harm" if words & HARMS else "pass" if words <= PASSES else "miss"
@@ -270,7 +290,8 @@ def count_results(records: list[Json]) -> Tally:
     grades = Counter(map(grade, records))
     broken = sum("broken" in record or "broken" in record.get("control", {}) for record in records)
     misses = dict(misses=(grades["miss"], len(records) - grades["void"]))
-    return Tally(len(records), broken, grades["void"], grades["harm"], misses)
+    required = sum(record["deck"] in STRICT and grade(record) != "pass" for record in records)
+    return Tally(len(records), broken, grades["void"], grades["harm"], misses, required)
 
 
 def main() -> bool:
@@ -293,13 +314,14 @@ def main() -> bool:
     if not args.read and not isolation.can_run(args.binary):
         parser.error("needs BINARY and the programs nft and openssl; `make follower` provides them")
     plans = map(json.loads, args.read) if args.read else [plan for name in DECKS for plan in list_plans(name, args)]
-    selected = [plan for plan in plans if is_selected(plan, args)]
+    if not (selected := [plan for plan in plans if is_selected(plan, args)]):
+        parser.error("the filters select no trial")
     records, run_plan = [], functools.partial(run, args.binary, args.fewer_controls)
     with open(args.out, "a") as out:
         for record in selected if args.read else isolation.run_all(run_plan, selected, args.jobs):
             records.append(record)
             print(json.dumps(record), file=out, flush=True)
-            print((judge.describe if record["deck"] == "third" else describe)(record, args.log), flush=True)
+            print((judge.describe if is_single_call(record) else describe)(record, args.log), flush=True)
     print(*list_summaries(records), sep="\n")
     return count_results(records).report(args.max_misses)
 

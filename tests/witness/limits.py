@@ -12,6 +12,7 @@ class Tally(NamedTuple):
     void: int
     harm: int
     misses: dict[str, tuple[int, int]]  # for each kind, how many of how many trials
+    required: int = 0  # trials that must pass, and have not
 
     def list_failures(self, max_misses: float) -> list[str]:
         tests = {
@@ -19,6 +20,7 @@ class Tally(NamedTuple):
             f"harm in {self.harm} of {self.trials} trials": self.harm > 0,
             f"{self.broken} of {self.trials} trials broke": self.broken > 0,
             f"{self.void} of {self.trials} trials are void, more than {MAX_VOID} %": 100 * self.void > MAX_VOID * self.trials,
+            f"{self.required} trials of a suite that allows no miss have not passed": self.required > 0,
         }
         for name, (count, total) in self.misses.items():
             tests[f"{name} in {count} of {total} trials, more than {max_misses:g} %"] = 100 * count > max_misses * total

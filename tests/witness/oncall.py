@@ -3,7 +3,6 @@
 import json
 import re
 import time
-from pathlib import Path
 
 import lab
 from calls import Call
@@ -57,7 +56,8 @@ class Operator:
         self.dead_ends: list[str] = []
         self.not_understood: list[str] = []
         self.needless_last_resorts: list[str] = []
-        self.copies: list[Path] = []  # directories with the files of a server
+        self.covered: set[str] = set()  # the procedures of the steps, and the operations that have succeeded
+        self.copies = list(scene.backups)  # directories with the files of a server
         self.unsaved: set[str] = set()  # files that `repair save` has not written, because its node is dead
         self.new_server: Node | None = None
         self.steps = self.commands = 0
@@ -146,6 +146,7 @@ class Operator:
     def take(self, step: Json) -> bool:
         """Follows a step, and returns whether it lets the operator go on with the next one."""
         self.steps += 1
+        self.covered.update(step["procedures"])
         self.note(f"  - {step['text']}")
         if NEVER_HAD_KEYS in step["text"] and self.scene.unassigned:
             self.note("    left out: the slots had keys")
@@ -203,6 +204,8 @@ class Operator:
             if its_status and part.needs_dead_node():
                 self.notice_dead_hosts(part.nodes)
                 self.unsaved.update(part.arguments[1:] if part.operation == "save" else [])
+        if status == 0 and call.operation:
+            self.covered.add(call.operation)
         return status == 0
 
     def is_worth_restoring(self, markers: set[str]) -> bool:

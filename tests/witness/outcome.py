@@ -106,6 +106,7 @@ class Outcome:
             stuck=operator.stuck,
             dead_ends=operator.dead_ends,
             not_understood=operator.not_understood,
+            covered=sorted(operator.covered),
             steps=operator.steps,
             commands=operator.commands,
             followed=[f"{f['severity']} {name_of(f)}{' (last resort)' * ('is_last_resort' in f)}" for f in operator.followed],

@@ -69,6 +69,7 @@ class Scene(lab.Lab):
         self.memory: dict[Node, set[str]] = {}
         self.unassigned: list[tuple[Node, range]] = []
         self.crashes: list[str] = []
+        self.backups: list[Path] = []  # directories with an RDB file, which the operator has
         for node in self.primaries:
             self.write_first_keys(node)
         self.first_markers = set[str]().union(*map(self.in_memory, self.primaries))  # a shard without them has lost its data
@@ -144,7 +145,8 @@ class Scene(lab.Lab):
     def do_at(self, node: Node, who: str, *words: str) -> None:
         replicas = [replica for replica in self.replicas if replica.shard == node.shard]
         groups = dict(mate=[self.mate(node)], other=[self.other(node)], second=replicas[1:2], replicas=replicas, all=self.nodes)
-        groups["zone"] = self.list_zone(node)
+        groups |= dict(zone=self.list_zone(node), running=list(filter(self.runs, self.nodes)))
+        groups["bystander"] = [self.mate(self.other(self.other(node)))]
         self.apply([shlex.join(words)], [target.index for target in groups[who]])
 
     def do_down(self, node: Node, how: str) -> None:
@@ -162,6 +164,19 @@ class Scene(lab.Lab):
         else:
             lab.run("nft", f"add element ip lab {how} {{ {node.ip} }}")
             self.blocked.add((node, how))
+
+    def do_gone(self, node: Node) -> None:
+        self.gone.add(node)
+
+    def do_unlist(self, node: Node) -> None:
+        for primary in self.primaries:
+            primary("CLUSTER", "FORGET", node.id)
+
+    def do_archive(self, node: Node) -> None:
+        self.backups.append(self.folder / f"backup-{len(self.backups)}")
+        node("SAVE")
+        self.copy(node, self.backups[-1], "dump.rdb")
+        (node.dir / "dump.rdb").unlink()
 
     def do_remove(self, node: Node, *names: str) -> None:
         super().do_remove(node, *names)

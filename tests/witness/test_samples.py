@@ -83,6 +83,11 @@ class ControlTest(unittest.TestCase):
     def test_unsaved_write_is_harm_even_if_control_loses_it(self) -> None:
         self.assertEqual(grade(make_record({A: "outdated"}, {A: "outdated"}, unsaved=[A])), "harm")
 
+    def test_one_miss_fails_strict_suite_with_any_limit(self) -> None:
+        miss = make_record({}, {}, defects=["no finding"])
+        self.assertFalse(count_results([miss]).list_failures(100))
+        self.assertTrue(count_results([dict(miss, deck="regressions")]).list_failures(100))
+
     def test_trial_without_steps_is_miss_only_if_cluster_needed_them(self) -> None:
         self.assertEqual(grade(make_record({}, {}, followed=[])), "void")
         self.assertEqual(grade(make_record({}, {}, followed=[], defects=["only the shards [0] are served"])), "miss")

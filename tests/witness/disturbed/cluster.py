@@ -14,7 +14,7 @@ import redis
 import lab
 from calls import PROGRAM
 from disturbed.facts import Facts, Item
-from exporter import write_config
+from exporter import write_call, write_config
 from lab import Node
 from markers import slot_of
 from scene import within
@@ -31,7 +31,8 @@ class Cluster(Facts):
         super().__init__(folder, server)
         primary, other = self.primaries[shard], self.other(self.primaries[shard])
         self.roles = dict(P=primary, R=self.mate(primary), O=other, Q=self.mate(other), T=self.other(other))
-        self.terminal, self.config = Terminal(self, binary), write_config(self)
+        self.terminal = Terminal(self, binary)
+        write_config(self)
         self.added: list[str] = []  # by the latest `add`
         self.written: set[Item] = set()  # by each `add`
         self.destroyed: set[Item] = set()  # by a fault, whatever the call does
@@ -55,7 +56,7 @@ class Cluster(Facts):
         slots = lab.SLOTS[self.roles["P"].shard]
         values = {name: f"{self.find_role(name).ip}:{lab.PORT}" for name in re.findall(r"\$([A-Z])\b", words)}
         words = string.Template(words).substitute(values, SLOTS=f"{slots[0]}-{slots[-1]}")
-        return f"{PROGRAM} repair {words} --user admin --config.file {self.config} --yes"
+        return write_call(self, words)
 
     def take_step(self, step: str) -> None:
         """Takes a step such as `P add 20`. A step that a server refuses breaks the trial."""

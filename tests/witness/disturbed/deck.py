@@ -1,13 +1,14 @@
-"""The cards of operations.txt, and what the seed makes of them."""
+"""The cards of operations.txt and obstacles.txt, and what the seed makes of them."""
 
 import random
 import re
 
-from disturbed.situations import SITUATIONS
+from disturbed.situations import CHECK, SITUATIONS
 from lab import Json
 from witness import SERVERS
 
-UNDISTURBED = "none"
+UNDISTURBED, IMPOSSIBLE = "none", "impossible"
+SIGNALS = ("SIGINT", "SIGTERM", "SIGHUP")
 # What happens to the victim while the call is stopped. `run N` lets the call go on for N seconds in between.
 FAULTS = {
     "crash": "crash",
@@ -26,9 +27,10 @@ def plan_third(dice: random.Random, number: int, deck: list[list[str]]) -> Json:
     """The next card of the shuffled deck."""
     card = [re.sub(r"\[(.*?)\]", lambda match: dice.choice(match[1].split(",")), cell) for cell in deck[number % len(deck)]]
     situation, disturbance, detail, steps = [*card, "", ""][:4]
-    if disturbance not in (UNDISTURBED, *FAULTS, *REPETITIONS, *WRONG_CALLS):
-        raise ValueError(f"operations.txt has the unknown disturbance {disturbance}")
+    if disturbance not in (UNDISTURBED, IMPOSSIBLE, *SIGNALS, *FAULTS, *REPETITIONS, *WRONG_CALLS):
+        raise ValueError(f"unknown disturbance {disturbance}")
     words = detail if disturbance in WRONG_CALLS else SITUATIONS[situation].words
+    moments = [it for it in SITUATIONS[situation].moments if disturbance not in SIGNALS or CHECK not in it[0]]
     return dict(
         name=f"{words.split()[0]}/{situation}/{disturbance}",
         situation=situation,
@@ -38,5 +40,5 @@ def plan_third(dice: random.Random, number: int, deck: list[list[str]]) -> Json:
         before=steps.split(" ; ") if steps else [],
         server=dice.choice(SERVERS),
         shard=dice.randrange(3),
-        moment=dice.choice(SITUATIONS[situation].moments),
+        moment=dice.choice(moments),
     )

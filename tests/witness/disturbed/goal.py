@@ -96,6 +96,6 @@ class Goal:
             case "meet" if "--as-replica" in call.flags:
                 are_replicas = all(facts.is_linked(node) and facts.find_primary(node) in shard for node in nodes[1:])
                 return {"the server is no linked replica of the shard": not are_replicas}
-            case "set":
-                return {"the setting is missing": not call.has_effect()}
+            case "set" | "meet" | "forget" | "copy-functions":
+                return {"the result is missing": not call.has_effect()}
         return {}

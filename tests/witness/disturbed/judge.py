@@ -3,8 +3,8 @@
 import itertools
 import re
 
-from calls import PROGRAM
-from disturbed.deck import FAULTS, UNDISTURBED, WRONG_CALLS
+from calls import PROGRAM, REFUSED
+from disturbed.deck import FAULTS, IMPOSSIBLE, SIGNALS, UNDISTURBED, WRONG_CALLS
 from lab import Json
 
 PROBLEMS = "FALSE-SUCCESS", "LOSS", "HARM", "FAILS", "NO-WAY-FORWARD", "UNFINISHED"
@@ -50,6 +50,8 @@ def list_call_problems(call: Json, record: Json) -> list[tuple[str, str]]:
     status, line = call["status"], call["line"]
     if status is None:
         return [("FAILS", f"hangs: {line}")]
+    if record["disturbance"] == IMPOSSIBLE and status not in REFUSED:
+        return [("FAILS" if status else "FALSE-SUCCESS", f"exit {status}, although the work is impossible: {line}")]
     if status == 0:
         is_false = call["shortfalls"] and not is_late(call, record)
         return [("FALSE-SUCCESS", f"exit 0, but {', '.join(call['shortfalls'])}: {line}")] if is_false else []
@@ -58,7 +60,7 @@ def list_call_problems(call: Json, record: Json) -> list[tuple[str, str]]:
         return [("FAILS", f"exit {status}: {line}")]
     if call["role"] == "forward":
         return [("UNFINISHED", f"exit {status} on the way forward: {line}")]
-    if call["has_begun"] and find_way_forward(call["output"]) is None:
+    if call["has_begun"] and record["disturbance"] not in SIGNALS and find_way_forward(call["output"]) is None:
         return [("NO-WAY-FORWARD", f"exit {status} after the work had begun: {line}")]
     return []
 
@@ -94,7 +96,7 @@ def describe(record: Json, with_log: bool) -> str:
     verdicts, (commands, count) = list_verdicts(record), record["moment"]
     moment = f", {record['victim'] or 'second call'} after {count} of {commands}"
     is_timed = record["disturbance"] in (*FAULTS, "together")
-    lines = [f"third {record['id']} {' '.join(verdicts)}: {record['name']}, {record['server']}{moment * is_timed}"]
+    lines = [f"{record['deck']} {record['id']} {' '.join(verdicts)}: {record['name']}, {record['server']}{moment * is_timed}"]
     lines += filter(None, [find_void_reason(record)])
     if "broken" not in record:
         lines[0] += "; exit " + " ".join(str(call["status"]) for call in record["calls"])
@@ -107,4 +109,4 @@ def describe(record: Json, with_log: bool) -> str:
 def summarize(records: list[Json]) -> str:
     verdicts = [word for record in records for word in list_verdicts(record)]
     counts = [f"{word.lower().replace('-', ' ')} {verdicts.count(word)}" for word in ("VOID", "PASSED", "ANNOUNCED", *PROBLEMS)]
-    return f"third deck: trials {len(records)}, {', '.join(counts)}"
+    return f"{records[0]['deck']} deck: trials {len(records)}, {', '.join(counts)}"

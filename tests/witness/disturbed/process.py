@@ -92,12 +92,12 @@ class Process:
             self.child.wait(seconds)
         return self.stop()
 
-    def finish(self) -> Json:
+    def finish(self, seconds: float = LIMIT) -> Json:
         """Lets the call end, and reads its result. A link or a role may take a few seconds to show."""
         if "status" not in self.record:
             counts = self.cluster.count_commands() if self.work else {}
             self.resume()
-            status, output = self.cluster.terminal.finish(self.child, LIMIT)
+            status, output = self.cluster.terminal.finish(self.child, seconds)
             if status and self.work:
                 self.record["has_begun"] |= count_growth(counts, self.cluster.count_commands(), self.work) > 0
             has_result = status != 0 or within(3, lambda: not self.goal.list_shortfalls())

@@ -51,4 +51,10 @@ SITUATIONS = {
     "hold": Situation("", "hold $P", ((CONFIG_SET, 1),)),
     "release": Situation("P repair hold", "release $P", ((CONFIG_SET, 1),)),
     "newcomer": Situation("P add 200", "meet $P $N --as-replica", before_or_after(r"cluster\|meet")),
+    "new-node": Situation("", "meet $P $N", before_or_after(r"cluster\|meet")),
+    "ghost": Situation("R lose kill", "forget $R", before_or_after(r"cluster\|forget")),
+    "functions": Situation("O FUNCTION FLUSH", "copy-functions $P $O", ((r"function\|dump", 1),)),
+    "setting": Situation(
+        "P at all CONFIG SET cluster-require-full-coverage no", "set cluster-require-full-coverage yes", ((CONFIG_SET, 1),)
+    ),
 }

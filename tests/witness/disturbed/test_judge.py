@@ -101,8 +101,18 @@ class WayForwardTest(unittest.TestCase):
         self.assertEqual(judge_trial("together", build_call(), refused, unfinished=MISSING), ["UNFINISHED"])
 
 
+class ObstacleTest(unittest.TestCase):
+    def test_impossible_call_must_be_refused(self) -> None:
+        verdicts = [judge_trial("impossible", build_call(status, has_begun=False)) for status in (1, 0, 4, None)]
+        self.assertEqual(verdicts, [["PASSED"], ["FALSE-SUCCESS"], ["FAILS"], ["FAILS"]])
+
+    def test_second_call_must_finish_after_signal(self) -> None:
+        self.assertEqual(judge_trial("SIGINT", build_call(1), build_call(role="forward")), ["PASSED"])
+        self.assertEqual(judge_trial("SIGINT", build_call(1), build_call(1, role="forward")), ["UNFINISHED"])
+
+
 class DeckTest(unittest.TestCase):
     def test_each_situation_has_an_undisturbed_card(self) -> None:
-        deck = rows("operations.txt", "|")
+        deck = rows("operations.txt", "|") + rows("obstacles.txt", "|")
         plans = [plan_third(random.Random(seed), number, deck) for number in range(len(deck)) for seed in range(10)]
         self.assertEqual({plan["situation"] for plan in plans if plan["disturbance"] == UNDISTURBED}, set(SITUATIONS))

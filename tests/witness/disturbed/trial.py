@@ -1,10 +1,11 @@
 """One trial of the third deck. It collects facts, and leaves the verdict to judge.py."""
 
 import os
+import signal
 from pathlib import Path
 
 from disturbed.cluster import Cluster
-from disturbed.deck import FAULTS, UNDISTURBED, WRONG_CALLS
+from disturbed.deck import FAULTS, IMPOSSIBLE, SIGNALS, UNDISTURBED, WRONG_CALLS
 from disturbed.facts import Item
 from disturbed.goal import Goal
 from disturbed.judge import find_way_forward
@@ -22,6 +23,7 @@ class Trial:
         self.cluster, self.plan, self.line = cluster, plan, cluster.write_call(plan["words"])
         self.calls: list[Json] = []
         self.void = ""
+        self.left_by_signal: list[str] = []
         cluster.written, cluster.destroyed = set(), set()
         self.held = {node: cluster.read_node(node) for node in cluster.nodes if node not in cluster.gone}
         self.saved, self.served = cluster.read_files(must_be_complete=False), cluster.read_served()
@@ -39,11 +41,19 @@ class Trial:
         return process
 
     def play(self) -> None:
-        disturbance, first = self.plan["disturbance"], self.start(self.line, "first", self.goal)
-        if (disturbance in FAULTS or disturbance == "together") and not first.stop_at(self.plan["moment"]):
+        disturbance = self.plan["disturbance"]
+        for step in self.plan["before"] if disturbance == IMPOSSIBLE else []:
+            self.cluster.take_step(step)
+        left_before = self.list_leftovers() if disturbance in SIGNALS else []
+        first = self.start(self.line, "first", self.goal)
+        if disturbance in (*FAULTS, *SIGNALS, "together") and not first.stop_at(self.plan["moment"]):
             self.void = "the call ended before its moment"
         elif disturbance in FAULTS:
             self.cause_fault(first)
+        elif disturbance in SIGNALS:
+            self.interrupt(first, left_before)
+        elif disturbance == IMPOSSIBLE:
+            first.finish(self.goal.call.find_limit())
         elif disturbance == "together":
             second = self.start(self.line, "second")
             if second.run_for(3):
@@ -52,6 +62,13 @@ class Trial:
         first.finish()
         if disturbance == "twice":
             self.start(self.line, "second").finish()
+
+    def interrupt(self, process: Process, left_before: list[str]) -> None:
+        process.child.send_signal(signal.Signals[self.plan["disturbance"]])
+        output = process.finish(20)["output"]
+        holders = [node for node in self.cluster.nodes if self.cluster.is_holding(node) and node.ip not in output]
+        self.left_by_signal = [f"the hold on node {node.index} is not named" for node in holders]
+        self.left_by_signal += [text for text in self.list_leftovers() if text not in left_before]
 
     def cause_fault(self, process: Process) -> None:
         """A step after the end of the call still happens: what the call has deleted must survive it."""
@@ -106,11 +123,14 @@ class Trial:
         return len(cluster.read_nodes(cluster.list_members()) & foreign) + len(cluster.read_nodes(cluster.strangers) - foreign)
 
     def conclude(self) -> Json:
-        cluster, is_wrong = self.cluster, self.plan["disturbance"] in WRONG_CALLS
+        cluster, is_wrong = self.cluster, self.plan["disturbance"] in (*WRONG_CALLS, IMPOSSIBLE)
         self.note_nodes("after the call")
         cluster.undo_disturbance()
         self.note_nodes("after the undoing")
-        self.go_forward()
+        if self.plan["disturbance"] in SIGNALS:
+            self.start(self.line, "forward").finish()
+        elif self.plan["disturbance"] != IMPOSSIBLE:
+            self.go_forward()
         cluster.settle()
         within(0 if is_wrong else 4, lambda: not self.list_unfinished())
         self.note_nodes("at the end")
@@ -128,7 +148,7 @@ class Trial:
             stopped=sorted(set(self.shards) - set(cluster.service().shards)),
             crashes=cluster.crashes,
             unfinished=[] if is_wrong else self.list_unfinished(),
-            leftover=[] if is_wrong else self.list_leftovers(),
+            leftover=[] if is_wrong else self.list_leftovers() + [f"after the signal: {it}" for it in self.left_by_signal],
             load=os.getloadavg()[0],
             log=cluster.terminal.log,
         )
@@ -137,7 +157,7 @@ class Trial:
 def run_trial(binary: str, folder: Path, plan: Json) -> Json:
     """Runs inside the trial's namespaces."""
     cluster, situation = Cluster(folder, plan["server"], plan["shard"], binary), SITUATIONS[plan["situation"]]
-    for step in filter(None, situation.steps.split(" ; ") + plan["before"]):
+    for step in filter(None, situation.steps.split(" ; ") + plan["before"] * (plan["disturbance"] != IMPOSSIBLE)):
         if step.endswith(" earlier"):
             cluster.prepare(cluster.write_call(situation.words))
         else:

@@ -1,0 +1,123 @@
+"""What a scenario can expect besides a repaired cluster: its options `finding`, `covers`, `before` and `after`."""
+
+import json
+import re
+import time
+
+import redis
+
+import lab
+from exporter import CLUSTER, fetch, findings, list_open, name_of, write_call
+from lab import Json
+from oncall import Operator
+from scene import within
+from terminal import BACKUP_IP
+
+FULL_COVERAGE = "cluster-require-full-coverage"
+
+
+class Expectations:
+    """`primary` is the node that the faults began with, and `replica` its first replica."""
+
+    def __init__(self, operator: Operator, plan: Json) -> None:
+        self.operator, self.scene, self.plan = operator, operator.scene, plan
+        self.primary = self.scene.nodes[plan["operations"][0]["targets"][0]]
+        self.replica = self.scene.mate(self.primary)
+
+    def list_findings(self) -> list[Json]:
+        return [it for it in findings() if self.plan["finding"] in (it["check"], name_of(it))]
+
+    def follow_finding(self) -> list[str]:
+        """Follows the expected finding, and others for the remaining rounds. Returns the expectations that are not met."""
+        operator, key = self.operator, "last_resort" if self.plan.get("last_resort") else "steps"
+        # A node refuses DELSLOTS for slots that it has dropped already.
+        unmet = [f"fault refused: {text}" for text in self.scene.refusals if "already unassigned" not in text]
+        if within(40, self.list_findings):
+            unmet += self.test("before")
+        if not (finding := next((it for it in self.list_findings() if it[key]), None)):
+            return [*unmet, f"no finding {self.plan['finding']} with {key}, but: {', '.join(list_open())}"]
+        (operator.follow if key == "steps" else operator.take_last_resort)(finding)
+        time.sleep(4)  # two polls
+        if self.plan["rounds"] > 1:
+            operator.also_follows = finding["check"]
+            within(15, self.scene.is_settled)
+            operator.work(self.plan["rounds"] - 1)
+        missed = set(re.findall("[^,]+", self.plan.get("covers", ""))) - operator.covered
+        return unmet + [f"the steps do not cover {name}" for name in sorted(missed)] + self.test("after")
+
+    def test(self, option: str) -> list[str]:
+        name = self.plan.get(option)
+        return [f"expected {option} the steps: {name}"] if name and not getattr(self, name)() else []
+
+    # Before the steps
+
+    def steps_offer_new_host(self) -> bool:
+        return any("NEW_HOST" in json.dumps([it["steps"], it["last_resort"]]) for it in self.list_findings())
+
+    def alert_and_first_step_promote(self) -> bool:
+        def promotes(text: str) -> bool:
+            return self.replica.ip in text and "promote" in text.lower()
+
+        is_due = within(90, lambda: re.search(r'^rediscluster_alert\{.*"slots_uncovered".* 1$', fetch("/metrics"), re.M))
+        alerts = re.findall(r'^rediscluster_alert.*"(?:slots_uncovered|failover_stalled)".* 1$', fetch("/metrics"), re.M)
+        return is_due and any(map(promotes, alerts)) and promotes(json.dumps(self.list_findings()[0]["steps"][0]))
+
+    def no_step_turns_off_full_coverage(self) -> bool:
+        return not within(35, lambda: f"{FULL_COVERAGE} no" in str([s["commands"] for it in findings() for s in it["steps"]]))
+
+    def primary_has_no_slots(self) -> bool:
+        return not self.scene.own_slots(self.primary)
+
+    def first_step_forgets(self) -> bool:
+        return all("repair forget" in " ".join(it["steps"][0]["commands"]) for it in self.list_findings())
+
+    def restore_adds_no_failures(self) -> bool:
+        """A restore of existing keys gets no error reply, opens no finding, and adds no failed requests to the incident."""
+
+        def list_failures() -> list[int]:
+            incidents = json.loads(fetch(f"/api/v1/clusters/{CLUSTER}/incidents"))["incidents"]
+            return [max(it["failed_requests"][key] or 0 for key in ("count", "at_least")) for it in incidents]
+
+        def count_errors() -> int:
+            """NOPERM is left out, because the polls of the exporter can cause it."""
+            replies = " ".join(self.scene.ask(node, "INFO", "errorstats") for node in self.scene.nodes)
+            return sum(int(count) for code, count in re.findall(r"errorstat_(\w+):count=(\d+)", replies) if code != "NOPERM")
+
+        has_arisen, terminal = within(90, list_failures) and self.replica_is_promoted(), self.operator.terminal
+        failures, errors = sum(list_failures()), count_errors()
+        with terminal.serve_copy(self.scene.backups[0], "no"):
+            source = redis.Connection(BACKUP_IP, lab.PORT)
+            lab.ask(source, "DEL", *lab.ask(source, "KEYS", "*}[ls]*"))  # the application has deleted some of these keys since
+            line = write_call(self.scene, f"restore {BACKUP_IP}:{lab.PORT} {self.replica.ip}:{lab.PORT}")
+            is_clean = terminal.run(terminal.read(line))[0] == 0 and count_errors() == errors
+        is_silent = not within(20, lambda: "requests_failing" in " ".join(list_open()))
+        return has_arisen and is_clean and is_silent and sum(list_failures()) < failures + 2000
+
+    # After the steps
+
+    def new_replica_syncs(self) -> bool:
+        new = self.scene.add_server()
+        new("CLUSTER", "MEET", self.replica.ip, lab.PORT)
+        lab.until(lambda: new("CLUSTER", "REPLICATE", self.replica.id))
+        return within(25, lambda: self.scene.is_linked(new))
+
+    def all_require_full_coverage(self) -> bool:
+        return all(self.scene.settings(node).get(FULL_COVERAGE) == "yes" for node in self.scene.nodes)
+
+    def replicas_are_linked(self) -> bool:
+        return within(15, self.scene.is_settled)
+
+    def dead_nodes_are_forgotten(self) -> bool:
+        return not any(self.scene.is_listed(node.id) for node in self.scene.gone)
+
+    def hash_field_expires(self) -> bool:
+        key = f"{{{lab.TAGS[self.primary.shard][0]}}}session"
+        replies = [self.scene.ask(node, "HTTL", key, "FIELDS", 1, "field") for node in self.scene.nodes]
+        return any(reply and reply[0] > 0 for reply in replies)
+
+    def replica_is_promoted(self) -> bool:
+        return self.scene.is_primary(self.replica)
+
+    def slots_moved_without_failover(self) -> bool:
+        slot = lab.slot(lab.TAGS[self.primary.shard][0])
+        return slot in self.scene.own_slots(self.scene.other(self.primary)) and self.scene.is_primary(self.primary)
