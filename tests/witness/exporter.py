@@ -16,7 +16,7 @@ ADDRESS, CLUSTER = "127.0.0.1:19121", "shop"
 
 
 def write_config(scene: Scene, settings: Json | None = None) -> Path:
-    """`settings` are keys of the cluster in the configuration. The value None leaves a key out."""
+    """`settings` are keys of the cluster in the configuration."""
     folder, shape = scene.folder, scene.shape
     cluster: Json = dict(name=CLUSTER, seeds=[f"node-{node.index}.test" if shape.names else node.ip for node in scene.nodes])
     if shape.login != "open":
@@ -26,9 +26,8 @@ def write_config(scene: Scene, settings: Json | None = None) -> Path:
         cluster |= dict(username="monitor", operator=dict(username="admin"))
     if shape.tls:
         cluster["tls"] = dict(zip(["ca_file", "cert_file", "key_file"], name_tls_files(folder).values(), strict=True))
-    cluster = {key: value for key, value in (cluster | (settings or {})).items() if value is not None}
-    poll = dict(interval="2s") | cluster.pop("poll", {})
-    (folder / "config.yaml").write_text(json.dumps(dict(poll=poll, clusters=[cluster])))
+    cluster |= settings or {}
+    (folder / "config.yaml").write_text(json.dumps(dict(poll=dict(interval="2s"), clusters=[cluster])))
     return folder / "config.yaml"
 
 

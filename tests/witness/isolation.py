@@ -1,11 +1,8 @@
 """Runs a trial in its own namespaces, as a second call of the same program."""
 
-import argparse
 import concurrent.futures
-import functools
 import json
 import os
-import re
 import shutil
 import subprocess
 import sys
@@ -56,29 +53,3 @@ def run_all(run: Callable[[Json], Json], plans: list[Json], jobs: int) -> Iterat
             yield future.result()
     finally:
         pool.shutdown(cancel_futures=True)
-
-
-def run_tests(description: str, plans: list[Json]) -> tuple[argparse.Namespace, list[Json]]:
-    """Runs the plans that the command line selects, and prints whether each has passed: its record then has no `problems`."""
-    parser = argparse.ArgumentParser(description=description)
-    parser.add_argument("binary", metavar="BINARY")
-    parser.add_argument("--jobs", type=int, default=24, help="clusters side by side (24)")
-    parser.add_argument("--only", metavar="PATTERN", default="", help="only the runs whose printed name matches")
-    parser.add_argument("--log", action="store_true", help="print each step, command and reply, also of runs that pass")
-    args = parser.parse_args()
-    if not can_run(args.binary):
-        parser.error("needs BINARY and the programs nft and openssl; scripts/witness provides them")
-    if not (plans := [plan for plan in plans if re.search(args.only, plan["id"])]):
-        parser.error(f"nothing matches {args.only}")
-    records = []
-    for record in run_all(functools.partial(run_isolated, args.binary), plans, args.jobs):
-        records.append(dict(record, problems=[f"broken: {record['broken']}"], log=[]) if "broken" in record else record)
-        problems, log = records[-1]["problems"], records[-1]["log"]
-        print(
-            f"{record['id']} {'FAILED' if problems else 'ok'}",
-            *problems,
-            *log * bool(args.log or problems),
-            sep="\n    ",
-            flush=True,
-        )
-    return args, records

@@ -208,15 +208,12 @@ class Operator:
             self.covered.add(call.operation)
         return status == 0
 
-    def is_worth_restoring(self, markers: set[str]) -> bool:
-        return bool(markers - self.scene.with_their_owner())
-
     def restore_copies(self, line: str, step: Json) -> bool:
-        """Runs a command with a temporary server for each RDB file and each AOF that is worth it. No refusal is excused."""
+        """Runs a command with a temporary server for each RDB file and each AOF with missing markers. No refusal is excused."""
         results = []
         for copy in self.copies:
             for aof in "no", "yes":
-                if self.is_worth_restoring(markers_loaded_from(copy, is_aof=aof == "yes")):
+                if markers_loaded_from(copy, is_aof=aof == "yes") - self.scene.with_their_owner():
                     self.note(f"    temporary server for {copy.name}, appendonly {aof}")
                     with self.terminal.serve_copy(copy, aof):
                         results.append(self.run(self.terminal.read(line), step))

@@ -214,16 +214,6 @@ class Scene(lab.Lab):
         self.unassigned.append((node, range(int(first), int(last) + 1)))
         self.apply([f"CLUSTER DELSLOTSRANGE {first} {last}"], range(len(self.nodes)) if where == "everywhere" else [node.index])
 
-    def write_forever(self, node: Node) -> None:
-        """An application: two writes a second while the node is a primary."""
-        connection = self.connect(node)
-        for number in itertools.count():
-            connection.host = node.ip  # which can change
-            with contextlib.suppress(*NO_REPLY):
-                if lab.ask(connection, "HELLO")[11] == "master":
-                    lab.ask(connection, "SET", f"{{{lab.TAGS[node.shard][-1]}}}live{number % 10}", "x")
-            time.sleep(0.5)
-
     # What an operator can do on a host
 
     def add_server(self) -> Node:
