@@ -116,8 +116,11 @@ def main() -> bool:
     if min(args.healthy, args.watch) < 20:
         parser.error("each phase needs at least 20 seconds")
     deck = [row for row in catalogue if not args.only or row[0] in args.only for _ in range(int(row[1]))]
+    saved = [it for it in map(json.loads, args.read or []) if not args.only or it["operations"][0]["name"] in args.only]
+    if not (saved if args.read else deck):
+        parser.error("the filters select no trial")
     records = []
-    for record in map(json.loads, args.read) if args.read else trials(deck, args):
+    for record in saved if args.read else trials(deck, args):
         records.append(record)
         print(judge.describe(record), flush=True)
     judge.summarize(records)
