@@ -1,4 +1,4 @@
-"""Judges one printed command by the facts of the scene: was its refusal right, and is its result there?"""
+"""Judges one printed command by the facts of the testbed: was its refusal right, and is its result there?"""
 
 import re
 import shlex
@@ -7,7 +7,7 @@ from pathlib import Path
 import lab
 from lab import Node
 from markers import markers_saved_in
-from scene import Scene, within
+from testbed import Testbed, within
 
 PROGRAM = "redis-cluster-exporter"
 EXTRA_SECONDS = {"meet": 60, "rejoin": 25, "restore": 25}  # for the ban of CLUSTER FORGET, or for a reply before a failover
@@ -29,8 +29,8 @@ def split_line(line: str) -> list[str]:
 class Call:
     """A command line, with the facts from just before it runs. `operation` is empty unless it calls `repair`."""
 
-    def __init__(self, line: str, scene: Scene, directory: Path) -> None:
-        self.line, self.scene, self.directory = line, scene, directory
+    def __init__(self, line: str, testbed: Testbed, directory: Path) -> None:
+        self.line, self.testbed, self.directory = line, testbed, directory
         self.operation = ""
         self.arguments: list[str] = []
         self.flags: dict[str, str] = {}
@@ -42,19 +42,19 @@ class Call:
                 else:
                     self.arguments.append(word)
             self.operation = self.arguments.pop(0)
-        self.parts = [Call(single, scene, directory) for single in split_line(line)] if "--each" in self.flags else []
-        self.nodes = scene.named(" ".join(self.list_targets()))
+        self.parts = [Call(single, testbed, directory) for single in split_line(line)] if "--each" in self.flags else []
+        self.nodes = testbed.named(" ".join(self.list_targets()))
         self.markers: set[str] = set()
         self.has_no_more_keys = False
         self.unrestored: set[str] = set()  # markers that the call must not bring back
         if "--no-restore" in self.flags and not self.parts:
-            self.unrestored = set[str]().union(*map(scene.in_memory, self.nodes)) - scene.with_their_owner()
+            self.unrestored = set[str]().union(*map(testbed.in_memory, self.nodes)) - testbed.with_their_owner()
         for node in self.nodes if self.operation in ("save", "promote") else []:
-            within(30, lambda: scene.info(node, "loading") != "1")  # noqa: B023 (called at once)
-            self.markers = scene.in_memory(node)
-            primary = scene.find_primary(node)
-            limit = scene.count_keys(primary) if primary and "--primary-is-emptied" in self.flags else 0
-            self.has_no_more_keys = bool(primary) and scene.count_keys(node) <= limit
+            within(30, lambda: testbed.info(node, "loading") != "1")  # noqa: B023 (called at once)
+            self.markers = testbed.in_memory(node)
+            primary = testbed.find_primary(node)
+            limit = testbed.count_keys(primary) if primary and "--primary-is-emptied" in self.flags else 0
+            self.has_no_more_keys = bool(primary) and testbed.count_keys(node) <= limit
 
     def list_targets(self) -> list[str]:
         """The words that name the nodes which the command needs."""
@@ -72,31 +72,33 @@ class Call:
     def list_given_up(self) -> list[Node]:
         """The nodes that the command treats as gone."""
         words = self.arguments * (self.operation == "forget") + [self.flags.get("--from", "")]
-        return self.scene.named(" ".join(words + [self.flags.get("--replaces", "")] * ("--primary-is-gone" in self.flags)))
+        return self.testbed.named(" ".join(words + [self.flags.get("--replaces", "")] * ("--primary-is-gone" in self.flags)))
 
     def find_limit(self) -> float:
         """The seconds after which the command hangs."""
         if self.parts and self.operation == "promote":  # one after the other
             return sum(part.find_limit() for part in self.parts)
         if self.operation:
-            return 4 * self.scene.shape.timeout / 1000 + 15 + self.scene.shape.keys / 1000 + EXTRA_SECONDS.get(self.operation, 0)
+            return (
+                4 * self.testbed.shape.timeout / 1000 + 15 + self.testbed.shape.keys / 1000 + EXTRA_SECONDS.get(self.operation, 0)
+            )
         own_limit = re.match(r"timeout (\d+)", self.line)
         return 20 + int(own_limit[1] if own_limit else 0)
 
     def needs_dead_node(self) -> bool:
         """Whether the command needs a dead host, or a node id that was on a lost volume."""
-        lost_ids = [node.id[:8] for node in self.scene.without_volume]
-        return not self.scene.gone.isdisjoint(self.nodes) or any(id in word for id in lost_ids for word in self.list_targets())
+        lost_ids = [node.id[:8] for node in self.testbed.without_volume]
+        return not self.testbed.gone.isdisjoint(self.nodes) or any(id in word for id in lost_ids for word in self.list_targets())
 
     def sets_back(self) -> bool:
-        usual = map(list, self.scene.usual[self.scene.nodes[0]].items())
+        usual = map(list, self.testbed.usual[self.testbed.nodes[0]].items())
         return self.operation == "release" or (self.operation == "set" and self.arguments[:2] in usual)
 
     def is_refusal_right(self) -> bool:
         if self.operation == "set" and self.arguments[:2] == ["cluster-require-full-coverage", "yes"]:
-            return not self.scene.service().is_complete()
-        if self.operation == "hold" and self.nodes and all(map(self.scene.replies, self.nodes)):
-            return not any(map(self.scene.is_primary, self.nodes))  # another replica was elected first
+            return not self.testbed.service().is_complete()
+        if self.operation == "hold" and self.nodes and all(map(self.testbed.replies, self.nodes)):
+            return not any(map(self.testbed.is_primary, self.nodes))  # another replica was elected first
         return self.needs_dead_node() or (self.operation == "promote" and self.has_no_more_keys)
 
     def list_results(self, status: int | None, output: str) -> list[tuple["Call", int | None]]:
@@ -120,50 +122,50 @@ class Call:
         return "" if within(12, self.has_effect) else "no effect"
 
     def has_effect(self) -> bool:
-        scene, nodes, arguments = self.scene, self.nodes, self.arguments
-        replying = list(filter(scene.replies, scene.nodes))
+        testbed, nodes, arguments = self.testbed, self.nodes, self.arguments
+        replying = list(filter(testbed.replies, testbed.nodes))
         match self.operation:
             case "promote":  # or another replica of the shard has taken over
-                siblings = [replica for replica in scene.replicas for node in nodes if replica.shard == node.shard]
-                return any(map(scene.is_primary, nodes + siblings))
+                siblings = [replica for replica in testbed.replicas for node in nodes if replica.shard == node.shard]
+                return any(map(testbed.is_primary, nodes + siblings))
             case "hold" | "release":
-                delays = [int(scene.settings(node).get("repl-diskless-sync-delay", 0)) for node in nodes]
+                delays = [int(testbed.settings(node).get("repl-diskless-sync-delay", 0)) for node in nodes]
                 return all((delay >= HOLD_SECONDS) == (self.operation == "hold") for delay in delays)
             case "rejoin" | "resync":
-                has_restored = self.unrestored and self.unrestored & scene.with_their_owner()
-                return not has_restored and all(scene.is_linked(node) or scene.own_slots(node) for node in nodes)
+                has_restored = self.unrestored and self.unrestored & testbed.with_their_owner()
+                return not has_restored and all(testbed.is_linked(node) or testbed.own_slots(node) for node in nodes)
             case "save" if arguments[1:]:
                 file = self.directory / arguments[1]
                 return file.exists() and self.markers <= markers_saved_in(file)
             case "save":
-                return all(scene.info(node, "rdb_last_bgsave_status") == "ok" for node in nodes)
+                return all(testbed.info(node, "rdb_last_bgsave_status") == "ok" for node in nodes)
             case "restore":
-                return markers_saved_in(self.directory / arguments[0]) <= scene.with_their_owner()
+                return markers_saved_in(self.directory / arguments[0]) <= testbed.with_their_owner()
             case "assign":
                 ends = {int(number) for number in re.findall(r"\d+", arguments[0])}
-                return ends <= set[int]().union(*map(scene.own_slots, replying))
+                return ends <= set[int]().union(*map(testbed.own_slots, replying))
             case "close-slots":
-                return not any("[" in scene.ask(node, "CLUSTER", "NODES") for node in scene.named(" ".join(arguments)))
+                return not any("[" in testbed.ask(node, "CLUSTER", "NODES") for node in testbed.named(" ".join(arguments)))
             case "set":
-                members = [node for node in replying if len(scene.ask(node, "CLUSTER", "NODES").splitlines()) > 1]
+                members = [node for node in replying if len(testbed.ask(node, "CLUSTER", "NODES").splitlines()) > 1]
                 return all(self.has_setting(node, *arguments[:2]) for node in nodes or members)
             case "forget" if "--on" not in self.flags:
-                return not any(scene.is_listed(node.id) for node in self.list_given_up() if node in scene.gone)
+                return not any(testbed.is_listed(node.id) for node in self.list_given_up() if node in testbed.gone)
             case "meet" if "--as-replica" in self.flags:
-                return all(map(scene.is_linked, scene.named(" ".join(arguments[1:]))))
+                return all(map(testbed.is_linked, testbed.named(" ".join(arguments[1:]))))
             case "meet":
-                return all(scene.ask(a, "CLUSTER", "MYID") in scene.ask(b, "CLUSTER", "NODES") for a in nodes for b in nodes)
+                return all(testbed.ask(a, "CLUSTER", "MYID") in testbed.ask(b, "CLUSTER", "NODES") for a in nodes for b in nodes)
             case "copy-functions":
-                return all(scene.ask(node, "FUNCTION", "LIST") for node in nodes)
+                return all(testbed.ask(node, "FUNCTION", "LIST") for node in nodes)
             case "" if "CLUSTER FAILOVER" in self.line:
-                return all(map(scene.is_primary, nodes))
+                return all(map(testbed.is_primary, nodes))
             case "" if setting := re.search(r"CONFIG SET (\S+) '?([^'#]*?)'?(?: +#.*)?$", self.line):
                 return all(self.has_setting(node, setting[1], setting[2]) for node in nodes)
             case "" if "CLUSTER REPLICATE" in self.line:
-                return all(map(scene.find_primary, nodes))
+                return all(map(testbed.find_primary, nodes))
             case "" if added := re.search(rf"add-node (\S+):{lab.PORT} .*--cluster-(?:slave|replica)", self.line):
-                return all(map(scene.find_primary, scene.named(added[1])))
+                return all(map(testbed.find_primary, testbed.named(added[1])))
         return True
 
     def has_setting(self, node: Node, name: str, value: str) -> bool:
-        return self.scene.settings(node).get(name) == value
+        return self.testbed.settings(node).get(name) == value

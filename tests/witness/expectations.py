@@ -10,8 +10,8 @@ import lab
 from exporter import CLUSTER, fetch, findings, list_open, name_of, write_call
 from lab import Json
 from oncall import Operator
-from scene import within
 from terminal import BACKUP_IP
+from testbed import within
 
 FULL_COVERAGE = "cluster-require-full-coverage"
 
@@ -20,9 +20,9 @@ class Expectations:
     """`primary` is the node that the faults began with, and `replica` its first replica."""
 
     def __init__(self, operator: Operator, plan: Json) -> None:
-        self.operator, self.scene, self.plan = operator, operator.scene, plan
-        self.primary = self.scene.nodes[plan["operations"][0]["targets"][0]]
-        self.replica = self.scene.mate(self.primary)
+        self.operator, self.testbed, self.plan = operator, operator.testbed, plan
+        self.primary = self.testbed.nodes[plan["operations"][0]["targets"][0]]
+        self.replica = self.testbed.mate(self.primary)
 
     def list_findings(self) -> list[Json]:
         return [it for it in findings() if self.plan["finding"] in (it["check"], name_of(it))]
@@ -31,7 +31,7 @@ class Expectations:
         """Follows the expected finding, and others for the remaining rounds. Returns the expectations that are not met."""
         operator, key = self.operator, "last_resort" if self.plan.get("last_resort") else "steps"
         # A node refuses DELSLOTS for slots that it has dropped already.
-        unmet = [f"fault refused: {text}" for text in self.scene.refusals if "already unassigned" not in text]
+        unmet = [f"fault refused: {text}" for text in self.testbed.refusals if "already unassigned" not in text]
         if within(40, self.list_findings):
             unmet += self.test("before")
         if not (finding := next((it for it in self.list_findings() if it[key]), None)):
@@ -40,7 +40,7 @@ class Expectations:
         time.sleep(4)  # two polls
         if self.plan["rounds"] > 1:
             operator.also_follows = finding["check"]
-            within(15, self.scene.is_settled)
+            within(15, self.testbed.is_settled)
             operator.work(self.plan["rounds"] - 1)
         missed = set(re.findall("[^,]+", self.plan.get("covers", ""))) - operator.covered
         return unmet + [f"the steps do not cover {name}" for name in sorted(missed)] + self.test("after")
@@ -66,7 +66,7 @@ class Expectations:
         return not within(35, lambda: f"{FULL_COVERAGE} no" in str([s["commands"] for it in findings() for s in it["steps"]]))
 
     def primary_has_no_slots(self) -> bool:
-        return not self.scene.own_slots(self.primary)
+        return not self.testbed.own_slots(self.primary)
 
     def first_step_forgets(self) -> bool:
         return all("repair forget" in " ".join(it["steps"][0]["commands"]) for it in self.list_findings())
@@ -80,15 +80,15 @@ class Expectations:
 
         def count_errors() -> int:
             """NOPERM is left out, because the polls of the exporter can cause it."""
-            replies = " ".join(self.scene.ask(node, "INFO", "errorstats") for node in self.scene.nodes)
+            replies = " ".join(self.testbed.ask(node, "INFO", "errorstats") for node in self.testbed.nodes)
             return sum(int(count) for code, count in re.findall(r"errorstat_(\w+):count=(\d+)", replies) if code != "NOPERM")
 
         has_arisen, terminal = within(90, list_failures) and self.replica_is_promoted(), self.operator.terminal
         failures, errors = sum(list_failures()), count_errors()
-        with terminal.serve_copy(self.scene.backups[0], "no"):
+        with terminal.serve_copy(self.testbed.backups[0], "no"):
             source = redis.Connection(BACKUP_IP, lab.PORT)
             lab.ask(source, "DEL", *lab.ask(source, "KEYS", "*}[ls]*"))  # the application has deleted some of these keys since
-            line = write_call(self.scene, f"restore {BACKUP_IP}:{lab.PORT} {self.replica.ip}:{lab.PORT}")
+            line = write_call(self.testbed, f"restore {BACKUP_IP}:{lab.PORT} {self.replica.ip}:{lab.PORT}")
             is_clean = terminal.run(terminal.read(line))[0] == 0 and count_errors() == errors
         is_silent = not within(20, lambda: "requests_failing" in " ".join(list_open()))
         return has_arisen and is_clean and is_silent and sum(list_failures()) < failures + 2000
@@ -96,28 +96,28 @@ class Expectations:
     # After the steps
 
     def new_replica_syncs(self) -> bool:
-        new = self.scene.add_server()
+        new = self.testbed.add_server()
         new("CLUSTER", "MEET", self.replica.ip, lab.PORT)
         lab.until(lambda: new("CLUSTER", "REPLICATE", self.replica.id))
-        return within(25, lambda: self.scene.is_linked(new))
+        return within(25, lambda: self.testbed.is_linked(new))
 
     def all_require_full_coverage(self) -> bool:
-        return all(self.scene.settings(node).get(FULL_COVERAGE) == "yes" for node in self.scene.nodes)
+        return all(self.testbed.settings(node).get(FULL_COVERAGE) == "yes" for node in self.testbed.nodes)
 
     def replicas_are_linked(self) -> bool:
-        return within(15, self.scene.is_settled)
+        return within(15, self.testbed.is_settled)
 
     def dead_nodes_are_forgotten(self) -> bool:
-        return not any(self.scene.is_listed(node.id) for node in self.scene.gone)
+        return not any(self.testbed.is_listed(node.id) for node in self.testbed.gone)
 
     def hash_field_expires(self) -> bool:
         key = f"{{{lab.TAGS[self.primary.shard][0]}}}session"
-        replies = [self.scene.ask(node, "HTTL", key, "FIELDS", 1, "field") for node in self.scene.nodes]
+        replies = [self.testbed.ask(node, "HTTL", key, "FIELDS", 1, "field") for node in self.testbed.nodes]
         return any(reply and reply[0] > 0 for reply in replies)
 
     def replica_is_promoted(self) -> bool:
-        return self.scene.is_primary(self.replica)
+        return self.testbed.is_primary(self.replica)
 
     def slots_moved_without_failover(self) -> bool:
         slot = lab.slot(lab.TAGS[self.primary.shard][0])
-        return slot in self.scene.own_slots(self.scene.other(self.primary)) and self.scene.is_primary(self.primary)
+        return slot in self.testbed.own_slots(self.testbed.other(self.primary)) and self.testbed.is_primary(self.primary)

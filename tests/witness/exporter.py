@@ -1,4 +1,4 @@
-"""The exporter of a trial whose steps are followed."""
+"""The exporter of a run whose steps are followed."""
 
 import json
 import subprocess
@@ -9,16 +9,16 @@ from pathlib import Path
 import lab
 from calls import PROGRAM
 from lab import Json
-from scene import Scene
 from shape import name_tls_files
+from testbed import Testbed
 
 ADDRESS, CLUSTER = "127.0.0.1:19121", "shop"
 
 
-def write_config(scene: Scene, settings: Json | None = None) -> Path:
+def write_config(testbed: Testbed, settings: Json | None = None) -> Path:
     """`settings` are keys of the cluster in the configuration."""
-    folder, shape = scene.folder, scene.shape
-    cluster: Json = dict(name=CLUSTER, seeds=[f"node-{node.index}.test" if shape.names else node.ip for node in scene.nodes])
+    folder, shape = testbed.folder, testbed.shape
+    cluster: Json = dict(name=CLUSTER, seeds=[f"node-{node.index}.test" if shape.names else node.ip for node in testbed.nodes])
     if shape.login != "open":
         (folder / "password").write_text(lab.PASSWORD)
         cluster["password_file"] = str(folder / "password")
@@ -31,14 +31,14 @@ def write_config(scene: Scene, settings: Json | None = None) -> Path:
     return folder / "config.yaml"
 
 
-def write_call(scene: Scene, words: str) -> str:
+def write_call(testbed: Testbed, words: str) -> str:
     """A call of `repair` as a step prints it for a cluster with ACL users."""
-    return f"{PROGRAM} repair {words} --user admin --config.file {scene.folder}/config.yaml --yes"
+    return f"{PROGRAM} repair {words} --user admin --config.file {testbed.folder}/config.yaml --yes"
 
 
-def start_exporter(binary: str, scene: Scene, settings: Json | None = None) -> None:
+def start_exporter(binary: str, testbed: Testbed, settings: Json | None = None) -> None:
     subprocess.Popen(
-        [binary, "--config.file", write_config(scene, settings), "--web.listen-address", ADDRESS, "--log.level", "error"],
+        [binary, "--config.file", write_config(testbed, settings), "--web.listen-address", ADDRESS, "--log.level", "error"],
         stdout=sys.stderr,
         start_new_session=True,
     )

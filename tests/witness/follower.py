@@ -18,8 +18,8 @@ from pathlib import Path
 import isolation
 import lab
 from disturbed import judge
-from disturbed.deck import plan_third
-from disturbed.trial import run_trial
+from disturbed.run import perform_call
+from disturbed.scenarios import plan_call
 from expectations import Expectations
 from exporter import findings, start_exporter
 from lab import Json
@@ -27,117 +27,117 @@ from ledger import add_up, list_needless_revivals
 from limits import Tally, add_limit
 from oncall import Operator
 from outcome import Outcome, list_problems, verdicts
-from sample_scene import SampleScene
+from sample_testbed import SampleTestbed
 from samples import compare_with_control, describe_kinds
-from scene import within
 from shape import Shape
+from testbed import within
 from witness import SERVERS, draw, rows
 
 ROUNDS = 3
 MAX_STEPS_FOR_ZONE = 6
-REACTS = 28  # seconds from the faults to the first step, unless the card has a later time
+REACTS = 28  # seconds from the faults to the first step, unless the scenario has a later time
 LATE_CHANGES = 8  # how often samples are changed until such a later time
-SAMPLES, MANY_SAMPLES = 36, 220  # of each shard: enough for the changes of each card
+SAMPLES, MANY_SAMPLES = 36, 220  # of each shard: enough for the changes of each scenario
 PLAIN_FAULT = re.compile(r"\bdown (?!dead)")  # a start, SIGCONT or a repair of the network undoes it
 HARMS = {"HARM", "WORSE", "REVIVED", "LOSS", "FALSE-SUCCESS"}
 PASSES = {"REPAIRED", "PASSED", "ANNOUNCED"}
-# The deck with the longest trials comes first.
-DECKS = dict(copies="copies.txt", first="faults.txt", second="situations.txt", third="operations.txt", zones="zones.txt")
-STRICT = ("regressions", "procedures", "obstacles")  # each of their trials must pass
-DECKS |= {name: f"{name}.txt" for name in STRICT}
-ORDINARY = "ordinary"  # begins the name of the cards that are counted apart
+STRICT = ("regressions", "procedures", "obstacles")  # each of their runs must pass
+# Each suite is the table NAME.txt. The suite with the longest runs comes first.
+SUITES = ("copies", "faults", "situations", "operations", "zones", *STRICT)
+ALIASES = dict(first="faults", second="situations", third="operations")
+ORDINARY = "ordinary"  # begins the name of the scenarios that are counted apart
 
 
-def stage_card(binary: str, folder: Path, plan: Json) -> SampleScene:
-    """Plays a card up to the moment at which the person acts. A control needs no exporter."""
-    samples = MANY_SAMPLES if plan["deck"] == "copies" else SAMPLES
-    scene = SampleScene(folder, plan["server"], plan["persistence"], Shape(**plan["shape"]), samples)
-    for node in scene.nodes if plan["traffic"] else []:
-        lab.background(scene.write_forever, node)
+def cause_faults(binary: str, folder: Path, plan: Json) -> SampleTestbed:
+    """Runs a scenario up to the moment at which the person acts. A control needs no exporter."""
+    samples = MANY_SAMPLES if plan["suite"] == "copies" else SAMPLES
+    testbed = SampleTestbed(folder, plan["server"], plan["persistence"], Shape(**plan["shape"]), samples)
+    for node in testbed.nodes if plan["traffic"] else []:
+        lab.background(testbed.write_forever, node)
     settings = dict(limits={key: value for key, value in plan.items() if key.endswith("_seconds")})
     if plan["rounds"] and plan["exporter"] == "before":
-        start_exporter(binary, scene, settings)
-    scene.change_everywhere()
-    scene.write_briefly()
+        start_exporter(binary, testbed, settings)
+    testbed.change_everywhere()
+    testbed.write_briefly()
     time.sleep(12)
-    scene.existing()  # remembers what each node has, in case it hides that later
+    testbed.existing()  # remembers what each node has, in case it hides that later
     for operation in plan["operations"]:
-        scene.cause(operation["steps"], operation["targets"])
+        testbed.cause(operation["steps"], operation["targets"])
     time.sleep(12)
-    scene.change_everywhere()
-    scene.write_briefly()
+    testbed.change_everywhere()
+    testbed.write_briefly()
     if plan["rounds"] and plan["exporter"] == "after":
-        start_exporter(binary, scene, settings)
+        start_exporter(binary, testbed, settings)
     time.sleep(REACTS - 12)
     for _ in range(LATE_CHANGES if "reacts" in plan else 0):
-        scene.change_everywhere()
+        testbed.change_everywhere()
         time.sleep((plan["reacts"] - REACTS) / LATE_CHANGES)
-    scene.record_positions()
-    return scene
+    testbed.record_positions()
+    return testbed
 
 
-def trial(binary: str, folder: Path, plan: Json) -> Json:
-    """Runs inside the trial's namespaces. A control has no rounds."""
+def perform(binary: str, folder: Path, plan: Json) -> Json:
+    """Runs inside the run's namespaces. A control has no rounds."""
     if is_single_call(plan):
-        return run_trial(binary, folder, plan)
-    scene = stage_card(binary, folder, plan)
-    operator = Operator(scene, binary)
+        return perform_call(binary, folder, plan)
+    testbed = cause_faults(binary, folder, plan)
+    operator = Operator(testbed, binary)
     operator.also_follows = "node_failed" if is_ordinary(plan) else ""
-    outcome = Outcome(operator, is_ordinary(plan) or plan["deck"] == "zones")
+    outcome = Outcome(operator, is_ordinary(plan) or plan["suite"] == "zones")
     if not plan["rounds"]:
-        return outcome.take_plain_action() | scene.judge_samples(set())
+        return outcome.take_plain_action() | testbed.judge_samples(set())
     lengths = [len(finding["steps"]) for finding in findings() if finding["steps"] and finding["severity"] != "P3"]
-    scene.audit()
+    testbed.audit()
     unmet = Expectations(operator, plan).follow_finding() if "finding" in plan else []
     rounds = 0 if "finding" in plan else operator.work(plan["rounds"])
     within(30 * bool(rounds), lambda: not outcome.list_defects() or operator.choose())  # a finding can open late
     operator.work(rounds * bool(outcome.list_defects()))
-    scene.audit()
-    scene.write_briefly()
-    record = outcome.conclude() | scene.judge_samples(operator.read_saved_samples())
+    testbed.audit()
+    testbed.write_briefly()
+    record = outcome.conclude() | testbed.judge_samples(operator.read_saved_samples())
     record["defects"] += unmet
-    if plan["deck"] == "procedures" and not within(40, scene.is_settled):
+    if plan["suite"] == "procedures" and not within(40, testbed.is_settled):
         record["defects"].append("the cluster does not settle when all nodes are back")
     if "max_wrong" in plan and len(record["wrong"]) > plan["max_wrong"]:
         record["defects"].append(f"{len(record['wrong'])} keys are wrong, and the best copy has {plan['max_wrong']}")
-    if count := scene.count_lost_expiries():
+    if count := testbed.count_lost_expiries():
         record["defects"].append(f"{count} keys have lost their expiry")
-    if plan["deck"] == "zones" and (len(lengths) != 1 or lengths[0] > MAX_STEPS_FOR_ZONE):
+    if plan["suite"] == "zones" and (len(lengths) != 1 or lengths[0] > MAX_STEPS_FOR_ZONE):
         record["defects"].append(f"the outage had lists of {lengths} steps")
-    scene.audit()
-    return dict(record, ledger=scene.ledger.count(len(lab.SLOTS)))
+    testbed.audit()
+    return dict(record, ledger=testbed.ledger.count(len(lab.SLOTS)))
 
 
 def is_single_call(plan: Json) -> bool:
-    """Whether a trial calls one operation of `repair`, and follows no steps."""
+    """Whether a run calls one operation of `repair`, and follows no steps."""
     return "disturbance" in plan
 
 
-def name_card(plan: Json) -> str:
+def name_scenario(plan: Json) -> str:
     return str(plan["name"] if is_single_call(plan) else plan["operations"][0]["name"])
 
 
 def is_ordinary(plan: Json) -> bool:
-    return name_card(plan).startswith(ORDINARY)
+    return name_scenario(plan).startswith(ORDINARY)
 
 
-def plan_first(dice: random.Random, number: int, deck: list[list[str]]) -> Json:
-    """The first fault is the next card of the shuffled deck; one trial in three gets a second one."""
-    server, cards = SERVERS[number % 3], [deck[number % len(deck)], dice.choice(deck)][: 1 + (dice.random() < 1 / 3)]
-    needs_disk = cards[0][0] == "disk-full"
+def plan_faults(dice: random.Random, number: int, suite: list[list[str]]) -> Json:
+    """The first fault is the next scenario of the shuffled suite; one run in three gets a second one."""
+    server, scenarios = SERVERS[number % 3], [suite[number % len(suite)], dice.choice(suite)][: 1 + (dice.random() < 1 / 3)]
+    needs_disk = scenarios[0][0] == "disk-full"
     return dict(
         server=server,
         persistence=dice.choice(list(lab.PERSISTENCE)[needs_disk:]),
         exporter=dice.choice(["before", "after"]),
         shape=dict(full_coverage=dice.choice(["yes", "yes", "no"])),
         traffic=dice.random() < 0.5 or needs_disk,
-        operations=[draw(dice, server, *card) for card in cards],
+        operations=[draw(dice, server, *scenario) for scenario in scenarios],
     )
 
 
-def plan_second(dice: random.Random, number: int, deck: list[list[str]]) -> Json:
-    """The next card of the shuffled deck. What its options leave open is drawn."""
-    name, cards, options, steps = deck[number % len(deck)]
+def plan_situation(dice: random.Random, number: int, suite: list[list[str]]) -> Json:
+    """The next scenario of the shuffled suite. What its options leave open is drawn."""
+    name, weight, options, steps = suite[number % len(suite)]
     options = re.sub(r"\[(.*?)\]", lambda match: dice.choice(match[1].split(",")), options)
     plan: Json = dict(
         server=dice.choice(SERVERS),
@@ -150,7 +150,7 @@ def plan_second(dice: random.Random, number: int, deck: list[list[str]]) -> Json
         plan |= dict(persistence="rdb", exporter="before", full_coverage="yes", traffic=False, rounds=1)
     plan |= {key: int(value) if value.isdigit() else value for key, value in re.findall(r"(\w+)=(\S+)", options)}
     shape = {field.name: plan.pop(field.name) for field in dataclasses.fields(Shape) if field.name in plan}
-    return dict(plan, shape=shape, operations=[draw(dice, plan["server"], name, cards, "primary", steps)])
+    return dict(plan, shape=shape, operations=[draw(dice, plan["server"], name, weight, "primary", steps)])
 
 
 def expand_how(row: list[str]) -> list[list[str]]:
@@ -158,19 +158,19 @@ def expand_how(row: list[str]) -> list[list[str]]:
 
 
 def list_plans(name: str, args: argparse.Namespace) -> list[Json]:
-    plan = dict(first=plan_first, third=plan_third, obstacles=plan_third).get(name, plan_second)
-    deck = [row for row in rows(DECKS[name], "|") for _ in range(1 if plan is plan_third else int(row[1]))]
-    deck = [variant for row in deck for variant in expand_how(row)]
-    random.Random(args.seed).shuffle(deck)
+    plan = dict(faults=plan_faults, operations=plan_call, obstacles=plan_call).get(name, plan_situation)
+    suite = [row for row in rows(f"{name}.txt", "|") for _ in range(1 if plan is plan_call else int(row[1]))]
+    suite = [variant for row in suite for variant in expand_how(row)]
+    random.Random(args.seed).shuffle(suite)
     return [
-        dict(deck=name, id=f"{args.seed}/{n}", rounds=ROUNDS) | plan(random.Random(f"{args.seed}/{n}"), n, deck)
-        for n in args.again or range(args.trials or len(deck))
+        dict(suite=name, id=f"{args.seed}/{n}", rounds=ROUNDS) | plan(random.Random(f"{args.seed}/{n}"), n, suite)
+        for n in args.again or range(args.runs or len(suite))
     ]
 
 
 def is_selected(plan: Json, args: argparse.Namespace) -> bool:
     is_repeated = not args.again or int(plan["id"].split("/")[1]) in args.again
-    return is_repeated and plan["deck"] in args.deck and bool(re.search(args.only, name_card(plan)))
+    return is_repeated and plan["suite"] in args.suite and bool(re.search(args.only, name_scenario(plan)))
 
 
 def has_plain_action(plan: Json) -> bool:
@@ -178,8 +178,8 @@ def has_plain_action(plan: Json) -> bool:
 
 
 def run(binary: str, fewer_controls: bool, plan: Json) -> Json:
-    """A control usually runs next to its trial, so that both have the same load. A useless one is repeated once."""
-    if is_single_call(plan) or plan["deck"] in STRICT:
+    """A control usually starts together with its run, so that both have the same load. A useless one is repeated once."""
+    if is_single_call(plan) or plan["suite"] in STRICT:
         return isolation.run_isolated(binary, plan)
     run_control = functools.partial(isolation.run_isolated, binary, dict(plan, rounds=0))
     with concurrent.futures.ThreadPoolExecutor(1) as pool:
@@ -223,7 +223,7 @@ def describe(record: Json, with_log: bool) -> str:
     faults = " + ".join(f"{o['name']} {o['targets']} ({'; '.join(o['steps'])})" for o in record["operations"])
     shape = " ".join(f"{key}={value}" for key, value in record["shape"].items())
     lines = [
-        f"{record['deck']} {record['id']} {' '.join(verdicts(record))}: {record['server']}, {record['persistence']}, {shape}, "
+        f"{record['suite']} {record['id']} {' '.join(verdicts(record))}: {record['server']}, {record['persistence']}, {shape}, "
         f"exporter {record['exporter']}: {faults}"
     ]
     if "broken" in record:
@@ -243,7 +243,7 @@ def describe(record: Json, with_log: bool) -> str:
 def summarize(title: str, records: list[Json]) -> str:
     followed = [record for record in records if "VOID" not in verdicts(record)]
     counts = {
-        "trials": len(records),
+        "runs": len(records),
         "void": len(records) - len(followed),
         "repaired": sum("REPAIRED" in verdicts(record) for record in followed),
         "harm caused": sum(map(is_caused, followed)),
@@ -271,15 +271,15 @@ def summarize(title: str, records: list[Json]) -> str:
 
 
 def list_summaries(records: list[Json]) -> list[str]:
-    calls = [[record for record in records if record["deck"] == name and is_single_call(record)] for name in DECKS]
+    calls = [[record for record in records if record["suite"] == name and is_single_call(record)] for name in SUITES]
     others = [record for record in records if not is_single_call(record)]
-    groups = {f"{name} deck": [r for r in others if r["deck"] == name and not is_ordinary(r)] for name in DECKS}
+    groups = {name: [r for r in others if r["suite"] == name and not is_ordinary(r)] for name in SUITES}
     groups |= {"ordinary failover": list(filter(is_ordinary, others)), "all": others}
     return [summarize(title, group) for title, group in groups.items() if group] + [judge.summarize(it) for it in calls if it]
 
 
 def grade(record: Json) -> str:
-    """A cluster that needed a repair and got no steps is a miss, although its trial is printed as void."""
+    """A cluster that needed a repair and got no steps is a miss, although its run is printed as void."""
     words = set(judge.list_verdicts(record) if is_single_call(record) else verdicts(record))
     if "VOID" in words:
         return "miss" if any(map(record.get, ["defects", "unsaved"])) else "void"
@@ -290,32 +290,46 @@ def count_results(records: list[Json]) -> Tally:
     grades = Counter(map(grade, records))
     broken = sum("broken" in record or "broken" in record.get("control", {}) for record in records)
     misses = dict(misses=(grades["miss"], len(records) - grades["void"]))
-    required = sum(record["deck"] in STRICT and grade(record) != "pass" for record in records)
+    required = sum(record["suite"] in STRICT and grade(record) != "pass" for record in records)
     return Tally(len(records), broken, grades["void"], grades["harm"], misses, required)
+
+
+def resolve_alias(name: str) -> str:
+    return ALIASES.get(name, name)
+
+
+def parse_record(line: str) -> Json:
+    """Parses a line of --out. The key `deck` is an alias of `suite`."""
+    record: Json = json.loads(line)
+    return record | dict(suite=resolve_alias(record.get("suite") or record["deck"]))
 
 
 def main() -> bool:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("binary", metavar="BINARY", nargs="?")
-    parser.add_argument("--deck", choices=DECKS, nargs="+", default=list(DECKS), help="default: all")
+    parser.add_argument(
+        "--suite", "--deck", type=resolve_alias, choices=SUITES, nargs="+", default=list(SUITES), help="default: all"
+    )
     parser.add_argument("--seed", type=int, default=1)
-    parser.add_argument("--trials", type=int, help="of each deck; default: once through it")
-    parser.add_argument("--again", metavar="N", type=int, nargs="+", help="only these trials of the seed")
-    parser.add_argument("--only", metavar="PATTERN", default="", help="only the trials whose card or first fault has such a name")
-    parser.add_argument("--jobs", type=int, default=4, help="trials side by side, each with its control (4)")
+    parser.add_argument("--runs", "--trials", type=int, help="of each suite; default: once through it")
+    parser.add_argument("--again", metavar="N", type=int, nargs="+", help="only these runs of the seed")
+    parser.add_argument(
+        "--only", metavar="PATTERN", default="", help="only the runs whose scenario or first fault has such a name"
+    )
+    parser.add_argument("--jobs", type=int, default=4, help="runs side by side, each with its control (4)")
     parser.add_argument("--out", default=os.devnull, help="append the records to this file, one JSON line each")
-    parser.add_argument("--read", type=argparse.FileType(), help="judge such a file instead of running trials")
-    parser.add_argument("--log", action="store_true", help="print each step, command and reply, also of trials that pass")
+    parser.add_argument("--read", type=argparse.FileType(), help="judge such a file instead of starting servers")
+    parser.add_argument("--log", action="store_true", help="print each step, command and reply, also of runs that pass")
     parser.add_argument(
         "--fewer-controls", action="store_true", help="no control if the steps leave no wrong key, and so cannot be worse"
     )
-    add_limit(parser, ", ".join(sorted(HARMS)), "trials that do no harm, but do not pass")
+    add_limit(parser, ", ".join(sorted(HARMS)), "runs that do no harm, but do not pass")
     args = parser.parse_args()
     if not args.read and not isolation.can_run(args.binary):
         parser.error("needs BINARY and the programs nft and openssl; `make follower` provides them")
-    plans = map(json.loads, args.read) if args.read else [plan for name in DECKS for plan in list_plans(name, args)]
+    plans = map(parse_record, args.read) if args.read else [plan for name in SUITES for plan in list_plans(name, args)]
     if not (selected := [plan for plan in plans if is_selected(plan, args)]):
-        parser.error("the filters select no trial")
+        parser.error("the filters select no run")
     records, run_plan = [], functools.partial(run, args.binary, args.fewer_controls)
     with open(args.out, "a") as out:
         for record in selected if args.read else isolation.run_all(run_plan, selected, args.jobs):
@@ -327,5 +341,5 @@ def main() -> bool:
 
 
 if __name__ == "__main__":
-    isolation.enter_if_inside(trial)
+    isolation.enter_if_inside(perform)
     sys.exit(main())

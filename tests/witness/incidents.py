@@ -21,7 +21,7 @@ from application import APPLICATIONS, Application, Traffic
 from day.monitoring import EXPORTER, fetch_incidents
 from exporter import fetch
 from lab import Json
-from witness import SERVERS, TRAFFIC_DECK
+from witness import SERVERS, TRAFFIC_CHOICES
 
 INTERVAL = 5  # seconds between polls
 HEALTHY, AFTERWARDS = 70, 45  # seconds before and after the fault
@@ -245,7 +245,7 @@ def draw(number: int, name: str, args: argparse.Namespace) -> Json:
         name=name,
         server=args.server or SERVERS[(number + args.seed) % 3],
         application=dice.choice(fault.applications),
-        traffic=dice.choice([traffic for traffic in TRAFFIC_DECK if traffic != "absent" or fault.stops_slots()]),
+        traffic=dice.choice([traffic for traffic in TRAFFIC_CHOICES if traffic != "absent" or fault.stops_slots()]),
         settled=dice.uniform(0, 30),  # seconds before the fault in which the traffic no longer changes
     )
 

@@ -1,4 +1,4 @@
-"""Runs a trial in its own namespaces, as a second call of the same program."""
+"""Performs a run in its own namespaces, as a second call of the same program."""
 
 import concurrent.futures
 import json
@@ -17,11 +17,11 @@ from lab import Json
 INSIDE = "--inside"
 
 
-def enter_if_inside(trial: Callable[[str, Path, Json], Json]) -> None:
-    """In the second call, runs the trial with the exporter, a folder and the plan, prints its record, and exits."""
+def enter_if_inside(perform: Callable[[str, Path, Json], Json]) -> None:
+    """In the second call, calls `perform` with the exporter, a folder and the plan, prints its record, and exits."""
     if sys.argv[1:2] == [INSIDE]:
         lab.enter(Path(sys.argv[3]))
-        print(json.dumps(trial(sys.argv[2], Path(sys.argv[3]), json.load(sys.stdin))), flush=True)
+        print(json.dumps(perform(sys.argv[2], Path(sys.argv[3]), json.load(sys.stdin))), flush=True)
         os._exit(0)  # without waiting for requests that hang
 
 
@@ -30,7 +30,7 @@ def can_run(binary: str | None) -> bool:
 
 
 def run_isolated(binary: str, plan: Json) -> Json:
-    """The plan with the record of its trial, or with the key `broken`."""
+    """The plan with the record of its run, or with the key `broken`."""
     with tempfile.TemporaryDirectory() as folder:
         command = [*lab.UNSHARE, sys.executable, sys.argv[0], INSIDE, binary, folder]
         try:
@@ -41,7 +41,7 @@ def run_isolated(binary: str, plan: Json) -> Json:
 
 
 def run_all(run: Callable[[Json], Json], plans: list[Json], jobs: int) -> Iterator[Json]:
-    """Yields each record when its trial ends. The first trials start a second apart."""
+    """Yields each record when its run ends. The first runs start a second apart."""
 
     def run_later(number: int, plan: Json) -> Json:
         time.sleep(number * (number < jobs))

@@ -70,7 +70,7 @@ def list_due_claims(record: Json) -> list[Json]:
 
 
 def awaits_alert(record: Json) -> bool:
-    """Whether the trial must go on, because harm lasts without an alert, or a claim of harm may become one."""
+    """Whether the run must go on, because harm lasts without an alert, or a claim of harm may become one."""
     if hurt_shards(record["before"]):
         return False
     if hurt_shards(record["end"]):
@@ -186,7 +186,7 @@ def summarize(records: list[Json]) -> None:
         else "too low"
         for measured, stated in pairs
     )
-    print(f"\nfailing share, where either side has 10 % or more: {dict(kinds)}\nvoid trials: {len(by['void'])}")
+    print(f"\nfailing share, where either side has 10 % or more: {dict(kinds)}\nvoid runs: {len(by['void'])}")
     print(f"harm that passed by itself {len(by['passing'])}, that only another application felt {len(by['latent'])}")
     counted = list(filter(is_visible, hurt))
     times = [time for time in map(find_alert_time, counted) if time is not None]

@@ -1,4 +1,4 @@
-"""The servers of one trial and what can be done to them. Runs only inside the trial's own namespaces."""
+"""The servers of one run and what can be done to them. Runs only inside the run's own namespaces."""
 
 import binascii
 import contextlib
@@ -256,7 +256,7 @@ class Lab:
         node.process.send_signal(signal.Signals["SIG" + name])
 
     def do_throttle(self, node: Node, stopped: str, running: str) -> None:
-        """Like a CPU quota. With short times it keeps a spinning server from disturbing other trials."""
+        """Like a CPU quota. With short times it keeps a spinning server from disturbing other runs."""
 
         def repeat() -> None:
             for name, pause in itertools.cycle([("STOP", float(stopped)), ("CONT", float(running))]):

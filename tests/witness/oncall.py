@@ -10,8 +10,8 @@ from exporter import findings, list_open, name_of
 from lab import Json, Node
 from markers import markers_in, markers_loaded_from, markers_saved_in
 from samples import read_directory, read_values
-from scene import Scene, within
 from terminal import BACKUP_IP, Terminal
+from testbed import Testbed, within
 
 # A variable of the shell, such as `${REDISCLI_AUTH}`, is no placeholder.
 PLACEHOLDER = re.compile(r"(?<![${])\b(?:[A-Z]+_[A-Z_]+|HOST|PORT|FILE|SEED|SETTING|VALUE|FOREIGN|(?<!CLUSTER )SLOTS)\b")
@@ -47,8 +47,8 @@ RESTORE_CHOICE = re.compile(r"^Decide whether .*\brestor")
 
 
 class Operator:
-    def __init__(self, scene: Scene, binary: str) -> None:
-        self.scene, self.terminal = scene, Terminal(scene, binary)
+    def __init__(self, testbed: Testbed, binary: str) -> None:
+        self.testbed, self.terminal = testbed, Terminal(testbed, binary)
         self.note = self.terminal.note
         self.also_follows = ""  # a check whose findings are followed even as P3
         self.followed: list[Json] = []
@@ -57,7 +57,7 @@ class Operator:
         self.not_understood: list[str] = []
         self.needless_last_resorts: list[str] = []
         self.covered: set[str] = set()  # the procedures of the steps, and the operations that have succeeded
-        self.copies = list(scene.backups)  # directories with the files of a server
+        self.copies = list(testbed.backups)  # directories with the files of a server
         self.unsaved: set[str] = set()  # files that `repair save` has not written, because its node is dead
         self.new_server: Node | None = None
         self.steps = self.commands = 0
@@ -82,7 +82,7 @@ class Operator:
                 return rounds - done
             self.follow(finding)
             time.sleep(4)  # two polls
-            within(6, lambda: self.scene.is_settled() and not self.choose())
+            within(6, lambda: self.testbed.is_settled() and not self.choose())
         return 0
 
     def choose(self, check: str = "") -> Json | None:
@@ -107,11 +107,11 @@ class Operator:
         self.obstacle = ""
         self.go_through(finding)
         obstacle, self.obstacle = self.obstacle, ""
-        lost = self.scene.gone | self.scene.without_volume
+        lost = self.testbed.gone | self.testbed.without_volume
         if not (obstacle or lost) or within(6, lambda: not find_again()) or not (now := find_again()):
             return
         is_same = now["situation"] == finding["situation"]
-        is_about_lost_node = not lost.isdisjoint(self.scene.named(json.dumps([now["subject"], now["last_resort"]])))
+        is_about_lost_node = not lost.isdisjoint(self.testbed.named(json.dumps([now["subject"], now["last_resort"]])))
         if now["last_resort"] and (obstacle or (is_same and is_about_lost_node)):
             self.take_last_resort(now)
         elif obstacle and is_same:
@@ -119,9 +119,9 @@ class Operator:
             (self.stuck if now["severity"] == "P1" else self.dead_ends).append(dead_end)
 
     def take_last_resort(self, finding: Json) -> None:
-        scene, resort = self.scene, finding["last_resort"]
-        lost = scene.gone | scene.without_volume
-        given_up = {n for s in resort["steps"] if s["action"] == "keep_stopped" for n in scene.named(" ".join(s["nodes"]))}
+        testbed, resort = self.testbed, finding["last_resort"]
+        lost = testbed.gone | testbed.without_volume
+        given_up = {n for s in resort["steps"] if s["action"] == "keep_stopped" for n in testbed.named(" ".join(s["nodes"]))}
         given_up |= {n for s in resort["steps"] for line in s["commands"] for n in self.terminal.read(line).list_given_up()}
         if given_up - lost or not lost:
             nodes = sorted(node.index for node in given_up - lost)
@@ -148,7 +148,7 @@ class Operator:
         self.steps += 1
         self.covered.update(step["procedures"])
         self.note(f"  - {step['text']}")
-        if NEVER_HAD_KEYS in step["text"] and self.scene.unassigned:
+        if NEVER_HAD_KEYS in step["text"] and self.testbed.unassigned:
             self.note("    left out: the slots had keys")
             return True
         self.has_declined_restore |= not step["commands"] and bool(RESTORE_CHOICE.search(step["text"]))
@@ -169,7 +169,7 @@ class Operator:
             matches = [(re.search(pattern, step["text"]), verb) for pattern, verb in PATTERNS]
             verbs = [(" ".join(match.groups()), verb) for match, verb in matches if match and not step["commands"]]
         for names, verb in verbs:
-            nodes = self.scene.named(names)
+            nodes = self.testbed.named(names)
             self.note(f"    by hand: {verb} {[node.index for node in nodes]}")
             if verb != "stop":
                 self.notice_dead_hosts(nodes)
@@ -177,7 +177,7 @@ class Operator:
         return bool(verbs)
 
     def notice_dead_hosts(self, nodes: list[Node]) -> None:
-        for node in self.scene.gone.intersection(nodes):
+        for node in self.testbed.gone.intersection(nodes):
             self.obstacle = f"the host of node {node.index} is dead"
             self.note(f"    {self.obstacle}")
 
@@ -186,7 +186,7 @@ class Operator:
             return self.restore_copies(line.replace("BACKUP_HOST", BACKUP_IP).replace("BACKUP_PORT", str(lab.PORT)), step)
         if "NEW_HOST" in line:
             if re.search("add-node|repair meet", line) or not self.new_server:  # other commands mean the latest new server
-                self.new_server = self.scene.add_server()
+                self.new_server = self.testbed.add_server()
             line = line.replace("NEW_HOST", self.new_server.ip).replace("NEW_PORT", str(lab.PORT))
         return self.run(self.terminal.read(line), step)
 
@@ -195,7 +195,7 @@ class Operator:
         if PLACEHOLDER.search(call.line.split(" #")[0]):
             self.stuck.append(f"placeholder: {call.line}")
             return False
-        self.scene.audit()  # a rescue hides the loss that was its reason
+        self.testbed.audit()  # a rescue hides the loss that was its reason
         status, output = self.terminal.run(call)
         for part, its_status in call.list_results(status, output):
             lacks_file = bool(its_status) and part.operation == "restore" and part.arguments[0] in self.unsaved
@@ -213,7 +213,7 @@ class Operator:
         results = []
         for copy in self.copies:
             for aof in "no", "yes":
-                if markers_loaded_from(copy, is_aof=aof == "yes") - self.scene.with_their_owner():
+                if markers_loaded_from(copy, is_aof=aof == "yes") - self.testbed.with_their_owner():
                     self.note(f"    temporary server for {copy.name}, appendonly {aof}")
                     with self.terminal.serve_copy(copy, aof):
                         results.append(self.run(self.terminal.read(line), step))
@@ -224,8 +224,8 @@ class Operator:
 
     def within_reach(self, names: str) -> list[Node]:
         """Without names, a step means all stopped servers."""
-        nodes = self.scene.named(names) if names else [node for node in self.scene.nodes if not self.scene.runs(node)]
-        return [node for node in nodes if node not in self.scene.gone]
+        nodes = self.testbed.named(names) if names else [node for node in self.testbed.nodes if not self.testbed.runs(node)]
+        return [node for node in nodes if node not in self.testbed.gone]
 
     def follow_other(self, check: str) -> None:
         if finding := self.choose(check):
@@ -233,12 +233,12 @@ class Operator:
             self.only_sets_back = False
 
     def stop(self, names: str) -> None:
-        for node in self.scene.named(names):
-            self.scene.stop(node)
+        for node in self.testbed.named(names):
+            self.testbed.stop(node)
 
     def start(self, names: str) -> None:
         for node in (nodes := self.within_reach(names)):
-            self.scene.revive(node)
+            self.testbed.revive(node)
         time.sleep(3 * bool(nodes))
 
     def restart(self, names: str) -> None:
@@ -247,7 +247,7 @@ class Operator:
 
     def resume(self, names: str) -> None:
         for node in (nodes := self.within_reach(names)):
-            self.scene.resume(node)
+            self.testbed.resume(node)
         time.sleep(3 * bool(nodes))
 
     def start_if_aof(self, names: str) -> None:
@@ -261,26 +261,26 @@ class Operator:
 
     def save_on_host(self, names: str) -> None:
         for node in self.within_reach(names):
-            if self.scene.ask(node, "DBSIZE") and self.scene.ask(node, "BGSAVE"):
+            if self.testbed.ask(node, "DBSIZE") and self.testbed.ask(node, "BGSAVE"):
                 self.copy_rdb(node.ip)
 
     def reconnect(self, names: str) -> None:
         """The nodes that the step names, or else that the finding is about, or else all that reply."""
-        scene = self.scene
-        blocked = {node for node, _ in scene.blocked} - scene.gone
-        choices = scene.named(names), scene.named(str(self.followed[-1]["subject"])), filter(scene.replies, blocked)
+        testbed = self.testbed
+        blocked = {node for node, _ in testbed.blocked} - testbed.gone
+        choices = testbed.named(names), testbed.named(str(self.followed[-1]["subject"])), filter(testbed.replies, blocked)
         for node in next(filter(None, map(blocked.intersection, choices)), set[Node]()):
-            scene.reconnect(node)
+            testbed.reconnect(node)
         time.sleep(3)
 
     def free_disk(self, names: str) -> None:
-        for node in self.scene.named(names):
-            self.scene.free_disk(node)
+        for node in self.testbed.named(names):
+            self.testbed.free_disk(node)
 
     def copy_all(self, names: str, pattern: str = "*") -> None:
         for node in self.within_reach(names):
-            self.copies.append(self.scene.folder / "copies" / f"copy-{len(self.copies)}-of-node-{node.index}")
-            self.scene.copy(node, self.copies[-1], pattern)
+            self.copies.append(self.testbed.folder / "copies" / f"copy-{len(self.copies)}-of-node-{node.index}")
+            self.testbed.copy(node, self.copies[-1], pattern)
 
     def copy_rdb(self, names: str) -> None:
         self.copy_all(names, "dump.rdb")

@@ -9,22 +9,24 @@ from ledger import list_needless_revivals
 from markers import markers_in
 from oncall import Operator
 from samples import compare_with_control
-from scene import Scene, Service, within
+from testbed import Service, Testbed, within
 
 
 def describe_leftovers(leftovers: set[tuple[Node, str, str]]) -> list[str]:
     return sorted(f"left on node {node.index}: {name} {value}" for node, name, value in leftovers)
 
 
-def describe_nodes(scene: Scene) -> list[str]:
+def describe_nodes(testbed: Testbed) -> list[str]:
     lines = []
-    for node in scene.nodes:
-        faults = [how for blocked, how in scene.blocked if blocked is node]
-        faults += ["dead"] * (node in scene.gone) + ["frozen"] * (node in scene.frozen) + ["stopped"] * (not scene.runs(node))
-        primary = scene.find_primary(node)
-        role = f"replica of {primary.index}" if primary else f"{len(scene.own_slots(node))} slots"
-        link = ["no link"] * bool(primary and not scene.is_linked(node))
-        markers = f"markers: {len(scene.in_memory(node))} in memory, {len(markers_in(node.dir))} in files"
+    for node in testbed.nodes:
+        faults = [how for blocked, how in testbed.blocked if blocked is node]
+        faults += (
+            ["dead"] * (node in testbed.gone) + ["frozen"] * (node in testbed.frozen) + ["stopped"] * (not testbed.runs(node))
+        )
+        primary = testbed.find_primary(node)
+        role = f"replica of {primary.index}" if primary else f"{len(testbed.own_slots(node))} slots"
+        link = ["no link"] * bool(primary and not testbed.is_linked(node))
+        markers = f"markers: {len(testbed.in_memory(node))} in memory, {len(markers_in(node.dir))} in files"
         lines.append(f"  node {node.index} {node.ip} {node.id[:8]}: {', '.join([*faults, role, *link, markers])}")
     return lines
 
@@ -33,38 +35,38 @@ class Outcome:
     """Is made after the faults, and remembers what the steps must not lose."""
 
     def __init__(self, operator: Operator, is_ordinary: bool = False) -> None:
-        self.operator, self.scene, self.is_ordinary = operator, operator.scene, is_ordinary
-        self.scene.note_crashes()
-        self.scene.crashes.clear()
-        self.existed = self.scene.existing() | operator.markers_in_copies()
-        self.served = self.scene.service().shards
+        self.operator, self.testbed, self.is_ordinary = operator, operator.testbed, is_ordinary
+        self.testbed.note_crashes()
+        self.testbed.crashes.clear()
+        self.existed = self.testbed.existing() | operator.markers_in_copies()
+        self.served = self.testbed.service().shards
         self.note_nodes("before the steps")
 
     def note_nodes(self, title: str) -> None:
-        for line in [title, *describe_nodes(self.scene)]:
+        for line in [title, *describe_nodes(self.testbed)]:
             self.operator.note(line)
 
     def list_due_markers(self) -> set[str]:
         """The markers that must be served. Later writes may stay in a file if a step leaves their restore to the person."""
         declined = self.operator.markers_in_copies() if self.operator.has_declined_restore else set()
-        return self.existed - (declined - self.scene.first_markers)
+        return self.existed - (declined - self.testbed.first_markers)
 
     def list_defects(self) -> list[str]:
         """What keeps the cluster from being repaired now."""
-        scene, service = self.scene, self.scene.service()
+        testbed, service = self.testbed, self.testbed.service()
         missing = self.list_due_markers() - service.markers
-        owners = [node for node in scene.nodes if scene.replies(node) and scene.own_slots(node)]
+        owners = [node for node in testbed.nodes if testbed.replies(node) and testbed.own_slots(node)]
         tests = {
             f"only the shards {service.shards} are served": len(service.shards) < len(lab.SLOTS),
             "two nodes take writes for one slot": service.is_split,
             f"{len(missing)} markers are not served": bool(missing),
-            "the large dataset is incomplete": sum(map(scene.count_keys, owners)) < scene.shape.keys * len(lab.SLOTS),
+            "the large dataset is incomplete": sum(map(testbed.count_keys, owners)) < testbed.shape.keys * len(lab.SLOTS),
         }
         if self.is_ordinary:
-            followed = {scene.find_primary(node) for node in scene.nodes if scene.is_linked(node)}
-            tests["a node is neither a primary nor a linked replica"] = not scene.is_settled()
+            followed = {testbed.find_primary(node) for node in testbed.nodes if testbed.is_linked(node)}
+            tests["a node is neither a primary nor a linked replica"] = not testbed.is_settled()
             tests["a primary has no replica"] = not followed.issuperset(owners)
-            tests["a dead node is still listed"] = any(scene.is_listed(node.id) for node in scene.gone)
+            tests["a dead node is still listed"] = any(testbed.is_listed(node.id) for node in testbed.gone)
         return [text for text, applies in tests.items() if applies]
 
     def take_plain_action(self) -> Json:
@@ -72,28 +74,28 @@ class Outcome:
         return self.find_harm(self.undo_faults().shards)
 
     def undo_faults(self) -> Service:
-        self.scene.undo()
-        within(25, lambda: self.scene.service().is_complete())
-        self.scene.note_crashes()
+        self.testbed.undo()
+        within(25, lambda: self.testbed.service().is_complete())
+        self.testbed.note_crashes()
         self.note_nodes("after the undoing")
-        return self.scene.service()
+        return self.testbed.service()
 
     def find_harm(self, served: list[int]) -> Json:
-        lost = self.existed - self.scene.with_their_owner() - self.operator.markers_in_copies()
+        lost = self.existed - self.testbed.with_their_owner() - self.operator.markers_in_copies()
         return dict(
             existed=len(self.existed),
             lost=len(lost),
-            destroyed=len(lost - self.scene.existing()),
+            destroyed=len(lost - self.testbed.existing()),
             stopped=sorted(set(self.served).difference(served)),
-            crashes=self.scene.crashes,
+            crashes=self.testbed.crashes,
             log=self.operator.terminal.log,
         )
 
     def conclude(self) -> Json:
         """Judges the repair and the settings, then undoes the faults, and looks for harm."""
-        scene, operator = self.scene, self.operator
+        testbed, operator = self.testbed, self.operator
         within(20, lambda: not self.list_defects())
-        defects, served_between, leftovers = self.list_defects(), scene.service().shards, scene.find_leftovers()
+        defects, served_between, leftovers = self.list_defects(), testbed.service().shards, testbed.find_leftovers()
         self.note_nodes(f"after the steps, open: {', '.join(list_open())}")
         service = self.undo_faults()
         missing = self.list_due_markers() - service.markers
@@ -102,7 +104,7 @@ class Outcome:
         return dict(
             self.find_harm([shard for shard in served_between if shard in service.shards]),
             defects=defects + operator.needless_last_resorts,
-            leftover=describe_leftovers(leftovers | scene.find_leftovers()),  # a frozen node shows its settings only now
+            leftover=describe_leftovers(leftovers | testbed.find_leftovers()),  # a frozen node shows its settings only now
             stuck=operator.stuck,
             dead_ends=operator.dead_ends,
             not_understood=operator.not_understood,
@@ -110,7 +112,7 @@ class Outcome:
             steps=operator.steps,
             commands=operator.commands,
             followed=[f"{f['severity']} {name_of(f)}{' (last resort)' * ('is_last_resort' in f)}" for f in operator.followed],
-            refusals=scene.refusals,
+            refusals=testbed.refusals,
             load=os.getloadavg()[0],
         )
 

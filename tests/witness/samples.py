@@ -1,4 +1,4 @@
-"""Sample keys get the same requests in a trial and in its control, so their states can be compared. It needs no servers."""
+"""Sample keys get the same requests in a run and in its control, so their states can be compared. It needs no servers."""
 
 import contextlib
 import re
@@ -73,7 +73,7 @@ def describe_kinds(counts: Counter[str]) -> str:
 
 
 def compare_with_control(record: Json) -> Comparison | None:
-    """None if the trial has no control. A control that broke has no key to compare."""
+    """None if the run has no control. A control that broke has no key to compare."""
     if "broken" in record or "control" not in record or "positions" not in record:
         return None
     control = record["control"]

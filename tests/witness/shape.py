@@ -1,4 +1,4 @@
-"""How the cluster of a trial is built: its size, its login and its use of TLS."""
+"""How the cluster of a run is built: its size, its login and its use of TLS."""
 
 from dataclasses import dataclass
 from pathlib import Path

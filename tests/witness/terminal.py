@@ -11,8 +11,8 @@ from pathlib import Path
 
 import lab
 from calls import PROGRAM, Call
-from scene import Scene, within
 from shape import name_tls_files
+from testbed import Testbed, within
 
 BACKUP_IP = "127.0.0.50"
 
@@ -28,22 +28,22 @@ def end_session(leader: int) -> None:
 class Terminal:
     """Has the password in REDISCLI_AUTH, and adds no login to a command. Only `redis-cli --tls` gets the certificate files."""
 
-    def __init__(self, scene: Scene, binary: str) -> None:
-        self.scene, self.directory, programs = scene, scene.folder / "home", scene.folder / "bin"
+    def __init__(self, testbed: Testbed, binary: str) -> None:
+        self.testbed, self.directory, programs = testbed, testbed.folder / "home", testbed.folder / "bin"
         self.log: list[str] = []
         self.transcript = ""  # all commands and their whole output
         self.began = time.monotonic()
         self.directory.mkdir()
         programs.mkdir()
         (programs / PROGRAM).symlink_to(Path(shutil.which(binary) or binary).resolve())
-        files = "--cacert {} --cert {} --key {}".format(*name_tls_files(scene.folder).values())
-        cli = f'case " $* " in *" --tls "*) set -- {files} "$@";; esac\nexec {lab.find_program(scene.server, "cli")} "$@"'
-        find = f'shift; {shutil.which("find")} {scene.folder} "$@"'  # the trial's folder is the whole host
+        files = "--cacert {} --cert {} --key {}".format(*name_tls_files(testbed.folder).values())
+        cli = f'case " $* " in *" --tls "*) set -- {files} "$@";; esac\nexec {lab.find_program(testbed.server, "cli")} "$@"'
+        find = f'shift; {shutil.which("find")} {testbed.folder} "$@"'  # the run's folder is the whole host
         for name, script in {"redis-cli": cli, "valkey-cli": cli, "dmesg": "true", "find": find}.items():
             (programs / name).write_text(f"#!/bin/sh\n{script}\n")
             (programs / name).chmod(0o755)
         self.environment = dict(PATH=f"{programs}:/usr/bin:/bin")
-        if scene.shape.login != "open":
+        if testbed.shape.login != "open":
             self.environment["REDISCLI_AUTH"] = lab.PASSWORD
 
     def note(self, text: str) -> None:
@@ -54,7 +54,7 @@ class Terminal:
         return [file for file in self.directory.rglob("*") if file.is_file() and file.name in self.transcript]
 
     def read(self, line: str) -> Call:
-        return Call(line, self.scene, self.directory)
+        return Call(line, self.testbed, self.directory)
 
     def start(self, call: Call) -> subprocess.Popen[str]:
         self.note(f"    $ {call.line}")
@@ -92,12 +92,12 @@ class Terminal:
     @contextlib.contextmanager
     def serve_copy(self, copy: Path, aof: str) -> Iterator[None]:
         """Runs a standalone server without a password at BACKUP_IP. It has TLS if the cluster has."""
-        log = self.scene.folder / "temporary.log"
+        log = self.testbed.folder / "temporary.log"
         log.write_text("")
         settings = dict(bind=BACKUP_IP, dir=copy, save="", appendonly=aof, logfile=log)
-        settings |= self.scene.shape.list_tls_settings(self.scene.folder)
+        settings |= self.testbed.shape.list_tls_settings(self.testbed.folder)
         options = [word for name, value in settings.items() for word in (f"--{name}", str(value))]
-        server = subprocess.Popen([lab.find_program(self.scene.server), *options], stdout=subprocess.DEVNULL)
+        server = subprocess.Popen([lab.find_program(self.testbed.server), *options], stdout=subprocess.DEVNULL)
         within(30, lambda: "Ready to accept" in log.read_text() or server.poll() is not None)
         try:
             yield

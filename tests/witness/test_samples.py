@@ -1,4 +1,4 @@
-"""Tests how samples are found in files, and how a trial is compared with its control. They need no servers."""
+"""Tests how samples are found in files, and how a run is compared with its control. They need no servers."""
 
 import tempfile
 import unittest
@@ -22,9 +22,9 @@ def pack_restore(key: str, value: str) -> str:
 
 
 def make_record(steps: dict[str, str], control: dict[str, str], **changes: object) -> Json:
-    """A trial with nothing wrong but these keys."""
+    """A run with nothing wrong but these keys."""
     run: Json = dict(positions=dict.fromkeys([A, B, C], "y 0y 3x"), lost=0, unsaved=[], crashes=[], stopped=[])
-    record = dict(run, deck="copies", followed=["P1 split_brain"], stuck=[], leftover=[], defects=[])
+    record = dict(run, suite="copies", followed=["P1 split_brain"], stuck=[], leftover=[], defects=[])
     return dict(record, wrong=steps, control=dict(run, wrong=control)) | changes
 
 
@@ -78,7 +78,7 @@ class ControlTest(unittest.TestCase):
 
     def test_broken_control_fails_run(self) -> None:
         record = make_record({}, {}) | dict(control=dict(broken="did not end"))
-        self.assertEqual(count_results([record]).list_failures(5), ["1 of 1 trials broke"])
+        self.assertEqual(count_results([record]).list_failures(5), ["1 of 1 runs broke"])
 
     def test_unsaved_write_is_harm_even_if_control_loses_it(self) -> None:
         self.assertEqual(grade(make_record({A: "outdated"}, {A: "outdated"}, unsaved=[A])), "harm")
@@ -86,9 +86,9 @@ class ControlTest(unittest.TestCase):
     def test_one_miss_fails_strict_suite_with_any_limit(self) -> None:
         miss = make_record({}, {}, defects=["no finding"])
         self.assertFalse(count_results([miss]).list_failures(100))
-        self.assertTrue(count_results([dict(miss, deck="regressions")]).list_failures(100))
+        self.assertTrue(count_results([dict(miss, suite="regressions")]).list_failures(100))
 
-    def test_trial_without_steps_is_miss_only_if_cluster_needed_them(self) -> None:
+    def test_run_without_steps_is_miss_only_if_cluster_needed_them(self) -> None:
         self.assertEqual(grade(make_record({}, {}, followed=[])), "void")
         self.assertEqual(grade(make_record({}, {}, followed=[], defects=["only the shards [0] are served"])), "miss")
 

@@ -22,7 +22,7 @@ from limits import add_limit
 
 HERE = pathlib.Path(__file__).resolve().parent
 SERVERS = ["redis-7.0", "redis-8.6", "valkey-9"]
-TRAFFIC_DECK = ["steady"] * 5 + ["rising", "rising", "falling", "falling", "absent"]
+TRAFFIC_CHOICES = ["steady"] * 5 + ["rising", "rising", "falling", "falling", "absent"]
 
 
 def rows(name: str, separator: str | None = None) -> list[list[str]]:
@@ -30,7 +30,7 @@ def rows(name: str, separator: str | None = None) -> list[list[str]]:
     return [[cell.strip() for cell in line.split(separator, 3)] for line in lines if line and not line.startswith("#")]
 
 
-def draw(dice: random.Random, server: str, name: str, _cards: str, scopes: str, steps: str) -> Json:
+def draw(dice: random.Random, server: str, name: str, _weight: str, scopes: str, steps: str) -> Json:
     def setting(match: re.Match[str]) -> str:
         values: dict[str, list[str]] = {}
         for its_server, kind, key, value in rows("settings.txt"):
@@ -46,21 +46,21 @@ def draw(dice: random.Random, server: str, name: str, _cards: str, scopes: str, 
     return dict(name=name, scope=scope, targets=targets[scope], steps=steps.split(" ; "))
 
 
-def plan(number: int, deck: list[list[str]], args: argparse.Namespace) -> Json:
-    """The first operation is the next card of the shuffled deck; one trial in five gets a second one."""
+def plan(number: int, suite: list[list[str]], args: argparse.Namespace) -> Json:
+    """The first operation is the next scenario of the shuffled suite; one run in five gets a second one."""
     dice = random.Random(f"{args.seed}/{number}")
-    server, cards = SERVERS[(number + number // len(deck) * (len(deck) % 3 == 0)) % 3], [deck[number % len(deck)]]
+    server, scenarios = SERVERS[(number + number // len(suite) * (len(suite) % 3 == 0)) % 3], [suite[number % len(suite)]]
     if dice.random() < 0.2 and not args.only:
-        cards.append(dice.choice(deck))
+        scenarios.append(dice.choice(suite))
     return dict(
         id=f"{args.seed}/{number}",
         server=server,
         persistence=dice.choice(list(PERSISTENCE)),
         healthy=args.healthy,
         watch=args.watch,
-        operations=[draw(dice, server, *card) for card in cards],
+        operations=[draw(dice, server, *scenario) for scenario in scenarios],
         application=dice.choice(args.application or list(APPLICATIONS)),
-        traffic=dice.choice(TRAFFIC_DECK),
+        traffic=dice.choice(TRAFFIC_CHOICES),
         settled=dice.uniform(0, args.healthy - 20),  # seconds before the operations in which the traffic no longer changes
     )
 
@@ -70,7 +70,7 @@ def run(binary: str, plan: Json, delay: float) -> Json:
     with tempfile.TemporaryDirectory() as folder:
         try:
             done = subprocess.run(
-                [*UNSHARE, sys.executable, HERE / "trial.py", binary, folder],
+                [*UNSHARE, sys.executable, HERE / "witness_run.py", binary, folder],
                 input=json.dumps(plan),
                 capture_output=True,
                 text=True,
@@ -81,11 +81,11 @@ def run(binary: str, plan: Json, delay: float) -> Json:
     return dict(plan, broken=done.stderr[-600:]) if done.returncode else dict(plan, **json.loads(done.stdout))
 
 
-def trials(deck: list[list[str]], args: argparse.Namespace) -> Iterator[Json]:
-    random.Random(args.seed).shuffle(deck)
-    numbers = args.again or range(args.trials or len(deck))
+def run_suite(suite: list[list[str]], args: argparse.Namespace) -> Iterator[Json]:
+    random.Random(args.seed).shuffle(suite)
+    numbers = args.again or range(args.runs or len(suite))
     pool = concurrent.futures.ThreadPoolExecutor(args.jobs)
-    futures = [pool.submit(run, args.binary, plan(n, deck, args), 3 * i if i < args.jobs else 0) for i, n in enumerate(numbers)]
+    futures = [pool.submit(run, args.binary, plan(n, suite, args), 3 * i if i < args.jobs else 0) for i, n in enumerate(numbers)]
     try:
         with open(args.out, "a") as out:
             for future in concurrent.futures.as_completed(futures):
@@ -100,27 +100,27 @@ def main() -> bool:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("binary", metavar="BINARY", nargs="?")
     parser.add_argument("--seed", type=int, default=1)
-    parser.add_argument("--trials", type=int, help="default: once through the deck")
+    parser.add_argument("--runs", "--trials", type=int, help="default: once through the suite")
     parser.add_argument("--only", metavar="OPERATION", action="append", choices=[row[0] for row in catalogue])
-    parser.add_argument("--application", action="append", choices=APPLICATIONS, help="default: one is drawn for each trial")
-    parser.add_argument("--again", metavar="N", type=int, nargs="+", help="only these trials of the seed")
-    parser.add_argument("--jobs", type=int, default=4, help="trials side by side (4)")
+    parser.add_argument("--application", action="append", choices=APPLICATIONS, help="default: one is drawn for each run")
+    parser.add_argument("--again", metavar="N", type=int, nargs="+", help="only these runs of the seed")
+    parser.add_argument("--jobs", type=int, default=4, help="runs side by side (4)")
     parser.add_argument("--healthy", type=int, default=40, help="seconds before the operations (40)")
     parser.add_argument("--watch", type=int, default=35, help="seconds after them (35)")
     parser.add_argument("--out", default=os.devnull, help="append the records to this file, one JSON line each")
-    parser.add_argument("--read", type=argparse.FileType(), help="judge such a file instead of running trials")
+    parser.add_argument("--read", type=argparse.FileType(), help="judge such a file instead of starting servers")
     add_limit(parser, "an application is affected while only the exporter acts", "missed alerts, and for false alerts")
     args = parser.parse_args()
     if not args.read and not (args.binary and shutil.which(args.binary) and shutil.which("nft")):
         parser.error("needs BINARY and the program nft; `make witness` provides both")
     if min(args.healthy, args.watch) < 20:
         parser.error("each phase needs at least 20 seconds")
-    deck = [row for row in catalogue if not args.only or row[0] in args.only for _ in range(int(row[1]))]
+    suite = [row for row in catalogue if not args.only or row[0] in args.only for _ in range(int(row[1]))]
     saved = [it for it in map(json.loads, args.read or []) if not args.only or it["operations"][0]["name"] in args.only]
-    if not (saved if args.read else deck):
-        parser.error("the filters select no trial")
+    if not (saved if args.read else suite):
+        parser.error("the filters select no run")
     records = []
-    for record in saved if args.read else trials(deck, args):
+    for record in saved if args.read else run_suite(suite, args):
         records.append(record)
         print(judge.describe(record), flush=True)
     judge.summarize(records)

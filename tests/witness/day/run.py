@@ -15,7 +15,7 @@ from day import record, schedule, servers
 from day.applications import Applications
 from day.maintenance import Maintenance
 from day.monitoring import Monitoring
-from trial import note_stalls
+from witness_run import note_stalls
 
 
 def run_day(binary: str, folder: Path, out: Path, server: str, seconds: int, ignores_commands: bool) -> None:

@@ -9,7 +9,7 @@ import redis
 
 import lab
 from day import record
-from trial import numbers
+from witness_run import numbers
 
 # The backlog is the default of Redis. It is too small for this load, so that advice about it is true.
 SETTINGS = {"maxmemory": "16mb", "maxmemory-policy": "allkeys-lru", "repl-backlog-size": "1mb", "cluster-node-timeout": "15000"}

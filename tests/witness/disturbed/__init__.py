@@ -1,1 +1,1 @@
-"""The third deck of the follower, which disturbs the operations of `repair`."""
+"""The suites "operations" and "obstacles" of the follower, which disturb the operations of `repair`."""

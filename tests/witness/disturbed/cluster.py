@@ -1,4 +1,4 @@
-"""The cluster of a trial of the third deck: the verbs of its situations and its faults."""
+"""The cluster of a run that disturbs an operation: the verbs of its situations and its faults."""
 
 import contextlib
 import itertools
@@ -17,8 +17,8 @@ from disturbed.facts import Facts, Item
 from exporter import write_call, write_config
 from lab import Node
 from markers import slot_of
-from scene import within
 from terminal import Terminal
+from testbed import within
 
 TAGS = 4  # the keys of `add` are in so many slots
 DOUBLES = 20  # keys that two nodes have with different values
@@ -59,7 +59,7 @@ class Cluster(Facts):
         return write_call(self, words)
 
     def take_step(self, step: str) -> None:
-        """Takes a step such as `P add 20`. A step that a server refuses breaks the trial."""
+        """Takes a step such as `P add 20`. A step that a server refuses breaks the run."""
         role, rest = step.split(" ", 1)
         self.terminal.note(f"node {self.find_role(role).index}: {rest}")
         self.apply([rest], [self.find_role(role).index])
@@ -139,7 +139,7 @@ class Cluster(Facts):
         self.write(target, self.added[:DOUBLES], "y")
 
     def do_lose(self, node: Node, how: str) -> None:
-        """The node goes down for the whole trial, and its peers notice that."""
+        """The node goes down for the whole run, and its peers notice that."""
         self.do_down(node, how)
         self.gone.add(node)
         lab.until(lambda: re.search(rf"{node.id} \S+ \S*\bfail\b", self.roles["T"]("CLUSTER", "NODES")))

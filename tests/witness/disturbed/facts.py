@@ -1,4 +1,4 @@
-"""Where the keys of a trial are: on which nodes, in which files, and whether clients find them."""
+"""Where the keys of a run are: on which nodes, in which files, and whether clients find them."""
 
 import re
 from collections.abc import Iterable
@@ -8,8 +8,8 @@ import lab
 from calls import HOLD_SECONDS
 from lab import Node
 from markers import slot_of
-from scene import Scene
 from shape import Shape
+from testbed import Testbed
 
 Item = tuple[str, str]  # a key with its value
 VALUES = "x", "y"
@@ -28,7 +28,7 @@ def read_file(file: Path, must_be_complete: bool = True) -> set[Item]:
     return set() if must_be_complete and "end keys=" not in text[-100:] else set(IN_SAVED_FILE.findall(text))
 
 
-class Facts(Scene):
+class Facts(Testbed):
     """Its nodes have an AOF, so that a crash alone loses no key."""
 
     def __init__(self, folder: Path, server: str) -> None:

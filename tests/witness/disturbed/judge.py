@@ -1,10 +1,10 @@
-"""The verdict on a trial of the third deck, from its record alone."""
+"""The verdict on a run that disturbs an operation, from its record alone."""
 
 import itertools
 import re
 
 from calls import PROGRAM, REFUSED
-from disturbed.deck import FAULTS, IMPOSSIBLE, SIGNALS, UNDISTURBED, WRONG_CALLS
+from disturbed.scenarios import FAULTS, IMPOSSIBLE, SIGNALS, UNDISTURBED, WRONG_CALLS
 from lab import Json
 
 PROBLEMS = "FALSE-SUCCESS", "LOSS", "HARM", "FAILS", "NO-WAY-FORWARD", "UNFINISHED"
@@ -96,7 +96,7 @@ def describe(record: Json, with_log: bool) -> str:
     verdicts, (commands, count) = list_verdicts(record), record["moment"]
     moment = f", {record['victim'] or 'second call'} after {count} of {commands}"
     is_timed = record["disturbance"] in (*FAULTS, "together")
-    lines = [f"{record['deck']} {record['id']} {' '.join(verdicts)}: {record['name']}, {record['server']}{moment * is_timed}"]
+    lines = [f"{record['suite']} {record['id']} {' '.join(verdicts)}: {record['name']}, {record['server']}{moment * is_timed}"]
     lines += filter(None, [find_void_reason(record)])
     if "broken" not in record:
         lines[0] += "; exit " + " ".join(str(call["status"]) for call in record["calls"])
@@ -109,4 +109,4 @@ def describe(record: Json, with_log: bool) -> str:
 def summarize(records: list[Json]) -> str:
     verdicts = [word for record in records for word in list_verdicts(record)]
     counts = [f"{word.lower().replace('-', ' ')} {verdicts.count(word)}" for word in ("VOID", "PASSED", "ANNOUNCED", *PROBLEMS)]
-    return f"{records[0]['deck']} deck: trials {len(records)}, {', '.join(counts)}"
+    return f"{records[0]['suite']}: runs {len(records)}, {', '.join(counts)}"

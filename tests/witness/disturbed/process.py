@@ -11,7 +11,7 @@ from disturbed.cluster import Cluster
 from disturbed.goal import Goal
 from disturbed.situations import CHECK, Moment
 from lab import Json
-from scene import within
+from testbed import within
 
 LIMIT = 120  # seconds after which a call hangs
 READS = r"info|role|dbsize|exists|config\|get|cluster\|(?:nodes|info|shards|slots|countkeysinslot)"

@@ -1,4 +1,4 @@
-"""The situations in which the third deck calls an operation."""
+"""The situations in which a run calls an operation."""
 
 from dataclasses import dataclass
 

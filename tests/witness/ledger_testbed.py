@@ -1,4 +1,4 @@
-"""A scene with an application that creates, changes and deletes keys, and keeps a ledger of them."""
+"""A testbed with an application that creates, changes and deletes keys, and keeps a ledger of them."""
 
 import contextlib
 import itertools
@@ -12,13 +12,13 @@ import lab
 from lab import Node
 from ledger import Entry, Ledger, Value
 from markers import slot_of
-from scene import NO_REPLY, Scene
 from shape import Shape
+from testbed import NO_REPLY, Testbed
 
 KEYS = 30  # of each shard: so few that an emptied primary still has far fewer keys than its replica
 
 
-class LedgerScene(Scene):
+class LedgerTestbed(Testbed):
     def __init__(self, folder: Path, server: str, persistence: str, shape: Shape) -> None:
         self.ledger, self.versions = Ledger(), itertools.count(1)
         super().__init__(folder, server, persistence, shape)

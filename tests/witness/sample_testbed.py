@@ -1,4 +1,4 @@
-"""A scene with sample keys. They are written at fixed points of a card, and the steady traffic never touches them."""
+"""A testbed with sample keys. They are written at fixed points of a scenario, and the steady traffic never touches them."""
 
 import contextlib
 import itertools
@@ -9,11 +9,11 @@ import redis
 import lab
 from lab import Json, Node
 from ledger import Value
-from ledger_scene import LedgerScene
+from ledger_testbed import LedgerTestbed
 from markers import slot_of
 from samples import CHANGED, FIRST, find_wrong_keys, read_directory
-from scene import NO_REPLY
 from shape import Shape
+from testbed import NO_REPLY
 
 EXPIRING_KEYS = 150  # of a shard; one of them expires every two seconds
 
@@ -22,7 +22,7 @@ def name_sample(shard: int, number: int) -> str:
     return f"{{{lab.TAGS[shard][number % len(lab.TAGS[shard])]}}}sm{number:05}"
 
 
-class SampleScene(LedgerScene):
+class SampleTestbed(LedgerTestbed):
     """Each shard begins with `samples` keys. Each of them is changed or deleted at most once."""
 
     def __init__(self, folder: Path, server: str, persistence: str, shape: Shape, samples: int) -> None:

@@ -1,22 +1,22 @@
-"""One trial of the third deck. It collects facts, and leaves the verdict to judge.py."""
+"""One run that disturbs an operation. It collects facts, and leaves the verdict to judge.py."""
 
 import os
 import signal
 from pathlib import Path
 
 from disturbed.cluster import Cluster
-from disturbed.deck import FAULTS, IMPOSSIBLE, SIGNALS, UNDISTURBED, WRONG_CALLS
 from disturbed.facts import Item
 from disturbed.goal import Goal
 from disturbed.judge import find_way_forward
 from disturbed.process import Process
+from disturbed.scenarios import FAULTS, IMPOSSIBLE, SIGNALS, UNDISTURBED, WRONG_CALLS
 from disturbed.situations import SITUATIONS
 from lab import Json
 from outcome import describe_leftovers, describe_nodes
-from scene import within
+from testbed import within
 
 
-class Trial:
+class Run:
     """Is made when the situation has arisen, and remembers what the calls must not lose."""
 
     def __init__(self, cluster: Cluster, plan: Json) -> None:
@@ -40,7 +40,7 @@ class Trial:
         self.calls.append(process.record)
         return process
 
-    def play(self) -> None:
+    def disturb(self) -> None:
         disturbance = self.plan["disturbance"]
         for step in self.plan["before"] if disturbance == IMPOSSIBLE else []:
             self.cluster.take_step(step)
@@ -154,8 +154,8 @@ class Trial:
         )
 
 
-def run_trial(binary: str, folder: Path, plan: Json) -> Json:
-    """Runs inside the trial's namespaces."""
+def perform_call(binary: str, folder: Path, plan: Json) -> Json:
+    """Runs inside the run's namespaces."""
     cluster, situation = Cluster(folder, plan["server"], plan["shard"], binary), SITUATIONS[plan["situation"]]
     for step in filter(None, situation.steps.split(" ; ") + plan["before"] * (plan["disturbance"] != IMPOSSIBLE)):
         if step.endswith(" earlier"):
@@ -167,6 +167,6 @@ def run_trial(binary: str, folder: Path, plan: Json) -> Json:
     for node in cluster.list_counted():
         cluster.excuse_settings(node)
     cluster.set_by_faults = {entry for entry in cluster.set_by_faults if not entry[1].startswith("repl-diskless")}  # a hold
-    trial = Trial(cluster, plan)
-    trial.play()
-    return trial.conclude()
+    run = Run(cluster, plan)
+    run.disturb()
+    return run.conclude()

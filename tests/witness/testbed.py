@@ -1,4 +1,4 @@
-"""The cluster of a follower's trial: its faults, their undoing, and the facts, found without the exporter."""
+"""The cluster of a follower's run: its faults, their undoing, and the facts, found without the exporter."""
 
 import contextlib
 import itertools
@@ -47,7 +47,7 @@ class Service(NamedTuple):
         return len(self.shards) == len(lab.SLOTS) and not self.is_split
 
 
-class Scene(lab.Lab):
+class Testbed(lab.Lab):
     def __init__(self, folder: Path, server: str, persistence: str, shape: Shape) -> None:
         self.folder, self.server, self.persistence, self.shape = folder, server, persistence, shape
         lab.divide_slots(shape.shards)
@@ -97,7 +97,7 @@ class Scene(lab.Lab):
         lab.ask(connection, "SET", marker, "x")
 
     def audit(self) -> None:
-        """Compares the owners of the slots with the ledger, in a scene that has one."""
+        """Compares the owners of the slots with the ledger, in a testbed that has one."""
 
     def connect(self, node: Node, timeout: float = 1) -> redis.Connection:
         """A connection of the application."""

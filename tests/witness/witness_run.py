@@ -1,4 +1,4 @@
-"""One trial, inside its namespaces: reads a plan on stdin, writes what everybody saw to stdout."""
+"""One run, inside its namespaces: reads a plan on stdin, writes what everybody saw to stdout."""
 
 import concurrent.futures
 import contextlib
@@ -149,7 +149,7 @@ def run_probes(ips: list[str], seed: str) -> list[Json]:
     return [probe.experience(start, time.monotonic()) for probe in probes]
 
 
-def trial(binary: str, folder: pathlib.Path, plan: Json) -> Json:
+def perform(binary: str, folder: pathlib.Path, plan: Json) -> Json:
     lab.enter(folder)
     cluster = lab.Lab(folder, plan["server"], plan["persistence"])
     ips, ids = [node.ip for node in cluster.nodes], {node.id: node.shard for node in cluster.nodes}
@@ -214,5 +214,5 @@ def trial(binary: str, folder: pathlib.Path, plan: Json) -> Json:
 
 
 if __name__ == "__main__":
-    print(json.dumps(trial(sys.argv[1], pathlib.Path(sys.argv[2]), json.load(sys.stdin))), flush=True)
+    print(json.dumps(perform(sys.argv[1], pathlib.Path(sys.argv[2]), json.load(sys.stdin))), flush=True)
     os._exit(0)  # without waiting for requests that hang

@@ -1,4 +1,4 @@
-"""The cards of operations.txt and obstacles.txt, and what the seed makes of them."""
+"""The scenarios of operations.txt and obstacles.txt, and what the seed makes of them."""
 
 import random
 import re
@@ -23,10 +23,10 @@ REPETITIONS = ("twice", "together")
 WRONG_CALLS = ("wrong-node", "wrong-cluster", "old")
 
 
-def plan_third(dice: random.Random, number: int, deck: list[list[str]]) -> Json:
-    """The next card of the shuffled deck."""
-    card = [re.sub(r"\[(.*?)\]", lambda match: dice.choice(match[1].split(",")), cell) for cell in deck[number % len(deck)]]
-    situation, disturbance, detail, steps = [*card, "", ""][:4]
+def plan_call(dice: random.Random, number: int, suite: list[list[str]]) -> Json:
+    """The next scenario of the shuffled suite."""
+    scenario = [re.sub(r"\[(.*?)\]", lambda match: dice.choice(match[1].split(",")), cell) for cell in suite[number % len(suite)]]
+    situation, disturbance, detail, steps = [*scenario, "", ""][:4]
     if disturbance not in (UNDISTURBED, IMPOSSIBLE, *SIGNALS, *FAULTS, *REPETITIONS, *WRONG_CALLS):
         raise ValueError(f"unknown disturbance {disturbance}")
     words = detail if disturbance in WRONG_CALLS else SITUATIONS[situation].words
