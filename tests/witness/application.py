@@ -18,6 +18,7 @@ from lab import PASSWORD, PORT, TAGS, Json, ask, background, slot, until
 
 TIMEOUT, SLOW = 1.0, 0.25
 # The kinds of requests of each application, a second and shard.
+# Pooled connections keep their slot table. So a wrong announced address affects only `fresh`, which opens a new connection.
 APPLICATIONS: dict[str, dict[str, float]] = {
     "mixed": dict(read=8, write=4, large=1, script=1.5, function=1.5, multi=1.5, pubsub=1.5, fresh=1.5),
     "single-keys": dict(read=12, store=8),

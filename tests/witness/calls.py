@@ -95,6 +95,13 @@ class Call:
         return self.operation == "release" or (self.operation == "set" and self.arguments[:2] in usual)
 
     def is_refusal_right(self) -> bool:
+        """Whether `repair` had to refuse. That is so only in these cases:
+
+        - `set cluster-require-full-coverage yes` finds slots that are not served.
+        - `hold` finds a replica.
+        - The call needs a dead host, or the node id of a lost volume.
+        - `promote` finds a replica without keys. With --primary-is-emptied, the replica has no more keys than its primary.
+        """
         if self.operation == "set" and self.arguments[:2] == ["cluster-require-full-coverage", "yes"]:
             return not self.testbed.service().is_complete()
         if self.operation == "hold" and self.nodes and all(map(self.testbed.replies, self.nodes)):

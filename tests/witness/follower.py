@@ -77,7 +77,7 @@ def cause_faults(binary: str, folder: Path, plan: Json) -> SampleTestbed:
 
 
 def perform(binary: str, folder: Path, plan: Json) -> Json:
-    """Runs inside the run's namespaces. A control has no rounds."""
+    """Performs one run inside its namespaces. A control has no rounds."""
     if is_single_call(plan):
         return perform_call(binary, folder, plan)
     testbed = cause_faults(binary, folder, plan)

@@ -223,7 +223,11 @@ def is_plain(record: Json) -> bool:
 
 
 def summarize(records: list[Json]) -> bool:
-    """Prints the totals, and returns whether they are good enough."""
+    """Prints the totals, and returns whether they are good enough.
+
+    The true unserved time is the time in which the requests of a shard failed while an exporter ran, as the mean of the shards.
+    A fault that only cuts off or locks out the exporter is judged by its unserved time alone.
+    """
     unserved = [verdict for verdict in map(judge_unserved, records) if verdict is not None]
     print(f"unserved times {len(unserved)}, right {sum(unserved)}")
     records = [record for record in records if not FAULTS[record["name"]].is_harmless]

@@ -1,4 +1,7 @@
-"""Compares what the application experienced with what the exporter said."""
+"""Compares what the application experienced with what the exporter said.
+
+The measured share of failures counts requests. The share that the exporter states counts commands.
+"""
 
 import collections
 import statistics

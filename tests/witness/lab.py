@@ -1,4 +1,4 @@
-"""The servers of one run and what can be done to them. Runs only inside the run's own namespaces."""
+"""The servers of one run and what can be done to them. Works only inside the run's own namespaces."""
 
 import binascii
 import contextlib

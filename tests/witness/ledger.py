@@ -1,4 +1,10 @@
-"""What an application has written, and what was found in its place. It needs no servers."""
+"""What an application has written, and what was found in its place. It needs no servers.
+
+- lost writes: An acknowledged key was missing on its owner at some time, even if a step has restored it since.
+- old values: A key had an earlier value than the acknowledged value.
+- unknown outcomes: A request got no reply, and the owner lacked its effect. Both states of that key are right.
+- deleted keys back: A key existed after its deletion was acknowledged.
+"""
 
 import threading
 from collections import Counter

@@ -1,4 +1,9 @@
-"""A literal, tired operator: does what the keys of the steps ask for, and thinks no further."""
+"""A literal, tired operator: does what the keys of the steps ask for, and thinks no further.
+
+It follows `action`, `nodes`, `commands` and `must_succeed`. It ends a list when a step that must succeed fails, and runs no
+command that is a choice. For BACKUP_HOST, it starts a temporary server from each copy that has missing markers. For NEW_HOST,
+it starts an empty server. It has no backup unless the scenario makes one.
+"""
 
 import json
 import re

@@ -32,7 +32,11 @@ def describe_nodes(testbed: Testbed) -> list[str]:
 
 
 class Outcome:
-    """Is made after the faults, and remembers what the steps must not lose."""
+    """Is made after the faults, and remembers what the steps must not lose.
+
+    A marker counts if it is in the memory or the files of a living host now. A copy is a directory that a step asked for, or a
+    file of `repair` that a command or its output has named.
+    """
 
     def __init__(self, operator: Operator, is_ordinary: bool = False) -> None:
         self.operator, self.testbed, self.is_ordinary = operator, operator.testbed, is_ordinary

@@ -18,7 +18,7 @@ class Shape:
     tls_bus: int = 0  # 1: TLS among the nodes, and a plain port for clients
     timeout: int = 5000  # cluster-node-timeout
     full_coverage: str = "yes"
-    keys: int = 0  # of 1 kB on each shard, next to the markers
+    keys: int = 0  # of 1 kB on each shard, next to the markers; they compress well
     cache: int = 0  # 1: allkeys-lru
     names: int = 0  # 1: the seeds are host names
     moves: int = 0  # 1: a server that the operator starts gets a new address, as a pod does

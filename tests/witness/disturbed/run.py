@@ -155,7 +155,7 @@ class Run:
 
 
 def perform_call(binary: str, folder: Path, plan: Json) -> Json:
-    """Runs inside the run's namespaces."""
+    """Performs one run inside its namespaces."""
     cluster, situation = Cluster(folder, plan["server"], plan["shard"], binary), SITUATIONS[plan["situation"]]
     for step in filter(None, situation.steps.split(" ; ") + plan["before"] * (plan["disturbance"] != IMPOSSIBLE)):
         if step.endswith(" earlier"):

@@ -11,16 +11,16 @@ UNDISTURBED, IMPOSSIBLE = "none", "impossible"
 SIGNALS = ("SIGINT", "SIGTERM", "SIGHUP")
 # What happens to the victim while the call is stopped. `run N` lets the call go on for N seconds in between.
 FAULTS = {
-    "crash": "crash",
-    "restart": "restart",
+    "crash": "crash",  # it returns with its AOF after the call
+    "restart": "restart",  # it returns at once, without any keys
     "failover": "failover",
     "flush": "flush",
     "freeze": "down freeze ; run 7",
     "lag": "lag ; add 20 ; run 7",
     "lag-crash": "lag ; run 3 ; crash",
 }
-REPETITIONS = ("twice", "together")
-WRONG_CALLS = ("wrong-node", "wrong-cluster", "old")
+REPETITIONS = ("twice", "together")  # the same command runs again after the call, or while the call is stopped
+WRONG_CALLS = ("wrong-node", "wrong-cluster", "old")  # old: the situation has moved on
 
 
 def plan_call(dice: random.Random, number: int, suite: list[list[str]]) -> Json:
