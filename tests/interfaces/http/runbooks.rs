@@ -10,13 +10,17 @@ use crate::common::real_servers::await_that;
 use crate::common::simulated_cluster::Cluster;
 use crate::common::tools::files;
 
-/// The names that the code gives to nodes and values in templates.
+/// The names that the code gives to nodes and values in templates. The constant of a role has the name of that role.
 fn list_placeholders() -> BTreeSet<String> {
     let mut names = BTreeSet::new();
     for file in files("src").iter().filter(|file| file.ends_with(".rs")) {
         let code = std::fs::read_to_string(file).unwrap();
         for call in ["with_nodes(\"", "with_servers(\"", "with_word(\"", "with_words(\""] {
             names.extend(code.split(call).skip(1).map(|rest| rest.split('"').next().unwrap().to_owned()));
+        }
+        for line in code.lines().filter(|line| line.contains("const ")) {
+            let name = line.split('"').nth(1).filter(|name| line.contains(&format!("const {name}: &str")));
+            names.extend(name.map(str::to_owned));
         }
     }
     names
