@@ -102,16 +102,16 @@ managed: ## watch real clusters through proxies that answer like ElastiCache, Me
 	@scripts/setup
 	MANAGED=$${MANAGED:-full} $(CARGO) test --locked --test long_runs managed_services
 
-trial_arguments = $(if $(SEED),--seed $(SEED)) $(if $(TRIALS),--trials $(TRIALS)) $(if $(JOBS),--jobs $(JOBS)) $(ARGS)
+run_arguments = $(if $(SEED),--seed $(SEED)) $(if $(RUNS)$(TRIALS),--runs $(or $(RUNS),$(TRIALS))) $(if $(JOBS),--jobs $(JOBS)) $(ARGS)
 
-witness: ## test whether the exporter reports what hurts a real application: SEED, TRIALS, JOBS, ARGS; needs root or sudo
-	@CARGO="$(CARGO)" scripts/witness witness $(trial_arguments)
+witness: ## test whether the exporter reports what hurts a real application: SEED, RUNS, JOBS, ARGS; needs root or sudo
+	@CARGO="$(CARGO)" scripts/witness witness $(run_arguments)
 
-follower: ## test whether the printed steps repair real clusters without harm: SEED, TRIALS, JOBS, ARGS; needs root or sudo
-	@CARGO="$(CARGO)" scripts/witness follower $(trial_arguments)
+follower: ## test whether the printed steps repair real clusters without harm: SEED, RUNS, JOBS, ARGS; needs root or sudo
+	@CARGO="$(CARGO)" scripts/witness follower $(run_arguments)
 
 incidents: ## test whether the records of incidents agree with what a real client saw: SEED, JOBS, ARGS; needs root or sudo
-	@CARGO="$(CARGO)" scripts/witness incidents $(trial_arguments)
+	@CARGO="$(CARGO)" scripts/witness incidents $(run_arguments)
 
 healthy-day: ## test that a healthy day of MINUTES=40 is silent, on Redis and Valkey: SERVER, ARGS; needs root or sudo
 	@CARGO="$(CARGO)" scripts/witness healthy_day $(if $(SERVER),--server $(SERVER)) $(if $(MINUTES),--minutes $(MINUTES)) $(ARGS)

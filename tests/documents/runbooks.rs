@@ -134,6 +134,22 @@ fn checks_and_runbooks_name_the_same_situations() {
 }
 
 #[test]
+fn every_procedure_has_a_scenario_on_real_servers() {
+    // `make test-chart` follows the first two, and `tests/long_runs/campaign/advice/` the last.
+    const TESTED_ELSEWHERE: [&str; 3] = ["find-missing-pods", "attach-a-new-pod", "hand-over"];
+    let options =
+        include_str!("../witness/procedures.txt").split(' ').filter_map(|word| word.strip_prefix("covers="));
+    let covered = BTreeSet::from_iter(options.flat_map(|names| names.split(',')).chain(TESTED_ELSEWHERE));
+    let templates = include_str!("../../src/diagnosis/advice/procedures.steps.md");
+    let procedures = Vec::from_iter(templates.split("\n## ").filter(|section| section.contains("\n1. ")));
+    assert!(!procedures.is_empty());
+    for section in procedures {
+        let name = section.lines().next().unwrap().to_lowercase().replace(' ', "-");
+        assert!(covered.contains(&*name), "no line of tests/witness/procedures.txt covers {name}");
+    }
+}
+
+#[test]
 fn dangerous_commands_have_a_caution_and_none_shows_a_password() {
     for line in CHECKS.iter().map(|check| check.runbook).chain([PROCEDURES_PAGE]).flat_map(str::lines) {
         let Some(command) = line.trim_start().strip_prefix("$ ") else { continue };
