@@ -37,7 +37,7 @@ mod terminal;
 mod topology;
 mod wait;
 
-use futures_util::future::join_all;
+use futures_util::future::{LocalBoxFuture, join_all};
 use itertools::Itertools;
 use secrecy::SecretString;
 use tokio::signal::unix::{SignalKind, signal};
@@ -58,7 +58,17 @@ use session::{Session, SharedRun};
 use terminal::Terminal;
 
 /// Runs an operation, and returns the exit code. `password` is that of the environment.
-pub async fn run(command: &Repair, sources: &Sources, password: Option<SecretString>) -> u8 {
+///
+/// The future is boxed, because the crate that awaits it would otherwise compile all operations a second time.
+pub fn run<'a>(
+    command: &'a Repair,
+    sources: &'a Sources,
+    password: Option<SecretString>,
+) -> LocalBoxFuture<'a, u8> {
+    Box::pin(run_command(command, sources, password))
+}
+
+async fn run_command(command: &Repair, sources: &Sources, password: Option<SecretString>) -> u8 {
     let terminal = Terminal::new(command);
     let calls = match command.split() {
         Ok(calls) => calls,
