@@ -93,7 +93,7 @@ pub fn log_panics() {
     ));
 }
 
-/// Selects the messages of this crate from `level` on, and those of other crates.
+/// Selects the messages of the exporter from `level` on, and those of other crates.
 fn select_messages(level: Level) -> Targets {
     let others = Targets::new().with_default(LevelFilter::WARN).with_target(HTTP2_CRATE, LevelFilter::ERROR);
     others.with_target(CRATE, level).with_target(INTERNAL_CRATES, level)
