@@ -84,7 +84,7 @@ campaign: ## test every fault, its notifications and every procedure on real clu
 	CAMPAIGN=full $(CARGO) test --locked --test long_runs campaign -- --test-threads 1 --include-ignored --skip detection::
 	CAMPAIGN=full $(CARGO) test --locked --test long_runs paging_chain
 	ulimit -n 4096 && CAMPAIGN=full $(CARGO) test --locked --release --test long_runs owner_pages -- --include-ignored --nocapture
-	CARGO="$(CARGO)" scripts/witness follower --suite procedures regressions obstacles $(if $(SEED),--seed $(SEED)) $(if $(JOBS),--jobs $(JOBS))
+	CARGO="$(CARGO)" scripts/witness follower --suite procedures regressions obstacles --every-server $(if $(SEED),--seed $(SEED)) $(if $(JOBS),--jobs $(JOBS))
 
 soak: ## run for SOAK_MINUTES=60 with a real cluster, faults, scrapers and slow clients; look for leaks
 	@scripts/setup

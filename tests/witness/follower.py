@@ -42,6 +42,7 @@ PLAIN_FAULT = re.compile(r"\bdown (?!dead)")  # a start, SIGCONT or a repair of 
 HARMS = {"HARM", "WORSE", "REVIVED", "LOSS", "FALSE-SUCCESS"}
 PASSES = {"REPAIRED", "PASSED", "ANNOUNCED"}
 STRICT = ("regressions", "procedures", "obstacles")  # each of their runs must pass
+FOR_EVERY_SERVER = ("procedures", "obstacles")  # no scenario of these needs a certain server
 # Each suite is the table NAME.txt. The suite with the longest runs comes first.
 SUITES = ("copies", "faults", "situations", "operations", "zones", *STRICT)
 ALIASES = dict(first="faults", second="situations", third="operations")
@@ -162,10 +163,13 @@ def list_plans(name: str, args: argparse.Namespace) -> list[Json]:
     suite = [row for row in rows(f"{name}.txt", "|") for _ in range(1 if plan is plan_call else int(row[1]))]
     suite = [variant for row in suite for variant in expand_how(row)]
     random.Random(args.seed).shuffle(suite)
-    return [
+    plans = [
         dict(suite=name, id=f"{args.seed}/{n}", rounds=ROUNDS) | plan(random.Random(f"{args.seed}/{n}"), n, suite)
         for n in args.again or range(args.runs or len(suite))
     ]
+    if args.every_server and name in FOR_EVERY_SERVER:
+        return [dict(it, server=server) for it in plans for server in SERVERS]
+    return plans
 
 
 def is_selected(plan: Json, args: argparse.Namespace) -> bool:
@@ -316,6 +320,7 @@ def main() -> bool:
     parser.add_argument(
         "--only", metavar="PATTERN", default="", help="only the runs whose scenario or first fault has such a name"
     )
+    parser.add_argument("--every-server", action="store_true", help=f"run {' and '.join(FOR_EVERY_SERVER)} on each server")
     parser.add_argument("--jobs", type=int, default=4, help="runs side by side, each with its control (4)")
     parser.add_argument("--out", default=os.devnull, help="append the records to this file, one JSON line each")
     parser.add_argument("--read", type=argparse.FileType(), help="judge such a file instead of starting servers")
