@@ -1,8 +1,8 @@
 //! Compares the counters in two replies of a node: whether they are from the same process, and by how much a counter has grown.
 //! The section *Counters* of docs/development/architecture.md has the rules for restarts, missed polls and `CONFIG RESETSTAT`.
 //!
-//! A tracker keeps its counters in [`Readings`]. A check compares with the previous reply through `PreviousPoll`. Both give a
-//! [`Span`], which computes the growth.
+//! A tracker keeps its counters in `Readings`. A check compares with the previous reply through `PreviousPoll`. Both give a
+//! `Span`, which computes the growth.
 
 mod growth;
 mod process;

@@ -17,7 +17,7 @@ pub struct LastReplies(BTreeMap<NodeId, (Arc<NodeSnapshot>, bool)>);
 
 impl LastReplies {
     /// Pairs the members of a view with their previous replies. A reply is dropped when its node has missed more than one
-    /// poll, and has been silent for longer than [`RATE_WINDOW`]. What the counters show since then need not be recent.
+    /// poll, and has been silent for longer than `RATE_WINDOW`. What the counters show since then need not be recent.
     pub fn find_previous_poll(&mut self, view: &ClusterView, last: Option<Arc<ClusterView>>) -> PreviousPoll {
         let mut silent = std::mem::take(&mut self.0);
         let Some(last) = last else { return PreviousPoll::default() };

@@ -12,7 +12,7 @@
 
 /// Parts of the fault campaign.
 #[path = "../long_runs/campaign"]
-#[allow(dead_code, reason = "the test program `release` uses all")]
+#[allow(dead_code, reason = "the test program `long_runs` uses all")]
 mod campaign {
     pub(crate) mod bus;
     pub(crate) mod load;
@@ -22,7 +22,7 @@ mod campaign {
 mod common;
 mod daemon_events;
 #[path = "../long_runs/managed_services"]
-#[allow(dead_code, reason = "the test program `release` uses all")]
+#[allow(dead_code, reason = "the test program `long_runs` uses all")]
 mod managed_services {
     mod profile;
 }

@@ -145,7 +145,7 @@ pub struct TimeUse {
     pub busy: Busy,
     /// The shares in the order of [`Activity::ALL`]. They do not overlap.
     pub(crate) activities: [f64; Activity::ALL.len()],
-    /// The commands that take most time, at most [`TimeUse::MAX_COMMANDS`], in that order. Commands that are no requests, such as
+    /// The commands that take most time, at most `TimeUse::MAX_COMMANDS`, in that order. Commands that are no requests, such as
     /// those of this exporter, are only listed if they take a notable share.
     pub commands: Vec<CommandTime>,
     pub traffic: Traffic,

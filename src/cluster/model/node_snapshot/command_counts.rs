@@ -11,7 +11,7 @@ const PREFIX: &str = "cmdstat_";
 /// Stands for a field that a line lacks. An `Option` for each field would double the memory.
 const MISSING: u64 = u64::MAX;
 
-/// A field in the line of a command, in the order of [`CallCounts::parse`].
+/// A field in the line of a command, in the order of `CallCounts::parse`.
 #[derive(Clone, Copy, Debug)]
 pub enum CallField {
     /// `calls`: those that ran, with or without an error.

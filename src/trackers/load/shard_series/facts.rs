@@ -123,7 +123,7 @@ impl ShardSeries {
         time.0 / (STEP_SECONDS * 1_000_000)
     }
 
-    /// Number of steps since the first poll, up to [`MAX_STEPS`].
+    /// Number of steps since the first poll, up to `MAX_STEPS`.
     pub fn count_steps(&self) -> usize {
         self.finished.len() + 1
     }
