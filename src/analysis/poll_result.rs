@@ -30,7 +30,6 @@ use crate::model::slots::{SLOT_COUNT, SlotSet};
 use crate::model::time::{MonotonicTime, OwnPause, WallClock};
 use crate::parse::{self, ParseCache};
 use crate::trackers::HistorySummary;
-#[doc(hidden)]
 pub use released::{OtherClusterIds, run_checks, view_from_replies};
 
 /// Settings of one cluster that parsing and checks need.

@@ -13,7 +13,6 @@ use std::path::PathBuf;
 use clap::{Arg, Args, Command, CommandFactory, Parser};
 
 use crate::config::Sources;
-#[doc(hidden)]
 pub use completions::{CompletedShell, write_completions};
 pub use export::Export;
 #[doc(hidden)]

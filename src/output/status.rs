@@ -20,41 +20,29 @@ pub use terminal::markdown::render_plain_text;
 
 /// The report of the command `check`.
 pub mod check_report {
-    #[doc(hidden)]
-    pub use crate::status::facts::verdict::compute_paste_verdict;
-    pub use crate::status::facts::verdict::{Verdict, compute_verdict, worst_verdict};
-    #[doc(hidden)]
-    pub use crate::status::json::check_report::add_labels;
-    pub use crate::status::json::check_report::render_json;
-    #[doc(hidden)]
+    pub use crate::status::facts::verdict::{Verdict, compute_paste_verdict, compute_verdict, worst_verdict};
+    pub use crate::status::json::check_report::{add_labels, render_json};
     pub use crate::status::json::paste::render_paste_json;
     pub use crate::status::terminal::check_report::{TextOptions, render_text};
-    #[doc(hidden)]
     pub use crate::status::terminal::paste::render_paste_text;
 }
 
 /// What `plan rebalance` and `plan drain` print.
 pub mod move_plan {
     pub use crate::status::json::move_plan::{render_json, render_missing_plan};
-    pub use crate::status::terminal::move_plan::render_text;
-    #[doc(hidden)]
-    pub use crate::status::terminal::move_plan::render_text_with_names;
+    pub use crate::status::terminal::move_plan::{render_text, render_text_with_names};
 }
 
 /// What `plan restart` prints.
 pub mod restart_plan {
-    pub use crate::status::json::restart_plan::render_json;
-    #[doc(hidden)]
-    pub use crate::status::json::restart_plan::render_json_with_names;
+    pub use crate::status::json::restart_plan::{render_json, render_json_with_names};
     pub use crate::status::terminal::restart_plan::{render_next_step, render_text};
 }
 
 /// Whether nodes may be stopped: what `ok-to-stop` prints, and what its route returns.
 pub mod stop_answer {
     pub use crate::status::json::stop_answer::render_json;
-    pub use crate::status::terminal::stop_answer::render_text;
-    #[doc(hidden)]
-    pub use crate::status::terminal::stop_answer::{add_host_names, render_text_with_names};
+    pub use crate::status::terminal::stop_answer::{add_host_names, render_text, render_text_with_names};
 }
 
 use std::sync::Arc;

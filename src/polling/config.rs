@@ -51,12 +51,10 @@ pub use credentials::{Credentials, PasswordProgram, Secret, decode_secret, find_
 pub use errors::ConfigErrors;
 pub use paths::describe_path;
 pub use redis_exporter::convert_redis_exporter;
-#[doc(hidden)]
 pub use selection::load_selected;
 pub use sharding::ExporterShard;
 pub use sources::{PREFIX, Sources};
 
-#[doc(hidden)]
 pub use credentials::strip_newline;
 
 /// Reads and validates the configuration. To reload is to call it again with the same sources.

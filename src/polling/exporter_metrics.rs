@@ -17,7 +17,6 @@ use prometheus_client::registry::Registry;
 use crate::metrics::{ExpositionFormat, SeriesSet};
 use crate::model::errors::QueryError;
 use crate::model::time::{MonotonicTime, WallClock};
-#[doc(hidden)]
 pub use released::OpenConnection;
 
 /// The exporter's metrics about itself.

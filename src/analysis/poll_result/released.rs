@@ -13,9 +13,11 @@ use crate::parse::ParseCache;
 use crate::poll_result::{AnalysisSettings, PollResult, Snapshots, analyze_snapshots, parse_all_nodes};
 
 /// Node ids of the other configured clusters, by cluster.
+#[doc(hidden)]
 pub type OtherClusterIds = [(Arc<str>, Arc<BTreeSet<NodeId>>)];
 
 /// Parses replies and joins them into one view. The other arguments are those of [`build_view`].
+#[doc(hidden)]
 pub fn view_from_replies(
     settings: &AnalysisSettings,
     replies: &[Replies],
@@ -30,6 +32,7 @@ pub fn view_from_replies(
 }
 
 /// Adds a view to the history and runs all enabled checks on it.
+#[doc(hidden)]
 pub fn run_checks(
     settings: &AnalysisSettings,
     view: ClusterView,

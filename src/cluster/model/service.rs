@@ -8,7 +8,6 @@ mod released;
 pub(crate) mod replacements;
 mod table;
 
-#[doc(hidden)]
 pub use released::{Action, find_action};
 pub use replacements::Replacement;
 pub use table::{SELF_HOSTED, SERVICES};

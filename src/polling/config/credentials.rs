@@ -50,6 +50,7 @@ pub fn decode_secret(bytes: Vec<u8>) -> Option<SecretString> {
 }
 
 /// Removes one line end from the end of a secret.
+#[doc(hidden)]
 pub fn strip_newline(text: &SecretString) -> SecretString {
     let line = text.expose_secret();
     let line = line.strip_suffix('\n').unwrap_or(line);

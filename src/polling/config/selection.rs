@@ -10,6 +10,7 @@ use crate::model::units::quote_value;
 ///
 /// # Errors
 /// Those of [`load`], or the file has no such cluster.
+#[doc(hidden)]
 pub fn load_selected(sources: &Sources) -> Result<Config, ConfigErrors> {
     let mut whole_file = sources.clone().without_sharding();
     let name = whole_file.flags.remove("--cluster.name");

@@ -7,6 +7,7 @@ use crate::exporter_metrics::{ClusterCounters, ExporterMetrics};
 use crate::model::time::MonotonicTime;
 
 /// Counts an HTTP connection as open until it is dropped.
+#[doc(hidden)]
 pub type OpenConnection = Arc<()>;
 
 #[doc(hidden)]

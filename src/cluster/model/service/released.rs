@@ -5,6 +5,7 @@ use crate::model::service::{Instruction, Service};
 
 /// The rows of the table of actions, in its order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[doc(hidden)]
 pub enum Action {
     /// Changes a setting.
     ChangeSetting,
@@ -38,6 +39,7 @@ impl Action {
 }
 
 /// The action that a command of the runbooks is for.
+#[doc(hidden)]
 pub fn find_action(command: &str) -> Option<Action> {
     let (_, row) = find_row(command)?;
     Action::ALL.into_iter().find(|action| action.as_str() == row.name)

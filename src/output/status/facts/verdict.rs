@@ -46,6 +46,7 @@ pub fn compute_verdict(result: &PollResult) -> Verdict {
 
 /// Returns the verdict. It is about the text: checks that need more than the text do not count. What the text shows counts even if
 /// it is inconclusive, because most texts leave something open.
+#[doc(hidden)]
 pub fn compute_paste_verdict(paste: &PasteResult) -> Verdict {
     match decide_verdict(&paste.result, false) {
         Verdict::Ok if paste.is_inconclusive => Verdict::Unknown,

@@ -8,6 +8,7 @@ use crate::status::facts::verdict::compute_paste_verdict;
 use crate::status::facts::words::describe_skip_reason;
 
 /// Returns the report as JSON: that of a live cluster, with the key `paste`.
+#[doc(hidden)]
 pub fn render_paste_json(paste: &PasteResult) -> Json {
     let mut replies = Vec::new();
     for JudgedReply { lines, kind, node, is_node_known } in &paste.replies {

@@ -18,6 +18,7 @@ pub fn render_json(cluster: &str, plan: &RestartPlan) -> Json {
 }
 
 /// The same, and each step has the `names` of the pods or hosts of its nodes.
+#[doc(hidden)]
 pub fn render_json_with_names(cluster: &str, plan: &RestartPlan, view: &ClusterView) -> Json {
     let mut json = render_json(cluster, plan);
     for step in json["steps"].as_array_mut().into_iter().flatten() {

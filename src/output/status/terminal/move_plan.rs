@@ -18,6 +18,7 @@ pub fn render_text(cluster: &str, plan: &MovePlan) -> String {
 }
 
 /// The same with the names of the pods or hosts in this view.
+#[doc(hidden)]
 pub fn render_text_with_names(cluster: &str, plan: &MovePlan, view: &ClusterView) -> String {
     write_to_string(|out| write_plan(out, cluster, plan, view))
 }

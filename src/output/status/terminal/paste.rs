@@ -19,6 +19,7 @@ use crate::status::facts::words::describe_skip_reason;
 const MAX_LISTED: usize = 12;
 
 /// Returns the report as text.
+#[doc(hidden)]
 pub fn render_paste_text(paste: &PasteResult, options: &TextOptions) -> String {
     write_to_string(|out| {
         let (result, verdict) = (&paste.result, compute_paste_verdict(paste));

@@ -15,12 +15,14 @@ pub fn render_text(cluster: &str, answer: &StopAnswer) -> String {
 }
 
 /// The same with the names of the nodes, and with the handovers as calls of `repair` if the nodes run in containers.
+#[doc(hidden)]
 pub fn render_text_with_names(cluster: &str, answer: &StopAnswer, view: &ClusterView) -> String {
     let repairs = list_named_handovers(answer, view);
     add_host_names(&write_to_string(|out| write_answer(out, cluster, answer, &repairs)), view)
 }
 
 /// Adds the names of the nodes to the text of an answer or a plan, except to its commands.
+#[doc(hidden)]
 pub fn add_host_names(text: &str, view: &ClusterView) -> String {
     let mut named = String::new();
     for line in text.lines() {

@@ -13,7 +13,9 @@ use syn::{
     Attribute, Fields, GenericArgument, ImplItem, Item, ItemImpl, ItemUse, PathArguments, Type, Visibility,
 };
 
-use super::modules::{ItemPath, Modules, append, describe_item, has_attribute, list_arguments, list_imports};
+use super::modules::{
+    INTERNAL, ItemPath, Modules, append, describe_item, has_attribute, list_arguments, list_imports,
+};
 
 struct Listing<'a> {
     modules: &'a Modules,
@@ -43,7 +45,7 @@ impl Listing<'_> {
                 (_, Some((name, visibility, attributes))) if is_public(visibility, attributes) => {
                     self.add_item(item, append(module, name), &format!("{prefix}{name}"));
                 }
-                (Item::Use(declaration), _) if is_public(&declaration.vis, &declaration.attrs) => {
+                (Item::Use(declaration), _) if is_public_reexport(module, declaration) => {
                     self.add_reexports(module, declaration, prefix);
                 }
                 // The only macro that defines public items. Their rows begin with `pub CONSTANT =`.
@@ -180,6 +182,12 @@ fn list_names(path: &syn::Path) -> ItemPath {
 
 fn is_public(visibility: &Visibility, attributes: &[Attribute]) -> bool {
     matches!(visibility, Visibility::Public(_)) && !is_hidden(attributes)
+}
+
+/// In a module of another crate, rustdoc shows a re-export although it is hidden. There, only the definition can hide an item.
+fn is_public_reexport(module: &[String], declaration: &ItemUse) -> bool {
+    let is_internal = module.first().is_some_and(|name| name.starts_with(INTERNAL));
+    is_public(&declaration.vis, if is_internal { &[] } else { &declaration.attrs })
 }
 
 fn is_hidden(attributes: &[Attribute]) -> bool {

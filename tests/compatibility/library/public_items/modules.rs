@@ -10,7 +10,7 @@ use syn::{Attribute, Ident, Item, UseTree, Visibility};
 pub(super) type ItemPath = Vec<String>;
 
 /// What the name of an internal crate has before the name of its folder.
-const INTERNAL: &str = "rce_";
+pub(super) const INTERNAL: &str = "rce_";
 
 /// How many `use` declarations are followed in a row. Modules may import each other with `*`.
 const MAX_DEPTH: usize = 8;
