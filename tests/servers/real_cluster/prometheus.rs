@@ -97,6 +97,8 @@ fn queries_of_the_four_signals_work_with_a_pair_and_a_blind_exporter() {
         panic!("each query of the page needs a test");
     };
     let cluster = Cluster::of(3, 1).node_timeout_ms(3000).boot();
+    // On a busy machine, the script below can outlast the node timeout. A failover would end both the lag and the fragmentation.
+    cluster.all(&["CONFIG", "SET", "cluster-replica-no-failover", "yes"]);
     let seeds = [cluster.primary(0), cluster.primary(1), &format!("127.0.0.1:{}", free_port())];
     let exporters = seeds.map(|seed| Exporter::start(&[seed]));
     let prometheus =
