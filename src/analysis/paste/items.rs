@@ -16,6 +16,7 @@ use crate::model::slots::SLOT_COUNT;
 use crate::parse;
 pub(super) use origins::{Origin, build_name};
 pub(super) use statements::Statement;
+use wrapped_rows::SlotOwners;
 
 /// The port that is shown for a node whose port is not in the text.
 pub(super) const DEFAULT_PORT: u16 = 6379;
@@ -63,14 +64,16 @@ pub(super) enum Item {
 
 /// Finds the items of a text, and passes each to `add` with the number of its line, until `add` ends the search.
 pub(super) fn find_items(text: &str, add: impl FnMut(usize, Item) -> ControlFlow<()>) {
-    scan_lines(wrapped_rows::join_lines(text, wrapped_rows::find_width(text)), add);
+    let (width, owners) = wrapped_rows::find_width(text);
+    scan_lines(wrapped_rows::join_lines(text, width), Some(owners), add);
 }
 
 fn scan_lines<'t>(
     lines: impl Iterator<Item = (usize, Cow<'t, str>)>,
+    owners: Option<SlotOwners>,
     add: impl FnMut(usize, Item) -> ControlFlow<()>,
 ) {
-    let mut scanner = Scanner { add, is_ended: false, row: Vec::new(), row_line: 0 };
+    let mut scanner = Scanner { add, owners, is_ended: false, row: Vec::new(), row_line: 0 };
     for (number, line) in lines {
         clean_line(&line).split('\n').for_each(|line| scanner.scan_line(number, line));
         if scanner.is_ended {
@@ -82,6 +85,8 @@ fn scan_lines<'t>(
 
 struct Scanner<F> {
     add: F,
+    /// `None` while they are being found. No line of mere numbers continues a row then.
+    owners: Option<SlotOwners>,
     /// Whether `add` wants no more items.
     is_ended: bool,
     /// The words of the row that is being read. It may go on in the next line.
@@ -132,9 +137,16 @@ impl<F: FnMut(usize, Item) -> ControlFlow<()>> Scanner<F> {
     fn is_continued_by(&self, words: &[&str]) -> bool {
         let Some(first) = words.first().filter(|_| !self.row.is_empty()) else { return false };
         if self.row.len() >= COLUMNS {
-            return words.iter().all(|word| is_slots(word));
+            return words.iter().all(|word| is_slots(word))
+                && !words.iter().all(|word| self.is_stray_number(word));
         }
         has_flag(first) || is_link_state(first) || first.chars().all(|c| c.is_ascii_hexdigit() || c == '-')
+    }
+
+    /// Whether a word is a number that cannot be a slot of the row, such as the reply to another command.
+    fn is_stray_number(&self, word: &str) -> bool {
+        let Ok(number) = word.parse() else { return false };
+        self.owners.as_ref().is_none_or(|owners| owners.has_other_owner(number, &self.row[0]))
     }
 
     /// Adds words to the row. What follows its slots is a remark, or the next item of a text without line ends.
@@ -192,7 +204,9 @@ fn classify(words: &[&str]) -> Vec<Item> {
     if !statements.is_empty() {
         return statements.into_iter().map(Item::Statement).collect();
     }
-    let is_cut_id = words[0].len() >= 8 && words[0].chars().all(|c| c.is_ascii_hexdigit());
+    let is_cut_id = words[0].len() >= 8
+        && words[0].chars().all(|c| c.is_ascii_hexdigit())
+        && words[0].parse::<u64>().is_err();
     let is_end_of_row = words.windows(2).any(|pair| pair[0].parse::<u64>().is_ok() && is_link_state(pair[1]));
     vec![match origins::find_origin(words) {
         _ if is_cut_id || is_end_of_row => Item::DamagedRow,

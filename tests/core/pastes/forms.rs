@@ -120,6 +120,36 @@ fn rows_may_be_wrapped_at_any_column_of_a_terminal() {
 }
 
 #[test]
+fn stray_line_next_to_any_row_changes_no_verdict() {
+    let suspected = ['b', 'c'].map(|node| (node, "master", "master,fail?"));
+    for text in [table('a', &suspected), dead_shard(), table('a', &[])] {
+        let wanted = judge(&text).outline();
+        for stray in [
+            "1",
+            "6379",
+            "16383",
+            "70000",
+            "1700000000",
+            "1 2",
+            "(integer) 1",
+            "OK",
+            "-1",
+            "12:30",
+            "2 nodes",
+        ] {
+            for position in 0..=6 {
+                let mut lines = Vec::from_iter(text.lines());
+                lines.insert(position, stray);
+                let form = lines.join("\n");
+                assert_eq!(judge(&form).outline(), wanted, "{form}");
+            }
+        }
+    }
+    let wrapped = table('a', &[('a', "0-5460", "1-5460"), ('c', "10923-", "\n0\n10923-")]);
+    judge(&wrapped).assert_outline("ok");
+}
+
+#[test]
 fn skipped_lines_are_named_by_number_and_never_repeated() {
     let text =
         format!("Hello,\nI get cluster_state:fail with hunter2:\n\n{}requirepass hunter2\n", table('a', &[]));

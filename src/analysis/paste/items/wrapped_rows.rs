@@ -1,34 +1,61 @@
 //! Joins the rows of a node table that a terminal has wrapped at its last column, even in the middle of a word.
 
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
 use itertools::Itertools;
 
 use super::origins::is_heading;
 use super::{Item, find_id, scan_lines};
+use crate::model::cluster_nodes::NodeId;
+use crate::model::slots::SlotSet;
 use crate::parse::parse_node_row;
+use crate::paste::MAX_NODES;
 use crate::paste::words::split_words;
 
 /// How much of a text decides its width: more than a table of 2000 nodes. It is read three times, before any limit applies.
 const SAMPLE_BYTES: usize = 512 << 10;
 
-/// The width at which the rows of a text are wrapped. A width counts only if the joined text has more rows or slots: a line that a mail
-/// program has wrapped between two words can have the full width, too.
-pub(super) fn find_width(text: &str) -> Option<usize> {
-    let text = take_sample(text);
-    let rows = text.lines().filter(|line| begins_with_row(line));
-    let longest = rows.map(|line| line.chars().count()).max()?;
-    // A space in the last column is often lost. Of equal results, the last one counts.
-    let widths = [Some(longest + 1), Some(longest), None];
-    widths.into_iter().max_by_key(|width| count_rows_and_slots(text, *width))?
+/// So many slots that other rows have too may be stray numbers, and do not show that rows are wrapped.
+const MAX_STRAY_NUMBERS: u64 = 8;
+
+/// The slots in the rows of a text.
+#[derive(Default)]
+pub(super) struct SlotOwners {
+    rows: usize,
+    /// The slots of all rows, also if several have the same.
+    sum: u64,
+    all: SlotSet,
+    by_node: BTreeMap<NodeId, SlotSet>,
 }
 
-/// The beginning of the first node table and what follows it, in whole lines.
+impl SlotOwners {
+    pub(super) fn has_other_owner(&self, slot: u16, id: &str) -> bool {
+        let own = NodeId::parse(id.as_bytes()).and_then(|id| self.by_node.get(&id));
+        self.all.contains(slot) && !own.is_some_and(|slots| slots.contains(slot))
+    }
+}
+
+/// The width at which the rows of a text are wrapped, and their slots. A width counts only if the joined text has more rows or slots: a
+/// line that a mail program has wrapped between two words can have the full width, too.
+pub(super) fn find_width(text: &str) -> (Option<usize>, SlotOwners) {
+    let text = take_sample(text);
+    let rows = text.lines().filter(|line| begins_with_row(line));
+    let longest = rows.map(|line| line.chars().count()).max();
+    // A space in the last column is often lost. Of equal results, the last one counts.
+    let widths = [longest.map(|it| it + 1), longest, None].into_iter().dedup();
+    let results = widths.map(|width| (width, find_owners(text, width)));
+    results
+        .max_by_key(|(width, it)| (it.rows, it.all.len(), it.sum + width.map_or(MAX_STRAY_NUMBERS, |_| 0)))
+        .unwrap_or_default()
+}
+
+/// The beginning of the first node table and what follows it, in whole lines. If no line begins with a row, that of the text.
 fn take_sample(text: &str) -> &str {
     let before: usize =
         text.split_inclusive('\n').take_while(|line| !begins_with_row(line.trim_end())).map(str::len).sum();
-    let rest = text.get(before..).unwrap_or_default();
+    let rest = text.get(before..).filter(|rest| !rest.is_empty()).unwrap_or(text);
     let end = rest.bytes().enumerate().skip(SAMPLE_BYTES).find(|(_, byte)| *byte == b'\n');
     end.and_then(|(end, _)| rest.get(..end)).unwrap_or(rest)
 }
@@ -68,14 +95,17 @@ fn is_rest_of_row(line: &str) -> bool {
     !words.is_empty() && !is_prompt && !is_heading(&words) && words[0] != "vars" && !begins_with_row(line)
 }
 
-fn count_rows_and_slots(text: &str, width: Option<usize>) -> (usize, u64) {
-    let (mut rows, mut slots) = (0, 0);
-    scan_lines(join_lines(text, width).filter(|(_, line)| !line.is_empty()), |_, item| {
-        if let Item::Row(row) = item {
-            rows += 1;
-            slots += parse_node_row(&row).map_or(0, |row| u64::from(row.slots.len()));
+fn find_owners(text: &str, width: Option<usize>) -> SlotOwners {
+    let mut owners = SlotOwners::default();
+    scan_lines(join_lines(text, width).filter(|(_, line)| !line.is_empty()), None, |_, item| {
+        if let Item::Row(row) = item
+            && let Some(row) = parse_node_row(&row)
+        {
+            (owners.rows, owners.sum) = (owners.rows + 1, owners.sum + u64::from(row.slots.len()));
+            owners.all.insert_all(&row.slots);
+            owners.by_node.entry(row.id).or_default().insert_all(&row.slots);
         }
-        ControlFlow::Continue(())
+        if owners.by_node.len() > MAX_NODES { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
     });
-    (rows, slots)
+    owners
 }
