@@ -7,6 +7,8 @@
 //! | The process was loading its data, or receiving a full sync. | A probe, lack of memory, or a bad file. |
 //! | Its host stopped replying, or the new process has another address or version. | A reboot, a new pod or a deployment. |
 //! | none | A crash, a sudden lack of memory, or a stop on purpose. |
+//!
+//! Growth and forks are no sign in a process that is far from any likely limit.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -29,6 +31,10 @@ const MEMORY_WINDOW: Window = Window { seconds: RATE_WINDOW, spacing: 10.0 };
 /// Growth in that time that is a sign: in bytes, and as a share of the memory.
 const MIN_GROWTH: u64 = 10_000_000;
 const MIN_GROWTH_SHARE: f64 = 0.1;
+
+/// A server does not show the limit of its container. That is hardly below this share of `maxmemory`, or else below so many bytes.
+const MIN_LIMIT_SHARE: f64 = 0.25;
+const MIN_LIMIT: f64 = 50e6;
 
 /// Share of the memory of its host from which a process is likely to be killed.
 const FULL_HOST_SHARE: f64 = 0.8;
@@ -109,8 +115,16 @@ impl WatchedProcess {
             self.sign = Some(RestartSign::Loading);
         } else {
             let sign = self.last_seen.memory.and_then(|memory| self.add_memory(snapshot, memory));
-            self.sign = sign.or(matches!(work, Some(Work::Child(_))).then_some(RestartSign::Fork));
+            let sign = sign.or(matches!(work, Some(Work::Child(_))).then_some(RestartSign::Fork));
+            self.sign = sign
+                .filter(|sign| matches!(sign, RestartSign::HostMemoryFull(_)) || self.may_be_near_limit());
         }
+    }
+
+    fn may_be_near_limit(&self) -> bool {
+        let maxmemory = self.last_seen.maxmemory.filter(|bytes| *bytes > 0);
+        self.last_seen.memory.unwrap_or(0) as f64
+            >= maxmemory.map_or(MIN_LIMIT, |it| it as f64 * MIN_LIMIT_SHARE)
     }
 
     /// Adds the resident memory, and returns the sign that it may run out.

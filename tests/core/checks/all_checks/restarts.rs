@@ -107,6 +107,23 @@ fn gaps_name_their_restarts_and_the_probable_cause() {
 }
 
 #[test]
+fn growth_and_forks_far_from_any_limit_are_no_sign() {
+    for (megabytes, maxmemory, has_sign) in
+        [(32, 1000, false), (32, 0, false), (900, 8000, false), (32, 40, true)]
+    {
+        let using = |megabytes: u64| {
+            let cluster = healthy().info("m1", "used_memory_rss", &format!("{megabytes}000000"));
+            cluster.info("m1", "maxmemory", &format!("{maxmemory}000000"))
+        };
+        let mut timeline = Timeline::new();
+        timeline.poll(&using(12), 3);
+        timeline.poll(&using(megabytes).info("m1", "rdb_bgsave_in_progress", "1"), 1);
+        let checked = timeline.poll(&started(using(12), "m1", 1, 2), 1);
+        assert_eq!(list_restarts(&checked)[0]["sign"].is_string(), has_sign, "{megabytes} of {maxmemory}");
+    }
+}
+
+#[test]
 fn steps_ask_for_maxmemory_only_where_it_is_missing() {
     let asks = |behave: Behaviour| {
         let (runs, _) = poll_at_every_offset(135, |second| restart_repeatedly("m1", 3, 1, behave, second));
