@@ -9,6 +9,7 @@ mod failure_causes;
 mod lasting_refusals;
 pub(super) mod redirect_storm;
 mod refusal_rates;
+mod removed_nodes;
 pub(super) mod requests_failing;
 
 pub(super) use commands_refused::paused_writes::note_possible_pauses;

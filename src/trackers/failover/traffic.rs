@@ -67,6 +67,9 @@ struct WatchedFailover {
     /// Whether the previous primary has handed over, or has served its clients until the failover.
     #[serde(default)]
     is_without_outage: bool,
+    /// Whether the previous primary still redirected clients when it last replied. A handover is no excuse then.
+    #[serde(default)]
+    has_kept_clients: bool,
     /// Whether commands were missing, and further polls must show whether they are back.
     #[serde(skip)]
     is_returning: bool,
@@ -224,6 +227,7 @@ impl TrafficTracker {
             enough_since: None,
             has_returned: false,
             is_without_outage: false,
+            has_kept_clients: false,
             is_returning: false,
             slots: view.member(change.id)?.slots.len(),
             replica_lookups: replicas.map(|node| node.latest.lookups).sum(),
@@ -277,6 +281,7 @@ impl WatchedFailover {
             let Some(rates) = now.rates_since(first, span) else { continue };
             if member.id == self.traffic.old_primary {
                 (self.traffic.redirects, old) = (rates.redirects, rates);
+                self.has_kept_clients = self.traffic.is_redirected();
             }
             if !member.is_primary() {
                 replica_lookups += rates.lookups;
@@ -329,7 +334,7 @@ impl WatchedFailover {
         else {
             return false;
         };
-        if self.traffic.is_redirected() || self.is_without_outage {
+        if self.traffic.is_redirected() || (self.is_without_outage && !self.has_kept_clients) {
             return self.traffic.is_redirected();
         }
         if self.traffic.redirects.is_none() {

@@ -20,6 +20,7 @@ use super::{ClusterView, Member};
 use crate::model::address::Target;
 use crate::model::cluster_nodes::{NodeId, NodeTable};
 use crate::model::node_snapshot::NodeSnapshot;
+use crate::model::node_snapshot::error_counts::ErrorCounts;
 use crate::model::slots::SlotSet;
 
 /// An address of a configured seed.
@@ -58,6 +59,9 @@ pub struct NonMember {
     /// The slots that it claims.
     #[doc(hidden)]
     pub slots: SlotSet,
+    /// Its replies `CLUSTERDOWN` since it started.
+    #[doc(hidden)]
+    pub refused_requests: u64,
 }
 
 /// Which nodes belong to the cluster, and whether it is another cluster than before.
@@ -79,6 +83,7 @@ struct ReplyingNode<'a> {
     target: &'a Target,
     id: NodeId,
     table: &'a NodeTable,
+    errors: &'a ErrorCounts,
     /// The configured seed with this address, if any.
     seed: Option<&'a SeedAddress>,
 }
@@ -105,6 +110,7 @@ pub(super) fn decide_membership(
             target,
             id: reply.myself,
             table: &reply.table,
+            errors: &snapshot.error_counts,
             seed: by_target.get(target).copied(),
         })
     });
@@ -138,6 +144,7 @@ fn to_non_member(source: &ReplyingNode<'_>) -> NonMember {
         node_count: ids_in_table(source.table).count(),
         is_alone: source.is_alone(),
         is_seed: source.seed.is_some(),
+        refused_requests: source.errors.get("CLUSTERDOWN").unwrap_or(0),
         slots: source.table.row(source.id).map(|row| row.slots.clone()).unwrap_or_default(),
     }
 }

@@ -5,7 +5,7 @@
 //! may be quiet.
 //!
 //! Or clients do not follow redirects: see `trackers::requests::failing_redirects`. Or a node keeps refusing requests
-//! because of its state: see `lasting_refusals`.
+//! because of its state: see `lasting_refusals`. Or clients use a server that has left: see `removed_nodes`.
 //!
 //! The note appears when the requests to a primary fall to a tenth of their lowest usual rate in the last hour, if that rate was
 //! at least 10 per second. So the end of a batch job causes no note. In the exporter's first hour, almost no requests must be
@@ -13,6 +13,7 @@
 
 use super::failure_causes::{evaluate_requests, find_request_rates, find_requests, find_unjudged_errors};
 use super::lasting_refusals::{find_lasting_refusals, find_refusals_of_unknown_age};
+use super::removed_nodes::evaluate_removed_nodes;
 use crate::checks::Note;
 use crate::checks::framework::remembered::may_be_older;
 use crate::checks::prelude::*;
@@ -42,7 +43,8 @@ pub(in crate::checks) static CHECK: Check = check! {
 
 fn evaluate(context: &Context<'_>) -> CheckState {
     let state = context.evaluate_counters(evaluate_node).or_unknown(find_unjudged_errors(context));
-    let state = state
+    let removed = evaluate_removed_nodes(context).into_iter().map(CheckState::from);
+    let state = CheckState::combine(std::iter::once(state).chain(removed))
         .or_unknown(find_redirects_of_unknown_age(context))
         .or_unknown(find_refusals_of_unknown_age(context));
     match evaluate_minimum_of_cluster(context) {

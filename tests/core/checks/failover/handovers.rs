@@ -55,7 +55,7 @@ fn alert_text(checked: &CheckedPoll) -> &str {
 fn assert_confirmed(checked: &CheckedPoll) {
     let finding = checked.finding(CHECK);
     assert!(finding.summary.starts_with("Planned handover "), "{}", finding.summary);
-    checked.assert_steps(CHECK, &["No action is needed."]);
+    checked.assert_steps(CHECK, &["The handover itself needs no action."]);
     assert_eq!((commands(checked, CHECK).len(), is_planned(checked)), (0, Some(true)));
     assert_eq!(evidence(finding, "uncovered"), "0 ms");
 }

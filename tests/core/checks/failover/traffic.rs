@@ -67,8 +67,11 @@ impl Traffic {
         self.cluster = self.cluster.clone().later(Duration::from_secs(seconds));
         let mut cluster = self.cluster.clone();
         for ((name, field), count) in &self.counters {
-            cluster =
-                cluster.info(name, field, &format!("{}{count}", if *field == MOVED { "count=" } else { "" }));
+            cluster = cluster.info(
+                name,
+                field,
+                &format!("{}{count}", if field.starts_with("errorstat_") { "count=" } else { "" }),
+            );
         }
         let checked = self.analyzer.poll(&cluster);
         self.has_fired |= checked.firing().contains(&CODE);
@@ -247,4 +250,32 @@ fn job_that_has_ended_before_a_crash_is_not_missing() {
     let mut traffic = traffic.crash_and_promote("m1", "r1");
     traffic.run(150, &[("r1", COMMANDS, 101), OTHERS]);
     assert!(!traffic.has_fired);
+}
+
+#[test]
+fn handover_is_no_excuse_if_the_old_primary_had_clients_when_it_stopped() {
+    let stop_after = |seconds, rates: &[Rate]| {
+        let mut traffic = Traffic::after(180, &USUAL).promote("r1");
+        traffic.run(seconds, rates);
+        traffic.cluster = traffic.cluster.kill("m1");
+        traffic.run(120, &[OTHERS])
+    };
+    assert_eq!(stop_after(60, &STUCK).finding(CODE).situation, "clients_absent");
+    assert_eq!(stop_after(15, &STUCK).finding(CODE).situation, "clients_absent");
+    assert!(stop_after(60, &[OTHERS]).is_clear(CODE), "the old primary has shown that no client stayed");
+}
+
+#[test]
+fn requests_that_fail_on_a_removed_node_are_reported() {
+    for (mut traffic, name) in
+        [(Traffic::after(180, &USUAL).promote("r1"), "m1"), (Traffic::after(30, &USUAL), "r3")]
+    {
+        traffic.cluster = traffic.cluster.strangers(&[name]);
+        assert!(traffic.run(120, &[OTHERS]).is_clear("requests_failing"));
+        let checked = traffic.run(150, &[OTHERS, (name, "errorstat_CLUSTERDOWN", 30)]);
+        let start = format!("30 requests/s fail with CLUSTERDOWN on {}", traffic.cluster.address(name));
+        assert!(checked.finding("requests_failing").summary.starts_with(&start));
+        assert_eq!((checked.is_due("requests_failing"), traffic.has_fired), (Some(true), false));
+        assert!(traffic.run(30, &[OTHERS]).is_clear("requests_failing"));
+    }
 }
