@@ -331,6 +331,7 @@ impl Trackers {
                 lost_writes: states.lost_writes,
                 last_zones: states.last_zones,
                 key_copies: states.key_copies,
+                memory_before_growth: states.memory_before_growth,
                 memory_before_surge: states.memory_before_surge,
                 with_old_address: states.with_old_address,
                 separate_clusters: Arc::clone(&self.separate_clusters.seen_at),

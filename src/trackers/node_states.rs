@@ -15,6 +15,7 @@
 //! - Whether its memory has grown suddenly. Reported by `memory_exhaustion`.
 
 mod copies;
+mod memory_growth;
 mod memory_surge;
 mod own_address;
 mod work;
@@ -34,6 +35,8 @@ use crate::model::slots::SLOT_COUNT;
 use crate::model::time::MonotonicTime;
 use copies::CopyHistory;
 pub use copies::{KeyCopies, KeyCopy};
+pub use memory_growth::Contents;
+use memory_growth::MemoryGrowth;
 use memory_surge::MemorySurge;
 use own_address::{OwnAddress, update_own_address};
 use work::LastWork;
@@ -78,6 +81,8 @@ struct NodeState {
     zone: Option<Arc<str>>,
     #[serde(skip)]
     memory: MemorySurge,
+    #[serde(skip)]
+    growth: MemoryGrowth,
     #[serde(default)]
     keys: CopyHistory,
 }
@@ -115,6 +120,7 @@ pub(super) struct NodeStates {
     pub(super) lost_writes: BTreeMap<NodeId, LostWrites>,
     pub(super) last_zones: BTreeMap<NodeId, Arc<str>>,
     pub(super) memory_before_surge: BTreeMap<NodeId, (u64, MonotonicTime)>,
+    pub(super) memory_before_growth: BTreeMap<NodeId, Contents>,
     pub(super) key_copies: BTreeMap<NodeId, KeyCopies>,
     pub(super) with_old_address: BTreeSet<NodeId>,
     pub(super) changed_settings: BTreeMap<(NodeId, String), ChangedSetting>,
@@ -139,6 +145,9 @@ impl NodeStateTracker {
             node.has_old_address = update_own_address(&mut node.own_address, member);
             node.keys.update(view, member);
             node.memory.update(member, view.polled_at);
+            if let Some(replying) = view.replying_node(member.id) {
+                node.growth.update(replying);
+            }
             if member.info().is_some() && node.zone.as_deref() != member.availability_zone() {
                 node.zone = member.availability_zone().map(Arc::from);
             }
@@ -190,6 +199,7 @@ impl NodeStateTracker {
             states.lost_writes.extend(node.lost_writes.map(|loss| (*id, loss)));
             let zone = node.zone.as_ref().filter(|_| view.member(*id).is_some_and(|it| it.info().is_none()));
             states.last_zones.extend(zone.map(|zone| (*id, Arc::clone(zone))));
+            states.memory_before_growth.extend(node.growth.before.map(|(before, _)| (*id, before)));
             states.memory_before_surge.extend(node.memory.before.map(|before| (*id, before)));
             let is_shard_down = view.member(*id).is_some_and(|it| !view.primary_of(it).unwrap_or(it).is_up());
             states.key_copies.extend(is_shard_down.then_some((*id, node.keys.copies)));

@@ -14,7 +14,7 @@ use super::forecasts::{Forecast, NodeBuffer};
 use super::load::{HotSlot, NodeLoad, ShardSeries};
 use super::memory::{Defragmentation, FullestSlot, HitRate};
 use super::migrations::{CallsByMigration, Reshard, SlotTransfer, TransferTotals};
-use super::node_states::{ChangedSetting, KeyCopies, StateFailure, Work};
+use super::node_states::{ChangedSetting, Contents, KeyCopies, StateFailure, Work};
 use super::replication::{FullSyncs, LagDetails, ReplicationLag};
 use super::requests::{NodeRequests, OwnerRate, WritePauses};
 use super::slots::{ServiceRecord, SlotConflicts};
@@ -211,6 +211,8 @@ pub struct FactTimes {
     pub last_zones: BTreeMap<NodeId, Arc<str>>,
     /// The `used_memory` of primaries before it has grown suddenly.
     pub memory_before_surge: BTreeMap<NodeId, (u64, MonotonicTime)>,
+    /// What primaries held before their memory last grew.
+    pub memory_before_growth: BTreeMap<NodeId, Contents>,
     /// The copies of the nodes whose primary does not reply, and of that primary.
     pub key_copies: BTreeMap<NodeId, KeyCopies>,
     /// The nodes that call themselves by the address which they had before a restart.

@@ -6,6 +6,7 @@ pub(super) mod big_keys;
 pub(super) mod eviction_pressure;
 pub(super) mod fragmentation_elevated;
 pub(super) mod fragmentation_high;
+mod growth;
 mod host_parts;
 mod large_buffers;
 mod large_keys_and_slots;
@@ -15,6 +16,7 @@ pub(super) mod memory_swapping;
 mod steps_for_full_memory;
 
 pub(super) use fragmentation_high::is_loading_or_forking;
+pub(super) use growth::with_growth;
 pub(super) use large_buffers::{find_slow_peer, with_steps_for_buffer};
 pub(super) use large_keys_and_slots::{find_plan_for_data, owners_measure, with_large_data};
 pub(super) use steps_for_full_memory::{find_much_data, with_plan};

@@ -4,5 +4,6 @@ mod caches_and_hosts;
 mod contents;
 mod fragmentation;
 mod full_memory;
+mod growth;
 mod hit_rates;
 mod limits;

@@ -1,7 +1,7 @@
 //! A resource of a node reaches its limit within a week, or the writes during a full sync exceed the output buffer already. The
 //! method is that of `trackers/forecasts/usage_series.rs`. Without enough history or certainty the check is clear.
 
-use crate::checks::memory::{find_much_data, with_large_data, with_steps_for_buffer};
+use crate::checks::memory::{find_much_data, with_growth, with_large_data, with_steps_for_buffer};
 use crate::checks::prelude::*;
 use crate::model::formats::format_percent;
 use crate::trackers::forecasts::{Forecast, Resource, Trend, Usage, UsageDetail};
@@ -87,7 +87,11 @@ fn with_steps_for_memory(context: &Context<'_>, finding: Finding, usage: &Usage,
     }
     let primary =
         context.replying_node(usage.node).and_then(|node| find_much_data(context, node, usage.used as u64));
-    with_large_data(context, finding, primary).with_word("SETTING", limit)
+    let finding = with_large_data(context, finding, primary).with_word("SETTING", limit);
+    match primary {
+        Some(primary) => with_growth(context, finding, primary),
+        None => finding,
+    }
 }
 
 fn describe_growth(forecast: &Forecast, trend: &Trend) -> String {

@@ -57,6 +57,7 @@ pub(in crate::checks) fn with_large_data(
     let member = node.map(|node| node.member);
     finding
         .with_nodes(role::GROWN, [])
+        .with_nodes("NUMEROUS", [])
         .with_nodes("FULL", member)
         .with_nodes("TAGGED", member.filter(|_| large_slot.is_some()))
         .with_words("DATABASE", databases)

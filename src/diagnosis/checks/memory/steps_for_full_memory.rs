@@ -1,5 +1,6 @@
 //! What fills the memory of a node up to its `maxmemory`, and what makes room.
 
+use super::growth::with_growth;
 use super::host_parts::{describe_host_parts, find_avoidable_part, find_host_parts};
 use super::large_buffers::{
     LARGE_SHARE, MemoryLimit, find_large_buffers, with_buffer_sizes, with_steps_for_buffer,
@@ -72,12 +73,14 @@ pub(in crate::checks) fn find_much_data<'a>(
     context.replying_node(context.view.primary_of(node.member).unwrap_or(node.member).id)
 }
 
-/// Adds that the memory of a primary has grown suddenly, so that the first step looks for the writer.
+/// Adds what grows on a primary. If its memory has grown suddenly, the first step looks for the writer.
 fn with_surge(context: &Context<'_>, mut finding: Finding, primary: Option<Node<'_>>) -> Finding {
     let Some(node) = primary else { return finding };
-    let Seen { value, .. } = memory_before_surge(context, node.member.id) else { return finding };
-    finding.summary += &format!(" The memory has grown from {} within minutes.", format_bytes(value));
-    finding.with_nodes(role::GROWN, [node.member])
+    if let Seen { value, .. } = memory_before_surge(context, node.member.id) {
+        finding.summary += &format!(" The memory has grown from {} within minutes.", format_bytes(value));
+        finding = finding.with_nodes(role::GROWN, [node.member]);
+    }
+    with_growth(context, finding, node)
 }
 
 fn with_steps_for_no_memory(context: &Context<'_>, finding: Finding, primary: Option<Node<'_>>) -> Finding {

@@ -1,0 +1,46 @@
+//! Says what grows in the memory of a primary: buffers, the number of keys, the keys without a TTL, or the size of the keys.
+
+use crate::checks::prelude::*;
+use crate::model::formats::format_with_commas;
+use crate::trackers::node_states::Contents;
+
+/// Adds what explains at least half of the last growth. Against ever more small keys, it does not help to find the largest.
+pub(in crate::checks) fn with_growth(context: &Context<'_>, mut finding: Finding, node: Node<'_>) -> Finding {
+    let before = context.history.times.memory_before_growth.get(&node.member.id);
+    let Some((before, now)) = before.zip(Contents::from_node(node)) else { return finding };
+    let half = (now.size - before.size) / 2.0;
+    let growth = |get: fn(&Contents) -> u64| get(&now).saturating_sub(get(before)) as f64;
+    let compare = |get: fn(&Contents) -> u64, format: fn(u64) -> String| {
+        format!("from {} to {}", format(get(before)), format(get(&now)))
+    };
+    let key_size = measure_key_size(&now) as f64;
+    let (what, are_more) = if growth(|it| it.buffers) >= half {
+        (format!("buffers grew {}", compare(|it| it.buffers, format_bytes)), false)
+    } else if growth(|it| it.keys_without_ttl) * key_size >= half {
+        (
+            format!("the keys without a TTL rose {}", compare(|it| it.keys_without_ttl, format_with_commas)),
+            true,
+        )
+    } else if growth(|it| it.keys) * key_size >= half {
+        (format!("the number of keys rose {}", compare(|it| it.keys, format_with_commas)), true)
+    } else if growth(measure_key_size) * now.keys as f64 >= half {
+        (format!("the average size of the keys grew {}", compare(measure_key_size, format_bytes)), false)
+    } else {
+        return finding;
+    };
+    let place = if finding.subject.nodes == [node.member.label.clone()] {
+        String::new()
+    } else {
+        format!(" on {node}")
+    };
+    finding.summary +=
+        &format!(" In the last {}, {what}{place}.", format_seconds(now.at.seconds_since(before.at)));
+    match are_more && node.find_big_keys().is_none() {
+        true => finding.with_nodes("FULL", []).with_nodes("NUMEROUS", [node.member]),
+        false => finding,
+    }
+}
+
+fn measure_key_size(contents: &Contents) -> u64 {
+    (contents.used - contents.buffers) / contents.keys.max(1)
+}

@@ -1,0 +1,63 @@
+//! What a primary held before its memory grew, however slowly. It is compared with an earlier size, and not with an earlier time.
+
+use crate::model::eviction::Eviction;
+use crate::model::replying_node::Node;
+use crate::model::replying_node::buffer_kinds::BufferKind;
+use crate::model::time::MonotonicTime;
+
+/// Factor from which the memory has grown.
+const STEP: f64 = 1.05;
+
+/// Seconds without such a step after which it no longer grows.
+const MAX_AGE: f64 = 86_400.0;
+
+/// What a node has in its memory. Sizes are in bytes.
+#[derive(Clone, Copy, Debug)]
+pub struct Contents {
+    pub at: MonotonicTime,
+    pub used: u64,
+    pub buffers: u64,
+    pub keys: u64,
+    pub keys_without_ttl: u64,
+    /// The used memory. Under a `volatile-*` policy only what cannot be evicted, because that still grows when the node is full.
+    pub size: f64,
+}
+
+impl Contents {
+    /// `None` if the node does not report its memory or its keys.
+    pub fn from_node(node: Node<'_>) -> Option<Self> {
+        let (used, (keys, expiring)) = (node.unsigned("used_memory")?, node.snapshot.count_keys()?);
+        let policy = node.maxmemory().and(node.text("maxmemory_policy"));
+        let policy = policy.filter(|policy| Eviction::parse(policy) == Eviction::KeysWithTtl);
+        let buffers = node.sum_buffers(&BufferKind::ALL).min(used);
+        let size = used as f64 - (used - buffers) as f64 * policy.map_or(0.0, |it| node.evictable_share(it));
+        let (at, keys_without_ttl) = (node.snapshot.queried_at, keys.saturating_sub(expiring));
+        Some(Self { at, used, buffers, keys, keys_without_ttl, size })
+    }
+}
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct MemoryGrowth {
+    /// The smallest contents since the last step.
+    lowest: Option<Contents>,
+    /// The contents before that step, and its time.
+    pub(super) before: Option<(Contents, MonotonicTime)>,
+}
+
+impl MemoryGrowth {
+    pub(super) fn update(&mut self, node: Node<'_>) {
+        if !node.member.owns_slots() || node.member.is_loading() {
+            *self = Self::default();
+            return;
+        }
+        let Some(now) = Contents::from_node(node) else { return };
+        let lowest = self.lowest.get_or_insert(now);
+        if now.size > lowest.size * STEP {
+            self.before = Some((std::mem::replace(lowest, now), now.at));
+        } else if now.size <= lowest.size {
+            *lowest = now;
+        }
+        self.before
+            .take_if(|(old, at)| now.size < old.size * STEP.sqrt() || now.at.seconds_since(*at) > MAX_AGE);
+    }
+}
